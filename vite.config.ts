@@ -18,14 +18,29 @@ import { patienceMs } from './test/setup/patience.ts'
 import { WaitingFirst } from './test/setup/waiting-first.ts'
 
 const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
-const entries = ['core', 'react', 'yjs/react', 'yjs', 'order', 'tanstack', 'simulation', 'conformance'].map(name => ({
+const entries = [
+  'core',
+  'react',
+  'yjs/react',
+  'yjs',
+  'order',
+  'tanstack',
+  'simulation',
+  'conformance'
+].map(name => ({
   find: `dynamesh/${name}`,
   replacement: at(`src/entry/${name.replace('/', '-')}.ts`)
 }))
 const alias = [...entries, { find: /^dynamesh$/, replacement: at('src/entry/browser-split.ts') }]
 const executablePath = findBrowser()
-/** Node.js loads the sources itself, and files share a process: otherwise each would load Vite, Playwright or TypeScript again. */
-const sharedProcess = { isolate: false, experimental: { viteModuleRunner: false, nodeLoader: false } }
+/**
+ * Node.js loads the sources itself, and files share a process: otherwise each would load Vite,
+ * Playwright or TypeScript again.
+ */
+const sharedProcess = {
+  isolate: false,
+  experimental: { viteModuleRunner: false, nodeLoader: false }
+}
 
 /** These projects have equal settings, so that one run shares its processes among them. */
 const underNodejs = (name: string): TestProjectInlineConfiguration => ({
@@ -34,10 +49,17 @@ const underNodejs = (name: string): TestProjectInlineConfiguration => ({
     name,
     environment: 'node',
     include: [`test/${name}/**/*.test.ts`],
-    // Many tests wait for other processes. Left to itself, Vitest keeps a core free, which on two cores is half of the machine.
+    // Many tests wait for other processes. Left to itself, Vitest keeps a core free, which on two
+    // cores is half of the machine.
     maxWorkers: Math.max(3, availableParallelism() - 1),
-    // A simulated cluster leaves much garbage. Collecting it less often, and without helper threads, takes less CPU time.
-    execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64', '--initial-old-space-size=512', '--single-threaded-gc'],
+    // A simulated cluster leaves much garbage. Collecting it less often, and without helper
+    // threads, takes less CPU time.
+    execArgv: [
+      '--min-semi-space-size=64',
+      '--max-semi-space-size=64',
+      '--initial-old-space-size=512',
+      '--single-threaded-gc'
+    ],
     testTimeout: 60_000,
     restoreMocks: true,
     ...sharedProcess
@@ -48,7 +70,12 @@ export default defineConfig({
   root: process.env['VITEST'] === undefined ? at('web') : at('.'),
   base: './',
   resolve: { alias },
-  build: { outDir: at('dist/web'), emptyOutDir: true, target: 'es2023', chunkSizeWarningLimit: 1500 },
+  build: {
+    outDir: at('dist/web'),
+    emptyOutDir: true,
+    target: 'es2023',
+    chunkSizeWarningLimit: 1500
+  },
   server: { host: '127.0.0.1' },
   test: {
     sequence: { sequencer: WaitingFirst },
@@ -72,7 +99,10 @@ export default defineConfig({
             headless: true,
             screenshotFailures: false,
             provider: playwright({
-              launchOptions: { args: [...thriftyFlags], ...(executablePath === undefined ? {} : { executablePath }) }
+              launchOptions: {
+                args: [...thriftyFlags],
+                ...(executablePath === undefined ? {} : { executablePath })
+              }
             }),
             instances: [{ browser: 'chromium' }]
           }

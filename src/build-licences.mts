@@ -22,17 +22,29 @@ export function licencesOfModules(moduleIds: Iterable<string>): string {
 export function licencesOf(folders: readonly string[]): string {
   const sections = [...new Set([...new Set(folders)].map(sectionOf))].sort()
   const needsApache = sections.some(section => section.includes('at the end of this file'))
-  return ['This folder has code of the packages below.', ...sections, ...(needsApache ? [apache] : [])].join(rule)
+  return [
+    'This folder has code of the packages below.',
+    ...sections,
+    ...(needsApache ? [apache] : [])
+  ].join(rule)
 }
 
-/** Vite and Rolldown add small modules of their own, with ids such as `\0vite/preload-helper.js`. */
+/**
+ * Vite and Rolldown add small modules of their own, with ids such as `\0vite/preload-helper.js`.
+ */
 function folderOf(id: string): string | undefined {
   const bundler = ['vite', 'rolldown'].find(name => id.startsWith(`\0${name}/`))
-  return bundler === undefined ? /^.*\/node_modules\/(@[^/]+\/)?[^/]+/.exec(id)?.[0] : join('node_modules', bundler)
+  return bundler === undefined
+    ? /^.*\/node_modules\/(@[^/]+\/)?[^/]+/.exec(id)?.[0]
+    : join('node_modules', bundler)
 }
 
 function sectionOf(folder: string): string {
-  const { name, version, license = 'see the text' } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest
+  const {
+    name,
+    version,
+    license = 'see the text'
+  } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest
   const texts = readdirSync(folder)
     .filter(file => /^(licen[cs]e|copying|notice)/i.test(file))
     .sort()
@@ -42,7 +54,11 @@ function sectionOf(folder: string): string {
         .replace(/^# Licenses of bundled dependencies[^]*/m, '')
         .trim()
     )
-  if (offersApache.test(license)) texts.push('It is used under the Apache License 2.0, which is at the end of this file.')
-  if (texts.length === 0) throw new Error(`${name} ${version} has no licence file. Find its text, and add it in src/build-licences.mts.`)
+  if (offersApache.test(license))
+    texts.push('It is used under the Apache License 2.0, which is at the end of this file.')
+  if (texts.length === 0)
+    throw new Error(
+      `${name} ${version} has no licence file. Find its text, and add it in src/build-licences.mts.`
+    )
   return [`Package: ${name} ${version} (${license})`, ...texts].join('\n\n')
 }

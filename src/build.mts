@@ -1,12 +1,21 @@
 /**
  * `npm run build`: compiles `src/` and the demo page into `dist/`, and copies two libraries there.
  *
- * Those two are carried in the package, unchanged, because naming them as dependencies would harm a user's install. Their own dependencies
- * are named in `package.json`, and `dynamesh/carried/…` leads to the copies. It is a name and not a path, so that it also works from a
- * server bundle of Next.js, which leaves the import of a native module as it is written.
+ * Those two are carried in the package, unchanged, because naming them as dependencies would harm a
+ * user's install. Their own dependencies are named in `package.json`, and `dynamesh/carried/…`
+ * leads to the copies. It is a name and not a path, so that it also works from a server bundle of
+ * Next.js, which leaves the import of a native module as it is written.
  */
 import { execSync } from 'node:child_process'
-import { chmodSync, cpSync, existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  globSync,
+  readFileSync,
+  rmSync,
+  writeFileSync
+} from 'node:fs'
 import { basename, join } from 'node:path'
 import { build, type Plugin } from 'vite'
 import { licencesOf, licencesOfModules } from './build-licences.mts'
@@ -15,7 +24,8 @@ import { licencesOf, licencesOfModules } from './build-licences.mts'
 const carried: Readonly<Record<string, readonly string[]>> = {
   // It depends on `react-native-webrtc`, for which npm and pnpm install all of React Native.
   '@libp2p/webrtc': ['README.md', 'dist/src/**/*.{js,d.ts}'],
-  // pnpm fails on its install script, which has nothing to do where a prebuilt binary fits. The sources are for the other platforms.
+  // pnpm fails on its install script, which has nothing to do where a prebuilt binary fits. The
+  // sources are for the other platforms.
   'classic-level': ['LICENSE', '*.{js,d.ts,cc,gyp}', 'deps', 'prebuilds']
 }
 
@@ -27,14 +37,20 @@ cpSync('src/protocol/wire/wire.proto', 'dist/protocol/wire/wire.proto')
 for (const file of globSync('dist/adapters/**/*.{js,d.ts}')) importCopiesIn(file)
 for (const [library, patterns] of Object.entries(carried)) copy(library, patterns)
 
-/** Vite's own option `license` misses the bundles of workers, and the packages that ship no text. */
+/**
+ * Vite's own option `license` misses the bundles of workers, and the packages that ship no text.
+ */
 async function buildPage(): Promise<void> {
   const moduleIds: string[] = []
   const noteModules = (): Plugin => ({
     name: 'note-modules',
     renderChunk: (_code, chunk) => void moduleIds.push(...chunk.moduleIds)
   })
-  await build({ logLevel: 'warn', plugins: [noteModules()], worker: { plugins: () => [noteModules()] } })
+  await build({
+    logLevel: 'warn',
+    plugins: [noteModules()],
+    worker: { plugins: () => [noteModules()] }
+  })
   writeFileSync('dist/web/THIRD-PARTY-LICENSES.txt', licencesOfModules(moduleIds))
 }
 
@@ -53,11 +69,19 @@ function copy(library: string, patterns: readonly string[]): void {
     cpSync(join(from, path), join(to, path), { recursive: true })
     // The source maps stay behind, and bundlers warn of a comment that names a missing one.
     if (path.endsWith('.js') || path.endsWith('.ts'))
-      writeFileSync(join(to, path), readFileSync(join(to, path), 'utf8').replace(/^\/\/# sourceMappingURL=.*/m, ''))
+      writeFileSync(
+        join(to, path),
+        readFileSync(join(to, path), 'utf8').replace(/^\/\/# sourceMappingURL=.*/m, '')
+      )
   }
   if (!existsSync(join(to, 'LICENSE'))) writeFileSync(join(to, 'LICENSE'), licencesOf([from]))
   // Bundlers need `browser` and `sideEffects`; licence scanners need the rest.
   const kept = ['name', 'version', 'license', 'homepage', 'type', 'browser', 'sideEffects']
-  const manifest = Object.entries(JSON.parse(readFileSync(join(from, 'package.json'), 'utf8')) as object)
-  writeFileSync(join(to, 'package.json'), JSON.stringify(Object.fromEntries(manifest.filter(([field]) => kept.includes(field))), null, 2))
+  const manifest = Object.entries(
+    JSON.parse(readFileSync(join(from, 'package.json'), 'utf8')) as object
+  )
+  writeFileSync(
+    join(to, 'package.json'),
+    JSON.stringify(Object.fromEntries(manifest.filter(([field]) => kept.includes(field))), null, 2)
+  )
 }

@@ -1,14 +1,16 @@
 /**
- * `npm test`: the checks of every commit, and one line at the end that adds up what the runners reported.
+ * `npm test`: the checks of every commit, and one line at the end that adds up what the runners
+ * reported.
  *
  *   npm test                          every step
  *   npm test -- lint unit             only these steps
  *   npm test -- FILE [-t TITLE]       the tests of these files or folders, the long ones too; with `-t`, those whose title matches
  *   npm test -- --long                with the long tests, and the whole of each sample
  *
- * A tool (compiler, linter, ...) is one check: it passes or fails. A test project counts its tests one by one, as Vitest's
- * own report gives them; a file that cannot be loaded and an error outside of any test count as one failure each. The simulator counts its own
- * checks: groups of seeds, seeds that once failed, faults that must have happened.
+ * A tool (compiler, linter, ...) is one check: it passes or fails. A test project counts its tests
+ * one by one, as Vitest's own report gives them; a file that cannot be loaded and an error outside
+ * of any test count as one failure each. The simulator counts its own checks: groups of seeds,
+ * seeds that once failed, faults that must have happened.
  */
 import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -16,12 +18,23 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { constants, setPriority, tmpdir } from 'node:os'
 import { join, relative, resolve, sep } from 'node:path'
 import { parseArgs } from 'node:util'
-import { addTallies, commandTally, failuresOf, type Report, type Tally, toolTally, vitestTally } from './setup/tally.ts'
+import {
+  addTallies,
+  commandTally,
+  failuresOf,
+  type Report,
+  type Tally,
+  toolTally,
+  vitestTally
+} from './setup/tally.ts'
 import { ensureBrowser } from './setup/browser.ts'
 import { projectFolder } from './setup/project.ts'
 import { sample, withoutLongTests } from './setup/sample.ts'
 
-/** A `spare` step takes only the processor time that others leave, so nothing in it may have a timeout. */
+/**
+ * A `spare` step takes only the processor time that others leave, so nothing in it may have a
+ * timeout.
+ */
 type Pace = 'normal' | 'spare'
 
 interface Step {
@@ -33,18 +46,29 @@ interface Step {
 const failures: string[] = []
 const { isLong, title, wanted } = readArguments()
 
-/** The compiler and the linter are Go programs. With one thread and fewer collections they do a third less work. */
+/**
+ * The compiler and the linter are Go programs. With one thread and fewer collections they do a
+ * third less work.
+ */
 const thriftyGo = { GOMAXPROCS: '1', GOGC: '300', GOMEMLIMIT: '2GiB' }
 /** The tests start hundreds of processes, each of which would compile the same modules. */
-const compileCache = { NODE_COMPILE_CACHE: join(projectFolder, 'node_modules', '.cache', 'compiled') }
-const env: NodeJS.ProcessEnv = { ...thriftyGo, ...compileCache, ...process.env, DYNAMESH_TEST_LONG: `${isLong}` }
+const compileCache = {
+  NODE_COMPILE_CACHE: join(projectFolder, 'node_modules', '.cache', 'compiled')
+}
+const env: NodeJS.ProcessEnv = {
+  ...thriftyGo,
+  ...compileCache,
+  ...process.env,
+  DYNAMESH_TEST_LONG: `${isLong}`
+}
 
 /** Runs a command with its output shown, and answers its exit code. */
 function run(command: string, args: readonly string[], pace: Pace = 'normal'): Promise<number> {
   return new Promise((done, reject) => {
     const shell = process.platform === 'win32'
     const child = spawn(command, args, { cwd: projectFolder, stdio: 'inherit', shell, env })
-    if (pace === 'spare' && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW)
+    if (pace === 'spare' && child.pid !== undefined)
+      setPriority(child.pid, constants.priority.PRIORITY_LOW)
     child.once('error', reject)
     child.once('exit', (code, signal) => done(code ?? (signal === null ? 1 : 128)))
   })
@@ -59,20 +83,32 @@ const tool = (name: string, command: string, ...args: string[]): Step => ({
 /** Projects of `vite.config.ts`, in one run of Vitest. */
 const projects = (...names: string[]): Step => ({
   name: names.join(', '),
-  run: () => runVitest([...names.flatMap(name => ['--project', name]), ...(isLong ? [] : [withoutLongTests])])
+  run: () =>
+    runVitest([
+      ...names.flatMap(name => ['--project', name]),
+      ...(isLong ? [] : [withoutLongTests])
+    ])
 })
 
 function runVitest(selection: readonly string[]): Promise<Tally> {
   return withReport(async reportFile => {
     const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${reportFile}`]
-    const exitCode = await run('vitest', ['run', ...selection, ...(title === undefined ? [] : ['-t', title]), ...reporters])
+    const exitCode = await run('vitest', [
+      'run',
+      ...selection,
+      ...(title === undefined ? [] : ['-t', title]),
+      ...reporters
+    ])
     const report = (await readReport(reportFile)) as Report | undefined
     failures.push(...failuresOf(report))
     return vitestTally(exitCode, report)
   })
 }
 
-/** A command of our own that counts its checks and writes their tally to the file named by `--report`. */
+/**
+ * A command of our own that counts its checks and writes their tally to the file named by
+ * `--report`.
+ */
 const counted = (name: string, script: string): Step => ({
   name,
   run: pace =>
@@ -104,7 +140,12 @@ const build: Step = {
   run: async () => {
     env['DYNAMESH_TEST_BUILT'] = 'true'
     return toolTally(
-      Math.max(...(await Promise.all([run('npm', ['run', '--silent', 'build']), run('node', ['test/setup/program-bundle.ts'])])))
+      Math.max(
+        ...(await Promise.all([
+          run('npm', ['run', '--silent', 'build']),
+          run('node', ['test/setup/program-bundle.ts'])
+        ]))
+      )
     )
   }
 }
@@ -125,7 +166,9 @@ const fuzz = tool('fuzz', 'node', 'test/long/fuzz/run.ts', '--mutants', `${sampl
 const simulation = counted('simulation', 'test/simulated/simulation/run.ts')
 const tools = [format, lint, typecheck, unused]
 
-/** The folders of `test/` that are Vitest projects, and the steps that must run before their tests. */
+/**
+ * The folders of `test/` that are Vitest projects, and the steps that must run before their tests.
+ */
 const needs: Readonly<Record<string, readonly Step[]>> = {
   unit: [],
   simulated: [],
@@ -136,7 +179,14 @@ const needs: Readonly<Record<string, readonly Step[]>> = {
 }
 
 /** The steps that can be asked for by name. */
-const steps: readonly Step[] = [...tools, build, chromium, fuzz, simulation, ...Object.keys(needs).map(name => projects(name))]
+const steps: readonly Step[] = [
+  ...tools,
+  build,
+  chromium,
+  fuzz,
+  simulation,
+  ...Object.keys(needs).map(name => projects(name))
+]
 
 async function runStep(step: Step, pace: Pace): Promise<Tally> {
   const startedAt = performance.now()
@@ -155,8 +205,9 @@ async function runStep(step: Step, pace: Pace): Promise<Tally> {
 type Take = (steps: readonly Step[], pace?: Pace) => Promise<void>
 
 /**
- * Tests with real processes wait for much of their time, but time out beside too many others. So few of them run at once, and the
- * simulation fills the gaps. They have room for no more: what is left at the end would run on one core.
+ * Tests with real processes wait for much of their time, but time out beside too many others. So
+ * few of them run at once, and the simulation fills the gaps. They have room for no more: what is
+ * left at the end would run on one core.
  */
 async function takeAll(take: Take): Promise<void> {
   const spare = take([simulation], 'spare')
@@ -168,19 +219,35 @@ async function takeAll(take: Take): Promise<void> {
   ])
 }
 
-/** The steps that these names of steps, files and folders ask for, after the steps that they need. */
+/**
+ * The steps that these names of steps, files and folders ask for, after the steps that they need.
+ */
 function stepsFor(names: readonly string[]): readonly Step[] {
   const named = steps.filter(step => names.includes(step.name))
   const paths = names.filter(name => named.every(step => step.name !== name)).map(testPath)
   const folders = [...named.map(step => step.name), ...paths.map(path => path.split('/')[1] ?? '')]
   const files: Step = { name: paths.join(', '), run: () => runVitest(paths) }
-  return [...new Set([...folders.flatMap(folder => needs[folder] ?? []), ...named, ...(paths.length > 0 ? [files] : [])])]
+  return [
+    ...new Set([
+      ...folders.flatMap(folder => needs[folder] ?? []),
+      ...named,
+      ...(paths.length > 0 ? [files] : [])
+    ])
+  ]
 }
 
-/** The path from the project's folder. npm starts scripts there, and says in `INIT_CWD` where the command was typed. */
+/**
+ * The path from the project's folder. npm starts scripts there, and says in `INIT_CWD` where the
+ * command was typed.
+ */
 function testPath(name: string): string {
-  const found = [process.env['INIT_CWD'] ?? '.', projectFolder].map(folder => resolve(folder, name)).find(path => existsSync(path))
-  if (found === undefined) refuse(`${name} is neither a file nor a step. The steps are: ${steps.map(step => step.name).join(', ')}.`)
+  const found = [process.env['INIT_CWD'] ?? '.', projectFolder]
+    .map(folder => resolve(folder, name))
+    .find(path => existsSync(path))
+  if (found === undefined)
+    refuse(
+      `${name} is neither a file nor a step. The steps are: ${steps.map(step => step.name).join(', ')}.`
+    )
   const path = relative(projectFolder, found).split(sep).join('/')
   const [top, folder = ''] = path.split('/')
   if (top === 'test' && folder in needs) return path
@@ -191,9 +258,16 @@ function testPath(name: string): string {
   )
 }
 
-function readArguments(): { readonly isLong: boolean; readonly title: string | undefined; readonly wanted: readonly string[] } {
+function readArguments(): {
+  readonly isLong: boolean
+  readonly title: string | undefined
+  readonly wanted: readonly string[]
+} {
   try {
-    const options = { long: { type: 'boolean', default: false }, title: { type: 'string', short: 't' } } as const
+    const options = {
+      long: { type: 'boolean', default: false },
+      title: { type: 'string', short: 't' }
+    } as const
     const { values, positionals } = parseArgs({ options, allowPositionals: true })
     return { isLong: values.long, title: values.title, wanted: positionals }
   } catch {
@@ -229,7 +303,8 @@ async function runAll(chosen: readonly Step[]): Promise<void> {
 }
 
 const chosen = stepsFor(wanted)
-// Whatever tests and their processes leave behind goes with it. The name is short, because it is part of the paths of sockets.
+// Whatever tests and their processes leave behind goes with it. The name is short, because it is
+// part of the paths of sockets.
 const scratch = await mkdtemp(join(tmpdir(), 'mesh-'))
 env['TMPDIR'] = scratch
 try {

@@ -2,7 +2,12 @@
 import { useCallback, useEffect, useState } from 'preact/hooks'
 import type { ErrorWords } from './model/error-words.ts'
 import { errorWords } from './model/error-words.ts'
-import { followPastedInvites, forgetInvite, type Agrees, type Invitation } from './model/invitation.ts'
+import {
+  followPastedInvites,
+  forgetInvite,
+  type Agrees,
+  type Invitation
+} from './model/invitation.ts'
 import type { Started } from './model/start-peer.ts'
 import { startPeer } from './model/start-peer.ts'
 import { Bench } from './view/bench.tsx'
@@ -10,7 +15,12 @@ import { Invited, StartFailed, Starting, Stopped } from './view/start-screen.tsx
 
 type Phase =
   | { readonly name: 'starting' }
-  | { readonly name: 'invited'; readonly invite: Invitation; readonly difference: string; readonly answer: (agrees: boolean) => void }
+  | {
+      readonly name: 'invited'
+      readonly invite: Invitation
+      readonly difference: string
+      readonly answer: (agrees: boolean) => void
+    }
   | { readonly name: 'failed'; readonly error: ErrorWords }
   | { readonly name: 'running'; readonly started: Started }
   | { readonly name: 'stopped'; readonly hasLeft: boolean }
@@ -39,8 +49,10 @@ export function App() {
     setPhase({ name: 'stopped', hasLeft })
   }
   if (phase.name === 'starting') return <Starting />
-  if (phase.name === 'invited') return <Invited invite={phase.invite} difference={phase.difference} onAnswer={phase.answer} />
+  if (phase.name === 'invited')
+    return <Invited invite={phase.invite} difference={phase.difference} onAnswer={phase.answer} />
   if (phase.name === 'failed') return <StartFailed error={phase.error} onStart={start} />
-  if (phase.name === 'stopped') return <Stopped hasLeft={phase.hasLeft} onStart={() => start(false)} />
+  if (phase.name === 'stopped')
+    return <Stopped hasLeft={phase.hasLeft} onStart={() => start(false)} />
   return <Bench started={phase.started} onStopped={ended} />
 }

@@ -1,6 +1,7 @@
 /**
- * Entry of the page. A tab is one real peer of the ring, a simulator of a whole cluster, or the data browser of `dynamesh browse`. Each mode
- * loads only its own code. Everything shown comes from the public interface of `dynamesh`.
+ * Entry of the page. A tab is one real peer of the ring, a simulator of a whole cluster, or the
+ * data browser of `dynamesh browse`. Each mode loads only its own code. Everything shown comes from
+ * the public interface of `dynamesh`.
  */
 import { render, type FunctionComponent } from 'preact'
 

@@ -1,8 +1,9 @@
 /**
- * Queues messages for peers without a standing connection, dials them, and sends the queue once connected.
+ * Queues messages for peers without a standing connection, dials them, and sends the queue once
+ * connected.
  *
- * Messages per peer and concurrent dials are bounded. If a dial fails, its messages are lost, as the port allows, and the sender is
- * notified.
+ * Messages per peer and concurrent dials are bounded. If a dial fails, its messages are lost, as
+ * the port allows, and the sender is notified.
  */
 import { Writer } from '../core/codec.ts'
 import type { PeerId } from '../core/identifiers.ts'

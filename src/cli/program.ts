@@ -1,6 +1,7 @@
 /**
- * The program behind `dynamesh`: finds the command, lets it run, and turns what comes out into an exit code. The only place that
- * catches everything: an error reaches people as a sentence, never as a stack trace.
+ * The program behind `dynamesh`: finds the command, lets it run, and turns what comes out into an
+ * exit code. The only place that catches everything: an error reaches people as a sentence, never
+ * as a stack trace.
  */
 import { readFileSync } from 'node:fs'
 import process from 'node:process'
@@ -13,7 +14,10 @@ import { failureJson, failureText, toStoreError } from './outcome/failure.ts'
 import { commandHelp, programHelp } from './invocation/help.ts'
 import { BrokenPipe, processTerminal, type Terminal } from './terminal/terminal.ts'
 
-/** All commands, in the order of the help. Only the one that runs is loaded: that halves the time until it begins. */
+/**
+ * All commands, in the order of the help. Only the one that runs is loaded: that halves the time
+ * until it begins.
+ */
 const commands: ReadonlyMap<string, () => Promise<Command>> = new Map([
   ['start', async () => (await import('./commands/start.ts')).startCommand],
   ['get', async () => (await import('./commands/get.ts')).getCommand],
@@ -43,23 +47,29 @@ const commands: ReadonlyMap<string, () => Promise<Command>> = new Map([
   ['simulate', async () => (await import('./commands/simulate.ts')).simulateCommand]
 ])
 
-export const allCommands = (): Promise<readonly Command[]> => Promise.all([...commands.values()].map(load => load()))
+export const allCommands = (): Promise<readonly Command[]> =>
+  Promise.all([...commands.values()].map(load => load()))
 
 /** Runs the program in this process and ends it. */
 export async function main(words: readonly string[]): Promise<void> {
   const terminal = processTerminal()
   watchSurprises(terminal, words.includes('--verbose'))
   const code = await runProgram(words, terminal)
-  await Promise.all([process.stdout, process.stderr].map(stream => new Promise<void>(resolve => stream.write('', () => resolve()))))
+  await Promise.all(
+    [process.stdout, process.stderr].map(
+      stream => new Promise<void>(resolve => stream.write('', () => resolve()))
+    )
+  )
   process.exit(code)
 }
 
 /**
- * Handles uncaught errors without a stack trace or a misleading exit code. An exception ends the process as an internal error. An unhandled
- * rejection is reported, and a running peer continues.
+ * Handles uncaught errors without a stack trace or a misleading exit code. An exception ends the
+ * process as an internal error. An unhandled rejection is reported, and a running peer continues.
  */
 function watchSurprises(terminal: Terminal, isVerbose: boolean): void {
-  const tell = (error: unknown): void => terminal.note(failureText('dynamesh', toStoreError(error), isVerbose))
+  const tell = (error: unknown): void =>
+    terminal.note(failureText('dynamesh', toStoreError(error), isVerbose))
   process.on('unhandledRejection', tell)
   process.on('uncaughtException', error => {
     tell(error)
@@ -80,7 +90,11 @@ export async function runProgram(words: readonly string[], terminal: Terminal): 
   }
 }
 
-async function dispatch(name: string, words: readonly string[], terminal: Terminal): Promise<number> {
+async function dispatch(
+  name: string,
+  words: readonly string[],
+  terminal: Terminal
+): Promise<number> {
   if (name === '--version' || name === '-v') return printed(terminal, version())
   if (name === '--help' || name === '-h' || (name === 'help' && words.length === 0))
     return printed(terminal, programHelp(await allCommands(), version()))
@@ -99,10 +113,17 @@ async function findCommand(name: string): Promise<Command> {
   const load = commands.get(name)
   if (load !== undefined) return load()
   const names = [...commands.keys()]
-  throw usageError(`There is no command '${name}'.${suggestion(name, names, 'dynamesh ') || ` There are: ${names.join(', ')}.`}`)
+  throw usageError(
+    `There is no command '${name}'.${suggestion(name, names, 'dynamesh ') || ` There are: ${names.join(', ')}.`}`
+  )
 }
 
-function fail(thrown: unknown, command: string, words: readonly string[], terminal: Terminal): number {
+function fail(
+  thrown: unknown,
+  command: string,
+  words: readonly string[],
+  terminal: Terminal
+): number {
   const error = toStoreError(thrown)
   terminal.tellParent({ type: 'failed', code: error.code, message: error.message })
   const flags = words.includes('--') ? words.slice(0, words.indexOf('--')) : words
@@ -119,6 +140,10 @@ async function printed(terminal: Terminal, text: string): Promise<number> {
 
 /** The version of this package. */
 function version(): string {
-  const manifest: unknown = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'))
-  return typeof manifest === 'object' && manifest !== null && 'version' in manifest ? String(manifest.version) : 'unknown'
+  const manifest: unknown = JSON.parse(
+    readFileSync(new URL('../../package.json', import.meta.url), 'utf8')
+  )
+  return typeof manifest === 'object' && manifest !== null && 'version' in manifest
+    ? String(manifest.version)
+    : 'unknown'
 }

@@ -10,8 +10,14 @@ export function expectTrue(condition: boolean, what: string): asserts condition 
 
 /** Throws unless both values have the same text form. */
 export function expectSame(actual: unknown, expected: unknown, what: string): void {
-  const [actualText, expectedText] = [JSON.stringify(actual) ?? 'undefined', JSON.stringify(expected) ?? 'undefined']
-  if (actualText !== expectedText) throw new Error(`Expected ${what} to be ${shortened(expectedText)}, but it is ${shortened(actualText)}.`)
+  const [actualText, expectedText] = [
+    JSON.stringify(actual) ?? 'undefined',
+    JSON.stringify(expected) ?? 'undefined'
+  ]
+  if (actualText !== expectedText)
+    throw new Error(
+      `Expected ${what} to be ${shortened(expectedText)}, but it is ${shortened(actualText)}.`
+    )
 }
 
 /** Waits for `outcome` to reject with a `StoreError` of `code`, and returns the error. */
@@ -21,7 +27,10 @@ export async function expectError(outcome: Promise<unknown>, code: ErrorCode): P
     (reason: unknown) => reason
   )
   if (isStoreError(error) && error.code === code) return error
-  throw new Error(`Expected ${code}, but got ${error instanceof Error ? `${error.name}: ${error.message}` : 'a result'}.`, { cause: error })
+  throw new Error(
+    `Expected ${code}, but got ${error instanceof Error ? `${error.name}: ${error.message}` : 'a result'}.`,
+    { cause: error }
+  )
 }
 
 function shortened(text: string): string {

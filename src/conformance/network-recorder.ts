@@ -8,7 +8,12 @@ export type NetworkEvent =
   | { readonly type: 'disconnected'; readonly peer: PeerId }
   | { readonly type: 'unreachable'; readonly peer: PeerId }
   | ({ readonly type: 'refused'; readonly peer: PeerId | undefined } & Refusal)
-  | { readonly type: 'frame'; readonly peer: PeerId; readonly lane: Lane; readonly bytes: Uint8Array }
+  | {
+      readonly type: 'frame'
+      readonly peer: PeerId
+      readonly lane: Lane
+      readonly bytes: Uint8Array
+    }
   | { readonly type: 'gossip'; readonly peer: PeerId; readonly bytes: Uint8Array }
   | { readonly type: 'judged'; readonly peer: PeerId; readonly hello: string }
 
@@ -56,12 +61,19 @@ export class NetworkRecorder {
   }
 
   /** Events of one type, in order. */
-  of<Type extends NetworkEvent['type']>(type: Type): readonly Extract<NetworkEvent, { readonly type: Type }>[] {
-    return this.events.filter((event): event is Extract<NetworkEvent, { readonly type: Type }> => event.type === type)
+  of<Type extends NetworkEvent['type']>(
+    type: Type
+  ): readonly Extract<NetworkEvent, { readonly type: Type }>[] {
+    return this.events.filter(
+      (event): event is Extract<NetworkEvent, { readonly type: Type }> => event.type === type
+    )
   }
 
   /** Waits until this many events of a type have happened, and returns the last of them. */
-  async seen<Type extends NetworkEvent['type']>(type: Type, count = 1): Promise<Extract<NetworkEvent, { readonly type: Type }>> {
+  async seen<Type extends NetworkEvent['type']>(
+    type: Type,
+    count = 1
+  ): Promise<Extract<NetworkEvent, { readonly type: Type }>> {
     await this.until(() => this.of(type).length >= count, `${count} x ${type}`)
     return this.of(type)[count - 1] as Extract<NetworkEvent, { readonly type: Type }>
   }
@@ -81,7 +93,11 @@ export class NetworkRecorder {
       const timer = setTimeout(() => {
         finish()
         const seen = this.events.map(event => event.type).slice(-20)
-        reject(new Error(`Waited ${timeoutMs} ms for ${what}; the last events were: ${seen.join(', ') || 'none'}.`))
+        reject(
+          new Error(
+            `Waited ${timeoutMs} ms for ${what}; the last events were: ${seen.join(', ') || 'none'}.`
+          )
+        )
       }, timeoutMs)
       this.#waiting.add(look)
       look()

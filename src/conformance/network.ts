@@ -1,5 +1,6 @@
 /**
- * The suite that every network passes. Authors of other adapters run it under their own test framework:
+ * The suite that every network passes. Authors of other adapters run it under their own test
+ * framework:
  *
  * ```ts
  * import { networkConformance } from 'dynamesh/conformance'
@@ -8,7 +9,8 @@
  * networkConformance({ test, create: async () => ({ network: (name, join) => myNetwork(name, join), dispose: async () => {} }) })
  * ```
  *
- * The port allows a network to lose messages. On the quiet connections of this suite none may be lost, or nothing could be checked.
+ * The port allows a network to lose messages. On the quiet connections of this suite none may be
+ * lost, or nothing could be checked.
  */
 import { prng } from '../core/prng.ts'
 import { equalBytes } from '../core/bytes.ts'
@@ -27,7 +29,10 @@ export interface NetworkConformanceOptions {
 }
 
 export interface NetworkPlace {
-  /** A new network that joins by `join`. A name always stands for the same identity and the same addresses. */
+  /**
+   * A new network that joins by `join`. A name always stands for the same identity and the same
+   * addresses.
+   */
   network(name: string, join: readonly string[]): Network
   /** Cleans up. All networks are stopped. */
   dispose(): Promise<void>
@@ -48,7 +53,10 @@ export function networkConformance(options: NetworkConformanceOptions): void {
   }
 }
 
-async function withPlace(options: NetworkConformanceOptions, check: (run: Run) => Promise<void>): Promise<void> {
+async function withPlace(
+  options: NetworkConformanceOptions,
+  check: (run: Run) => Promise<void>
+): Promise<void> {
   const place = await options.create()
   const running: Network[] = []
   try {
@@ -68,7 +76,11 @@ async function withPlace(options: NetworkConformanceOptions, check: (run: Run) =
   }
 }
 
-async function pair(run: Run, first: RecorderOptions = {}, second: RecorderOptions = {}): Promise<[Running, Running]> {
+async function pair(
+  run: Run,
+  first: RecorderOptions = {},
+  second: RecorderOptions = {}
+): Promise<[Running, Running]> {
   const a = await run('a', [], first)
   const b = await run('b', [a], second)
   await Promise.all([a.seen.seen('connected'), b.seen.seen('connected')])
@@ -80,7 +92,12 @@ function sendTo(from: Running, to: Running, bytes: Uint8Array, lane: Lane = 'req
 }
 
 /** Sends on a lane that may come up a little after the connection. */
-async function sendWhenReady(from: Running, to: Running, bytes: Uint8Array, lane: Lane): Promise<void> {
+async function sendWhenReady(
+  from: Running,
+  to: Running,
+  bytes: Uint8Array,
+  lane: Lane
+): Promise<void> {
   for (let tries = 0; !sendTo(from, to, bytes, lane); tries++) {
     expectTrue(tries < 1000, `the ${lane} lane to open`)
     await new Promise(resolve => setTimeout(resolve, 5))
@@ -112,8 +129,16 @@ const contact: Record<string, (run: Run) => Promise<void>> = {
   },
 
   'each end judges the hello of the other before anything else': async run => {
-    const [a, b] = await pair(run, { hello: new Uint8Array([0xaa]) }, { hello: new Uint8Array([0xbb, 0xbb]) })
-    expectSame(a.seen.events.map(event => event.type).slice(0, 2), ['judged', 'connected'], 'the first events')
+    const [a, b] = await pair(
+      run,
+      { hello: new Uint8Array([0xaa]) },
+      { hello: new Uint8Array([0xbb, 0xbb]) }
+    )
+    expectSame(
+      a.seen.events.map(event => event.type).slice(0, 2),
+      ['judged', 'connected'],
+      'the first events'
+    )
     expectSame(a.seen.of('judged')[0]?.hello, 'bbbb', 'the hello that a judged')
     expectSame(b.seen.of('judged')[0]?.hello, 'aa', 'the hello that b judged')
   },
@@ -129,26 +154,37 @@ const contact: Record<string, (run: Run) => Promise<void>> = {
     a.network.want([{ peer: b.network.peerId, addresses: b.network.addresses() }])
     b.network.want([{ peer: a.network.peerId, addresses: a.network.addresses() }])
     await Promise.all([a.seen.seen('connected'), b.seen.seen('connected')])
-    expectTrue(sendTo(a, b, new Uint8Array([1])) && sendTo(b, a, new Uint8Array([2])), 'both to be able to send')
+    expectTrue(
+      sendTo(a, b, new Uint8Array([1])) && sendTo(b, a, new Uint8Array([2])),
+      'both to be able to send'
+    )
     await Promise.all([a.seen.seen('frame'), b.seen.seen('frame')])
     expectSame(a.network.connections().length, 1, 'the number of connections listed')
   },
 
-  'a refusal is reported at both ends with the same code and message, and nobody is connected': async run => {
-    const message = 'partitions is 64 here and 128 there'
-    const a = await run('a', [], { admit: () => ({ admit: false, code: 'ERR_CLUSTER_CONFIG_MISMATCH', message }) })
-    const b = await run('b', [a])
-    for (const [{ seen }, by, isGuest] of [[a, 'self', true] as const, [b, 'other', false] as const]) {
-      const refused = await seen.seen('refused')
-      const told = [refused.code, refused.message, refused.by, refused.isGuest]
-      expectSame(told, ['ERR_CLUSTER_CONFIG_MISMATCH', message, by, isGuest], 'the refusal')
-    }
-    expectSame([...a.seen.of('connected'), ...b.seen.of('connected')], [], 'the peers connected')
-    expectSame(sendTo(b, a, new Uint8Array([1])), false, 'the result of a send')
-  },
+  'a refusal is reported at both ends with the same code and message, and nobody is connected':
+    async run => {
+      const message = 'partitions is 64 here and 128 there'
+      const a = await run('a', [], {
+        admit: () => ({ admit: false, code: 'ERR_CLUSTER_CONFIG_MISMATCH', message })
+      })
+      const b = await run('b', [a])
+      for (const [{ seen }, by, isGuest] of [
+        [a, 'self', true] as const,
+        [b, 'other', false] as const
+      ]) {
+        const refused = await seen.seen('refused')
+        const told = [refused.code, refused.message, refused.by, refused.isGuest]
+        expectSame(told, ['ERR_CLUSTER_CONFIG_MISMATCH', message, by, isGuest], 'the refusal')
+      }
+      expectSame([...a.seen.of('connected'), ...b.seen.of('connected')], [], 'the peers connected')
+      expectSame(sendTo(b, a, new Uint8Array([1])), false, 'the result of a send')
+    },
 
   'a dialling peer that is refused never sees the hello of the other': async run => {
-    const a = await run('a', [], { admit: () => ({ admit: false, code: 'ERR_NOT_ADMITTED', message: 'no' }) })
+    const a = await run('a', [], {
+      admit: () => ({ admit: false, code: 'ERR_NOT_ADMITTED', message: 'no' })
+    })
     const b = await run('b', [a])
     await Promise.all([a.seen.seen('refused'), b.seen.seen('refused')])
     expectSame(b.seen.of('judged'), [], 'the hellos that b saw')
@@ -186,20 +222,27 @@ const messages: Record<string, (run: Run) => Promise<void>> = {
     }
   },
 
-  'a message of the largest size arrives; a larger one is refused and leaves no trace': async run => {
-    const [a, b] = await pair(run)
-    expectTrue(sendTo(a, b, new Uint8Array(frameBytesMax).fill(7)), 'the largest message to be taken')
-    expectSame((await b.seen.seen('frame')).bytes.length, frameBytesMax, 'the size that arrived')
-    let thrown: unknown
-    try {
-      sendTo(a, b, new Uint8Array(frameBytesMax + 1))
-    } catch (error) {
-      thrown = error
-    }
-    expectTrue(isStoreError(thrown) && thrown.code === 'ERR_WIRE_FRAME_TOO_LARGE', 'a message beyond the limit to throw')
-    await sendWhenReady(a, b, new Uint8Array([5]), 'request')
-    expectSame([...(await b.seen.seen('frame', 2)).bytes], [5], 'the next message')
-  },
+  'a message of the largest size arrives; a larger one is refused and leaves no trace':
+    async run => {
+      const [a, b] = await pair(run)
+      expectTrue(
+        sendTo(a, b, new Uint8Array(frameBytesMax).fill(7)),
+        'the largest message to be taken'
+      )
+      expectSame((await b.seen.seen('frame')).bytes.length, frameBytesMax, 'the size that arrived')
+      let thrown: unknown
+      try {
+        sendTo(a, b, new Uint8Array(frameBytesMax + 1))
+      } catch (error) {
+        thrown = error
+      }
+      expectTrue(
+        isStoreError(thrown) && thrown.code === 'ERR_WIRE_FRAME_TOO_LARGE',
+        'a message beyond the limit to throw'
+      )
+      await sendWhenReady(a, b, new Uint8Array([5]), 'request')
+      expectSame([...(await b.seen.seen('frame', 2)).bytes], [5], 'the next message')
+    },
 
   'an encoder that throws leaves no trace': async run => {
     const [a, b] = await pair(run)
@@ -227,9 +270,12 @@ const messages: Record<string, (run: Run) => Promise<void>> = {
   'thousands of messages at once arrive in order': async run => {
     const [a, b] = await pair(run)
     const count = 5000
-    for (let number = 0; number < count; number++) expectTrue(sendTo(a, b, new Uint8Array([number >> 8, number & 255])), 'room')
+    for (let number = 0; number < count; number++)
+      expectTrue(sendTo(a, b, new Uint8Array([number >> 8, number & 255])), 'room')
     await b.seen.seen('frame', count)
-    const numbers = b.seen.of('frame').map(({ bytes }) => (bytes[0] as number) * 256 + (bytes[1] as number))
+    const numbers = b.seen
+      .of('frame')
+      .map(({ bytes }) => (bytes[0] as number) * 256 + (bytes[1] as number))
     expectTrue(
       numbers.every((number, index) => number === index),
       'the order in which they were sent'
@@ -246,7 +292,11 @@ const messages: Record<string, (run: Run) => Promise<void>> = {
     }
     await b.seen.seen('frame', taken)
     await sendWhenReady(a, b, new Uint8Array([1]), 'request')
-    expectSame((await b.seen.seen('frame', taken + 1)).bytes.length, 1, 'the size of the last message')
+    expectSame(
+      (await b.seen.seen('frame', taken + 1)).bytes.length,
+      1,
+      'the size of the last message'
+    )
   },
 
   'sending to a peer that is not connected answers false and does not encode': async run => {
@@ -262,8 +312,13 @@ const messages: Record<string, (run: Run) => Promise<void>> = {
 
   'a message for a distant peer dials it, and arrives': async run => {
     const b = await run('b')
-    const a = await run('a', [], { distant: peer => (peer === b.network.peerId ? b.network.addresses() : undefined) })
-    expectTrue(sendTo(a, b, new Uint8Array([7])) && sendTo(a, b, new Uint8Array([8])), 'the messages to be taken')
+    const a = await run('a', [], {
+      distant: peer => (peer === b.network.peerId ? b.network.addresses() : undefined)
+    })
+    expectTrue(
+      sendTo(a, b, new Uint8Array([7])) && sendTo(a, b, new Uint8Array([8])),
+      'the messages to be taken'
+    )
     await b.seen.seen('frame', 2)
     expectSame(
       b.seen.of('frame').map(({ bytes }) => bytes[0]),
@@ -279,17 +334,23 @@ const messages: Record<string, (run: Run) => Promise<void>> = {
     await a.seen.seen('frame')
   },
 
-  'a distant peer that cannot be dialled is reported, once for all that was for it, and may be tried again': async run => {
-    const gone = await run('gone')
-    const addresses = gone.network.addresses()
-    await gone.network.stop()
-    const a = await run('a', [], { distant: peer => (peer === gone.network.peerId ? addresses : undefined) })
-    expectTrue(sendTo(a, gone, new Uint8Array([1])) && sendTo(a, gone, new Uint8Array([2])), 'the messages to be taken')
-    expectSame((await a.seen.seen('unreachable')).peer, gone.network.peerId, 'the peer reported')
-    expectSame(a.seen.of('unreachable').length, 1, 'the number of reports')
-    expectTrue(sendTo(a, gone, new Uint8Array([3])), 'the next message to be taken')
-    await a.seen.seen('unreachable', 2)
-  },
+  'a distant peer that cannot be dialled is reported, once for all that was for it, and may be tried again':
+    async run => {
+      const gone = await run('gone')
+      const addresses = gone.network.addresses()
+      await gone.network.stop()
+      const a = await run('a', [], {
+        distant: peer => (peer === gone.network.peerId ? addresses : undefined)
+      })
+      expectTrue(
+        sendTo(a, gone, new Uint8Array([1])) && sendTo(a, gone, new Uint8Array([2])),
+        'the messages to be taken'
+      )
+      expectSame((await a.seen.seen('unreachable')).peer, gone.network.peerId, 'the peer reported')
+      expectSame(a.seen.of('unreachable').length, 1, 'the number of reports')
+      expectTrue(sendTo(a, gone, new Uint8Array([3])), 'the next message to be taken')
+      await a.seen.seen('unreachable', 2)
+    },
 
   'gossip reaches peers that are not connected to its author': async run => {
     const a = await run('a')

@@ -3,17 +3,29 @@ import type { Storage } from '../ports/storage.ts'
 
 /** A storage location, with hooks to manipulate it from outside. */
 export interface StorageUnderTest {
-  /** A closed storage at this location. Each call may return a new object; a storage without an external location returns the same one. */
+  /**
+   * A closed storage at this location. Each call may return a new object; a storage without an
+   * external location returns the same one.
+   */
   storage(): Storage
   /** Removes the place. All its storages are closed. */
   dispose(): Promise<void>
-  /** Makes the closed place look as if a later release had written it. Leave out where there is no format. */
+  /**
+   * Makes the closed place look as if a later release had written it. Leave out where there is no
+   * format.
+   */
   makeNewer?(): Promise<void>
   /** Undoes `makeNewer`. */
   makeCurrent?(): Promise<void>
-  /** Flips a bit in the stored value of `key` while the place is closed. Leave out where nothing can rot. */
+  /**
+   * Flips a bit in the stored value of `key` while the place is closed. Leave out where nothing can
+   * rot.
+   */
   damage?(key: Uint8Array): Promise<void>
-  /** Removes the location while a storage is open, like deleting the folder or clearing site data. Omit it if that cannot happen. */
+  /**
+   * Removes the location while a storage is open, like deleting the folder or clearing site data.
+   * Omit it if that cannot happen.
+   */
   vanish?(): Promise<void>
 }
 
@@ -21,4 +33,8 @@ export interface StorageUnderTest {
 export type StorageCase = (storage: Storage, place: StorageUnderTest) => Promise<void>
 
 /** Registers one case. */
-export type RegisterCase = (name: string, run: StorageCase, settings?: { readonly bytesMax?: number }) => void
+export type RegisterCase = (
+  name: string,
+  run: StorageCase,
+  settings?: { readonly bytesMax?: number }
+) => void

@@ -1,4 +1,7 @@
-/** Helpers of the storage suite: shorthands for rows, and a randomised test against a plain map as model. */
+/**
+ * Helpers of the storage suite: shorthands for rows, and a randomised test against a plain map as
+ * model.
+ */
 import { compareBytes, equalBytes, toHex } from '../core/bytes.ts'
 import type { Prng } from '../core/prng.ts'
 import type { ScanRange, Storage, StorageOperation, StorageRow } from '../ports/storage.ts'
@@ -35,13 +38,21 @@ export async function readOne(storage: Storage, key: string): Promise<string | u
 }
 
 /** Rows of a scan as `key=value`; `rows` also collects what came before an error. */
-export async function collect(storage: Storage, range: ScanRange, rows: StorageRow[] = []): Promise<string[]> {
+export async function collect(
+  storage: Storage,
+  range: ScanRange,
+  rows: StorageRow[] = []
+): Promise<string[]> {
   for await (const row of storage.scan(range)) rows.push(row)
   return rows.map(row => `${textOf(row.key)}=${textOf(row.value)}`)
 }
 
 /** Writes, deletes, scans and restarts at random, and compares with a map after every few steps. */
-export async function models(opened: Storage, place: StorageUnderTest, random: Prng): Promise<void> {
+export async function models(
+  opened: Storage,
+  place: StorageUnderTest,
+  random: Prng
+): Promise<void> {
   const model = new Map<string, { readonly key: Uint8Array; readonly value: Uint8Array }>()
   let storage = opened
   for (let step = 0; step < 120; step++) {
@@ -72,7 +83,10 @@ function randomBatch(random: Prng): readonly StorageOperation[] {
 
 /** Few and extreme bytes, so that keys collide, nest and touch the ends of ranges. */
 function randomKey(random: Prng): Uint8Array {
-  return Uint8Array.from({ length: random.below(4) }, () => [0, 1, 127, 128, 254, 255][random.below(6)] as number)
+  return Uint8Array.from(
+    { length: random.below(4) },
+    () => [0, 1, 127, 128, 254, 255][random.below(6)] as number
+  )
 }
 
 async function compareWithModel(storage: Storage, rows: StorageRow[], random: Prng): Promise<void> {
@@ -85,7 +99,9 @@ async function compareWithModel(storage: Storage, rows: StorageRow[], random: Pr
     { prefix: randomKey(random) },
     { prefix: randomKey(random).subarray(0, 1), after, limit: 1 + random.below(5) }
   ]) {
-    const expected = rows.filter(row => isInRange(row.key, range)).slice(0, 'limit' in range ? range.limit : Infinity)
+    const expected = rows
+      .filter(row => isInRange(row.key, range))
+      .slice(0, 'limit' in range ? range.limit : Infinity)
     const found: StorageRow[] = []
     for await (const row of storage.scan(range)) found.push(row)
     expectSame(
@@ -101,11 +117,17 @@ async function compareWithModel(storage: Storage, rows: StorageRow[], random: Pr
 }
 
 function isInRange(key: Uint8Array, { prefix, after }: ScanRange): boolean {
-  return equalBytes(key.subarray(0, prefix.length), prefix) && (after === undefined || compareBytes(key, after) > 0)
+  return (
+    equalBytes(key.subarray(0, prefix.length), prefix) &&
+    (after === undefined || compareBytes(key, after) > 0)
+  )
 }
 
 /** Opens a storage on `place` anew, and closes it whatever happens. */
-export async function withReopened(place: StorageUnderTest, run: (storage: Storage) => Promise<void>): Promise<void> {
+export async function withReopened(
+  place: StorageUnderTest,
+  run: (storage: Storage) => Promise<void>
+): Promise<void> {
   const storage = place.storage()
   await storage.open()
   try {

@@ -1,5 +1,6 @@
 /**
- * The suite that every storage passes. Authors of other adapters run it under their own test framework:
+ * The suite that every storage passes. Authors of other adapters run it under their own test
+ * framework:
  *
  * ```ts
  * import { storageConformance } from 'dynamesh/conformance'
@@ -14,8 +15,8 @@
  * })
  * ```
  *
- * It checks what the port promises to the code above it. It cannot pull the plug: that a resolved write survives a killed process or
- * a power cut is for the adapter's own tests.
+ * It checks what the port promises to the code above it. It cannot pull the plug: that a resolved
+ * write survives a killed process or a power cut is for the adapter's own tests.
  */
 import type { RegisterCase, StorageUnderTest } from './storage-case.ts'
 import { accounting, damageAndFormats, disappearance, lifecycle } from './storage-lifecycle.ts'

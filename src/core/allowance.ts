@@ -1,14 +1,19 @@
 /**
- * What may be used in a second, with a burst of two seconds' worth (a leaky bucket). One use may overdraw it, so nothing is too large.
+ * What may be used in a second, with a burst of two seconds' worth (a leaky bucket). One use may
+ * overdraw it, so nothing is too large.
  *
- * Once it is spent, it stays so until a second's worth is free. A read is several messages, and single ones let through would be wasted.
+ * Once it is spent, it stays so until a second's worth is free. A read is several messages, and
+ * single ones let through would be wasted.
  */
 export class Allowance {
   #used = 0
   #atMs = 0
   #isSpent = false
 
-  /** The time until something may be used; 0 for now. The rate is an argument, because a new ticket may change it. */
+  /**
+   * The time until something may be used; 0 for now. The rate is an argument, because a new ticket
+   * may change it.
+   */
   waitMs(nowMs: number, perSecond: number): number {
     this.#used = Math.max(this.#used - ((nowMs - this.#atMs) * perSecond) / 1000, 0)
     this.#atMs = nowMs

@@ -1,12 +1,20 @@
 /**
  * Byte strings: comparison, joining and the two text forms (hexadecimal, base64url).
  *
- * `core` is compiled without DOM or Node.js types, so `TextEncoder`, `Buffer` and `atob` do not exist here.
+ * `core` is compiled without DOM or Node.js types, so `TextEncoder`, `Buffer` and `atob` do not
+ * exist here.
  */
 
-const HEX_CHARACTERS: readonly number[] = Array.from('0123456789abcdef', digit => digit.charCodeAt(0))
-/** Reused lists of character codes, by length. One call makes a flat string of one; a map would have to flatten a concatenated string. */
-const codeLists: readonly number[][] = Array.from({ length: 97 }, (_, length) => Array.from({ length }, () => 0))
+const HEX_CHARACTERS: readonly number[] = Array.from('0123456789abcdef', digit =>
+  digit.charCodeAt(0)
+)
+/**
+ * Reused lists of character codes, by length. One call makes a flat string of one; a map would have
+ * to flatten a concatenated string.
+ */
+const codeLists: readonly number[][] = Array.from({ length: 97 }, (_, length) =>
+  Array.from({ length }, () => 0)
+)
 /** Number of call arguments that every engine accepts. */
 const charactersAtOnceMax = 4096
 export const BASE64URL = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
@@ -47,7 +55,8 @@ export function toHex(bytes: Uint8Array): string {
 /** Lower-case hexadecimal text of the bytes from `start` to `end`. */
 export function partAsHex(bytes: Uint8Array, start: number, end: number): string {
   const codes = codeLists[2 * (end - start)]
-  if (codes === undefined) return partAsHex(bytes, start, (start + end) >> 1) + partAsHex(bytes, (start + end) >> 1, end)
+  if (codes === undefined)
+    return partAsHex(bytes, start, (start + end) >> 1) + partAsHex(bytes, (start + end) >> 1, end)
   for (let index = start, at = 0; index < end; index++) {
     codes[at++] = digit((bytes[index] as number) >> 4)
     codes[at++] = digit(bytes[index] as number)
@@ -71,7 +80,8 @@ function digit(byte: number): number {
 export function fromHex(text: string): Uint8Array | undefined {
   if (text.length % 2 !== 0 || !/^[0-9a-f]*$/i.test(text)) return undefined
   const bytes = new Uint8Array(text.length / 2)
-  for (let index = 0; index < bytes.length; index++) bytes[index] = Number.parseInt(text.slice(index * 2, index * 2 + 2), 16)
+  for (let index = 0; index < bytes.length; index++)
+    bytes[index] = Number.parseInt(text.slice(index * 2, index * 2 + 2), 16)
   return bytes
 }
 
@@ -79,9 +89,11 @@ export function fromHex(text: string): Uint8Array | undefined {
 export function toBase64Url(bytes: Uint8Array): string {
   let text = ''
   for (let index = 0; index < bytes.length; index += 3) {
-    const group = ((bytes[index] as number) << 16) | ((bytes[index + 1] ?? 0) << 8) | (bytes[index + 2] ?? 0)
+    const group =
+      ((bytes[index] as number) << 16) | ((bytes[index + 1] ?? 0) << 8) | (bytes[index + 2] ?? 0)
     const characters = Math.min(bytes.length - index, 3) + 1
-    for (let position = 0; position < characters; position++) text += BASE64URL[(group >> (18 - 6 * position)) & 63]
+    for (let position = 0; position < characters; position++)
+      text += BASE64URL[(group >> (18 - 6 * position)) & 63]
   }
   return text
 }
@@ -93,6 +105,9 @@ export function toMapKey(bytes: Uint8Array): string {
     for (let index = 0; index < codes.length; index++) codes[index] = bytes[index] as number
     return String.fromCharCode.apply(undefined, codes)
   }
-  if (bytes.length <= charactersAtOnceMax) return String.fromCharCode.apply(undefined, bytes as unknown as number[])
-  return toMapKey(bytes.subarray(0, bytes.length >> 1)) + toMapKey(bytes.subarray(bytes.length >> 1))
+  if (bytes.length <= charactersAtOnceMax)
+    return String.fromCharCode.apply(undefined, bytes as unknown as number[])
+  return (
+    toMapKey(bytes.subarray(0, bytes.length >> 1)) + toMapKey(bytes.subarray(bytes.length >> 1))
+  )
 }

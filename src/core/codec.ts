@@ -1,10 +1,11 @@
 /**
- * The binary form of everything that leaves a process: protobuf's wire format, written into one growing buffer and
- * read back strictly.
+ * The binary form of everything that leaves a process: protobuf's wire format, written into one
+ * growing buffer and read back strictly.
  *
- * Strict means canonical: a value has exactly one encoding, so equal records are equal bytes on every peer. Fields come in
- * ascending order of number, varints in their shortest form, default values are left out, unknown fields are refused.
- * `wire.proto` in `protocol/` describes the messages for implementers in other languages.
+ * Strict means canonical: a value has exactly one encoding, so equal records are equal bytes on
+ * every peer. Fields come in ascending order of number, varints in their shortest form, default
+ * values are left out, unknown fields are refused. `wire.proto` in `protocol/` describes the
+ * messages for implementers in other languages.
  */
 import { partAsHex, toMapKey } from './bytes.ts'
 import { StoreError } from './errors.ts'
@@ -18,7 +19,10 @@ const SMALLEST_BUFFER_BYTES = 1024
 const HEX_DIGITS = new Uint8Array(0x80)
 for (let digit = 0; digit < 16; digit++) HEX_DIGITS[digit.toString(16).charCodeAt(0)] = digit
 
-/** Appends protobuf fields to one reusable buffer. Nested messages are written in place, without a buffer of their own. */
+/**
+ * Appends protobuf fields to one reusable buffer. Nested messages are written in place, without a
+ * buffer of their own.
+ */
 export class Writer {
   #buffer: Uint8Array
   #length = 0
@@ -47,7 +51,10 @@ export class Writer {
     return this.#buffer.slice(0, this.#length)
   }
 
-  /** Hands the written bytes over without a copy and starts again with a fresh buffer of `capacity` bytes. */
+  /**
+   * Hands the written bytes over without a copy and starts again with a fresh buffer of `capacity`
+   * bytes.
+   */
   take(capacity: number = SMALLEST_BUFFER_BYTES): Uint8Array {
     const taken = this.view()
     this.#buffer = new Uint8Array(capacity)
@@ -71,7 +78,10 @@ export class Writer {
     this.#buffer[this.#length++] = rest
   }
 
-  /** Appends a 32-bit big-endian integer, without a tag: the length prefix of a frame. Returns its offset for {@link patchUint32}. */
+  /**
+   * Appends a 32-bit big-endian integer, without a tag: the length prefix of a frame. Returns its
+   * offset for {@link patchUint32}.
+   */
   uint32(value: number): number {
     this.#reserve(4)
     const offset = this.#length
@@ -115,7 +125,10 @@ export class Writer {
     this.raw(value)
   }
 
-  /** Field of a text in UTF-8; an empty one is left out unless `always`. The text must be well formed. */
+  /**
+   * Field of a text in UTF-8; an empty one is left out unless `always`. The text must be well
+   * formed.
+   */
   string(field: number, value: string, always = false): void {
     if (value.length === 0 && !always) return
     const start = this.begin(field)
@@ -123,7 +136,10 @@ export class Writer {
     this.end(start)
   }
 
-  /** Field of byte string given as hexadecimal text: identifiers are text in memory and bytes on the wire. */
+  /**
+   * Field of byte string given as hexadecimal text: identifiers are text in memory and bytes on the
+   * wire.
+   */
   hex(field: number, value: string): void {
     this.varint(field * 8 + WireType.bytes)
     this.varint(value.length / 2)
@@ -136,7 +152,9 @@ export class Writer {
     const buffer = this.#buffer
     let at = this.#length
     for (let index = 0; index < value.length; index += 2)
-      buffer[at++] = ((HEX_DIGITS[value.charCodeAt(index)] as number) << 4) | (HEX_DIGITS[value.charCodeAt(index + 1)] as number)
+      buffer[at++] =
+        ((HEX_DIGITS[value.charCodeAt(index)] as number) << 4) |
+        (HEX_DIGITS[value.charCodeAt(index + 1)] as number)
     this.#length = at
   }
 
@@ -147,7 +165,10 @@ export class Writer {
     this.end(start)
   }
 
-  /** Begins the field of a nested message, and returns what {@link end} needs. With a good guess of its size, the body is never moved. */
+  /**
+   * Begins the field of a nested message, and returns what {@link end} needs. With a good guess of
+   * its size, the body is never moved.
+   */
   begin(field: number, guessedBytes = 0): number {
     this.varint(field * 8 + WireType.bytes)
     const start = this.#length
@@ -182,7 +203,8 @@ export class Writer {
 
   #continued(lead: number, point: number, followers: number): void {
     this.#buffer[this.#length++] = lead
-    for (let left = followers - 1; left >= 0; left--) this.#buffer[this.#length++] = 0x80 | ((point >> (6 * left)) & 0x3f)
+    for (let left = followers - 1; left >= 0; left--)
+      this.#buffer[this.#length++] = 0x80 | ((point >> (6 * left)) & 0x3f)
   }
 
   #reserve(bytes: number): void {
@@ -222,8 +244,10 @@ export class Reader {
       const byte = this.#bytes[this.#offset++] as number
       value += (byte & 0x7f) * scale
       if (byte < 0x80) {
-        if (byte === 0 && length > 1) throw malformed('ERR_WIRE_BAD_VARINT', 'a varint is not in its shortest form')
-        if (value > Number.MAX_SAFE_INTEGER) throw malformed('ERR_WIRE_BAD_VARINT', 'a varint exceeds 53 bits')
+        if (byte === 0 && length > 1)
+          throw malformed('ERR_WIRE_BAD_VARINT', 'a varint is not in its shortest form')
+        if (value > Number.MAX_SAFE_INTEGER)
+          throw malformed('ERR_WIRE_BAD_VARINT', 'a varint exceeds 53 bits')
         return value
       }
       scale *= 0x80
@@ -232,24 +256,31 @@ export class Reader {
   }
 
   /**
-   * Number of the next field, or 0 at the end. Fields must ascend; a number in `repeated` may come again right after itself.
+   * Number of the next field, or 0 at the end. Fields must ascend; a number in `repeated` may come
+   * again right after itself.
    */
   field(repeated?: readonly number[]): number {
     if (this.#offset === this.#end) return 0
     const tag = this.varint()
     const field = Math.floor(tag / 8)
     this.#wireType = tag % 8
-    const inOrder = field > this.#lastField || (field === this.#lastField && repeated?.includes(field) === true)
-    if (field === 0 || !inOrder) throw malformed('ERR_WIRE_MALFORMED', `field ${field} is out of order`)
+    const inOrder =
+      field > this.#lastField || (field === this.#lastField && repeated?.includes(field) === true)
+    if (field === 0 || !inOrder)
+      throw malformed('ERR_WIRE_MALFORMED', `field ${field} is out of order`)
     this.#lastField = field
     return field
   }
 
-  /** Value of an unsigned integer field; `max` bounds it. Zero is malformed: it is the default and is left out. */
+  /**
+   * Value of an unsigned integer field; `max` bounds it. Zero is malformed: it is the default and
+   * is left out.
+   */
   uint(max: number = Number.MAX_SAFE_INTEGER): number {
     this.#expect(WireType.varint)
     const value = this.varint()
-    if (value === 0 || value > max) throw malformed('ERR_WIRE_MALFORMED', `an integer is not within 1..${max}`)
+    if (value === 0 || value > max)
+      throw malformed('ERR_WIRE_MALFORMED', `an integer is not within 1..${max}`)
     return value
   }
 
@@ -275,7 +306,11 @@ export class Reader {
   hex(length: number): string {
     const start = this.#skipBody(length)
     const end = this.#offset
-    if (end - start !== length) throw malformed('ERR_WIRE_MALFORMED', `an identifier has ${end - start} bytes instead of ${length}`)
+    if (end - start !== length)
+      throw malformed(
+        'ERR_WIRE_MALFORMED',
+        `an identifier has ${end - start} bytes instead of ${length}`
+      )
     return partAsHex(this.#bytes, start, end)
   }
 
@@ -291,26 +326,36 @@ export class Reader {
 
   /** Throws unless every byte was read. */
   finish(): void {
-    if (this.#offset !== this.#end) throw malformed('ERR_WIRE_TRAILING_BYTES', `${this.remaining} bytes follow the message`)
+    if (this.#offset !== this.#end)
+      throw malformed('ERR_WIRE_TRAILING_BYTES', `${this.remaining} bytes follow the message`)
   }
 
   /** Returns where the body begins. */
   #skipBody(bytesMax: number): number {
     this.#expect(WireType.bytes)
     const length = this.varint()
-    if (length > bytesMax) throw malformed('ERR_WIRE_MALFORMED', `a field of ${length} bytes exceeds ${bytesMax}`)
-    if (length > this.remaining) throw malformed('ERR_WIRE_MALFORMED', 'a field is longer than its message')
+    if (length > bytesMax)
+      throw malformed('ERR_WIRE_MALFORMED', `a field of ${length} bytes exceeds ${bytesMax}`)
+    if (length > this.remaining)
+      throw malformed('ERR_WIRE_MALFORMED', 'a field is longer than its message')
     const start = this.#offset
     this.#offset += length
     return start
   }
 
   #expect(wireType: number): void {
-    if (this.#wireType !== wireType) throw malformed('ERR_WIRE_MALFORMED', `field ${this.#lastField} has wire type ${this.#wireType}`)
+    if (this.#wireType !== wireType)
+      throw malformed(
+        'ERR_WIRE_MALFORMED',
+        `field ${this.#lastField} has wire type ${this.#wireType}`
+      )
   }
 }
 
-/** Text of UTF-8 bytes, or `undefined` when they are not well formed (overlong forms and surrogates included). */
+/**
+ * Text of UTF-8 bytes, or `undefined` when they are not well formed (overlong forms and surrogates
+ * included).
+ */
 export function decodeUtf8(bytes: Uint8Array): string | undefined {
   let ascii = 0
   while (ascii < bytes.length && (bytes[ascii] as number) < 0x80) ascii++
@@ -329,7 +374,14 @@ function decodeBeyondAscii(bytes: Uint8Array): string | undefined {
       points.push(lead)
       continue
     }
-    const followers = lead >= 0xc2 && lead < 0xe0 ? 1 : lead >= 0xe0 && lead < 0xf0 ? 2 : lead >= 0xf0 && lead < 0xf5 ? 3 : 0
+    const followers =
+      lead >= 0xc2 && lead < 0xe0
+        ? 1
+        : lead >= 0xe0 && lead < 0xf0
+          ? 2
+          : lead >= 0xf0 && lead < 0xf5
+            ? 3
+            : 0
     if (followers === 0 || index + followers > bytes.length) return undefined
     let point = lead & (0x3f >> followers)
     for (let left = followers; left > 0; left--) {
@@ -338,7 +390,8 @@ function decodeBeyondAscii(bytes: Uint8Array): string | undefined {
       point = (point << 6) | (byte & 0x3f)
     }
     const smallest = followers === 1 ? 0x80 : followers === 2 ? 0x800 : 0x10000
-    if (point < smallest || point > 0x10ffff || (point >= 0xd800 && point < 0xe000)) return undefined
+    if (point < smallest || point > 0x10ffff || (point >= 0xd800 && point < 0xe000))
+      return undefined
     points.push(point)
   }
   return text + String.fromCodePoint(...points)
@@ -372,6 +425,9 @@ function varintBytes(value: number): number {
   return bytes
 }
 
-function malformed(code: 'ERR_WIRE_BAD_VARINT' | 'ERR_WIRE_MALFORMED' | 'ERR_WIRE_TRAILING_BYTES', what: string): StoreError {
+function malformed(
+  code: 'ERR_WIRE_BAD_VARINT' | 'ERR_WIRE_MALFORMED' | 'ERR_WIRE_TRAILING_BYTES',
+  what: string
+): StoreError {
   return new StoreError(code, `The bytes are not a valid message: ${what}.`)
 }

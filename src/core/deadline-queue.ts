@@ -1,8 +1,9 @@
 /**
  * The next moment at which something is due: a binary heap of (time, item).
  *
- * Entries are not removed when their item is done; the caller checks whether a due item still matters. Most entries outlive their work by
- * seconds, so times and items are kept in two plain arrays: items that are numbers then cost no object of their own.
+ * Entries are not removed when their item is done; the caller checks whether a due item still
+ * matters. Most entries outlive their work by seconds, so times and items are kept in two plain
+ * arrays: items that are numbers then cost no object of their own.
  */
 
 export class DeadlineQueue<Item> {
@@ -49,7 +50,8 @@ export class DeadlineQueue<Item> {
     const times = this.#times
     let index = 0
     for (let child = 1; child < times.length; child = index * 2 + 1) {
-      if (child + 1 < times.length && (times[child + 1] as number) < (times[child] as number)) child++
+      if (child + 1 < times.length && (times[child + 1] as number) < (times[child] as number))
+        child++
       if (atMs <= (times[child] as number)) break
       this.#move(child, index)
       index = child

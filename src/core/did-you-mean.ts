@@ -1,6 +1,8 @@
 /** Suggests the name that was probably meant, by edit distance; nothing when no name is close. */
 
-/** The name among `names` nearest to `typed`, or `undefined` when none is near enough to be a typo. */
+/**
+ * The name among `names` nearest to `typed`, or `undefined` when none is near enough to be a typo.
+ */
 export function didYouMean(typed: string, names: readonly string[]): string | undefined {
   const lower = typed.toLowerCase().slice(0, 64)
   const prefixed = names.filter(name => lower.length > 1 && name.toLowerCase().startsWith(lower))
@@ -30,7 +32,8 @@ function editDistance(a: string, b: string): number {
     for (let column = 1; column <= b.length; column++) {
       const replaced = (previous[column - 1] ?? 0) + (a[row - 1] === b[column - 1] ? 0 : 1)
       let distance = Math.min(replaced, (previous[column] ?? 0) + 1, (current[column - 1] ?? 0) + 1)
-      const isSwap = row > 1 && column > 1 && a[row - 1] === b[column - 2] && a[row - 2] === b[column - 1]
+      const isSwap =
+        row > 1 && column > 1 && a[row - 1] === b[column - 2] && a[row - 2] === b[column - 1]
       if (isSwap) distance = Math.min(distance, (beforePrevious[column - 2] ?? 0) + 1)
       current.push(distance)
     }

@@ -1,8 +1,10 @@
 /**
- * The edits of a Yjs document are the items of a list, its *log*. This file names that list after the document's key.
+ * The edits of a Yjs document are the items of a list, its *log*. This file names that list after
+ * the document's key.
  *
- * The name is the key's path and a colon, followed by a mark. So every grant that covers the key covers the log too. The keys `'a/b'` and
- * `['a', 'b']` have the same path, so the mark of a two-part key ends with the length of its first part: `a/b:@yjs` and `a/b:@yjs.1`.
+ * The name is the key's path and a colon, followed by a mark. So every grant that covers the key
+ * covers the log too. The keys `'a/b'` and `['a', 'b']` have the same path, so the mark of a
+ * two-part key ends with the length of its first part: `a/b:@yjs` and `a/b:@yjs.1`.
  */
 import { concatBytes, toHex, toMapKey } from './bytes.ts'
 import { encodeUtf8 } from './codec.ts'
@@ -10,29 +12,44 @@ import { sha256 } from './hash.ts'
 import { itemKey, partsOf } from './ring/two-part-key.ts'
 
 const mark = ':@yjs'
-/** A longer path would leave no room for the names of the items. It is cut, and a hash of the key stands for the rest. */
+/**
+ * A longer path would leave no room for the names of the items. It is cut, and a hash of the key
+ * stands for the rest.
+ */
 const pathBytesMax = 920
 
 /** The name of the list that has the edits of the document at `key`. */
 export function logOf(key: Uint8Array): Uint8Array {
   const parts = partsOf(key)
   const path = parts === undefined ? key : concatBytes(parts[0], encodeUtf8('/'), parts[1])
-  const ending = path.length > pathBytesMax ? `#${toHex(sha256(key)).slice(0, 32)}` : parts === undefined ? '' : `.${parts[0].length}`
+  const ending =
+    path.length > pathBytesMax
+      ? `#${toHex(sha256(key)).slice(0, 32)}`
+      : parts === undefined
+        ? ''
+        : `.${parts[0].length}`
   return concatBytes(path.subarray(0, pathBytesMax), encodeUtf8(mark + ending))
 }
 
-/** The key of the document whose log has this item. It is `undefined` for any other key, and if the path was cut. */
+/**
+ * The key of the document whose log has this item. It is `undefined` for any other key, and if the
+ * path was cut.
+ */
 export function documentOf(key: Uint8Array): Uint8Array | undefined {
   const list = partsOf(key)?.[0]
   // Every write of a device asks, and few lists have this character.
   const found = list?.includes(0x40) !== true ? null : /:@yjs(?:\.(\d+))?$/.exec(toMapKey(list))
   if (list === undefined || found === null) return undefined
   const [path, length] = [list.subarray(0, found.index), Number(found[1])]
-  return found[1] === undefined ? path : itemKey(path.subarray(0, length), path.subarray(length + 1))
+  return found[1] === undefined
+    ? path
+    : itemKey(path.subarray(0, length), path.subarray(length + 1))
 }
 
 /** The same for a key that is given by {@link toMapKey}. */
 export function documentNamed(name: string): string | undefined {
-  const document = name.includes(mark) ? documentOf(Uint8Array.from(name, character => character.charCodeAt(0))) : undefined
+  const document = name.includes(mark)
+    ? documentOf(Uint8Array.from(name, character => character.charCodeAt(0)))
+    : undefined
   return document && toMapKey(document)
 }

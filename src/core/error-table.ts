@@ -1,6 +1,6 @@
 /**
- * Every error code with its class, its meaning and its remedy. This file has only a type, so its texts add nothing to a bundle.
- * `npm run tables` copies them into `docs/reference/errors.md`.
+ * Every error code with its class, its meaning and its remedy. This file has only a type, so its
+ * texts add nothing to a bundle. `npm run tables` copies them into `docs/reference/errors.md`.
  */
 
 /** Which class each code belongs to. */
@@ -11,7 +11,8 @@ export interface ErrorTable {
    */
   ERR_KEY_EMPTY: 'InvalidArgumentError'
   /**
-   * A key is not a string, a `Uint8Array` or a pair `[list, item]`. Or the id of an entry, or the name of a room, is not a string.
+   * A key is not a string, a `Uint8Array` or a pair `[list, item]`. Or the id of an entry, or the
+   * name of a room, is not a string.
    * @remedy Convert it first, as with `String(id)`.
    */
   ERR_KEY_TYPE: 'InvalidArgumentError'
@@ -26,7 +27,8 @@ export interface ErrorTable {
    */
   ERR_KEY_TOO_LARGE: 'LimitError'
   /**
-   * A value is not a well-formed string or a `Uint8Array`. In a collection, it does not fit the data type or the schema.
+   * A value is not a well-formed string or a `Uint8Array`. In a collection, it does not fit the
+   * data type or the schema.
    * @remedy Correct the value. To store objects, use a collection.
    */
   ERR_VALUE_TYPE: 'InvalidArgumentError'
@@ -46,14 +48,15 @@ export interface ErrorTable {
    */
   ERR_VALUE_TOO_DEEP: 'LimitError'
   /**
-   * A stored value cannot be read as the collection's type, or is no Yjs update. Something else wrote the key, the value does not fit the
-   * schema, or your codec, merge or upgrade threw.
+   * A stored value cannot be read as the collection's type, or is no Yjs update. Something else
+   * wrote the key, the value does not fit the schema, or your codec, merge or upgrade threw.
    * @remedy Look at `cause`. Read the key as bytes with `peer.get`, and then replace or delete it.
    */
   ERR_VALUE_MALFORMED: 'CorruptionError'
   /**
    * None of the collection's keys opens a value, or the value was altered or is not encrypted.
-   * @remedy Add the missing key to the list. To give the entry up, call `peer.delete` with `force: true`.
+   * @remedy Add the missing key to the list. To give the entry up, call `peer.delete` with
+   * `force: true`.
    */
   ERR_DECRYPTION: 'CorruptionError'
   /**
@@ -72,20 +75,24 @@ export interface ErrorTable {
    */
   ERR_TIMEOUT_RANGE: 'InvalidArgumentError'
   /**
-   * The peers that would store a new key hold as many keys as they may. Existing keys can still be written. One client is refused a little
-   * before the limit, so that it cannot take all the room. Where a tab that is a member still has room, it takes the key, and the result
-   * says `durable: false`.
-   * @remedy Raise `keysMax`, or add a server. A deleted key keeps its place until `tombstoneGraceMs` has passed. Then retry what
-   * `peer.refused()` has kept.
+   * The peers that would store a new key hold as many keys as they may. Existing keys can still be
+   * written. One client is refused a little before the limit, so that it cannot take all the room.
+   * Where a tab that is a member still has room, it takes the key, and the result says
+   * `durable: false`.
+   * @remedy Raise `keysMax`, or add a server. A deleted key keeps its place until
+   * `tombstoneGraceMs` has passed. Then retry what `peer.refused()` has kept.
    */
   ERR_MAX_KEYS: 'LimitError'
   /**
-   * The list has as many items as the grant of this client allows (`itemsMax`). Its items can still be changed and deleted.
-   * @remedy Delete an item, or issue a ticket with a larger `itemsMax`. Then retry what `peer.refused()` has kept.
+   * The list has as many items as the grant of this client allows (`itemsMax`). Its items can still
+   * be changed and deleted.
+   * @remedy Delete an item, or issue a ticket with a larger `itemsMax`. Then retry what
+   * `peer.refused()` has kept.
    */
   ERR_LIST_FULL: 'LimitError'
   /**
-   * The key has as many concurrent values, or bytes of them, as it may. This usually comes from writes without a context.
+   * The key has as many concurrent values, or bytes of them, as it may. This usually comes from
+   * writes without a context.
    * @remedy Merge `details.values`, and write the result with `details.context`.
    */
   ERR_TOO_MANY_SIBLINGS: 'LimitError'
@@ -95,7 +102,8 @@ export interface ErrorTable {
    */
   ERR_CONTEXT_MALFORMED: 'ContextError'
   /**
-   * The context belongs to another key or another cluster, or has a format that this version does not read.
+   * The context belongs to another key or another cluster, or has a format that this version does
+   * not read.
    * @remedy Read this key, and use the context of that read.
    */
   ERR_CONTEXT_FOREIGN: 'ContextError'
@@ -110,35 +118,44 @@ export interface ErrorTable {
    */
   ERR_CONTEXT_REQUIRED: 'ContextError'
   /**
-   * Fewer than W peers stored the write in time. If `outcome` is `indeterminate`, the write may still become visible.
-   * @remedy Try again with `details.requestId`, or with a smaller `w`. `members()` shows who is away.
+   * Fewer than W peers stored the write in time. If `outcome` is `indeterminate`, the write may
+   * still become visible.
+   * @remedy Try again with `details.requestId`, or with a smaller `w`. `members()` shows who is
+   * away.
    */
   ERR_WRITE_QUORUM: 'QuorumError'
   /**
-   * Fewer owners replied in time than the `r` that the call named, or not all values of a large key arrived in time.
-   * @remedy Try again, with a smaller `r` or a longer `timeoutMs`. After a `get`, `details.values` has what came.
+   * Fewer owners replied in time than the `r` that the call named, or not all values of a large key
+   * arrived in time.
+   * @remedy Try again, with a smaller `r` or a longer `timeoutMs`. After a `get`, `details.values`
+   * has what came.
    */
   ERR_READ_QUORUM: 'QuorumError'
   /**
-   * The owners of the key or list cannot be reached, and this device keeps no copy of it. So nobody here can tell whether it has a value.
-   * @remedy Show that it is loading, and try again, or `watch` it. To write meanwhile, use a `put` without a context.
+   * The owners of the key or list cannot be reached, and this device keeps no copy of it. So nobody
+   * here can tell whether it has a value.
+   * @remedy Show that it is loading, and try again, or `watch` it. To write meanwhile, use a `put`
+   * without a context.
    */
   ERR_NOT_KNOWN_YET: 'QuorumError'
   /**
-   * On the command line, the key has several concurrent values, so nothing was written. In a program, an update was made on top of
-   * an earlier edit that failed at the same moment.
-   * @remedy Look at the values with `dynamesh get`, and then repeat the command with `--resolve`. Repeat the update.
+   * On the command line, the key has several concurrent values, so nothing was written. In a
+   * program, an update was made on top of an earlier edit that failed at the same moment.
+   * @remedy Look at the values with `dynamesh get`, and then repeat the command with `--resolve`.
+   * Repeat the update.
    */
   ERR_CONFLICT: 'QuorumError'
   /**
-   * The call was given up. Its `signal` aborted, a command was interrupted, or the leading tab went away and the call could not be
-   * repeated.
-   * @remedy Look at `outcome`, and call again if you still want to. An `indeterminate` write may still become visible.
+   * The call was given up. Its `signal` aborted, a command was interrupted, or the leading tab went
+   * away and the call could not be repeated.
+   * @remedy Look at `outcome`, and call again if you still want to. An `indeterminate` write may
+   * still become visible.
    */
   ERR_ABORTED: 'AbortError'
   /**
    * This peer, its storage or the owners have more work than they take.
-   * @remedy Wait a few seconds, and try again with fewer calls in flight. If it lasts, add a server.
+   * @remedy Wait a few seconds, and try again with fewer calls in flight. If it lasts, add a
+   * server.
    */
   ERR_OVERLOADED: 'LimitError'
   /**
@@ -147,19 +164,22 @@ export interface ErrorTable {
    */
   ERR_CLOSED: 'ClosedError'
   /**
-   * No reachable peer has room for the write, or a storage has no room for its migration: `storageBytesMax`, the disk or the browser's
-   * quota is used up.
+   * No reachable peer has room for the write, or a storage has no room for its migration:
+   * `storageBytesMax`, the disk or the browser's quota is used up.
    * @remedy Delete something, free some space, or raise `storageBytesMax`.
    */
   ERR_QUOTA: 'QuotaError'
   /**
-   * The reachable peers hold as many writes as they may for owners that are away, or the outbox of this device is full.
-   * @remedy Bring those owners back, or evict them. On a device, let it go online, and retry or discard what `refused()` lists.
+   * The reachable peers hold as many writes as they may for owners that are away, or the outbox of
+   * this device is full.
+   * @remedy Bring those owners back, or evict them. On a device, let it go online, and retry or
+   * discard what `refused()` lists.
    */
   ERR_HINTS_FULL: 'LimitError'
   /**
    * Reading or writing a storage or a file failed.
-   * @remedy Check the disk and the rights to the file that the message names. In a browser, reload the page.
+   * @remedy Check the disk and the rights to the file that the message names. In a browser, reload
+   * the page.
    */
   ERR_IO: 'StorageError'
   /**
@@ -173,12 +193,14 @@ export interface ErrorTable {
    */
   ERR_STORE_LOCKED: 'StorageError'
   /**
-   * The storage has a format that this version does not read, or another tab runs a newer version. Nothing was changed.
+   * The storage has a format that this version does not read, or another tab runs a newer version.
+   * Nothing was changed.
    * @remedy Install the version that the message names. In a browser, reload the page.
    */
   ERR_STORE_VERSION: 'StorageError'
   /**
-   * The storage or the backup belongs to another cluster, or another tab uses the storage with other options.
+   * The storage or the backup belongs to another cluster, or another tab uses the storage with
+   * other options.
    * @remedy Use the options that it was made with, or choose another storage.
    */
   ERR_STORE_CLUSTER: 'StorageError'
@@ -188,30 +210,34 @@ export interface ErrorTable {
    */
   ERR_STORE_EVICTED: 'StorageError'
   /**
-   * This is an `error` event. The storage is older than what others know of this peer, so it was restored or copied. The peer goes on
-   * under a new replica id.
-   * @remedy Make sure that no second copy of the folder runs. The other owners bring this one up to date.
+   * This is an `error` event. The storage is older than what others know of this peer, so it was
+   * restored or copied. The peer goes on under a new replica id.
+   * @remedy Make sure that no second copy of the folder runs. The other owners bring this one up to
+   * date.
    */
   ERR_STORE_ROLLED_BACK: 'CorruptionError'
   /**
    * A stored row, or a file of the data folder, is damaged or missing.
-   * @remedy The other owners replace a damaged row. For a folder that does not open, run `dynamesh salvage`.
+   * @remedy The other owners replace a damaged row. For a folder that does not open, run
+   * `dynamesh salvage`.
    */
   ERR_RECORD_CORRUPT: 'CorruptionError'
   /**
-   * The backup is damaged, cut short, or no backup at all. `import` has merged the blocks before the damage.
+   * The backup is damaged, cut short, or no backup at all. `import` has merged the blocks before
+   * the damage.
    * @remedy Use another copy.
    */
   ERR_BACKUP_CORRUPT: 'CorruptionError'
   /**
    * The backup is so old that values which were deleted since could come back.
-   * @remedy Pass `stale: 'restore'` to accept that, or `stale: 'skip'` to take only its unsent writes.
+   * @remedy Pass `stale: 'restore'` to accept that, or `stale: 'skip'` to take only its unsent
+   * writes.
    */
   ERR_BACKUP_STALE: 'InvalidArgumentError'
   /**
    * `forget` found writes that may exist only on this device. Nothing was deleted.
-   * @remedy Try again when a server can be reached, and retry or discard what `refused()` lists. Or pass `force: true` to give these writes
-   * up.
+   * @remedy Try again when a server can be reached, and retry or discard what `refused()` lists. Or
+   * pass `force: true` to give these writes up.
    */
   ERR_UNSENT_WRITES: 'QuorumError'
   /**
@@ -220,7 +246,8 @@ export interface ErrorTable {
    */
   ERR_IDB_UNAVAILABLE: 'StorageError'
   /**
-   * The browser closed the database or did not open it in time, or a part of the database is damaged.
+   * The browser closed the database or did not open it in time, or a part of the database is
+   * damaged.
    * @remedy Close the other tabs of the site, and reload the page.
    */
   ERR_IDB_CONNECTION_LOST: 'StorageError'
@@ -236,7 +263,8 @@ export interface ErrorTable {
   ERR_WIRE_BAD_VARINT: 'ProtocolError'
   /**
    * The other end of a connection was silent for too long, so the connection was closed.
-   * @remedy The peer dials again by itself. If it repeats, check the network and the load of the other peer.
+   * @remedy The peer dials again by itself. If it repeats, check the network and the load of the
+   * other peer.
    */
   ERR_WIRE_IDLE: 'ProtocolError'
   /**
@@ -245,14 +273,15 @@ export interface ErrorTable {
    */
   ERR_WIRE_TRAILING_BYTES: 'ProtocolError'
   /**
-   * The other peer shares no wire version with this one, for example because it runs ab2b810. Or it does not know a message or a
-   * command.
+   * The other peer shares no wire version with this one, for example because it runs ab2b810. Or it
+   * does not know a message or a command.
    * @remedy Upgrade the older of the two. Both keep their data.
    */
   ERR_WIRE_UNSUPPORTED: 'ProtocolError'
   /**
    * A message cannot be read, or is not authentic.
-   * @remedy Check that the address leads to a peer, and that the command line has the version of the running peer.
+   * @remedy Check that the address leads to a peer, and that the command line has the version of
+   * the running peer.
    */
   ERR_WIRE_MALFORMED: 'ProtocolError'
   /**
@@ -262,11 +291,13 @@ export interface ErrorTable {
   ERR_WIRE_UNEXPECTED: 'ProtocolError'
   /**
    * This code is never thrown. It exists for programs that name it.
-   * @remedy An invalid reply in a comparison is reported by the event `peer:misconduct`: listen to that.
+   * @remedy An invalid reply in a comparison is reported by the event `peer:misconduct`: listen to
+   * that.
    */
   ERR_AE_INVALID: 'ProtocolError'
   /**
-   * The peers that were asked do not consider themselves owners of the key, because their view of the ring differs.
+   * The peers that were asked do not consider themselves owners of the key, because their view of
+   * the ring differs.
    * @remedy Try again in a moment.
    */
   ERR_NOT_OWNER: 'ProtocolError'
@@ -276,8 +307,10 @@ export interface ErrorTable {
    */
   ERR_MEMBER_RECORD_INVALID: 'ProtocolError'
   /**
-   * The cluster has as many members, revocations in force, or clients with tickets that `expireTickets` has ended, as it may.
-   * @remedy Let members leave, or evict those that are gone. In place of a revocation, let the peer's last ticket expire.
+   * The cluster has as many members, revocations in force, or clients with tickets that
+   * `expireTickets` has ended, as it may.
+   * @remedy Let members leave, or evict those that are gone. In place of a revocation, let the
+   * peer's last ticket expire.
    */
   ERR_MEMBERS_FULL: 'LimitError'
   /**
@@ -306,19 +339,22 @@ export interface ErrorTable {
    */
   ERR_DUPLICATE_IDENTITY: 'ProtocolError'
   /**
-   * The peer is not let in: the secrets differ, its ticket is missing, invalid or expired, or it was revoked. Over HTTP, the
-   * request has no valid login.
+   * The peer is not let in: the secrets differ, its ticket is missing, invalid or expired, or it
+   * was revoked. Over HTTP, the request has no valid login.
    * @remedy Give it the cluster's secret or a new ticket. The message says who refused, and why.
    */
   ERR_NOT_ADMITTED: 'NotAdmittedError'
   /**
-   * An operator has revoked this peer. It is the code of `status().refusal`, and the `cause` of the `ERR_NOT_ADMITTED` of `createPeer`.
-   * @remedy Save the unsent writes (`peer.outbox()`), and sign the user out. No ticket lets this peer id in again.
+   * An operator has revoked this peer. It is the code of `status().refusal`, and the `cause` of the
+   * `ERR_NOT_ADMITTED` of `createPeer`.
+   * @remedy Save the unsent writes (`peer.outbox()`), and sign the user out. No ticket lets this
+   * peer id in again.
    */
   ERR_REVOKED: 'NotAdmittedError'
   /**
-   * The peer's ticket has no grant or role for this call. Or `revoke` with `onlyClient` was given a member. Over HTTP, the login has
-   * no grant for the request, or the request comes from another site.
+   * The peer's ticket has no grant or role for this call. Or `revoke` with `onlyClient` was given a
+   * member. Over HTTP, the login has no grant for the request, or the request comes from another
+   * site.
    * @remedy Issue a ticket that allows the call, and call `renewTicket()`.
    */
   ERR_FORBIDDEN: 'NotAdmittedError'
@@ -328,18 +364,21 @@ export interface ErrorTable {
    */
   ERR_CLUSTER_CONFIG_MISMATCH: 'ConfigError'
   /**
-   * A configuration file, a data folder or this platform cannot be used as it is. The installed libp2p may lack a part that dynamesh
-   * needs, or `join` was given under jsdom.
+   * A configuration file, a data folder or this platform cannot be used as it is. The installed
+   * libp2p may lack a part that dynamesh needs, or `join` was given under jsdom.
    * @remedy Correct what the message names.
    */
   ERR_CONFIG: 'ConfigError'
   /**
-   * None of the addresses in `join` is usable. As a warning in the log, it means that an address has led to no peer so far.
-   * @remedy Use a URL, or an address that `dynamesh start` prints. `status().joinFailures` has the reasons.
+   * None of the addresses in `join` is usable. As a warning in the log, it means that an address
+   * has led to no peer so far.
+   * @remedy Use a URL, or an address that `dynamesh start` prints. `status().joinFailures` has the
+   * reasons.
    */
   ERR_BOOTSTRAP_ADDR: 'ConfigError'
   /**
-   * The peer cannot listen on an address: the port is taken or forbidden, or the host is not this machine.
+   * The peer cannot listen on an address: the port is taken or forbidden, or the host is not this
+   * machine.
    * @remedy Choose another port or host. Port 0 takes any free one.
    */
   ERR_LISTEN: 'ConfigError'
@@ -349,20 +388,22 @@ export interface ErrorTable {
    */
   ERR_NODE_VERSION: 'ConfigError'
   /**
-   * The page is not in a secure context, so the browser denies it WebRTC, locks and lasting storage.
+   * The page is not in a secure context, so the browser denies it WebRTC, locks and lasting
+   * storage.
    * @remedy Serve the page over `https://`, or from `localhost`.
    */
   ERR_INSECURE_CONTEXT: 'ConfigError'
   /**
-   * A peer without a secret or an authority was to listen, announce or join beyond its machine, to open a storage that had a secret, or to
-   * revoke a peer.
+   * A peer without a secret or an authority was to listen, announce or join beyond its machine, to
+   * open a storage that had a secret, or to revoke a peer.
    * @remedy Pass `secret` or `authority`. To let everybody in, pass `open: true`.
    */
   ERR_SECRET_REQUIRED: 'ConfigError'
   /**
-   * The secret is empty, is easy to guess, or is not one line of text. Or a file has something beside it, such as quotes, that may or may
-   * not belong to it.
-   * @remedy Make one with `createSecret()` or `dynamesh secret`, or take away what the message names.
+   * The secret is empty, is easy to guess, or is not one line of text. Or a file has something
+   * beside it, such as quotes, that may or may not belong to it.
+   * @remedy Make one with `createSecret()` or `dynamesh secret`, or take away what the message
+   * names.
    */
   ERR_SECRET_WEAK: 'ConfigError'
   /**
@@ -371,19 +412,23 @@ export interface ErrorTable {
    */
   ERR_NETWORK: 'NetworkError'
   /**
-   * A command was typed wrongly, or a simulated cluster or another part of the library was used in a way that cannot work.
+   * A command was typed wrongly, or a simulated cluster or another part of the library was used in
+   * a way that cannot work.
    * @remedy Follow the message. `dynamesh COMMAND --help` has examples.
    */
   ERR_USAGE: 'UsageError'
   /**
-   * On the command line, the key has no value, or the chosen sibling is a delete. Over HTTP, a route or a collection
-   * may also be missing.
-   * @remedy Check the key with `dynamesh keys`. In a program, such a key has empty `values` and is no error.
+   * On the command line, the key has no value, or the chosen sibling is a delete. Over HTTP, a
+   * route or a collection may also be missing.
+   * @remedy Check the key with `dynamesh keys`. In a program, such a key has empty `values` and is
+   * no error.
    */
   ERR_NOT_FOUND: 'NotFoundError'
   /**
-   * dynamesh has hit a bug of its own. As an `error` event, it can also mean that one of your listeners threw.
-   * @remedy If the message names a listener, mend that. Otherwise report the message and its `cause`.
+   * dynamesh has hit a bug of its own. As an `error` event, it can also mean that one of your
+   * listeners threw.
+   * @remedy If the message names a listener, mend that. Otherwise report the message and its
+   * `cause`.
    */
   ERR_INTERNAL: 'InternalError'
 }

@@ -1,12 +1,15 @@
 /**
  * The one error type that callers see, and the table of its codes.
  *
- * Codes are stable: programs may compare them. Messages are for people and may change. An error never carries a secret
- * or a stored value in its message; `details` holds plain data.
+ * Codes are stable: programs may compare them. Messages are for people and may change. An error
+ * never carries a secret or a stored value in its message; `details` holds plain data.
  */
 import type { ErrorTable } from './error-table.ts'
 
-/** What is known about a write when its call failed: it did not happen, it happened, or nobody can tell yet. */
+/**
+ * What is known about a write when its call failed: it did not happen, it happened, or nobody can
+ * tell yet.
+ */
 export type WriteOutcome = 'none' | 'applied' | 'indeterminate'
 
 /** The stable codes. */
@@ -15,8 +18,12 @@ export type ErrorCode = keyof ErrorTable
 /** The class of a code, for handling several codes alike. */
 export type ErrorClass = ErrorTable[ErrorCode]
 
-/** What a program needs of every code: its class, and whether trying the same call again can help. */
-const CODES: { readonly [Code in ErrorCode]: readonly [errorClass: ErrorTable[Code], retryable: boolean] } = {
+/**
+ * What a program needs of every code: its class, and whether trying the same call again can help.
+ */
+const CODES: {
+  readonly [Code in ErrorCode]: readonly [errorClass: ErrorTable[Code], retryable: boolean]
+} = {
   ERR_KEY_EMPTY: ['InvalidArgumentError', false],
   ERR_KEY_TYPE: ['InvalidArgumentError', false],
   ERR_KEY_NOT_UTF8: ['InvalidArgumentError', false],
@@ -103,7 +110,8 @@ export interface StoreErrorOptions {
 }
 
 /**
- * The error of every rejected call. Compare `code`, not the message, and not with `instanceof` across packages.
+ * The error of every rejected call. Compare `code`, not the message, and not with `instanceof`
+ * across packages.
  */
 export class StoreError extends Error {
   override readonly name: ErrorClass
@@ -113,7 +121,9 @@ export class StoreError extends Error {
   readonly class: ErrorClass
   /** True when the same call may succeed later. */
   readonly retryable: boolean
-  /** For writes: whether the write happened. `indeterminate` means that it may still become visible. */
+  /**
+   * For writes: whether the write happened. `indeterminate` means that it may still become visible.
+   */
   readonly outcome: WriteOutcome
   /** Plain data about the error. */
   readonly details: Readonly<Record<string, unknown>>
@@ -136,16 +146,36 @@ export class StoreError extends Error {
  * @example if (isStoreError(error) && error.retryable) retry()
  */
 export function isStoreError(error: unknown): error is StoreError {
-  return error instanceof Error && 'code' in error && typeof error.code === 'string' && Object.hasOwn(CODES, error.code)
+  return (
+    error instanceof Error &&
+    'code' in error &&
+    typeof error.code === 'string' &&
+    Object.hasOwn(CODES, error.code)
+  )
 }
 
 /** Every code with its class, for documentation and tests. */
-export function errorCodes(): readonly { readonly code: ErrorCode; readonly class: ErrorClass; readonly retryable: boolean }[] {
-  return (Object.keys(CODES) as ErrorCode[]).map(code => ({ code, class: CODES[code][0], retryable: CODES[code][1] }))
+export function errorCodes(): readonly {
+  readonly code: ErrorCode
+  readonly class: ErrorClass
+  readonly retryable: boolean
+}[] {
+  return (Object.keys(CODES) as ErrorCode[]).map(code => ({
+    code,
+    class: CODES[code][0],
+    retryable: CODES[code][1]
+  }))
 }
 
-/** Throws on a broken invariant: a bug in this library, never the caller's fault. Stays enabled in production. */
+/**
+ * Throws on a broken invariant: a bug in this library, never the caller's fault. Stays enabled in
+ * production.
+ */
 export function assert(condition: boolean, what: string): asserts condition {
   if (!condition)
-    throw new StoreError('ERR_INTERNAL', `An invariant of dynamesh is broken: ${what}. Please report this.`, { outcome: 'indeterminate' })
+    throw new StoreError(
+      'ERR_INTERNAL',
+      `An invariant of dynamesh is broken: ${what}. Please report this.`,
+      { outcome: 'indeterminate' }
+    )
 }

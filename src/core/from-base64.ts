@@ -1,4 +1,7 @@
-/** Reads what `toBase64Url` of `bytes.ts` writes. A page does not need this before its engine has loaded. */
+/**
+ * Reads what `toBase64Url` of `bytes.ts` writes. A page does not need this before its engine has
+ * loaded.
+ */
 import { BASE64URL } from './bytes.ts'
 
 /** Bytes of an unpadded base64url text, or `undefined` when it is not canonical base64url. */

@@ -1,5 +1,6 @@
 /**
- * The two hash functions: MD5 places keys on the ring (the paper, section 4.2), SHA-256 does everything that must resist forgery.
+ * The two hash functions: MD5 places keys on the ring (the paper, section 4.2), SHA-256 does
+ * everything that must resist forgery.
  */
 import { md5 as nobleMd5 } from '@noble/hashes/legacy.js'
 import { hmac } from '@noble/hashes/hmac.js'
@@ -24,12 +25,17 @@ export function hmacSha256With(key: Uint8Array): HashFunction {
 }
 
 /**
- * A hash function that continues from the state `prepared`. It reuses one working state: for a key or a dot, allocating would take as long
- * as hashing.
+ * A hash function that continues from the state `prepared`. It reuses one working state: for a key
+ * or a dot, allocating would take as long as hashing.
  */
-function inPlace<State extends { clone(): State; _cloneInto(to: State): State; update(bytes: Uint8Array): State; digest(): Uint8Array }>(
-  prepared: State
-): HashFunction {
+function inPlace<
+  State extends {
+    clone(): State
+    _cloneInto(to: State): State
+    update(bytes: Uint8Array): State
+    digest(): Uint8Array
+  }
+>(prepared: State): HashFunction {
   const work = prepared.clone()
   return bytes => prepared._cloneInto(work).update(bytes).digest()
 }

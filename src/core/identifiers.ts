@@ -7,17 +7,21 @@ type Branded<Name extends string> = string & { readonly [brand]: Name }
 
 /** A peer: the base58 text of its libp2p peer id, derived from its public key. */
 export type PeerId = Branded<'PeerId'>
-/** A storage incarnation: 8 random bytes as 16 hexadecimal digits. Losing, cloning or restoring the storage makes a new one. */
+/**
+ * A storage incarnation: 8 random bytes as 16 hexadecimal digits. Losing, cloning or restoring the
+ * storage makes a new one.
+ */
 export type ReplicaId = Branded<'ReplicaId'>
 /**
- * A replica's copy of one key, from birth until it is lost or contexts have forgotten it: replica id and epoch (32 bits), 12 bytes as 24
- * hexadecimal digits.
+ * A replica's copy of one key, from birth until it is lost or contexts have forgotten it: replica
+ * id and epoch (32 bits), 12 bytes as 24 hexadecimal digits.
  */
 export type Actor = Branded<'Actor'>
 /**
- * One write request, however often it is sent: the writer's replica id, 4 bytes that tell its requests apart, and the CRC-32 of the value,
- * 16 bytes as 32 hexadecimal digits. So a caller who retries a request with another value makes another write ({@link requestOf}).
- * `request-names.ts` makes such an id of one that a caller has chosen.
+ * One write request, however often it is sent: the writer's replica id, 4 bytes that tell its
+ * requests apart, and the CRC-32 of the value, 16 bytes as 32 hexadecimal digits. So a caller who
+ * retries a request with another value makes another write ({@link requestOf}). `request-names.ts`
+ * makes such an id of one that a caller has chosen.
  */
 export type RequestId = Branded<'RequestId'>
 
@@ -28,7 +32,10 @@ export const peerIdBytesMax = 128
 /** Largest epoch. */
 export const epochMax = 0xffff_ffff
 
-/** The text as a peer id. Engines keep one copy of each property name, so ids that were made here are compared by address. */
+/**
+ * The text as a peer id. Engines keep one copy of each property name, so ids that were made here
+ * are compared by address.
+ */
 export function asPeerId(text: string): PeerId {
   const names = Object.create(null) as Record<string, true>
   names[text] = true
@@ -55,13 +62,18 @@ export function epochOf(actor: Actor): number {
   return Number.parseInt(actor.slice(16), 16)
 }
 
-/** The id of a request that writes `value`, `undefined` for a delete: `request` itself when it was made for that very value. */
+/**
+ * The id of a request that writes `value`, `undefined` for a delete: `request` itself when it was
+ * made for that very value.
+ */
 export function requestOf(request: RequestId, value: Uint8Array | undefined): RequestId {
   const digest = value === undefined ? 0 : crc32(value)
   return joined(withoutValue(request), digest) as RequestId
 }
 
-/** `join` makes a flat string. A concatenated one is several times slower to encode and to look up. */
+/**
+ * `join` makes a flat string. A concatenated one is several times slower to encode and to look up.
+ */
 function joined(start: string, word: number): string {
   return [start, wordAsHex(word)].join('')
 }

@@ -1,8 +1,10 @@
 /**
- * A map for values that live for milliseconds, such as open requests. It iterates in the order of insertion.
+ * A map for values that live for milliseconds, such as open requests. It iterates in the order of
+ * insertion.
  *
- * A `Map` replaces its table after many deletions, and the old tables keep their values alive until the next full garbage collection. So
- * every request would be copied into the old generation, with all that it refers to. Here an old table holds only empty cells.
+ * A `Map` replaces its table after many deletions, and the old tables keep their values alive until
+ * the next full garbage collection. So every request would be copied into the old generation, with
+ * all that it refers to. Here an old table holds only empty cells.
  */
 export class InFlightMap<Key, Value extends object> {
   readonly #cells = new Map<Key, Cell<Value>>()

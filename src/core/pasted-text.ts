@@ -1,8 +1,10 @@
 /**
- * What editors, shells and mail programs add to a text that people save or paste: comments, quotes, `NAME=`, line breaks and spaces.
+ * What editors, shells and mail programs add to a text that people save or paste: comments, quotes,
+ * `NAME=`, line breaks and spaces.
  *
- * A key, a ticket or an address has a fixed form, so the additions can be told from it and are taken off. A secret or a name may be any
- * text. There an addition may be a mistake, or may be what a running cluster was founded with, so it is only found (`stray-text.ts`).
+ * A key, a ticket or an address has a fixed form, so the additions can be told from it and are
+ * taken off. A secret or a name may be any text. There an addition may be a mistake, or may be what
+ * a running cluster was founded with, so it is only found (`stray-text.ts`).
  */
 
 /** Put before a secret or a name, this says that all the rest is meant as it is written. */
@@ -14,7 +16,9 @@ const COMMENT_MARK = String.raw`(?:#+|\/\/+|\/\*+|;+|--|::|<!--|REM)`
 
 const COMMENT_LINE = new RegExp(String.raw`^${COMMENT_MARK}(?:\s|$)`)
 export const COMMENT_AT_END: RegExp = /\s(?:#|\/\/)/
-const LEADING_NAME = new RegExp(String.raw`^(?:\{\s*)?${SHELL_WORDS}?${QUOTE}?[\w.-]+${QUOTE}?\s*(?:=(?!$)|:(?!\/\/|\d+$))`)
+const LEADING_NAME = new RegExp(
+  String.raw`^(?:\{\s*)?${SHELL_WORDS}?${QUOTE}?[\w.-]+${QUOTE}?\s*(?:=(?!$)|:(?!\/\/|\d+$))`
+)
 const SURROUNDINGS = new RegExp(String.raw`${QUOTE}|[<>(){}[\],;\\]`, 'g')
 
 /** The lines of a text without the spaces around them, whichever system ended them. */

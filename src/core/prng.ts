@@ -1,7 +1,8 @@
 /**
  * Seeded pseudo-randomness in integers only, so that every engine draws the same numbers (sfc32).
  *
- * Not for secrets. Split one generator per subsystem with {@link Prng.fork}: then a further draw in one does not shift another.
+ * Not for secrets. Split one generator per subsystem with {@link Prng.fork}: then a further draw in
+ * one does not shift another.
  */
 
 /** A source of reproducible numbers. */
@@ -42,6 +43,7 @@ export function prng(seed: number | string): Prng {
 /** FNV-1a over UTF-16 code units: a 32-bit integer. */
 function fnv1a(text: string): number {
   let hash = 0x811c9dc5
-  for (let index = 0; index < text.length; index++) hash = Math.imul(hash ^ text.charCodeAt(index), 0x01000193)
+  for (let index = 0; index < text.length; index++)
+    hash = Math.imul(hash ^ text.charCodeAt(index), 0x01000193)
   return hash >>> 0
 }

@@ -1,8 +1,9 @@
 /**
- * Who was asked, who said yes and who said no: the arithmetic of a quorum as a pure value (the paper, section 4.5).
+ * Who was asked, who said yes and who said no: the arithmetic of a quorum as a pure value (the
+ * paper, section 4.5).
  *
- * A peer counts once, however often its answer arrives. The tally knows nothing of time, networks or records: a coordinator is
- * a tally plus a deadline.
+ * A peer counts once, however often its answer arrives. The tally knows nothing of time, networks
+ * or records: a coordinator is a tally plus a deadline.
  */
 import type { PeerId } from './identifiers.ts'
 import { appended, none, without } from './short-list.ts'
@@ -22,7 +23,10 @@ export function quorumTally(needed: number): QuorumTally {
   return { needed, pending: none, acknowledged: none, failed: none }
 }
 
-/** Notes that `peer` was asked; asking again after a failure gives it another chance, an acknowledgement stands. */
+/**
+ * Notes that `peer` was asked; asking again after a failure gives it another chance, an
+ * acknowledgement stands.
+ */
 export function ask(tally: QuorumTally, peer: PeerId): QuorumTally {
   if (tally.acknowledged.includes(peer) || tally.pending.includes(peer)) return tally
   const { needed, pending, acknowledged, failed } = tally
@@ -44,7 +48,12 @@ export function askAgain(tally: QuorumTally, peer: PeerId): QuorumTally {
 export function acknowledge(tally: QuorumTally, peer: PeerId): QuorumTally {
   if (tally.acknowledged.includes(peer)) return tally
   const { needed, pending, acknowledged, failed } = tally
-  return { needed, pending: without(pending, peer), acknowledged: appended(acknowledged, peer), failed: without(failed, peer) }
+  return {
+    needed,
+    pending: without(pending, peer),
+    acknowledged: appended(acknowledged, peer),
+    failed: without(failed, peer)
+  }
 }
 
 /** Notes that `peer` said no or stayed silent; an acknowledgement stands. */
@@ -56,7 +65,9 @@ export function fail(tally: QuorumTally, peer: PeerId): QuorumTally {
 
 /** True if `peer` was asked, whatever the outcome. Replies from other peers do not count. */
 export function wasAsked(tally: QuorumTally, peer: PeerId): boolean {
-  return tally.pending.includes(peer) || tally.acknowledged.includes(peer) || tally.failed.includes(peer)
+  return (
+    tally.pending.includes(peer) || tally.acknowledged.includes(peer) || tally.failed.includes(peer)
+  )
 }
 
 /** True when the peers asked so far can no longer reach the quorum. */

@@ -34,7 +34,10 @@ export class RecentMap<Key, Value> {
     return value
   }
 
-  /** Forgets a sixteenth at a time: to find its oldest entry, a `Map` walks over all that were deleted before it. */
+  /**
+   * Forgets a sixteenth at a time: to find its oldest entry, a `Map` walks over all that were
+   * deleted before it.
+   */
   #makeRoom(): void {
     for (const oldest of this.#entries.keys()) {
       if (this.#entries.size <= (this.#entriesMax * 15) / 16) return

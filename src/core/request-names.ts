@@ -1,17 +1,22 @@
 /**
  * How the request id that a caller gives becomes the one that is stored.
  *
- * A stored id is a name of 24 digits and the CRC-32 of the value (`identifiers.ts`). A caller's id has 32 digits that all count, so its
- * last 8 are folded into the name. Two kinds of ids have their name already, and must not be folded again: a stored id that comes back with
- * the same value, and a *retry id*, which stands for a name whatever the value is.
+ * A stored id is a name of 24 digits and the CRC-32 of the value (`identifiers.ts`). A caller's id
+ * has 32 digits that all count, so its last 8 are folded into the name. Two kinds of ids have their
+ * name already, and must not be folded again: a stored id that comes back with the same value, and
+ * a *retry id*, which stands for a name whatever the value is.
  *
- * Peers of commit 817c4ac take the first 24 digits of every id as its name. So they understand both kinds too.
+ * Peers of commit 817c4ac take the first 24 digits of every id as its name. So they understand both
+ * kinds too.
  */
 import { wordAsHex } from './bytes.ts'
 import { withoutValue, type RequestId } from './identifiers.ts'
 import { mix } from './ring/token.ts'
 
-/** The end of a retry id. It is an arbitrary number, which no counter or clock of a caller is likely to show. */
+/**
+ * The end of a retry id. It is an arbitrary number, which no counter or clock of a caller is likely
+ * to show.
+ */
 const retryMark = 'd1a3e5c7'
 
 /** The retry id of a write that has this stored id. */
@@ -29,10 +34,16 @@ export function isRetryId(id: string): boolean {
 }
 
 /**
- * The retry id that stands for a caller's id. The first 16 digits stay, because they name the writer. `mix` is a permutation, so ids that
- * differ only in their last 8 digits never get the same name. A retry id stays as it is.
+ * The retry id that stands for a caller's id. The first 16 digits stay, because they name the
+ * writer. `mix` is a permutation, so ids that differ only in their last 8 digits never get the same
+ * name. A retry id stays as it is.
  */
 export function folded(id: string): RequestId {
-  const [middle = 0, last = 0] = [id.slice(16, 24), id.slice(24)].map(digits => Number.parseInt(digits, 16))
-  return numberedRequest(id.slice(0, 16), (middle ^ mix(last ^ Number.parseInt(retryMark, 16))) >>> 0)
+  const [middle = 0, last = 0] = [id.slice(16, 24), id.slice(24)].map(digits =>
+    Number.parseInt(digits, 16)
+  )
+  return numberedRequest(
+    id.slice(0, 16),
+    (middle ^ mix(last ^ Number.parseInt(retryMark, 16))) >>> 0
+  )
 }

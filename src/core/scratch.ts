@@ -1,8 +1,9 @@
 /**
  * Lends buffers for bytes that are needed only for a moment.
  *
- * V8 answers every few dozen megabytes of new buffers with a full garbage collection, however briefly they live. So a copy of a large value
- * costs ten times as much in a new buffer as in a used one.
+ * V8 answers every few dozen megabytes of new buffers with a full garbage collection, however
+ * briefly they live. So a copy of a large value costs ten times as much in a new buffer as in a
+ * used one.
  */
 import { pooledCopy } from './pooled-bytes.ts'
 import { Writer } from './codec.ts'

@@ -1,6 +1,7 @@
 /**
- * Lists of a few items that are made for every request. `push`, spread and `filter` would reserve room for sixteen more each time. And
- * `map` and `filter` make another kind of array once V8 has optimized them, so it has to compile all their users a second time.
+ * Lists of a few items that are made for every request. `push`, spread and `filter` would reserve
+ * room for sixteen more each time. And `map` and `filter` make another kind of array once V8 has
+ * optimized them, so it has to compile all their users a second time.
  */
 
 export const none: readonly never[] = []
@@ -11,7 +12,10 @@ export function appended<Item>(list: readonly Item[], item: Item): readonly Item
 }
 
 /** Like `map`. */
-export function mapped<Item, Result>(list: readonly Item[], change: (item: Item) => Result): readonly Result[] {
+export function mapped<Item, Result>(
+  list: readonly Item[],
+  change: (item: Item) => Result
+): readonly Result[] {
   if (list.length === 0) return none
   const results = [change(list[0] as Item)]
   for (let at = 1; at < list.length; at++) results.push(change(list[at] as Item))
@@ -19,7 +23,10 @@ export function mapped<Item, Result>(list: readonly Item[], change: (item: Item)
 }
 
 /** Like `filter`. */
-export function filtered<Item>(list: readonly Item[], isKept: (item: Item) => boolean): readonly Item[] {
+export function filtered<Item>(
+  list: readonly Item[],
+  isKept: (item: Item) => boolean
+): readonly Item[] {
   let kept: Item[] | undefined
   for (const item of list) {
     if (!isKept(item)) continue

@@ -1,4 +1,7 @@
-/** An address as errors and logs may show it: bounded, and without the parts of a URL that may be secret, as in an invite link. */
+/**
+ * An address as errors and logs may show it: bounded, and without the parts of a URL that may be
+ * secret, as in an invite link.
+ */
 export function shownAddress(address: string): string {
   const shown = address
     .slice(0, 100)

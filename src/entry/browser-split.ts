@@ -20,16 +20,19 @@ rebuilding.provide(() => import('../adapters/indexeddb/first-database.ts'))
 rowMigration.provide(() => import('../store/disk/migration/migration.ts'))
 
 /**
- * Starts the peer that all tabs of this origin share, or connects to the tab that runs it. Needs a secure context: https, or localhost.
+ * Starts the peer that all tabs of this origin share, or connects to the tab that runs it. Needs a
+ * secure context: https, or localhost.
  *
- * With `join`, a peer that is new to the cluster waits until it can answer a first read, for `timeoutMs` at most; without an answer it
- * starts isolated and joins when it can. Joining continues in the background, and `member:up` signals completion. Data already in `storage`
- * can be read at once.
+ * With `join`, a peer that is new to the cluster waits until it can answer a first read, for
+ * `timeoutMs` at most; without an answer it starts isolated and joins when it can. Joining
+ * continues in the background, and `member:up` signals completion. Data already in `storage` can be
+ * read at once.
  *
- * @throws StoreError `ERR_OPTIONS`, `ERR_QUORUM_RANGE`, `ERR_TIMEOUT_RANGE`, `ERR_BOOTSTRAP_ADDR` for bad options (all problems in one);
- * `ERR_INSECURE_CONTEXT`, `ERR_IDB_UNAVAILABLE`, `ERR_STORE_LOCKED` (32 tabs with `tabs: 'each'`), `ERR_STORE_VERSION`,
- * `ERR_STORE_CLUSTER` when the storage cannot be used, or another tab uses it with a newer version or other options; `ERR_NO_TAB` in a
- * service worker while no tab is open
+ * @throws StoreError `ERR_OPTIONS`, `ERR_QUORUM_RANGE`, `ERR_TIMEOUT_RANGE`, `ERR_BOOTSTRAP_ADDR`
+ * for bad options (all problems in one); `ERR_INSECURE_CONTEXT`, `ERR_IDB_UNAVAILABLE`,
+ * `ERR_STORE_LOCKED` (32 tabs with `tabs: 'each'`), `ERR_STORE_VERSION`, `ERR_STORE_CLUSTER` when
+ * the storage cannot be used, or another tab uses it with a newer version or other options;
+ * `ERR_NO_TAB` in a service worker while no tab is open
  *
  * @example const peer = await createPeer({ cluster: 'shop', storage: 'shop-data' })
  */
@@ -38,8 +41,9 @@ export function createPeer(options: PeerOptions): Promise<Peer> {
 }
 
 /**
- * What a peer in a browser runs on. Its signatures, network and address checks throw `ERR_USAGE` until libp2p has loaded, which this call
- * begins. Importing libp2p here would make some bundlers load it before the first draw of every app.
+ * What a peer in a browser runs on. Its signatures, network and address checks throw `ERR_USAGE`
+ * until libp2p has loaded, which this call begins. Importing libp2p here would make some bundlers
+ * load it before the first draw of every app.
  *
  * @deprecated `createPeer` makes its own. For a storage, use `tabStorage` or `memoryStorage`.
  */

@@ -1,5 +1,6 @@
 /**
- * `dynamesh/unsplit`: the browser's entry that loads nothing later, for an app that must be one file. It draws only after libp2p has loaded.
+ * `dynamesh/unsplit`: the browser's entry that loads nothing later, for an app that must be one
+ * file. It draws only after libp2p has loaded.
  *
  * @packageDocumentation
  */

@@ -1,17 +1,37 @@
 /**
- * `dynamesh/core`: the values and algorithms under the store, as pure functions. No clock, no randomness, no I/O; the same answers in
- * every engine. Use it to compute who owns a key, to study the ring, or to merge records outside of a store.
+ * `dynamesh/core`: the values and algorithms under the store, as pure functions. No clock, no
+ * randomness, no I/O; the same answers in every engine. Use it to compute who owns a key, to study
+ * the ring, or to merge records outside of a store.
  */
 import type * as records from '../core/versions/record.ts'
 
-export { isPartitionCount, type Position, partitionOf, position, positionBytes } from '../core/ring/position.ts'
+export {
+  isPartitionCount,
+  type Position,
+  partitionOf,
+  position,
+  positionBytes
+} from '../core/ring/position.ts'
 export { partsOf } from '../core/ring/two-part-key.ts'
 export { createRing, type Ring, type RingMember, type RingOptions } from '../core/ring/ring.ts'
-export { type PartitionMove, ringChange, type RingChange, type RingHealth, type Spread } from '../core/ring/change-plan.ts'
+export {
+  type PartitionMove,
+  ringChange,
+  type RingChange,
+  type RingHealth,
+  type Spread
+} from '../core/ring/change-plan.ts'
 
 export { compareDots, type Dot, formatDot } from '../core/versions/dot.ts'
 export { type VectorEntry, type VersionVector } from '../core/versions/version-vector.ts'
-export { type CausalContext, covers, emptyContext, equalContexts, joinContexts, withDots } from '../core/versions/causal-context.ts'
+export {
+  type CausalContext,
+  covers,
+  emptyContext,
+  equalContexts,
+  joinContexts,
+  withDots
+} from '../core/versions/causal-context.ts'
 export { compareRecords, descends } from '../core/versions/order.ts'
 export { emptyRecord, isDeleted, maximalSiblings, mergeRecords } from '../core/versions/record.ts'
 export { withDot, putSibling } from '../core/versions/puts.ts'
@@ -23,7 +43,15 @@ export type StoredRecord<Value extends records.ValueSize = Uint8Array> = records
 // oxlint-disable-next-line typescript/no-deprecated -- earlier programs import it
 export { nextDot } from '../core/versions/next-dot.ts'
 
-export { type Actor, actorOf, epochOf, type PeerId, type ReplicaId, replicaOf, type RequestId } from '../core/identifiers.ts'
+export {
+  type Actor,
+  actorOf,
+  epochOf,
+  type PeerId,
+  type ReplicaId,
+  replicaOf,
+  type RequestId
+} from '../core/identifiers.ts'
 export {
   type ErrorClass,
   type ErrorCode,
@@ -33,6 +61,17 @@ export {
   type StoreErrorOptions,
   type WriteOutcome
 } from '../core/errors.ts'
-export { keyBytesMax, membersMax, partitionsMax, partitionsMin, replicasMax, siblingsMax, valueBytesMax } from '../core/limits.ts'
-/** @deprecated Import the bounds that are exported by name, like `keyBytesMax`. The others are internal. */
+export {
+  keyBytesMax,
+  membersMax,
+  partitionsMax,
+  partitionsMin,
+  replicasMax,
+  siblingsMax,
+  valueBytesMax
+} from '../core/limits.ts'
+/**
+ * @deprecated Import the bounds that are exported by name, like `keyBytesMax`. The others are
+ * internal.
+ */
 export * as limits from '../core/published-limits.ts'

@@ -1,6 +1,7 @@
 /**
- * `dynamesh/simulation` under Node.js. The calls of its `Cluster` block, so a scenario needs no `await`. `simulateCluster` returns the
- * asynchronous cluster. The results of `simulate` and `shrink` can be read without `await`, too.
+ * `dynamesh/simulation` under Node.js. The calls of its `Cluster` block, so a scenario needs no
+ * `await`. `simulateCluster` returns the asynchronous cluster. The results of `simulate` and
+ * `shrink` can be read without `await`, too.
  */
 export * from './simulation.ts'
 export { type Blocking, Cluster } from '../platforms/nodejs/blocking/blocking-cluster.ts'

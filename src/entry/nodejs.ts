@@ -18,12 +18,14 @@ export { filesystemStorage } from '../adapters/filesystem/filesystem-storage.ts'
 /**
  * Creates a peer and starts it.
  *
- * With `join`, a peer that is new to the cluster waits until it can answer a first read, for `timeoutMs` at most; without an answer it
- * starts isolated and joins when it can. Joining continues in the background, and `member:up` signals completion. Data already in `storage`
- * can be read at once.
+ * With `join`, a peer that is new to the cluster waits until it can answer a first read, for
+ * `timeoutMs` at most; without an answer it starts isolated and joins when it can. Joining
+ * continues in the background, and `member:up` signals completion. Data already in `storage` can be
+ * read at once.
  *
- * @throws StoreError `ERR_OPTIONS`, `ERR_QUORUM_RANGE`, `ERR_TIMEOUT_RANGE`, `ERR_BOOTSTRAP_ADDR` for bad options (all problems in one);
- * `ERR_STORE_LOCKED`, `ERR_STORE_VERSION`, `ERR_STORE_CLUSTER`, `ERR_IO` when the folder cannot be used; `ERR_LISTEN` when an address is
+ * @throws StoreError `ERR_OPTIONS`, `ERR_QUORUM_RANGE`, `ERR_TIMEOUT_RANGE`, `ERR_BOOTSTRAP_ADDR`
+ * for bad options (all problems in one); `ERR_STORE_LOCKED`, `ERR_STORE_VERSION`,
+ * `ERR_STORE_CLUSTER`, `ERR_IO` when the folder cannot be used; `ERR_LISTEN` when an address is
  * taken
  *
  * @example const peer = await createPeer({ cluster: 'shop', storage: 'shop-data' })

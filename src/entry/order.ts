@@ -3,4 +3,14 @@
  *
  * @packageDocumentation
  */
-export { type Destination, inColumns, inOrder, move, type Place, place, type Placed, placeFor, placesFor } from '../bindings/order/order.ts'
+export {
+  type Destination,
+  inColumns,
+  inOrder,
+  move,
+  type Place,
+  place,
+  type Placed,
+  placeFor,
+  placesFor
+} from '../bindings/order/order.ts'

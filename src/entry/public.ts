@@ -44,7 +44,14 @@ export type { Peer } from '../store/api/peer.ts'
 export type { PeerEvents } from '../store/api/events.ts'
 export type { PeerOptions } from '../store/api/options.ts'
 export type { Presence, Visitor, Visitors } from '../store/api/presence.ts'
-export type { OutboxWrite, RefusedWrite, RefusedWrites, SyncScope, SyncState, UnsentWrite } from '../store/api/sync.ts'
+export type {
+  OutboxWrite,
+  RefusedWrite,
+  RefusedWrites,
+  SyncScope,
+  SyncState,
+  UnsentWrite
+} from '../store/api/sync.ts'
 export type {
   ChangePlan,
   EvictOptions,
@@ -55,7 +62,14 @@ export type {
   MoveSize,
   NewMember
 } from '../store/api/members.ts'
-export type { BackupProgress, BackupSource, ForgetOptions, ForgetResult, ImportOptions, ImportResult } from '../store/api/device.ts'
+export type {
+  BackupProgress,
+  BackupSource,
+  ForgetOptions,
+  ForgetResult,
+  ImportOptions,
+  ImportResult
+} from '../store/api/device.ts'
 export type { MoveCount, MoveProgress } from '../protocol/machine/move-progress.ts'
 export type { PartitionMove, RingChange, RingHealth, Spread } from '../core/ring/change-plan.ts'
 export type { Role } from '../core/members/ticket.ts'
@@ -73,10 +87,31 @@ export type {
 export type { Logger } from '../ports/logger.ts'
 export type { JoinFailure, Link } from '../store/api/status.ts'
 export type { ConnectionInfo, IceServer, Obstacle } from '../ports/network.ts'
-export type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } from '../ports/storage.ts'
-export { type ErrorClass, type ErrorCode, isStoreError, StoreError, type WriteOutcome } from '../core/errors.ts'
+export type {
+  ScanRange,
+  Storage,
+  StorageOperation,
+  StorageRow,
+  StorageStatus
+} from '../ports/storage.ts'
+export {
+  type ErrorClass,
+  type ErrorCode,
+  isStoreError,
+  StoreError,
+  type WriteOutcome
+} from '../core/errors.ts'
 export { createSecret } from '../platforms/secret.ts'
-export { counter, flag, map, number, record, register, set, text } from '../store/collections/data-types/data-types.ts'
+export {
+  counter,
+  flag,
+  map,
+  number,
+  record,
+  register,
+  set,
+  text
+} from '../store/collections/data-types/data-types.ts'
 export type { DataType, ValueOf } from '../store/api/data-types.ts'
 export { encrypted, type EncryptionKey } from '../store/collections/encrypted.ts'
 export { asContext } from '../store/input/key-input.ts'

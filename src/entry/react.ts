@@ -1,5 +1,6 @@
 /**
- * `dynamesh/react`: hooks over the live values of a peer. Each takes `undefined` while there is no peer, as on a server.
+ * `dynamesh/react`: hooks over the live values of a peer. Each takes `undefined` while there is no
+ * peer, as on a server.
  *
  * @packageDocumentation
  */

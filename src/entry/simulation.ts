@@ -1,7 +1,8 @@
 /**
- * `dynamesh/simulation`: whole clusters under virtual time, decided by one seed. `simulate` runs clients, faults and checkers;
- * `simulateCluster` is for scenarios of your own. Uses no API of any platform. Under Node.js `Cluster` is a blocking variant, for scripts
- * without `await`: `nodejs-simulation.ts`.
+ * `dynamesh/simulation`: whole clusters under virtual time, decided by one seed. `simulate` runs
+ * clients, faults and checkers; `simulateCluster` is for scenarios of your own. Uses no API of any
+ * platform. Under Node.js `Cluster` is a blocking variant, for scripts without `await`:
+ * `nodejs-simulation.ts`.
  *
  *     import { simulateCluster } from 'dynamesh/simulation'
  *
@@ -11,9 +12,23 @@
  *     await cluster.put(ada, 'cart', 'milk', { quorum: 1 })
  */
 export { simulate } from '../simulation/run/simulate.ts'
-export type { SimulationOptions, SimulationResult, SimulationStatistics } from '../simulation/run/simulation-api.ts'
-export { Cluster, simulateCluster, type ClusterObserver, type ClusterOptions } from '../simulation/cluster/cluster.ts'
-export { type CallOptions, type GetAnswer, type PutAnswer, type PutInput } from '../simulation/run/client-call.ts'
+export type {
+  SimulationOptions,
+  SimulationResult,
+  SimulationStatistics
+} from '../simulation/run/simulation-api.ts'
+export {
+  Cluster,
+  simulateCluster,
+  type ClusterObserver,
+  type ClusterOptions
+} from '../simulation/cluster/cluster.ts'
+export {
+  type CallOptions,
+  type GetAnswer,
+  type PutAnswer,
+  type PutInput
+} from '../simulation/run/client-call.ts'
 export { agreedRecord, divergences } from '../simulation/checks/convergence.ts'
 export {
   deviceFaultKinds,
@@ -27,8 +42,18 @@ export type { FiredFault } from '../simulation/faults/fault-schedule.ts'
 export { replayFlags } from '../simulation/run/replay.ts'
 export type { FaultSelection, RunInput } from '../simulation/run/run-profile.ts'
 export { shrink, type ShrinkOptions, type ShrunkRun } from '../simulation/run/shrink.ts'
-export { addTotals, neverHappened, noTotals, type SimulationTotals, totalsOf } from '../simulation/run/totals.ts'
-export { goodNetwork, type NetworkQuality, type SimulatedNetwork } from '../simulation/cluster/simulated-network.ts'
+export {
+  addTotals,
+  neverHappened,
+  noTotals,
+  type SimulationTotals,
+  totalsOf
+} from '../simulation/run/totals.ts'
+export {
+  goodNetwork,
+  type NetworkQuality,
+  type SimulatedNetwork
+} from '../simulation/cluster/simulated-network.ts'
 export type { PeerProfile } from '../simulation/cluster/peer-parts.ts'
 export type { SimulatedPeer } from '../simulation/cluster/simulated-peer.ts'
 export type { DiskDelays, SimulatedStorage } from '../simulation/cluster/simulated-storage.ts'

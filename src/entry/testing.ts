@@ -3,4 +3,8 @@
  *
  * @packageDocumentation
  */
-export { testCluster, type TestCluster, type TestDeviceOptions } from '../platforms/testing/test-cluster.ts'
+export {
+  testCluster,
+  type TestCluster,
+  type TestDeviceOptions
+} from '../platforms/testing/test-cluster.ts'

@@ -1,5 +1,6 @@
 /**
- * `dynamesh/yjs/react`: a hook for a document that people edit together. It needs `react`, `yjs` and `y-protocols`.
+ * `dynamesh/yjs/react`: a hook for a document that people edit together. It needs `react`, `yjs`
+ * and `y-protocols`.
  *
  * @packageDocumentation
  */

@@ -3,8 +3,8 @@ import { systemRandom } from '../adapters/system/system-random.ts'
 import { newSecret } from '../store/input/secret.ts'
 
 /**
- * A new secret for a cluster: 125 random bits as 29 characters that can be read out. Give the same one to all its peers, as the option
- * `secret`.
+ * A new secret for a cluster: 125 random bits as 29 characters that can be read out. Give the same
+ * one to all its peers, as the option `secret`.
  *
  * @example await writeFile('shop.secret', createSecret())
  */

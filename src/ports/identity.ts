@@ -1,6 +1,6 @@
 /**
- * A peer's key pair, and the verification of other peers' signatures. A peer id contains its public key, so no key lookup is needed. The
- * adapter chooses the key type.
+ * A peer's key pair, and the verification of other peers' signatures. A peer id contains its public
+ * key, so no key lookup is needed. The adapter chooses the key type.
  */
 import type { PeerId } from '../core/identifiers.ts'
 

@@ -1,9 +1,11 @@
 /**
- * Messages between peers. The port promises less than any real network: a message may be lost, duplicated or reordered, never altered. So
- * the same protocol code handles real and simulated faults.
+ * Messages between peers. The port promises less than any real network: a message may be lost,
+ * duplicated or reordered, never altered. So the same protocol code handles real and simulated
+ * faults.
  *
- * A restarted peer cannot detect duplicates, so the port guarantees that a message sent to one run of a peer never reaches the next.
- * Messages travel on connections, and a connection ends with the process at either end.
+ * A restarted peer cannot detect duplicates, so the port guarantees that a message sent to one run
+ * of a peer never reaches the next. Messages travel on connections, and a connection ends with the
+ * process at either end.
  */
 import type { Writer } from '../core/codec.ts'
 import type { PeerId } from '../core/identifiers.ts'
@@ -21,7 +23,9 @@ export interface ConnectionInfo {
   readonly address: string
 }
 
-/** A STUN or TURN server, as `RTCPeerConnection` takes it. TURN needs `username` and `credential`. */
+/**
+ * A STUN or TURN server, as `RTCPeerConnection` takes it. TURN needs `username` and `credential`.
+ */
 export interface IceServer {
   /** For example `stun:edge.example` or `turn:edge.example:3478?transport=tcp`. */
   readonly urls: string | readonly string[]
@@ -29,7 +33,9 @@ export interface IceServer {
   readonly credential?: string
 }
 
-/** Why a peer is not reached, or not directly. `docs/operating/networking.md` explains each reason. */
+/**
+ * Why a peer is not reached, or not directly. `docs/operating/networking.md` explains each reason.
+ */
 export interface Obstacle {
   readonly reason:
     | 'offline'
@@ -52,7 +58,9 @@ export interface Obstacle {
 }
 
 /** Answer to another peer's hello: admitted, or refused with a reason. */
-export type Admission = { readonly admit: true } | { readonly admit: false; readonly code: string; readonly message: string }
+export type Admission =
+  | { readonly admit: true }
+  | { readonly admit: false; readonly code: string; readonly message: string }
 
 /** Why a handshake was refused. */
 export interface Refusal {
@@ -66,15 +74,23 @@ export interface Refusal {
 
 /** Callbacks of the network. They must not throw. */
 export interface NetworkHandlers {
-  /** This peer's hello, opaque to the network. The dialler sends its hello first; the listener replies after admitting the dialler. */
+  /**
+   * This peer's hello, opaque to the network. The dialler sends its hello first; the listener
+   * replies after admitting the dialler.
+   */
   hello(): Uint8Array
-  /** Checks another peer's hello. No other message from that peer is delivered until it is admitted. */
+  /**
+   * Checks another peer's hello. No other message from that peer is delivered until it is admitted.
+   */
   admit(peer: PeerId, hello: Uint8Array): Admission
-  /** A frame arrived. `frame` is a view that is valid during the call only. Throwing marks the frame malformed and resets the stream. */
+  /**
+   * A frame arrived. `frame` is a view that is valid during the call only. Throwing marks the frame
+   * malformed and resets the stream.
+   */
   frame(peer: PeerId, lane: Lane, frame: Uint8Array): void
   /**
-   * Part of a large message was received from or delivered to a peer, so the connection is slow but alive. Called at most a few times a
-   * second during the transfer.
+   * Part of a large message was received from or delivered to a peer, so the connection is slow but
+   * alive. Called at most a few times a second during the transfer.
    */
   partMoved(peer: PeerId): void
   /** A peer was admitted on both sides and can be sent to. */
@@ -85,11 +101,18 @@ export interface NetworkHandlers {
   refused(peer: PeerId | undefined, refusal: Refusal): void
   /** A gossip message arrived. The answer decides whether it is passed on. */
   gossip(peer: PeerId, bytes: Uint8Array): 'accept' | 'ignore' | 'reject'
-  /** Addresses of a peer that is dialled only when something is sent to it; `undefined` for all others, wanted ones included. */
+  /**
+   * Addresses of a peer that is dialled only when something is sent to it; `undefined` for all
+   * others, wanted ones included.
+   */
   distant(peer: PeerId): readonly string[] | undefined
   /** The addresses of another durable member; none for anybody else. @default none */
   edgeAddresses?(peer: PeerId): readonly string[]
-  /** The admitted peers that are clients. They have their own limit, and cannot be reached through this peer's relay. @default none */
+  /**
+   * The admitted peers that are clients. They have their own limit, and cannot be reached through
+   * this peer's relay.
+   * @default none
+   */
   readonly clients?: { has(peer: PeerId): boolean }
   /** True if this peer is a client itself. It then needs no gossip. @default false */
   readonly isClient?: boolean
@@ -99,7 +122,10 @@ export interface NetworkHandlers {
   addresses(addresses: readonly string[]): void
 }
 
-/** A peer to be connected to, with the addresses under which it was last known (multiaddr texts; may lack the peer id part). */
+/**
+ * A peer to be connected to, with the addresses under which it was last known (multiaddr texts; may
+ * lack the peer id part).
+ */
 export interface WantedPeer {
   readonly peer: PeerId
   readonly addresses: readonly string[]
@@ -107,20 +133,24 @@ export interface WantedPeer {
 
 export interface Network {
   readonly peerId: PeerId
-  /** Starts listening and dialling. An unreachable relay or `join` address does not fail the start: the network starts degraded. */
+  /**
+   * Starts listening and dialling. An unreachable relay or `join` address does not fail the start:
+   * the network starts degraded.
+   */
   start(handlers: NetworkHandlers): Promise<void>
   /** Says goodbye, closes connections and stops. Stopping twice is fine. */
   stop(): Promise<void>
   /**
-   * Queues one message; `encode` is called at once and writes it into the outgoing batch. A distant peer without a connection is dialled
-   * for it. Returns false when the peer is not connected and not distant, or its queue is full: the message is lost, as the port allows.
+   * Queues one message; `encode` is called at once and writes it into the outgoing batch. A distant
+   * peer without a connection is dialled for it. Returns false when the peer is not connected and
+   * not distant, or its queue is full: the message is lost, as the port allows.
    */
   send(peer: PeerId, lane: Lane, encode: (out: Writer) => void): boolean
   /** Spreads `bytes` to all peers of the cluster's topic, best effort. */
   publish(bytes: Uint8Array): void
   /**
-   * Replaces the set of peers to stay connected to; redials them for ever. Connections to distant peers may end when they are idle, or at
-   * the connection limit.
+   * Replaces the set of peers to stay connected to; redials them for ever. Connections to distant
+   * peers may end when they are idle, or at the connection limit.
    */
   want(peers: readonly WantedPeer[]): void
   /** Closes the connections to a peer. The next one needs a new hello. */

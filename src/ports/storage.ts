@@ -1,8 +1,9 @@
 /**
  * One peer's disk: an ordered map from byte strings to byte strings.
  *
- * Every implementation passes the suite in `conformance/storage.ts`. Errors are `StoreError`s: `ERR_IO`, `ERR_QUOTA`,
- * `ERR_STORE_LOCKED`, `ERR_STORE_VERSION`, `ERR_RECORD_CORRUPT`, `ERR_CLOSED`, `ERR_IDB_*`.
+ * Every implementation passes the suite in `conformance/storage.ts`. Errors are `StoreError`s:
+ * `ERR_IO`, `ERR_QUOTA`, `ERR_STORE_LOCKED`, `ERR_STORE_VERSION`, `ERR_RECORD_CORRUPT`,
+ * `ERR_CLOSED`, `ERR_IDB_*`.
  */
 import type { Logger } from './logger.ts'
 
@@ -35,62 +36,89 @@ export interface ScanRange {
 export interface StorageStatus {
   /** Where the data is, for people: a folder, a database name, "memory". */
   readonly location: string
-  /** True when the platform promised to keep the data (always, for a folder; after `persist()` was granted, in a browser). */
+  /**
+   * True when the platform promised to keep the data (always, for a folder; after `persist()` was
+   * granted, in a browser).
+   */
   readonly persistent: boolean
   /** Accounted bytes of keys and values. */
   readonly bytes: number
   /** Limit on accounted bytes; `undefined` for no limit. */
   readonly bytesMax: number | undefined
   /**
-   * Number of repairs and of unreadable log sections that were skipped. Above 0, acknowledged rows may be missing: treat the storage as
-   * having lost data, not as new. It is reported again after a crash, until the first write after opening is durable.
+   * Number of repairs and of unreadable log sections that were skipped. Above 0, acknowledged rows
+   * may be missing: treat the storage as having lost data, not as new. It is reported again after a
+   * crash, until the first write after opening is durable.
    */
   readonly recovered: number
-  /** What was wrong with the storage and was repaired when it was opened, as a sentence; `undefined` when nothing was. */
+  /**
+   * What was wrong with the storage and was repaired when it was opened, as a sentence; `undefined`
+   * when nothing was.
+   */
   readonly repaired?: string | undefined
 }
 
 export interface Storage {
   /**
-   * Opens for exclusive use. A second opener gets `ERR_STORE_LOCKED`, a newer format `ERR_STORE_VERSION`, a place with other contents
-   * `ERR_CONFIG`; all leave the data untouched. The same object opens again after `close`. If a database of an earlier format has to be
-   * rebuilt first, `logger` is told how far that has got.
+   * Opens for exclusive use. A second opener gets `ERR_STORE_LOCKED`, a newer format
+   * `ERR_STORE_VERSION`, a place with other contents `ERR_CONFIG`; all leave the data untouched.
+   * The same object opens again after `close`. If a database of an earlier format has to be rebuilt
+   * first, `logger` is told how far that has got.
    */
   open(logger?: Logger): Promise<void>
-  /** Waits for writes under way, then closes. Further calls reject with `ERR_CLOSED`. Closing twice is fine. */
+  /**
+   * Waits for writes under way, then closes. Further calls reject with `ERR_CLOSED`. Closing twice
+   * is fine.
+   */
   close(): Promise<void>
   /**
-   * Values of `keys` in their order, `undefined` for absent ones. A row whose checksum fails rejects with `ERR_RECORD_CORRUPT` and
-   * `details.key` (Uint8Array).
+   * Values of `keys` in their order, `undefined` for absent ones. A row whose checksum fails
+   * rejects with `ERR_RECORD_CORRUPT` and `details.key` (Uint8Array).
    */
   read(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]>
   /**
-   * Applies `batch` whole or not at all; durable when the promise resolves. Concurrent calls share one commit
-   * (group commit) but succeed or fail each on their own. The bytes may not be changed until then.
+   * Applies `batch` whole or not at all; durable when the promise resolves. Concurrent calls share
+   * one commit (group commit) but succeed or fail each on their own. The bytes may not be changed
+   * until then.
    */
   write(batch: readonly StorageOperation[]): Promise<void>
   /**
-   * Rows in the byte order of keys, as they were when each was read; rows may be written and deleted meanwhile. A row whose checksum fails
-   * ends the scan with `ERR_RECORD_CORRUPT` and `details.key`: a new scan with `after: details.key` (backwards: `before`) resumes past it.
+   * Rows in the byte order of keys, as they were when each was read; rows may be written and
+   * deleted meanwhile. A row whose checksum fails ends the scan with `ERR_RECORD_CORRUPT` and
+   * `details.key`: a new scan with `after: details.key` (backwards: `before`) resumes past it.
    */
   scan(range: ScanRange): AsyncIterable<StorageRow>
   /**
-   * Frees the disk space of deleted rows in a range of about `rowsMax` rows after the key `after` (default: from the start). Returns the
-   * key to resume from, or `undefined` at the end. Omit it if deleting already frees the space.
+   * Frees the disk space of deleted rows in a range of about `rowsMax` rows after the key `after`
+   * (default: from the start). Returns the key to resume from, or `undefined` at the end. Omit it
+   * if deleting already frees the space.
    */
   reclaim?(after: Uint8Array | undefined, rowsMax: number): Promise<Uint8Array | undefined>
-  /** Runs `work` while writes may exceed `bytesMax`, as those of a migration must. Omit it where there is no limit, or no earlier data. */
+  /**
+   * Runs `work` while writes may exceed `bytesMax`, as those of a migration must. Omit it where
+   * there is no limit, or no earlier data.
+   */
   withoutLimit?(work: () => Promise<void>): Promise<void>
   /**
-   * True unless these are the very files that were closed last, as opposed to a copy of them. A copy may be older than what other peers
-   * know of this one. It is asked after `open`. Omit it where that cannot be told.
+   * True unless these are the very files that were closed last, as opposed to a copy of them. A
+   * copy may be older than what other peers know of this one. It is asked after `open`. Omit it
+   * where that cannot be told.
    */
   mayBeCopy?(): boolean
-  /** Asks the platform not to evict the data, and returns its answer. It may ask the user. Omit it where data is always kept. */
+  /**
+   * Asks the platform not to evict the data, and returns its answer. It may ask the user. Omit it
+   * where data is always kept.
+   */
   persist?(): Promise<boolean>
-  /** True where `persist` cannot ask, as in a worker. It then only returns what a page of the site was promised. */
+  /**
+   * True where `persist` cannot ask, as in a worker. It then only returns what a page of the site
+   * was promised.
+   */
   readonly needsPageToPersist?: boolean
-  /** Deletes the whole storage; only `close` follows. If it is omitted, the rows are deleted one by one. */
+  /**
+   * Deletes the whole storage; only `close` follows. If it is omitted, the rows are deleted one by
+   * one.
+   */
   erase?(): Promise<void>
   status(): StorageStatus
 }

@@ -1,8 +1,9 @@
 /**
- * One peer of the ring. It holds the state machines, and passes each message and each event to those that it concerns.
+ * One peer of the ring. It holds the state machines, and passes each message and each event to
+ * those that it concerns.
  *
- * It is synchronous, and has no clock, randomness or I/O of its own. Every call belongs to a step that `store/driver.ts` began with
- * `io.begin`, in production and in the simulator alike.
+ * It is synchronous, and has no clock, randomness or I/O of its own. Every call belongs to a step
+ * that `store/driver.ts` began with `io.begin`, in production and in the simulator alike.
  */
 import { isStoreError } from '../core/errors.ts'
 import type { PeerId, ReplicaId } from '../core/identifiers.ts'
@@ -81,7 +82,11 @@ import { forgeryIn } from './replica/forged-messages.ts'
 
 /** Who a peer is, what its storage holds, and its limits. */
 export interface RingPeerOptions
-  extends MembershipOptions, RevocationsOptions, CutoffsOptions, Pick<NeighbourhoodOptions, 'ringOf' | 'neighboursMax'> {
+  extends
+    MembershipOptions,
+    RevocationsOptions,
+    CutoffsOptions,
+    Pick<NeighbourhoodOptions, 'ringOf' | 'neighboursMax'> {
   readonly configuration: ClusterConfiguration
   /** First epoch that was never leased. */
   readonly epochLease: number
@@ -252,7 +257,13 @@ export class RingPeer implements Routing {
     this.#feedServer.start(this.status === 'up' && this.view.size > 1)
     this.cutoffs.start()
     new AntiEntropy(this).start()
-    for (const task of [this.logs.run(), this.index.run(), this.#reaper.run(), scrub(this.io, this.damaged)]) spawn(task)
+    for (const task of [
+      this.logs.run(),
+      this.index.run(),
+      this.#reaper.run(),
+      scrub(this.io, this.damaged)
+    ])
+      spawn(task)
     this.damaged.found(this.#damagedAtStart)
   }
 
@@ -270,7 +281,8 @@ export class RingPeer implements Routing {
     const isMember = this.gate.isMember(from)
     if (isMember && from !== this.self) {
       const forgery = forgeryIn(message)
-      if (forgery !== undefined) return this.witness.accuse(forgery.kind, from, forgery.evidence, forgery.key)
+      if (forgery !== undefined)
+        return this.witness.accuse(forgery.kind, from, forgery.evidence, forgery.key)
       this.absence.met(from)
       this.detector.heard(from)
       this.clocks.heard(from)
@@ -306,7 +318,9 @@ export class RingPeer implements Routing {
       case 'cutoffs':
         return this.cutoffs.receive(from, message)
       case 'clock':
-        return message.wallMs === 0 ? this.clocks.tell(from, message.askedMs) : this.clocks.told(from, message)
+        return message.wallMs === 0
+          ? this.clocks.tell(from, message.askedMs)
+          : this.clocks.told(from, message)
       case 'visit':
         return this.rooms.visit(from, message)
       case 'transfer-done':
@@ -322,7 +336,11 @@ export class RingPeer implements Routing {
       case 'reap':
         return spawn(this.#reaper.answer(from, message))
       default:
-        if (!isServing) return this.io.send(from, refusalOf(message, message.type === 'forward-put' ? 'not-owner' : 'failed'))
+        if (!isServing)
+          return this.io.send(
+            from,
+            refusalOf(message, message.type === 'forward-put' ? 'not-owner' : 'failed')
+          )
     }
     switch (message.type) {
       case 'forward-put':
@@ -330,7 +348,9 @@ export class RingPeer implements Routing {
       case 'replicate':
         return this.#server.replicate(from, message)
       case 'fetch':
-        return message.waitMs > 0 ? this.#watchServer.renew(from, message) : this.#server.fetch(from, message)
+        return message.waitMs > 0
+          ? this.#watchServer.renew(from, message)
+          : this.#server.fetch(from, message)
       case 'fetch-range':
         return this.#rangeServer.fetch(from, message)
       case 'follow-list':
@@ -338,7 +358,9 @@ export class RingPeer implements Routing {
       case 'handoff':
         return spawn(receiveHandoff(this, from, message))
       case 'inspect':
-        return this.inspector === undefined ? this.io.send(from, refusalOf(message, 'failed')) : spawn(this.inspector.answer(from, message))
+        return this.inspector === undefined
+          ? this.io.send(from, refusalOf(message, 'failed'))
+          : spawn(this.inspector.answer(from, message))
       case 'compare':
         return spawn(this.comparisonServer.answer(from, message))
     }
@@ -424,7 +446,14 @@ export class RingPeer implements Routing {
   membersChanged(peers: readonly PeerId[]): void {
     const { areOtherRings, hopeful } = this.neighbourhood.update(this.view, peers)
     if (areOtherRings) {
-      for (const machine of [this.comparisons, this.moves, this.comparisonServer, this.graveExchange, this.gaps, this.transfer])
+      for (const machine of [
+        this.comparisons,
+        this.moves,
+        this.comparisonServer,
+        this.graveExchange,
+        this.gaps,
+        this.transfer
+      ])
         machine.ringChanged()
       this.transfer.settle()
       this.rooms.review()
@@ -485,7 +514,8 @@ export class RingPeer implements Routing {
   }
 
   *#openRequests(): Iterable<OpenRequest> {
-    for (const open of [this.coordinator.open, this.puts, this.reads.byCall, this.watches.leases]) yield* open.values()
+    for (const open of [this.coordinator.open, this.puts, this.reads.byCall, this.watches.leases])
+      yield* open.values()
   }
 
   // The cluster as this peer sees it.

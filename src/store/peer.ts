@@ -1,11 +1,17 @@
 /**
- * The `Peer` that applications get, under Node.js and in every tab. It checks and copies the arguments of a call, and runs the
- * application's functions: changes, codecs, merges, listeners. Everything else is a call of `service/service.ts`, made over a link.
+ * The `Peer` that applications get, under Node.js and in every tab. It checks and copies the
+ * arguments of a call, and runs the application's functions: changes, codecs, merges, listeners.
+ * Everything else is a call of `service/service.ts`, made over a link.
  *
  * A page loads this file before the engine, so it must import nothing that runs the protocol.
  */
 import { StoreError } from '../core/errors.ts'
-import type { ExpireTicketsOptions, ExpireTicketsResult, RevokeOptions, RevokeResult } from './api/access.ts'
+import type {
+  ExpireTicketsOptions,
+  ExpireTicketsResult,
+  RevokeOptions,
+  RevokeResult
+} from './api/access.ts'
 import type { ChangesOptions, ListChanges } from './api/changes.ts'
 import type {
   CodecCollection,
@@ -37,8 +43,20 @@ import type {
 } from './api/requests.ts'
 import type { KeyInfo, KeyPlacement, PeerStatus, RingInfo } from './api/status.ts'
 import type { RefusedWrites, SyncScope, SyncState, UnsentWrite } from './api/sync.ts'
-import type { BackupSource, ForgetOptions, ForgetResult, ImportOptions, ImportResult } from './api/device.ts'
-import type { ChangePlan, EvictOptions, EvictResult, MemberInfo, MembershipChange } from './api/members.ts'
+import type {
+  BackupSource,
+  ForgetOptions,
+  ForgetResult,
+  ImportOptions,
+  ImportResult
+} from './api/device.ts'
+import type {
+  ChangePlan,
+  EvictOptions,
+  EvictResult,
+  MemberInfo,
+  MembershipChange
+} from './api/members.ts'
 import { planChange } from './cluster/change-plan.ts'
 import { placement, ringInfo } from './cluster/ring-view.ts'
 import { Clearings } from './collections/clearing.ts'
@@ -58,7 +76,13 @@ import {
 } from './input/call-input.ts'
 import { checkChanges } from './input/changes-input.ts'
 import { contextInput, keyBytes, valueBytes } from './input/key-input.ts'
-import { checkJoinList, checkRange, checkRequestOptions, type CheckedRequestOptions, type requestOptions } from './input/options.ts'
+import {
+  checkJoinList,
+  checkRange,
+  checkRequestOptions,
+  type CheckedRequestOptions,
+  type requestOptions
+} from './input/options.ts'
 import { checkRangeWatch } from './input/watch-input.ts'
 import { Mirrors } from './mirror/mirrors.ts'
 import { watchKey, watchRange } from './mirror/raw-watches.ts'
@@ -120,14 +144,27 @@ export class PublicPeer extends EventTarget implements Peer {
     })
   }
 
-  put(key: KeyInput, context: ContextInput, value: ValueInput, options?: PutOptions): Promise<PutResult> {
+  put(
+    key: KeyInput,
+    context: ContextInput,
+    value: ValueInput,
+    options?: PutOptions
+  ): Promise<PutResult> {
     return rejecting(() => {
       const [bytes, stored, request, seen] = preparing(
         this.#link,
         key,
-        () => [keyBytes(key), valueBytes(value), this.#request('put', options), contextInput(context)] as const
+        () =>
+          [
+            keyBytes(key),
+            valueBytes(value),
+            this.#request('put', options),
+            contextInput(context)
+          ] as const
       )
-      return this.#clearings.inTurn(bytes, () => this.#link.call('put', request, bytes, seen, stored, request))
+      return this.#clearings.inTurn(bytes, () =>
+        this.#link.call('put', request, bytes, seen, stored, request)
+      )
     })
   }
 
@@ -138,7 +175,9 @@ export class PublicPeer extends EventTarget implements Peer {
         key,
         () => [keyBytes(key), this.#request('delete', options), contextInput(context)] as const
       )
-      return this.#clearings.inTurn(bytes, () => this.#link.call('delete', request, bytes, seen, request))
+      return this.#clearings.inTurn(bytes, () =>
+        this.#link.call('delete', request, bytes, seen, request)
+      )
     })
   }
 
@@ -151,7 +190,10 @@ export class PublicPeer extends EventTarget implements Peer {
       const [bytes, request] = preparing(this.#link, key, () => {
         const checked = keyBytes(key)
         if (typeof change !== 'function')
-          throw new StoreError('ERR_OPTIONS', `update needs a function that makes the new value of the old ones, got ${kindOf(change)}.`)
+          throw new StoreError(
+            'ERR_OPTIONS',
+            `update needs a function that makes the new value of the old ones, got ${kindOf(change)}.`
+          )
         return [checked, this.#request('update', options)] as const
       })
       const back = async ({ siblings, plan }: UpdateRound): Promise<PlannedWrite> => {
@@ -159,7 +201,9 @@ export class PublicPeer extends EventTarget implements Peer {
         const value = change(values, siblings)
         return { ...plan, value: value === undefined ? undefined : valueBytes(value) }
       }
-      return this.#clearings.inTurn(bytes, () => this.#link.call('update', { signal: request.signal, back }, bytes, 'always', request))
+      return this.#clearings.inTurn(bytes, () =>
+        this.#link.call('update', { signal: request.signal, back }, bytes, 'always', request)
+      )
     })
   }
 
@@ -189,7 +233,10 @@ export class PublicPeer extends EventTarget implements Peer {
   }
 
   collection<Value>(name: string, options: CodecCollectionOptions<Value>): CodecCollection<Value>
-  collection<Value>(name: string, options: DataTypeCollectionOptions<Value>): DataTypeCollection<Value>
+  collection<Value>(
+    name: string,
+    options: DataTypeCollectionOptions<Value>
+  ): DataTypeCollection<Value>
   collection<Value>(name: string, options: CollectionOptions<Value>): Collection<Value>
   collection<Value>(name: string, options: CollectionOptions<Value>): unknown {
     return this.#collections.open(name, options)
@@ -197,12 +244,19 @@ export class PublicPeer extends EventTarget implements Peer {
 
   presence<State>(room: string): Presence<State> {
     const { clock, random } = this.#link
-    return presenceOf({ peer: this, clock, random, call: (name, back) => this.#link.call('visit', { back }, name) }, room)
+    return presenceOf(
+      { peer: this, clock, random, call: (name, back) => this.#link.call('visit', { back }, name) },
+      room
+    )
   }
 
   sync(scope?: SyncScope): Live<SyncState> {
     // Programs read the state after `stop()`, to learn whether their writes have arrived.
-    return untilStopped(unlessOrdinary(this.stopped()), this.#link.sync(checkScope(scope)), () => 'refused')
+    return untilStopped(
+      unlessOrdinary(this.stopped()),
+      this.#link.sync(checkScope(scope)),
+      () => 'refused'
+    )
   }
 
   outbox(): Promise<readonly UnsentWrite[]> {
@@ -210,8 +264,10 @@ export class PublicPeer extends EventTarget implements Peer {
   }
 
   refused(): Live<RefusedWrites> {
-    return (this.#refused ??= untilStopped<RefusedWrites>(this.stopped(), this.#link.refused(), (reason, writes) =>
-      withReason(isForgotten(reason) ? [] : writes, reason)
+    return (this.#refused ??= untilStopped<RefusedWrites>(
+      this.stopped(),
+      this.#link.refused(),
+      (reason, writes) => withReason(isForgotten(reason) ? [] : writes, reason)
     ))
   }
 
@@ -242,7 +298,8 @@ export class PublicPeer extends EventTarget implements Peer {
 
   cutNetwork(isCut: boolean): void {
     this.#link.mustRun()
-    if (typeof isCut !== 'boolean') throw new StoreError('ERR_OPTIONS', `cutNetwork needs true or false, got ${kindOf(isCut)}.`)
+    if (typeof isCut !== 'boolean')
+      throw new StoreError('ERR_OPTIONS', `cutNetwork needs true or false, got ${kindOf(isCut)}.`)
     this.#link.call('cutNetwork', {}, isCut)
   }
 
@@ -263,7 +320,10 @@ export class PublicPeer extends EventTarget implements Peer {
     return this.#link.call('revoke', { signal }, name, onlyClient)
   }
 
-  async expireTickets(peerId: string, options?: ExpireTicketsOptions): Promise<ExpireTicketsResult> {
+  async expireTickets(
+    peerId: string,
+    options?: ExpireTicketsOptions
+  ): Promise<ExpireTicketsResult> {
     this.#link.mustRun()
     const { lifetimeMs, signal } = checkCutoff(peerId, options)
     return this.#link.call('expireTickets', { signal }, peerId, lifetimeMs)
@@ -338,7 +398,10 @@ export class PublicPeer extends EventTarget implements Peer {
   }
 }
 
-/** Turns what `call` throws into a rejection. An async function would do that too, but with a further promise for every request. */
+/**
+ * Turns what `call` throws into a rejection. An async function would do that too, but with a
+ * further promise for every request.
+ */
 function rejecting<Result>(call: () => Promise<Result>): Promise<Result> {
   try {
     return call()

@@ -2,10 +2,11 @@
  * The cost of finding the differences between two replicas, and of maintaining the index for it:
  * `npm run bench -- anti-entropy [--sizes 10000,100000,1000000] [--start 1000000]`.
  *
- * Differences are random: a third of the keys is missing here, a third there, a third is there in two versions. Bytes are those of all
- * encoded messages with their frames, in both directions, as each side asks the other what it lacks. The records themselves are not counted
- * for any method. The baseline is range-based reconciliation (negentropy, fan-out 16), measured in the same run and as others published it;
- * it compares once, and its requests are not counted.
+ * Differences are random: a third of the keys is missing here, a third there, a third is there in
+ * two versions. Bytes are those of all encoded messages with their frames, in both directions, as
+ * each side asks the other what it lacks. The records themselves are not counted for any method.
+ * The baseline is range-based reconciliation (negentropy, fan-out 16), measured in the same run and
+ * as others published it; it compares once, and its requests are not counted.
  */
 import { parseArgs } from 'node:util'
 import { exchangeCost } from './anti-entropy/exchange-cost.ts'
@@ -16,7 +17,10 @@ import { printStart } from './anti-entropy/start-cost.ts'
 import { TwoSides } from './anti-entropy/two-sides.ts'
 
 const { values: options } = parseArgs({
-  options: { sizes: { type: 'string', default: '10000,100000,1000000' }, start: { type: 'string', default: '1000000' } }
+  options: {
+    sizes: { type: 'string', default: '10000,100000,1000000' },
+    start: { type: 'string', default: '1000000' }
+  }
 })
 
 const frameBytes = 5

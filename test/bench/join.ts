@@ -3,10 +3,11 @@
  *
  *     npm run bench -- join [--keys 20000] [--value 1000] [--in-flight 16]
  *
- * Three peers, each a process of its own with a folder of its own; one of them writes and reads all the time, half a second each in turn.
- * Then a fourth joins, with an empty folder. Prints put and get latencies before, during and after the join, and their ratio to those
- * before. All processes share the machine's cores: with few cores the join takes CPU time from the requests, and the question is only how
- * much.
+ * Three peers, each a process of its own with a folder of its own; one of them writes and reads all
+ * the time, half a second each in turn. Then a fourth joins, with an empty folder. Prints put and
+ * get latencies before, during and after the join, and their ratio to those before. All processes
+ * share the machine's cores: with few cores the join takes CPU time from the requests, and the
+ * question is only how much.
  */
 import { fork, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
@@ -26,22 +27,30 @@ const { values: options } = parseArgs({
     seconds: { type: 'string', default: '5' }
   }
 })
-const [keys, valueBytes, concurrency, seconds] = [options.keys, options.value, options['in-flight'], options.seconds].map(Number) as [
-  number,
-  number,
-  number,
-  number
-]
+const [keys, valueBytes, concurrency, seconds] = [
+  options.keys,
+  options.value,
+  options['in-flight'],
+  options.seconds
+].map(Number) as [number, number, number, number]
 
 const folder = await mkdtemp(join(tmpdir(), 'dynamesh-bench-'))
 try {
   const peers = await startPeers(folder, undefined)
   const both = async (): Promise<Slice> => {
     const half = { concurrency, durationMs: 500, valueBytes }
-    return { put: await peers.measure({ operation: 'put', ...half }), get: await peers.measure({ operation: 'get', ...half }) }
+    return {
+      put: await peers.measure({ operation: 'put', ...half }),
+      get: await peers.measure({ operation: 'get', ...half })
+    }
   }
   for (let written = 0; written < keys;) {
-    const { rate } = await peers.measure({ operation: 'put', concurrency: 64, durationMs: 1000, valueBytes })
+    const { rate } = await peers.measure({
+      operation: 'put',
+      concurrency: 64,
+      durationMs: 1000,
+      valueBytes
+    })
     written += rate
   }
   const before = await slices(both, count => count >= seconds)
@@ -58,7 +67,9 @@ try {
   const phases = { before, during, after }
   console.table(
     (['put', 'get'] as const).flatMap(operation =>
-      Object.entries(phases).map(([name, phase]) => row(`${operation} ${name}`, only(phase, operation), only(before, operation)))
+      Object.entries(phases).map(([name, phase]) =>
+        row(`${operation} ${name}`, only(phase, operation), only(before, operation))
+      )
     )
   )
 } finally {
@@ -75,7 +86,10 @@ function only(phase: readonly Slice[], operation: keyof Slice): readonly Sample[
   return phase.map(slice => slice[operation])
 }
 
-async function slices(measure: () => Promise<Slice>, isOver: (slices: number) => boolean): Promise<readonly Slice[]> {
+async function slices(
+  measure: () => Promise<Slice>,
+  isOver: (slices: number) => boolean
+): Promise<readonly Slice[]> {
   const samples: Slice[] = []
   do samples.push(await measure())
   while (!isOver(samples.length))
@@ -84,7 +98,9 @@ async function slices(measure: () => Promise<Slice>, isOver: (slices: number) =>
 
 function joining(peers: Peers): { readonly child: ChildProcess; readonly up: Promise<unknown> } {
   const script = fileURLToPath(new URL('store/peer-process.ts', import.meta.url))
-  const child = fork(script, [join(folder, 'd'), peers.address], { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] })
+  const child = fork(script, [join(folder, 'd'), peers.address], {
+    stdio: ['ignore', 'inherit', 'inherit', 'ipc']
+  })
   const isUp = async (): Promise<void> => {
     // Its address; it may have stopped waiting for the others by then.
     await once(child, 'message')
@@ -101,7 +117,11 @@ function end(child: ChildProcess): Promise<void> {
   })
 }
 
-function row(name: string, samples: readonly Sample[], before: readonly Sample[]): Readonly<Record<string, string | number>> {
+function row(
+  name: string,
+  samples: readonly Sample[],
+  before: readonly Sample[]
+): Readonly<Record<string, string | number>> {
   const [p50, p99, rate] = [of(samples, 'p50Ms'), of(samples, 'p99Ms'), of(samples, 'rate')]
   return {
     '': name,

@@ -1,11 +1,12 @@
 /**
- * `npm run bench -- moves [--peers 8] [--keys 4000] [--value 400] [--seeds 4]`: what a change of the ring costs, in virtual time, without
- * faults.
+ * `npm run bench -- moves [--peers 8] [--keys 4000] [--value 400] [--seeds 4]`: what a change of
+ * the ring costs, in virtual time, without faults.
  *
  * Each seed is another cluster, and the table has their sum.
  *
- * A copy that moves is one that an owner of the new ring did not have. The table shows records sent per moved copy (1 is the minimum), and
- * the other handoff traffic (offers and their replies) per byte moved.
+ * A copy that moves is one that an owner of the new ring did not have. The table shows records sent
+ * per moved copy (1 is the minimum), and the other handoff traffic (offers and their replies) per
+ * byte moved.
  */
 import { parseArgs } from 'node:util'
 import { Writer } from '../../src/core/codec.ts'
@@ -22,7 +23,11 @@ const { values } = parseArgs({
     seeds: { type: 'string', default: '4' }
   }
 })
-const [peerCount, keyCount, valueLength] = [Number(values.peers), Number(values.keys), Number(values.value)]
+const [peerCount, keyCount, valueLength] = [
+  Number(values.peers),
+  Number(values.keys),
+  Number(values.value)
+]
 const keys = Array.from({ length: keyCount }, (_, index) => `key-${index}`)
 const text = 'v'.repeat(valueLength)
 
@@ -44,11 +49,15 @@ function watch(cluster: Cluster): Traffic {
   cluster.observer = {
     sent: (from, _to, message) => {
       if (message.type === 'handoff') {
-        const bytes = message.entries.reduce((sum, { key, record }) => sum + key.length + valueBytes(record), 0)
+        const bytes = message.entries.reduce(
+          (sum, { key, record }) => sum + key.length + valueBytes(record),
+          0
+        )
         traffic.records += message.entries.length
         traffic.recordBytes += bytes
         traffic.perGiver.set(from, (traffic.perGiver.get(from) ?? 0) + bytes)
-      } else if (/^(compare|handed-off|transfer)/.test(message.type)) traffic.otherBytes += sized(message)
+      } else if (/^(compare|handed-off|transfer)/.test(message.type))
+        traffic.otherBytes += sized(message)
     }
   }
   return traffic
@@ -88,16 +97,32 @@ async function measure(name: string, cluster: Cluster, change: () => unknown): P
   for (const key of keys) {
     const owners = cluster.owners(key)
     moved += owners.filter(owner => before.get(key)?.has(owner) === false).length
-    wrong += cluster.running().filter(({ peer }) => owners.includes(peer) !== (cluster.copy(peer, key) !== undefined)).length
+    wrong += cluster
+      .running()
+      .filter(
+        ({ peer }) => owners.includes(peer) !== (cluster.copy(peer, key) !== undefined)
+      ).length
   }
-  const sum = changes.get(name) ?? { moved: 0, records: 0, recordBytes: 0, otherBytes: 0, givers: 0, largestShare: 0, tookMs: 0, wrong: 0 }
+  const sum = changes.get(name) ?? {
+    moved: 0,
+    records: 0,
+    recordBytes: 0,
+    otherBytes: 0,
+    givers: 0,
+    largestShare: 0,
+    tookMs: 0,
+    wrong: 0
+  }
   changes.set(name, sum)
   sum.moved += moved
   sum.records += traffic.records
   sum.recordBytes += traffic.recordBytes
   sum.otherBytes += traffic.otherBytes
   sum.givers = Math.max(sum.givers, traffic.perGiver.size)
-  sum.largestShare = Math.max(sum.largestShare, Math.max(...traffic.perGiver.values()) / traffic.recordBytes)
+  sum.largestShare = Math.max(
+    sum.largestShare,
+    Math.max(...traffic.perGiver.values()) / traffic.recordBytes
+  )
   sum.tookMs = Math.max(sum.tookMs, tookMs)
   sum.wrong += wrong
 }
@@ -133,7 +158,10 @@ for (let seed = 1; seed <= Number(values.seeds); seed++) {
     const gone = cluster.peers[1] as PeerId
     cluster.crash(gone)
     cluster.departed.add(gone)
-    await cluster.runUntil(() => cluster.peer(cluster.peers[0] as PeerId).ringPeer?.view.get(gone)?.status === 'evicted', 400_000)
+    await cluster.runUntil(
+      () => cluster.peer(cluster.peers[0] as PeerId).ringPeer?.view.get(gone)?.status === 'evicted',
+      400_000
+    )
   })
   await measure('three join at once', cluster, () => {
     for (let newcomer = 0; newcomer < 3; newcomer++) cluster.add({})
@@ -146,17 +174,19 @@ for (let seed = 1; seed <= Number(values.seeds); seed++) {
 const valueShare = valueLength + keyCount.toString().length + 4
 console.table(
   Object.fromEntries(
-    [...changes].map(([name, { moved, records, otherBytes, givers, largestShare, tookMs, wrong }]) => [
-      name,
-      {
-        moved,
-        'sent/moved': (records / moved).toFixed(3),
-        'other bytes/moved bytes': (otherBytes / (moved * valueShare)).toFixed(3),
-        'most givers': givers,
-        'largest share': largestShare.toFixed(2),
-        'longest, virtual s': (tookMs / 1000).toFixed(1),
-        'wrong copies': wrong
-      }
-    ])
+    [...changes].map(
+      ([name, { moved, records, otherBytes, givers, largestShare, tookMs, wrong }]) => [
+        name,
+        {
+          moved,
+          'sent/moved': (records / moved).toFixed(3),
+          'other bytes/moved bytes': (otherBytes / (moved * valueShare)).toFixed(3),
+          'most givers': givers,
+          'largest share': largestShare.toFixed(2),
+          'longest, virtual s': (tookMs / 1000).toFixed(1),
+          'wrong copies': wrong
+        }
+      ]
+    )
   )
 )

@@ -1,9 +1,11 @@
 /**
- * Keys a second that a new server gets from an idle one, beside a restore of the same keys from a backup.
+ * Keys a second that a new server gets from an idle one, beside a restore of the same keys from a
+ * backup.
  *
  *     npm run bench -- new-server [--keys 100000] [--value 100] [--rounds 5]
  *
- * Each server is a process of its own with a folder of its own. The new one's time includes its start and its first connection.
+ * Each server is a process of its own with a folder of its own. The new one's time includes its
+ * start and its first connection.
  */
 import { fork, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
@@ -41,10 +43,19 @@ async function compare(): Promise<void> {
     const ratios: number[] = []
     for (let round = 1; round <= Number(options.rounds); round++) {
       const first = await start('--storage', join(folder, `first${round}`), '--backup', backup)
-      const second = await start('--storage', join(folder, `second${round}`), '--join', first.address)
+      const second = await start(
+        '--storage',
+        join(folder, `second${round}`),
+        '--join',
+        first.address
+      )
       for (const { child } of [first, second]) if (child.kill('SIGKILL')) await once(child, 'exit')
       ratios.push(second.rate / first.rate)
-      const cells = [first.rate.toFixed(0).padStart(9), second.rate.toFixed(0).padStart(12), ratios.at(-1)?.toFixed(2).padStart(7)]
+      const cells = [
+        first.rate.toFixed(0).padStart(9),
+        second.rate.toFixed(0).padStart(12),
+        ratios.at(-1)?.toFixed(2).padStart(7)
+      ]
       console.log(`round ${round}`.padEnd(13), ...cells)
     }
     const median = ratios.toSorted((a, b) => a - b).at(ratios.length >> 1)
@@ -71,7 +82,9 @@ interface Filled {
   readonly rate: number
 }
 
-async function start(...flags: readonly string[]): Promise<Filled & { readonly child: ChildProcess }> {
+async function start(
+  ...flags: readonly string[]
+): Promise<Filled & { readonly child: ChildProcess }> {
   const child = fork(fileURLToPath(import.meta.url), ['--keys', options.keys, ...flags])
   const [filled] = (await once(child, 'message')) as [Filled]
   return { ...filled, child }
@@ -88,5 +101,8 @@ async function serve(storage: string): Promise<void> {
     await peer.import(createReadStream(options.backup))
   }
   while (peer.status().keys < keys) await pause(20)
-  process.send?.({ address: peer.status().addresses[0], rate: (keys / (performance.now() - sinceMs)) * 1000 })
+  process.send?.({
+    address: peer.status().addresses[0],
+    rate: (keys / (performance.now() - sinceMs)) * 1000
+  })
 }

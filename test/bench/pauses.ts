@@ -1,16 +1,21 @@
 /**
- * `npm run bench -- pauses [--members 60] [--joining 5]`: how long a peer blocks its thread. As in a browser tab, signatures are checked in
- * JavaScript.
+ * `npm run bench -- pauses [--members 60] [--joining 5]`: how long a peer blocks its thread. As in
+ * a browser tab, signatures are checked in JavaScript.
  *
- * A new peer meets a cluster, learns its members, serves and sends requests; then others join. Each call into the protocol is one step.
- * Unlike in the simulator, peers share no caches. A page that is to stay smooth has 50 ms for a step.
+ * A new peer meets a cluster, learns its members, serves and sends requests; then others join. Each
+ * call into the protocol is one step. Unlike in the simulator, peers share no caches. A page that
+ * is to stay smooth has 50 ms for a step.
  */
 import { parseArgs } from 'node:util'
 import { ed25519Identity, ed25519Verifier } from '../../src/adapters/identity/ed25519-identity.ts'
 import { encodeUtf8 } from '../../src/core/codec.ts'
 import type { PeerId, ReplicaId, RequestId } from '../../src/core/identifiers.ts'
 import { evictAfterMsDefault, tombstoneGraceMsDefault } from '../../src/core/limits.ts'
-import { encodeMember, signMember, type MemberRecord } from '../../src/core/members/member-record.ts'
+import {
+  encodeMember,
+  signMember,
+  type MemberRecord
+} from '../../src/core/members/member-record.ts'
 import type { MemberStatus } from '../../src/core/members/member-status.ts'
 import { emptyView } from '../../src/core/members/membership-view.ts'
 import { issueTicket, memberTerms } from '../../src/core/members/ticket.ts'
@@ -18,7 +23,9 @@ import { prng } from '../../src/core/prng.ts'
 import { emptyContext } from '../../src/core/versions/causal-context.ts'
 import { RingPeer } from '../../src/protocol/ring-peer.ts'
 
-const { values } = parseArgs({ options: { members: { type: 'string', default: '60' }, joining: { type: 'string', default: '5' } } })
+const { values } = parseArgs({
+  options: { members: { type: 'string', default: '60' }, joining: { type: 'string', default: '5' } }
+})
 const [memberCount, joiningCount] = [Number(values.members), Number(values.joining)]
 
 const identityOf = (number: number): ReturnType<typeof ed25519Identity> => {
@@ -50,10 +57,21 @@ function recordOf(number: number, status: MemberStatus, sequence = 1): MemberRec
 const self = identityOf(0)
 const peer = new RingPeer({
   configuration,
-  signer: { ...self, ticket: issueTicket(configuration.cluster, self.peerId, [issuer], memberTerms) },
+  signer: {
+    ...self,
+    ticket: issueTicket(configuration.cluster, self.peerId, [issuer], memberTerms)
+  },
   verifier: ed25519Verifier,
   random: prng('pauses'),
-  own: { incarnation: 1, sequence: 1, status: 'joining', weight: 1, durable: false, zone: undefined, replica: '00'.repeat(8) as ReplicaId },
+  own: {
+    incarnation: 1,
+    sequence: 1,
+    status: 'joining',
+    weight: 1,
+    durable: false,
+    zone: undefined,
+    replica: '00'.repeat(8) as ReplicaId
+  },
   view: emptyView,
   epochLease: 1,
   settledRing: '',
@@ -78,9 +96,11 @@ function step(name: string, act: () => void): void {
         effect.done?.()
         peer.written()
       })
-    } else if (effect.kind === 'read') timed(`${name}: read`, () => effect.done(effect.keys.map(() => undefined)))
+    } else if (effect.kind === 'read')
+      timed(`${name}: read`, () => effect.done(effect.keys.map(() => undefined)))
     else if (effect.kind === 'scan') timed(`${name}: scanned`, () => effect.done([]))
-    else if (effect.kind === 'send' && effect.to === peer.self) timed(name, () => peer.receive(peer.self, effect.message))
+    else if (effect.kind === 'send' && effect.to === peer.self)
+      timed(name, () => peer.receive(peer.self, effect.message))
   }
 }
 
@@ -91,14 +111,22 @@ function timed(name: string, act: () => void): void {
 }
 
 const members = Array.from({ length: memberCount }, (_, index) => recordOf(index + 1, 'up'))
-const newcomers = Array.from({ length: joiningCount }, (_, index) => recordOf(memberCount + index + 1, 'joining'))
+const newcomers = Array.from({ length: joiningCount }, (_, index) =>
+  recordOf(memberCount + index + 1, 'joining')
+)
 const first = members[0]?.peerId ?? ('' as PeerId)
 
 step('start', () => peer.start())
-step('the first member says hello', () => peer.connected(first, members[0] === undefined ? undefined : { member: members[0], timeMs: 5 }))
-step('all members are told', () => peer.receive(first, { type: 'view-records', records: members, wanted: [] }))
+step('the first member says hello', () =>
+  peer.connected(first, members[0] === undefined ? undefined : { member: members[0], timeMs: 5 })
+)
+step('all members are told', () =>
+  peer.receive(first, { type: 'view-records', records: members, wanted: [] })
+)
 while (peer.view.size <= memberCount) step('their records are checked', () => peer.wake())
-step('the first request', () => peer.reads.start(1, { key: encodeUtf8('cart'), r: 2, sloppy: true, timeoutMs: 5000 }))
+step('the first request', () =>
+  peer.reads.start(1, { key: encodeUtf8('cart'), r: 2, sloppy: true, timeoutMs: 5000 })
+)
 step('the first write', () => {
   const request = '00112233445566778899aabbccddeeff' as RequestId
   const put = {
@@ -116,16 +144,25 @@ step('the first write', () => {
   peer.put(2, { ...put, timeoutMs: 5000 })
 })
 for (const newcomer of newcomers) {
-  step('another one joins', () => void peer.membership.gossip(newcomer.peerId, encodeMember(newcomer)))
+  step(
+    'another one joins',
+    () => void peer.membership.gossip(newcomer.peerId, encodeMember(newcomer))
+  )
   step('a timer', () => peer.wake())
 }
 for (const [index, newcomer] of newcomers.entries())
   step(
     'one that joined is up',
-    () => void peer.membership.gossip(newcomer.peerId, encodeMember(recordOf(memberCount + index + 1, 'up', 2)))
+    () =>
+      void peer.membership.gossip(
+        newcomer.peerId,
+        encodeMember(recordOf(memberCount + index + 1, 'up', 2))
+      )
   )
 
-console.log(`a peer that meets ${memberCount} members, of which ${joiningCount} more join; longest steps of each kind, in ms`)
+console.log(
+  `a peer that meets ${memberCount} members, of which ${joiningCount} more join; longest steps of each kind, in ms`
+)
 console.table(
   [...longestMs]
     .sort(([, a], [, b]) => b - a)

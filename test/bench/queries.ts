@@ -1,6 +1,7 @@
 /**
- * `npm run bench -- queries [--rows 10000,100000]`: a live query of TanStack DB that filters and sorts a list, beside the live list alone.
- * The peer has the list in its own memory storage, so the network is in none of the figures.
+ * `npm run bench -- queries [--rows 10000,100000]`: a live query of TanStack DB that filters and
+ * sorts a list, beside the live list alone. The peer has the list in its own memory storage, so the
+ * network is in none of the figures.
  */
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { parseArgs } from 'node:util'
@@ -22,17 +23,32 @@ async function elapsedMs(work: () => Promise<unknown>): Promise<number> {
 
 async function measure(count: number): Promise<readonly string[]> {
   const cluster = await testCluster()
-  const cards = cluster.server.collection('cards', { of: record({ title: text(), owner: text(), due: number() }) })
-  const cardOf = (index: number) => ({ title: `Card ${index}`, owner: `user ${index % 10}`, due: (index * 7919) % count })
+  const cards = cluster.server.collection('cards', {
+    of: record({ title: text(), owner: text(), due: number() })
+  })
+  const cardOf = (index: number) => ({
+    title: `Card ${index}`,
+    owner: `user ${index % 10}`,
+    due: (index * 7919) % count
+  })
   for (let from = 0; from < count; from += 500)
-    await Promise.all(Array.from({ length: Math.min(500, count - from) }, (_, at) => cards.put(idOf(from + at), cardOf(from + at))))
+    await Promise.all(
+      Array.from({ length: Math.min(500, count - from) }, (_, at) =>
+        cards.put(idOf(from + at), cardOf(from + at))
+      )
+    )
 
-  /** The median time of the part of an update that shows it, which is over when the call returns. */
+  /**
+   * The median time of the part of an update that shows it, which is over when the call returns.
+   */
   const changeMs = async (): Promise<string> => {
     const times: number[] = []
     for (let made = 0; made < changes; made++) {
       const startMs = performance.now()
-      const written = cards.update(idOf((made * 370) % count), card => card && { ...card, due: card.due + count })
+      const written = cards.update(
+        idOf((made * 370) % count),
+        card => card && { ...card, due: card.due + count }
+      )
       times.push(performance.now() - startMs)
       await written
     }
@@ -57,18 +73,33 @@ async function measure(count: number): Promise<readonly string[]> {
   await new Promise(resolve => setTimeout(resolve, 5))
   delays.disable()
   const queryChangeMs = await changeMs()
-  if (mine.size !== Math.ceil(count / 10) || (mine.toArray.at(-1)?.due ?? 0) < 2 * count) throw new Error('the query has a wrong result')
+  if (mine.size !== Math.ceil(count / 10) || (mine.toArray.at(-1)?.due ?? 0) < 2 * count)
+    throw new Error('the query has a wrong result')
 
   await mine.cleanup()
   await rows.cleanup()
   unsubscribe()
   await cluster.stop()
-  return [count.toLocaleString('en'), listMs.toFixed(0), queryMs.toFixed(0), (delays.max / 1e6).toFixed(0), listChangeMs, queryChangeMs]
+  return [
+    count.toLocaleString('en'),
+    listMs.toFixed(0),
+    queryMs.toFixed(0),
+    (delays.max / 1e6).toFixed(0),
+    listChangeMs,
+    queryChangeMs
+  ]
 }
 
 const results: (readonly string[])[] = []
 for (const count of values.rows.split(',')) results.push(await measure(Number(count)))
 printTable(
-  ['rows', 'live list, ms', 'then the query, ms', 'its longest task, ms', 'a change in the list, ms', 'and in the query, ms'],
+  [
+    'rows',
+    'live list, ms',
+    'then the query, ms',
+    'its longest task, ms',
+    'a change in the list, ms',
+    'and in the query, ms'
+  ],
   results
 )

@@ -1,9 +1,10 @@
 /**
- * `npm run bench -- ring [seeds]`: how even the ring is and how little moves when it changes, compared with other functions and the paper's
- * Figure 8.
+ * `npm run bench -- ring [seeds]`: how even the ring is and how little moves when it changes,
+ * compared with other functions and the paper's Figure 8.
  *
- * Every figure is a mean over sets of peer names (5 unless told otherwise). A join is compared with the newcomer's fair share, a leave with
- * what the leaver held: less cannot be moved. Milliseconds are for this machine and only to be compared within one table.
+ * Every figure is a mean over sets of peer names (5 unless told otherwise). A join is compared with
+ * the newcomer's fair share, a leave with what the leaver held: less cannot be moved. Milliseconds
+ * are for this machine and only to be compared within one table.
  */
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { createRing, type RingMember } from '../../src/core/ring/ring.ts'
@@ -20,9 +21,19 @@ type Describe = (peer: string) => Partial<RingMember>
 const indexOf = (peer: string): number => Number.parseInt(peer.slice(peer.lastIndexOf('.') + 1), 10)
 
 /** Our function; `describe` gives a peer its weight, zone and durability. */
-function ours(partitions: number, describe: Describe = () => ({}), replicas: number = REPLICAS): Candidate {
+function ours(
+  partitions: number,
+  describe: Describe = () => ({}),
+  replicas: number = REPLICAS
+): Candidate {
   const compute = (peers: readonly string[]): Table => {
-    const members = peers.map(peer => ({ peerId: peer as PeerId, weight: 1, durable: true, zone: undefined, ...describe(peer) }))
+    const members = peers.map(peer => ({
+      peerId: peer as PeerId,
+      weight: 1,
+      durable: true,
+      zone: undefined,
+      ...describe(peer)
+    }))
     const ring = createRing(members, { cluster: 'bench', partitions, replicas })
     return Array.from({ length: partitions }, (_, partition) => ring.owners(partition))
   }
@@ -30,7 +41,9 @@ function ours(partitions: number, describe: Describe = () => ({}), replicas: num
 }
 
 function rival(owners: (peers: readonly string[]) => rivals.Owners): Candidate {
-  return { compute: peers => owners(peers).map(indices => indices.map(index => peers[index] ?? '')) }
+  return {
+    compute: peers => owners(peers).map(indices => indices.map(index => peers[index] ?? ''))
+  }
 }
 
 /** Alternative functions at Q = 1024, all with N = 3 and equal peers. */
@@ -49,18 +62,39 @@ function rivalsAt(partitions: number): [string, Candidate][] {
     })
   const clockwise = rival(peers => {
     const walks = rivals.clockwiseWalks(peers, partitions, 256)
-    return rivals.deferredAcceptance(walks, REPLICAS, capacity(peers, 5), (partition, peer) => walks[partition]?.indexOf(peer) ?? 0)
+    return rivals.deferredAcceptance(
+      walks,
+      REPLICAS,
+      capacity(peers, 5),
+      (partition, peer) => walks[partition]?.indexOf(peer) ?? 0
+    )
   })
   const walk = (tokens: number): Candidate =>
-    rival(peers => rivals.firstOf(rivals.clockwiseWalks(peers, rivals.SAMPLED_PLACES, tokens, REPLICAS), REPLICAS))
+    rival(peers =>
+      rivals.firstOf(
+        rivals.clockwiseWalks(peers, rivals.SAMPLED_PLACES, tokens, REPLICAS),
+        REPLICAS
+      )
+    )
   return [
     ['plain walk, 64 tokens (no partitions)', walk(64)],
     ['plain walk, 256 tokens (no partitions)', walk(256)],
     [
       'walk with bounded loads, +5 %',
-      rival(peers => rivals.boundedWalk(rivals.clockwiseWalks(peers, partitions, 64), REPLICAS, capacity(peers, 5)))
+      rival(peers =>
+        rivals.boundedWalk(
+          rivals.clockwiseWalks(peers, partitions, 64),
+          REPLICAS,
+          capacity(peers, 5)
+        )
+      )
     ],
-    ['rendezvous, top N', rival(peers => rivals.firstOf(rivals.inOrder(rivals.rendezvousScores(peers, partitions)), REPLICAS))],
+    [
+      'rendezvous, top N',
+      rival(peers =>
+        rivals.firstOf(rivals.inOrder(rivals.rendezvousScores(peers, partitions)), REPLICAS)
+      )
+    ],
     ['deferred acceptance, exact capacity', rendezvous(0)],
     ['deferred acceptance, clockwise, +5 %', clockwise],
     ['sorted list dealt in turn', rival(peers => rivals.dealtTable(peers, partitions, REPLICAS))]
@@ -81,7 +115,10 @@ function printMeasures(title: string, candidates: readonly [string, Candidate][]
   )
   printTable(
     ['function', ...SIZES.map(size => `S=${size}`)],
-    candidates.map(([name, candidate]) => [name, ...SIZES.map(size => cell(measure(candidate, size, seeds)))])
+    candidates.map(([name, candidate]) => [
+      name,
+      ...SIZES.map(size => cell(measure(candidate, size, seeds)))
+    ])
   )
 }
 
@@ -92,10 +129,14 @@ function efficiency(loads: readonly number[]): number {
 
 function printFigure8(): void {
   const tokens = [8, 16, 32, 64, 128, 256]
-  const peersOf = (seed: number): string[] => Array.from({ length: 30 }, (_, index) => `figure8.${seed}.${index}`)
+  const peersOf = (seed: number): string[] =>
+    Array.from({ length: 30 }, (_, index) => `figure8.${seed}.${index}`)
   const mean = (of: (seed: number) => number): string =>
-    (Array.from({ length: seeds }, (_, seed) => of(seed)).reduce((a, b) => a + b, 0) / seeds).toFixed(2)
-  const ofOwners = (owners: rivals.Owners): number => efficiency([...loadsOf(owners.map(row => row.map(String))).values()])
+    (
+      Array.from({ length: seeds }, (_, seed) => of(seed)).reduce((a, b) => a + b, 0) / seeds
+    ).toFixed(2)
+  const ofOwners = (owners: rivals.Owners): number =>
+    efficiency([...loadsOf(owners.map(row => row.map(String))).values()])
   const partitionsFor = (count: number): number => 2 ** Math.round(Math.log2(count * 30))
   const strategies: [string, (seed: number, count: number) => number, string][] = [
     [
@@ -105,7 +146,10 @@ function printFigure8(): void {
     ],
     [
       '2: T random tokens, equal partitions',
-      (seed, count) => ofOwners(rivals.firstOf(rivals.clockwiseWalks(peersOf(seed), 8192, count, REPLICAS), REPLICAS)),
+      (seed, count) =>
+        ofOwners(
+          rivals.firstOf(rivals.clockwiseWalks(peersOf(seed), 8192, count, REPLICAS), REPLICAS)
+        ),
       '0.53-0.88'
     ],
     [
@@ -115,20 +159,28 @@ function printFigure8(): void {
     ],
     [
       'ours, Q the power of two nearest T x S',
-      (seed, count) => efficiency([...loadsOf(ours(partitionsFor(count)).compute(peersOf(seed))).values()]),
+      (seed, count) =>
+        efficiency([...loadsOf(ours(partitionsFor(count)).compute(peersOf(seed))).values()]),
       '-'
     ]
   ]
-  print("\n## The paper's Figure 8: S=30, N=3, load balancing efficiency (mean/max) by tokens per peer (T), uniform keys\n")
+  print(
+    "\n## The paper's Figure 8: S=30, N=3, load balancing efficiency (mean/max) by tokens per peer (T), uniform keys\n"
+  )
   printTable(
     ['strategy', ...tokens.map(count => `T=${count}`), 'the paper, as metadata grows'],
-    strategies.map(([name, of, paper]) => [name, ...tokens.map(count => mean(seed => of(seed, count))), paper])
+    strategies.map(([name, of, paper]) => [
+      name,
+      ...tokens.map(count => mean(seed => of(seed, count))),
+      paper
+    ])
   )
 }
 
 /** The just-in-time compiler would otherwise bill its work to the first rows. */
 function warmUp(): void {
-  for (const [, candidate] of [['ours', ours(1024)] as const, ...rivalsAt(256)]) measure(candidate, 20, 1)
+  for (const [, candidate] of [['ours', ours(1024)] as const, ...rivalsAt(256)])
+    measure(candidate, 20, 1)
 }
 
 print(`# Ring functions, N=3, mean over ${seeds} sets of peer names`)
@@ -136,11 +188,20 @@ warmUp()
 printMeasures('Q=1024, equal peers', [['dynamesh', ours(1024)], ...rivalsAt(1024)])
 printMeasures('dynamesh in other settings', [
   ['Q=4096', ours(4096)],
-  ['Q=1024, weights 4:1 (max/mean of the fair share)', ours(1024, peer => ({ weight: indexOf(peer) % 2 === 0 ? 4 : 1 }))],
-  ['Q=4096, weights 4:1 (max/mean of the fair share)', ours(4096, peer => ({ weight: indexOf(peer) % 2 === 0 ? 4 : 1 }))],
+  [
+    'Q=1024, weights 4:1 (max/mean of the fair share)',
+    ours(1024, peer => ({ weight: indexOf(peer) % 2 === 0 ? 4 : 1 }))
+  ],
+  [
+    'Q=4096, weights 4:1 (max/mean of the fair share)',
+    ours(4096, peer => ({ weight: indexOf(peer) % 2 === 0 ? 4 : 1 }))
+  ],
   ['Q=1024, three zones', ours(1024, peer => ({ zone: `zone ${indexOf(peer) % 3}` }))],
   ['Q=1024, five zones', ours(1024, peer => ({ zone: `zone ${indexOf(peer) % 5}` }))],
-  ['Q=1024, every second peer a tab, weights 4:1', ours(1024, peer => (indexOf(peer) % 2 === 0 ? { weight: 4 } : { durable: false }))],
+  [
+    'Q=1024, every second peer a tab, weights 4:1',
+    ours(1024, peer => (indexOf(peer) % 2 === 0 ? { weight: 4 } : { durable: false }))
+  ],
   ['Q=1024, N=5', ours(1024, () => ({}), 5)]
 ])
 printFigure8()

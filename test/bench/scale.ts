@@ -1,6 +1,7 @@
 /**
- * `npm run bench -- scale [peers ...]`: what it costs a peer to know the others in clusters of 100, 300 and 1,000 peers, at rest and while
- * 5 % of them a minute come, go or crash; under virtual time. It then counts false suspicions. `--all` keeps a full mesh, for comparison.
+ * `npm run bench -- scale [peers ...]`: what it costs a peer to know the others in clusters of 100,
+ * 300 and 1,000 peers, at rest and while 5 % of them a minute come, go or crash; under virtual
+ * time. It then counts false suspicions. `--all` keeps a full mesh, for comparison.
  */
 import { once } from 'node:events'
 import { isMainThread, Worker, workerData } from 'node:worker_threads'
@@ -43,7 +44,8 @@ function seconds(ms: number): string {
 }
 
 function row(peers: number, what: string, phase: ScalePhase, ring: number, realMs: number): string {
-  const bytes = (count: number): string => (count < 10_000 ? `${count.toFixed(0)} B` : `${(count / 1000).toFixed(1)} kB`)
+  const bytes = (count: number): string =>
+    count < 10_000 ? `${count.toFixed(0)} B` : `${(count / 1000).toFixed(1)} kB`
   return `| ${[
     peers,
     what,
@@ -51,7 +53,9 @@ function row(peers: number, what: string, phase: ScalePhase, ring: number, realM
     quantile(phase.spreadMs, 0.5),
     quantile(phase.spreadMs, 0.99),
     phase.gossipPerSecond.toFixed(2),
-    phase.changes === 0 ? '-' : ((phase.gossipPerSecond * phase.seconds) / phase.changes).toFixed(1),
+    phase.changes === 0
+      ? '-'
+      : ((phase.gossipPerSecond * phase.seconds) / phase.changes).toFixed(1),
     bytes(phase.gossipBytesPerSecond),
     phase.digestsPerSecond.toFixed(2),
     bytes(phase.digestBytesPerSecond),
@@ -66,7 +70,9 @@ function row(peers: number, what: string, phase: ScalePhase, ring: number, realM
 
 /** Everything about one size, printed as it is found. */
 async function measure(peers: number): Promise<void> {
-  const [neighboursMax, connectionsMax] = isAll ? [peers * 2, peers * 2] : [neighboursMaxNodejs, connectionsMaxNodejs]
+  const [neighboursMax, connectionsMax] = isAll
+    ? [peers * 2, peers * 2]
+    : [neighboursMaxNodejs, connectionsMaxNodejs]
   const run = new ScaleRun({ seed: 1, peers, churnPerMinute: 0.05, neighboursMax, connectionsMax })
   const ring = ringMs(peers)
   const started = performance.now()
@@ -85,12 +91,16 @@ async function measure(peers: number): Promise<void> {
 }
 
 /**
- * Runs one size in its own thread, with heap room for the garbage of a thousand peers. By default the collector would copy much of it
- * before freeing it.
+ * Runs one size in its own thread, with heap room for the garbage of a thousand peers. By default
+ * the collector would copy much of it before freeing it.
  */
 async function measureInThread(peers: number): Promise<void> {
   const resourceLimits = { maxYoungGenerationSizeMb: 384, maxOldGenerationSizeMb: 8192 }
-  const worker = new Worker(new URL(import.meta.url), { argv: process.argv.slice(2), workerData: { peers }, resourceLimits })
+  const worker = new Worker(new URL(import.meta.url), {
+    argv: process.argv.slice(2),
+    workerData: { peers },
+    resourceLimits
+  })
   await once(worker, 'exit')
 }
 
@@ -107,7 +117,9 @@ async function measureSuspicions(): Promise<void> {
 }
 
 if (isMainThread) {
-  print('# Large clusters under virtual time, N=3, Q=1024; messages and bytes are sent ones, per peer and second\n')
+  print(
+    '# Large clusters under virtual time, N=3, Q=1024; messages and bytes are sent ones, per peer and second\n'
+  )
   print(
     '| peers | | changes told | known to all, p50 | p99 | gossip messages | per change | bytes | view messages | bytes | other messages | connections, mean | most | dials/min | one ring, ms | virtual/real time |'
   )

@@ -1,6 +1,7 @@
 /**
- * `npm run bench -- stale-reads [--seeds 10]`: what two rings and sloppy quorums give up. It counts the reads that miss a write which was
- * acknowledged just before through another peer, with R = W = 2, while two peers join a cluster of six and one leaves. In virtual time.
+ * `npm run bench -- stale-reads [--seeds 10]`: what two rings and sloppy quorums give up. It counts
+ * the reads that miss a write which was acknowledged just before through another peer, with R = W =
+ * 2, while two peers join a cluster of six and one leaves. In virtual time.
  */
 import { parseArgs } from 'node:util'
 import type { PeerId } from '../../src/core/identifiers.ts'
@@ -20,7 +21,11 @@ const faults: Readonly<Record<string, (cluster: Cluster) => void>> = {
   'the six are split in halves': cluster => cluster.partition([ada, cyd, eve], [ben, dee, fay])
 }
 
-async function count(seed: number, fault: (cluster: Cluster) => void, row: Record<'reads' | 'stale' | 'failed', number>): Promise<void> {
+async function count(
+  seed: number,
+  fault: (cluster: Cluster) => void,
+  row: Record<'reads' | 'stale' | 'failed', number>
+): Promise<void> {
   const [cluster, random] = [await clusterOf(6, { seed, trace: false }), prng(seed)]
   fault(cluster)
   await cluster.run(20_000)
@@ -28,10 +33,10 @@ async function count(seed: number, fault: (cluster: Cluster) => void, row: Recor
     if (number === 0 || number === 70) cluster.add()
     if (number === 140) cluster.peer(fay).leave()
     const first = random.below(callers.length)
-    const [writer, reader] = [first, (first + 1 + random.below(callers.length - 1)) % callers.length].map(index => callers[index]) as [
-      PeerId,
-      PeerId
-    ]
+    const [writer, reader] = [
+      first,
+      (first + 1 + random.below(callers.length - 1)) % callers.length
+    ].map(index => callers[index]) as [PeerId, PeerId]
     if ((await cluster.put(writer, `key-${number}`, 'value')).status !== 'ok') continue
     const { status, values: found } = await cluster.get(reader, `key-${number}`)
     row.reads += 1

@@ -1,9 +1,12 @@
 /**
- * Durable writes per second of the filesystem storage beside the engine underneath it, in one run: `node test/bench/storage.ts`.
+ * Durable writes per second of the filesystem storage beside the engine underneath it, in one run:
+ * `node test/bench/storage.ts`.
  *
- * Writers at 1, 64 and 1024 concurrent each wait for their write before the next one, with values of 200 bytes. The raw engine gets the
- * same rows as batches of exactly that many, flushed each: as good as perfect group commit without checksums, accounting and quotas. Rounds
- * alternate between the two, so that both see the same disk and the same background load; the ratio is the figure to compare.
+ * Writers at 1, 64 and 1024 concurrent each wait for their write before the next one, with values
+ * of 200 bytes. The raw engine gets the same rows as batches of exactly that many, flushed each: as
+ * good as perfect group commit without checksums, accounting and quotas. Rounds alternate between
+ * the two, so that both see the same disk and the same background load; the ratio is the figure to
+ * compare.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -30,18 +33,31 @@ let nextKey = 0
 try {
   const ours = filesystemStorage(join(folder, 'ours'), { reserveBytes: 0 })
   const memory = memoryStorage()
-  const raw = new ClassicLevel<Uint8Array, Uint8Array>(join(folder, 'raw'), { keyEncoding: 'view', valueEncoding: 'view' })
+  const raw = new ClassicLevel<Uint8Array, Uint8Array>(join(folder, 'raw'), {
+    keyEncoding: 'view',
+    valueEncoding: 'view'
+  })
   await Promise.all([ours.open(), memory.open(), raw.open()])
   console.log('concurrent  raw engine/s  filesystem/s  ratio  read+write/s  ratio  memory/s')
   for (const { concurrent, writes } of SHAPES) {
-    const rates = { raw: [] as number[], ours: [] as number[], updates: [] as number[], memory: [] as number[] }
+    const rates = {
+      raw: [] as number[],
+      ours: [] as number[],
+      updates: [] as number[],
+      memory: [] as number[]
+    }
     for (let round = 0; round < ROUNDS; round++) {
       rates.raw.push(await rate(writes, () => writeRaw(raw, concurrent, writes)))
       rates.ours.push(await rate(writes, () => writeStorage(ours, concurrent, writes)))
       rates.updates.push(await rate(writes, () => updateStorage(ours, concurrent, writes)))
       rates.memory.push(await rate(writes, () => writeStorage(memory, concurrent, writes)))
     }
-    const [rawRate, ourRate, updateRate, memoryRate] = [median(rates.raw), median(rates.ours), median(rates.updates), median(rates.memory)]
+    const [rawRate, ourRate, updateRate, memoryRate] = [
+      median(rates.raw),
+      median(rates.ours),
+      median(rates.updates),
+      median(rates.memory)
+    ]
     const ratio = (rateOf: number): string => (rateOf / rawRate).toFixed(2).padStart(6)
     console.log(
       column(concurrent, 10),
@@ -59,7 +75,11 @@ try {
   await rm(folder, { recursive: true })
 }
 
-async function writeRaw(raw: ClassicLevel<Uint8Array, Uint8Array>, concurrent: number, writes: number): Promise<void> {
+async function writeRaw(
+  raw: ClassicLevel<Uint8Array, Uint8Array>,
+  concurrent: number,
+  writes: number
+): Promise<void> {
   for (let written = 0; written < writes; written += concurrent) {
     const batch = raw.batch()
     for (let index = 0; index < concurrent; index++) batch.put(freshKey(), valueAt(index))
@@ -70,7 +90,8 @@ async function writeRaw(raw: ClassicLevel<Uint8Array, Uint8Array>, concurrent: n
 async function writeStorage(storage: Storage, concurrent: number, writes: number): Promise<void> {
   const perWriter = Math.ceil(writes / concurrent)
   const writer = async (): Promise<void> => {
-    for (let index = 0; index < perWriter; index++) await storage.write([{ type: 'put', key: freshKey(), value: valueAt(index) }])
+    for (let index = 0; index < perWriter; index++)
+      await storage.write([{ type: 'put', key: freshKey(), value: valueAt(index) }])
   }
   await Promise.all(Array.from({ length: concurrent }, writer))
 }
@@ -98,7 +119,8 @@ async function reads(ours: Storage, raw: ClassicLevel<Uint8Array, Uint8Array>): 
   })
   let rows = 0
   const scanRate = await rate(1, async () => {
-    for await (const row of ours.scan({ prefix: new Uint8Array() })) rows += row.key.length > 0 ? 1 : 0
+    for await (const row of ours.scan({ prefix: new Uint8Array() }))
+      rows += row.key.length > 0 ? 1 : 0
   })
   console.log(
     `point reads/s: raw ${Math.round(rawRate)}, filesystem ${Math.round(ourRate)} (${(ourRate / rawRate).toFixed(2)}); scan rows/s: ${Math.round(rows * scanRate)}`

@@ -4,16 +4,18 @@
  *     node test/bench/store.ts [--seconds 1] [--warm-up 8] [--rounds 3] [--values 100] [--in-flight 1,16,128]
  *                              [--only client-put,put,get,engine,network,etcd-put,etcd-get] [--profile folder]
  *
- * Three peers, each a process of its own with a folder of its own; N = 3, R = W = 2; one of them writes and reads with 1, 16 and 128
- * requests in flight. A put is answered when two disks have it; all three get it. The rows `client` are those of a fourth process that
- * owns nothing, like the caller of etcd. In the same run, at the same concurrency:
+ * Three peers, each a process of its own with a folder of its own; N = 3, R = W = 2; one of them
+ * writes and reads with 1, 16 and 128 requests in flight. A put is answered when two disks have it;
+ * all three get it. The rows `client` are those of a fourth process that owns nothing, like the
+ * caller of etcd. In the same run, at the same concurrency:
  *
  *     engine     synced writes of the embedded storage engine (classic-level), one process, all rows in flight in one batch: the disk's limit
  *     network    requests and replies over our network between two processes, 100 bytes each: the wire's limit
  *
  *     etcd       three members, if etcd is installed: the rival
  *
- * Read the ratios: absolute figures are those of this machine at this moment. All processes share its cores.
+ * Read the ratios: absolute figures are those of this machine at this moment. All processes share
+ * its cores.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -28,7 +30,10 @@ import { sample as sampleOf, type Sample } from './store/sample.ts'
 const { values: options } = parseArgs({
   options: {
     seconds: { type: 'string', default: '1' },
-    /** Seconds for each contender. The rate of a peer rises for about as long, while its code is compiled. */
+    /**
+     * Seconds for each contender. The rate of a peer rises for about as long, while its code is
+     * compiled.
+     */
     'warm-up': { type: 'string', default: '8' },
     rounds: { type: 'string', default: '3' },
     values: { type: 'string', default: '100' },
@@ -60,19 +65,39 @@ async function compare(durationMs: number, rounds: number, valueBytes: number): 
   const client = await openClient('dynamesh tcp', server.address)
   const engine = await engineLimit(join(folder, 'engine'), valueBytes)
   const contenders: Contender[] = [
-    { name: 'client-put', run: (concurrency, ms) => writer.measure({ operation: 'put', concurrency, durationMs: ms, valueBytes }) },
-    { name: 'put', run: (concurrency, ms) => peers.measure({ operation: 'put', concurrency, durationMs: ms, valueBytes }) },
-    { name: 'get', run: (concurrency, ms) => peers.measure({ operation: 'get', concurrency, durationMs: ms, valueBytes }) },
+    {
+      name: 'client-put',
+      run: (concurrency, ms) =>
+        writer.measure({ operation: 'put', concurrency, durationMs: ms, valueBytes })
+    },
+    {
+      name: 'put',
+      run: (concurrency, ms) =>
+        peers.measure({ operation: 'put', concurrency, durationMs: ms, valueBytes })
+    },
+    {
+      name: 'get',
+      run: (concurrency, ms) =>
+        peers.measure({ operation: 'get', concurrency, durationMs: ms, valueBytes })
+    },
     { name: 'engine', run: engine.run },
     {
       name: 'network',
-      run: async (concurrency, ms) => ({ rate: await client.run(concurrency, ms), p50Ms: undefined, p99Ms: undefined, cpuUs: undefined })
+      run: async (concurrency, ms) => ({
+        rate: await client.run(concurrency, ms),
+        p50Ms: undefined,
+        p99Ms: undefined,
+        cpuUs: undefined
+      })
     }
   ]
   const etcd = await startEtcd(folder, valueBytes)
   if (etcd !== undefined)
     for (const call of ['put', 'get'] as const)
-      contenders.push({ name: `etcd-${call}`, run: (concurrency, ms) => sampleOf(concurrency, ms, etcd[call]) })
+      contenders.push({
+        name: `etcd-${call}`,
+        run: (concurrency, ms) => sampleOf(concurrency, ms, etcd[call])
+      })
   const wanted = contenders.filter(({ name }) => options.only.split(',').includes(name))
   try {
     print(await measure(wanted, durationMs, rounds), valueBytes)
@@ -86,33 +111,53 @@ async function compare(durationMs: number, rounds: number, valueBytes: number): 
   await peers.stop()
 }
 
-/** Every contender in every round, so that other load on the machine hits all alike; the round with the median rate counts. */
-async function measure(contenders: readonly Contender[], durationMs: number, rounds: number): Promise<ReadonlyMap<string, Sample>> {
+/**
+ * Every contender in every round, so that other load on the machine hits all alike; the round with
+ * the median rate counts.
+ */
+async function measure(
+  contenders: readonly Contender[],
+  durationMs: number,
+  rounds: number
+): Promise<ReadonlyMap<string, Sample>> {
   const samples = new Map<string, Sample[]>()
-  for (const contender of contenders) await contender.run(Math.max(...inFlight), Number(options['warm-up']) * 1000)
+  for (const contender of contenders)
+    await contender.run(Math.max(...inFlight), Number(options['warm-up']) * 1000)
   for (let round = 0; round < rounds; round++) {
     for (const concurrency of inFlight) {
       for (const contender of contenders) {
         const key = `${contender.name} ${concurrency}`
-        samples.set(key, [...(samples.get(key) ?? []), await contender.run(concurrency, durationMs)])
+        samples.set(key, [
+          ...(samples.get(key) ?? []),
+          await contender.run(concurrency, durationMs)
+        ])
       }
     }
   }
-  return new Map([...samples].map(([key, list]) => [key, list.toSorted((a, b) => a.rate - b.rate)[Math.floor(list.length / 2)] as Sample]))
+  return new Map(
+    [...samples].map(([key, list]) => [
+      key,
+      list.toSorted((a, b) => a.rate - b.rate)[Math.floor(list.length / 2)] as Sample
+    ])
+  )
 }
 
 function print(samples: ReadonlyMap<string, Sample>, valueBytes: number): void {
-  const sample = (name: string, concurrency: number): Sample | undefined => samples.get(`${name} ${concurrency}`)
+  const sample = (name: string, concurrency: number): Sample | undefined =>
+    samples.get(`${name} ${concurrency}`)
   const row = (title: string, cell: (concurrency: number) => string): void =>
     console.log(title.padEnd(28) + inFlight.map(each => cell(each).padStart(12)).join(''))
-  const rate = (name: string) => (concurrency: number) => Math.round(sample(name, concurrency)?.rate ?? 0).toLocaleString('en')
+  const rate = (name: string) => (concurrency: number) =>
+    Math.round(sample(name, concurrency)?.rate ?? 0).toLocaleString('en')
   const time = (name: string, field: 'p50Ms' | 'p99Ms' | 'cpuUs') => (concurrency: number) =>
     (sample(name, concurrency)?.[field] ?? 0).toFixed(2)
   const ratio = (of: string, to: string) => (concurrency: number) =>
     sample(to, concurrency) === undefined
       ? '-'
       : `${(((sample(of, concurrency)?.rate ?? 0) / (sample(to, concurrency)?.rate ?? 1)) * 100).toFixed(1)} %`
-  console.log(`Three peers in three processes, N = 3, R = W = 2, durable, values of ${valueBytes} bytes\n`)
+  console.log(
+    `Three peers in three processes, N = 3, R = W = 2, durable, values of ${valueBytes} bytes\n`
+  )
   row('in flight', String)
   row('client: puts/s', rate('client-put'))
   row('  p50 ms', time('client-put', 'p50Ms'))

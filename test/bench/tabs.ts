@@ -1,7 +1,8 @@
 /**
- * `npm run bench -- tabs [--seconds 60]`: what twenty visits a minute cost two edge peers with 2 MB of data, and a tab that stays. Each
- * visitor is a new device that reads, writes, and closes after six seconds. Empty pages show what opening tabs costs the machine, and
- * `settleMs: 0` what settling saves. Bytes are those of the messages that the edge peers send.
+ * `npm run bench -- tabs [--seconds 60]`: what twenty visits a minute cost two edge peers with 2 MB
+ * of data, and a tab that stays. Each visitor is a new device that reads, writes, and closes after
+ * six seconds. Empty pages show what opening tabs costs the machine, and `settleMs: 0` what
+ * settling saves. Bytes are those of the messages that the edge peers send.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -42,7 +43,10 @@ const inspection: Inspection = {
   }
 }
 
-const shared = (): object => ({ cluster: 'tabs', join: edges.flatMap(edge => edge.status().addresses) })
+const shared = (): object => ({
+  cluster: 'tabs',
+  join: edges.flatMap(edge => edge.status().addresses)
+})
 
 async function until(isSo: () => unknown): Promise<void> {
   while ((await isSo()) !== true) await pause(10)
@@ -50,29 +54,42 @@ async function until(isSo: () => unknown): Promise<void> {
 
 async function start(tab: BareTab, how: 'visit' | 'stay', options: object): Promise<unknown> {
   await until(() => tab.evaluate('globalThis.visitor !== undefined'))
-  return tab.evaluate(`visitor.${how}(${JSON.stringify({ ...shared(), storage: crypto.randomUUID(), ...options })})`)
+  return tab.evaluate(
+    `visitor.${how}(${JSON.stringify({ ...shared(), storage: crypto.randomUUID(), ...options })})`
+  )
 }
 
-/** Returns the milliseconds from closing the tab until both edge peers know. Without options the page is empty. */
+/**
+ * Returns the milliseconds from closing the tab until both edge peers know. Without options the
+ * page is empty.
+ */
 async function visit(number: number, options: object | undefined): Promise<number> {
   await pause(number * everyMs)
   const tab = await browser.open(options === undefined ? 'data:text/html,' : site.url)
   const [peerId] = await Promise.all([options && start(tab, 'visit', options), pause(visitMs)])
   const closedMs = performance.now()
   await tab.close()
-  await until(() => edges.every(edge => edge.status().connections.every(({ peer }) => peer !== peerId)))
+  await until(() =>
+    edges.every(edge => edge.status().connections.every(({ peer }) => peer !== peerId))
+  )
   return performance.now() - closedMs
 }
 
 function spread(timesMs: readonly number[]): string {
-  return [0.5, 0.99].map(share => timesMs.toSorted((a, b) => a - b)[Math.floor(timesMs.length * share)]?.toFixed(1)).join(' / ')
+  return [0.5, 0.99]
+    .map(share => timesMs.toSorted((a, b) => a - b)[Math.floor(timesMs.length * share)]?.toFixed(1))
+    .join(' / ')
 }
 
 async function round(staying: BareTab, options?: object): Promise<object> {
   await staying.evaluate('visitor.takeTimes()')
   sent = { all: 0, moved: 0 }
-  const goodbyesMs = await Promise.all(Array.from({ length: visits }, (_, number) => visit(number, options)))
-  const { put, get, failed } = (await staying.evaluate('visitor.takeTimes()')) as ReturnType<typeof visitor.takeTimes>
+  const goodbyesMs = await Promise.all(
+    Array.from({ length: visits }, (_, number) => visit(number, options))
+  )
+  const { put, get, failed } = (await staying.evaluate('visitor.takeTimes()')) as ReturnType<
+    typeof visitor.takeTimes
+  >
   console.error(`${visits} visits done, ${sent.moved} bytes moved`)
   return {
     'kB moved': Math.round(sent.moved / 1000),
@@ -87,13 +104,20 @@ async function round(staying: BareTab, options?: object): Promise<object> {
 
 try {
   for (const name of ['one', 'other']) {
-    const options = { ...shared(), storage: join(folder, name), listen: ['/ip4/127.0.0.1/tcp/0/ws'] }
+    const options = {
+      ...shared(),
+      storage: join(folder, name),
+      listen: ['/ip4/127.0.0.1/tcp/0/ws']
+    }
     edges.push(new PublicPeer(await startPeer({ ...nodejsPlatform(), inspection }, options)))
   }
-  for (let number = 0; number < 1000; number++) await edges[0]?.put(`key-${number}`, null, new Uint8Array(2000))
+  for (let number = 0; number < 1000; number++)
+    await edges[0]?.put(`key-${number}`, null, new Uint8Array(2000))
   const staying = await browser.open(site.url)
   await start(staying, 'stay', { settleMs: 0 })
-  await until(() => edges.every(edge => edge.members().filter(({ status }) => status === 'up').length === 3))
+  await until(() =>
+    edges.every(edge => edge.members().filter(({ status }) => status === 'up').length === 3)
+  )
   console.table({
     'empty pages': await round(staying),
     visitors: await round(staying, {}),

@@ -1,7 +1,8 @@
 /**
- * `npm run bench -- watch [--peers 5] [--keys 1000] [--writes 300]`: the time from a put at one peer to the watch callback at another peer
- * that does not own the key, compared with the time of the put alone; and what watched keys cost while nothing changes. Real peers in one
- * process, over loopback.
+ * `npm run bench -- watch [--peers 5] [--keys 1000] [--writes 300]`: the time from a put at one
+ * peer to the watch callback at another peer that does not own the key, compared with the time of
+ * the put alone; and what watched keys cost while nothing changes. Real peers in one process, over
+ * loopback.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -16,7 +17,11 @@ const { values } = parseArgs({
     writes: { type: 'string', default: '300' }
   }
 })
-const [peerCount, keyCount, writeCount] = [Number(values.peers), Number(values.keys), Number(values.writes)]
+const [peerCount, keyCount, writeCount] = [
+  Number(values.peers),
+  Number(values.keys),
+  Number(values.writes)
+]
 const folder = await mkdtemp(join(tmpdir(), 'dynamesh-watch-'))
 const quietMs = 10_000
 
@@ -27,9 +32,17 @@ async function cluster(): Promise<readonly Peer[]> {
   const peers: Peer[] = []
   for (let number = 0; number < peerCount; number++) {
     const others = peers[0]?.status().addresses ?? []
-    peers.push(await createPeer({ cluster: 'watch', storage: join(folder, `${number}`), listen: ['/ip4/127.0.0.1/tcp/0'], join: others }))
+    peers.push(
+      await createPeer({
+        cluster: 'watch',
+        storage: join(folder, `${number}`),
+        listen: ['/ip4/127.0.0.1/tcp/0'],
+        join: others
+      })
+    )
   }
-  const isUp = (): boolean => peers.every(peer => peer.members().filter(({ status }) => status === 'up').length === peerCount)
+  const isUp = (): boolean =>
+    peers.every(peer => peer.members().filter(({ status }) => status === 'up').length === peerCount)
   while (!isUp()) await new Promise(resolve => setTimeout(resolve, 50))
   return peers
 }
@@ -69,7 +82,10 @@ try {
     shown.delete(key)
   }
   console.table({
-    'from the put to the callback': { 'p50 ms': quantile(told, 0.5), 'p99 ms': quantile(told, 0.99) },
+    'from the put to the callback': {
+      'p50 ms': quantile(told, 0.5),
+      'p99 ms': quantile(told, 0.99)
+    },
     'the put alone': { 'p50 ms': quantile(put, 0.5), 'p99 ms': quantile(put, 0.99) }
   })
   console.log(

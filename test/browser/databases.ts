@@ -7,16 +7,29 @@ export function removeDatabase(name: string): Promise<void> {
   return deleteDB(`dynamesh:${name}`)
 }
 
-export async function withDatabase<Result>(name: string, use: (database: IDBPDatabase) => Promise<Result>): Promise<Result> {
+export async function withDatabase<Result>(
+  name: string,
+  use: (database: IDBPDatabase) => Promise<Result>
+): Promise<Result> {
   const database = await openDB(`dynamesh:${name}`)
   return use(database).finally(() => database.close())
 }
 
-/** Flips a bit in each record that has the small row of `key`: in the row's last byte, or in the head of the record. */
-export function flipStoredBit(name: string, key: Uint8Array, where: 'row' | 'head' = 'row'): Promise<void> {
+/**
+ * Flips a bit in each record that has the small row of `key`: in the row's last byte, or in the
+ * head of the record.
+ */
+export function flipStoredBit(
+  name: string,
+  key: Uint8Array,
+  where: 'row' | 'head' = 'row'
+): Promise<void> {
   return withDatabase(name, async database => {
     for (const store of ['log', 'pages']) {
-      const [places, records] = await Promise.all([database.getAllKeys(store), database.getAll(store) as Promise<Uint8Array[]>])
+      const [places, records] = await Promise.all([
+        database.getAllKeys(store),
+        database.getAll(store) as Promise<Uint8Array[]>
+      ])
       for (const [index, record] of records.entries()) {
         const row = unpack(record)?.rows.find(([text]) => text === keyText(key))?.[1]
         if (row === undefined) continue

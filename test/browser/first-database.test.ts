@@ -1,4 +1,7 @@
-/** A database of the first format becomes one of the second, whatever happens meanwhile. Its rows are carried over as they are. */
+/**
+ * A database of the first format becomes one of the second, whatever happens meanwhile. Its rows
+ * are carried over as they are.
+ */
 import { deleteDB, openDB, type IDBPDatabase } from 'idb'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { encodeRow } from '../../src/adapters/rows/row-writing.ts'
@@ -9,7 +12,10 @@ import { removeDatabase, withDatabase } from './databases.ts'
 
 const ALL = { prefix: new Uint8Array() }
 const utf8 = (text: string): Uint8Array<ArrayBuffer> => new TextEncoder().encode(text)
-const rows = Array.from({ length: 24 }, (_, at) => [`key ${100 + at}`, at % 12 === 5 ? 'large'.repeat(1000) : `value ${at}`] as const)
+const rows = Array.from(
+  { length: 24 },
+  (_, at) => [`key ${100 + at}`, at % 12 === 5 ? 'large'.repeat(1000) : `value ${at}`] as const
+)
 const expected = rows.map(([key, value]) => `${key}=${value}`)
 
 let name: string
@@ -24,7 +30,10 @@ afterEach(async () => {
   await deleteDB(`dynamesh-rebuilding:dynamesh:${name}`)
 })
 
-/** The stores, checksums and meta rows are those of the first release. `test/package/releases/` has a database that it wrote itself. */
+/**
+ * The stores, checksums and meta rows are those of the first release. `test/package/releases/` has
+ * a database that it wrote itself.
+ */
 async function firstDatabase(): Promise<IDBPDatabase> {
   const database = await openDB(`dynamesh:${name}`, 1, {
     upgrade(created) {
@@ -37,7 +46,9 @@ async function firstDatabase(): Promise<IDBPDatabase> {
   return database
 }
 
-async function contents(options: { readonly bytesMax?: number; readonly logger?: Logger } = {}): Promise<readonly string[]> {
+async function contents(
+  options: { readonly bytesMax?: number; readonly logger?: Logger } = {}
+): Promise<readonly string[]> {
   const storage = indexedDbStorage(name, options)
   await storage.open(options.logger)
   const found = await collect(storage, ALL)
@@ -46,15 +57,23 @@ async function contents(options: { readonly bytesMax?: number; readonly logger?:
 }
 
 async function databaseNames(): Promise<readonly (string | undefined)[]> {
-  return (await indexedDB.databases()).map(database => database.name).filter(each => each?.includes(name))
+  return (await indexedDB.databases())
+    .map(database => database.name)
+    .filter(each => each?.includes(name))
 }
 
-/** From the given step on, every transaction, opening and deletion fails, as if the tab had been closed. */
+/**
+ * From the given step on, every transaction, opening and deletion fails, as if the tab had been
+ * closed.
+ */
 function dieAt(step: number): void {
   let steps = 0
   const spy = <Owner extends object>(owner: Owner, method: keyof Owner): void => {
     const original = owner[method] as (...input: unknown[]) => unknown
-    vi.spyOn(owner as Record<string, typeof original>, String(method)).mockImplementation(function (this: unknown, ...input) {
+    vi.spyOn(owner as Record<string, typeof original>, String(method)).mockImplementation(function (
+      this: unknown,
+      ...input
+    ) {
       if (++steps >= step) throw new Error('The tab was closed.')
       return original.apply(this, input)
     })
@@ -94,21 +113,32 @@ test('it gets the version and the stores that the second release opens, whatever
   const logger = { debug: warn, info: warn, warn }
   expect(await contents({ bytesMax: 100, logger })).toEqual(expected)
   expect(warn.mock.calls.map(([, details]) => details?.['percent'])).toEqual([0, 10, 80, 0, 10, 80])
-  const shape = await withDatabase(name, async ({ version, objectStoreNames }) => [version, ...objectStoreNames])
+  const shape = await withDatabase(name, async ({ version, objectStoreNames }) => [
+    version,
+    ...objectStoreNames
+  ])
   expect(shape).toEqual([1, 'large', 'log', 'meta', 'pages'])
   expect(await databaseNames()).toEqual([`dynamesh:${name}`])
   expect(await contents({ logger })).toEqual(expected)
   expect(warn).toHaveBeenCalledTimes(6)
 })
 
-test('a tab that is closed at any fifth step loses no row, and no deleted row comes back', () => closeAtEach(5))
-test('a tab that is closed at any step loses no row, and no deleted row comes back', { tags: ['long'] }, () => closeAtEach(1))
+test('a tab that is closed at any fifth step loses no row, and no deleted row comes back', () =>
+  closeAtEach(5))
+test(
+  'a tab that is closed at any step loses no row, and no deleted row comes back',
+  { tags: ['long'] },
+  () => closeAtEach(1)
+)
 
 test('without room for the copy it keeps its rows, and no copy is left', async () => {
   ;(await firstDatabase()).close()
   const { put: store } = IDBObjectStore.prototype
   let puts = 0
-  vi.spyOn(IDBObjectStore.prototype, 'put').mockImplementation(function (this: IDBObjectStore, ...input) {
+  vi.spyOn(IDBObjectStore.prototype, 'put').mockImplementation(function (
+    this: IDBObjectStore,
+    ...input
+  ) {
     if (++puts > 10) throw new DOMException('There is no room.', 'QuotaExceededError')
     return store.apply(this, input)
   })
@@ -130,7 +160,9 @@ test('a tab of the first release that is still open finds another epoch before t
 test('a second opener is kept out meanwhile', async () => {
   ;(await firstDatabase()).close()
   const first = contents()
-  await expect(indexedDbStorage(name, { lockWaitMs: 0 }).open()).rejects.toMatchObject({ code: 'ERR_STORE_LOCKED' })
+  await expect(indexedDbStorage(name, { lockWaitMs: 0 }).open()).rejects.toMatchObject({
+    code: 'ERR_STORE_LOCKED'
+  })
   expect(await first).toEqual(expected)
 })
 
@@ -151,9 +183,14 @@ test('a damaged row is left out, and the loss is reported until the next write',
 test('the rows are read one by one where the browser cannot read them together', async () => {
   ;(await firstDatabase()).close()
   const { getAll } = IDBObjectStore.prototype
-  vi.spyOn(IDBObjectStore.prototype, 'getAll').mockImplementation(function (this: IDBObjectStore, ...input) {
+  vi.spyOn(IDBObjectStore.prototype, 'getAll').mockImplementation(function (
+    this: IDBObjectStore,
+    ...input
+  ) {
     if (this.name !== 'rows') return getAll.apply(this, input)
-    const failing = { error: new DOMException('A value cannot be read.', 'NotReadableError') } as IDBRequest<unknown[]>
+    const failing = {
+      error: new DOMException('A value cannot be read.', 'NotReadableError')
+    } as IDBRequest<unknown[]>
     queueMicrotask(() => void failing.onerror?.(new Event('error')))
     return failing
   })

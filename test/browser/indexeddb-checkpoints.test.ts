@@ -1,8 +1,19 @@
-/** The IndexedDB storage once its rows move from the log into pages. The conformance suite writes too little for that. */
+/**
+ * The IndexedDB storage once its rows move from the log into pages. The conformance suite writes
+ * too little for that.
+ */
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { indexedDbStorage } from '../../src/adapters/indexeddb/indexeddb-storage.ts'
 import { readOnlyRows } from '../../src/adapters/indexeddb/read-only-rows.ts'
-import { bytesOf, collect, del, numbered, put, readOne, textOf } from '../../src/conformance/storage-tools.ts'
+import {
+  bytesOf,
+  collect,
+  del,
+  numbered,
+  put,
+  readOne,
+  textOf
+} from '../../src/conformance/storage-tools.ts'
 import { checkpointBytes } from '../../src/core/limits.ts'
 import { prng } from '../../src/core/prng.ts'
 import type { ScanRange, Storage } from '../../src/ports/storage.ts'
@@ -30,17 +41,23 @@ async function reopen(): Promise<void> {
 }
 
 const logBytes = (): Promise<number> =>
-  withDatabase(name, async database => ((await database.getAll('log')) as Uint8Array[]).reduce((sum, { length }) => sum + length, 0))
+  withDatabase(name, async database =>
+    ((await database.getAll('log')) as Uint8Array[]).reduce((sum, { length }) => sum + length, 0)
+  )
 
 /** Writes rows that sort last, until all that was written before has left the log. */
 async function checkpoint(writer = storage): Promise<void> {
   const [last = 0] = (await withDatabase(name, database => database.getAllKeys('log'))).slice(-1)
   const filler = Array.from({ length: 200 }, (_, index) => put(`~${index}`, 'f'.repeat(2000)))
-  while ((await withDatabase(name, database => database.count('log', last))) > 0) await writer.write(filler)
+  while ((await withDatabase(name, database => database.count('log', last))) > 0)
+    await writer.write(filler)
   await writer.write(filler.map(({ key }) => ({ type: 'delete', key })))
 }
 
-async function keysOf(rows: Pick<Storage, 'scan'>, range: ScanRange): Promise<readonly (string | undefined)[]> {
+async function keysOf(
+  rows: Pick<Storage, 'scan'>,
+  range: ScanRange
+): Promise<readonly (string | undefined)[]> {
   const keys = []
   for await (const { key } of rows.scan(range)) keys.push(textOf(key))
   return keys
@@ -54,19 +71,28 @@ test('random writes of small and large rows agree with a plain map, while transa
   let isFailing = false
   const { commit } = IDBTransaction.prototype
   vi.spyOn(IDBTransaction.prototype, 'commit').mockImplementation(function (this: IDBTransaction) {
-    if (isFailing && this.mode === 'readwrite' && random.below(12) === 0) throw new DOMException('A planted fault.', 'OperationError')
+    if (isFailing && this.mode === 'readwrite' && random.below(12) === 0)
+      throw new DOMException('A planted fault.', 'OperationError')
     commit.call(this)
   })
   for (let round = 0; round < 50; round++) {
     // Some rounds delete a whole range, which empties pages.
     const first = random.below(4000)
-    const changes = Array.from({ length: random.below(400) }, (_, index): [string, string | undefined] => {
-      if (round % 9 === 8) return [numbered(first + index), undefined]
-      const bytes = random.below(30) === 0 ? 2030 + random.below(20) : random.below(round % 2 === 0 ? 1500 : 20)
-      return [anyKey(), random.below(5) === 0 ? undefined : `${round}`.padEnd(bytes, 'v')]
-    })
+    const changes = Array.from(
+      { length: random.below(400) },
+      (_, index): [string, string | undefined] => {
+        if (round % 9 === 8) return [numbered(first + index), undefined]
+        const bytes =
+          random.below(30) === 0
+            ? 2030 + random.below(20)
+            : random.below(round % 2 === 0 ? 1500 : 20)
+        return [anyKey(), random.below(5) === 0 ? undefined : `${round}`.padEnd(bytes, 'v')]
+      }
+    )
     isFailing = true
-    const written = storage.write(changes.map(([key, value]) => (value === undefined ? del(key) : put(key, value))))
+    const written = storage.write(
+      changes.map(([key, value]) => (value === undefined ? del(key) : put(key, value)))
+    )
     const [{ status }] = await Promise.allSettled([written])
     isFailing = false
     for (const [key, value] of status === 'fulfilled' ? changes : []) {
@@ -77,12 +103,27 @@ test('random writes of small and large rows agree with a plain map, while transa
 
     const reader = round % 10 === 0 ? follower : storage
     const keys = Array.from({ length: 20 }, anyKey)
-    expect((await reader.read(keys.map(bytesOf))).map(textOf)).toEqual(keys.map(key => model.get(key)))
-    const [after, before, limit, isBackwards] = [numbered(first), numbered(first + random.below(900)), random.below(700), round % 3 === 0]
+    expect((await reader.read(keys.map(bytesOf))).map(textOf)).toEqual(
+      keys.map(key => model.get(key))
+    )
+    const [after, before, limit, isBackwards] = [
+      numbered(first),
+      numbered(first + random.below(900)),
+      random.below(700),
+      round % 3 === 0
+    ]
     const inRange = [...model.keys()].filter(key => key > after && key < before).sort()
-    const found = await keysOf(reader, { ...ALL, after: bytesOf(after), before: bytesOf(before), limit, isBackwards })
+    const found = await keysOf(reader, {
+      ...ALL,
+      after: bytesOf(after),
+      before: bytesOf(before),
+      limit,
+      isBackwards
+    })
     expect(found).toEqual((isBackwards ? inRange.reverse() : inRange).slice(0, limit))
-    expect(storage.status().bytes).toBe([...model].reduce((sum, [key, value]) => sum + key.length + value.length, 0))
+    expect(storage.status().bytes).toBe(
+      [...model].reduce((sum, [key, value]) => sum + key.length + value.length, 0)
+    )
   }
   await reopen()
   expect(await collect(storage, ALL)).toEqual([...model].map(row => row.join('=')).sort())
@@ -98,7 +139,9 @@ test('readers see whole batches while rows move between the log, pages and recor
     [3000, 3000]
   ] as const
   const write = (round: number): Promise<void> =>
-    storage.write(['a', 'b'].map((key, index) => put(key, `${round}`.padEnd(sizes[round % 4]?.[index] ?? 0))))
+    storage.write(
+      ['a', 'b'].map((key, index) => put(key, `${round}`.padEnd(sizes[round % 4]?.[index] ?? 0)))
+    )
   await write(0)
   const writing = (async () => {
     for (let round = 1; round <= 40; round++) await (round % 18 === 0 ? checkpoint() : write(round))
@@ -107,7 +150,9 @@ test('readers see whole batches while rows move between the log, pages and recor
   void writing.finally(() => (state.isWriting = false))
   const read = async (): Promise<void> => {
     while (state.isWriting) {
-      const [a, b] = (await storage.read([bytesOf('a'), bytesOf('b')])).map(value => Number(textOf(value) ?? -1))
+      const [a, b] = (await storage.read([bytesOf('a'), bytesOf('b')])).map(value =>
+        Number(textOf(value) ?? -1)
+      )
       expect([a, a !== -1]).toEqual([b, true])
       expect(await keysOf(storage, { ...ALL, before: bytesOf('c') })).toEqual(['a', 'b'])
     }
@@ -118,7 +163,8 @@ test('readers see whole batches while rows move between the log, pages and recor
 })
 
 test('visits that are too short for a checkpoint do not let the log grow', async () => {
-  const rows = (visit: number) => Array.from({ length: 150 }, (_, index) => put(numbered(index * 100 + visit), 'v'.repeat(2000)))
+  const rows = (visit: number) =>
+    Array.from({ length: 150 }, (_, index) => put(numbered(index * 100 + visit), 'v'.repeat(2000)))
   for (let visit = 0; visit < 20; visit++) {
     await storage.write(rows(visit))
     await reopen()
@@ -132,7 +178,11 @@ test('the pages of deleted rows are deleted', async () => {
   await checkpoint()
   await storage.write(keys.map(del))
   await checkpoint()
-  expect(await withDatabase(name, database => database.count('pages', IDBKeyRange.upperBound(bytesOf('o'))))).toBe(0)
+  expect(
+    await withDatabase(name, database =>
+      database.count('pages', IDBKeyRange.upperBound(bytesOf('o')))
+    )
+  ).toBe(0)
 })
 
 test('an opener whose lock was stolen changes no row, also when a checkpoint has deleted its seal', async () => {
@@ -143,14 +193,19 @@ test('an opener whose lock was stolen changes no row, also when a checkpoint has
   await thief.write([put('a', '2')])
   await checkpoint(thief)
   for (const value of ['stale', 'stale'.repeat(1000)])
-    await expect(storage.write([put('a', value), put('b', value)])).rejects.toMatchObject({ code: 'ERR_STORE_LOCKED' })
+    await expect(storage.write([put('a', value), put('b', value)])).rejects.toMatchObject({
+      code: 'ERR_STORE_LOCKED'
+    })
   await thief.close()
   await reopen()
   expect(await collect(storage, ALL)).toEqual(['a=2'])
 })
 
 test('an opener that came in at the quota cannot go on with a checkpoint once it is replaced', async () => {
-  await storage.write([put('a', '1'), ...Array.from({ length: 1100 }, (_, index) => put(numbered(index), 'v'.repeat(2000)))])
+  await storage.write([
+    put('a', '1'),
+    ...Array.from({ length: 1100 }, (_, index) => put(numbered(index), 'v'.repeat(2000)))
+  ])
   await storage.close()
   vi.spyOn(IDBObjectStore.prototype, 'put').mockImplementationOnce(() => {
     throw new DOMException('A planted fault.', 'QuotaExceededError')
@@ -181,7 +236,10 @@ describe('damage', () => {
     await storage.write([put('a', '1')])
     await reopen()
     const rows = await collect(storage, ALL)
-    expect(storage.status()).toMatchObject({ recovered: 0, bytes: rows.join('').length - rows.length })
+    expect(storage.status()).toMatchObject({
+      recovered: 0,
+      bytes: rows.join('').length - rows.length
+    })
     return rows.map(row => row.split('=')[0] as string)
   }
 
@@ -195,16 +253,27 @@ describe('damage', () => {
     await flipStoredBit(name, bytesOf(victim))
     await storage.write([put(numbered(101), 'new')])
     await checkpoint()
-    await expect(readOne(storage, victim)).rejects.toMatchObject({ code: 'ERR_RECORD_CORRUPT', details: { key: bytesOf(victim) } })
-    expect([await readOne(storage, numbered(99)), await readOne(storage, numbered(101))]).toEqual(['v'.repeat(500), 'new'])
+    await expect(readOne(storage, victim)).rejects.toMatchObject({
+      code: 'ERR_RECORD_CORRUPT',
+      details: { key: bytesOf(victim) }
+    })
+    expect([await readOne(storage, numbered(99)), await readOne(storage, numbered(101))]).toEqual([
+      'v'.repeat(500),
+      'new'
+    ])
   })
 
   test('to the head of a page stops the storage. The next opener drops that page, and reports the loss until it has written', async () => {
     await checkpoint()
     await flipStoredBit(name, bytesOf(victim), 'head')
     await reopen()
-    await expect(readOne(storage, victim)).rejects.toMatchObject({ code: 'ERR_IDB_CONNECTION_LOST' })
-    await expect(storage.write([put('a', '1')])).rejects.toMatchObject({ code: 'ERR_IDB_CONNECTION_LOST', outcome: 'none' })
+    await expect(readOne(storage, victim)).rejects.toMatchObject({
+      code: 'ERR_IDB_CONNECTION_LOST'
+    })
+    await expect(storage.write([put('a', '1')])).rejects.toMatchObject({
+      code: 'ERR_IDB_CONNECTION_LOST',
+      outcome: 'none'
+    })
     const left = await expectLossReported()
     expect(left).not.toContain(victim)
     expect(left.length).toBeGreaterThan(160)
@@ -225,13 +294,20 @@ describe('damage', () => {
     }
     for (const method of ['get', 'getAll', 'openCursor'] as const) {
       const original = IDBObjectStore.prototype[method]
-      vi.spyOn(IDBObjectStore.prototype, method).mockImplementation(function (this: IDBObjectStore, ...input: unknown[]) {
-        return this.name === 'large' ? unreadable() : (Reflect.apply(original, this, input) as IDBRequest)
+      vi.spyOn(IDBObjectStore.prototype, method).mockImplementation(function (
+        this: IDBObjectStore,
+        ...input: unknown[]
+      ) {
+        return this.name === 'large'
+          ? unreadable()
+          : (Reflect.apply(original, this, input) as IDBRequest)
       })
     }
     await reopen()
     for (const isBackwards of [false, true])
-      await expect(keysOf(storage, { ...ALL, isBackwards })).rejects.toMatchObject({ details: { key: bytesOf('b') } })
+      await expect(keysOf(storage, { ...ALL, isBackwards })).rejects.toMatchObject({
+        details: { key: bytesOf('b') }
+      })
   })
 
   test('to the head of a log entry costs the rows of that entry, and is reported', async () => {

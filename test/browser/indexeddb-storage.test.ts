@@ -55,7 +55,9 @@ describe('what happens to a database in a browser', () => {
     await storage.close()
     const connections = await connectionsOf(async () => storage.open())
     for (const connection of connections) connection.close()
-    expect(await Promise.all([readOne(storage, 'a'), readOne(storage, 'b'), readOne(storage, 'a')])).toEqual(['1', undefined, '1'])
+    expect(
+      await Promise.all([readOne(storage, 'a'), readOne(storage, 'b'), readOne(storage, 'a')])
+    ).toEqual(['1', undefined, '1'])
   })
 
   test('an opener whose lock was stolen cannot write or erase any more', async () => {
@@ -63,7 +65,9 @@ describe('what happens to a database in a browser', () => {
     await navigator.locks.request(`dynamesh:${name}`, { steal: true }, async () => undefined)
     const thief = indexedDbStorage(name)
     await thief.open()
-    await expect(storage.write([put('a', 'stale')])).rejects.toMatchObject({ code: 'ERR_STORE_LOCKED' })
+    await expect(storage.write([put('a', 'stale')])).rejects.toMatchObject({
+      code: 'ERR_STORE_LOCKED'
+    })
     await expect(storage.erase?.()).rejects.toMatchObject({ code: 'ERR_STORE_LOCKED' })
     expect(await readOne(thief, 'a')).toBe('1')
     await thief.close()
@@ -94,7 +98,9 @@ describe('what happens to a database in a browser', () => {
 describe('a database that cannot be a storage is refused', () => {
   test('a database of another application, which is left unchanged', async () => {
     const name = crypto.randomUUID()
-    const foreign = await openDB(`dynamesh:${name}`, 1, { upgrade: database => void database.createObjectStore('thesis') })
+    const foreign = await openDB(`dynamesh:${name}`, 1, {
+      upgrade: database => void database.createObjectStore('thesis')
+    })
     await foreign.put('thesis', 'three years of work', 1)
     foreign.close()
     await expect(indexedDbStorage(name).open()).rejects.toMatchObject({ code: 'ERR_CONFIG' })
@@ -113,7 +119,10 @@ describe('a database that cannot be a storage is refused', () => {
     await newer.put('meta', '4.2.0', 'needs')
     newer.close()
     const error = (await storage.open().catch((reason: unknown) => reason)) as StoreError
-    expect(error).toMatchObject({ code: 'ERR_STORE_VERSION', details: { found: 5, supported: 1, needs: '4.2.0' } })
+    expect(error).toMatchObject({
+      code: 'ERR_STORE_VERSION',
+      details: { found: 5, supported: 1, needs: '4.2.0' }
+    })
     expect(error.message).toContain('Install dynamesh 4.2.0 or newer')
     await removeDatabase(name)
   })

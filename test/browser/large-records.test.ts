@@ -6,12 +6,16 @@ import { createPeer } from '../../src/entry/browser.ts'
 test('a key with more values than a row takes is read from IndexedDB after a restart, and leaves one small row when it is merged', async () => {
   const options = { cluster: 'test', storage: crypto.randomUUID() }
   const first = await createPeer(options)
-  const written = Array.from({ length: 7 }, (_, number) => new Uint8Array(valueBytesMax).fill(number))
+  const written = Array.from({ length: 7 }, (_, number) =>
+    new Uint8Array(valueBytesMax).fill(number)
+  )
   for (const value of written) await first.put('album', null, value)
   await first.stop()
   const again = await createPeer(options)
   const { values, context } = await again.get('album')
-  expect(values.map(value => `${value[0]} ${value.length}`).sort()).toEqual(written.map(value => `${value[0]} ${value.length}`))
+  expect(values.map(value => `${value[0]} ${value.length}`).sort()).toEqual(
+    written.map(value => `${value[0]} ${value.length}`)
+  )
   const before = again.status().storage.bytes
   await again.put('album', context, 'one')
   expect((await again.get('album')).texts).toEqual(['one'])

@@ -7,7 +7,9 @@ import type { PeerId } from '../../src/core/identifiers.ts'
 test('a Level database works in a browser', async () => {
   const cluster = await simulateCluster({ peers: 1 })
   const entries = await cluster.ask(cluster.peers[0] as PeerId, async peer => {
-    const fruit = new DynameshLevel(peer, 'stock').sublevel<string, number>('fruit', { valueEncoding: 'json' })
+    const fruit = new DynameshLevel(peer, 'stock').sublevel<string, number>('fruit', {
+      valueEncoding: 'json'
+    })
     await fruit.put('apples', 3)
     return fruit.iterator().all()
   })

@@ -19,7 +19,9 @@ const clock: Clock = {
   }
 }
 
-const random = { bytes: (length: number): Uint8Array => crypto.getRandomValues(new Uint8Array(length)) }
+const random = {
+  bytes: (length: number): Uint8Array => crypto.getRandomValues(new Uint8Array(length))
+}
 
 interface Tab {
   readonly network: Libp2pNetwork
@@ -46,14 +48,17 @@ async function openTab(): Promise<Tab> {
   onTestFinished(() => network.stop())
   const seen = new NetworkRecorder()
   const reachable = new Promise<readonly string[]>((resolve, reject) => {
-    const addresses: NetworkHandlers['addresses'] = texts => texts.some(text => text.includes('/webrtc/')) && resolve(texts)
+    const addresses: NetworkHandlers['addresses'] = texts =>
+      texts.some(text => text.includes('/webrtc/')) && resolve(texts)
     network.start({ ...seen.handlers, addresses }).catch(reject)
   })
   return { network, seen, reachable }
 }
 
 async function send(from: Tab, to: PeerId, lane: Lane, bytes: Uint8Array): Promise<void> {
-  await expect.poll(() => from.network.send(to, lane, out => out.raw(bytes)), { timeout: 20_000 }).toBe(true)
+  await expect
+    .poll(() => from.network.send(to, lane, out => out.raw(bytes)), { timeout: 20_000 })
+    .toBe(true)
 }
 
 function transportTo(tab: Tab, peer: PeerId): string | undefined {
@@ -80,19 +85,31 @@ describe('a browser tab', () => {
       const bytes = random.bytes(60_000)
       await send(a, b.network.peerId, lane, bytes)
       await b.seen.until(
-        () => b.seen.of('frame').some(frame => frame.lane === lane && frame.bytes.join() === bytes.join()),
+        () =>
+          b.seen
+            .of('frame')
+            .some(frame => frame.lane === lane && frame.bytes.join() === bytes.join()),
         `the message on ${lane}`
       )
     }
     const large = new Uint8Array(3_000_000).fill(7)
     await send(b, a.network.peerId, 'bulk', large)
-    await a.seen.until(() => a.seen.of('frame').some(frame => frame.bytes.length === large.length), 'the large message')
+    await a.seen.until(
+      () => a.seen.of('frame').some(frame => frame.bytes.length === large.length),
+      'the large message'
+    )
     // A frame leaves as one message: its length, of one or two bytes, is not sent alone.
     const sent = vi.spyOn(RTCDataChannel.prototype, 'send')
     onTestFinished(() => sent.mockRestore())
     await send(b, a.network.peerId, 'request', new Uint8Array(777))
-    await a.seen.until(() => a.seen.of('frame').some(frame => frame.bytes.length === 777), 'the small message')
-    const whole = sent.mock.calls.map(([data]) => data as Uint8Array).find(data => data.length > 777 && data.length < 900) ?? []
+    await a.seen.until(
+      () => a.seen.of('frame').some(frame => frame.bytes.length === 777),
+      'the small message'
+    )
+    const whole =
+      sent.mock.calls
+        .map(([data]) => data as Uint8Array)
+        .find(data => data.length > 777 && data.length < 900) ?? []
     expect(((whole[0] ?? 0) & 0x7f) + (whole[1] ?? 0) * 128).toBe(whole.length - 2)
   })
 
@@ -100,9 +117,14 @@ describe('a browser tab', () => {
     const [a, b] = [await openTab(), await openTab()]
     b.network.want([{ peer: a.network.peerId, addresses: await a.reachable }])
     await expect
-      .poll(() => [transportTo(a, b.network.peerId), transportTo(b, a.network.peerId)], { timeout: 50_000 })
+      .poll(() => [transportTo(a, b.network.peerId), transportTo(b, a.network.peerId)], {
+        timeout: 50_000
+      })
       .toEqual(['webrtc', 'webrtc'])
     b.network.goodbye()
-    await a.seen.until(() => a.seen.of('disconnected').some(({ peer }) => peer === b.network.peerId), 'the goodbye')
+    await a.seen.until(
+      () => a.seen.of('disconnected').some(({ peer }) => peer === b.network.peerId),
+      'the goodbye'
+    )
   })
 })

@@ -2,9 +2,12 @@
 import { expect, inject, test } from 'vitest'
 import { simulate } from 'dynamesh/simulation'
 
-test.each(inject('simulatedRuns'))('seed %i gives the trace in Chromium that it gives in Node.js', async (seed, fingerprint) => {
-  const result = await simulate({ seed, operations: 100, trace: true })
-  expect(result.problems).toEqual([])
-  expect(result.trace.length).toBeGreaterThan(100)
-  expect(result.fingerprint).toBe(fingerprint)
-})
+test.each(inject('simulatedRuns'))(
+  'seed %i gives the trace in Chromium that it gives in Node.js',
+  async (seed, fingerprint) => {
+    const result = await simulate({ seed, operations: 100, trace: true })
+    expect(result.problems).toEqual([])
+    expect(result.trace.length).toBeGreaterThan(100)
+    expect(result.fingerprint).toBe(fingerprint)
+  }
+)

@@ -4,7 +4,15 @@ import { flushSync } from 'react-dom'
 import { createRoot } from 'react-dom/client'
 import { expect, onTestFinished, test } from 'vitest'
 import { createPeer, text } from '../../src/entry/browser-split.ts'
-import { useEntries, useEntry, usePeer, usePresence, useRefused, useStopped, useSyncState } from '../../src/entry/react.ts'
+import {
+  useEntries,
+  useEntry,
+  usePeer,
+  usePresence,
+  useRefused,
+  useStopped,
+  useSyncState
+} from '../../src/entry/react.ts'
 import { useDoc } from '../../src/entry/yjs-react.ts'
 
 type Options = NonNullable<Parameters<typeof usePeer>[0]>
@@ -30,7 +38,9 @@ async function openPage() {
   const other = await createPeer(options)
   await other.collection('diary', { of: text() }).put('monday', 'private')
   const [drawn, thrown] = [new Map<string, ReturnType<typeof useAll>>(), [] as unknown[]]
-  const root = createRoot(document.createElement('div'), { onUncaughtError: error => thrown.push(error) })
+  const root = createRoot(document.createElement('div'), {
+    onUncaughtError: error => thrown.push(error)
+  })
   onTestFinished(async () => {
     root.unmount()
     await Promise.all([other.stop(), ...[...drawn.values()].map(async ({ peer }) => peer?.stop())])
@@ -40,11 +50,15 @@ async function openPage() {
     return null
   }
   const render = (...names: readonly string[]): void => {
-    const parts = names.map(name => createElement(Suspense, { key: name }, createElement(Part, { name, of: options })))
+    const parts = names.map(name =>
+      createElement(Suspense, { key: name }, createElement(Part, { name, of: options }))
+    )
     flushSync(() => root.render(createElement(StrictMode, null, parts)))
   }
   render('first')
-  await expect.poll(() => drawn.get('first')).toMatchObject({ entry: { value: 'private' }, note: { isLoaded: true } })
+  await expect
+    .poll(() => drawn.get('first'))
+    .toMatchObject({ entry: { value: 'private' }, note: { isLoaded: true } })
   return { other, drawn, thrown, render }
 }
 
@@ -58,15 +72,24 @@ test("after another tab's sign-out the hooks are empty, also in a component that
   const error = peer?.stopped().snapshot()
   for (const shown of drawn.values()) {
     const { list, entry, room, refused } = shown
-    expect([list.entries, entry.value, room.length, shown.note.doc]).toEqual([[], undefined, 0, undefined])
-    expect([list, entry, room, refused, shown.note].map(each => each.error)).toEqual(Array(5).fill(error))
+    expect([list.entries, entry.value, room.length, shown.note.doc]).toEqual([
+      [],
+      undefined,
+      0,
+      undefined
+    ])
+    expect([list, entry, room, refused, shown.note].map(each => each.error)).toEqual(
+      Array(5).fill(error)
+    )
     expect([shown.sync, list.sync, shown.note.sync]).toEqual(Array(3).fill('refused'))
   }
   expect([thrown, note?.doc?.isDestroyed]).toEqual([[], true])
 
   render()
   render('next login')
-  await expect.poll(() => drawn.get('next login')).toMatchObject({ list: { entries: [], isKnown: true }, reason: undefined })
+  await expect
+    .poll(() => drawn.get('next login'))
+    .toMatchObject({ list: { entries: [], isKnown: true }, reason: undefined })
 })
 
 test('after a stop the hooks keep what they showed, and no longer call it current', async () => {
@@ -74,6 +97,8 @@ test('after a stop the hooks keep what they showed, and no longer call it curren
   const { peer, note } = drawn.get('first') ?? {}
   await peer?.stop()
   const error = { code: 'ERR_CLOSED' }
-  await expect.poll(() => drawn.get('first')).toMatchObject({ entry: { value: 'private', from: 'kept', error }, note: { error } })
+  await expect
+    .poll(() => drawn.get('first'))
+    .toMatchObject({ entry: { value: 'private', from: 'kept', error }, note: { error } })
   expect([drawn.get('first')?.note.doc === note?.doc, thrown]).toEqual([true, []])
 })

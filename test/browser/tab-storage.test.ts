@@ -1,6 +1,7 @@
 /**
- * A storage for every tab. Web Locks are granted per request, so storages in one page contend like those in separate tabs. Only the session
- * tells tabs apart, and each tab here has its own. Tests with the real sessionStorage are in `test/e2e/tabs.test.ts`.
+ * A storage for every tab. Web Locks are granted per request, so storages in one page contend like
+ * those in separate tabs. Only the session tells tabs apart, and each tab here has its own. Tests
+ * with the real sessionStorage are in `test/e2e/tabs.test.ts`.
  */
 import { openDB } from 'idb'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
@@ -13,7 +14,10 @@ import type { StoreError } from '../../src/core/errors.ts'
 import { browserTabsMax } from '../../src/core/limits.ts'
 import type { Storage } from '../../src/ports/storage.ts'
 
-/** A timeout long enough for a busy machine, for locks that will be released. `impatient` is for locks that will not. */
+/**
+ * A timeout long enough for a busy machine, for locks that will be released. `impatient` is for
+ * locks that will not.
+ */
 const patience = 50_000
 const impatient = { ownWaitMs: 1 }
 
@@ -56,7 +60,10 @@ class Session implements TabSession {
   }
 }
 
-/** A page in a tab: `reloaded` is the next page of the same tab, `duplicated` a page of another tab that got a copy of its session. */
+/**
+ * A page in a tab: `reloaded` is the next page of the same tab, `duplicated` a page of another tab
+ * that got a copy of its session.
+ */
 class TabPage {
   readonly #session: TabSession
   readonly #memory: TabMemory
@@ -66,11 +73,16 @@ class TabPage {
     this.#memory = new TabMemory(() => session)
   }
 
-  storage({ tabsMax = browserTabsMax, ownWaitMs = patience }: { readonly tabsMax?: number; readonly ownWaitMs?: number } = {}): TabStorage {
+  storage({
+    tabsMax = browserTabsMax,
+    ownWaitMs = patience
+  }: { readonly tabsMax?: number; readonly ownWaitMs?: number } = {}): TabStorage {
     return new TabStorage(name, {}, { memory: this.#memory, tabsMax, ownWaitMs })
   }
 
-  async open(limits: { readonly tabsMax?: number; readonly ownWaitMs?: number } = {}): Promise<TabStorage> {
+  async open(
+    limits: { readonly tabsMax?: number; readonly ownWaitMs?: number } = {}
+  ): Promise<TabStorage> {
     const storage = this.storage(limits)
     onTestFinished(() => storage.close())
     await storage.open()
@@ -87,7 +99,8 @@ class TabPage {
 }
 
 /** Which of the numbered databases a storage has. */
-const numberOf = (storage: Storage): string => storage.status().location.slice(`dynamesh:${name}`.length)
+const numberOf = (storage: Storage): string =>
+  storage.status().location.slice(`dynamesh:${name}`.length)
 
 describe('a storage for one tab alone passes the conformance suite', () => {
   storageConformance({
@@ -106,10 +119,15 @@ describe('a storage for one tab alone passes the conformance suite', () => {
 
 describe('tabs of one origin', () => {
   test('each have a database of their own', async () => {
-    const tabs = [await new TabPage().open(), await new TabPage().open(), await new TabPage().open()]
+    const tabs = [
+      await new TabPage().open(),
+      await new TabPage().open(),
+      await new TabPage().open()
+    ]
     expect(tabs.map(numberOf)).toEqual(['', '~2', '~3'])
     await Promise.all(tabs.map(tab => tab.write([put('who', numberOf(tab))])))
-    for (const tab of tabs) expect(await collect(tab, { prefix: new Uint8Array() })).toEqual([`who=${numberOf(tab)}`])
+    for (const tab of tabs)
+      expect(await collect(tab, { prefix: new Uint8Array() })).toEqual([`who=${numberOf(tab)}`])
   })
 
   test('that open at the same moment get different databases, with the lowest free numbers', async () => {
@@ -118,7 +136,11 @@ describe('tabs of one origin', () => {
   })
 
   test('reuse the databases of closed tabs, the lowest first, so that no new ones are made', async () => {
-    const tabs = [await new TabPage().open(), await new TabPage().open(), await new TabPage().open()]
+    const tabs = [
+      await new TabPage().open(),
+      await new TabPage().open(),
+      await new TabPage().open()
+    ]
     await tabs[1]?.write([put('left', 'behind')])
     await tabs[1]?.close()
     await tabs[0]?.close()
@@ -127,13 +149,24 @@ describe('tabs of one origin', () => {
     const [first, second] = [await new TabPage().open(), await new TabPage().open()]
     expect([first, second].map(numberOf)).toEqual(['', '~2'])
     expect(await readOne(second, 'left')).toBe('behind')
-    expect((await indexedDB.databases()).filter(({ name: each }) => each?.startsWith(`dynamesh:${name}`))).toHaveLength(3)
+    expect(
+      (await indexedDB.databases()).filter(({ name: each }) => each?.startsWith(`dynamesh:${name}`))
+    ).toHaveLength(3)
   })
 
   test('are refused beyond the limit, and the error states it', async () => {
-    const tabs = [await new TabPage().open({ tabsMax: 2 }), await new TabPage().open({ tabsMax: 2 })]
-    const error = (await new TabPage().open({ tabsMax: 2 }).catch((reason: unknown) => reason)) as StoreError
-    expect(error).toMatchObject({ code: 'ERR_STORE_LOCKED', outcome: 'none', details: { location: `dynamesh:${name}`, tabsMax: 2 } })
+    const tabs = [
+      await new TabPage().open({ tabsMax: 2 }),
+      await new TabPage().open({ tabsMax: 2 })
+    ]
+    const error = (await new TabPage()
+      .open({ tabsMax: 2 })
+      .catch((reason: unknown) => reason)) as StoreError
+    expect(error).toMatchObject({
+      code: 'ERR_STORE_LOCKED',
+      outcome: 'none',
+      details: { location: `dynamesh:${name}`, tabsMax: 2 }
+    })
     expect(error.message).toContain('in use in 2 tabs')
     await tabs[0]?.write([put('still', 'works')])
   })
@@ -152,7 +185,9 @@ describe('tabs of one origin', () => {
     await exclusive.open()
     const tab = await new TabPage().open()
     expect(numberOf(tab)).toBe('~2')
-    await expect(indexedDbStorage(`${name}~2`, { lockWaitMs: 0 }).open()).rejects.toMatchObject({ code: 'ERR_STORE_LOCKED' })
+    await expect(indexedDbStorage(`${name}~2`, { lockWaitMs: 0 }).open()).rejects.toMatchObject({
+      code: 'ERR_STORE_LOCKED'
+    })
     await exclusive.close()
   })
 })
@@ -214,7 +249,11 @@ describe('a tab that is reloaded', () => {
 
 /** Resolves when a request for the lock is in the browser's queue. */
 async function someoneWaitsFor(lock: string): Promise<void> {
-  await expect.poll(async () => (await navigator.locks.query()).pending?.filter(each => each.name === lock).length).toBe(1)
+  await expect
+    .poll(
+      async () => (await navigator.locks.query()).pending?.filter(each => each.name === lock).length
+    )
+    .toBe(1)
 }
 
 describe('a tab that was duplicated', () => {
@@ -257,7 +296,10 @@ describe('a storage object that has chosen a database', () => {
     await lockIsFree(`dynamesh:${name}`)
     const other = await new TabPage().open()
     expect(numberOf(other)).toBe('')
-    await expect(storage.open()).rejects.toMatchObject({ code: 'ERR_STORE_LOCKED', details: { location: `dynamesh:${name}` } })
+    await expect(storage.open()).rejects.toMatchObject({
+      code: 'ERR_STORE_LOCKED',
+      details: { location: `dynamesh:${name}` }
+    })
   })
 
   test('opened twice at once is opened once', async () => {
@@ -319,10 +361,14 @@ describe('the session state of a tab', () => {
 
 describe('a database that cannot be a storage', () => {
   test('is an error, and the next database is not tried', async () => {
-    const foreign = await openDB(`dynamesh:${name}`, 1, { upgrade: database => void database.createObjectStore('thesis') })
+    const foreign = await openDB(`dynamesh:${name}`, 1, {
+      upgrade: database => void database.createObjectStore('thesis')
+    })
     foreign.close()
     await expect(new TabPage().open()).rejects.toMatchObject({ code: 'ERR_CONFIG' })
-    expect((await indexedDB.databases()).filter(({ name: each }) => each?.startsWith(`dynamesh:${name}`))).toHaveLength(1)
+    expect(
+      (await indexedDB.databases()).filter(({ name: each }) => each?.startsWith(`dynamesh:${name}`))
+    ).toHaveLength(1)
   })
 
   test('because its name is empty, is refused at once', () => {

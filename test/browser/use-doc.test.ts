@@ -1,4 +1,7 @@
-/** What `useDoc` opens, keeps and closes, under StrictMode. `e2e/shared-text.test.ts` has it with an editor. */
+/**
+ * What `useDoc` opens, keeps and closes, under StrictMode. `e2e/shared-text.test.ts` has it with an
+ * editor.
+ */
 import { createElement, StrictMode } from 'react'
 import { flushSync } from 'react-dom'
 import { createRoot } from 'react-dom/client'
@@ -15,13 +18,24 @@ test('a component keeps its document for as long as its key, and saves it when i
   })
   const drawn: OpenDoc[] = []
   const told: string[] = []
-  function Note(props: { readonly of: Peer | undefined; readonly at: KeyInput; readonly name: string }): null {
-    drawn.push(useDoc(props.of, props.at, { user: { name: props.name }, onError: ({ code }) => told.push(`${props.name} ${code}`) }))
+  function Note(props: {
+    readonly of: Peer | undefined
+    readonly at: KeyInput
+    readonly name: string
+  }): null {
+    drawn.push(
+      useDoc(props.of, props.at, {
+        user: { name: props.name },
+        onError: ({ code }) => told.push(`${props.name} ${code}`)
+      })
+    )
     return null
   }
   const render = (of: Peer | undefined, at: KeyInput, name: string): void => {
     drawn.length = 0
-    flushSync(() => root.render(createElement(StrictMode, null, createElement(Note, { of, at, name }))))
+    flushSync(() =>
+      root.render(createElement(StrictMode, null, createElement(Note, { of, at, name })))
+    )
   }
   const loaded = async (): Promise<OpenDoc> => {
     await expect.poll(() => drawn.at(-1)?.isLoaded).toBe(true)
@@ -29,7 +43,13 @@ test('a component keeps its document for as long as its key, and saves it when i
   }
 
   render(undefined, ['notes', 'a'], 'Ada')
-  expect(drawn.at(-1)).toEqual({ doc: undefined, awareness: undefined, isLoaded: false, sync: undefined, error: undefined })
+  expect(drawn.at(-1)).toEqual({
+    doc: undefined,
+    awareness: undefined,
+    isLoaded: false,
+    sync: undefined,
+    error: undefined
+  })
   render(peer, ['notes', 'a'], 'Ada')
   const { doc, awareness } = await loaded()
   render(peer, ['notes', 'a'], 'Ada L.')
@@ -39,7 +59,11 @@ test('a component keeps its document for as long as its key, and saves it when i
   doc?.getText().insert(0, 'last')
   doc?.getText().insert(4, ' words')
   render(peer, ['notes', 'b'], 'Ada')
-  expect([drawn.some(each => each.doc === doc), (await loaded()).doc?.getText().length, doc?.isDestroyed]).toEqual([false, 0, true])
+  expect([
+    drawn.some(each => each.doc === doc),
+    (await loaded()).doc?.getText().length,
+    doc?.isDestroyed
+  ]).toEqual([false, 0, true])
   render(peer, ['notes', 'a'], 'Ada')
   const again = await loaded()
   await expect.poll(() => again.doc?.getText().toJSON()).toBe('last words')

@@ -9,9 +9,15 @@ import { authorityOf, createKey, issueTicket } from '../../src/platforms/nodejs/
 
 const key = createKey()
 const ticketOf = (user: string, peerId: string): string =>
-  issueTicket(key, { cluster: 'notes', peerId, grants: [{ prefix: user, read: true, write: true }] })
+  issueTicket(key, {
+    cluster: 'notes',
+    peerId,
+    grants: [{ prefix: user, read: true, write: true }]
+  })
 
-/** An app whose one component uses a peer. `render` resolves with the peer that the component got. */
+/**
+ * An app whose one component uses a peer. `render` resolves with the peer that the component got.
+ */
 function mountApp() {
   const root = createRoot(document.createElement('div'))
   const peers = new Set<Peer>()
@@ -19,7 +25,13 @@ function mountApp() {
     root.unmount()
     await Promise.all([...peers].map(peer => peer.stop()))
   })
-  const App = ({ options, got }: { options: Parameters<typeof usePeer>[0]; got: (peer: Peer) => void }): null => {
+  const App = ({
+    options,
+    got
+  }: {
+    options: Parameters<typeof usePeer>[0]
+    got: (peer: Peer) => void
+  }): null => {
     const peer = usePeer(options)
     if (peer !== undefined) got(peer)
     return null
@@ -27,7 +39,9 @@ function mountApp() {
   return (options?: Parameters<typeof usePeer>[0]) =>
     new Promise<Peer>(resolve => {
       const got = (peer: Peer): void => resolve((peers.add(peer), peer))
-      flushSync(() => root.render(createElement(StrictMode, null, createElement(App, { options, got }))))
+      flushSync(() =>
+        root.render(createElement(StrictMode, null, createElement(App, { options, got })))
+      )
     })
 }
 
@@ -38,7 +52,11 @@ test('a ticket is fetched with the function of the latest render', async () => {
   const sent: string[] = []
   const storage = crypto.randomUUID()
   const withToken = (token: string) =>
-    render({ ...cluster, storage, ticket: async ({ peerId }) => (sent.push(token), ticketOf('ada', peerId)) })
+    render({
+      ...cluster,
+      storage,
+      ticket: async ({ peerId }) => (sent.push(token), ticketOf('ada', peerId))
+    })
   const peer = await withToken('first')
   expect(await withToken('second')).toBe(peer)
   await peer.renewTicket()
@@ -53,7 +71,11 @@ test('after an account switch, the former peer gets no ticket of the next user, 
   let answered = Promise.resolve()
   const signIn = (user: string) => {
     login = user
-    return render({ ...cluster, storage: `${run}-${user}`, ticket: ({ peerId }) => answered.then(() => ticketOf(login, peerId)) })
+    return render({
+      ...cluster,
+      storage: `${run}-${user}`,
+      ticket: ({ peerId }) => answered.then(() => ticketOf(login, peerId))
+    })
   }
   const ada = await signIn('ada')
   await ada.renewTicket()
@@ -79,7 +101,8 @@ test('a peer in memory keeps its unsent writes while no component uses it', asyn
   const options = { cluster: crypto.randomUUID(), storage: 'memory' }
   const peer = await render(options)
   await peer.put('note', null, 'only here')
-  // A peer with a disk is released later than the one in memory, so it shows when that one would have stopped.
+  // A peer with a disk is released later than the one in memory, so it shows when that one would
+  // have stopped.
   const later = await render({ cluster: 'other', storage: crypto.randomUUID() })
   void render(undefined)
   await expect.poll(() => later.status().state).toBe('stopped')
@@ -88,7 +111,11 @@ test('a peer in memory keeps its unsent writes while no component uses it', asyn
 
 test('a peer in memory stops when it has nothing to send, although its last write has failed', async () => {
   const render = mountApp()
-  const peer = await render({ ...cluster, storage: 'memory', ticket: ({ peerId }) => ticketOf('ada', peerId) })
+  const peer = await render({
+    ...cluster,
+    storage: 'memory',
+    ticket: ({ peerId }) => ticketOf('ada', peerId)
+  })
   await expect(peer.put('ben', null, 'not hers')).rejects.toMatchObject({ code: 'ERR_FORBIDDEN' })
   expect(peer.sync().snapshot()).toBe('refused')
   void render(undefined)
@@ -96,7 +123,10 @@ test('a peer in memory stops when it has nothing to send, although its last writ
 })
 
 test.each([
-  ['in its outbox', { ...cluster, ticket: ({ peerId }: { peerId: string }) => ticketOf('ada', peerId) }],
+  [
+    'in its outbox',
+    { ...cluster, ticket: ({ peerId }: { peerId: string }) => ticketOf('ada', peerId) }
+  ],
   ['in its replica', { cluster: 'alone' }]
 ])('a failed write does not make a peer in memory give up what is %s', async (_where, named) => {
   const render = mountApp()
@@ -110,24 +140,33 @@ test.each([
   expect(peer.status().state).not.toBe('stopped')
 })
 
-test.each(['before', 'while'])('a leading tab that ceases to use its peer %s a renewal gets the ticket of another tab', async when => {
-  const render = mountApp()
-  const options = { ...cluster, storage: crypto.randomUUID() }
-  let login = 'ada'
-  let asked = (): void => undefined
-  const ticket = async ({ peerId }: { peerId: string }): Promise<string> => (asked(), ticketOf(login, peerId))
-  const leader = await render({ ...options, ticket })
-  await leader.put('ada', null, 'unsent')
-  await using other = await createPeer({ ...options, ticket: ({ peerId }) => ticketOf('ada', peerId) })
-  await other.renewTicket()
-  const signOut = (): void => {
-    void render(undefined)
-    login = 'ben'
+test.each(['before', 'while'])(
+  'a leading tab that ceases to use its peer %s a renewal gets the ticket of another tab',
+  async when => {
+    const render = mountApp()
+    const options = { ...cluster, storage: crypto.randomUUID() }
+    let login = 'ada'
+    let asked = (): void => undefined
+    const ticket = async ({ peerId }: { peerId: string }): Promise<string> => (
+      asked(),
+      ticketOf(login, peerId)
+    )
+    const leader = await render({ ...options, ticket })
+    await leader.put('ada', null, 'unsent')
+    await using other = await createPeer({
+      ...options,
+      ticket: ({ peerId }) => ticketOf('ada', peerId)
+    })
+    await other.renewTicket()
+    const signOut = (): void => {
+      void render(undefined)
+      login = 'ben'
+    }
+    if (when === 'before') signOut()
+    else asked = signOut
+    await leader.renewTicket()
+    await expect(other.get('ben')).rejects.toMatchObject({ code: 'ERR_FORBIDDEN' })
+    await expect.poll(() => other.status().tab, { timeout: 60_000 }).toBe('leader')
+    expect(await other.outbox()).toHaveLength(1)
   }
-  if (when === 'before') signOut()
-  else asked = signOut
-  await leader.renewTicket()
-  await expect(other.get('ben')).rejects.toMatchObject({ code: 'ERR_FORBIDDEN' })
-  await expect.poll(() => other.status().tab, { timeout: 60_000 }).toBe('leader')
-  expect(await other.outbox()).toHaveLength(1)
-})
+)

@@ -11,7 +11,9 @@ test('timers wake, and not before their delay, while the worker starts and after
   const clock = workerClock()
   for (let round = 0; round < 3; round++) {
     const startMs = clock.monotonicMs()
-    const early = await Promise.all([60, 20, 0, 40].map(async delayMs => startMs + delayMs - (await wakeAfter(clock, delayMs))))
+    const early = await Promise.all(
+      [60, 20, 0, 40].map(async delayMs => startMs + delayMs - (await wakeAfter(clock, delayMs)))
+    )
     // Platforms count timers in whole milliseconds.
     expect(Math.max(...early)).toBeLessThanOrEqual(2)
   }
@@ -45,7 +47,10 @@ test.each([
 ])('a page whose workers are forbidden by %s has timers anyway', async (_reason, policy) => {
   const frame = document.createElement('iframe')
   const answer = new Promise<unknown>(resolve => {
-    addEventListener('message', event => event.source === frame.contentWindow && resolve(event.data))
+    addEventListener(
+      'message',
+      event => event.source === frame.contentWindow && resolve(event.data)
+    )
   })
   const clockModule = new URL('../../src/adapters/system/worker-clock.ts', import.meta.url).href
   frame.srcdoc = `<meta http-equiv="Content-Security-Policy" content="${policy}">

@@ -4,7 +4,17 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Browser, Locator, Page } from 'playwright'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { authorityOf, counter, createKey, createPeer, createSecret, issueTicket, record, text, type Peer } from '../../src/entry/nodejs.ts'
+import {
+  authorityOf,
+  counter,
+  createKey,
+  createPeer,
+  createSecret,
+  issueTicket,
+  record,
+  text,
+  type Peer
+} from '../../src/entry/nodejs.ts'
 import type { PeerOptions } from '../../src/entry/nodejs.ts'
 import { startBrowser } from '../setup/launch.ts'
 import { RunningProgram } from '../setup/program-process.ts'
@@ -20,7 +30,10 @@ beforeAll(async () => {
 })
 afterAll(() => browser.close())
 
-/** Starts a server that lets peers in by `entry`, and the command with `secret` in the file of `flag`. */
+/**
+ * Starts a server that lets peers in by `entry`, and the command with `secret` in the file of
+ * `flag`.
+ */
 async function browse(
   entry: Partial<PeerOptions>,
   flag: string,
@@ -28,9 +41,17 @@ async function browse(
 ): Promise<{ server: Peer; command: RunningProgram; url: URL }> {
   const folder = await mkdtemp(join(tmpdir(), 'dynamesh-browse-'))
   onTestFinished(() => rm(folder, { recursive: true, force: true }))
-  const server = await createPeer({ cluster: 'shop', storage: join(folder, 'data'), listen: ['/ip4/127.0.0.1/tcp/0/ws'], ...entry })
+  const server = await createPeer({
+    cluster: 'shop',
+    storage: join(folder, 'data'),
+    listen: ['/ip4/127.0.0.1/tcp/0/ws'],
+    ...entry
+  })
   onTestFinished(() => server.stop())
-  await server.collection('items', { of: item }).in('groceries').put('milk', { title: 'Milk', amount: 2 })
+  await server
+    .collection('items', { of: item })
+    .in('groceries')
+    .put('milk', { title: 'Milk', amount: 2 })
   for (const value of ['eggs', '<b>jam</b>']) await server.put(['carts', 'ada'], null, value)
   await server.put('greeting', null, 'hello')
   await writeFile(join(folder, 'secret'), secret, { mode: 0o600 })
@@ -49,7 +70,8 @@ async function browse(
 }
 
 const panel = (page: Page, name: string): Locator => page.getByRole('region', { name, exact: true })
-const open = (page: Page, from: string, name: string): Promise<void> => panel(page, from).getByRole('button', { name }).click()
+const open = (page: Page, from: string, name: string): Promise<void> =>
+  panel(page, from).getByRole('button', { name }).click()
 
 async function writeOffline(page: Page, server: Peer): Promise<void> {
   await open(page, 'Keys', 'greeting')
@@ -58,7 +80,9 @@ async function writeOffline(page: Page, server: Peer): Promise<void> {
   await page.getByText('This tab is on its own.').waitFor()
   await page.locator('#value').fill('good morning')
   await page.getByRole('button', { name: 'Put, replacing 1 value' }).click()
-  await panel(page, 'Outbox').getByRole('button', { name: 'greeting waiting good morning' }).waitFor()
+  await panel(page, 'Outbox')
+    .getByRole('button', { name: 'greeting waiting good morning' })
+    .waitFor()
   await page.getByRole('switch', { name: 'Cut the network' }).click()
   await panel(page, 'Outbox').getByText('Empty.').waitFor()
   await expect.poll(async () => (await server.get('greeting')).texts).toEqual(['good morning'])
@@ -74,13 +98,20 @@ test('the page shows lists, entries as JSON, siblings and its outbox, and only t
   await open(page, 'Items', 'milk')
   await page.getByRole('group', { name: 'Stored values' }).getByText('"title": "Milk"').waitFor()
   expect(await page.locator('#value').count()).toBe(0)
-  await server.collection('items', { of: item }).in('groceries').put('tea', { title: 'Tea', amount: 1 })
+  await server
+    .collection('items', { of: item })
+    .in('groceries')
+    .put('tea', { title: 'Tea', amount: 1 })
   await panel(page, 'Items').getByText('"title":"Tea"').waitFor()
 
   const apart = await createPeer({ cluster: 'shop', storage: 'memory', listen: [] })
   onTestFinished(() => apart.stop())
   await apart.collection('items', { of: item }).put('milk', { title: 'Milk', amount: 3 })
-  await server.put(['items:groceries', 'milk'], null, (await apart.get(['items', 'milk'])).values[0] ?? '')
+  await server.put(
+    ['items:groceries', 'milk'],
+    null,
+    (await apart.get(['items', 'milk'])).values[0] ?? ''
+  )
   await page.getByRole('group', { name: 'Merged entry' }).getByText('"amount": 5').waitFor()
   expect(await page.getByRole('button', { name: 'Keep only' }).count()).toBe(0)
 
@@ -105,7 +136,8 @@ test('the page shows lists, entries as JSON, siblings and its outbox, and only t
 
 test('with an authority, the page gets a ticket and never the key', long, async () => {
   const key = createKey()
-  const ticket: PeerOptions['ticket'] = ({ peerId }) => issueTicket(key, { cluster: 'shop', peerId, role: 'replica' })
+  const ticket: PeerOptions['ticket'] = ({ peerId }) =>
+    issueTicket(key, { cluster: 'shop', peerId, role: 'replica' })
   const { server, url } = await browse({ authority: authorityOf(key), ticket }, '--key-file', key)
   const { page, complaints } = await openTab(await browser.newContext(), url.href)
   await open(page, 'Lists', 'items:groceries')

@@ -11,17 +11,23 @@ test('tabs from before and after the clearing agree on one leader, and find the 
   const reopened = await first.evaluateHandle(() => ({
     done: new Promise(resolve => app.peer.addEventListener('storage:reopened', resolve))
   }))
-  await (await site.browser.newCDPSession(first)).send('Storage.clearDataForOrigin', { origin: site.url, storageTypes: 'all' })
+  await (
+    await site.browser.newCDPSession(first)
+  ).send('Storage.clearDataForOrigin', { origin: site.url, storageTypes: 'all' })
   await first.evaluate(() => app.add().catch(() => undefined))
   await reopened.evaluate(({ done }) => done)
   const leader = await site.open()
   await site.open()
-  // The first tab after the clearing gets a lock of its own. Until its peer has started and fenced the old leader, that one still leads.
-  await eventually(async () => ((await site.leader()) === leader ? undefined : 'the first tab after the clearing does not lead'))
+  // The first tab after the clearing gets a lock of its own. Until its peer has started and fenced
+  // the old leader, that one still leads.
+  await eventually(async () =>
+    (await site.leader()) === leader ? undefined : 'the first tab after the clearing does not lead'
+  )
   site.errors.length = 0
 
   await site.inAll(() => app.write(100))
-  // That is several ticks of the election, in each of which a tab that holds a lock could take over.
+  // That is several ticks of the election, in each of which a tab that holds a lock could take
+  // over.
   await eventually(async () => {
     expect(await leader.evaluate(() => app.peer.status().tab)).toBe('leader')
     return site.counts.acknowledged >= 80 ? undefined : 'the tabs do not write'
@@ -39,7 +45,10 @@ test('a start waits while the leader reopens its storage', async () => {
     indexedDB.open = () => {
       throw new DOMException('The disk is busy.', 'UnknownError')
     }
-    return { mend: () => void (indexedDB.open = open), done: new Promise(resolve => app.peer.addEventListener('storage:lost', resolve)) }
+    return {
+      mend: () => void (indexedDB.open = open),
+      done: new Promise(resolve => app.peer.addEventListener('storage:lost', resolve))
+    }
   })
   await leader.evaluate(async () => {
     for (const { name = '' } of await indexedDB.databases()) indexedDB.deleteDatabase(name)
@@ -48,10 +57,13 @@ test('a start waits while the leader reopens its storage', async () => {
   await lost.evaluate(({ done }) => done)
   const asked = await leader.evaluateHandle(() => ({
     done: new Promise<void>(resolve => {
-      new BroadcastChannel('dynamesh:list').onmessage = ({ data }: MessageEvent<{ type: string; session: string }>) => {
+      new BroadcastChannel('dynamesh:list').onmessage = ({
+        data
+      }: MessageEvent<{ type: string; session: string }>) => {
         if (data.type === 'connect')
-          new BroadcastChannel(data.session).onmessage = ({ data: sent }: MessageEvent<{ type: string }>) =>
-            sent.type === 'ping' && resolve()
+          new BroadcastChannel(data.session).onmessage = ({
+            data: sent
+          }: MessageEvent<{ type: string }>) => sent.type === 'ping' && resolve()
       }
     })
   }))

@@ -1,6 +1,6 @@
 /**
- * The page that indexeddb-crash.test.ts kills and reloads. It writes pairs of rows as fast as it can, reports each acknowledgement, and
- * later reads back the stored rows.
+ * The page that indexeddb-crash.test.ts kills and reloads. It writes pairs of rows as fast as it
+ * can, reports each acknowledgement, and later reads back the stored rows.
  */
 import { indexedDbStorage } from '../../src/adapters/indexeddb/indexeddb-storage.ts'
 import type { StorageOperation } from '../../src/ports/storage.ts'
@@ -9,17 +9,32 @@ import { bytesOf, textOf } from '../../src/conformance/storage-tools.ts'
 
 /** What the test calls in the page, as `crashPage`. */
 export interface CrashPage {
-  /** Writes for as long as the page lives, eight at a time, and calls `acknowledged` with each number that is durable. */
+  /**
+   * Writes for as long as the page lives, eight at a time, and calls `acknowledged` with each
+   * number that is durable.
+   */
   writeForever(first: number, isFilling: boolean): Promise<void>
   /** Opens, calls `beforeWrite`, and returns the code of a write's error. */
   writeOnce(): Promise<unknown>
   /** The numbers whose two rows are intact. Throws if it finds any other row. */
   writtenNumbers(): Promise<{ readonly numbers: readonly number[]; readonly isAccounted: boolean }>
-  /** Writes large rows until one is refused. Returns the error and the number of acknowledged rows. */
-  writeUntilRefused(): Promise<{ readonly code: string; readonly outcome: string; readonly rows: number }>
-  /** Writes small rows until one is refused, and deletes them all, some at a time. Returns the rows before, and after reopening. */
+  /**
+   * Writes large rows until one is refused. Returns the error and the number of acknowledged rows.
+   */
+  writeUntilRefused(): Promise<{
+    readonly code: string
+    readonly outcome: string
+    readonly rows: number
+  }>
+  /**
+   * Writes small rows until one is refused, and deletes them all, some at a time. Returns the rows
+   * before, and after reopening.
+   */
   fillAndDelete(): Promise<readonly [before: number, after: number]>
-  /** Deletes one large row, reads all others and writes one more. Returns the row count after reopening the storage. */
+  /**
+   * Deletes one large row, reads all others and writes one more. Returns the row count after
+   * reopening the storage.
+   */
   deleteAndGoOn(rows: number, mayWrite: boolean): Promise<number>
 }
 
@@ -31,7 +46,11 @@ const storage = indexedDbStorage('crash')
 const valueOf = (number: number): Uint8Array => new Uint8Array(number % 300).fill(number)
 
 /** Rewrites one of a few rows, to fill the log. So the page is often killed in a checkpoint. */
-const filler = (number: number): StorageOperation => ({ type: 'put', key: bytesOf(`filler/${number % 999}`), value: new Uint8Array(2000) })
+const filler = (number: number): StorageOperation => ({
+  type: 'put',
+  key: bytesOf(`filler/${number % 999}`),
+  value: new Uint8Array(2000)
+})
 
 async function writeForever(first: number, isFilling: boolean): Promise<void> {
   await storage.open()
@@ -39,8 +58,15 @@ async function writeForever(first: number, isFilling: boolean): Promise<void> {
   const writer = async (): Promise<never> => {
     for (;;) {
       const number = next++
-      const pair = ['a', 'b'].map((half): StorageOperation => ({ type: 'put', key: bytesOf(`${half}/${number}`), value: valueOf(number) }))
-      await storage.write([...pair, ...(isFilling ? [1, 2, 3, 4].map(step => filler(4 * number + step)) : [])])
+      const pair = ['a', 'b'].map((half): StorageOperation => ({
+        type: 'put',
+        key: bytesOf(`${half}/${number}`),
+        value: valueOf(number)
+      }))
+      await storage.write([
+        ...pair,
+        ...(isFilling ? [1, 2, 3, 4].map(step => filler(4 * number + step)) : [])
+      ])
       acknowledged(number)
     }
   }
@@ -50,10 +76,15 @@ async function writeForever(first: number, isFilling: boolean): Promise<void> {
 async function writeOnce(): Promise<unknown> {
   await storage.open()
   beforeWrite()
-  return storage.write([{ type: 'put', key: bytesOf('a'), value: valueOf(1) }]).catch((error: unknown) => isStoreError(error) && error.code)
+  return storage
+    .write([{ type: 'put', key: bytesOf('a'), value: valueOf(1) }])
+    .catch((error: unknown) => isStoreError(error) && error.code)
 }
 
-async function writtenNumbers(): Promise<{ readonly numbers: readonly number[]; readonly isAccounted: boolean }> {
+async function writtenNumbers(): Promise<{
+  readonly numbers: readonly number[]
+  readonly isAccounted: boolean
+}> {
   await storage.open()
   const [first, second] = [new Set<number>(), new Set<number>()]
   let bytes = 0
@@ -62,10 +93,12 @@ async function writtenNumbers(): Promise<{ readonly numbers: readonly number[]; 
     bytes += key.length + value.length
     if (half === 'filler') continue
     const number = Number(digits)
-    if (textOf(value) !== textOf(valueOf(number))) throw new Error(`row ${half}/${digits} is not as it was written`)
+    if (textOf(value) !== textOf(valueOf(number)))
+      throw new Error(`row ${half}/${digits} is not as it was written`)
     ;(half === 'a' ? first : second).add(number)
   }
-  if (first.size !== second.size || [...first].some(number => !second.has(number))) throw new Error('half a batch was applied')
+  if (first.size !== second.size || [...first].some(number => !second.has(number)))
+    throw new Error('half a batch was applied')
   const isAccounted = storage.status().bytes === bytes
   await storage.close()
   return { numbers: [...first], isAccounted }
@@ -78,7 +111,11 @@ const largeRow = (number: number): StorageOperation => ({
   value: new Uint8Array(256 * 1024).fill(number)
 })
 
-async function writeUntilRefused(): Promise<{ readonly code: string; readonly outcome: string; readonly rows: number }> {
+async function writeUntilRefused(): Promise<{
+  readonly code: string
+  readonly outcome: string
+  readonly rows: number
+}> {
   await large.open()
   for (let rows = 0; ; rows++) {
     try {
@@ -99,7 +136,8 @@ async function deleteAndGoOn(rows: number, mayWrite: boolean): Promise<number> {
   let bytes = 0
   for await (const { key, value } of large.scan({ prefix: new Uint8Array() })) {
     const number = Number((textOf(key) as string).split('/')[1])
-    if (value.some(byte => byte !== (number & 255))) throw new Error(`row ${number} is not as it was written`)
+    if (value.some(byte => byte !== (number & 255)))
+      throw new Error(`row ${number} is not as it was written`)
     found += 1
     bytes += key.length + value.length
   }
@@ -117,12 +155,18 @@ async function fillAndDelete(): Promise<readonly [before: number, after: number]
   const write = (from: number, rows: number): Promise<boolean> =>
     storage.write(Array.from({ length: rows }, (_, index) => row(from + index))).then(
       () => true,
-      (error: unknown) => (isStoreError(error) && error.code === 'ERR_QUOTA' ? false : Promise.reject(error as Error))
+      (error: unknown) =>
+        isStoreError(error) && error.code === 'ERR_QUOTA' ? false : Promise.reject(error as Error)
     )
   let before = 0
   for (const rows of [100, 10, 1]) while (await write(before, rows)) before += rows
   for (let from = 0; from < before; from += 50)
-    await storage.write(Array.from({ length: 50 }, (_, index) => ({ type: 'delete', key: bytesOf(`${from + index}`) })))
+    await storage.write(
+      Array.from({ length: 50 }, (_, index) => ({
+        type: 'delete',
+        key: bytesOf(`${from + index}`)
+      }))
+    )
   await storage.close()
   await storage.open()
   let after = 0
@@ -131,5 +175,12 @@ async function fillAndDelete(): Promise<readonly [before: number, after: number]
 }
 
 Object.assign(globalThis, {
-  crashPage: { writeForever, writeOnce, writtenNumbers, writeUntilRefused, deleteAndGoOn, fillAndDelete } satisfies CrashPage
+  crashPage: {
+    writeForever,
+    writeOnce,
+    writtenNumbers,
+    writeUntilRefused,
+    deleteAndGoOn,
+    fillAndDelete
+  } satisfies CrashPage
 })

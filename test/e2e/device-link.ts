@@ -1,4 +1,7 @@
-/** The network of one browser: a proxy to this machine that a test can cut. Chromium's own offline mode leaves open WebSockets alone. */
+/**
+ * The network of one browser: a proxy to this machine that a test can cut. Chromium's own offline
+ * mode leaves open WebSockets alone.
+ */
 import { once } from 'node:events'
 import { createServer, request, type IncomingMessage, type ServerResponse } from 'node:http'
 import { connect, type AddressInfo, type Socket } from 'node:net'
@@ -13,10 +16,14 @@ export class DeviceLink {
   /** Returns the address to give the browser as its proxy. */
   async open(): Promise<string> {
     this.#server.on('connection', socket => {
-      this.#sockets.add(socket.on('error', () => undefined).on('close', () => this.#sockets.delete(socket)))
+      this.#sockets.add(
+        socket.on('error', () => undefined).on('close', () => this.#sockets.delete(socket))
+      )
       if (this.#isCut) socket.destroy()
     })
-    this.#server.on('connect', ({ url }: IncomingMessage, socket: Socket) => this.#tunnel(new URL(`http://${url}`), socket))
+    this.#server.on('connect', ({ url }: IncomingMessage, socket: Socket) =>
+      this.#tunnel(new URL(`http://${url}`), socket)
+    )
     await once(this.#server.listen(0, '127.0.0.1'), 'listening')
     return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`
   }
@@ -40,8 +47,9 @@ export class DeviceLink {
     const url = new URL(incoming.url ?? '')
     if (!isHere(url)) return void response.destroy()
     const { method, headers } = incoming
-    const outgoing = request({ host: '127.0.0.1', port: url.port, path: url.pathname + url.search, method, headers }, answer =>
-      answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers))
+    const outgoing = request(
+      { host: '127.0.0.1', port: url.port, path: url.pathname + url.search, method, headers },
+      answer => answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers))
     )
     incoming.pipe(outgoing.on('error', () => response.destroy()))
   }

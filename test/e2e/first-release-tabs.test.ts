@@ -1,4 +1,7 @@
-/** In the first release each tab had a database of its own. Now tabs share the first one, and the writes in the others must not be lost. */
+/**
+ * In the first release each tab had a database of its own. Now tabs share the first one, and the
+ * writes in the others must not be lost.
+ */
 import { expect, onTestFinished, test } from 'vitest'
 import { startBrowser } from '../setup/launch.ts'
 import { startPeer, temporaryFolder } from '../setup/peers.ts'
@@ -12,7 +15,10 @@ import { eventually } from '../setup/until.ts'
 test('what a second tab of the first release wrote alone reaches the server', long, async () => {
   const release = new Release('ab2b810')
   const { options, data } = release.expected.device
-  const [browser, page] = await Promise.all([startBrowser(), serveDevicePage(await temporaryFolder())])
+  const [browser, page] = await Promise.all([
+    startBrowser(),
+    serveDevicePage(await temporaryFolder())
+  ])
   onTestFinished(async () => {
     page.close()
     await browser.close()
@@ -21,6 +27,9 @@ test('what a second tab of the first release wrote alone reaches the server', lo
   const device = await Device.open(browser, page)
   await device.call('loadDatabases', [{ ...database, name: `${database.name}~2` }])
   const server = await startPeer({ cluster: options.cluster, listen: loopback })
-  await device.call('start', { ...options, join: server.status().addresses.filter(address => address.includes('/ws/')) })
+  await device.call('start', {
+    ...options,
+    join: server.status().addresses.filter(address => address.includes('/ws/'))
+  })
   await eventually(async () => expect(await serverLosses(server, data)).toEqual([]), 1000)
 })

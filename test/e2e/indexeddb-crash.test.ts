@@ -17,7 +17,8 @@ import type { CrashPage } from './crash-page.ts'
 declare const crashPage: CrashPage
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
-const PAGE = '<!doctype html><title>crash test</title><script type="module" src="/test/e2e/crash-page.ts"></script>'
+const PAGE =
+  '<!doctype html><title>crash test</title><script type="module" src="/test/e2e/crash-page.ts"></script>'
 const ROUNDS = Number(process.env['DYNAMESH_BROWSER_CRASH_ROUNDS'] ?? sample(8))
 
 let place: string
@@ -36,7 +37,12 @@ beforeAll(async () => {
     cacheDir: join(place, 'vite'),
     optimizeDeps: { entries: [] },
     server: { host: '127.0.0.1', port: 0, hmr: false, ws: false, watch: null },
-    plugins: [{ name: 'crash-page', configureServer: ({ middlewares }) => void middlewares.use('/crash', servePage) }]
+    plugins: [
+      {
+        name: 'crash-page',
+        configureServer: ({ middlewares }) => void middlewares.use('/crash', servePage)
+      }
+    ]
   })
   await server.listen()
   const bound = server.httpServer?.address()
@@ -53,7 +59,10 @@ function servePage(_request: IncomingMessage, response: ServerResponse): void {
   response.setHeader('content-type', 'text/html').end(PAGE)
 }
 
-/** A browser of its own, with its profile on the disk: an ordinary test context would keep its databases in memory. */
+/**
+ * A browser of its own, with its profile on the disk: an ordinary test context would keep its
+ * databases in memory.
+ */
 interface RunningBrowser {
   readonly process: ChildProcess
   readonly browser: Browser
@@ -63,7 +72,13 @@ interface RunningBrowser {
 async function start(profile: string): Promise<RunningBrowser> {
   const path = findBrowser()
   if (path === undefined) throw new Error('there is no Chromium: run npm test, which installs one')
-  const flags = ['--headless', '--remote-debugging-port=0', `--user-data-dir=${profile}`, ...chromiumFlags, 'about:blank']
+  const flags = [
+    '--headless',
+    '--remote-debugging-port=0',
+    `--user-data-dir=${profile}`,
+    ...chromiumFlags,
+    'about:blank'
+  ]
   const process = spawn(path, flags, { stdio: ['ignore', 'ignore', 'pipe'], detached: true })
   const browser = await chromium.connectOverCDP(await debuggingAddress(process))
   const page = await (browser.contexts()[0] ?? (await browser.newContext())).newPage()
@@ -93,7 +108,13 @@ async function kill(started: RunningBrowser): Promise<void> {
 }
 
 /** Writes in the page until `count` more numbers were acknowledged, and goes on writing. */
-async function writeUntil(page: Page, first: number, count: number, acknowledged: Set<number>, isFilling = false): Promise<void> {
+async function writeUntil(
+  page: Page,
+  first: number,
+  count: number,
+  acknowledged: Set<number>,
+  isFilling = false
+): Promise<void> {
   const limit = acknowledged.size + count
   await new Promise<void>((resolve, reject) => {
     const collect = (number: number): void => {
@@ -102,7 +123,9 @@ async function writeUntil(page: Page, first: number, count: number, acknowledged
     }
     const writing = page
       .exposeFunction('acknowledged', collect)
-      .then(async () => page.evaluate(async input => crashPage.writeForever(...input), [first, isFilling] as const))
+      .then(async () =>
+        page.evaluate(async input => crashPage.writeForever(...input), [first, isFilling] as const)
+      )
     writing.catch(reject)
   })
 }
@@ -174,7 +197,9 @@ test("a torn record at the end of the browser's log loses nothing more at the se
 async function tearLog(profile: string): Promise<string> {
   const databases = join(profile, 'Default', 'IndexedDB')
   const folder = (await readdir(databases)).find(name => name.endsWith('.leveldb')) ?? ''
-  const logs = (await readdir(join(databases, folder))).filter(name => name.endsWith('.log')).toSorted()
+  const logs = (await readdir(join(databases, folder)))
+    .filter(name => name.endsWith('.log'))
+    .toSorted()
   const log = join(databases, folder, logs.at(-1) ?? '')
   const { size } = await stat(log)
   expect(size).toBeGreaterThan(1000)
@@ -205,16 +230,23 @@ test('an exhausted quota refuses a write entirely; reads and deletes continue, a
   const refused = await page.evaluate(async () => crashPage.writeUntilRefused())
   expect(refused).toMatchObject({ code: 'ERR_QUOTA', outcome: 'none' })
   expect(refused.rows).toBeGreaterThan(2)
-  expect(await page.evaluate(async rows => crashPage.deleteAndGoOn(rows, false), refused.rows)).toBe(refused.rows - 1)
+  expect(
+    await page.evaluate(async rows => crashPage.deleteAndGoOn(rows, false), refused.rows)
+  ).toBe(refused.rows - 1)
   await session.send('Storage.overrideQuotaForOrigin', { origin })
-  expect(await page.evaluate(async rows => crashPage.deleteAndGoOn(rows, true), refused.rows)).toBe(refused.rows - 1)
+  expect(await page.evaluate(async rows => crashPage.deleteAndGoOn(rows, true), refused.rows)).toBe(
+    refused.rows - 1
+  )
   await kill(started)
 }, 60_000)
 
 test('at the quota, the reserve makes room to delete small rows', async () => {
   const started = await start(join(place, 'quota of small rows'))
   const session = await started.page.context().newCDPSession(started.page)
-  await session.send('Storage.overrideQuotaForOrigin', { origin: new URL(address).origin, quotaSize: 2 * 1024 * 1024 })
+  await session.send('Storage.overrideQuotaForOrigin', {
+    origin: new URL(address).origin,
+    quotaSize: 2 * 1024 * 1024
+  })
   const [before, after] = await started.page.evaluate(async () => crashPage.fillAndDelete())
   expect(before).toBeGreaterThan(1000)
   expect(after).toBe(0)
@@ -225,12 +257,19 @@ test('a write ends with an error when the data of the site is cleared while it c
   const started = await start(join(place, 'cleared'))
   const { page } = started
   const session = await page.context().newCDPSession(page)
-  // The dialog stops the page, so it begins its transaction on a connection that the browser has closed.
+  // The dialog stops the page, so it begins its transaction on a connection that the browser has
+  // closed.
   await page.evaluate(`globalThis.beforeWrite = () => { const { transaction } = IDBDatabase.prototype
     IDBDatabase.prototype.transaction = function (...input) { if (input[0][0] === 'log') alert(); return transaction.apply(this, input) } }; 0`)
-  const [shown, written] = [page.waitForEvent('dialog'), page.evaluate(async () => crashPage.writeOnce())]
+  const [shown, written] = [
+    page.waitForEvent('dialog'),
+    page.evaluate(async () => crashPage.writeOnce())
+  ]
   const dialog = await shown
-  await session.send('Storage.clearDataForOrigin', { origin: new URL(address).origin, storageTypes: 'indexeddb' })
+  await session.send('Storage.clearDataForOrigin', {
+    origin: new URL(address).origin,
+    storageTypes: 'indexeddb'
+  })
   await session.send('Storage.getUsageAndQuota', { origin: new URL(address).origin })
   await dialog.dismiss()
   expect(await written).toMatch(/^ERR_(STORE_EVICTED|IDB_CONNECTION_LOST)$/)

@@ -1,4 +1,7 @@
-/** Fixtures for the page's tests: the built page, a real `dynamesh demo`, and real tabs that record their errors. */
+/**
+ * Fixtures for the page's tests: the built page, a real `dynamesh demo`, and real tabs that record
+ * their errors.
+ */
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -12,13 +15,18 @@ import { programWords } from '../setup/program-process.ts'
 import { isBuilt } from '../setup/built.ts'
 
 const project = fileURLToPath(new URL('../..', import.meta.url))
-const environment = Object.fromEntries(Object.entries(process.env).filter(([name]) => name !== 'VITEST' && name !== 'NODE_ENV'))
+const environment = Object.fromEntries(
+  Object.entries(process.env).filter(([name]) => name !== 'VITEST' && name !== 'NODE_ENV')
+)
 
 /** Builds `dist/web` from the sources as they are. */
 export async function buildPage(): Promise<void> {
   if (isBuilt) return
   const vite = join(project, 'node_modules/vite/bin/vite.js')
-  await promisify(execFile)(process.execPath, [vite, 'build', '--logLevel', 'warn'], { cwd: project, env: environment })
+  await promisify(execFile)(process.execPath, [vite, 'build', '--logLevel', 'warn'], {
+    cwd: project,
+    env: environment
+  })
 }
 
 export interface DemoRun {
@@ -31,7 +39,11 @@ export interface DemoRun {
 export async function startDemo(): Promise<DemoRun> {
   const folder = await mkdtemp(join(tmpdir(), 'dynamesh-page-'))
   const args = [...programWords.slice(1), 'demo', '--json', '--port', '0', '--data', folder]
-  const child = spawn(process.execPath, args, { cwd: project, env: environment, stdio: ['ignore', 'pipe', 'inherit'] })
+  const child = spawn(process.execPath, args, {
+    cwd: project,
+    env: environment,
+    stdio: ['ignore', 'pipe', 'inherit']
+  })
   const exited = once(child, 'exit')
   const stop = async (): Promise<void> => {
     child.kill('SIGINT')
@@ -40,12 +52,16 @@ export async function startDemo(): Promise<DemoRun> {
   }
   for await (const line of createInterface({ input: child.stdout })) {
     const said = JSON.parse(line) as { event?: string; url?: string; peers?: DemoRun['peers'] }
-    if (said.event === 'ready' && said.url !== undefined && said.peers !== undefined) return { url: said.url, peers: said.peers, stop }
+    if (said.event === 'ready' && said.url !== undefined && said.peers !== undefined)
+      return { url: said.url, peers: said.peers, stop }
   }
   throw new Error('the demo ended before it was ready')
 }
 
-/** A tab, with what it complained about: console errors, uncaught errors, violations of the content security policy. */
+/**
+ * A tab, with what it complained about: console errors, uncaught errors, violations of the content
+ * security policy.
+ */
 export interface Tab {
   readonly page: Page
   readonly complaints: string[]

@@ -22,7 +22,10 @@ beforeAll(async () => {
   demo = await startDemo()
   browser = await startBrowser()
   // Without a graphics card, animations take more processor time than the peers.
-  context = await browser.newContext({ viewport: { width: 1440, height: 900 }, reducedMotion: 'reduce' })
+  context = await browser.newContext({
+    viewport: { width: 1440, height: 900 },
+    reducedMotion: 'reduce'
+  })
   left = await openTab(context, demo.url)
   right = await openTab(context, demo.url)
 })
@@ -59,7 +62,10 @@ async function setCut(pages: readonly Page[], isCut: boolean): Promise<void> {
 /** Waits until `page` shows exactly these texts as values, in any order. */
 async function valuesAre(page: Page, ...texts: readonly string[]): Promise<void> {
   await expect
-    .poll(async () => (await page.locator('.sibling .value').allInnerTexts()).map(plainValue).sort(), patient)
+    .poll(
+      async () => (await page.locator('.sibling .value').allInnerTexts()).map(plainValue).sort(),
+      patient
+    )
     .toEqual([...texts].sort())
 }
 
@@ -77,7 +83,8 @@ describe('two tabs and three edge peers', () => {
     for (const page of both()) {
       await page.getByText('Up, 5 members', { exact: true }).waitFor(patient)
       await expect.poll(() => members(page).count()).toBe(5)
-      for (const { name } of demo.peers) await page.locator('.members').getByText(name, { exact: true }).waitFor()
+      for (const { name } of demo.peers)
+        await page.locator('.members').getByText(name, { exact: true }).waitFor()
     }
     expect(await nameOf(left.page)).not.toBe(await nameOf(right.page))
   })
@@ -95,8 +102,11 @@ describe('two tabs and three edge peers', () => {
   })
 
   test('show the same ring', async () => {
-    const digest = async (page: Page): Promise<string> => (await page.locator('.fold code').textContent()) ?? ''
-    await expect.poll(async () => (await digest(left.page)) === (await digest(right.page)), patient).toBe(true)
+    const digest = async (page: Page): Promise<string> =>
+      (await page.locator('.fold code').textContent()) ?? ''
+    await expect
+      .poll(async () => (await digest(left.page)) === (await digest(right.page)), patient)
+      .toBe(true)
   })
 
   test('see each other’s writes without being asked', async () => {
@@ -158,49 +168,60 @@ describe('keys and values from strangers', () => {
     await put(left.page, `${markup}\n<script>document.title='taken'</script>\njavascript:alert(1)`)
     await expect.poll(() => right.page.locator('.value').innerText(), patient).toContain('onerror')
     for (const page of both()) {
-      expect(await page.locator('#page img, #page script, #page a[href^="javascript"]').count()).toBe(0)
+      expect(
+        await page.locator('#page img, #page script, #page a[href^="javascript"]').count()
+      ).toBe(0)
       expect(await page.title()).not.toBe('taken')
       expect(await page.getByRole('heading', { level: 2, name: markup }).count()).toBe(1)
     }
   })
 
-  test('of a whole mebibyte are truncated with their length shown, and the page stays usable', long, async () => {
-    const { page } = left
-    await openKey(page, 'long')
-    await page.getByText('Nothing is stored under this key.').waitFor(patient)
-    await page.getByRole('radio', { name: 'W = 1' }).check()
-    await page.locator('#value').evaluate((field: HTMLTextAreaElement) => {
-      field.value = 'x'.repeat(1024 * 1024)
-      field.dispatchEvent(new Event('input', { bubbles: true }))
-    })
-    await page.getByRole('button', { name: /^Put/ }).click()
-    await page.getByText('First 1,200 characters of 1.0 MiB.').waitFor(patient)
-    expect((await page.locator('.sibling .value').innerText()).length).toBeLessThan(2000)
-    await page.getByRole('radio', { name: 'W = 2' }).check()
-    await openKey(page, 'cart:42')
-  })
+  test(
+    'of a whole mebibyte are truncated with their length shown, and the page stays usable',
+    long,
+    async () => {
+      const { page } = left
+      await openKey(page, 'long')
+      await page.getByText('Nothing is stored under this key.').waitFor(patient)
+      await page.getByRole('radio', { name: 'W = 1' }).check()
+      await page.locator('#value').evaluate((field: HTMLTextAreaElement) => {
+        field.value = 'x'.repeat(1024 * 1024)
+        field.dispatchEvent(new Event('input', { bubbles: true }))
+      })
+      await page.getByRole('button', { name: /^Put/ }).click()
+      await page.getByText('First 1,200 characters of 1.0 MiB.').waitFor(patient)
+      expect((await page.locator('.sibling .value').innerText()).length).toBeLessThan(2000)
+      await page.getByRole('radio', { name: 'W = 2' }).check()
+      await openKey(page, 'cart:42')
+    }
+  )
 })
 
 describe('the shared list', () => {
   const list = (page: Page) => page.getByRole('region', { name: 'Shared list' })
-  const visitors = (page: Page): Promise<number> => list(page).locator('.visitors .member-name').count()
+  const visitors = (page: Page): Promise<number> =>
+    list(page).locator('.visitors .member-name').count()
 
   test('shows who is here, who is typing, and what another tab adds', async () => {
     for (const page of both()) await expect.poll(() => visitors(page), patient).toBe(2)
     await left.page.getByLabel('New item').fill('figs')
     await list(right.page).getByText('is typing').waitFor(patient)
     await left.page.keyboard.press('Enter')
-    for (const page of both()) await list(page).getByRole('checkbox', { name: 'figs' }).waitFor(patient)
+    for (const page of both())
+      await list(page).getByRole('checkbox', { name: 'figs' }).waitFor(patient)
   })
 
   test('merges offline edits of one item by itself', async () => {
     await setCut([right.page], true)
     for (const page of both()) await list(page).getByLabel('More figs').press('Enter')
     await list(right.page).getByRole('checkbox').press('Space')
-    await list(right.page).getByRole('checkbox', { name: '2 × figs', checked: true }).waitFor(patient)
+    await list(right.page)
+      .getByRole('checkbox', { name: '2 × figs', checked: true })
+      .waitFor(patient)
     await list(right.page).getByText('waiting for the network').waitFor(patient)
     await setCut([right.page], false)
-    for (const page of both()) await list(page).getByRole('checkbox', { name: '3 × figs', checked: true }).waitFor(patient)
+    for (const page of both())
+      await list(page).getByRole('checkbox', { name: '3 × figs', checked: true }).waitFor(patient)
     await list(right.page).getByText('on the server').waitFor(patient)
     await list(left.page).getByLabel('Remove figs').press('Enter')
     await list(right.page)
@@ -214,9 +235,14 @@ describe('accessibility', () => {
     const session = await context.newCDPSession(left.page)
     const { nodes } = await session.send('Accessibility.getFullAXTree')
     const controls = nodes.filter(
-      node => !node.ignored && node.properties?.some(({ name, value }) => name === 'focusable' && value.value === true) === true
+      node =>
+        !node.ignored &&
+        node.properties?.some(({ name, value }) => name === 'focusable' && value.value === true) ===
+          true
     )
-    const nameless = controls.filter(node => String(node.name?.value ?? '').trim() === '' && node.role?.value !== 'RootWebArea')
+    const nameless = controls.filter(
+      node => String(node.name?.value ?? '').trim() === '' && node.role?.value !== 'RootWebArea'
+    )
     expect(controls.length).toBeGreaterThan(20)
     expect(nameless.map(node => String(node.role?.value))).toEqual([])
   })
@@ -225,17 +251,23 @@ describe('accessibility', () => {
     const levels = await left.page
       .locator('h1, h2, h3, h4, h5, h6')
       .evaluateAll(headings =>
-        headings.filter(heading => heading.closest('dialog:not([open])') === null).map(heading => Number(heading.tagName.slice(1)))
+        headings
+          .filter(heading => heading.closest('dialog:not([open])') === null)
+          .map(heading => Number(heading.tagName.slice(1)))
       )
     expect(levels.filter(level => level === 1)).toHaveLength(1)
     expect(levels[0]).toBe(1)
-    levels.forEach((level, index) => expect(level - (levels[index - 1] ?? 0)).toBeLessThanOrEqual(1))
+    levels.forEach((level, index) =>
+      expect(level - (levels[index - 1] ?? 0)).toBeLessThanOrEqual(1)
+    )
   })
 
   test('the tab key reaches everything, shows where it is, and gets out again', async () => {
     const { page } = left
     // Until a key's first read is in, it cannot be put and the button cannot be reached.
-    await expect.poll(() => page.getByRole('button', { name: /^Put/ }).isEnabled(), patient).toBe(true)
+    await expect
+      .poll(() => page.getByRole('button', { name: /^Put/ }).isEnabled(), patient)
+      .toBe(true)
     // Focus is marked for those who use the keyboard, so the keyboard is used first.
     await page.keyboard.press('Tab')
     await page.locator('.skip-link').focus()
@@ -252,7 +284,9 @@ describe('accessibility', () => {
               : element
         const style = marked === null ? undefined : getComputedStyle(marked)
         const isMarked =
-          style !== undefined && ((style.outlineStyle !== 'none' && style.outlineWidth !== '0px') || style.strokeWidth === '4px')
+          style !== undefined &&
+          ((style.outlineStyle !== 'none' && style.outlineWidth !== '0px') ||
+            style.strokeWidth === '4px')
         return [
           `${element.tagName} ${element.id} ${element.getAttribute('aria-label') ?? element.textContent?.slice(0, 40) ?? ''}`,
           isMarked
@@ -264,7 +298,16 @@ describe('accessibility', () => {
       await page.keyboard.press('Tab')
     }
     expect(reached.length).toBeLessThan(150)
-    for (const part of ['Cut the network', 'Open another tab', 'edge-1', 'key-name', 'value', 'Put', 'Get', 'Copy invite link']) {
+    for (const part of [
+      'Cut the network',
+      'Open another tab',
+      'edge-1',
+      'key-name',
+      'value',
+      'Put',
+      'Get',
+      'Copy invite link'
+    ]) {
       expect(
         reached.some(name => name.includes(part)),
         `${part} is reached`
@@ -288,7 +331,9 @@ describe('accessibility', () => {
       const flashes = document.querySelector('.flashes')
       if (flashes === null) throw new Error('no place for flashes')
       await new Promise<void>(resolve =>
-        new MutationObserver(() => flashes.childElementCount > 0 && resolve()).observe(flashes, { childList: true })
+        new MutationObserver(() => flashes.childElementCount > 0 && resolve()).observe(flashes, {
+          childList: true
+        })
       )
       return document.getAnimations().length
     })
@@ -304,7 +349,9 @@ describe('accessibility', () => {
   ])('nothing is cut off sideways at %i x %i', async (width, height) => {
     const { page } = left
     await page.setViewportSize({ width, height })
-    expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(width)
+    expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(
+      width
+    )
     await page.setViewportSize({ width: 1440, height: 900 })
   })
 })
@@ -343,42 +390,71 @@ describe('a tab', () => {
   })
 
   test('has logged no errors during these tests', () => {
-    // The browser itself, not the page, logs a WebSocket or data channel that closes when the network is cut.
-    const isOurs = (complaint: string): boolean => !/^(WebSocket connection to|Failed to load resource: net::)/.test(complaint)
+    // The browser itself, not the page, logs a WebSocket or data channel that closes when the
+    // network is cut.
+    const isOurs = (complaint: string): boolean =>
+      !/^(WebSocket connection to|Failed to load resource: net::)/.test(complaint)
     expect([...left.complaints, ...right.complaints].filter(isOurs)).toEqual([])
   })
 
-  test('that was duplicated, and so has a copy of the session, is a peer of its own', long, async () => {
-    const [copy] = await Promise.all([context.waitForEvent('page'), left.page.evaluate(() => void window.open(location.href))])
-    await copy.getByRole('heading', { name: 'Members' }).waitFor(patient)
-    expect(await copy.locator('.long-code').innerText()).not.toBe(await left.page.locator('.long-code').innerText())
-    await copy.close()
-  })
+  test(
+    'that was duplicated, and so has a copy of the session, is a peer of its own',
+    long,
+    async () => {
+      const [copy] = await Promise.all([
+        context.waitForEvent('page'),
+        left.page.evaluate(() => void window.open(location.href))
+      ])
+      await copy.getByRole('heading', { name: 'Members' }).waitFor(patient)
+      expect(await copy.locator('.long-code').innerText()).not.toBe(
+        await left.page.locator('.long-code').innerText()
+      )
+      await copy.close()
+    }
+  )
 
-  test('whose data was cleared is refilled and says so, and shows whether the browser will keep it', long, async () => {
-    const { page } = left
-    const devtools = await context.newCDPSession(page)
-    await devtools.send('Storage.clearDataForOrigin', { origin: new URL(page.url()).origin, storageTypes: 'indexeddb' })
-    await expect.poll(() => page.locator('body').innerText(), patient).toContain('data was cleared. The other peers have refilled it.')
-    await page.getByText(/kept for good|it declined to keep it/).waitFor(patient)
-  })
+  test(
+    'whose data was cleared is refilled and says so, and shows whether the browser will keep it',
+    long,
+    async () => {
+      const { page } = left
+      const devtools = await context.newCDPSession(page)
+      await devtools.send('Storage.clearDataForOrigin', {
+        origin: new URL(page.url()).origin,
+        storageTypes: 'indexeddb'
+      })
+      await expect
+        .poll(() => page.locator('body').innerText(), patient)
+        .toContain('data was cleared. The other peers have refilled it.')
+      await page.getByText(/kept for good|it declined to keep it/).waitFor(patient)
+    }
+  )
 })
 
 describe('a refusal', () => {
   test('is a red banner while the tab is kept out, and none once the tab is up', async () => {
     const [cluster, secret] = ['banner', createSecret()]
-    const options = { cluster, storage: 'memory', durable: true, listen: ['/ip4/127.0.0.1/tcp/0/ws'] }
+    const options = {
+      cluster,
+      storage: 'memory',
+      durable: true,
+      listen: ['/ip4/127.0.0.1/tcp/0/ws']
+    }
     await using server = await createPeer({ ...options, secret })
     await using stranger = await createPeer({ ...options, secret: createSecret() })
     const join = [...server.status().addresses]
     const device = await browser.newContext({ reducedMotion: 'reduce' })
     onTestFinished(() => device.close())
-    const site = await pageServer(fileURLToPath(new URL('../../dist/web', import.meta.url)), 0, () => ({
-      cluster,
-      secret,
-      join,
-      peers: []
-    }))
+    const site = await pageServer(
+      fileURLToPath(new URL('../../dist/web', import.meta.url)),
+      0,
+      () => ({
+        cluster,
+        secret,
+        join,
+        peers: []
+      })
+    )
     onTestFinished(() => site.close())
     const { page } = await openTab(device, `http://localhost:${site.port}`)
     await page.getByText('Up, 2 members').waitFor(patient)
@@ -402,7 +478,9 @@ describe('an invite', () => {
 
   test('that is damaged joins nothing and says why', async () => {
     const page = await context.newPage()
-    await page.goto(`${demo.url}#cluster=demo&join=%2Fip4%2F127.0.0.1%2Ftcp%2F1%2Fws%2Fp2p%2F12D3Koo`)
+    await page.goto(
+      `${demo.url}#cluster=demo&join=%2Fip4%2F127.0.0.1%2Ftcp%2F1%2Fws%2Fp2p%2F12D3Koo`
+    )
     await page
       .getByRole('alert')
       .getByText(/does not end in a whole peer id/)
@@ -416,27 +494,40 @@ describe('an invite', () => {
     await page.goto(`${demo.url}#cluster=elsewhere&secret=of-strangers&join=${join}`)
     await page.getByRole('heading', { name: 'Join the cluster “elsewhere”?' }).waitFor()
     expect(page.url()).not.toContain('#')
-    expect(await page.evaluate(async () => (await indexedDB.databases()).filter(({ name }) => name?.includes('elsewhere')))).toEqual([])
+    expect(
+      await page.evaluate(async () =>
+        (await indexedDB.databases()).filter(({ name }) => name?.includes('elsewhere'))
+      )
+    ).toEqual([])
     await page.getByRole('button', { name: 'Do not join' }).click()
     await page.getByText('The invite was not followed').waitFor()
     // Pasted into the open page: a browser does not reload when only the fragment changes.
-    await page.evaluate(fragment => void (location.hash = fragment), `cluster=pasted&secret=of-strangers&join=${join}`)
+    await page.evaluate(
+      fragment => void (location.hash = fragment),
+      `cluster=pasted&secret=of-strangers&join=${join}`
+    )
     await page.getByRole('heading', { name: 'Join the cluster “pasted”?' }).waitFor()
     expect(page.url()).not.toContain('#')
     await page.close()
   })
 
   test('with the wrong secret says which peer refused the tab, and what to do', async () => {
-    const served = (await (await fetch(new URL('dynamesh.json', demo.url))).json()) as { readonly join: readonly string[] }
+    const served = (await (await fetch(new URL('dynamesh.json', demo.url))).json()) as {
+      readonly join: readonly string[]
+    }
     // A tab that was a member before starts anyway.
     const device = await browser.newContext()
     const stranger = await device.newPage()
     const secret = 'seven amber horses carry battery staples'
-    await stranger.goto(`${demo.url}#cluster=demo&secret=${encodeURIComponent(secret)}&join=${encodeURIComponent(served.join[0] ?? '')}`)
+    await stranger.goto(
+      `${demo.url}#cluster=demo&secret=${encodeURIComponent(secret)}&join=${encodeURIComponent(served.join[0] ?? '')}`
+    )
     await stranger.getByText('may be mistyped').waitFor()
     await stranger.getByRole('button', { name: 'Join this cluster' }).click()
     await stranger
-      .getByText(/does not know the secret that was given here: it has none, or another one, or its cluster is not called/)
+      .getByText(
+        /does not know the secret that was given here: it has none, or another one, or its cluster is not called/
+      )
       .waitFor()
     await stranger.getByText('ERR_NOT_ADMITTED').waitFor()
     await device.close()
@@ -445,7 +536,9 @@ describe('an invite', () => {
   test('copied from the page brings another tab in without confirmation', long, async () => {
     const { page } = await openTab(context, demo.url)
     await page.evaluate(() =>
-      Object.defineProperty(navigator, 'clipboard', { value: { writeText: () => Promise.reject(new Error('no')) } })
+      Object.defineProperty(navigator, 'clipboard', {
+        value: { writeText: () => Promise.reject(new Error('no')) }
+      })
     )
     await page.getByRole('button', { name: 'Copy invite link' }).click()
     const link = await page.getByText(/#cluster=demo&secret=/).innerText()
@@ -457,14 +550,18 @@ describe('an invite', () => {
 
 describe('a page that may not be a peer', () => {
   test('says that it needs https:// or localhost', async () => {
-    const insecure = await chromium.launch(launchOptions(['--host-resolver-rules=MAP shop.test 127.0.0.1']))
+    const insecure = await chromium.launch(
+      launchOptions(['--host-resolver-rules=MAP shop.test 127.0.0.1'])
+    )
     try {
       const page = await insecure.newPage()
       // The page's own server refuses this host name.
       await page.route(/shop\.test/, async route => {
         const { pathname } = new URL(route.request().url())
         await route.fulfill({
-          path: fileURLToPath(new URL(`../../dist/web${pathname === '/' ? '/index.html' : pathname}`, import.meta.url))
+          path: fileURLToPath(
+            new URL(`../../dist/web${pathname === '/' ? '/index.html' : pathname}`, import.meta.url)
+          )
         })
       })
       await page.goto(demo.url.replace(/\/\/[^:/]+/, '//shop.test'))
@@ -493,7 +590,10 @@ describe('a page that may not be a peer', () => {
       .filter({ hasText: demo.peers[0]?.name ?? '' })
       .getByText('WebSocket', { exact: true })
       .waitFor(patient)
-    await members(tab.page).getByText('WebRTC is missing or switched off here.').first().waitFor(patient)
+    await members(tab.page)
+      .getByText('WebRTC is missing or switched off here.')
+      .first()
+      .waitFor(patient)
     await openKey(tab.page, 'cart:45')
     await put(tab.page, 'tea')
     await blocked.close()
@@ -509,7 +609,8 @@ describe('the simulator', () => {
         .map(({ name }) => name)
         .join(' ')
     )
-  const press = (name: string): Promise<void> => page.getByRole('button', { name, exact: true }).press('Enter')
+  const press = (name: string): Promise<void> =>
+    page.getByRole('button', { name, exact: true }).press('Enter')
 
   beforeAll(async () => {
     page = await browser.newPage({ viewport: { width: 360, height: 740 }, reducedMotion: 'reduce' })
@@ -525,7 +626,12 @@ describe('the simulator', () => {
 
   test('tells the story of its address and goes on to the next, with the Enter key alone', async () => {
     await page.locator('.tour-scene button').focus()
-    for (const words of ['The others suspect', 'with a hint for', 'has handed the cart', 'nobody has a hint']) {
+    for (const words of [
+      'The others suspect',
+      'with a hint for',
+      'has handed the cart',
+      'nobody has a hint'
+    ]) {
       await page.keyboard.press('Enter')
       await page.locator('.tour-scene').getByText(words).waitFor(patient)
     }
@@ -537,7 +643,14 @@ describe('the simulator', () => {
     const before = await time()
     for (const name of ['Crash ben', 'Cut off eve', 'Add a peer', 'Add tea']) await press(name)
     await page.getByText('waits for replies').waitFor(patient)
-    expect(await page.locator('.peer-row .tone').allTextContents()).toEqual(['up', 'crashed', 'up', 'up', 'up, cut off', 'starting'])
+    expect(await page.locator('.peer-row .tone').allTextContents()).toEqual([
+      'up',
+      'crashed',
+      'up',
+      'up',
+      'up, cut off',
+      'starting'
+    ])
     expect(await time()).toBe(before)
     await press('Step')
     await expect.poll(time, patient).not.toBe(before)

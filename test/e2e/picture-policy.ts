@@ -13,6 +13,12 @@ export async function isPictureBlocked(page: Page): Promise<boolean> {
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const src = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
-  await page.evaluate(address => new Promise<void>(done => Object.assign(new Image(), { onerror: () => done(), src: address })), src)
+  await page.evaluate(
+    address =>
+      new Promise<void>(done =>
+        Object.assign(new Image(), { onerror: () => done(), src: address })
+      ),
+    src
+  )
   return !wasAsked
 }

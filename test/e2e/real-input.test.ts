@@ -1,4 +1,7 @@
-/** Real input through real processes: three edge peers of the command line and two Chromium tabs, with files, carts and faults. */
+/**
+ * Real input through real processes: three edge peers of the command line and two Chromium tabs,
+ * with files, carts and faults.
+ */
 import { randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { equalBytes } from '../../src/core/bytes.ts'
@@ -9,7 +12,14 @@ import { decodeRecord } from '../../src/core/versions/record-codec.ts'
 import { encodeRecord } from '../../src/core/versions/record-writing.ts'
 import { decodeRow, keyOfRow, prefixes } from '../../src/protocol/machine/storage-layout.ts'
 import { isLong, long, sample } from '../setup/sample.ts'
-import { cartCodec, itemNamed, mergeCarts, sampleCarts, withItem, type Cart } from '../setup/cart.ts'
+import {
+  cartCodec,
+  itemNamed,
+  mergeCarts,
+  sampleCarts,
+  withItem,
+  type Cart
+} from '../setup/cart.ts'
 import { startCluster, type TestCluster } from './fixture/cluster.ts'
 import type { TestPeer } from '../setup/test-peer.ts'
 import { patiently, Workload } from './fixture/workload.ts'
@@ -30,7 +40,10 @@ afterAll(async () => {
 })
 
 /** Calls `use` for every item, a few at a time. */
-async function forEachOf<Item>(items: readonly Item[], use: (item: Item) => Promise<void>): Promise<void> {
+async function forEachOf<Item>(
+  items: readonly Item[],
+  use: (item: Item) => Promise<void>
+): Promise<void> {
   const left = [...items]
   const worker = async (): Promise<void> => {
     for (let item = left.shift(); item !== undefined; item = left.shift()) await use(item)
@@ -43,9 +56,13 @@ const isOnly = ([first, ...others]: readonly Uint8Array[], expected: Uint8Array)
 
 /** Values of an encoded record as callers see them. */
 const valuesOf = (record: Uint8Array): readonly Uint8Array[] =>
-  maximalSiblings(decodeRecord(record)).flatMap(({ value }) => (value instanceof Uint8Array ? [value] : []))
+  maximalSiblings(decodeRecord(record)).flatMap(({ value }) =>
+    value instanceof Uint8Array ? [value] : []
+  )
 
-/** Waits until all peers see one ring with every member up and reachable, and no handoff is pending. */
+/**
+ * Waits until all peers see one ring with every member up and reachable, and no handoff is pending.
+ */
 async function untilWhole(): Promise<void> {
   const look = async (peer: TestPeer): Promise<readonly unknown[]> => {
     const members = await peer.members()
@@ -53,24 +70,36 @@ async function untilWhole(): Promise<void> {
     return [
       peer.name,
       state,
-      members.filter(({ status, reachability }) => status === 'up' && reachability !== 'suspect' && reachability !== 'unknown').length,
+      members.filter(
+        ({ status, reachability }) =>
+          status === 'up' && reachability !== 'suspect' && reachability !== 'unknown'
+      ).length,
       hints
     ]
   }
-  await expect.poll(() => Promise.all(cluster.peers.map(look)), patient).toEqual(cluster.peers.map(({ name }) => [name, 'up', 5, []]))
+  await expect
+    .poll(() => Promise.all(cluster.peers.map(look)), patient)
+    .toEqual(cluster.peers.map(({ name }) => [name, 'up', 5, []]))
   const digests = async (): Promise<number> =>
-    new Set(await Promise.all(cluster.peers.map(async peer => (await peer.status()).ringDigest))).size
+    new Set(await Promise.all(cluster.peers.map(async peer => (await peer.status()).ringDigest)))
+      .size
   await expect.poll(digests, patient).toBe(1)
 }
 
-/** Waits until the tabs are connected in the best way: to the edges over WebSockets, to each other over WebRTC, nothing through a relay. */
+/**
+ * Waits until the tabs are connected in the best way: to the edges over WebSockets, to each other
+ * over WebRTC, nothing through a relay.
+ */
 async function untilMeshed(): Promise<void> {
   const [left, right] = cluster.tabs
   const toEdges = cluster.edges.map(edge => `${edge.name} websocket`)
   const names = new Map(cluster.peers.map(({ peerId, name }) => [peerId, name]))
   const connections = async (tab: TestPeer): Promise<readonly string[]> =>
     (await tab.status()).connections
-      .map(({ peer, transport, relayed }) => `${names.get(peer)} ${transport}${relayed ? ', relayed' : ''}`)
+      .map(
+        ({ peer, transport, relayed }) =>
+          `${names.get(peer)} ${transport}${relayed ? ', relayed' : ''}`
+      )
       .toSorted()
   await expect.poll(() => connections(left), patient).toEqual([...toEdges, 'right webrtc'])
   await expect.poll(() => connections(right), patient).toEqual([...toEdges, 'left webrtc'])
@@ -80,14 +109,21 @@ async function untilMeshed(): Promise<void> {
 async function untilThreeCopies(): Promise<void> {
   const others = async (): Promise<readonly string[]> => {
     const copies = new Map<string, number>()
-    for (const [key] of (await Promise.all(cluster.peers.map(peer => peer.keys()))).flatMap(keys => [...keys]))
+    for (const [key] of (await Promise.all(cluster.peers.map(peer => peer.keys()))).flatMap(
+      keys => [...keys]
+    ))
       copies.set(key, (copies.get(key) ?? 0) + 1)
-    return [...copies].filter(([, count]) => count !== 3).map(([key, count]) => `${key}: ${count} copies`)
+    return [...copies]
+      .filter(([, count]) => count !== 3)
+      .map(([key, count]) => `${key}: ${count} copies`)
   }
   await expect.poll(others, patient).toEqual([])
 }
 
-/** Writes whose peer failed before it answered. Nobody reads them, so that only hints and anti-entropy bring them to all their owners. */
+/**
+ * Writes whose peer failed before it answered. Nobody reads them, so that only hints and
+ * anti-entropy bring them to all their owners.
+ */
 const interrupted = new Map<string, Uint8Array>()
 
 /** Every acknowledged write, read through every peer. */
@@ -97,16 +133,22 @@ async function expectNothingMissing(workload: Workload): Promise<void> {
     const missing: string[] = []
     await forEachOf([...workload.values], async ([key, value]) => {
       const { values } = await peer.get(key, patiently)
-      if (values.length !== 1 || !equalBytes(values[0] ?? new Uint8Array(0), value)) missing.push(`${key}: ${values.length} values`)
+      if (values.length !== 1 || !equalBytes(values[0] ?? new Uint8Array(0), value))
+        missing.push(`${key}: ${values.length} values`)
     })
     for (const [cart, items] of workload.items) {
       const { values } = await peer.get(`cart:${cart}`, patiently)
-      const found = new Set(values.flatMap(value => cartCodec.decode(value).items).map(({ sku }) => sku))
+      const found = new Set(
+        values.flatMap(value => cartCodec.decode(value).items).map(({ sku }) => sku)
+      )
       missing.push(...items.filter(item => !found.has(item)))
     }
     return missing.map(what => `${what} through ${peer.name}`)
   }
-  expect((await Promise.all(cluster.peers.map(missingThrough))).flat(), 'acknowledged, and not found').toEqual([])
+  expect(
+    (await Promise.all(cluster.peers.map(missingThrough))).flat(),
+    'acknowledged, and not found'
+  ).toEqual([])
 }
 
 const cartCount = isLong ? 500 : 50
@@ -121,31 +163,43 @@ describe('five peers', () => {
     ['no bytes', 0],
     ['1 KiB', 1024],
     [`${sample(1024)} KiB`, sample(1024) * 1024]
-  ])('a file of %s is written through each and read byte for byte through all others', async (_name, length) => {
-    for (const writer of cluster.peers) {
-      const file = new Uint8Array(randomBytes(length))
-      const key = `file/${length}/${writer.name}`
-      const { acknowledged } = await writer.put(key, undefined, file, patiently)
-      expect(acknowledged.length).toBeGreaterThanOrEqual(2)
-      for (const reader of cluster.peers) {
-        const { values } = await reader.get(key, patiently)
-        expect(
-          values.map(value => equalBytes(value, file)),
-          `${key} through ${reader.name}`
-        ).toEqual([true])
+  ])(
+    'a file of %s is written through each and read byte for byte through all others',
+    async (_name, length) => {
+      for (const writer of cluster.peers) {
+        const file = new Uint8Array(randomBytes(length))
+        const key = `file/${length}/${writer.name}`
+        const { acknowledged } = await writer.put(key, undefined, file, patiently)
+        expect(acknowledged.length).toBeGreaterThanOrEqual(2)
+        for (const reader of cluster.peers) {
+          const { values } = await reader.get(key, patiently)
+          expect(
+            values.map(value => equalBytes(value, file)),
+            `${key} through ${reader.name}`
+          ).toEqual([true])
+        }
       }
     }
-  })
+  )
 
   test(`${cartCount} carts are written through all and read byte for byte through all others`, async () => {
     const carts = sampleCarts(cartCount, 'carts')
-    const numbered = carts.map((cart, index) => ({ id: `sample-${index}`, cart, writer: cluster.peers[index % 5] as TestPeer }))
-    await forEachOf(numbered, async ({ id, cart, writer }) => void (await writer.put(`cart:${id}`, undefined, cartCodec.encode(cart))))
+    const numbered = carts.map((cart, index) => ({
+      id: `sample-${index}`,
+      cart,
+      writer: cluster.peers[index % 5] as TestPeer
+    }))
+    await forEachOf(
+      numbered,
+      async ({ id, cart, writer }) =>
+        void (await writer.put(`cart:${id}`, undefined, cartCodec.encode(cart)))
+    )
     const different = async (reader: TestPeer): Promise<readonly string[]> => {
       const found: string[] = []
       await forEachOf(numbered, async ({ id, cart }) => {
         const { values } = await reader.get(`cart:${id}`, patiently)
-        if (!isOnly(values, cartCodec.encode(cart))) found.push(`${id} through ${reader.name}: ${values.length} values`)
+        if (!isOnly(values, cartCodec.encode(cart)))
+          found.push(`${id} through ${reader.name}: ${values.length} values`)
       })
       return found
     }
@@ -156,13 +210,22 @@ describe('five peers', () => {
 describe('the cart of two tabs that cannot see each other', () => {
   const key = 'cart:shared'
   const skus = (values: readonly Uint8Array[]): readonly (readonly string[])[] =>
-    values.map(value => cartCodec.decode(value).items.map(({ sku }) => sku)).toSorted((a, b) => (a.join() < b.join() ? -1 : 1))
+    values
+      .map(value => cartCodec.decode(value).items.map(({ sku }) => sku))
+      .toSorted((a, b) => (a.join() < b.join() ? -1 : 1))
 
-  async function addWhileCut(tab: TestPeer, context: Uint8Array, cart: Cart, items: readonly string[]): Promise<void> {
+  async function addWhileCut(
+    tab: TestPeer,
+    context: Uint8Array,
+    cart: Cart,
+    items: readonly string[]
+  ): Promise<void> {
     let latest = { context, cart }
     for (const item of items) {
       const changed = withItem(latest.cart, itemNamed(item))
-      expect((await tab.put(key, latest.context, cartCodec.encode(changed), { w: 1 })).acknowledged).toEqual([tab.peerId])
+      expect(
+        (await tab.put(key, latest.context, cartCodec.encode(changed), { w: 1 })).acknowledged
+      ).toEqual([tab.peerId])
       const read = await tab.get(key, { r: 1 })
       expect(skus(read.values)).toEqual([changed.items.map(({ sku }) => sku)])
       latest = { context: read.context, cart: changed }
@@ -174,15 +237,25 @@ describe('the cart of two tabs that cannot see each other', () => {
     await left.put(key, undefined, cartCodec.encode(withItem(undefined, itemNamed('coffee'))))
     const reads = await Promise.all(cluster.tabs.map(tab => tab.get(key)))
     for (const tab of cluster.tabs) await tab.cutNetwork(true)
-    for (const tab of cluster.tabs) await expect.poll(async () => (await tab.status()).state, patient).toBe('isolated')
-    await expect(left.put('cut/left', undefined, new Uint8Array(1), { w: 2, timeoutMs: 500 })).rejects.toMatchObject({
+    for (const tab of cluster.tabs)
+      await expect.poll(async () => (await tab.status()).state, patient).toBe('isolated')
+    await expect(
+      left.put('cut/left', undefined, new Uint8Array(1), { w: 2, timeoutMs: 500 })
+    ).rejects.toMatchObject({
       code: 'ERR_WRITE_QUORUM'
     })
-    await expect(right.get('cart:sample-1', { r: 2, timeoutMs: 500 })).rejects.toMatchObject({ code: 'ERR_READ_QUORUM' })
+    await expect(right.get('cart:sample-1', { r: 2, timeoutMs: 500 })).rejects.toMatchObject({
+      code: 'ERR_READ_QUORUM'
+    })
     for (const [index, tab] of cluster.tabs.entries()) {
       const { context, values } = reads[index] ?? (await tab.get(key))
       const items = tab === left ? ['milk', 'oranges'] : ['bicycle bell', 'pump']
-      await addWhileCut(tab, context, mergeCarts(values.map(value => cartCodec.decode(value))), items)
+      await addWhileCut(
+        tab,
+        context,
+        mergeCarts(values.map(value => cartCodec.decode(value))),
+        items
+      )
     }
     for (const tab of cluster.tabs) await tab.cutNetwork(false)
 
@@ -200,7 +273,11 @@ describe('the cart of two tabs that cannot see each other', () => {
     }
 
     const { values, context } = await right.get(key)
-    await right.put(key, context, cartCodec.encode(mergeCarts(values.map(value => cartCodec.decode(value)))))
+    await right.put(
+      key,
+      context,
+      cartCodec.encode(mergeCarts(values.map(value => cartCodec.decode(value))))
+    )
     for (const peer of cluster.peers) {
       expect(skus((await peer.get(key)).values), `the cart through ${peer.name}`).toEqual([
         ['bicycle bell', 'coffee', 'milk', 'oranges', 'pump']
@@ -211,7 +288,10 @@ describe('the cart of two tabs that cannot see each other', () => {
 })
 
 describe('faults in the middle of writes', () => {
-  /** Starts writers at all peers. They stop even if the test fails, because later tests need an idle cluster. */
+  /**
+   * Starts writers at all peers. They stop even if the test fails, because later tests need an idle
+   * cluster.
+   */
   function startWorkload(name: string): Workload {
     const workload = new Workload(name, cluster.peers)
     onTestFinished(() => workload.stop())
@@ -227,8 +307,11 @@ describe('faults in the middle of writes', () => {
     workload.excuse(victim)
     await victim.kill()
     await workload.untilFurther(survivors, 10)
-    const hintsFor = async (peer: TestPeer): Promise<boolean> => (await peer.status()).hints.some(({ target }) => target === victim.peerId)
-    await expect.poll(async () => (await Promise.all(survivors.map(hintsFor))).includes(true), patient).toBe(true)
+    const hintsFor = async (peer: TestPeer): Promise<boolean> =>
+      (await peer.status()).hints.some(({ target }) => target === victim.peerId)
+    await expect
+      .poll(async () => (await Promise.all(survivors.map(hintsFor))).includes(true), patient)
+      .toBe(true)
     await victim.start()
     expect(victim.peerId).toBe(before)
     await workload.untilFurther(survivors, 5)
@@ -266,7 +349,9 @@ describe('faults in the middle of writes', () => {
     expect([after.peerId, after.replicaId]).toEqual([before.peerId, before.replicaId])
     expect(before.keys).toBeGreaterThan(0)
     // A busy page counts its keys a little later than it answers.
-    await expect.poll(async () => (await left.status()).keys, patient).toBeGreaterThanOrEqual(before.keys)
+    await expect
+      .poll(async () => (await left.status()).keys, patient)
+      .toBeGreaterThanOrEqual(before.keys)
     await workload.untilFurther(others, 5)
     await workload.stop()
     expect(workload.failures).toEqual([])
@@ -274,23 +359,27 @@ describe('faults in the middle of writes', () => {
     await expectNothingMissing(workload)
   })
 
-  test('a tab that crashes blocks no other peer, and finds its data when it is opened again', long, async () => {
-    const [, right] = cluster.tabs
-    const others = cluster.peers.filter(peer => peer !== right)
-    const workload = startWorkload('vanish')
-    await workload.untilFurther(cluster.peers, 5)
-    workload.excuse(right)
-    const before = await right.status()
-    await right.crash()
-    await workload.untilFurther(others, 10)
-    await right.open()
-    expect((await right.status()).replicaId).toBe(before.replicaId)
-    await workload.untilFurther(others, 5)
-    await workload.stop()
-    expect(workload.failures).toEqual([])
-    await untilWhole()
-    await expectNothingMissing(workload)
-  })
+  test(
+    'a tab that crashes blocks no other peer, and finds its data when it is opened again',
+    long,
+    async () => {
+      const [, right] = cluster.tabs
+      const others = cluster.peers.filter(peer => peer !== right)
+      const workload = startWorkload('vanish')
+      await workload.untilFurther(cluster.peers, 5)
+      workload.excuse(right)
+      const before = await right.status()
+      await right.crash()
+      await workload.untilFurther(others, 10)
+      await right.open()
+      expect((await right.status()).replicaId).toBe(before.replicaId)
+      await workload.untilFurther(others, 5)
+      await workload.stop()
+      expect(workload.failures).toEqual([])
+      await untilWhole()
+      await expectNothingMissing(workload)
+    }
+  )
 })
 
 describe('when all is done', () => {
@@ -308,20 +397,27 @@ describe('when all is done', () => {
         expect(key[0], `a hint is left on the disk of ${peer.name}`).not.toBe(prefixes.hint[0])
         if (key[0] !== prefixes.row[0]) continue
         const name = decodeUtf8(keyOfRow(key)) ?? ''
-        records.set(name, (records.get(name) ?? new Map()).set(peer.peerId, encodeRecord(decodeRow(value).record)))
+        records.set(
+          name,
+          (records.get(name) ?? new Map()).set(peer.peerId, encodeRecord(decodeRow(value).record))
+        )
       }
     }
     const unequal: string[] = []
     for (const [key, copies] of records) {
-      const owners = ring.owners[partitionOf(position(new TextEncoder().encode(key)), ring.partitions)] ?? []
+      const owners =
+        ring.owners[partitionOf(position(new TextEncoder().encode(key)), ring.partitions)] ?? []
       const [first] = copies.values()
-      const isEqual = [...copies.values()].every(copy => first !== undefined && equalBytes(copy, first))
+      const isEqual = [...copies.values()].every(
+        copy => first !== undefined && equalBytes(copy, first)
+      )
       if (!isEqual || copies.size !== owners.length || owners.some(owner => !copies.has(owner)))
         unequal.push(`${key}: ${copies.size} copies for ${owners.length} owners`)
     }
     for (const [key, value] of interrupted) {
       const copy = records.get(key)?.values().next().value
-      if (copy !== undefined && !isOnly(valuesOf(copy), value)) unequal.push(`${key}: was interrupted, and is neither there nor absent`)
+      if (copy !== undefined && !isOnly(valuesOf(copy), value))
+        unequal.push(`${key}: was interrupted, and is neither there nor absent`)
     }
     expect(records.size).toBeGreaterThan(cartCount + 100)
     expect(unequal).toEqual([])

@@ -25,7 +25,11 @@ function says(page: Page, state: string): Promise<void> {
 }
 
 test('two users type into one CodeMirror, see where the other is, and lose nothing offline or in a reload', async () => {
-  const server = await startPeer({ cluster: 'notes', storage: await temporaryFolder(), listen: ['/ip4/127.0.0.1/tcp/0/ws'] })
+  const server = await startPeer({
+    cluster: 'notes',
+    storage: await temporaryFolder(),
+    listen: ['/ip4/127.0.0.1/tcp/0/ws']
+  })
   const site = await serveTabPage(new URL('shared-text/app.ts', import.meta.url))
   onTestFinished(() => site.close())
   const browser = await startBrowser()
@@ -33,7 +37,11 @@ test('two users type into one CodeMirror, see where the other is, and lose nothi
   const errors: unknown[] = []
   const open = async (user: string, profile?: BrowserContext): Promise<Page> => {
     const page = await (profile ?? (await browser.newContext())).newPage()
-    const options = JSON.stringify({ cluster: 'notes', storage: 'notes', join: server.status().addresses })
+    const options = JSON.stringify({
+      cluster: 'notes',
+      storage: 'notes',
+      join: server.status().addresses
+    })
     page.on('pageerror', error => errors.push(error))
     await page.goto(`${site.url}?${new URLSearchParams({ user, options }).toString()}`)
     await page.locator('.cm-content').click()
@@ -48,7 +56,9 @@ test('two users type into one CodeMirror, see where the other is, and lose nothi
   await shows(ada, 'Soup: [Ben]Boil water. Add salt.')
   await shows(ben, 'Soup: Boil water. Add salt.[Ada]')
   await ben.keyboard.press('Shift+Home')
-  await eventually(async () => expect(await ada.locator('.cm-ySelection').allTextContents()).toEqual(['Soup: ']))
+  await eventually(async () =>
+    expect(await ada.locator('.cm-ySelection').allTextContents()).toEqual(['Soup: '])
+  )
 
   await ada.getByRole('button', { name: 'Go offline' }).click()
   await ada.locator('.cm-content').press('End')

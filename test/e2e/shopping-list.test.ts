@@ -1,4 +1,7 @@
-/** The example app on three devices and one edge peer, with the library's defaults. React's development build runs StrictMode's checks. */
+/**
+ * The example app on three devices and one edge peer, with the library's defaults. React's
+ * development build runs StrictMode's checks.
+ */
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -28,9 +31,20 @@ beforeAll(async () => {
   const folder = await mkdtemp(join(tmpdir(), 'dynamesh-lists-'))
   ends.push(() => rm(folder, { recursive: true, force: true }))
   const [port = 0, webSocketPort = 0] = await freePorts('127.0.0.1', 2)
-  edge = new PeerProcess({ name: 'edge', cluster: 'family', folder: join(folder, 'edge'), port, webSocketPort })
+  edge = new PeerProcess({
+    name: 'edge',
+    cluster: 'family',
+    folder: join(folder, 'edge'),
+    port,
+    webSocketPort
+  })
   ends.push(() => edge.end())
-  const config = { root, configFile: at('vite.config.ts'), logLevel: 'error', build: { outDir: join(folder, 'app') } } as const
+  const config = {
+    root,
+    configFile: at('vite.config.ts'),
+    logLevel: 'error',
+    build: { outDir: join(folder, 'app') }
+  } as const
   await build({ ...config, define: { 'process.env.NODE_ENV': '"development"' } })
   const server = await preview({ ...config, preview: { host: '127.0.0.1', port: 0 } })
   ends.push(() => server.close())
@@ -51,7 +65,13 @@ async function open(name: string, device?: BrowserContext): Promise<Page> {
   const page = await (device ?? (await browser.newContext())).newPage()
   page.setDefaultTimeout(patient.timeout)
   page.on('pageerror', error => complaints.push(String(error)))
-  page.on('console', line => line.type() === 'error' && !line.text().startsWith('WebSocket') && complaints.push(line.text()))
+  page.on(
+    'console',
+    line =>
+      line.type() === 'error' &&
+      !line.text().startsWith('WebSocket') &&
+      complaints.push(line.text())
+  )
   await page.addInitScript(countDirectLinks)
   await page.goto(`${url}&name=${name}`)
   return page
@@ -63,10 +83,14 @@ function countDirectLinks(): void {
   globalThis.RTCPeerConnection = class extends RTCPeerConnection {
     constructor(configuration?: RTCConfiguration) {
       super(configuration)
-      this.addEventListener('datachannel', ({ channel }) => channel.addEventListener('message', () => links.add(this)))
+      this.addEventListener('datachannel', ({ channel }) =>
+        channel.addEventListener('message', () => links.add(this))
+      )
     }
   }
-  Object.assign(globalThis, { directLinks: () => [...links].filter(link => link.connectionState === 'connected').length })
+  Object.assign(globalThis, {
+    directLinks: () => [...links].filter(link => link.connectionState === 'connected').length
+  })
 }
 
 async function answer(page: Page, label: string, text: string): Promise<void> {
@@ -74,8 +98,10 @@ async function answer(page: Page, label: string, text: string): Promise<void> {
   await page.getByLabel(label).press('Enter')
 }
 
-const row = (page: Page, title: string): Locator => page.getByRole('listitem').filter({ hasText: title })
-const press = (page: Page, title: string, name: string): Promise<void> => row(page, title).getByRole('button', { name }).click()
+const row = (page: Page, title: string): Locator =>
+  page.getByRole('listitem').filter({ hasText: title })
+const press = (page: Page, title: string, name: string): Promise<void> =>
+  row(page, title).getByRole('button', { name }).click()
 
 async function rename(page: Page, from: string, to: string): Promise<void> {
   await press(page, from, 'Rename')
@@ -86,7 +112,9 @@ async function show(pages: readonly Page[], ...items: readonly string[]): Promis
   const itemsOf = (page: Page) =>
     page
       .locator('li label')
-      .evaluateAll(labels => labels.map(label => label.textContent + (label.querySelector(':checked') ? ' done' : '')))
+      .evaluateAll(labels =>
+        labels.map(label => label.textContent + (label.querySelector(':checked') ? ' done' : ''))
+      )
   for (const page of pages) await expect.poll(() => itemsOf(page), patient).toEqual(items)
 }
 
@@ -95,7 +123,9 @@ async function say(pages: readonly Page[], text: string): Promise<void> {
 }
 
 test('the app has at most 150 lines', async () => {
-  expect((await readFile(join(root, 'main.tsx'), 'utf8')).split('\n').length).toBeLessThanOrEqual(150)
+  expect((await readFile(join(root, 'main.tsx'), 'utf8')).split('\n').length).toBeLessThanOrEqual(
+    150
+  )
 })
 
 test('the page may load no picture from another origin', async () => {
@@ -118,13 +148,17 @@ test('three devices see each other and one list, and StrictMode starts no second
 
 test('edits of one item at the same time all count', async () => {
   await Promise.all([ada, ben, cyd].map(page => press(page, 'milk', 'More')))
-  await Promise.all([rename(ada, 'tea', 'green tea'), row(ben, 'tea').getByRole('checkbox').click()])
+  await Promise.all([
+    rename(ada, 'tea', 'green tea'),
+    row(ben, 'tea').getByRole('checkbox').click()
+  ])
   await show([ada, ben, cyd], '4 milk', '1 green tea done', '1 jam')
   await say([ada, ben, cyd], 'on the server')
 })
 
 test('with the edge peer killed, the tabs go on with each other', async () => {
-  for (const page of [ada, ben, cyd]) await expect.poll(() => page.evaluate('directLinks()'), patient).toBeGreaterThanOrEqual(2)
+  for (const page of [ada, ben, cyd])
+    await expect.poll(() => page.evaluate('directLinks()'), patient).toBeGreaterThanOrEqual(2)
   await edge.kill()
   await press(ada, 'milk', 'More')
   await show([ada, ben, cyd], '5 milk', '1 green tea done', '1 jam')
@@ -149,23 +183,31 @@ test('reloaded offline, each device shows the list and takes edits', long, async
 
 const merged = ['7 oat milk done', '2 jam', '1 eggs']
 
-test('the offline edits outlast the closing of all tabs, and merge when the edge peer is back', long, async () => {
-  for (const page of [ada, ben, cyd]) await page.close()
-  await edge.start()
-  ada = await open('Ada', ada.context())
-  ben = await open('Ben', ben.context())
-  cyd = await open('Cyd', cyd.context())
-  await show([ada, ben, cyd], ...merged)
-  await say([ada, ben, cyd], 'on the server')
-})
+test(
+  'the offline edits outlast the closing of all tabs, and merge when the edge peer is back',
+  long,
+  async () => {
+    for (const page of [ada, ben, cyd]) await page.close()
+    await edge.start()
+    ada = await open('Ada', ada.context())
+    ben = await open('Ben', ben.context())
+    cyd = await open('Cyd', cyd.context())
+    await show([ada, ben, cyd], ...merged)
+    await say([ada, ben, cyd], 'on the server')
+  }
+)
 
-test('a closed tab is gone from the room, and a new device gets everything from the edge peer alone', long, async () => {
-  await say([ada], 'Here: Ada, Ben, Cyd')
-  for (const page of [ben, cyd]) await page.close()
-  await say([ada], 'Here: Ada')
-  await ada.close()
-  const dee = await open('Dee')
-  await show([dee], ...merged)
-  await say([dee], 'Here: Dee')
-  expect(complaints).toEqual([])
-})
+test(
+  'a closed tab is gone from the room, and a new device gets everything from the edge peer alone',
+  long,
+  async () => {
+    await say([ada], 'Here: Ada, Ben, Cyd')
+    for (const page of [ben, cyd]) await page.close()
+    await say([ada], 'Here: Ada')
+    await ada.close()
+    const dee = await open('Dee')
+    await show([dee], ...merged)
+    await say([dee], 'Here: Dee')
+    expect(complaints).toEqual([])
+  }
+)

@@ -25,7 +25,11 @@ const complaints: string[] = []
 
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'dynamesh-tabs-'))
-  ;[server, edge, browser] = await Promise.all([servePage(folder), startEdge(join(folder, 'edge')), startBrowser()])
+  ;[server, edge, browser] = await Promise.all([
+    servePage(folder),
+    startEdge(join(folder, 'edge')),
+    startBrowser()
+  ])
   context = await browser.newContext()
   left = await openTab()
   right = await openTab()
@@ -38,10 +42,18 @@ afterAll(async () => {
   await rm(folder, { recursive: true, force: true })
 })
 
-/** Bundles the code of the README as its reader would, with the library's sources instead of an installed package. */
+/**
+ * Bundles the code of the README as its reader would, with the library's sources instead of an
+ * installed package.
+ */
 async function servePage(root: string): Promise<PreviewServer> {
-  for (const { file, text } of readmeBlocks().filter(block => ['index.html', 'main.js'].includes(block.file)))
-    await writeFile(join(root, file), text.replace("cluster: 'shop',", "$& tabs: 'each', settleMs: 0,"))
+  for (const { file, text } of readmeBlocks().filter(block =>
+    ['index.html', 'main.js'].includes(block.file)
+  ))
+    await writeFile(
+      join(root, file),
+      text.replace("cluster: 'shop',", "$& tabs: 'each', settleMs: 0,")
+    )
   const common = { root, configFile: false, logLevel: 'error' } as const
   await build({ ...common, resolve: { alias: { dynamesh: entry } }, build: { target: 'es2023' } })
   return preview({ ...common, preview: { host: '127.0.0.1', port: 0 } })
@@ -49,7 +61,13 @@ async function servePage(root: string): Promise<PreviewServer> {
 
 async function startEdge(data: string): Promise<PeerProcess> {
   const [port = 0, webSocketPort = 0] = await freePorts('127.0.0.1', 2)
-  const started = new PeerProcess({ name: 'edge', cluster: 'shop', folder: data, port, webSocketPort })
+  const started = new PeerProcess({
+    name: 'edge',
+    cluster: 'shop',
+    folder: data,
+    port,
+    webSocketPort
+  })
   await started.start()
   return started
 }
@@ -84,15 +102,22 @@ const tabPeers = async (): Promise<readonly string[]> =>
     .filter(peerId => peerId !== edge.peerId)
     .toSorted()
 
-/** Chromium never answers a question that was asked while the data of the site was being cleared. */
+/**
+ * Chromium never answers a question that was asked while the data of the site was being cleared.
+ */
 const databases = (page: Page): Promise<readonly string[]> =>
   page.evaluate(async () => {
-    const unanswered = new Promise<IDBDatabaseInfo[]>(resolve => setTimeout(() => resolve([]), 2000))
-    return (await Promise.race([indexedDB.databases(), unanswered])).map(({ name }) => name ?? '').toSorted()
+    const unanswered = new Promise<IDBDatabaseInfo[]>(resolve =>
+      setTimeout(() => resolve([]), 2000)
+    )
+    return (await Promise.race([indexedDB.databases(), unanswered]))
+      .map(({ name }) => name ?? '')
+      .toSorted()
   })
 
 /** Which database the tab has, according to its sessionStorage. */
-const numberOf = (page: Page): Promise<string | null> => page.evaluate(() => sessionStorage.getItem('dynamesh:tab:shop-data'))
+const numberOf = (page: Page): Promise<string | null> =>
+  page.evaluate(() => sessionStorage.getItem('dynamesh:tab:shop-data'))
 
 describe('two tabs of one browser', () => {
   test('are two peers with a database each, and see one cart', async () => {
@@ -116,9 +141,17 @@ describe('two tabs of one browser', () => {
   })
 
   test('wait after a reload for their own database, which the page before may be slow to release', async () => {
-    await left.evaluate(() => void navigator.locks.request('dynamesh:shop-data~2', () => new Promise(resolve => (onmessage = resolve))))
+    await left.evaluate(
+      () =>
+        void navigator.locks.request(
+          'dynamesh:shop-data~2',
+          () => new Promise(resolve => (onmessage = resolve))
+        )
+    )
     await right.reload()
-    await expect.poll(() => left.evaluate(async () => (await navigator.locks.query()).pending), patient).toHaveLength(1)
+    await expect
+      .poll(() => left.evaluate(async () => (await navigator.locks.query()).pending), patient)
+      .toHaveLength(1)
     // Longer than a duplicated tab waits.
     await left.evaluate(() => void setTimeout(() => postMessage('release'), 1200))
     await started(right)
@@ -138,7 +171,10 @@ describe('two tabs of one browser', () => {
 
   test('become three when one is duplicated, which copies its session', async () => {
     const before = await tabPeers()
-    const [copy] = await Promise.all([context.waitForEvent('page'), left.evaluate(() => void window.open(location.href))])
+    const [copy] = await Promise.all([
+      context.waitForEvent('page'),
+      left.evaluate(() => void window.open(location.href))
+    ])
     await started(copy)
     expect(await numberOf(copy)).toBe('3')
     expect(await numberOf(left)).toBe('1')
@@ -151,7 +187,10 @@ describe('two tabs of one browser', () => {
   test('are the same peers on new databases when the data of the site is cleared, and the edge peer fills them', async () => {
     const before = await tabPeers()
     const devtools = await context.newCDPSession(left)
-    await devtools.send('Storage.clearDataForOrigin', { origin: new URL(left.url()).origin, storageTypes: 'all' })
+    await devtools.send('Storage.clearDataForOrigin', {
+      origin: new URL(left.url()).origin,
+      storageTypes: 'all'
+    })
     // A tab at rest notices at its next read, which its watch makes once a minute.
     await expect
       .poll(() => databases(left), { timeout: 120_000 })

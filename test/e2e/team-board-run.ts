@@ -1,4 +1,7 @@
-/** Fixtures for the tests of the team board: its one command, and its users, each with a browser and a network of their own. */
+/**
+ * Fixtures for the tests of the team board: its one command, and its users, each with a browser and
+ * a network of their own.
+ */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -48,8 +51,18 @@ export class BoardRun {
 
   /** Runs the command. From the second time on, it has the same data and the same address. */
   async startServers(...flags: readonly string[]): Promise<void> {
-    const words = [main, '--port', URL.parse(this.url)?.port ?? '0', '--data', this.#folder, ...flags]
-    const child = spawn(process.execPath, words, { env: { ...process.env, NODE_ENV: 'production' }, stdio: ['ignore', 'pipe', 'inherit'] })
+    const words = [
+      main,
+      '--port',
+      URL.parse(this.url)?.port ?? '0',
+      '--data',
+      this.#folder,
+      ...flags
+    ]
+    const child = spawn(process.execPath, words, {
+      env: { ...process.env, NODE_ENV: 'production' },
+      stdio: ['ignore', 'pipe', 'inherit']
+    })
     endWithThisProcess(child)
     const exited = once(child, 'exit')
     this.stopServers = async () => void (child.kill('SIGINT') && (await exited))
@@ -63,34 +76,55 @@ export class BoardRun {
     throw new Error('the board ended before it was ready')
   }
 
-  async logIn(name: string, options: BrowserContextOptions = { viewport: { width: 1366, height: 768 } }): Promise<User> {
+  async logIn(
+    name: string,
+    options: BrowserContextOptions = { viewport: { width: 1366, height: 768 } }
+  ): Promise<User> {
     const link = new DeviceLink()
     this.#ends.push(() => link.close())
-    const context = await (this.#browser as Browser).newContext({ ...options, proxy: { server: await link.open(), bypass: '<-loopback>' } })
+    const context = await (this.#browser as Browser).newContext({
+      ...options,
+      proxy: { server: await link.open(), bypass: '<-loopback>' }
+    })
     const page = await context.newPage()
     page.setDefaultTimeout(patient.timeout)
     page.on('pageerror', error => this.complaints.push(String(error.stack)))
     page.on('console', line => {
-      if (line.type() === 'error' && !/^(WebSocket|Failed to load)/.test(line.text())) this.complaints.push(line.text())
+      if (line.type() === 'error' && !/^(WebSocket|Failed to load)/.test(line.text()))
+        this.complaints.push(line.text())
     })
     await page.goto(this.url)
     await page.getByRole('button', { name: `Log in as ${name} Sample` }).click()
     return new User(page, link)
   }
 
-  /** The CPU time of the longest task of any page during `steps`. Unlike the time on the clock, it hardly depends on the machine's load. */
+  /**
+   * The CPU time of the longest task of any page during `steps`. Unlike the time on the clock, it
+   * hardly depends on the machine's load.
+   */
   async longestTaskMs(steps: () => Promise<void>, traceFile: string): Promise<number> {
     const browser = this.#browser as Browser
-    await browser.startTracing(undefined, { path: traceFile, categories: ['devtools.timeline', 'disabled-by-default-devtools.timeline'] })
+    await browser.startTracing(undefined, {
+      path: traceFile,
+      categories: ['devtools.timeline', 'disabled-by-default-devtools.timeline']
+    })
     let trace: Buffer
     try {
       await steps()
     } finally {
       trace = await browser.stopTracing()
     }
-    const { traceEvents: events } = JSON.parse(trace.toString()) as { traceEvents: readonly TraceEvent[] }
-    const threads = new Set(events.filter(({ args }) => args?.name === 'CrRendererMain').map(({ pid, tid }) => `${pid} ${tid}`))
-    const tasks = events.filter(({ name, pid, tid }) => name === 'RunTask' && threads.has(`${pid} ${tid}`))
+    const { traceEvents: events } = JSON.parse(trace.toString()) as {
+      traceEvents: readonly TraceEvent[]
+    }
+    const threads = new Set(
+      events
+        .filter(({ args }) => args?.name === 'CrRendererMain')
+        .map(({ pid, tid }) => `${pid} ${tid}`)
+    )
+    const tasks = events.filter(
+      ({ name, pid, tid }) => name === 'RunTask' && threads.has(`${pid} ${tid}`)
+    )
     return Math.round(tasks.reduce((most, { tdur = 0 }) => Math.max(most, tdur), 0) / 1000)
   }
 
@@ -113,7 +147,9 @@ export class User {
   }
 
   card(title: string): Locator {
-    return this.page.locator('.columns .card').filter({ has: this.page.getByText(title, { exact: true }) })
+    return this.page
+      .locator('.columns .card')
+      .filter({ has: this.page.getByText(title, { exact: true }) })
   }
 
   async click(name: string, within: Page | Locator = this.page): Promise<void> {
@@ -135,7 +171,9 @@ export class User {
     await this.click('Share', this.page.locator('.board-head'))
     const row = this.page.getByRole('dialog').getByRole('listitem').filter({ hasText: name })
     await this.click(button, row)
-    await row.getByRole('button', { name: button === 'Share' ? 'Unshare' : 'Share', exact: true }).waitFor()
+    await row
+      .getByRole('button', { name: button === 'Share' ? 'Unshare' : 'Share', exact: true })
+      .waitFor()
     await this.click('Close')
   }
 
@@ -148,18 +186,22 @@ export class User {
   description(): Promise<string> {
     return this.page.locator('.cm-content').evaluate(content => {
       const copy = content.cloneNode(true) as Element
-      for (const extra of copy.querySelectorAll('.cm-ySelectionCaret, .cm-placeholder')) extra.remove()
+      for (const extra of copy.querySelectorAll('.cm-ySelectionCaret, .cm-placeholder'))
+        extra.remove()
       return copy.textContent
     })
   }
 
   async seesFirst(column: string, ...titles: readonly string[]): Promise<void> {
-    const first = async (): Promise<string[]> => (await this.column(column).locator('.title').allTextContents()).slice(0, titles.length)
+    const first = async (): Promise<string[]> =>
+      (await this.column(column).locator('.title').allTextContents()).slice(0, titles.length)
     await expect.poll(first, patient).toEqual(titles)
   }
 
   async seesHere(...names: readonly string[]): Promise<void> {
-    await expect.poll(() => this.page.locator('.who-is-here .avatar').allTextContents(), patient).toEqual(names.map(name => name[0]))
+    await expect
+      .poll(() => this.page.locator('.who-is-here .avatar').allTextContents(), patient)
+      .toEqual(names.map(name => name[0]))
   }
 
   async sees(text: string): Promise<void> {

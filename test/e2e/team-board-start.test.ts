@@ -1,6 +1,12 @@
 /** The start of the team board, while its edge peer is as silent as on a very busy machine. */
 import { expect, test } from 'vitest'
-import { authorityOf, createKey, createPeer, issueTicket, type PeerOptions } from '../../src/entry/nodejs.ts'
+import {
+  authorityOf,
+  createKey,
+  createPeer,
+  issueTicket,
+  type PeerOptions
+} from '../../src/entry/nodejs.ts'
 import { allCards, boardsOf, cluster } from '../../web/examples/team-board/model.ts'
 import { patience, type Patiently } from '../../web/examples/team-board/server/patience.ts'
 import { addSampleBoard } from '../../web/examples/team-board/server/sample-board.ts'
@@ -36,7 +42,9 @@ test('the sample board is written once, though the ring is not there yet and an 
   expect(told).toContainEqual(expect.stringContaining('may still become visible'))
   const boards = await boardsOf(edge, 'cyd').keys()
   expect(await boardsOf(edge, 'ada').keys()).toEqual(boards)
-  expect(await Promise.all(boards.map(async board => (await allCards(edge).in(board).keys()).length))).toEqual([11])
+  expect(
+    await Promise.all(boards.map(async board => (await allCards(edge).in(board).keys()).length))
+  ).toEqual([11])
 })
 
 test('a failure that cannot pass ends the start', async () => {

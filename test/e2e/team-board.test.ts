@@ -1,4 +1,7 @@
-/** The second example, started by its one command. `team-board-large.test.ts` has three users, 2,000 cards and the faults. */
+/**
+ * The second example, started by its one command. `team-board-large.test.ts` has three users, 2,000
+ * cards and the faults.
+ */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { isPictureBlocked } from './picture-policy.ts'
 import { BoardRun, patient, type User } from './team-board-run.ts'
@@ -18,7 +21,12 @@ test('two users see each other, and the cards that they add and move by mouse an
   await ada.seesHere('Ada', 'Ben')
   await ada.enter('Add a card', 'Try the board', ada.column('To do'))
   await ben.drag('Try the board', 'Pay by bank transfer')
-  await ada.seesFirst('Doing', 'Redesign the checkout page', 'Try the board', 'Pay by bank transfer')
+  await ada.seesFirst(
+    'Doing',
+    'Redesign the checkout page',
+    'Try the board',
+    'Pay by bank transfer'
+  )
   await ada.card('Try the board').press('Shift+ArrowRight')
   await ada.column('Review').locator('.card:focus').press('Shift+ArrowUp')
   await ben.seesFirst('Review', 'Try the board', 'Explain shipping costs')
@@ -33,7 +41,8 @@ test('they write a description together, and comments load page by page', async 
   await ada.page.locator('.cm-ySelectionInfo', { hasText: 'Ben Sample' }).waitFor()
 
   const comments = (): Promise<string[]> => ada.page.locator('.comments li p').allTextContents()
-  const samples = (count: number): string[] => Array.from({ length: count }, (_, index) => `Sample comment ${12 - index}`)
+  const samples = (count: number): string[] =>
+    Array.from({ length: count }, (_, index) => `Sample comment ${12 - index}`)
   await ben.enter('Write a comment', '<i>Looks good</i>')
   await expect.poll(comments, patient).toEqual(['<i>Looks good</i>', ...samples(4)])
   await ada.click('Load older')
@@ -59,18 +68,31 @@ test('the page may load no picture from another origin', async () => {
 })
 
 test('the app server refuses whoever is not logged in, is somebody else, or does not own the board', async () => {
-  const board = (await ada.page.getByRole('link', { name: 'Sample shop launch' }).getAttribute('href'))?.slice(1) ?? ''
-  const login = await fetch(`${run.url}api/login/cyd`, { method: 'PUT', headers: { 'x-user': 'cyd' } })
+  const board =
+    (await ada.page.getByRole('link', { name: 'Sample shop launch' }).getAttribute('href'))?.slice(
+      1
+    ) ?? ''
+  const login = await fetch(`${run.url}api/login/cyd`, {
+    method: 'PUT',
+    headers: { 'x-user': 'cyd' }
+  })
   const cookie = login.headers.get('set-cookie')?.split(';')[0] ?? ''
-  const statusOf = async (method: string, route: string, headers: Record<string, string>): Promise<number> =>
-    (await fetch(`${run.url}api/${route}`, { method, headers })).status
+  const statusOf = async (
+    method: string,
+    route: string,
+    headers: Record<string, string>
+  ): Promise<number> => (await fetch(`${run.url}api/${route}`, { method, headers })).status
   expect(await statusOf('POST', 'tickets/any', { 'x-user': 'cyd' })).toBe(401)
   expect(await statusOf('POST', 'tickets/any', { cookie })).toBe(403)
   expect(await statusOf('POST', 'tickets/any', { cookie, 'x-user': 'ada' })).toBe(401)
-  expect(await statusOf('POST', 'tickets/any', { cookie: cookie.replace('cyd', 'ada'), 'x-user': 'ada' })).toBe(401)
+  expect(
+    await statusOf('POST', 'tickets/any', { cookie: cookie.replace('cyd', 'ada'), 'x-user': 'ada' })
+  ).toBe(401)
   expect(await statusOf('POST', 'tickets/any', { cookie, 'x-user': 'cyd' })).toBe(400)
   expect(await statusOf('POST', 'boards', { cookie, 'x-user': 'cyd' })).toBe(400)
-  expect(await statusOf('PUT', `boards/${board}/members/ben`, { cookie, 'x-user': 'cyd' })).toBe(403)
+  expect(await statusOf('PUT', `boards/${board}/members/ben`, { cookie, 'x-user': 'cyd' })).toBe(
+    403
+  )
 })
 
 test("a tab shows no board once the device's data is deleted, also if it is not told of the logout", async () => {
@@ -82,5 +104,8 @@ test("a tab shows no board once the device's data is deleted, also if it is not 
   await ada.sees('All saved')
   await ada.click('Log out', other)
   await ada.sees('The data of this device was deleted.')
-  expect([await ada.page.getByText('Sample shop launch').count(), run.complaints.slice(earlierComplaints)]).toEqual([0, []])
+  expect([
+    await ada.page.getByText('Sample shop launch').count(),
+    run.complaints.slice(earlierComplaints)
+  ]).toEqual([0, []])
 })

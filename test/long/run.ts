@@ -1,4 +1,7 @@
-/** `npm run long -- NAME [options]`: one of the checks that take minutes, or need root. Without a name it lists them. */
+/**
+ * `npm run long -- NAME [options]`: one of the checks that take minutes, or need root. Without a
+ * name it lists them.
+ */
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { projectFolder } from '../setup/project.ts'
@@ -16,24 +19,64 @@ const runs: Readonly<Record<string, LongRun>> = {
     script: '../simulated/planted-bugs/run.ts',
     shows: 'the simulator finds each bug that is planted in a copy of the sources'
   },
-  stories: { script: 'stories/run.ts', shows: 'long outages during ring changes lose no acknowledged write' },
+  stories: {
+    script: 'stories/run.ts',
+    shows: 'long outages during ring changes lose no acknowledged write'
+  },
   fuzz: { script: 'fuzz/run.ts', shows: 'decoders refuse damaged input with a typed error' },
-  crash: { script: 'crash/run.ts', shows: 'a crash at any disk operation loses no acknowledged write' },
-  chaos: { script: 'chaos/run.ts', shows: 'real processes and tabs lose nothing while they are killed and cut off', needsBuild: true },
-  scale: { script: 'scale/run.ts', shows: 'a ring of real processes grows and shrinks under load', needsBuild: true },
-  strangers: { script: 'strangers/run.ts', shows: 'a peer keeps serving its members while strangers press in', needsBuild: true },
+  crash: {
+    script: 'crash/run.ts',
+    shows: 'a crash at any disk operation loses no acknowledged write'
+  },
+  chaos: {
+    script: 'chaos/run.ts',
+    shows: 'real processes and tabs lose nothing while they are killed and cut off',
+    needsBuild: true
+  },
+  scale: {
+    script: 'scale/run.ts',
+    shows: 'a ring of real processes grows and shrinks under load',
+    needsBuild: true
+  },
+  strangers: {
+    script: 'strangers/run.ts',
+    shows: 'a peer keeps serving its members while strangers press in',
+    needsBuild: true
+  },
   tabs: { script: 'tabs/run.ts', shows: 'ten tabs share one peer while their leader dies' },
-  networks: { script: 'networks/run.ts', shows: 'peers meet through NAT and firewalls; needs root' },
-  proxies: { script: 'proxies/run.ts', shows: 'pages use three edge peers through one address of nginx and of Caddy', needsBuild: true },
-  everywhere: { script: 'everywhere/run.ts', shows: 'the package works with the usual bundlers and browsers' },
-  editors: { script: 'editors/run.ts', shows: "real editors keep another user's cursor as data, and the recipe for Tiptap works" },
+  networks: {
+    script: 'networks/run.ts',
+    shows: 'peers meet through NAT and firewalls; needs root'
+  },
+  proxies: {
+    script: 'proxies/run.ts',
+    shows: 'pages use three edge peers through one address of nginx and of Caddy',
+    needsBuild: true
+  },
+  everywhere: {
+    script: 'everywhere/run.ts',
+    shows: 'the package works with the usual bundlers and browsers'
+  },
+  editors: {
+    script: 'editors/run.ts',
+    shows: "real editors keep another user's cursor as data, and the recipe for Tiptap works"
+  },
   'old-folders': {
     script: 'operating/old-folders.ts',
     shows: 'the package, installed from git, serves the folders of every release to a page'
   },
-  'wire-versions': { script: 'operating/wire-versions.ts', shows: 'servers go to a next wire version and back under load' },
-  feed: { script: 'feed/run.ts', shows: 'a back end that is killed, and loses an owner, ends with a true copy of a list' },
-  'feed-versions': { script: 'operating/feed-versions.ts', shows: 'old and new readers follow a list at old, mixed and new servers' },
+  'wire-versions': {
+    script: 'operating/wire-versions.ts',
+    shows: 'servers go to a next wire version and back under load'
+  },
+  feed: {
+    script: 'feed/run.ts',
+    shows: 'a back end that is killed, and loses an owner, ends with a true copy of a list'
+  },
+  'feed-versions': {
+    script: 'operating/feed-versions.ts',
+    shows: 'old and new readers follow a list at old, mixed and new servers'
+  },
   'add-release': {
     script: '../package/releases/add-release.ts',
     shows: 'writes the fixtures that make this commit a release',
@@ -55,7 +98,8 @@ const chosen = Object.hasOwn(runs, name) ? runs[name] : undefined
 
 if (chosen === undefined) {
   console.error('Usage: npm run long -- NAME [options]\n')
-  for (const [each, { shows }] of Object.entries(runs)) console.error(`  ${each.padEnd(14)}${shows}`)
+  for (const [each, { shows }] of Object.entries(runs))
+    console.error(`  ${each.padEnd(14)}${shows}`)
   process.exit(2)
 }
 if (chosen.needsBuild) {
@@ -66,7 +110,8 @@ if (chosen.needsBuild) {
   })
   if (status !== 0) process.exit(status ?? 1)
 }
-// The script runs in this process, so that it gets the signals itself, and it sees only its own options.
+// The script runs in this process, so that it gets the signals itself, and it sees only its own
+// options.
 const script = new URL(chosen.script, import.meta.url)
 process.argv.splice(1, Infinity, fileURLToPath(script), ...options)
 await import(script.href)

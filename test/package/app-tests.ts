@@ -2,7 +2,15 @@
  * Runs the tests of an app as its author would: by Vitest, in the real jsdom, against the built
  * package.
  */
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished } from 'vitest'
@@ -21,13 +29,20 @@ type AppFiles = readonly { readonly file: string; readonly text: string }[]
 function appProject(blocks: AppFiles): string {
   const folder = mkdtempSync(join(tmpdir(), 'dynamesh-app-'))
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
-  const [modules, ours] = [join(projectFolder, 'node_modules'), join(folder, 'node_modules', 'dynamesh')]
+  const [modules, ours] = [
+    join(projectFolder, 'node_modules'),
+    join(folder, 'node_modules', 'dynamesh')
+  ]
   mkdirSync(ours, { recursive: true })
-  for (const name of ['package.json', 'dist']) cpSync(join(projectFolder, name), join(ours, name), { recursive: true })
+  for (const name of ['package.json', 'dist'])
+    cpSync(join(projectFolder, name), join(ours, name), { recursive: true })
   symlinkSync(modules, join(ours, 'node_modules'), 'junction')
   for (const name of ['vitest', 'jsdom', 'react', 'react-dom', '@testing-library', '@tanstack'])
     symlinkSync(join(modules, name), join(folder, 'node_modules', name), 'junction')
-  writeFileSync(join(folder, 'package.json'), JSON.stringify({ name: 'app', private: true, type: 'module' }))
+  writeFileSync(
+    join(folder, 'package.json'),
+    JSON.stringify({ name: 'app', private: true, type: 'module' })
+  )
   for (const { file, text } of blocks) writeFileSync(join(folder, file), text)
   return folder
 }
@@ -59,7 +74,9 @@ export function expectAppTestsPass(blocks: AppFiles): void {
   ]
   const { exitCode, stdout, stderr } = run(folder, tool('vitest'), ['run', ...flags])
   expect({ exitCode, stderr }, stdout).toEqual({ exitCode: 0, stderr: '' })
-  const { numPassedTests } = JSON.parse(readFileSync(join(folder, 'results.json'), 'utf8')) as JsonTestResults
+  const { numPassedTests } = JSON.parse(
+    readFileSync(join(folder, 'results.json'), 'utf8')
+  ) as JsonTestResults
   expect(numPassedTests).toBe(blocks.flatMap(({ text }) => text.match(/^test\(/gm) ?? []).length)
   expect(numPassedTests).toBeGreaterThan(4)
 }

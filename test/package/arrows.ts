@@ -1,4 +1,6 @@
-/** The allowed imports (arrows) between layers, stated independently of the linter's configuration. */
+/**
+ * The allowed imports (arrows) between layers, stated independently of the linter's configuration.
+ */
 import { posix } from 'node:path'
 import ts from 'typescript'
 
@@ -32,7 +34,10 @@ const arrows: Readonly<Record<Layer, readonly Layer[]>> = {
   cli: ['core', 'entry', 'cli']
 }
 
-/** The folders of a layer: each may import itself and those before it. The top-level files combine them, and no folder imports those. */
+/**
+ * The folders of a layer: each may import itself and those before it. The top-level files combine
+ * them, and no folder imports those.
+ */
 const folderOrder: Readonly<Partial<Record<Layer, readonly string[]>>> = {
   protocol: [
     'wire',
@@ -82,7 +87,8 @@ const packages: Readonly<Partial<Record<Layer, RegExp>>> = {
 
 /** Files and folders of other layers that a layer may import besides. */
 const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
-  // Bindings use a peer only by its public calls. They share the public types, and a few pure functions.
+  // Bindings use a peer only by its public calls. They share the public types, and a few pure
+  // functions.
   bindings: [
     'store/api/',
     'store/runtime/live.ts',
@@ -98,7 +104,8 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'store/collections/last-write-wins.ts',
     'entry/browser-split.ts'
   ],
-  // The command line prints the public types, operates a peer of its own process, and works on folders and backups without a peer.
+  // The command line prints the public types, operates a peer of its own process, and works on
+  // folders and backups without a peer.
   cli: [
     'store/api/',
     'store/operations/',
@@ -124,16 +131,21 @@ function importsOf(text: string): readonly string[] {
   return ts.preProcessFile(text, true, true).importedFiles.map(file => file.fileName)
 }
 
-/** A sentence for each import of `file` (path from the project's folder) that goes against an arrow. */
+/**
+ * A sentence for each import of `file` (path from the project's folder) that goes against an arrow.
+ */
 export function againstArrows(file: string, text: string): readonly string[] {
   const [top = '', layer = ''] = file.split('/')
   return importsOf(text)
-    .filter(specifier => !(top === 'web' ? pageMay(file, specifier) : layerMay(layer, file, specifier)))
+    .filter(
+      specifier => !(top === 'web' ? pageMay(file, specifier) : layerMay(layer, file, specifier))
+    )
     .map(specifier => `${file} imports ${specifier}`)
 }
 
 function pageMay(file: string, specifier: string): boolean {
-  if (!specifier.startsWith('.')) return (file.startsWith('web/examples/') ? examplePackages : pagePackages).test(specifier)
+  if (!specifier.startsWith('.'))
+    return (file.startsWith('web/examples/') ? examplePackages : pagePackages).test(specifier)
   return posix.join(posix.dirname(file), specifier).startsWith('web/')
 }
 
@@ -144,12 +156,16 @@ function layerMay(layer: string, file: string, specifier: string): boolean {
   const [top, target = ''] = path.split('/')
   if (top !== 'src' || !isLayer(target)) return false
   if (target === layer) return keepsOrder(folderOrder[layer], file, path)
-  return arrows[layer].includes(target) || (namedImports[layer] ?? []).some(named => path.startsWith(`src/${named}`))
+  return (
+    arrows[layer].includes(target) ||
+    (namedImports[layer] ?? []).some(named => path.startsWith(`src/${named}`))
+  )
 }
 
 function keepsOrder(folders: readonly string[] | undefined, file: string, target: string): boolean {
   if (folders === undefined) return true
-  // A top-level file comes after all folders. A folder that the order does not know has no rank, so it can import nothing.
+  // A top-level file comes after all folders. A folder that the order does not know has no rank, so
+  // it can import nothing.
   const rank = (path: string): number => {
     const [, , folder = '', below] = path.split('/')
     return below === undefined ? folders.length : folders.indexOf(folder)
@@ -160,7 +176,10 @@ function keepsOrder(folders: readonly string[] | undefined, file: string, target
 /** The parts of the store that may read the fields of a `RingPeer`. */
 const protocolReaders = /^src\/store\/(engine\/|cluster\/|operations\/|local\/unsent\.ts$)/
 
-/** A sentence for each line by which another part of the store reaches into the protocol, past `engine/protocol.ts`. */
+/**
+ * A sentence for each line by which another part of the store reaches into the protocol, past
+ * `engine/protocol.ts`.
+ */
 export function reachesIntoProtocol(file: string, text: string): readonly string[] {
   if (!file.startsWith('src/store/') || protocolReaders.test(file)) return []
   const reaches = /\bringPeer\??[.[]|\.ringPeer\b|= ringPeer\b|\bringPeer: \{/

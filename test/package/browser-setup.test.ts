@@ -55,8 +55,16 @@ describe('finding', () => {
 describe('installing', () => {
   test('root uses apt-get, others through sudo, and Playwright is the fallback', () => {
     const viaPlaywright = ['npx', 'playwright', 'install', 'chromium']
-    expect(installCommands(0, false, true).map(command => command[0])).toEqual(['apt-get', 'apt-get', 'npx'])
-    expect(installCommands(1000, true, true).map(command => command[0])).toEqual(['sudo', 'sudo', 'npx'])
+    expect(installCommands(0, false, true).map(command => command[0])).toEqual([
+      'apt-get',
+      'apt-get',
+      'npx'
+    ])
+    expect(installCommands(1000, true, true).map(command => command[0])).toEqual([
+      'sudo',
+      'sudo',
+      'npx'
+    ])
     expect(installCommands(1000, false, true)).toEqual([viaPlaywright])
     expect(installCommands(0, false, false)).toEqual([viaPlaywright])
   })

@@ -1,4 +1,7 @@
-/** The layers of docs/design/architecture.md hold: what may import what, and that core and protocol know no platform. */
+/**
+ * The layers of docs/design/architecture.md hold: what may import what, and that core and protocol
+ * know no platform.
+ */
 import { spawnSync } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -19,16 +22,19 @@ describe('the source as it is', () => {
 
 describe('the fields of the protocol', () => {
   test('only the named parts of the store read the fields of a RingPeer', () => {
-    expect(sourceFiles('src').flatMap(file => reachesIntoProtocol(file, readText(file)))).toEqual([])
+    expect(sourceFiles('src').flatMap(file => reachesIntoProtocol(file, readText(file)))).toEqual(
+      []
+    )
   })
 
-  test.each(['ringPeer.hints.holds(key)', 'const { hints } = ringPeer', 'ownersOf(this.#run.ringPeer, key)'])(
-    'a planted read of a field is found: %s',
-    line => {
-      expect(reachesIntoProtocol('src/store/requests/planted.ts', line)).toHaveLength(1)
-      expect(reachesIntoProtocol('src/store/engine/planted.ts', line)).toEqual([])
-    }
-  )
+  test.each([
+    'ringPeer.hints.holds(key)',
+    'const { hints } = ringPeer',
+    'ownersOf(this.#run.ringPeer, key)'
+  ])('a planted read of a field is found: %s', line => {
+    expect(reachesIntoProtocol('src/store/requests/planted.ts', line)).toHaveLength(1)
+    expect(reachesIntoProtocol('src/store/engine/planted.ts', line)).toEqual([])
+  })
 })
 
 describe('import cycles', () => {
@@ -45,7 +51,9 @@ describe('import cycles', () => {
       ['src/core/c.ts', "const later = import('./a.ts')"],
       ['src/core/d.ts', "import { a } from './a.ts'"]
     ])
-    expect(circles(planted)).toEqual(['src/core/a.ts -> src/core/deep/b.ts -> src/core/c.ts -> src/core/a.ts'])
+    expect(circles(planted)).toEqual([
+      'src/core/a.ts -> src/core/deep/b.ts -> src/core/c.ts -> src/core/a.ts'
+    ])
   })
 })
 
@@ -71,7 +79,10 @@ describe('a planted violation is caught by the arrow test', () => {
     ['src/adapters/libp2p/planted.ts', "import { message } from '../../protocol/message.ts'"],
     ['src/adapters/planted.ts', "import { PublicPeer } from '../store/peer.ts'"],
     ['src/store/planted.ts', "import { MemoryStorage } from '../adapters/memory-storage.ts'"],
-    ['src/simulation/planted.ts', "import { systemClock } from '../adapters/platform/system-clock.ts'"],
+    [
+      'src/simulation/planted.ts',
+      "import { systemClock } from '../adapters/platform/system-clock.ts'"
+    ],
     ['src/conformance/planted.ts', "import { MemoryStorage } from '../adapters/memory-storage.ts'"],
     ['src/cli/planted.ts', "import { PublicPeer } from '../store/peer.ts'"],
     ['src/entry/planted.ts', "import { exitCode } from '../cli/outcome/exit-code.ts'"],
@@ -82,11 +93,24 @@ describe('a planted violation is caught by the arrow test', () => {
   })
 
   test('and allowed imports pass', () => {
-    expect(againstArrows('src/core/ok.ts', "import { md5 } from '@noble/hashes/legacy.js'\nimport { x } from './bytes.ts'")).toEqual([])
     expect(
-      againstArrows('src/store/ok.ts', "import { x } from '../protocol/message.ts'\nimport type { y } from '../ports/clock.ts'")
+      againstArrows(
+        'src/core/ok.ts',
+        "import { md5 } from '@noble/hashes/legacy.js'\nimport { x } from './bytes.ts'"
+      )
     ).toEqual([])
-    expect(againstArrows('web/view/ok.tsx', "import { createPeer } from 'dynamesh'\nimport { x } from '../model/y.ts'")).toEqual([])
+    expect(
+      againstArrows(
+        'src/store/ok.ts',
+        "import { x } from '../protocol/message.ts'\nimport type { y } from '../ports/clock.ts'"
+      )
+    ).toEqual([])
+    expect(
+      againstArrows(
+        'web/view/ok.tsx',
+        "import { createPeer } from 'dynamesh'\nimport { x } from '../model/y.ts'"
+      )
+    ).toEqual([])
   })
 })
 
@@ -114,23 +138,61 @@ describe('a violation planted in a copy is caught', () => {
   }
   /** What a tool says about the planted file. */
   const complaints = (command: string, ...args: string[]): string => {
-    const { stdout, stderr } = spawnSync(join(projectFolder, 'node_modules', '.bin', command), args, { cwd: copy, encoding: 'utf8' })
+    const { stdout, stderr } = spawnSync(
+      join(projectFolder, 'node_modules', '.bin', command),
+      args,
+      { cwd: copy, encoding: 'utf8' }
+    )
     return `${stdout}${stderr}`
   }
 
   test.each(['core', 'protocol', 'ports'])('by the compiler, in %s: any platform API', folder => {
-    const names = ['setTimeout', 'fetch', 'crypto', 'process', 'document', 'TextEncoder', 'console', 'performance', 'Buffer', 'indexedDB']
-    plant(`src/${folder}/planted.ts`, names.map((name, index) => `export const planted${index}: unknown = ${name}`).join('\n'))
+    const names = [
+      'setTimeout',
+      'fetch',
+      'crypto',
+      'process',
+      'document',
+      'TextEncoder',
+      'console',
+      'performance',
+      'Buffer',
+      'indexedDB'
+    ]
+    plant(
+      `src/${folder}/planted.ts`,
+      names.map((name, index) => `export const planted${index}: unknown = ${name}`).join('\n')
+    )
     const said = complaints('tsc', '-p', `src/${folder}`)
-    for (const name of names) expect(said).toMatch(new RegExp(`planted\\.ts.*Cannot find name '${name}'`))
+    for (const name of names)
+      expect(said).toMatch(new RegExp(`planted\\.ts.*Cannot find name '${name}'`))
   })
 
-  test.each(['core', 'protocol'])('by the linter, in %s: time, randomness, timers and I/O', folder => {
-    const uses = ['Date.now()', 'new Date()', 'Math.random()', 'performance.now()', 'setTimeout', 'fetch', 'crypto', 'process', 'console']
-    plant(`src/${folder}/planted.ts`, uses.map((use, index) => `export const planted${index}: unknown = ${use}`).join('\n'))
-    const said = complaints('oxlint', '--format=unix', `src/${folder}/planted.ts`)
-    for (const line of uses.keys()) expect(said).toMatch(new RegExp(`planted\\.ts:${line + 1}:\\d+:.*no-restricted-(globals|properties)`))
-  })
+  test.each(['core', 'protocol'])(
+    'by the linter, in %s: time, randomness, timers and I/O',
+    folder => {
+      const uses = [
+        'Date.now()',
+        'new Date()',
+        'Math.random()',
+        'performance.now()',
+        'setTimeout',
+        'fetch',
+        'crypto',
+        'process',
+        'console'
+      ]
+      plant(
+        `src/${folder}/planted.ts`,
+        uses.map((use, index) => `export const planted${index}: unknown = ${use}`).join('\n')
+      )
+      const said = complaints('oxlint', '--format=unix', `src/${folder}/planted.ts`)
+      for (const line of uses.keys())
+        expect(said).toMatch(
+          new RegExp(`planted\\.ts:${line + 1}:\\d+:.*no-restricted-(globals|properties)`)
+        )
+    }
+  )
 
   test.each([
     ['core', '../store/api.ts'],
@@ -156,7 +218,12 @@ describe('a violation planted in a copy is caught', () => {
     ['adapters/memory', '../../protocol/wire/messages.ts'],
     ['simulation/run', '../../adapters/platform/system-clock.ts']
   ])('by the linter: %s imports %s', (folder, specifier) => {
-    plant(`src/${folder}/planted.ts`, `import type { Planted } from '${specifier}'\nexport type Again = Planted`)
-    expect(complaints('oxlint', '--format=unix', `src/${folder}/planted.ts`)).toMatch(/planted\.ts:1:.*no-restricted-imports/)
+    plant(
+      `src/${folder}/planted.ts`,
+      `import type { Planted } from '${specifier}'\nexport type Again = Planted`
+    )
+    expect(complaints('oxlint', '--format=unix', `src/${folder}/planted.ts`)).toMatch(
+      /planted\.ts:1:.*no-restricted-imports/
+    )
   })
 })

@@ -13,24 +13,33 @@ test.each([
   ['webrtc', apacheTerms],
   ['classic-level', 'Permission is hereby granted']
 ])('the copy of %s has its licence, and the manual has its version', (folder, terms) => {
-  const { name, version } = JSON.parse(readText(`dist/carried/${folder}/package.json`)) as Record<'name' | 'version', string>
+  const { name, version } = JSON.parse(readText(`dist/carried/${folder}/package.json`)) as Record<
+    'name' | 'version',
+    string
+  >
   expect(readText(`dist/carried/${folder}/LICENSE`)).toContain(terms)
   expect(manual).toContain(`| \`${name}\` | ${version} |`)
 })
 
 test('the manual has the versions of LevelDB and Snappy, whose licences are beside their sources', () => {
-  const [, levelDb = '', snappy = ''] = /LevelDB (\d+\.\d+) and Snappy (\d+(?:\.\d+)+)/.exec(manual) ?? []
+  const [, levelDb = '', snappy = ''] =
+    /LevelDB (\d+\.\d+) and Snappy (\d+(?:\.\d+)+)/.exec(manual) ?? []
   const sources = 'dist/carried/classic-level/deps'
   const header = readText(`${sources}/snappy/linux/snappy-stubs-public.h`)
-  expect([...header.matchAll(/#define SNAPPY_\w+ (\d+)$/gm)].map(([, part]) => part).join('.')).toBe(snappy)
+  expect(
+    [...header.matchAll(/#define SNAPPY_\w+ (\d+)$/gm)].map(([, part]) => part).join('.')
+  ).toBe(snappy)
   for (const file of [`leveldb/leveldb-${levelDb}/LICENSE`, 'snappy/snappy/COPYING'])
     expect(readText(`${sources}/${file}`)).toContain('Redistribution and use')
 })
 
 test('the demo page has the licences of its bundles, and the manual has their versions', () => {
   const licences = readText('dist/web/THIRD-PARTY-LICENSES.txt')
-  for (const text of [apacheTerms, readText('node_modules/preact/LICENSE').trim()]) expect(licences).toContain(text)
-  const bundled = [...licences.matchAll(/^Package: (\S+ \S+)/gm)].map(([, nameAndVersion]) => nameAndVersion)
+  for (const text of [apacheTerms, readText('node_modules/preact/LICENSE').trim()])
+    expect(licences).toContain(text)
+  const bundled = [...licences.matchAll(/^Package: (\S+ \S+)/gm)].map(
+    ([, nameAndVersion]) => nameAndVersion
+  )
   const listed = /### In the demo page[^]*?```text\n([^]*?)\n```/.exec(manual)?.[1]?.split(/,\s+/)
   expect(listed, `docs/guides/installing.md must list: ${bundled.join(', ')}`).toEqual(bundled)
 })
@@ -40,6 +49,11 @@ test('the build fails on a bundled package whose licence it cannot find', () => 
   onTestFinished(() => rmSync(root, { recursive: true }))
   const folder = `${root}/node_modules/outer/node_modules/@scope/inner`
   mkdirSync(folder, { recursive: true })
-  writeFileSync(`${folder}/package.json`, JSON.stringify({ name: '@scope/inner', version: '1.0.0', license: 'MIT' }))
-  expect(() => licencesOfModules([`${folder}/index.js`])).toThrow('@scope/inner 1.0.0 has no licence file')
+  writeFileSync(
+    `${folder}/package.json`,
+    JSON.stringify({ name: '@scope/inner', version: '1.0.0', license: 'MIT' })
+  )
+  expect(() => licencesOfModules([`${folder}/index.js`])).toThrow(
+    '@scope/inner 1.0.0 has no licence file'
+  )
 })

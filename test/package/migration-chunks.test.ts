@@ -1,14 +1,25 @@
-/** A page with current data never loads a migration, and an app that must be one file has them in that file. */
+/**
+ * A page with current data never loads a migration, and an app that must be one file has them in
+ * that file.
+ */
 import { join } from 'node:path'
 import { build, type Plugin, type Rolldown } from 'vite'
 import { expect, test } from 'vitest'
 import { projectFolder } from '../setup/project.ts'
 
-const isMigration = (file: string): boolean => /disk\/migration\/|indexeddb\/first-database/.test(file)
+const isMigration = (file: string): boolean =>
+  /disk\/migration\/|indexeddb\/first-database/.test(file)
 
-async function chunksOf(entry: string, plugins: Plugin[] = []): Promise<readonly Rolldown.OutputChunk[]> {
+async function chunksOf(
+  entry: string,
+  plugins: Plugin[] = []
+): Promise<readonly Rolldown.OutputChunk[]> {
   const input = join(projectFolder, 'src/entry', `${entry}.ts`)
-  const rolldownOptions = { input, external: /^[^./\0]/, preserveEntrySignatures: 'allow-extension' } as const
+  const rolldownOptions = {
+    input,
+    external: /^[^./\0]/,
+    preserveEntrySignatures: 'allow-extension'
+  } as const
   const built = await build({
     configFile: false,
     logLevel: 'error',
@@ -21,15 +32,18 @@ async function chunksOf(entry: string, plugins: Plugin[] = []): Promise<readonly
 test.each([
   ['browser-split', 2],
   ['nodejs', 1]
-])('in the entry %s the migrations are chunks of their own, which only import() loads', async (entry, count) => {
-  const chunks = await chunksOf(entry)
-  const migrations = chunks.filter(({ moduleIds }) => moduleIds.some(isMigration))
-  expect(migrations).toHaveLength(count)
-  for (const { moduleIds, fileName } of migrations) {
-    expect(moduleIds.filter(file => !isMigration(file))).toEqual([])
-    expect(chunks.flatMap(({ imports }) => imports)).not.toContain(fileName)
+])(
+  'in the entry %s the migrations are chunks of their own, which only import() loads',
+  async (entry, count) => {
+    const chunks = await chunksOf(entry)
+    const migrations = chunks.filter(({ moduleIds }) => moduleIds.some(isMigration))
+    expect(migrations).toHaveLength(count)
+    for (const { moduleIds, fileName } of migrations) {
+      expect(moduleIds.filter(file => !isMigration(file))).toEqual([])
+      expect(chunks.flatMap(({ imports }) => imports)).not.toContain(fileName)
+    }
   }
-})
+)
 
 test('dynamesh/unsplit is one file, with the migrations in it', async () => {
   const importedLater: string[] = []
@@ -39,6 +53,7 @@ test('dynamesh/unsplit is one file, with the migrations in it', async () => {
   }
   const chunks = await chunksOf('browser', [noting])
   expect(chunks.map(({ moduleIds }) => moduleIds.some(isMigration))).toEqual([true])
-  // Whether an `import()` of a module that is there already makes a chunk depends on the bundler and on the app. So there is none.
+  // Whether an `import()` of a module that is there already makes a chunk depends on the bundler
+  // and on the app. So there is none.
   expect(importedLater).toEqual([])
 })

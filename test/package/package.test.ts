@@ -1,5 +1,6 @@
 /**
- * What a user gets: the packed tarball in an empty project, the code of the pages as written, and each way of importing it.
+ * What a user gets: the packed tarball in an empty project, the code of the pages as written, and
+ * each way of importing it.
  */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -12,7 +13,13 @@ import { afterAll, beforeAll, describe, expect, onTestFailed, test } from 'vites
 import { deployFile } from '../setup/scrape.ts'
 import { startBrowser } from '../setup/launch.ts'
 import { long } from '../setup/sample.ts'
-import { cleanEnvironment, installProject, type InstalledProject, run, tool } from '../setup/installed.ts'
+import {
+  cleanEnvironment,
+  installProject,
+  type InstalledProject,
+  run,
+  tool
+} from '../setup/installed.ts'
 import { projectFolder, readText } from '../setup/project.ts'
 import { pages, readmeBlocks } from '../setup/readme-blocks.ts'
 
@@ -20,7 +27,9 @@ const blocks = readmeBlocks()
 let project: InstalledProject
 let installed: InstalledProject | undefined
 
-const manifestOf = (folder: string): Readonly<Record<'dependencies' | 'scripts', Readonly<Record<string, string>>>> =>
+const manifestOf = (
+  folder: string
+): Readonly<Record<'dependencies' | 'scripts', Readonly<Record<string, string>>>> =>
   JSON.parse(readText(`${folder}package.json`)) as ReturnType<typeof manifestOf>
 
 beforeAll(() => {
@@ -29,8 +38,20 @@ beforeAll(() => {
   // Optional packages that the pages use. A link fails if the tarball has brought one.
   mkdirSync(join(project.folder, 'node_modules', '@tanstack'))
   mkdirSync(join(project.folder, 'node_modules', '@types'), { recursive: true })
-  for (const name of ['@tanstack/db', '@types/react', 'react', 'react-dom', 'y-protocols', 'yjs', 'zod'])
-    symlinkSync(join(projectFolder, 'node_modules', name), join(project.folder, 'node_modules', name), 'junction')
+  for (const name of [
+    '@tanstack/db',
+    '@types/react',
+    'react',
+    'react-dom',
+    'y-protocols',
+    'yjs',
+    'zod'
+  ])
+    symlinkSync(
+      join(projectFolder, 'node_modules', name),
+      join(project.folder, 'node_modules', name),
+      'junction'
+    )
   for (const block of blocks.filter(each => each.file !== '')) project.save(block.file, block.text)
 })
 
@@ -39,7 +60,9 @@ afterAll(() => installed?.dispose())
 describe('the tarball', () => {
   test('holds what is needed and nothing else', () => {
     const strangers = project.packed.filter(
-      path => !/^(dist\/|docs\/|src\/cli\/deploy\/|package\.json$|CHANGELOG\.md$|LICENSE$)/.test(path) && !pages.includes(path)
+      path =>
+        !/^(dist\/|docs\/|src\/cli\/deploy\/|package\.json$|CHANGELOG\.md$|LICENSE$)/.test(path) &&
+        !pages.includes(path)
     )
     expect(strangers).toEqual([])
     for (const path of [
@@ -56,38 +79,66 @@ describe('the tarball', () => {
   })
 
   test('brings no package called react-native, and none that wants to run a script at its install', () => {
-    const { packages } = JSON.parse(readFileSync(join(project.folder, 'package-lock.json'), 'utf8')) as {
+    const { packages } = JSON.parse(
+      readFileSync(join(project.folder, 'package-lock.json'), 'utf8')
+    ) as {
       readonly packages: Readonly<Record<string, { readonly hasInstallScript?: boolean }>>
     }
     expect(Object.keys(packages)).toContain('node_modules/libp2p')
-    expect(Object.keys(packages).filter(path => path.includes('react-native') || packages[path]?.hasInstallScript === true)).toEqual([])
+    expect(
+      Object.keys(packages).filter(
+        path => path.includes('react-native') || packages[path]?.hasInstallScript === true
+      )
+    ).toEqual([])
   })
 
-  test.each(['@libp2p/webrtc', 'classic-level'])('names what its copy of %s imports, in a range that the library allows', library => {
-    const code = project.packed
-      .filter(path => path.startsWith(`dist/carried/${basename(library)}/`) && /(?<!react-native)\.js$/.test(path))
-      .map(path => readFileSync(join(project.folder, 'node_modules/dynamesh', path), 'utf8'))
-    const imports = code.flatMap(text => ts.preProcessFile(text, true, true).importedFiles.map(({ fileName }) => fileName))
-    const needed = Object.keys(manifestOf(`node_modules/${library}/`).dependencies).filter(name =>
-      imports.some(path => `${path}/`.startsWith(`${name}/`))
-    )
-    expect(needed.length).toBeGreaterThan(2)
-    expect(Object.keys(manifestOf('').dependencies)).toEqual(expect.arrayContaining(needed))
-    // Where our range and the library's disagree, npm gives the library a version of its own.
-    expect(needed.filter(name => existsSync(join(projectFolder, 'node_modules', library, 'node_modules', name)))).toEqual([])
-  })
+  test.each(['@libp2p/webrtc', 'classic-level'])(
+    'names what its copy of %s imports, in a range that the library allows',
+    library => {
+      const code = project.packed
+        .filter(
+          path =>
+            path.startsWith(`dist/carried/${basename(library)}/`) &&
+            /(?<!react-native)\.js$/.test(path)
+        )
+        .map(path => readFileSync(join(project.folder, 'node_modules/dynamesh', path), 'utf8'))
+      const imports = code.flatMap(text =>
+        ts.preProcessFile(text, true, true).importedFiles.map(({ fileName }) => fileName)
+      )
+      const needed = Object.keys(manifestOf(`node_modules/${library}/`).dependencies).filter(name =>
+        imports.some(path => `${path}/`.startsWith(`${name}/`))
+      )
+      expect(needed.length).toBeGreaterThan(2)
+      expect(Object.keys(manifestOf('').dependencies)).toEqual(expect.arrayContaining(needed))
+      // Where our range and the library's disagree, npm gives the library a version of its own.
+      expect(
+        needed.filter(name =>
+          existsSync(join(projectFolder, 'node_modules', library, 'node_modules', name))
+        )
+      ).toEqual([])
+    }
+  )
 
   test('is built by `prepare`, the only script that npm and pnpm both run for an install from git', () => {
     expect(manifestOf('').scripts['prepare']).toMatch(/run .*build$/)
   })
 
   test('publint finds nothing to complain about', () => {
-    expect(run(projectFolder, tool('publint'), ['run', '--strict', project.tarball])).toMatchObject({ exitCode: 0 })
+    expect(run(projectFolder, tool('publint'), ['run', '--strict', project.tarball])).toMatchObject(
+      { exitCode: 0 }
+    )
   })
 
   test('types resolve for every importer', long, () => {
-    // The declarations of classic-level name classes that its code does not export. We import only `ClassicLevel`.
-    const flags = ['--profile', 'esm-only', '--no-emoji', '--exclude-entrypoints', './carried/classic-level']
+    // The declarations of classic-level name classes that its code does not export. We import only
+    // `ClassicLevel`.
+    const flags = [
+      '--profile',
+      'esm-only',
+      '--no-emoji',
+      '--exclude-entrypoints',
+      './carried/classic-level'
+    ]
     const { exitCode, stdout } = run(projectFolder, tool('attw'), [project.tarball, ...flags])
     expect(exitCode, stdout).toBe(0)
   })
@@ -112,11 +163,25 @@ describe('imports', () => {
   /** File of the types that TypeScript finds for a specifier. */
   function typesOf(specifier: string, options: ts.CompilerOptions): string {
     const from = join(project.folder, 'from.mts')
-    const found = ts.resolveModuleName(specifier, from, options, ts.sys, undefined, undefined, ts.ModuleKind.ESNext)
+    const found = ts.resolveModuleName(
+      specifier,
+      from,
+      options,
+      ts.sys,
+      undefined,
+      undefined,
+      ts.ModuleKind.ESNext
+    )
     return found.resolvedModule?.resolvedFileName.split('/').slice(-2).join('/') ?? 'nothing'
   }
-  const nodejs = { module: ts.ModuleKind.NodeNext, moduleResolution: ts.ModuleResolutionKind.NodeNext }
-  const bundler = { module: ts.ModuleKind.ESNext, moduleResolution: ts.ModuleResolutionKind.Bundler }
+  const nodejs = {
+    module: ts.ModuleKind.NodeNext,
+    moduleResolution: ts.ModuleResolutionKind.NodeNext
+  }
+  const bundler = {
+    module: ts.ModuleKind.ESNext,
+    moduleResolution: ts.ModuleResolutionKind.Bundler
+  }
 
   test.each([
     ['node', nodejs, 'entry/nodejs.d.ts'],
@@ -126,13 +191,22 @@ describe('imports', () => {
     expect(typesOf('dynamesh', options)).toBe(types)
   })
 
-  test.each(['core', 'level', 'simulation', 'conformance'])('dynamesh/%s can be imported, with types', name => {
-    const script = `const all = await import('dynamesh/${name}'); console.log(Object.keys(all).length)`
-    const { stdout, stderr } = run(project.folder, process.execPath, ['--input-type=module', '-e', script])
-    expect(Number(stdout), stderr).toBeGreaterThan(0)
-    expect(typesOf(`dynamesh/${name}`, nodejs)).toBe(`entry/${name === 'simulation' ? 'nodejs-simulation' : name}.d.ts`)
-    expect(typesOf(`dynamesh/${name}`, bundler)).toBe(`entry/${name}.d.ts`)
-  })
+  test.each(['core', 'level', 'simulation', 'conformance'])(
+    'dynamesh/%s can be imported, with types',
+    name => {
+      const script = `const all = await import('dynamesh/${name}'); console.log(Object.keys(all).length)`
+      const { stdout, stderr } = run(project.folder, process.execPath, [
+        '--input-type=module',
+        '-e',
+        script
+      ])
+      expect(Number(stdout), stderr).toBeGreaterThan(0)
+      expect(typesOf(`dynamesh/${name}`, nodejs)).toBe(
+        `entry/${name === 'simulation' ? 'nodejs-simulation' : name}.d.ts`
+      )
+      expect(typesOf(`dynamesh/${name}`, bundler)).toBe(`entry/${name}.d.ts`)
+    }
+  )
 
   test('both entries export the same names', () => {
     const names = (...flags: string[]): readonly string[] => {
@@ -141,8 +215,12 @@ describe('imports', () => {
         .stdout.trim()
         .split(',')
     }
-    expect(names()).toEqual(expect.arrayContaining(['StoreError', 'createPeer', 'isStoreError', 'json']))
-    expect(names('-C', 'browser')).toEqual(expect.arrayContaining(['StoreError', 'createPeer', 'isStoreError', 'json']))
+    expect(names()).toEqual(
+      expect.arrayContaining(['StoreError', 'createPeer', 'isStoreError', 'json'])
+    )
+    expect(names('-C', 'browser')).toEqual(
+      expect.arrayContaining(['StoreError', 'createPeer', 'isStoreError', 'json'])
+    )
   })
 })
 
@@ -170,8 +248,13 @@ describe('a simulated cluster without await', () => {
   })
 
   test('ends with its script, or when the script says so', () => {
-    expect(run(project.folder, process.execPath, ['-e', lines.join('\n')])).toMatchObject({ exitCode: 0, stderr: '' })
-    expect(run(project.folder, process.execPath, ['-e', [...lines, 'process.exit(3)'].join('\n')])).toMatchObject({
+    expect(run(project.folder, process.execPath, ['-e', lines.join('\n')])).toMatchObject({
+      exitCode: 0,
+      stderr: ''
+    })
+    expect(
+      run(project.folder, process.execPath, ['-e', [...lines, 'process.exit(3)'].join('\n')])
+    ).toMatchObject({
       exitCode: 3,
       stderr: ''
     })
@@ -205,24 +288,34 @@ describe('a peer under Node.js', () => {
       await using edge = await createPeer({ cluster: 'shop', storage: 'memory', listen: ['/ip4/127.0.0.1/udp/0/webrtc-direct'] })
       await using other = await createPeer({ cluster: 'shop', storage: 'memory', listen: [], join: edge.status().addresses, timeoutMs: 60_000 })
       console.log(other.status().connections[0]?.transport)`
-    expect(run(project.folder, process.execPath, ['--input-type=module', '-e', script]).stdout).toBe('webrtc-direct\n')
+    expect(
+      run(project.folder, process.execPath, ['--input-type=module', '-e', script]).stdout
+    ).toBe('webrtc-direct\n')
   })
 
   test('is stopped by a SIGTERM to npx', async () => {
     const words = 'dynamesh start --cluster shop --data npx-data --port 0 --ws-port 0'.split(' ')
-    const npx = spawn('npx', words, { cwd: project.folder, env: cleanEnvironment(), detached: true })
+    const npx = spawn('npx', words, {
+      cwd: project.folder,
+      env: cleanEnvironment(),
+      detached: true
+    })
     onTestFailed(() => void process.kill(-Number(npx.pid), 'SIGKILL'))
     await once(npx.stdout, 'data')
     npx.kill('SIGTERM')
     // The pipe ends only when the peer's own process has ended.
-    expect((await npx.stderr.toArray()).join('')).toContain('stopped; the data and the place in the ring are kept')
+    expect((await npx.stderr.toArray()).join('')).toContain(
+      'stopped; the data and the place in the ring are kept'
+    )
   })
 })
 
 describe('an old Node.js', () => {
   const pretend =
     'data:text/javascript,' +
-    encodeURIComponent("Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '20.11.1' } })")
+    encodeURIComponent(
+      "Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '20.11.1' } })"
+    )
   const importing = [
     '--input-type=module',
     '-e',
@@ -246,46 +339,76 @@ describe('an old Node.js', () => {
   })
 
   /** An old Node.js of this machine, if it has one. */
-  const candidates = [...new Set((process.env['PATH'] ?? '').split(':'))].map(folder => join(folder, 'node')).filter(existsSync)
-  const old = candidates.find(path => Number(/^v(\d+)/.exec(run('.', path, ['--version']).stdout)?.[1] ?? 99) < 22)
+  const candidates = [...new Set((process.env['PATH'] ?? '').split(':'))]
+    .map(folder => join(folder, 'node'))
+    .filter(existsSync)
+  const old = candidates.find(
+    path => Number(/^v(\d+)/.exec(run('.', path, ['--version']).stdout)?.[1] ?? 99) < 22
+  )
 
   test.runIf(old !== undefined)('is refused when it is a real one', () => {
     expect(run(project.folder, old ?? '', importing).stdout).toMatch(/^ERR_NODE_VERSION/)
-    expect(run(project.folder, old ?? '', ['node_modules/dynamesh/dist/cli/main.js', 'status']).exitCode).toBe(78)
+    expect(
+      run(project.folder, old ?? '', ['node_modules/dynamesh/dist/cli/main.js', 'status']).exitCode
+    ).toBe(78)
   })
 })
 
 describe('the code of the pages', () => {
   test('has unique file names, so that every block is tested', () => {
-    expect(blocks.filter(block => !['sh', 'console'].includes(block.language) && block.file === '')).toEqual([])
+    expect(
+      blocks.filter(block => !['sh', 'console'].includes(block.language) && block.file === '')
+    ).toEqual([])
     const files = blocks.map(block => block.file).filter(file => file !== '')
     expect(new Set(files).size).toBe(files.length)
-    expect(blocks.map(block => block.file)).toEqual(expect.arrayContaining(['first.mjs', 'index.html', 'main.js']))
+    expect(blocks.map(block => block.file)).toEqual(
+      expect.arrayContaining(['first.mjs', 'index.html', 'main.js'])
+    )
   })
 
-  test.each(blocks.filter(block => /\.(mjs|mts)$/.test(block.file)))('$file runs as written and prints what it says', block => {
-    const { exitCode, stdout, stderr } = run(project.folder, process.execPath, [block.file])
-    expect(stderr).toBe('')
-    expect(stdout.trim().split('\n')).toEqual(block.prints)
-    expect(exitCode).toBe(0)
-  })
+  test.each(blocks.filter(block => /\.(mjs|mts)$/.test(block.file)))(
+    '$file runs as written and prints what it says',
+    block => {
+      const { exitCode, stdout, stderr } = run(project.folder, process.execPath, [block.file])
+      expect(stderr).toBe('')
+      expect(stdout.trim().split('\n')).toEqual(block.prints)
+      expect(exitCode).toBe(0)
+    }
+  )
 
   test('the first code finds its data when it runs again', () => {
-    expect(run(project.folder, process.execPath, ['first.mjs']).stdout.trim()).toBe(`[ '["bread 1","bread 2"]' ]`)
+    expect(run(project.folder, process.execPath, ['first.mjs']).stdout.trim()).toBe(
+      `[ '["bread 1","bread 2"]' ]`
+    )
     expect(existsSync(join(project.folder, 'shop-data'))).toBe(true)
   })
 
   test('the typed code passes the strict compiler', () => {
     const files = blocks.map(block => block.file).filter(file => file.endsWith('.mts'))
-    const flags = ['--ignoreConfig', '--noEmit', '--strict', '--exactOptionalPropertyTypes', '--skipLibCheck', '--types', '']
+    const flags = [
+      '--ignoreConfig',
+      '--noEmit',
+      '--strict',
+      '--exactOptionalPropertyTypes',
+      '--skipLibCheck',
+      '--types',
+      ''
+    ]
     const target = ['--module', 'nodenext', '--target', 'es2023', '--lib', 'es2023,dom']
-    expect(run(project.folder, tool('tsc'), [...flags, ...target, ...files])).toMatchObject({ stdout: '', exitCode: 0 })
+    expect(run(project.folder, tool('tsc'), [...flags, ...target, ...files])).toMatchObject({
+      stdout: '',
+      exitCode: 0
+    })
   })
 })
 
 describe('the declarations of', () => {
-  const { exports } = JSON.parse(readText('package.json')) as { exports: Readonly<Record<string, string | object>> }
-  const entries = Object.entries(exports).filter(([path]) => !path.endsWith('.json') && !path.startsWith('./carried/'))
+  const { exports } = JSON.parse(readText('package.json')) as {
+    exports: Readonly<Record<string, string | object>>
+  }
+  const entries = Object.entries(exports).filter(
+    ([path]) => !path.endsWith('.json') && !path.startsWith('./carried/')
+  )
   const needsNodejsTypes = ['./http', './level']
   const resolutions = { 'Node.js': ['--module', 'nodenext'], 'a bundler': ['--module', 'preserve'] }
 
@@ -296,36 +419,74 @@ describe('the declarations of', () => {
         .slice(0, 'node' in Object(target) ? 2 : 1)
         .map(([user, flags]) => ({ path, specifier: `dynamesh${path.slice(1)}`, user, flags }))
     )
-  )('$specifier compile for $user with the libraries es2023 and dom, and without skipLibCheck', ({ path, specifier, flags }) => {
-    project.save('entry.mts', `export * from '${specifier}'`)
-    const typeRoots = needsNodejsTypes.includes(path) ? ['--typeRoots', join(projectFolder, 'node_modules', '@types')] : []
-    const strict = ['--ignoreConfig', '--noEmit', '--strict', '--skipDefaultLibCheck', '--types', '', '--lib', 'es2023,dom']
-    expect(run(project.folder, tool('tsc'), [...strict, ...flags, ...typeRoots, 'entry.mts'])).toMatchObject({ stdout: '', exitCode: 0 })
-  })
+  )(
+    '$specifier compile for $user with the libraries es2023 and dom, and without skipLibCheck',
+    ({ path, specifier, flags }) => {
+      project.save('entry.mts', `export * from '${specifier}'`)
+      const typeRoots = needsNodejsTypes.includes(path)
+        ? ['--typeRoots', join(projectFolder, 'node_modules', '@types')]
+        : []
+      const strict = [
+        '--ignoreConfig',
+        '--noEmit',
+        '--strict',
+        '--skipDefaultLibCheck',
+        '--types',
+        '',
+        '--lib',
+        'es2023,dom'
+      ]
+      expect(
+        run(project.folder, tool('tsc'), [...strict, ...flags, ...typeRoots, 'entry.mts'])
+      ).toMatchObject({ stdout: '', exitCode: 0 })
+    }
+  )
 })
 
 describe('a service manager', () => {
-  const wordsOf = (file: string, line: RegExp): readonly string[] => line.exec(deployFile(file))?.[1]?.match(/[^", ]+/g) ?? []
+  const wordsOf = (file: string, line: RegExp): readonly string[] =>
+    line.exec(deployFile(file))?.[1]?.match(/[^", ]+/g) ?? []
   const commandLines: [file: string, words: readonly string[]][] = [
-    ['dynamesh.service', wordsOf('dynamesh.service', /^ExecStart=(.*)$/m).map(word => basename(word))],
-    ['Dockerfile', [...wordsOf('Dockerfile', /^ENTRYPOINT \[(.*)"4303"\]$/m), '0', '--cluster', 'shop', '--data', 'edge-data']]
+    [
+      'dynamesh.service',
+      wordsOf('dynamesh.service', /^ExecStart=(.*)$/m).map(word => basename(word))
+    ],
+    [
+      'Dockerfile',
+      [
+        ...wordsOf('Dockerfile', /^ENTRYPOINT \[(.*)"4303"\]$/m),
+        '0',
+        '--cluster',
+        'shop',
+        '--data',
+        'edge-data'
+      ]
+    ]
   ]
 
-  test.each(commandLines)('with %s starts a peer that ends cleanly on SIGTERM', async (_file, [name = '', ...words]) => {
-    const program = join('node_modules', '.bin', name)
-    const secret = run(project.folder, join(project.folder, program), ['secret']).stdout
-    project.save('config.json', '{"cluster": "shop"}')
-    const child = spawn(join(project.folder, program), [...words, '--port', '0', '--ws-port', '0'], {
-      cwd: project.folder,
-      env: { ...cleanEnvironment(), DYNAMESH_SECRET: secret }
-    })
-    const exited = once(child, 'exit')
-    let printed = ''
-    child.stderr.on('data', chunk => (printed += String(chunk)))
-    for await (const chunk of child.stdout) if (String(chunk).includes('Ctrl-C')) child.kill('SIGTERM')
-    expect(await exited, printed).toEqual([0, null])
-    expect(printed).toContain('the data and the place in the ring are kept')
-  })
+  test.each(commandLines)(
+    'with %s starts a peer that ends cleanly on SIGTERM',
+    async (_file, [name = '', ...words]) => {
+      const program = join('node_modules', '.bin', name)
+      const secret = run(project.folder, join(project.folder, program), ['secret']).stdout
+      project.save('config.json', '{"cluster": "shop"}')
+      const child = spawn(
+        join(project.folder, program),
+        [...words, '--port', '0', '--ws-port', '0'],
+        {
+          cwd: project.folder,
+          env: { ...cleanEnvironment(), DYNAMESH_SECRET: secret }
+        }
+      )
+      const exited = once(child, 'exit')
+      let printed = ''
+      child.stderr.on('data', chunk => (printed += String(chunk)))
+      for await (const chunk of child.stdout)
+        if (String(chunk).includes('Ctrl-C')) child.kill('SIGTERM')
+      expect(await exited, printed).toEqual([0, null])
+      expect(printed).toContain('the data and the place in the ring are kept')
+    }
+  )
 })
 
 describe('the browser code of the README', () => {
@@ -334,8 +495,18 @@ describe('the browser code of the README', () => {
   let edge: ChildProcess | undefined
 
   beforeAll(async () => {
-    await build({ root: project.folder, configFile: false, logLevel: 'error', build: { target: 'es2022' } })
-    server = await preview({ root: project.folder, configFile: false, logLevel: 'warn', preview: { host: '127.0.0.1', port: 0 } })
+    await build({
+      root: project.folder,
+      configFile: false,
+      logLevel: 'error',
+      build: { target: 'es2022' }
+    })
+    server = await preview({
+      root: project.folder,
+      configFile: false,
+      logLevel: 'warn',
+      preview: { host: '127.0.0.1', port: 0 }
+    })
     browser = await startBrowser()
   })
 
@@ -355,7 +526,8 @@ describe('the browser code of the README', () => {
     const page = await (await context).newPage()
     page.on('pageerror', error => complaints.push(String(error)))
     page.on('console', message => {
-      if (message.type() === 'error' && !message.location().url.endsWith('/favicon.ico')) complaints.push(message.text())
+      if (message.type() === 'error' && !message.location().url.endsWith('/favicon.ico'))
+        complaints.push(message.text())
     })
     await page.goto(address() + query)
     return page
@@ -404,19 +576,33 @@ describe('the browser code of the README', () => {
 
   test('and the command line sees what the tabs wrote, from the same folder', () => {
     const dynamesh = join(project.folder, 'node_modules', '.bin', 'dynamesh')
-    expect(run(project.folder, dynamesh, ['put', 'hello', '--value', 'world'])).toMatchObject({ exitCode: 0 })
-    expect(run(project.folder, dynamesh, ['get', 'hello'])).toMatchObject({ exitCode: 0, stdout: 'world' })
+    expect(run(project.folder, dynamesh, ['put', 'hello', '--value', 'world'])).toMatchObject({
+      exitCode: 0
+    })
+    expect(run(project.folder, dynamesh, ['get', 'hello'])).toMatchObject({
+      exitCode: 0,
+      stdout: 'world'
+    })
     const { stdout } = run(project.folder, dynamesh, ['keys'])
     expect(stdout.split('\n')).toEqual(expect.arrayContaining(['["cart","42"]', 'hello']))
   })
 
-  /** Runs the installed command line as the README says, and returns a WebSocket address that it printed. */
-  async function startEdge(...more: readonly string[]): Promise<{ process: ChildProcess; address: string }> {
+  /**
+   * Runs the installed command line as the README says, and returns a WebSocket address that it
+   * printed.
+   */
+  async function startEdge(
+    ...more: readonly string[]
+  ): Promise<{ process: ChildProcess; address: string }> {
     const flags = ['--cluster', 'shop', '--port', '0', '--ws-port', '0', ...more]
-    const child = spawn(process.execPath, ['node_modules/dynamesh/dist/cli/main.js', 'start', ...flags], {
-      cwd: project.folder,
-      env: cleanEnvironment()
-    })
+    const child = spawn(
+      process.execPath,
+      ['node_modules/dynamesh/dist/cli/main.js', 'start', ...flags],
+      {
+        cwd: project.folder,
+        env: cleanEnvironment()
+      }
+    )
     let printed = ''
     for await (const chunk of child.stdout) {
       printed += String(chunk)

@@ -1,4 +1,7 @@
-/** The manual agrees with the sources and with itself. `package.test.ts` runs its code, and `reference.test.ts` checks its generated parts. */
+/**
+ * The manual agrees with the sources and with itself. `package.test.ts` runs its code, and
+ * `reference.test.ts` checks its generated parts.
+ */
 import { existsSync } from 'node:fs'
 import { basename, dirname, join, normalize } from 'node:path/posix'
 import { describe, expect, test } from 'vitest'
@@ -11,13 +14,21 @@ import { protoFile, withMessages } from './wire-proto.ts'
 const commands = await allCommands()
 
 /** The first group of every match in a text. */
-const matchesIn = (text: string, pattern: RegExp): readonly string[] => [...text.matchAll(pattern)].map(match => match[1] ?? '')
+const matchesIn = (text: string, pattern: RegExp): readonly string[] =>
+  [...text.matchAll(pattern)].map(match => match[1] ?? '')
 
 /** `page: name` for every match of `pattern`, in any page, that is not `isRight`. */
-function wrongNames(pattern: RegExp, isRight: (name: string, page: string) => boolean): readonly string[] {
-  const names = pages.flatMap(page => matchesIn(readText(page), pattern).map(name => ({ page, name })))
+function wrongNames(
+  pattern: RegExp,
+  isRight: (name: string, page: string) => boolean
+): readonly string[] {
+  const names = pages.flatMap(page =>
+    matchesIn(readText(page), pattern).map(name => ({ page, name }))
+  )
   expect(names.length).toBeGreaterThan(5)
-  return names.filter(({ name, page }) => !isRight(name, page)).map(({ name, page }) => `${page}: ${name}`)
+  return names
+    .filter(({ name, page }) => !isRight(name, page))
+    .map(({ name, page }) => `${page}: ${name}`)
 }
 
 const exists = (...path: readonly string[]): boolean => existsSync(join(projectFolder, ...path))
@@ -25,7 +36,9 @@ const exists = (...path: readonly string[]): boolean => existsSync(join(projectF
 /** In a block of code, a line that begins with `#` is no heading, and brackets are no link. */
 const proseOf = (page: string): string => readText(page).replace(/^```[\s\S]*?^```$/gm, '')
 
-/** The anchors that a page's headings get: lower case, without punctuation, with hyphens for spaces. */
+/**
+ * The anchors that a page's headings get: lower case, without punctuation, with hyphens for spaces.
+ */
 function anchorsOf(page: string): readonly string[] {
   return matchesIn(proseOf(page), /^#+ (.+)$/gm).map(heading =>
     heading
@@ -35,7 +48,9 @@ function anchorsOf(page: string): readonly string[] {
   )
 }
 
-function linksOf(page: string): readonly { readonly to: string; readonly anchor: string | undefined }[] {
+function linksOf(
+  page: string
+): readonly { readonly to: string; readonly anchor: string | undefined }[] {
   return matchesIn(proseOf(page), /\]\((?!https?:)([^)]+)\)/g).map(target => {
     const [path = '', anchor] = target.split('#')
     return { to: path === '' ? page : normalize(join(dirname(page), path)), anchor }
@@ -43,7 +58,10 @@ function linksOf(page: string): readonly { readonly to: string; readonly anchor:
 }
 
 test('README.md is read in a few minutes', () => {
-  expect(readText('README.md').split('\n').length - 1, 'move what is not for newcomers to a page in docs/').toBeLessThanOrEqual(165)
+  expect(
+    readText('README.md').split('\n').length - 1,
+    'move what is not for newcomers to a page in docs/'
+  ).toBeLessThanOrEqual(165)
 })
 
 describe('links', () => {
@@ -51,15 +69,22 @@ describe('links', () => {
     const published = [...pages, ...projectFiles('docs/**/*.png')]
     const links = pages.flatMap(page => linksOf(page).map(link => ({ page, ...link })))
     expect(links.length).toBeGreaterThan(100)
-    expect(links.filter(({ to, anchor }) => !published.includes(to) || (anchor !== undefined && !anchorsOf(to).includes(anchor)))).toEqual(
-      []
-    )
+    expect(
+      links.filter(
+        ({ to, anchor }) =>
+          !published.includes(to) || (anchor !== undefined && !anchorsOf(to).includes(anchor))
+      )
+    ).toEqual([])
   })
 
   test('README.md links to every page in docs/, and these link to the pages beside the code', () => {
     const near = linksOf('README.md').map(({ to }) => to)
-    const far = pages.filter(page => near.includes(page)).flatMap(page => linksOf(page).map(({ to }) => to))
-    expect(pages.filter(page => !(page.startsWith('src/') ? far : near).includes(page))).toEqual(['README.md'])
+    const far = pages
+      .filter(page => near.includes(page))
+      .flatMap(page => linksOf(page).map(({ to }) => to))
+    expect(pages.filter(page => !(page.startsWith('src/') ? far : near).includes(page))).toEqual([
+      'README.md'
+    ])
   })
 
   test.each([
@@ -70,7 +95,10 @@ describe('links', () => {
     ['how fast it is', 'Performance', /^\| a client, 100 bytes, 128 in flight \| \d/m],
     ['where a new test goes', 'Contributing', /^## Where a new test goes/m]
   ])('a newcomer finds %s by the link "%s" in README.md', (_question, label, answer) => {
-    const [page = 'no such link'] = matchesIn(readText('README.md'), new RegExp(String.raw`\[${label}\]\(([^)#]+)`, 'g'))
+    const [page = 'no such link'] = matchesIn(
+      readText('README.md'),
+      new RegExp(String.raw`\[${label}\]\(([^)#]+)`, 'g')
+    )
     expect(readText(page)).toMatch(answer)
   })
 
@@ -99,7 +127,10 @@ describe('names', () => {
   test('every command in a page has only flags that it takes', () => {
     const takesItsFlags = (line: string): boolean => {
       const command = commands.find(({ name }) => name === line.split(' ')[0])
-      return command === undefined || matchesIn(line, /--([a-z][\w-]*)/g).every(flag => Object.hasOwn(command.flags, flag))
+      return (
+        command === undefined ||
+        matchesIn(line, /--([a-z][\w-]*)/g).every(flag => Object.hasOwn(command.flags, flag))
+      )
     }
     expect(wrongNames(/\bdynamesh ([a-z]+\b[^`\n#]*)/g, takesItsFlags)).toEqual([])
   })
@@ -111,9 +142,15 @@ describe('names', () => {
 
   test('the pages name all benchmarks and long runs, and no others', () => {
     const named = (script: string): ReadonlySet<string> =>
-      new Set(pages.flatMap(page => matchesIn(readText(page), new RegExp(String.raw`npm run ${script} -- ([a-z][\w-]*)`, 'g'))))
+      new Set(
+        pages.flatMap(page =>
+          matchesIn(readText(page), new RegExp(String.raw`npm run ${script} -- ([a-z][\w-]*)`, 'g'))
+        )
+      )
     const benchmarks = projectFiles('test/bench/*.ts').map(file => basename(file, '.ts'))
-    expect(named('bench'), 'correct docs/performance.md').toEqual(new Set(benchmarks.filter(name => name !== 'run')))
+    expect(named('bench'), 'correct docs/performance.md').toEqual(
+      new Set(benchmarks.filter(name => name !== 'run'))
+    )
     expect(named('long'), 'correct docs/contributing.md').toEqual(
       new Set(matchesIn(readText('test/long/run.ts'), /^ {2}'?([\w-]+)'?: \{/gm))
     )
@@ -121,7 +158,9 @@ describe('names', () => {
 })
 
 test.each(['nginx.conf', 'Caddyfile'])('the page on networking shows %s as it is shipped', name => {
-  expect(readText('docs/operating/networking.md')).toContain(readText(`src/cli/deploy/${name}`).replace(/^(#.*\n)+/, ''))
+  expect(readText('docs/operating/networking.md')).toContain(
+    readText(`src/cli/deploy/${name}`).replace(/^(#.*\n)+/, '')
+  )
 })
 
 test('the messages in wire.proto match the message table', () => {

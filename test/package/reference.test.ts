@@ -1,4 +1,7 @@
-/** The reference agrees with the sources, leaves nothing without a meaning, and has examples that compile. */
+/**
+ * The reference agrees with the sources, leaves nothing without a meaning, and has examples that
+ * compile.
+ */
 import { join } from 'node:path'
 import ts from 'typescript'
 import { expect, test } from 'vitest'
@@ -7,7 +10,15 @@ import { errorCodes } from '../../src/core/errors.ts'
 import * as limits from '../../src/core/limits.ts'
 import { projectFolder, readText } from '../setup/project.ts'
 import { compile } from './reference/compile.ts'
-import { entries, allMembersOf, exportsOf, meaningOf, type Module, nameOf, requiredTagOf } from './reference/declarations.ts'
+import {
+  entries,
+  allMembersOf,
+  exportsOf,
+  meaningOf,
+  type Module,
+  nameOf,
+  requiredTagOf
+} from './reference/declarations.ts'
 import { referencePages, regenerated } from './reference/generated-parts.ts'
 
 test.each(referencePages)('%s says what the sources say', page => {
@@ -20,8 +31,10 @@ test('every call, option, event, error code, limit and command is in the referen
     expect(texts.length).toBeGreaterThan(10)
     return texts.filter(text => !written.includes(text))
   }
-  const methodsOf = (type: string): readonly string[] => allMembersOf(type).filter(ts.isMethodSignature).map(nameOf)
-  const rowsOf = (names: readonly string[]): readonly string[] => names.map(name => `| \`${name}\` |`)
+  const methodsOf = (type: string): readonly string[] =>
+    allMembersOf(type).filter(ts.isMethodSignature).map(nameOf)
+  const rowsOf = (names: readonly string[]): readonly string[] =>
+    names.map(name => `| \`${name}\` |`)
   const calls = [...methodsOf('Peer'), ...methodsOf('DataTypeCollection')].map(name => `${name}(`)
   const codes = errorCodes().map(({ code }) => `### ${code}\n`)
   const commands = (await allCommands()).map(({ name }) => `### dynamesh ${name}\n`)
@@ -36,12 +49,15 @@ test('every call, option, event, error code, limit and command is in the referen
 })
 
 test('a declaration without a meaning, or an error code without a remedy, stops the reference from being made', () => {
-  const text = "interface Table {\n  ERR_SILENT: 'Some'\n  /** It broke. */\n  ERR_HOPELESS: 'Some'\n}"
+  const text =
+    "interface Table {\n  ERR_SILENT: 'Some'\n  /** It broke. */\n  ERR_HOPELESS: 'Some'\n}"
   const { statements } = ts.createSourceFile('table.ts', text, ts.ScriptTarget.Latest, true)
   const members = statements.filter(ts.isInterfaceDeclaration).flatMap(table => [...table.members])
   expect(() => members.map(meaningOf)).toThrow('ERR_SILENT in table.ts needs a comment')
   expect(members.slice(1).map(meaningOf)).toEqual(['It broke.'])
-  expect(() => members.slice(1).map(member => requiredTagOf(member, 'remedy'))).toThrow('ERR_HOPELESS in table.ts needs the tag @remedy')
+  expect(() => members.slice(1).map(member => requiredTagOf(member, 'remedy'))).toThrow(
+    'ERR_HOPELESS in table.ts needs the tag @remedy'
+  )
 })
 
 /** What the one-line examples take for granted. */
@@ -62,11 +78,14 @@ const surroundings = `
 `
 
 test('the examples of the calls and data types compile', () => {
-  const examples = referencePages.flatMap(page => [...readText(page).matchAll(/^```tsx\n([\s\S]*?)^```$/gm)].map(([, text = '']) => text))
+  const examples = referencePages.flatMap(page =>
+    [...readText(page).matchAll(/^```tsx\n([\s\S]*?)^```$/gm)].map(([, text = '']) => text)
+  )
   expect(examples.length).toBeGreaterThan(50)
   const imported = new Map<string, Module>()
   for (const module of entries)
-    for (const [name, { flags }] of exportsOf(module)) if ((flags & ts.SymbolFlags.Function) !== 0) imported.set(name, module)
+    for (const [name, { flags }] of exportsOf(module))
+      if ((flags & ts.SymbolFlags.Function) !== 0) imported.set(name, module)
   const text = [
     ...[...imported].map(([name, module]) => `import { ${name} } from './${module}.ts'`),
     surroundings,
@@ -75,7 +94,15 @@ test('the examples of the calls and data types compile', () => {
   const path = join(projectFolder, 'src', 'examples.tsx')
   const program = compile([path], new Map([[path, text]]))
   const file = program.getSourceFile(path)
-  const problems = [...program.getSyntacticDiagnostics(file), ...program.getSemanticDiagnostics(file)]
+  const problems = [
+    ...program.getSyntacticDiagnostics(file),
+    ...program.getSemanticDiagnostics(file)
+  ]
   const lineAt = (start = 0): string => text.slice(start).split('\n', 1).join()
-  expect(problems.map(({ start, messageText }) => `${lineAt(start)}: ${ts.flattenDiagnosticMessageText(messageText, ' ')}`)).toEqual([])
+  expect(
+    problems.map(
+      ({ start, messageText }) =>
+        `${lineAt(start)}: ${ts.flattenDiagnosticMessageText(messageText, ' ')}`
+    )
+  ).toEqual([])
 })

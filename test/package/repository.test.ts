@@ -23,36 +23,65 @@ function linesThatMatch(files: readonly string[], pattern: RegExp): readonly str
   return files.flatMap(file =>
     readText(file)
       .split('\n')
-      .flatMap((line, index) => (pattern.test(line) ? [`${file}:${index + 1}: ${line.trim()}`] : []))
+      .flatMap((line, index) =>
+        pattern.test(line) ? [`${file}:${index + 1}: ${line.trim()}`] : []
+      )
   )
 }
 
 describe('files', () => {
   test('the top level holds what is expected there, and nothing else', () => {
-    const ours = ['src', 'web', 'test', 'docs', 'package.json', 'tsconfig.json', 'vite.config.ts', 'README.md', 'CHANGELOG.md', 'LICENSE']
-    const forTools = ['package-lock.json', '.ci', '.git', '.gitignore', '.oxlintrc.json', '.oxfmtrc.json']
+    const ours = [
+      'src',
+      'web',
+      'test',
+      'docs',
+      'package.json',
+      'tsconfig.json',
+      'vite.config.ts',
+      'README.md',
+      'CHANGELOG.md',
+      'LICENSE'
+    ]
+    const forTools = [
+      'package-lock.json',
+      '.ci',
+      '.git',
+      '.gitignore',
+      '.oxlintrc.json',
+      '.oxfmtrc.json'
+    ]
     const ignored = readText('.gitignore')
       .split('\n')
       .map(line => line.replace(/\/$/, ''))
     const known = new Set([...ours, ...forTools, ...ignored])
-    const strangers = readdirSync(projectFolder).filter(name => !known.has(name) && !name.endsWith('.tgz'))
+    const strangers = readdirSync(projectFolder).filter(
+      name => !known.has(name) && !name.endsWith('.tgz')
+    )
     expect(strangers, 'give these files a place inside src, web, test or docs').toEqual([])
   })
 
   test('no folder is a catch-all', () => {
     expect(
-      [...source, ...tests].filter(file => /(^|\/)(utils?|helpers?|misc|common|shared)(\/|\.)/.test(file)),
+      [...source, ...tests].filter(file =>
+        /(^|\/)(utils?|helpers?|misc|common|shared)(\/|\.)/.test(file)
+      ),
       'name it after what it does'
     ).toEqual([])
   })
 
   test('every source file opens with a comment that says what it is', () => {
     const silent = source.filter(file => !/^(#!.*\n)?\/\*\*/.test(readText(file)))
-    expect(silent, 'open the file with a comment: what it is, the intuition, what it does not guarantee').toEqual([])
+    expect(
+      silent,
+      'open the file with a comment: what it is, the intuition, what it does not guarantee'
+    ).toEqual([])
   })
 
   test('every folder of src is on the map in the manual', () => {
-    const folders = new Set(sourceFiles('src').map(file => file.slice('src/'.length, file.lastIndexOf('/') + 1)))
+    const folders = new Set(
+      sourceFiles('src').map(file => file.slice('src/'.length, file.lastIndexOf('/') + 1))
+    )
     const map = readText('docs/design/architecture.md')
     expect(
       [...folders].filter(folder => folder !== '' && !map.includes(`\`${folder}\``)),
@@ -74,8 +103,11 @@ describe('texts', () => {
 
   test('every test belongs to a project', () => {
     const projects = readText('vite.config.ts')
-    const folders = new Set(tests.filter(file => file.endsWith('.test.ts')).map(file => file.split('/')[1] ?? ''))
-    const runs = (folder: string): boolean => projects.includes(`'${folder}'`) || projects.includes(`test/${folder}/**/*.test.ts`)
+    const folders = new Set(
+      tests.filter(file => file.endsWith('.test.ts')).map(file => file.split('/')[1] ?? '')
+    )
+    const runs = (folder: string): boolean =>
+      projects.includes(`'${folder}'`) || projects.includes(`test/${folder}/**/*.test.ts`)
     expect(
       [...folders].filter(folder => !runs(folder)),
       'add the folder to vite.config.ts'
@@ -95,7 +127,10 @@ describe('texts', () => {
   })
 
   test('no text contains merge conflict markers', () => {
-    expect(linesThatMatch([...everyText, ...tests], /^(<{7}|>{7}|\|{7}) |^={7}$/), 'finish the merge').toEqual([])
+    expect(
+      linesThatMatch([...everyText, ...tests], /^(<{7}|>{7}|\|{7}) |^={7}$/),
+      'finish the merge'
+    ).toEqual([])
   })
 
   test('no text contains a machine-specific path', () => {
@@ -109,20 +144,33 @@ describe('texts', () => {
   })
 
   test('no type check is switched off', () => {
-    expect(linesThatMatch([...source, ...tests], /@ts-(ignor[e]|nochec[k]|expect-erro[r])/), 'give it its type').toEqual([])
+    expect(
+      linesThatMatch([...source, ...tests], /@ts-(ignor[e]|nochec[k]|expect-erro[r])/),
+      'give it its type'
+    ).toEqual([])
   })
 
   test('the runtime is called Node.js', () => {
-    expect(linesThatMatch([...source, ...pages], /\bNodeJS(?!\.)\b|\bNode\.JS\b|\bnode\.js\b(?!['"`/])/), 'write Node.js').toEqual([])
+    expect(
+      linesThatMatch([...source, ...pages], /\bNodeJS(?!\.)\b|\bNode\.JS\b|\bnode\.js\b(?!['"`/])/),
+      'write Node.js'
+    ).toEqual([])
   })
 })
 
 describe('the package', () => {
-  const manifest = JSON.parse(readText('package.json')) as { files: string[]; bin: Record<string, string>; exports: object; types: string }
+  const manifest = JSON.parse(readText('package.json')) as {
+    files: string[]
+    bin: Record<string, string>
+    exports: object
+    types: string
+  }
 
   /** Every file that a condition of `exports` leads to. */
   const targets = (value: unknown): readonly string[] =>
-    typeof value === 'string' ? [value] : Object.values(value as Record<string, unknown>).flatMap(targets)
+    typeof value === 'string'
+      ? [value]
+      : Object.values(value as Record<string, unknown>).flatMap(targets)
 
   test('every export leads to a built file', () => {
     const promised = [manifest.types, ...Object.values(manifest.bin), ...targets(manifest.exports)]
@@ -133,7 +181,9 @@ describe('the package', () => {
   })
 
   test('one file is built per source file, and no other', () => {
-    const expected = sourceFiles('src').map(file => file.replace(/^src\//, '').replace(/\.ts$/, '.js'))
+    const expected = sourceFiles('src').map(file =>
+      file.replace(/^src\//, '').replace(/\.ts$/, '.js')
+    )
     const built = readdirSync(join(projectFolder, 'dist'), { recursive: true, encoding: 'utf8' })
       .map(path => path.replaceAll('\\', '/'))
       .filter(path => path.endsWith('.js') && !/^(web|carried)\//.test(path))

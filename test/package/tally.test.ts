@@ -1,6 +1,13 @@
 /** The last line of `npm test` adds up what the runners said, and cannot hide a failure. */
 import { describe, expect, test } from 'vitest'
-import { addTallies, commandTally, failuresOf, type Report, toolTally, vitestTally } from '../setup/tally.ts'
+import {
+  addTallies,
+  commandTally,
+  failuresOf,
+  type Report,
+  toolTally,
+  vitestTally
+} from '../setup/tally.ts'
 
 const report = (numbers: Partial<Report>): Report => ({
   success: true,
@@ -26,7 +33,13 @@ describe('the tally of a run', () => {
   })
 
   test('a project counts its tests', () => {
-    const counts = report({ numPassedTests: 5, numFailedTests: 2, numPendingTests: 1, numTodoTests: 1, success: false })
+    const counts = report({
+      numPassedTests: 5,
+      numFailedTests: 2,
+      numPendingTests: 1,
+      numTodoTests: 1,
+      success: false
+    })
     expect(vitestTally(1, counts)).toEqual({ passed: 5, failed: 2, skipped: 2 })
   })
 
@@ -45,10 +58,26 @@ describe('the tally of a run', () => {
   })
 
   test("a command's own tally is used, unless it is empty or the command failed without counting a failure", () => {
-    expect(commandTally(0, { passed: 7, failed: 0, skipped: 0 })).toEqual({ passed: 7, failed: 0, skipped: 0 })
-    expect(commandTally(1, { passed: 7, failed: 2, skipped: 0 })).toEqual({ passed: 7, failed: 2, skipped: 0 })
-    expect(commandTally(1, { passed: 7, failed: 0, skipped: 0 })).toEqual({ passed: 7, failed: 1, skipped: 0 })
-    expect(commandTally(0, { passed: 0, failed: 0, skipped: 0 })).toEqual({ passed: 0, failed: 1, skipped: 0 })
+    expect(commandTally(0, { passed: 7, failed: 0, skipped: 0 })).toEqual({
+      passed: 7,
+      failed: 0,
+      skipped: 0
+    })
+    expect(commandTally(1, { passed: 7, failed: 2, skipped: 0 })).toEqual({
+      passed: 7,
+      failed: 2,
+      skipped: 0
+    })
+    expect(commandTally(1, { passed: 7, failed: 0, skipped: 0 })).toEqual({
+      passed: 7,
+      failed: 1,
+      skipped: 0
+    })
+    expect(commandTally(0, { passed: 0, failed: 0, skipped: 0 })).toEqual({
+      passed: 0,
+      failed: 1,
+      skipped: 0
+    })
     expect(commandTally(0, undefined)).toEqual({ passed: 0, failed: 1, skipped: 0 })
   })
 
@@ -59,7 +88,12 @@ describe('the tally of a run', () => {
       status: 'failed',
       failureMessages: ['AssertionError: expected 1\n  to be 2\n    at b.test.ts:3:4']
     }
-    const tests = { name: 'test/b.test.ts', status: 'failed', message: '', assertionResults: [passed, failed] }
+    const tests = {
+      name: 'test/b.test.ts',
+      status: 'failed',
+      message: '',
+      assertionResults: [passed, failed]
+    }
     expect(failuresOf(report({ testResults: [unloaded, tests] }))).toEqual([
       'test/a.test.ts: Error: no such module',
       'test/b.test.ts: a peer comes back: AssertionError: expected 1 to be 2'
@@ -68,7 +102,9 @@ describe('the tally of a run', () => {
   })
 
   test('tallies add up', () => {
-    expect(addTallies({ passed: 1, failed: 2, skipped: 3 }, { passed: 10, failed: 20, skipped: 30 })).toEqual({
+    expect(
+      addTallies({ passed: 1, failed: 2, skipped: 3 }, { passed: 10, failed: 20, skipped: 30 })
+    ).toEqual({
       passed: 11,
       failed: 22,
       skipped: 33

@@ -19,8 +19,14 @@ export function withMessages(text: string): string {
 
 function described(): string {
   const comments = commentsOf('src/protocol/wire/messages.ts')
-  const types = Object.entries(messages).map(([type, { number, fields }]) => ({ type, number, fields }))
-  const oneof = types.map(({ type, number }) => `    ${pascal(type)} ${snake(type)} = ${number};\n`).join('')
+  const types = Object.entries(messages).map(([type, { number, fields }]) => ({
+    type,
+    number,
+    fields
+  }))
+  const oneof = types
+    .map(({ type, number }) => `    ${pascal(type)} ${snake(type)} = ${number};\n`)
+    .join('')
   return [
     ...Object.entries(parts).map(([name, fields]) => block(name, name, fields, comments)),
     ...types.map(({ type, fields }) => block(pascal(type), type, fields, comments)),
@@ -28,7 +34,12 @@ function described(): string {
   ].join('\n')
 }
 
-function block(name: string, key: string, fields: Readonly<Record<string, DescribedField>>, comments: ReadonlyMap<string, string>): string {
+function block(
+  name: string,
+  key: string,
+  fields: Readonly<Record<string, DescribedField>>,
+  comments: ReadonlyMap<string, string>
+): string {
   const lines = Object.entries(fields).map(([field, { proto, number }]) => {
     const comment = comments.get(`${key}.${field}`)
     return `${comment === undefined ? '' : commentLines(comment, '  ')}  ${proto} ${snake(field)} = ${number};\n`
@@ -55,7 +66,8 @@ function commentLines(text: string, indent: string): string {
   const lines: string[] = []
   for (const word of text.split(' ').filter(word => word !== '')) {
     const last = lines.at(-1)
-    if (last !== undefined && last.length + word.length < 150) lines[lines.length - 1] = `${last} ${word}`
+    if (last !== undefined && last.length + word.length < 150)
+      lines[lines.length - 1] = `${last} ${word}`
     else lines.push(`${indent}// ${word}`)
   }
   return lines.map(line => `${line}\n`).join('')

@@ -1,9 +1,13 @@
-/** `npm run tables`: writes the generated parts of `docs/reference/`, and the messages of `wire.proto`. */
+/**
+ * `npm run tables`: writes the generated parts of `docs/reference/`, and the messages of
+ * `wire.proto`.
+ */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { projectFolder, readText } from '../setup/project.ts'
 import { referencePages, regenerated } from './reference/generated-parts.ts'
 import { protoFile, withMessages } from './wire-proto.ts'
 
-for (const page of referencePages) writeFileSync(join(projectFolder, page), regenerated(readText(page)))
+for (const page of referencePages)
+  writeFileSync(join(projectFolder, page), regenerated(readText(page)))
 writeFileSync(join(projectFolder, protoFile), withMessages(readText(protoFile)))

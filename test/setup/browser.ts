@@ -1,8 +1,9 @@
 /**
  * Finds a Chromium for the tests that need a real browser, and installs one if there is none.
  *
- * Order: what the environment names, then what the operating system has, then Playwright's own download. Tests of this file narrow the
- * search with `DYNAMESH_TEST_BROWSERS`, a list of paths that replaces all others.
+ * Order: what the environment names, then what the operating system has, then Playwright's own
+ * download. Tests of this file narrow the search with `DYNAMESH_TEST_BROWSERS`, a list of paths
+ * that replaces all others.
  */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { accessSync, constants } from 'node:fs'
@@ -11,7 +12,9 @@ import { chromium } from 'playwright'
 
 type Environment = Readonly<Record<string, string | undefined>>
 
-/** Starts Chromium the same way everywhere: no sandbox (containers), no background traffic, no QUIC. */
+/**
+ * Starts Chromium the same way everywhere: no sandbox (containers), no background traffic, no QUIC.
+ */
 export const chromiumFlags: readonly string[] = [
   '--no-sandbox',
   '--disable-gpu',
@@ -22,7 +25,13 @@ export const chromiumFlags: readonly string[] = [
   '--disable-sync'
 ]
 
-const systemNames = ['chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable', 'chrome']
+const systemNames = [
+  'chromium',
+  'chromium-browser',
+  'google-chrome',
+  'google-chrome-stable',
+  'chrome'
+]
 const systemPaths = [
   '/usr/bin/chromium',
   '/usr/bin/chromium-browser',
@@ -61,7 +70,11 @@ export function findBrowser(environment: Environment = process.env): string | un
 }
 
 /** The commands that would install a browser here, in the order in which they are worth trying. */
-export function installCommands(userId: number | undefined, hasSudo: boolean, hasApt: boolean): readonly (readonly string[])[] {
+export function installCommands(
+  userId: number | undefined,
+  hasSudo: boolean,
+  hasApt: boolean
+): readonly (readonly string[])[] {
   const apt = userId === 0 ? [] : ['sudo', '-n']
   const mayUseApt = hasApt && (userId === 0 || hasSudo)
   const viaApt = [
@@ -84,14 +97,22 @@ export function ensureBrowser(environment: Environment = process.env): string {
   if (found !== undefined) return found
   const works = (command: string, ...args: string[]): boolean =>
     spawnSync(command, args, { stdio: 'ignore', env: environment }).status === 0
-  for (const [command = '', ...args] of installCommands(process.getuid?.(), works('sudo', '-n', 'true'), works('apt-get', '--version'))) {
+  for (const [command = '', ...args] of installCommands(
+    process.getuid?.(),
+    works('sudo', '-n', 'true'),
+    works('apt-get', '--version')
+  )) {
     const installed = install(command, args, environment)
     if (installed !== undefined) return installed
   }
   throw new Error(noBrowserMessage)
 }
 
-function install(command: string, args: readonly string[], environment: Environment): string | undefined {
+function install(
+  command: string,
+  args: readonly string[],
+  environment: Environment
+): string | undefined {
   console.error(`No browser found; running: ${[command, ...args].join(' ')}`)
   try {
     execFileSync(command, args, { stdio: ['ignore', 'inherit', 'inherit'], env: environment })

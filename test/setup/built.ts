@@ -1,6 +1,12 @@
-/** True when `test/run.ts` has built `dist/`. A test must not build it again then, because others are using it. */
+/**
+ * True when `test/run.ts` has built `dist/`. A test must not build it again then, because others
+ * are using it.
+ */
 export const isBuilt: boolean = process.env['DYNAMESH_TEST_BUILT'] === 'true'
 
 export const sourceProgram: URL = new URL('../../src/cli/main.ts', import.meta.url)
 /** Made by `program-bundle.ts`. */
-export const bundledProgram: URL = new URL('../../node_modules/.cache/program/main.mjs', import.meta.url)
+export const bundledProgram: URL = new URL(
+  '../../node_modules/.cache/program/main.mjs',
+  import.meta.url
+)

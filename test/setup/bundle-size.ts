@@ -1,4 +1,7 @@
-/** What the exports of a file add to an app that Vite bundles: minified, and each chunk gzipped by itself. */
+/**
+ * What the exports of a file add to an app that Vite bundles: minified, and each chunk gzipped by
+ * itself.
+ */
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { build, type Rolldown } from 'vite'
@@ -30,7 +33,8 @@ export async function bundleSize(file: string, what: 'ours' | 'with dependencies
   })) as Rolldown.RolldownOutput
   const chunks = output.filter(file => file.type === 'chunk')
   const first = new Set(chunks.filter(({ isEntry }) => isEntry))
-  for (const { imports } of first) for (const chunk of chunks) if (imports.includes(chunk.fileName)) first.add(chunk)
+  for (const { imports } of first)
+    for (const chunk of chunks) if (imports.includes(chunk.fileName)) first.add(chunk)
   const bytes = (some: readonly Rolldown.OutputChunk[]): number =>
     some.reduce((sum, { code }) => sum + gzipSync(code, { level: 9 }).length, 0)
   return { first: bytes([...first]), all: bytes(chunks) }

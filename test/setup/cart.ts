@@ -17,26 +17,48 @@ export interface Cart {
 
 export const cartCodec = json<Cart>()
 
-/** Union of the items; the larger quantity of an item that several carts have. Does not depend on the order. */
+/**
+ * Union of the items; the larger quantity of an item that several carts have. Does not depend on
+ * the order.
+ */
 export function mergeCarts(carts: readonly Cart[]): Cart {
   const items = new Map<string, CartItem>()
   for (const item of carts.flatMap(cart => cart.items)) {
     const known = items.get(item.sku)
     if (known === undefined || known.quantity < item.quantity) items.set(item.sku, item)
   }
-  return { customer: carts[0]?.customer ?? '', items: [...items.values()].toSorted((a, b) => (a.sku < b.sku ? -1 : 1)) }
+  return {
+    customer: carts[0]?.customer ?? '',
+    items: [...items.values()].toSorted((a, b) => (a.sku < b.sku ? -1 : 1))
+  }
 }
 
 export function withItem(cart: Cart | undefined, item: CartItem): Cart {
-  return mergeCarts([cart ?? { customer: item.sku, items: [] }, { customer: cart?.customer ?? item.sku, items: [item] }])
+  return mergeCarts([
+    cart ?? { customer: item.sku, items: [] },
+    { customer: cart?.customer ?? item.sku, items: [item] }
+  ])
 }
 
-export const itemNamed = (name: string): CartItem => ({ sku: name, name, quantity: 1, priceCents: 450 })
+export const itemNamed = (name: string): CartItem => ({
+  sku: name,
+  name,
+  quantity: 1,
+  priceCents: 450
+})
 
 /** Carts of 0 to 12 items with names in several scripts, the same for the same seed. */
 export function sampleCarts(count: number, seed: string): readonly Cart[] {
   const random = prng(seed)
-  const names = ['coffee', 'Grüner Tee', '紅茶', 'оливки', '🚲 bell', 'a "quoted" jar', '\u0000 and \\']
+  const names = [
+    'coffee',
+    'Grüner Tee',
+    '紅茶',
+    'оливки',
+    '🚲 bell',
+    'a "quoted" jar',
+    '\u0000 and \\'
+  ]
   return Array.from({ length: count }, (_, index) => ({
     customer: `customer ${index}`,
     items: Array.from({ length: random.below(13) }, (__, place) => ({

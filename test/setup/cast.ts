@@ -1,6 +1,10 @@
 /** The named peers and helpers that the scenarios share. */
 import type { PeerId, RequestId } from '../../src/core/identifiers.ts'
-import { type Cluster, simulateCluster, type ClusterOptions } from '../../src/simulation/cluster/cluster.ts'
+import {
+  type Cluster,
+  simulateCluster,
+  type ClusterOptions
+} from '../../src/simulation/cluster/cluster.ts'
 import type { Message } from '../../src/protocol/wire/messages.ts'
 import { peerName } from '../../src/simulation/cluster/simulated-identity.ts'
 
@@ -12,7 +16,10 @@ export const eve: PeerId = peerName(4)
 export const fay: PeerId = peerName(5)
 
 /** A settled cluster of this many peers: ada, ben, cyd, dee, eve, fay. */
-export function clusterOf(peers: number, options: Omit<ClusterOptions, 'peers'> = {}): Promise<Cluster> {
+export function clusterOf(
+  peers: number,
+  options: Omit<ClusterOptions, 'peers'> = {}
+): Promise<Cluster> {
   return simulateCluster({ trace: false, ...options, peers })
 }
 

@@ -6,7 +6,9 @@ import type { StorageOperation } from '../../src/ports/storage.ts'
 export const WRITERS = 8
 
 /** Two rows that are written together, with values that follow from the index. */
-export function pairOf(index: number): readonly [StorageOperation & { type: 'put' }, StorageOperation & { type: 'put' }] {
+export function pairOf(
+  index: number
+): readonly [StorageOperation & { type: 'put' }, StorageOperation & { type: 'put' }] {
   const value = new Uint8Array((index * 37) % 1500).fill(index & 255)
   return [
     { type: 'put', key: bytesOf(`a/${index}`), value },

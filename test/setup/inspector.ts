@@ -11,7 +11,10 @@ export async function liveBytes(send: (method: string) => Promise<unknown>): Pro
 export class Inspector {
   readonly #socket: WebSocket
   readonly #open: Promise<void>
-  readonly #waiting = new Map<number, { resolve: (result: unknown) => void; reject: (error: Error) => void }>()
+  readonly #waiting = new Map<
+    number,
+    { resolve: (result: unknown) => void; reject: (error: Error) => void }
+  >()
   #id = 0
 
   constructor(url: string) {
@@ -40,7 +43,11 @@ export class Inspector {
   }
 
   #answered(text: string): void {
-    const { id, result, error } = JSON.parse(text) as { id?: number; result?: unknown; error?: { message: string } }
+    const { id, result, error } = JSON.parse(text) as {
+      id?: number
+      result?: unknown
+      error?: { message: string }
+    }
     const waiting = this.#waiting.get(id ?? 0)
     this.#waiting.delete(id ?? 0)
     if (error === undefined) waiting?.resolve(result)

@@ -1,4 +1,7 @@
-/** An empty project with the packed tarball in it, as a user would have after `npm install dynamesh`. */
+/**
+ * An empty project with the packed tarball in it, as a user would have after
+ * `npm install dynamesh`.
+ */
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -13,7 +16,12 @@ export interface Ran {
 }
 
 /** Runs a program to its end; it may take four minutes at most. */
-export function run(folder: string, command: string, args: readonly string[], environment: Readonly<Record<string, string>> = {}): Ran {
+export function run(
+  folder: string,
+  command: string,
+  args: readonly string[],
+  environment: Readonly<Record<string, string>> = {}
+): Ran {
   const ended = spawnSync(command, [...args], {
     cwd: folder,
     encoding: 'utf8',
@@ -22,12 +30,21 @@ export function run(folder: string, command: string, args: readonly string[], en
     env: { ...cleanEnvironment(), ...environment },
     shell: process.platform === 'win32'
   })
-  return { exitCode: ended.status ?? -1, stdout: ended.stdout, stderr: `${ended.stderr}${ended.error?.message ?? ''}` }
+  return {
+    exitCode: ended.status ?? -1,
+    stdout: ended.stdout,
+    stderr: `${ended.stderr}${ended.error?.message ?? ''}`
+  }
 }
 
-/** The environment without the variables set by the test runner and npm, which would affect the nested Vite and npm. */
+/**
+ * The environment without the variables set by the test runner and npm, which would affect the
+ * nested Vite and npm.
+ */
 export function cleanEnvironment(): NodeJS.ProcessEnv {
-  const kept = Object.entries(process.env).filter(([name]) => !/^(VITEST|NODE_ENV$|npm_|TEST$|DEV$|PROD$|MODE$|BASE_URL$|SSR$)/.test(name))
+  const kept = Object.entries(process.env).filter(
+    ([name]) => !/^(VITEST|NODE_ENV$|npm_|TEST$|DEV$|PROD$|MODE$|BASE_URL$|SSR$)/.test(name)
+  )
   return { ...Object.fromEntries(kept), NO_COLOR: '1', FORCE_COLOR: '0' }
 }
 
@@ -48,7 +65,15 @@ export function installProject(): InstalledProject {
   const root = mkdtempSync(join(tmpdir(), 'dynamesh-package-'))
   const folder = join(root, 'project')
   mkdirSync(folder)
-  const packing = succeed(run(projectFolder, 'npm', ['pack', `--ignore-scripts=${isBuilt}`, '--json', '--pack-destination', root]))
+  const packing = succeed(
+    run(projectFolder, 'npm', [
+      'pack',
+      `--ignore-scripts=${isBuilt}`,
+      '--json',
+      '--pack-destination',
+      root
+    ])
+  )
   const tarball = join(root, readdirSync(root).find(name => name.endsWith('.tgz')) ?? '')
   writeFileSync(join(folder, 'package.json'), JSON.stringify({ name: 'empty', private: true }))
   succeed(run(folder, 'npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', tarball]))

@@ -1,8 +1,20 @@
-/** Chromium for tests, without the work that no test looks at. Benchmarks start theirs with `chromiumFlags` alone. */
-import { type Browser, type BrowserContext, chromium, type LaunchOptions, type Page } from 'playwright'
+/**
+ * Chromium for tests, without the work that no test looks at. Benchmarks start theirs with
+ * `chromiumFlags` alone.
+ */
+import {
+  type Browser,
+  type BrowserContext,
+  chromium,
+  type LaunchOptions,
+  type Page
+} from 'playwright'
 import { chromiumFlags, ensureBrowser } from './browser.ts'
 
-/** A tab of a test ends before most of what V8 optimizes has paid off, so V8 waits ten times as long. */
+/**
+ * A tab of a test ends before most of what V8 optimizes has paid off, so V8 waits ten times as
+ * long.
+ */
 export const thriftyFlags: readonly string[] = [
   ...chromiumFlags,
   '--js-flags=--invocation-count-for-maglev=4000 --invocation-count-for-turbofan=30000 --no-flush-bytecode'
@@ -12,7 +24,10 @@ export function launchOptions(flags: readonly string[] = []): LaunchOptions {
   return { executablePath: ensureBrowser(), args: [...thriftyFlags, ...flags] }
 }
 
-/** In its contexts IndexedDB is kept in memory. Its pages report no requests, so `page.route` does not work. */
+/**
+ * In its contexts IndexedDB is kept in memory. Its pages report no requests, so `page.route` does
+ * not work.
+ */
 export async function startBrowser(): Promise<Browser> {
   const browser = await chromium.launch(launchOptions())
   return browser.on('context', context => context.on('page', ignoreTraffic))
@@ -27,12 +42,17 @@ export async function openProfile(folder: string): Promise<BrowserContext> {
 interface PageInternals {
   readonly _connection: {
     toImpl(page: Page): {
-      readonly delegate: { readonly _mainFrameSession: { readonly _client: { send(method: string): Promise<unknown> } } }
+      readonly delegate: {
+        readonly _mainFrameSession: { readonly _client: { send(method: string): Promise<unknown> } }
+      }
     }
   }
 }
 
-/** Playwright has every WebSocket frame copied to it, which is a sixth of a tab's cost. It has no public switch for that. */
+/**
+ * Playwright has every WebSocket frame copied to it, which is a sixth of a tab's cost. It has no
+ * public switch for that.
+ */
 async function ignoreTraffic(page: Page): Promise<void> {
   const { _connection: connection } = page as Page & PageInternals
   const { _mainFrameSession: session } = connection.toImpl(page).delegate

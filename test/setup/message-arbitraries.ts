@@ -1,6 +1,10 @@
 /** Any message that a peer may send. */
 import * as fc from 'fast-check'
-import { emptyContext, withDots, type CausalContext } from '../../src/core/versions/causal-context.ts'
+import {
+  emptyContext,
+  withDots,
+  type CausalContext
+} from '../../src/core/versions/causal-context.ts'
 import { Writer } from '../../src/core/codec.ts'
 import type { Dot } from '../../src/core/versions/dot.ts'
 import type { Actor, PeerId, ReplicaId, RequestId } from '../../src/core/identifiers.ts'
@@ -10,15 +14,33 @@ import { listPrefix } from '../../src/core/ring/two-part-key.ts'
 import { emptyRecord, type WholeRecord } from '../../src/core/versions/record.ts'
 import { putSibling } from '../../src/core/versions/puts.ts'
 import { sizesOnly } from '../../src/core/versions/record-excerpts.ts'
-import { writeMessage, type Message, type MessageOf, type PutStatus, type ReplicaStatus } from '../../src/protocol/wire/messages.ts'
+import {
+  writeMessage,
+  type Message,
+  type MessageOf,
+  type PutStatus,
+  type ReplicaStatus
+} from '../../src/protocol/wire/messages.ts'
 
 const hex = (bytes: number): fc.Arbitrary<string> =>
-  fc.uint8Array({ minLength: bytes, maxLength: bytes }).map(found => Array.from(found, byte => byte.toString(16).padStart(2, '0')).join(''))
+  fc
+    .uint8Array({ minLength: bytes, maxLength: bytes })
+    .map(found => Array.from(found, byte => byte.toString(16).padStart(2, '0')).join(''))
 
-const actors = ['0'.repeat(24), `${'0'.repeat(23)}1`, 'f'.repeat(24), '0123456789abcdef00000001'] as const
-const count = fc.oneof(fc.integer({ min: 1, max: 300 }), fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }))
+const actors = [
+  '0'.repeat(24),
+  `${'0'.repeat(23)}1`,
+  'f'.repeat(24),
+  '0123456789abcdef00000001'
+] as const
+const count = fc.oneof(
+  fc.integer({ min: 1, max: 300 }),
+  fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER })
+)
 const id = count
-const peer = fc.constantFrom('ada', 'ben', '12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp').map(name => name as PeerId)
+const peer = fc
+  .constantFrom('ada', 'ben', '12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp')
+  .map(name => name as PeerId)
 const key = fc.uint8Array({ minLength: 1, maxLength: 40 })
 const value = fc.option(fc.uint8Array({ maxLength: 60 }), { nil: undefined })
 const request = hex(16).map(text => text as RequestId)
@@ -26,7 +48,9 @@ const dot: fc.Arbitrary<Dot> = fc.record({
   actor: fc.constantFrom(...actors).map(text => text as Actor),
   counter: fc.integer({ min: 1, max: 9 })
 })
-const context: fc.Arbitrary<CausalContext> = fc.array(dot, { maxLength: 12 }).map(dots => withDots(emptyContext, dots))
+const context: fc.Arbitrary<CausalContext> = fc
+  .array(dot, { maxLength: 12 })
+  .map(dots => withDots(emptyContext, dots))
 
 const record: fc.Arbitrary<WholeRecord> = fc
   .array(
@@ -45,7 +69,10 @@ const record: fc.Arbitrary<WholeRecord> = fc
   .map(writes =>
     writes.reduce<WholeRecord>(
       (made, { actor, ...write }, index) =>
-        putSibling(made, emptyContext, { ...write, dot: { actor: actor as Actor, counter: index + 1 } }),
+        putSibling(made, emptyContext, {
+          ...write,
+          dot: { actor: actor as Actor, counter: index + 1 }
+        }),
       emptyRecord
     )
   )
@@ -57,7 +84,9 @@ const ticket = fc
     issuedMs: fc.nat(),
     signed: fc.uint8Array({ maxLength: 64 })
   })
-  .map(({ signed, ...terms }) => issueTicket('shop', 'ada' as PeerId, [{ sign: () => signed }], { ...terms, grants: [] }))
+  .map(({ signed, ...terms }) =>
+    issueTicket('shop', 'ada' as PeerId, [{ sign: () => signed }], { ...terms, grants: [] })
+  )
 
 const member: fc.Arbitrary<MemberRecord> = fc
   .record({
@@ -69,7 +98,9 @@ const member: fc.Arbitrary<MemberRecord> = fc
     durable: fc.boolean(),
     zone: fc.constantFrom(undefined, 'east', 'Zürich'),
     replica: hex(8).map(text => text as ReplicaId),
-    addresses: fc.array(fc.constantFrom('/ip4/1.2.3.4/tcp/1', '/dns4/edge.example/tcp/443/wss'), { maxLength: 3 }),
+    addresses: fc.array(fc.constantFrom('/ip4/1.2.3.4/tcp/1', '/dns4/edge.example/tcp/443/wss'), {
+      maxLength: 3
+    }),
     signature: fc.uint8Array({ minLength: 1, maxLength: 64 }),
     ticket: fc.option(ticket, { nil: undefined })
   })
@@ -80,7 +111,15 @@ const member: fc.Arbitrary<MemberRecord> = fc
     issuer: fields.peerId
   }))
 
-const replicaStatuses: readonly ReplicaStatus[] = ['ok', 'overloaded', 'full', 'failed', 'hints-full', 'max-keys', 'not-owner']
+const replicaStatuses: readonly ReplicaStatus[] = [
+  'ok',
+  'overloaded',
+  'full',
+  'failed',
+  'hints-full',
+  'max-keys',
+  'not-owner'
+]
 const putStatuses: readonly PutStatus[] = [...replicaStatuses, 'quorum', 'too-many-siblings']
 const status = fc.constantFrom(...replicaStatuses)
 const peers = fc.uniqueArray(peer, { maxLength: 3 })
@@ -89,17 +128,24 @@ const digest = hex(8)
 /** The digest of the serving ring, then that of the next one. */
 const bothRings = hex(16)
 const packed = (itemBytes: number, minItems = 0): fc.Arbitrary<Uint8Array> =>
-  fc.integer({ min: minItems, max: 4 }).chain(items => fc.uint8Array({ minLength: items * itemBytes, maxLength: items * itemBytes }))
+  fc
+    .integer({ min: minItems, max: 4 })
+    .chain(items => fc.uint8Array({ minLength: items * itemBytes, maxLength: items * itemBytes }))
 const partitions = fc.uniqueArray(fc.nat(1023)).map(list => new Set(list))
 const graveSums = fc.array(fc.record({ partition: fc.nat(1023), sum: fc.nat() }), { maxLength: 3 })
 const grave = fc.record({
   place: fc.uint8Array({ minLength: 16, maxLength: 16 }),
   dugMs: fc.nat(),
-  record: record.map(made => ({ ...made, siblings: made.siblings.map(sibling => ({ ...sibling, value: undefined })) }))
+  record: record.map(made => ({
+    ...made,
+    siblings: made.siblings.map(sibling => ({ ...sibling, value: undefined }))
+  }))
 })
 const word = fc.nat({ max: 2 ** 32 - 1 })
 const numbersBelow = (bound: number): fc.Arbitrary<number[]> =>
-  fc.uniqueArray(fc.nat({ max: bound - 1 }), { maxLength: 9 }).map(numbers => numbers.sort((a, b) => a - b))
+  fc
+    .uniqueArray(fc.nat({ max: bound - 1 }), { maxLength: 9 })
+    .map(numbers => numbers.sort((a, b) => a - b))
 const trieNode = fc.record({
   number: fc.nat({ max: 255 }),
   digests: packed(8),
@@ -132,7 +178,9 @@ const someState = fc.option(listState, { nil: undefined })
 const items = fc.uint8Array({ maxLength: 60 })
 
 /** Messages by type; the compiler checks that none is missing. */
-export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<Extract<Message, { readonly type: Type }>> } = {
+export const messagesByType: {
+  readonly [Type in Message['type']]: fc.Arbitrary<Extract<Message, { readonly type: Type }>>
+} = {
   'forward-put': fc.record({
     type: fc.constant('forward-put'),
     id,
@@ -160,7 +208,14 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
     stamp: fc.nat(),
     wallTime: fc.nat()
   }),
-  replicate: fc.record({ type: fc.constant('replicate'), id, key, record, hintFor: peers, isOwn: fc.boolean() }),
+  replicate: fc.record({
+    type: fc.constant('replicate'),
+    id,
+    key,
+    record,
+    hintFor: peers,
+    isOwn: fc.boolean()
+  }),
   replicated: fc.record({ type: fc.constant('replicated'), id, status }),
   fetch: fc.record({
     type: fc.constant('fetch'),
@@ -211,7 +266,11 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
     check: fc.nat(),
     items
   }),
-  handoff: fc.record({ type: fc.constant('handoff'), id, entries: fc.array(entry, { minLength: 1, maxLength: 4 }) }),
+  handoff: fc.record({
+    type: fc.constant('handoff'),
+    id,
+    entries: fc.array(entry, { minLength: 1, maxLength: 4 })
+  }),
   'handed-off': fc.record({
     type: fc.constant('handed-off'),
     id,
@@ -224,8 +283,16 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
     ring: digest,
     prefixes: fc.array(
       fc
-        .tuple(fc.nat({ max: 48 }), fc.nat({ max: 2 ** 48 - 1 }), fc.record({ high: word, low: word, count: word }))
-        .map(([depth, place, sum]) => ({ depth, prefix: Math.floor(place / 2 ** (48 - depth)), sum })),
+        .tuple(
+          fc.nat({ max: 48 }),
+          fc.nat({ max: 2 ** 48 - 1 }),
+          fc.record({ high: word, low: word, count: word })
+        )
+        .map(([depth, place, sum]) => ({
+          depth,
+          prefix: Math.floor(place / 2 ** (48 - depth)),
+          sum
+        })),
       { minLength: 1, maxLength: 5 }
     )
   }),
@@ -247,9 +314,19 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
     gravesMs: fc.nat()
   }),
   recognise: fc.record({ type: fc.constant('recognise'), id, servers: peers }),
-  recognised: fc.record({ type: fc.constant('recognised'), id, isSame: fc.boolean(), hasServer: fc.boolean() }),
+  recognised: fc.record({
+    type: fc.constant('recognised'),
+    id,
+    isSame: fc.boolean(),
+    hasServer: fc.boolean()
+  }),
   'compare-graves': fc.record({ type: fc.constant('compare-graves'), id, sums: graveSums }),
-  'compared-graves': fc.record({ type: fc.constant('compared-graves'), id, sums: graveSums, lacking: partitions }),
+  'compared-graves': fc.record({
+    type: fc.constant('compared-graves'),
+    id,
+    sums: graveSums,
+    lacking: partitions
+  }),
   'fetch-graves': fc.record({
     type: fc.constant('fetch-graves'),
     id,
@@ -258,11 +335,18 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
     until: packed(8),
     known: packed(6)
   }),
-  'fetched-graves': fc.record({ type: fc.constant('fetched-graves'), id, graves: fc.array(grave, { maxLength: 3 }), last: packed(8) }),
+  'fetched-graves': fc.record({
+    type: fc.constant('fetched-graves'),
+    id,
+    graves: fc.array(grave, { maxLength: 3 }),
+    last: packed(8)
+  }),
   'view-summary': fc.oneof(
     fc.record({
       type: fc.constant('view-summary'),
-      entries: fc.array(fc.record({ peerId: peer, incarnation: fc.nat(), sequence: fc.nat() }), { maxLength: 4 }),
+      entries: fc.array(fc.record({ peerId: peer, incarnation: fc.nat(), sequence: fc.nat() }), {
+        maxLength: 4
+      }),
       branches: fc.constant(new Uint8Array()),
       covers: fc.oneof(
         fc.constant(new Uint8Array()),
@@ -273,13 +357,27 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
     fc.record({
       type: fc.constant('view-summary'),
       entries: fc.constant([]),
-      branches: fc.integer({ min: 0, max: 4 }).chain(log => fc.uint8Array({ minLength: 8 * 2 ** log, maxLength: 8 * 2 ** log })),
+      branches: fc
+        .integer({ min: 0, max: 4 })
+        .chain(log => fc.uint8Array({ minLength: 8 * 2 ** log, maxLength: 8 * 2 ** log })),
       covers: fc.constant(new Uint8Array())
     })
   ),
-  'view-records': fc.record({ type: fc.constant('view-records'), records: fc.array(member, { maxLength: 3 }), wanted: peers }),
-  'transfer-query': fc.record({ type: fc.constant('transfer-query'), rings: bothRings, refill: fc.nat() }),
-  'transfer-done': fc.record({ type: fc.constant('transfer-done'), rings: bothRings, lacking: peers }),
+  'view-records': fc.record({
+    type: fc.constant('view-records'),
+    records: fc.array(member, { maxLength: 3 }),
+    wanted: peers
+  }),
+  'transfer-query': fc.record({
+    type: fc.constant('transfer-query'),
+    rings: bothRings,
+    refill: fc.nat()
+  }),
+  'transfer-done': fc.record({
+    type: fc.constant('transfer-done'),
+    rings: bothRings,
+    lacking: peers
+  }),
   'fetch-range': fc.record({
     type: fc.constant('fetch-range'),
     isDigest: fc.boolean(),
@@ -300,16 +398,36 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
   }),
   cutoffs: fc.record({
     type: fc.constant('cutoffs'),
-    notes: fc.array(fc.record({ peer, atMs: fc.nat(), untilMs: fc.nat(), issuer: peer, signature: key, ticket: key }), { maxLength: 2 }),
+    notes: fc.array(
+      fc.record({
+        peer,
+        atMs: fc.nat(),
+        untilMs: fc.nat(),
+        issuer: peer,
+        signature: key,
+        ticket: key
+      }),
+      { maxLength: 2 }
+    ),
     digests: fc.uint8Array({ minLength: 256, maxLength: 256 }),
     isAnswer: fc.boolean()
   }),
   tickets: fc.record({
     type: fc.constant('tickets'),
     ticket: key,
-    revocations: fc.array(fc.record({ peer, atMs: fc.nat(), wasMember: fc.boolean(), issuer: peer, signature: key, ticket: key }), {
-      maxLength: 2
-    }),
+    revocations: fc.array(
+      fc.record({
+        peer,
+        atMs: fc.nat(),
+        wasMember: fc.boolean(),
+        issuer: peer,
+        signature: key,
+        ticket: key
+      }),
+      {
+        maxLength: 2
+      }
+    ),
     digests: fc.uint8Array({ minLength: 256, maxLength: 256 }),
     isAnswer: fc.boolean()
   }),
@@ -323,12 +441,24 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
   }),
   inspected: fc.record({
     type: fc.constant('inspected'),
-    clients: fc.array(fc.record({ peer, requests: fc.nat(), bytes: fc.nat(), refused: fc.nat() }), { maxLength: 2 }),
+    clients: fc.array(fc.record({ peer, requests: fc.nat(), bytes: fc.nat(), refused: fc.nat() }), {
+      maxLength: 2
+    }),
     id,
     status,
-    keys: fc.array(fc.record({ key, reads: fc.nat(), writes: fc.nat(), conflicts: fc.nat(), bytes: fc.nat(), siblings: fc.nat() }), {
-      maxLength: 3
-    }),
+    keys: fc.array(
+      fc.record({
+        key,
+        reads: fc.nat(),
+        writes: fc.nat(),
+        conflicts: fc.nat(),
+        bytes: fc.nat(),
+        siblings: fc.nat()
+      }),
+      {
+        maxLength: 3
+      }
+    ),
     last: key,
     copies: fc.nat(),
     later: fc.subarray([0, 7, 8, 255]),
@@ -360,7 +490,9 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
   reaped: reap('reaped', 0)
 }
 
-export const anyMessage: fc.Arbitrary<Message> = fc.oneof(...Object.values<fc.Arbitrary<Message>>(messagesByType))
+export const anyMessage: fc.Arbitrary<Message> = fc.oneof(
+  ...Object.values<fc.Arbitrary<Message>>(messagesByType)
+)
 
 export function bytesOf(message: Message): Uint8Array {
   const out = new Writer()

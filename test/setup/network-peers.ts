@@ -3,7 +3,11 @@ import { randomBytes } from 'node:crypto'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { NetworkHandlers } from '../../src/ports/network.ts'
 import type { Random } from '../../src/ports/random.ts'
-import { libp2pNetwork, type Libp2pNetwork, type Libp2pNetworkOptions } from '../../src/adapters/libp2p/network.ts'
+import {
+  libp2pNetwork,
+  type Libp2pNetwork,
+  type Libp2pNetworkOptions
+} from '../../src/adapters/libp2p/network.ts'
 import { nodejsIdentity } from '../../src/adapters/identity/ed25519-identity.nodejs.ts'
 import { nodejsTransports } from '../../src/adapters/libp2p/transports.nodejs.ts'
 

@@ -12,7 +12,10 @@ declare module 'vitest' {
 
 export default async function setup(project: TestProject): Promise<() => Promise<void>> {
   const relay = testNetwork({ seed: new Uint8Array(randomBytes(32)), relay: true })
-  await relay.start({ ...quietHandlers, frame: (peer, lane, frame) => void relay.send(peer, lane, out => out.raw(frame)) })
+  await relay.start({
+    ...quietHandlers,
+    frame: (peer, lane, frame) => void relay.send(peer, lane, out => out.raw(frame))
+  })
   project.provide('relayAddress', relay.addresses()[0] ?? '')
   return () => relay.stop()
 }

@@ -12,7 +12,11 @@ import type { Compared } from '../../src/protocol/partition/comparison.ts'
 import { RingPeer } from '../../src/protocol/ring-peer.ts'
 import type { Message } from '../../src/protocol/wire/messages.ts'
 import type { Prefix } from '../../src/protocol/wire/trie-lists.ts'
-import { peerName, simulatedSigner, simulatedVerifier } from '../../src/simulation/cluster/simulated-identity.ts'
+import {
+  peerName,
+  simulatedSigner,
+  simulatedVerifier
+} from '../../src/simulation/cluster/simulated-identity.ts'
 import { Witness } from '../../src/protocol/machine/witness.ts'
 
 export const now = { ms: 1000, wallMs: 1_800_000_000_000 }
@@ -31,9 +35,17 @@ export function peerNames(count: number): readonly PeerId[] {
 }
 
 /** Its storage is empty, and all `members` are up. */
-export function peerOf(self: PeerId, members: readonly PeerId[], configuration: ClusterConfiguration): RingPeer {
+export function peerOf(
+  self: PeerId,
+  members: readonly PeerId[],
+  configuration: ClusterConfiguration
+): RingPeer {
   const records = members.map(peerId =>
-    signMember({ ...own, peerId, addresses: [], ending: 0 }, configuration.cluster, simulatedSigner(peerId))
+    signMember(
+      { ...own, peerId, addresses: [], ending: 0 },
+      configuration.cluster,
+      simulatedSigner(peerId)
+    )
   )
   const peer = new RingPeer({
     configuration,
@@ -65,15 +77,31 @@ export function loneParts(io: Io): MembershipParts {
     departure: { heard: nothing },
     gate: { isClient: false, clients: new Map(), accepts: () => true, isOperator: () => true }
   }
-  return { io, witness: new Witness({ io }), ...others, viewsAgreed: nothing, membersChanged: nothing, rolledBack: nothing }
+  return {
+    io,
+    witness: new Witness({ io }),
+    ...others,
+    viewsAgreed: nothing,
+    membersChanged: nothing,
+    rolledBack: nothing
+  }
 }
 
 /** One peer compares itself with another. `carry` takes each message from one to the other. */
-export function compare(mine: RingPeer, theirs: RingPeer, prefixes: readonly Prefix[], carry: (message: Message) => Message): Compared {
+export function compare(
+  mine: RingPeer,
+  theirs: RingPeer,
+  prefixes: readonly Prefix[],
+  carry: (message: Message) => Message
+): Compared {
   const found: Compared[] = []
   const [asked, answered] = [mine.io.begin(now), theirs.io.begin(now)]
   spawn(mine.comparisons.compare(theirs.self, prefixes), compared => found.push(compared))
-  for (let effect = asked.shift(); effect !== undefined; effect = asked.shift() ?? answered.shift()) {
+  for (
+    let effect = asked.shift();
+    effect !== undefined;
+    effect = asked.shift() ?? answered.shift()
+  ) {
     if (effect.kind !== 'send') continue
     const [from, to] = effect.to === theirs.self ? [mine, theirs] : [theirs, mine]
     to.receive(from.self, carry(effect.message))

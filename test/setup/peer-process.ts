@@ -23,7 +23,14 @@ import { cartCodec, mergeCarts, withItem, type CartItem } from './cart.ts'
 import { Inspector, liveBytes } from './inspector.ts'
 import { endWithThisProcess } from './own-children.ts'
 import { RunningProgram } from './program-process.ts'
-import type { DeleteAnswer, MemorySample, ReadAnswer, StoredKeys, TestPeer, WriteAnswer } from './test-peer.ts'
+import type {
+  DeleteAnswer,
+  MemorySample,
+  ReadAnswer,
+  StoredKeys,
+  TestPeer,
+  WriteAnswer
+} from './test-peer.ts'
 
 /** The command line as `npm run build` makes it. */
 export const programFile: string = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
@@ -37,8 +44,8 @@ export interface PeerSettings {
   /** Addresses of a proxy that lead here. */
   readonly announce?: readonly string[]
   /**
-   * Where a long run keeps all that the peer prints. Such a peer is the program in `dist/`, is verbose unless `flags` are given, and has
-   * a debugger, by which its memory is measured.
+   * Where a long run keeps all that the peer prints. Such a peer is the program in `dist/`, is
+   * verbose unless `flags` are given, and has a debugger, by which its memory is measured.
    */
   readonly logFile?: string
   /** Further flags for `dynamesh start`. */
@@ -69,7 +76,10 @@ export class PeerProcess implements TestPeer {
   constructor(settings: PeerSettings) {
     this.name = settings.name
     this.#settings = settings
-    this.#log = settings.logFile === undefined ? undefined : createWriteStream(settings.logFile, { flags: 'a' })
+    this.#log =
+      settings.logFile === undefined
+        ? undefined
+        : createWriteStream(settings.logFile, { flags: 'a' })
   }
 
   get isServing(): boolean {
@@ -90,7 +100,9 @@ export class PeerProcess implements TestPeer {
     return this.#addresses.filter(address => address.includes('/ws') === (kind === 'websocket'))
   }
 
-  /** Starts the process and waits until it serves. Without `join` it joins as it did the last time. */
+  /**
+   * Starts the process and waits until it serves. Without `join` it joins as it did the last time.
+   */
   async start(join: readonly string[] = this.#join): Promise<void> {
     this.#join = join
     this.#state = 'starting'
@@ -129,10 +141,15 @@ export class PeerProcess implements TestPeer {
   async stop(): Promise<void> {
     const code = await this.#end('SIGTERM')
     if (code !== 0)
-      throw new Error(`${this.name} ended with ${String(code)} when it was told to stop: ${this.#program?.notes.slice(-20).join('\n')}`)
+      throw new Error(
+        `${this.name} ended with ${String(code)} when it was told to stop: ${this.#program?.notes.slice(-20).join('\n')}`
+      )
   }
 
-  /** Empties the disk of a process that is not running; nothing but the key pair is left, as on a new disk of the same machine. */
+  /**
+   * Empties the disk of a process that is not running; nothing but the key pair is left, as on a
+   * new disk of the same machine.
+   */
   async wipe(): Promise<void> {
     const { folder } = this.#settings
     const seedKey = metaKey('seed')
@@ -152,17 +169,40 @@ export class PeerProcess implements TestPeer {
     return this.#asked().get(encodeUtf8(key), options)
   }
 
-  put(key: string, context: Uint8Array | undefined, value: ValueInput, options: PutOptions = {}): Promise<WriteAnswer> {
-    return this.#asked().put(encodeUtf8(key), context, typeof value === 'string' ? encodeUtf8(value) : value, options)
+  put(
+    key: string,
+    context: Uint8Array | undefined,
+    value: ValueInput,
+    options: PutOptions = {}
+  ): Promise<WriteAnswer> {
+    return this.#asked().put(
+      encodeUtf8(key),
+      context,
+      typeof value === 'string' ? encodeUtf8(value) : value,
+      options
+    )
   }
 
-  async addToCart(id: string, item: CartItem, options: { readonly timeoutMs?: number } = {}): Promise<WriteAnswer> {
+  async addToCart(
+    id: string,
+    item: CartItem,
+    options: { readonly timeoutMs?: number } = {}
+  ): Promise<WriteAnswer> {
     const { values, context } = await this.get(`cart:${id}`, options)
     const carts = values.map(value => cartCodec.decode(value))
-    return this.put(`cart:${id}`, context, cartCodec.encode(withItem(carts.length > 1 ? mergeCarts(carts) : carts[0], item)), options)
+    return this.put(
+      `cart:${id}`,
+      context,
+      cartCodec.encode(withItem(carts.length > 1 ? mergeCarts(carts) : carts[0], item)),
+      options
+    )
   }
 
-  delete(key: string, context: Uint8Array | undefined, options: DeleteOptions = {}): Promise<DeleteAnswer> {
+  delete(
+    key: string,
+    context: Uint8Array | undefined,
+    options: DeleteOptions = {}
+  ): Promise<DeleteAnswer> {
     return this.#asked().delete(encodeUtf8(key), context, options)
   }
 
@@ -194,7 +234,9 @@ export class PeerProcess implements TestPeer {
     const life = this.#life
     // Attach only briefly: an exiting process waits for its debuggers to disconnect.
     const inspector = new Inspector(this.#debuggerUrl)
-    const heapBytes = await liveBytes(method => inspector.send(method)).finally(() => inspector.close())
+    const heapBytes = await liveBytes(method => inspector.send(method)).finally(() =>
+      inspector.close()
+    )
     const statm = await readFile(`/proc/${this.pid}/statm`, 'utf8')
     return { life, ageMs, heapBytes, residentBytes: Number(statm.split(' ')[1]) * pageBytes }
   }
@@ -230,7 +272,17 @@ export class PeerProcess implements TestPeer {
     const { cluster, folder, port, webSocketPort, announce = [], flags, secrets } = this.#settings
     const isWatched = this.#log !== undefined
     const words = [
-      ['start', '--cluster', cluster, '--data', folder, '--port', String(port), '--ws-port', String(webSocketPort)],
+      [
+        'start',
+        '--cluster',
+        cluster,
+        '--data',
+        folder,
+        '--port',
+        String(port),
+        '--ws-port',
+        String(webSocketPort)
+      ],
       flags ?? (isWatched ? ['--verbose'] : []),
       this.#join.flatMap(address => ['--join', address]),
       announce.flatMap(address => ['--announce', address])

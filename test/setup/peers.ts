@@ -1,15 +1,25 @@
 /**
- * Real peers for tests of the store: on loopback, stopped and cleaned up after each test. Test files share a process, so a hook at the top
- * of this module would serve only the first of them.
+ * Real peers for tests of the store: on loopback, stopped and cleaned up after each test. Test
+ * files share a process, so a hook at the top of this module would serve only the first of them.
  */
 import { rmSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
-import { createPeer, isStoreError, type Peer, type PeerEvents, type PeerOptions, type StoreError } from '../../src/entry/nodejs.ts'
+import {
+  createPeer,
+  isStoreError,
+  type Peer,
+  type PeerEvents,
+  type PeerOptions,
+  type StoreError
+} from '../../src/entry/nodejs.ts'
 
-/** Starts a peer that is stopped after the test. In memory, on a free port, unless the options say otherwise. */
+/**
+ * Starts a peer that is stopped after the test. In memory, on a free port, unless the options say
+ * otherwise.
+ */
 export async function startPeer(options: Partial<PeerOptions> = {}): Promise<Peer> {
   const peer = await createPeer({
     cluster: 'test',
@@ -30,7 +40,10 @@ export async function temporaryFolder(): Promise<string> {
   return folder
 }
 
-/** Deletes the folder of a running peer in one step. Otherwise the peer may notice it halfway, and make the folder again. */
+/**
+ * Deletes the folder of a running peer in one step. Otherwise the peer may notice it halfway, and
+ * make the folder again.
+ */
 export function pullFolder(folder: string): void {
   rmSync(folder, { recursive: true })
 }
@@ -43,7 +56,12 @@ export async function startCluster(
   const peers: Peer[] = []
   for (let index = 0; index < count; index++) {
     const address = peers[0] === undefined ? [] : [addressOf(peers[0])]
-    peers.push(await startPeer({ ...(typeof options === 'function' ? options(index) : options), join: address }))
+    peers.push(
+      await startPeer({
+        ...(typeof options === 'function' ? options(index) : options),
+        join: address
+      })
+    )
   }
   await Promise.all(peers.map(peer => until(peer, () => reachableMembers(peer) === count)))
   return peers
@@ -55,8 +73,12 @@ export function addressOf(peer: Peer): string {
 
 /** Members that are up and can be reached, the peer itself included. */
 export function reachableMembers(peer: Peer): number {
-  return peer.members().filter(({ status, reachability }) => status === 'up' && (reachability === 'self' || reachability === 'reachable'))
-    .length
+  return peer
+    .members()
+    .filter(
+      ({ status, reachability }) =>
+        status === 'up' && (reachability === 'self' || reachability === 'reachable')
+    ).length
 }
 
 const EVENTS: readonly (keyof PeerEvents)[] = [
@@ -91,8 +113,13 @@ export async function until(peer: Peer, condition: () => boolean): Promise<void>
 }
 
 /** Detail of the next event of that name. */
-export function nextEvent<Name extends keyof PeerEvents>(peer: Peer, name: Name): Promise<PeerEvents[Name]> {
-  return new Promise(resolve => peer.addEventListener(name, event => resolve(event.detail), { once: true }))
+export function nextEvent<Name extends keyof PeerEvents>(
+  peer: Peer,
+  name: Name
+): Promise<PeerEvents[Name]> {
+  return new Promise(resolve =>
+    peer.addEventListener(name, event => resolve(event.detail), { once: true })
+  )
 }
 
 /** The StoreError that `action` ends with; anything else fails the test. */

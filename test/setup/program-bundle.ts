@@ -1,6 +1,7 @@
 /**
- * The command line with its libraries in a few files. The tests start it more than a hundred times, and resolving modules is most of a
- * start. A test file that is run alone uses the sources, and the tests of the package use the tarball.
+ * The command line with its libraries in a few files. The tests start it more than a hundred times,
+ * and resolving modules is most of a start. A test file that is run alone uses the sources, and the
+ * tests of the package use the tarball.
  */
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { build } from 'vite'

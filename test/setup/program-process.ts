@@ -1,4 +1,7 @@
-/** Runs the program as a real process, either to completion or in the background with its output read line by line. */
+/**
+ * Runs the program as a real process, either to completion or in the background with its output
+ * read line by line.
+ */
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
@@ -62,12 +65,18 @@ export class RunningProgram {
   readonly ended: Promise<number | string | null>
   readonly #watchers = new Set<() => void>()
 
-  constructor(words: readonly string[], program: string = mainFile, { nodeFlags = [], env, isTied, onLine }: Launch = {}) {
+  constructor(
+    words: readonly string[],
+    program: string = mainFile,
+    { nodeFlags = [], env, isTied, onLine }: Launch = {}
+  ) {
     this.child = spawn(process.execPath, [...nodeFlags, program, ...words, '--json'], {
       env: { ...process.env, ...env },
       stdio: ['ignore', 'pipe', 'pipe', ...(isTied === true ? (['ipc'] as const) : [])]
     })
-    this.ended = once(this.child, 'close').then(([code, signal]) => (signal ?? code) as number | string | null)
+    this.ended = once(this.child, 'close').then(
+      ([code, signal]) => (signal ?? code) as number | string | null
+    )
     this.#follow(this.child.stdout, line => {
       onLine?.(line, 'stdout')
       this.lines.push(JSON.parse(line) as EventLine)
@@ -85,14 +94,19 @@ export class RunningProgram {
     return this.lines.find(matches) as EventLine
   }
 
-  /** Waits until `condition` holds; looks again after every line. Fails when the process ends before. */
+  /**
+   * Waits until `condition` holds; looks again after every line. Fails when the process ends
+   * before.
+   */
   async until(condition: () => boolean): Promise<void> {
     const deadline = AbortSignal.timeout(readyWaitMs)
     await new Promise<void>((resolve, reject) => {
-      const fail = (why: string): void => reject(new Error(`${why}: ${this.notes.join('\n')} ${JSON.stringify(this.lines)}`))
+      const fail = (why: string): void =>
+        reject(new Error(`${why}: ${this.notes.join('\n')} ${JSON.stringify(this.lines)}`))
       const look = (): void => {
         if (condition()) resolve()
-        else if (this.child.exitCode !== null || this.child.signalCode !== null) fail('the process ended')
+        else if (this.child.exitCode !== null || this.child.signalCode !== null)
+          fail('the process ended')
         else return
         this.#watchers.delete(look)
       }
@@ -137,7 +151,9 @@ export class RunningPeer extends RunningProgram {
   /** Addresses to join by, TCP first. */
   async addresses(): Promise<readonly string[]> {
     const { addresses } = await this.ready()
-    return (addresses as readonly string[]).toSorted((a, b) => Number(a.includes('/ws')) - Number(b.includes('/ws')))
+    return (addresses as readonly string[]).toSorted(
+      (a, b) => Number(a.includes('/ws')) - Number(b.includes('/ws'))
+    )
   }
 
   /** Waits until this peer knows that each of `others` is up. */

@@ -1,10 +1,20 @@
-/** The documentation pages, and their code: fenced blocks with a file name, and what they say they print. */
+/**
+ * The documentation pages, and their code: fenced blocks with a file name, and what they say they
+ * print.
+ */
 import { projectFiles, readText } from './project.ts'
 
 /** Every page that is published with the package, README.md first. */
-export const pages: readonly string[] = ['README.md', 'CHANGELOG.md', ...projectFiles('docs/**/*.md', 'src/**/README.md')]
+export const pages: readonly string[] = [
+  'README.md',
+  'CHANGELOG.md',
+  ...projectFiles('docs/**/*.md', 'src/**/README.md')
+]
 
-/** Matches each part of a page that `npm run tables` writes. Its group has the words that say which part it is. */
+/**
+ * Matches each part of a page that `npm run tables` writes. Its group has the words that say which
+ * part it is.
+ */
 export const generatedParts: RegExp = /<!-- generated: ([\w -]+?) -->\n[\s\S]*?<!-- end -->/g
 
 export interface Block {
@@ -17,7 +27,10 @@ export interface Block {
   readonly prints: readonly string[]
 }
 
-/** The code that was written by hand, without drawings and samples of files. `reference.test.ts` compiles the examples in the generated parts of the reference. */
+/**
+ * The code that was written by hand, without drawings and samples of files. `reference.test.ts`
+ * compiles the examples in the generated parts of the reference.
+ */
 export function readmeBlocks(): readonly Block[] {
   return pages
     .flatMap(page =>
@@ -27,7 +40,13 @@ export function readmeBlocks(): readonly Block[] {
           .matchAll(/^```(\w+)(?: ([\w.-]+))?\n([\s\S]*?)^```$/gm)
       ].map(match => {
         const [, language = '', file = '', text = ''] = match
-        return { page, language, file, text, prints: [...text.matchAll(/\/\/ prints (.*)$/gm)].map(each => each[1] ?? '') }
+        return {
+          page,
+          language,
+          file,
+          text,
+          prints: [...text.matchAll(/\/\/ prints (.*)$/gm)].map(each => each[1] ?? '')
+        }
       })
     )
     .filter(({ language }) => !['text', 'jsonc', 'nginx', 'caddyfile'].includes(language))

@@ -1,15 +1,30 @@
-/** Memberships for tests of the ring, and the digests that every engine must compute for some of them. */
+/**
+ * Memberships for tests of the ring, and the digests that every engine must compute for some of
+ * them.
+ */
 import { sha256 } from '../../src/core/hash.ts'
 import { toHex } from '../../src/core/bytes.ts'
 import { encodeUtf8 } from '../../src/core/codec.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
-import { createRing, type Ring, type RingMember, type RingOptions } from '../../src/core/ring/ring.ts'
+import {
+  createRing,
+  type Ring,
+  type RingMember,
+  type RingOptions
+} from '../../src/core/ring/ring.ts'
 
 /** The options of most tests. */
 export const options: RingOptions = { cluster: 'shop', partitions: 1024, replicas: 3 }
 
-/** `count` members with ids made of `seed`; durable, of weight 1 and without a zone unless `change` says otherwise. */
-export function peers(count: number, seed = 'peer', change: (index: number) => Partial<RingMember> = () => ({})): RingMember[] {
+/**
+ * `count` members with ids made of `seed`; durable, of weight 1 and without a zone unless `change`
+ * says otherwise.
+ */
+export function peers(
+  count: number,
+  seed = 'peer',
+  change: (index: number) => Partial<RingMember> = () => ({})
+): RingMember[] {
   return Array.from({ length: count }, (_, index) => ({
     peerId: `${seed}-${index}` as PeerId,
     weight: 1,
@@ -27,7 +42,8 @@ export function loads(ring: Ring): number[] {
 /** Replicas that are in `after` and not in `before`. */
 export function moved(before: Ring, after: Ring): number {
   return partitionsOf(after).reduce(
-    (count, partition) => count + after.owners(partition).filter(peer => !before.isOwner(peer, partition)).length,
+    (count, partition) =>
+      count + after.owners(partition).filter(peer => !before.isOwner(peer, partition)).length,
     0
   )
 }
@@ -39,7 +55,9 @@ export function partitionsOf(ring: Ring): number[] {
 
 /** Zone of each owner of a partition. */
 export function zonesOf(ring: Ring, partition: number): (string | undefined)[] {
-  return ring.owners(partition).map(owner => ring.members.find(member => member.peerId === owner)?.zone)
+  return ring
+    .owners(partition)
+    .map(owner => ring.members.find(member => member.peerId === owner)?.zone)
 }
 
 /** A digest of all preference lists. */
@@ -56,15 +74,37 @@ export function listsDigest(ring: Ring): string {
 }
 
 /** Rings with their digest and the digest of their preference lists, computed in Node.js 24. */
-export const golden: readonly { readonly name: string; readonly ring: () => Ring; readonly digest: string; readonly lists: string }[] = [
-  { name: 'one peer', ring: () => createRing(peers(1), options), digest: '15d4cd9b3ed9905c', lists: '612d629fc2a1033b' },
-  { name: 'four equal peers', ring: () => createRing(peers(4), options), digest: '9f8b15c7c383456a', lists: 'ff149dd22e4f953b' },
-  { name: 'twenty equal peers', ring: () => createRing(peers(20), options), digest: '1ef588cffe4085cf', lists: '548e5ba7bfb6f66a' },
+export const golden: readonly {
+  readonly name: string
+  readonly ring: () => Ring
+  readonly digest: string
+  readonly lists: string
+}[] = [
+  {
+    name: 'one peer',
+    ring: () => createRing(peers(1), options),
+    digest: '15d4cd9b3ed9905c',
+    lists: '612d629fc2a1033b'
+  },
+  {
+    name: 'four equal peers',
+    ring: () => createRing(peers(4), options),
+    digest: '9f8b15c7c383456a',
+    lists: 'ff149dd22e4f953b'
+  },
+  {
+    name: 'twenty equal peers',
+    ring: () => createRing(peers(20), options),
+    digest: '1ef588cffe4085cf',
+    lists: '548e5ba7bfb6f66a'
+  },
   {
     name: 'three edge peers in zones and twelve tabs',
     ring: () =>
       createRing(
-        peers(15, 'mixed', index => (index < 3 ? { weight: 4, zone: `zone ${index}` } : { durable: false })),
+        peers(15, 'mixed', index =>
+          index < 3 ? { weight: 4, zone: `zone ${index}` } : { durable: false }
+        ),
         options
       ),
     digest: 'f6f613b5af10f0c9',
@@ -74,7 +114,11 @@ export const golden: readonly { readonly name: string; readonly ring: () => Ring
     name: 'a hundred peers in six zones, 4,096 partitions, five owners',
     ring: () =>
       createRing(
-        peers(100, 'ü', index => ({ weight: 1 + (index % 7), durable: index % 3 > 0, zone: `z${index % 6}` })),
+        peers(100, 'ü', index => ({
+          weight: 1 + (index % 7),
+          durable: index % 3 > 0,
+          zone: `z${index % 6}`
+        })),
         { cluster: 'Läden 🛒', partitions: 4096, replicas: 5, durableOwners: 2 }
       ),
     digest: 'b7c75f7371396be3',

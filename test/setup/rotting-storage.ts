@@ -1,4 +1,7 @@
-/** A memory storage whose rows can be corrupted. They read as damaged until rewritten, like checksummed rows on a disk. */
+/**
+ * A memory storage whose rows can be corrupted. They read as damaged until rewritten, like
+ * checksummed rows on a disk.
+ */
 import { toMapKey } from '../../src/core/bytes.ts'
 import { memoryStorage, StoreError, type Storage } from '../../src/entry/nodejs.ts'
 import type { ScanRange, StorageRow } from '../../src/ports/storage.ts'
@@ -17,7 +20,8 @@ export function rottingStorage(): RottingStorage {
   const rotten = new Set<string>()
   const waiting: (() => void)[] = []
   const check = (key: Uint8Array): void => {
-    if (rotten.has(toMapKey(key))) throw new StoreError('ERR_RECORD_CORRUPT', 'damaged', { details: { key } })
+    if (rotten.has(toMapKey(key)))
+      throw new StoreError('ERR_RECORD_CORRUPT', 'damaged', { details: { key } })
   }
   return {
     open: () => whole.open(),
@@ -42,6 +46,7 @@ export function rottingStorage(): RottingStorage {
     get rotten() {
       return rotten.size
     },
-    mended: async () => (rotten.size === 0 ? undefined : new Promise(resolve => waiting.push(resolve)))
+    mended: async () =>
+      rotten.size === 0 ? undefined : new Promise(resolve => waiting.push(resolve))
   }
 }

@@ -11,7 +11,12 @@ import { writeHello } from '../../src/adapters/libp2p/hello.ts'
 import { ed25519Identity } from '../../src/adapters/identity/ed25519-identity.ts'
 import { Writer } from '../../src/core/codec.ts'
 import type { ReplicaId } from '../../src/core/identifiers.ts'
-import { signMember, type MemberRecord, type MemberSigner, type UnsignedMember } from '../../src/core/members/member-record.ts'
+import {
+  signMember,
+  type MemberRecord,
+  type MemberSigner,
+  type UnsignedMember
+} from '../../src/core/members/member-record.ts'
 import type { Identity } from '../../src/ports/identity.ts'
 import { encodeHello } from '../../src/protocol/membership/hello.ts'
 import { readMessage, writeMessage, type Message } from '../../src/protocol/wire/messages.ts'
@@ -28,7 +33,11 @@ export function frame(kind: number, body: (out: Writer) => void = () => {}, lie 
 
 /** The first frame of a connection, with the store's greeting in it. */
 export function helloFrame(greeting: Uint8Array, lie = 0): Uint8Array {
-  return frame(FrameKind.hello, out => writeHello(out, { startedMs: Date.now(), session: 'ab'.repeat(8), greeting }), lie)
+  return frame(
+    FrameKind.hello,
+    out => writeHello(out, { startedMs: Date.now(), session: 'ab'.repeat(8), greeting }),
+    lie
+  )
 }
 
 /** A greeting that is right for a cluster with the usual configuration. */
@@ -41,7 +50,11 @@ export function messageFrame(message: Message): Uint8Array {
 }
 
 /** The member record of a peer that stores nothing. */
-export function recordOf(signer: MemberSigner, cluster: string, said: Partial<UnsignedMember> = {}): MemberRecord {
+export function recordOf(
+  signer: MemberSigner,
+  cluster: string,
+  said: Partial<UnsignedMember> = {}
+): MemberRecord {
   const member = {
     peerId: signer.peerId,
     incarnation: 1,
@@ -69,7 +82,10 @@ export interface RudeGuest {
 }
 
 /** Connects to a peer, and says nothing yet. */
-export async function rudeGuest(address: string, seed: Uint8Array = crypto.getRandomValues(new Uint8Array(32))): Promise<RudeGuest> {
+export async function rudeGuest(
+  address: string,
+  seed: Uint8Array = crypto.getRandomValues(new Uint8Array(32))
+): Promise<RudeGuest> {
   const host = await createLibp2p({
     privateKey: await generateKeyPairFromSeed('Ed25519', seed),
     transports: [tcp()],

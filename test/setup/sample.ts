@@ -1,7 +1,13 @@
-/** `npm test` runs a part of each sample, and no {@link long} test. `npm test -- --long` runs everything. */
+/**
+ * `npm test` runs a part of each sample, and no {@link long} test. `npm test -- --long` runs
+ * everything.
+ */
 export const isLong: boolean = process.env['DYNAMESH_TEST_LONG'] === 'true'
 
-/** Options of a test or a suite that takes seconds of CPU time, and that a commit can do without. The rule is in `docs/contributing.md`. */
+/**
+ * Options of a test or a suite that takes seconds of CPU time, and that a commit can do without.
+ * The rule is in `docs/contributing.md`.
+ */
 export const long: { readonly tags: string[] } = { tags: ['long'] }
 
 /** The argument that makes Vitest leave those out. */

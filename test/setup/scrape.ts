@@ -11,7 +11,12 @@ export async function urlOf(peer: RunningPeer, path = '/metrics'): Promise<URL> 
 
 /** Values by series, as the text names them but without `dynamesh_`. */
 export function samplesOf(text: string): Readonly<Record<string, number>> {
-  return Object.fromEntries([...text.matchAll(/^dynamesh_(.+) (\S+)$/gm)].map(([, series = '', value]) => [series, Number(value)]))
+  return Object.fromEntries(
+    [...text.matchAll(/^dynamesh_(.+) (\S+)$/gm)].map(([, series = '', value]) => [
+      series,
+      Number(value)
+    ])
+  )
 }
 
 export async function scrape(peer: RunningPeer): Promise<string> {
@@ -19,7 +24,11 @@ export async function scrape(peer: RunningPeer): Promise<string> {
 }
 
 /** For conditions in other processes that send no event. Fails after two minutes, or `withinMs`. */
-export async function poll(what: string, holds: () => boolean | Promise<boolean>, withinMs = 120_000): Promise<void> {
+export async function poll(
+  what: string,
+  holds: () => boolean | Promise<boolean>,
+  withinMs = 120_000
+): Promise<void> {
   const untilMs = performance.now() + withinMs
   for await (const _ of setInterval(200)) {
     if (await holds()) return

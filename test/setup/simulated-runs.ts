@@ -14,7 +14,8 @@ declare module 'vitest' {
 export default async function setup(project: TestProject): Promise<void> {
   const runs = await inTurn(
     sampleOf([1, 2, 3, 4, 5]),
-    async seed => [seed, (await simulate({ seed, operations: 100, trace: true })).fingerprint] as const
+    async seed =>
+      [seed, (await simulate({ seed, operations: 100, trace: true })).fingerprint] as const
   )
   project.provide('simulatedRuns', runs)
 }

@@ -2,12 +2,26 @@
 import { createWriteStream, type WriteStream } from 'node:fs'
 import type { BrowserContext, Page } from 'playwright'
 import { StoreError, type ErrorCode, type WriteOutcome } from '../../src/core/errors.ts'
-import type { DeleteOptions, GetOptions, MemberInfo, PeerStatus, PutOptions, ValueInput } from '../../src/entry/nodejs.ts'
+import type {
+  DeleteOptions,
+  GetOptions,
+  MemberInfo,
+  PeerStatus,
+  PutOptions,
+  ValueInput
+} from '../../src/entry/nodejs.ts'
 import type { StorageRow } from '../../src/ports/storage.ts'
 import type { CartItem } from './cart.ts'
 import { liveBytes } from './inspector.ts'
 import type { PlainAnswer, tabFunctions } from './tab-script.ts'
-import type { DeleteAnswer, MemorySample, ReadAnswer, StoredKeys, TestPeer, WriteAnswer } from './test-peer.ts'
+import type {
+  DeleteAnswer,
+  MemorySample,
+  ReadAnswer,
+  StoredKeys,
+  TestPeer,
+  WriteAnswer
+} from './test-peer.ts'
 
 type TabFunctions = typeof tabFunctions
 
@@ -36,7 +50,10 @@ export class TabPeer implements TestPeer {
     this.name = settings.name
     this.#browser = browser
     this.#settings = settings
-    this.#log = settings.logFile === undefined ? undefined : createWriteStream(settings.logFile, { flags: 'a' })
+    this.#log =
+      settings.logFile === undefined
+        ? undefined
+        : createWriteStream(settings.logFile, { flags: 'a' })
   }
 
   get isServing(): boolean {
@@ -47,10 +64,16 @@ export class TabPeer implements TestPeer {
     return this.#peerId
   }
 
-  /** Opens or reopens the tab. A new tab takes the lowest free database, so the browser must first notice that the old tab is gone. */
+  /**
+   * Opens or reopens the tab. A new tab takes the lowest free database, so the browser must first
+   * notice that the old tab is gone.
+   */
   async open(): Promise<void> {
     const page = await this.#newPage()
-    await page.evaluate(lock => navigator.locks.request(lock, () => undefined), `dynamesh:${this.name}`)
+    await page.evaluate(
+      lock => navigator.locks.request(lock, () => undefined),
+      `dynamesh:${this.name}`
+    )
     await this.#start()
   }
 
@@ -93,18 +116,35 @@ export class TabPeer implements TestPeer {
     return { values: values.map(fromText), siblings, context: fromText(context) }
   }
 
-  async put(key: string, context: Uint8Array | undefined, value: ValueInput, options: PutOptions = {}): Promise<WriteAnswer> {
-    const written = resultOf(await this.#request('put', key, context && toText(context), toText(value), options))
+  async put(
+    key: string,
+    context: Uint8Array | undefined,
+    value: ValueInput,
+    options: PutOptions = {}
+  ): Promise<WriteAnswer> {
+    const written = resultOf(
+      await this.#request('put', key, context && toText(context), toText(value), options)
+    )
     return { ...written, context: fromText(written.context) }
   }
 
-  async addToCart(id: string, item: CartItem, options: { readonly timeoutMs?: number } = {}): Promise<WriteAnswer> {
+  async addToCart(
+    id: string,
+    item: CartItem,
+    options: { readonly timeoutMs?: number } = {}
+  ): Promise<WriteAnswer> {
     const written = resultOf(await this.#request('addToCart', id, item, options))
     return { ...written, context: fromText(written.context) }
   }
 
-  async delete(key: string, context: Uint8Array | undefined, options: DeleteOptions = {}): Promise<DeleteAnswer> {
-    const deleted = resultOf(await this.#request('delete', key, context && toText(context), options))
+  async delete(
+    key: string,
+    context: Uint8Array | undefined,
+    options: DeleteOptions = {}
+  ): Promise<DeleteAnswer> {
+    const deleted = resultOf(
+      await this.#request('delete', key, context && toText(context), options)
+    )
     return { ...deleted, context: fromText(deleted.context) }
   }
 
@@ -128,7 +168,9 @@ export class TabPeer implements TestPeer {
     const ageMs = performance.now() - this.#startedAtMs
     const life = this.#life
     const session = await this.#browser.newCDPSession(this.#shown())
-    const heapBytes = await liveBytes(method => session.send(method as 'HeapProfiler.collectGarbage'))
+    const heapBytes = await liveBytes(method =>
+      session.send(method as 'HeapProfiler.collectGarbage')
+    )
     await session.detach()
     return { life, ageMs, heapBytes, residentBytes: undefined }
   }
@@ -148,7 +190,10 @@ export class TabPeer implements TestPeer {
     const page = await this.#browser.newPage()
     this.#page = page
     page.on('pageerror', error => this.complaints.push(`uncaught: ${error.stack ?? error.message}`))
-    if (this.#log !== undefined) page.on('console', message => this.#log?.write(`${new Date().toISOString()} ${message.text()}\n`))
+    if (this.#log !== undefined)
+      page.on('console', message =>
+        this.#log?.write(`${new Date().toISOString()} ${message.text()}\n`)
+      )
     await page.goto(this.#settings.url)
     return page
   }
@@ -179,7 +224,10 @@ export class TabPeer implements TestPeer {
     try {
       return await this.#call(name, ...words)
     } catch (cause) {
-      throw new StoreError('ERR_CLOSED', `The tab went away: ${String(cause)}`, { outcome: 'indeterminate', cause })
+      throw new StoreError('ERR_CLOSED', `The tab went away: ${String(cause)}`, {
+        outcome: 'indeterminate',
+        cause
+      })
     }
   }
 
@@ -193,8 +241,16 @@ export class TabPeer implements TestPeer {
 }
 
 /** Runs in the tab. */
-async function call({ name, words }: { readonly name: string; readonly words: readonly unknown[] }): Promise<unknown> {
-  const functions = Reflect.get(globalThis, 'tabFunctions') as Readonly<Record<string, (...given: readonly unknown[]) => unknown>>
+async function call({
+  name,
+  words
+}: {
+  readonly name: string
+  readonly words: readonly unknown[]
+}): Promise<unknown> {
+  const functions = Reflect.get(globalThis, 'tabFunctions') as Readonly<
+    Record<string, (...given: readonly unknown[]) => unknown>
+  >
   return functions[name]?.(...words)
 }
 

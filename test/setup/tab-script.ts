@@ -1,4 +1,7 @@
-/** What runs in the tab of a `TabPeer`: a peer from the browser entry of the package, driven with plain data. */
+/**
+ * What runs in the tab of a `TabPeer`: a peer from the browser entry of the package, driven with
+ * plain data.
+ */
 import { toBase64Url, toMapKey } from '../../src/core/bytes.ts'
 import { fromBase64Url } from '../../src/core/from-base64.ts'
 import { cartCodec, mergeCarts, withItem, type CartItem } from './cart.ts'
@@ -21,7 +24,13 @@ import {
 /** An answer, or the fields of a `StoreError`. */
 export type PlainAnswer<Result> =
   | { readonly result: Result }
-  | { readonly failure: { readonly code: string; readonly outcome: string; readonly message: string } }
+  | {
+      readonly failure: {
+        readonly code: string
+        readonly outcome: string
+        readonly message: string
+      }
+    }
 
 interface PlainRead {
   readonly values: readonly string[]
@@ -58,16 +67,35 @@ function bytes(text: string): Uint8Array {
 
 /** Native, because values have up to a mebibyte. */
 const base64 = (of: Uint8Array): string => btoa(toMapKey(of))
-const plainWrite = ({ dot, acknowledged, context }: PutResult): PlainWrite => ({ dot, acknowledged, context: toBase64Url(context) })
+const plainWrite = ({ dot, acknowledged, context }: PutResult): PlainWrite => ({
+  dot,
+  acknowledged,
+  context: toBase64Url(context)
+})
 
-const log = (text: string, details: object | undefined): void => console.log(text, JSON.stringify(details ?? {}))
+const log = (text: string, details: object | undefined): void =>
+  console.log(text, JSON.stringify(details ?? {}))
 const logger = { debug: log, info: log, warn: log }
 
 /** The functions that `TabPeer` calls. Their arguments and results must be serializable. */
 export const tabFunctions = {
-  async start(cluster: string, join: readonly string[], storage: string, isLogged: boolean): Promise<string> {
-    const started = await createPeer({ cluster, join, storage, tabs: 'each', settleMs: 0, ...(isLogged && { logger }) })
-    started.addEventListener('error', ({ detail }) => broken.push(`${detail.code}: ${detail.message}`))
+  async start(
+    cluster: string,
+    join: readonly string[],
+    storage: string,
+    isLogged: boolean
+  ): Promise<string> {
+    const started = await createPeer({
+      cluster,
+      join,
+      storage,
+      tabs: 'each',
+      settleMs: 0,
+      ...(isLogged && { logger })
+    })
+    started.addEventListener('error', ({ detail }) =>
+      broken.push(`${detail.code}: ${detail.message}`)
+    )
     running = started
     return started.peerId
   },
@@ -80,12 +108,26 @@ export const tabFunctions = {
         context: toBase64Url(context)
       }
     }),
-  put: (key: string, context: string | undefined, value: string, options: PutOptions): Promise<PlainAnswer<PlainWrite>> =>
-    answer(async () => plainWrite(await peer().put(key, asContext(context), bytes(value), options))),
-  addToCart: (id: string, item: CartItem, options: { readonly timeoutMs?: number }): Promise<PlainAnswer<PlainWrite>> => {
+  put: (
+    key: string,
+    context: string | undefined,
+    value: string,
+    options: PutOptions
+  ): Promise<PlainAnswer<PlainWrite>> =>
+    answer(async () =>
+      plainWrite(await peer().put(key, asContext(context), bytes(value), options))
+    ),
+  addToCart: (
+    id: string,
+    item: CartItem,
+    options: { readonly timeoutMs?: number }
+  ): Promise<PlainAnswer<PlainWrite>> => {
     const toAdd = [item]
     const change = (values: readonly Uint8Array[]): Uint8Array => {
-      const cart = values.length === 0 ? withItem(undefined, item) : mergeCarts(values.map(value => cartCodec.decode(value)))
+      const cart =
+        values.length === 0
+          ? withItem(undefined, item)
+          : mergeCarts(values.map(value => cartCodec.decode(value)))
       return cartCodec.encode(toAdd.splice(0).reduce(withItem, cart))
     }
     return answer(async () => plainWrite(await peer().update(`cart:${id}`, change, options)))

@@ -1,5 +1,16 @@
-/** A real peer as tests use it, whether it is a process (`peer-process.ts`) or a tab (`tab-peer.ts`). */
-import type { DeleteOptions, GetOptions, MemberInfo, PeerStatus, PutOptions, SiblingInfo, ValueInput } from '../../src/entry/nodejs.ts'
+/**
+ * A real peer as tests use it, whether it is a process (`peer-process.ts`) or a tab
+ * (`tab-peer.ts`).
+ */
+import type {
+  DeleteOptions,
+  GetOptions,
+  MemberInfo,
+  PeerStatus,
+  PutOptions,
+  SiblingInfo,
+  ValueInput
+} from '../../src/entry/nodejs.ts'
 import type { StorageRow } from '../../src/ports/storage.ts'
 import type { CartItem } from './cart.ts'
 
@@ -41,13 +52,29 @@ export interface TestPeer {
   readonly complaints: readonly string[]
   /** Errors are `StoreError`s. If the peer went away, the outcome is `indeterminate`. */
   get(key: string, options?: GetOptions): Promise<ReadAnswer>
-  put(key: string, context: Uint8Array | undefined, value: ValueInput, options?: PutOptions): Promise<WriteAnswer>
-  delete(key: string, context: Uint8Array | undefined, options?: DeleteOptions): Promise<DeleteAnswer>
-  addToCart(id: string, item: CartItem, options?: { readonly timeoutMs?: number }): Promise<WriteAnswer>
+  put(
+    key: string,
+    context: Uint8Array | undefined,
+    value: ValueInput,
+    options?: PutOptions
+  ): Promise<WriteAnswer>
+  delete(
+    key: string,
+    context: Uint8Array | undefined,
+    options?: DeleteOptions
+  ): Promise<DeleteAnswer>
+  addToCart(
+    id: string,
+    item: CartItem,
+    options?: { readonly timeoutMs?: number }
+  ): Promise<WriteAnswer>
   status(): Promise<PeerStatus>
   members(): Promise<readonly MemberInfo[]>
   keys(): Promise<StoredKeys>
-  /** Live bytes after a garbage collection, and all memory of the process where it has one of its own. */
+  /**
+   * Live bytes after a garbage collection, and all memory of the process where it has one of its
+   * own.
+   */
   memory(): Promise<MemorySample>
   /** Ends it as its user would. */
   stop(): Promise<void>

@@ -1,4 +1,7 @@
-/** A {@link Terminal} for tests. It records output; the test supplies standard input and the stop signal. */
+/**
+ * A {@link Terminal} for tests. It records output; the test supplies standard input and the stop
+ * signal.
+ */
 import { runProgram } from '../../src/cli/program.ts'
 import { printableLines } from '../../src/cli/terminal/escape.ts'
 import type { ParentMessage, Terminal } from '../../src/cli/terminal/terminal.ts'
@@ -20,7 +23,10 @@ export interface ProgramResult {
 }
 
 /** Runs a command line within this process. */
-export async function runCommand(words: readonly string[], options: TestTerminalOptions = {}): Promise<ProgramResult> {
+export async function runCommand(
+  words: readonly string[],
+  options: TestTerminalOptions = {}
+): Promise<ProgramResult> {
   const output: Uint8Array[] = []
   const notes: string[] = []
   const messages: ParentMessage[] = []

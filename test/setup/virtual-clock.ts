@@ -11,7 +11,9 @@ export interface VirtualClock extends Clock {
 export function virtualClock(startMs = 1_000_000): VirtualClock {
   let nowMs = startMs
   const timers = new Set<{ readonly atMs: number; readonly wake: () => void }>()
-  const next = (untilMs: number): { readonly atMs: number; readonly wake: () => void } | undefined =>
+  const next = (
+    untilMs: number
+  ): { readonly atMs: number; readonly wake: () => void } | undefined =>
     [...timers].filter(timer => timer.atMs <= untilMs).toSorted((a, b) => a.atMs - b.atMs)[0]
   return {
     monotonicMs: () => nowMs,

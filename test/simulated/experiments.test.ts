@@ -1,4 +1,6 @@
-/** What the published experiments show, asserted; `npm run bench -- experiments` prints the numbers. */
+/**
+ * What the published experiments show, asserted; `npm run bench -- experiments` prints the numbers.
+ */
 import { describe, expect, test } from 'vitest'
 import { long, sampleOf } from '../setup/sample.ts'
 import { joinsAndLeaves, updatesPerSecond } from '../bench/experiments/joins-and-leaves.ts'
@@ -18,11 +20,18 @@ describe("Jepsen's one-key set", { ...long, timeout }, () => {
       { quorum: 1, partition: false },
       { quorum: 2, partition: false }
     ])
-  )('siblings joined by union lose none of 300 adds, R = W = $quorum, partition: $partition', async setting => {
-    const outcome = await oneKeySet({ ...setting, merge: 'union', adds: 300 })
-    expect(outcome).toMatchObject({ acknowledged: 300, lost: 0, bothSidesWrote: setting.partition })
-    expect(outcome.siblingsMost).toBeGreaterThan(2)
-  })
+  )(
+    'siblings joined by union lose none of 300 adds, R = W = $quorum, partition: $partition',
+    async setting => {
+      const outcome = await oneKeySet({ ...setting, merge: 'union', adds: 300 })
+      expect(outcome).toMatchObject({
+        acknowledged: 300,
+        lost: 0,
+        bothSidesWrote: setting.partition
+      })
+      expect(outcome.siblingsMost).toBeGreaterThan(2)
+    }
+  )
 
   test.each(
     sampleOf([
@@ -30,11 +39,18 @@ describe("Jepsen's one-key set", { ...long, timeout }, () => {
       { quorum: 1, partition: false },
       { quorum: 2, partition: false }
     ])
-  )('last-write-wins loses more than a third of 500 adds, R = W = $quorum, partition: $partition', async setting => {
-    const { acknowledged, lost } = await oneKeySet({ ...setting, merge: 'last-write-wins', adds: 500 })
-    expect(acknowledged).toBe(500)
-    expect(lost / acknowledged).toBeGreaterThan(1 / 3)
-  })
+  )(
+    'last-write-wins loses more than a third of 500 adds, R = W = $quorum, partition: $partition',
+    async setting => {
+      const { acknowledged, lost } = await oneKeySet({
+        ...setting,
+        merge: 'last-write-wins',
+        adds: 500
+      })
+      expect(acknowledged).toBe(500)
+      expect(lost / acknowledged).toBeGreaterThan(1 / 3)
+    }
+  )
 })
 
 describe('joins and leaves under causal read-modify-write load', { ...long, timeout }, () => {
@@ -45,7 +61,12 @@ describe('joins and leaves under causal read-modify-write load', { ...long, time
     ])
   )('lose no acknowledged update, $rounds times two joins and two leaves', async setting => {
     const outcome = await joinsAndLeaves(setting)
-    expect(outcome).toMatchObject({ lost: 0, joined: setting.rounds * 2, left: setting.rounds * 2, divergences: [] })
+    expect(outcome).toMatchObject({
+      lost: 0,
+      joined: setting.rounds * 2,
+      left: setting.rounds * 2,
+      divergences: []
+    })
     const updatesOfUnhindered = (setting.clients * updatesPerSecond * outcome.loadMs) / 1000
     expect(outcome.acknowledged).toBeGreaterThan(updatesOfUnhindered * 0.75)
     expect(outcome.keysMoved).toBeGreaterThan(setting.rounds * 5)
@@ -80,7 +101,9 @@ describe('versions that a request sees', { ...long, timeout }, () => {
   const people = { people: 30, requests: 30 }
 
   test('are one where nobody else writes and nothing fails', async () => {
-    expect(shareOf(await versionDivergence({ ...people, robotCarts: 0, failures: false }), 1)).toBe(1)
+    expect(shareOf(await versionDivergence({ ...people, robotCarts: 0, failures: false }), 1)).toBe(
+      1
+    )
   })
 
   test('are at most two in failures, where each cart has one writer', async () => {

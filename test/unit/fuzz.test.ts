@@ -18,11 +18,19 @@ const ifLonger =
 test.each<[string, string, Pick<Target, 'read' | 'form'>]>([
   ['ignores trailing bytes', 'not canonical', { read: bytes => bytes.subarray(0, 2) }],
   ['does not check its seal', 'an altered input', { form: 'sealed', read: bytes => bytes }],
-  ['reads its own output differently', 'not stable', { form: 'stable', read: bytes => bytes.toReversed() }],
+  [
+    'reads its own output differently',
+    'not stable',
+    { form: 'stable', read: bytes => bytes.toReversed() }
+  ],
   ['refuses everything', 'a valid input is refused', { read: () => undefined }],
   ['throws an untyped error', 'SyntaxError', { read: ifLonger(() => JSON.parse('')) }],
   ['takes too long', 'too costly', { read: ifLonger(spin) }],
-  ['takes too much memory', 'too costly', { read: ifLonger(() => hoard.push(new Uint8Array(8 * 1024 * 1024))) }]
+  [
+    'takes too much memory',
+    'too costly',
+    { read: ifLonger(() => hoard.push(new Uint8Array(8 * 1024 * 1024))) }
+  ]
 ])('a decoder that %s is found', async (name, problem, decoder) => {
   const { failure } = await fuzz({ name, seeds, ...decoder }, 1, 200)
   hoard.length = 0

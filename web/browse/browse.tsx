@@ -7,7 +7,9 @@ import { startVisitor, takePass } from './command.ts'
 import { DataBrowser } from './data-browser.tsx'
 
 export function Browse() {
-  const [state, setState] = useState<{ readonly started?: Started; readonly error?: ErrorWords }>({})
+  const [state, setState] = useState<{ readonly started?: Started; readonly error?: ErrorWords }>(
+    {}
+  )
   const start = (): void => {
     takePass()
     setState({})

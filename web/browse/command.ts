@@ -1,4 +1,7 @@
-/** The page's side of `dynamesh browse`: its pass, its questions to the command, and the peer that it starts with the answers. */
+/**
+ * The page's side of `dynamesh browse`: its pass, its questions to the command, and the peer that
+ * it starts with the answers.
+ */
 import { createPeer, type PeerOptions } from 'dynamesh'
 import type { Started } from '../model/start-peer.ts'
 
@@ -13,7 +16,10 @@ export interface NamesPage {
 
 const passKey = 'dynamesh:pass'
 
-/** Moves the pass from the address into this tab's session, so that it stays neither in the history nor on a shared screen. */
+/**
+ * Moves the pass from the address into this tab's session, so that it stays neither in the history
+ * nor on a shared screen.
+ */
 export function takePass(): void {
   const pass = new URLSearchParams(location.hash.slice(1)).get('pass')
   if (pass === null) return
@@ -21,13 +27,23 @@ export function takePass(): void {
   history.replaceState(history.state, '', location.pathname + location.search)
 }
 
-export function askNames(kind: NameKind, after: string | undefined, signal: AbortSignal): Promise<NamesPage> {
+export function askNames(
+  kind: NameKind,
+  after: string | undefined,
+  signal: AbortSignal
+): Promise<NamesPage> {
   return ask(after === undefined ? kind : `${kind}?after=${after}`, signal)
 }
 
-/** Joins as a device that never becomes an owner, and that leaves none of the cluster's data in this browser. */
+/**
+ * Joins as a device that never becomes an owner, and that leaves none of the cluster's data in this
+ * browser.
+ */
 export async function startVisitor(): Promise<Started> {
-  const options = await ask<Omit<PeerOptions, 'storage'> & { readonly join: readonly string[] }>('cluster', null)
+  const options = await ask<Omit<PeerOptions, 'storage'> & { readonly join: readonly string[] }>(
+    'cluster',
+    null
+  )
   const ticket: PeerOptions['ticket'] = async ({ peerId, signal }) =>
     (await ask<{ ticket: string }>(`ticket?peerId=${peerId}`, signal)).ticket
   const peer = await createPeer({
@@ -44,6 +60,9 @@ async function ask<Answer>(route: string, signal: AbortSignal | null): Promise<A
   const response = await fetch(`./browse/${route}`, { headers, signal }).catch(() => undefined)
   const body: unknown = await response?.json().catch(() => undefined)
   if (response?.ok === true) return body as Answer
-  const silence = { code: 'ERR_NETWORK', message: '`dynamesh browse` does not answer here. Run it, and open the link that it prints.' }
+  const silence = {
+    code: 'ERR_NETWORK',
+    message: '`dynamesh browse` does not answer here. Run it, and open the link that it prints.'
+  }
   throw Object.assign(new Error(), body ?? silence)
 }

@@ -1,4 +1,7 @@
-/** From left to right: the names that the cluster has, the items of the open list, and the values of the open key. */
+/**
+ * From left to right: the names that the cluster has, the items of the open list, and the values of
+ * the open key.
+ */
 import { useEffect, useState } from 'preact/hooks'
 import { ClusterViewProvider } from '../model/cluster-view.ts'
 import type { KeyName } from '../model/key-name.ts'
@@ -71,10 +74,25 @@ export function DataBrowser({ started: { peer, invitation } }: { readonly starte
   )
 }
 
-function OpenKey({ keyName, onOpen }: { readonly keyName: KeyName; readonly onOpen: (key: KeyName) => void }) {
+function OpenKey({
+  keyName,
+  onOpen
+}: {
+  readonly keyName: KeyName
+  readonly onOpen: (key: KeyName) => void
+}) {
   const { peer, status } = usePeerView()
   const [quorum, setQuorum] = useQuorum(status.networkCut)
   const open = useKey(peer, keyName, quorum, status.networkCut)
   const draft = useDraft(keyName.id, open.reading)
-  return <KeyPanel keyName={keyName} open={open} draft={draft} quorum={quorum} onQuorum={setQuorum} onOpen={onOpen} />
+  return (
+    <KeyPanel
+      keyName={keyName}
+      open={open}
+      draft={draft}
+      quorum={quorum}
+      onQuorum={setQuorum}
+      onOpen={onOpen}
+    />
+  )
 }

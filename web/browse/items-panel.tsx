@@ -34,7 +34,9 @@ export function ItemsPanel({ list, open, onOpen }: ItemsPanelProps) {
         <h2>
           <PlainText text={list.text} />
         </h2>
-        {range !== undefined && <p class='fine'>{range.from === 'owners' ? 'live' : 'this tab’s copy'}</p>}
+        {range !== undefined && (
+          <p class='fine'>{range.from === 'owners' ? 'live' : 'this tab’s copy'}</p>
+        )}
       </div>
       {range === undefined && <p class='empty'>{problem ?? 'Reading…'}</p>}
       {range?.entries.length === 0 && <p class='empty'>No items.</p>}
@@ -66,10 +68,13 @@ function useItems(peer: Peer, list: KeyName, from: Uint8Array | undefined): Item
     const { signal } = ended
     const follow = async (): Promise<void> => {
       for await (const range of peer.watchRange(list.input, { from, limit: itemsShownMax, signal }))
-        if (!signal.aborted) setItems({ range, lines: range.entries.map(({ values }) => valuesLine(values)) })
+        if (!signal.aborted)
+          setItems({ range, lines: range.entries.map(({ values }) => valuesLine(values)) })
     }
     setItems({})
-    follow().catch((error: unknown) => signal.aborted || setItems({ problem: errorWords(error, false).message }))
+    follow().catch(
+      (error: unknown) => signal.aborted || setItems({ problem: errorWords(error, false).message })
+    )
     return () => ended.abort()
   }, [peer, list.id, from])
   return items

@@ -14,7 +14,12 @@ interface NameRowProps {
 export function NameRow({ name, isOpen = false, line, onOpen, children }: NameRowProps) {
   return (
     <li>
-      <button type='button' class='key-row' aria-current={isOpen ? 'true' : undefined} onClick={onOpen}>
+      <button
+        type='button'
+        class='key-row'
+        aria-current={isOpen ? 'true' : undefined}
+        onClick={onOpen}
+      >
         <span class='key-row-name'>
           <PlainText text={name} />
         </span>

@@ -1,4 +1,7 @@
-/** The lists of the cluster, or its keys of one part. The command finds them, and any other is opened by its name. */
+/**
+ * The lists of the cluster, or its keys of one part. The command finds them, and any other is
+ * opened by its name.
+ */
 import { useEffect, useState } from 'preact/hooks'
 import { errorWords } from '../model/error-words.ts'
 import { keyOfBytes, keyOfText, type KeyName } from '../model/key-name.ts'
@@ -28,26 +31,42 @@ export function NamesPanel({ kind, open, onOpen }: NamesPanelProps) {
       </div>
       {kind === 'lists' && <ListForm onOpen={onOpen} />}
       {page === undefined && <p class='empty'>{problem ?? 'Reading…'}</p>}
-      {page?.isWhole === true && names.length === 0 && <p class='empty'>{page.next === undefined ? 'None.' : 'None on this page.'}</p>}
+      {page?.isWhole === true && names.length === 0 && (
+        <p class='empty'>{page.next === undefined ? 'None.' : 'None on this page.'}</p>
+      )}
       <ul class='keys'>
         {names.map(name => (
-          <NameRow key={name.id} name={name.text} isOpen={name.id === open?.id} onOpen={() => onOpen(name)} />
+          <NameRow
+            key={name.id}
+            name={name.text}
+            isOpen={name.id === open?.id}
+            onOpen={() => onOpen(name)}
+          />
         ))}
       </ul>
-      {page?.isWhole === false && <p class='fine'>Some may be missing: their servers did not answer, or are of release 0.1.0.</p>}
+      {page?.isWhole === false && (
+        <p class='fine'>
+          Some may be missing: their servers did not answer, or are of release 0.1.0.
+        </p>
+      )}
       <PageButtons paging={paging} next={page?.next} />
     </section>
   )
 }
 
-function useNames(kind: NameKind, after: string | undefined, readings: number): { readonly page?: NamesPage; readonly problem?: string } {
+function useNames(
+  kind: NameKind,
+  after: string | undefined,
+  readings: number
+): { readonly page?: NamesPage; readonly problem?: string } {
   const [state, setState] = useState({})
   useEffect(() => {
     const ended = new AbortController()
     setState({})
     askNames(kind, after, ended.signal).then(
       page => ended.signal.aborted || setState({ page }),
-      (error: unknown) => ended.signal.aborted || setState({ problem: errorWords(error, false).message })
+      (error: unknown) =>
+        ended.signal.aborted || setState({ problem: errorWords(error, false).message })
     )
     return () => ended.abort()
   }, [kind, after, readings])
@@ -61,7 +80,13 @@ function ListForm({ onOpen }: Pick<NamesPanelProps, 'onOpen'>) {
   }
   return (
     <form class='list-form' onSubmit={submit}>
-      <input class='input' name='list' aria-label='Name of the list to open' placeholder='Open a list by its name' required />
+      <input
+        class='input'
+        name='list'
+        aria-label='Name of the list to open'
+        placeholder='Open a list by its name'
+        required
+      />
     </form>
   )
 }

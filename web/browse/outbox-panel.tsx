@@ -1,4 +1,7 @@
-/** The writes of this tab that no server has yet. An outbox is on its device alone, so no page can show that of another. */
+/**
+ * The writes of this tab that no server has yet. An outbox is on its device alone, so no page can
+ * show that of another.
+ */
 import type { Peer, UnsentWrite } from 'dynamesh'
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import { keyOfBytes, type KeyName } from '../model/key-name.ts'
@@ -21,20 +24,26 @@ export function OutboxPanel({ onOpen }: { readonly onOpen: (key: KeyName) => voi
         <h2>This tab’s outbox</h2>
         <output class='fine'>{sync}</output>
       </div>
-      {writes.length === 0 && <p class='empty'>Empty. Cut the network and put a value, and it waits here.</p>}
+      {writes.length === 0 && (
+        <p class='empty'>Empty. Cut the network and put a value, and it waits here.</p>
+      )}
       <ul class='keys'>
-        {writes.slice(0, writesShownMax).map(({ id, keys: [key = new Uint8Array()], values: [value] }) => (
-          <NameRow
-            key={id}
-            name={keyOfBytes(key).text}
-            line={value === undefined ? 'a delete' : valuesLine([value])}
-            onOpen={() => onOpen(keyOfBytes(key))}
-          >
-            {refused.find(write => write.id === id)?.error.code ?? 'waiting'}
-          </NameRow>
-        ))}
+        {writes
+          .slice(0, writesShownMax)
+          .map(({ id, keys: [key = new Uint8Array()], values: [value] }) => (
+            <NameRow
+              key={id}
+              name={keyOfBytes(key).text}
+              line={value === undefined ? 'a delete' : valuesLine([value])}
+              onOpen={() => onOpen(keyOfBytes(key))}
+            >
+              {refused.find(write => write.id === id)?.error.code ?? 'waiting'}
+            </NameRow>
+          ))}
       </ul>
-      {writes.length > 0 && <p class='fine'>This tab keeps nothing on the disk, so closing it gives these writes up.</p>}
+      {writes.length > 0 && (
+        <p class='fine'>This tab keeps nothing on the disk, so closing it gives these writes up.</p>
+      )}
     </section>
   )
 }

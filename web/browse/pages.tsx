@@ -24,7 +24,12 @@ export function PageButtons<Cursor>({
   if (trail.length === 0 && next === undefined) return null
   return (
     <p class='button-row page-buttons'>
-      <button type='button' class='button button-small' disabled={trail.length === 0} onClick={() => setTrail(trail.slice(0, -1))}>
+      <button
+        type='button'
+        class='button button-small'
+        disabled={trail.length === 0}
+        onClick={() => setTrail(trail.slice(0, -1))}
+      >
         Back
       </button>
       <button

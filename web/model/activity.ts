@@ -1,12 +1,20 @@
 /**
  * What the peer reported lately: lines for the activity list and flashes for the ring.
  *
- * Both are bounded. When a burst brings more than the list holds, the oldest lines go; listeners are told at most ten times
- * a second, so a page under load stays usable.
+ * Both are bounded. When a burst brings more than the list holds, the oldest lines go; listeners
+ * are told at most ten times a second, so a page under load stays usable.
  */
 import type { Peer, PeerEvents } from 'dynamesh'
 
-export type ActivityKind = 'write' | 'read' | 'repair' | 'hint' | 'exchange' | 'member' | 'connection' | 'trouble'
+export type ActivityKind =
+  | 'write'
+  | 'read'
+  | 'repair'
+  | 'hint'
+  | 'exchange'
+  | 'member'
+  | 'connection'
+  | 'trouble'
 
 /** A piece of a line: words, a peer by id, or a key. */
 export type ActivityPart = string | { readonly peer: string } | { readonly key: Uint8Array }
@@ -55,31 +63,69 @@ export class ActivityFeed {
 
   /** Reports the events of a peer. */
   follow(peer: Peer): this {
-    const on = <Name extends keyof PeerEvents>(name: Name, report: (detail: PeerEvents[Name]) => Report): void =>
-      peer.addEventListener(name, event => this.add(report(event.detail)), { signal: this.#ended.signal })
-    const about = (key: Uint8Array, kind: ActivityKind, ...parts: readonly ActivityPart[]): Report => ({
+    const on = <Name extends keyof PeerEvents>(
+      name: Name,
+      report: (detail: PeerEvents[Name]) => Report
+    ): void =>
+      peer.addEventListener(name, event => this.add(report(event.detail)), {
+        signal: this.#ended.signal
+      })
+    const about = (
+      key: Uint8Array,
+      kind: ActivityKind,
+      ...parts: readonly ActivityPart[]
+    ): Report => ({
       kind,
       parts: [{ key }, ...parts],
       partition: peer.place(key).partition
     })
-    const trouble = ({ message, code }: { readonly message: string; readonly code?: string }): Report => ({
+    const trouble = ({
+      message,
+      code
+    }: {
+      readonly message: string
+      readonly code?: string
+    }): Report => ({
       kind: 'trouble',
       parts: [code === undefined ? message : `${message} (${code})`]
     })
-    for (const [name, words] of memberLines) on(name, member => ({ kind: 'member', parts: [{ peer: member.peerId }, words] }))
+    for (const [name, words] of memberLines)
+      on(name, member => ({ kind: 'member', parts: [{ peer: member.peerId }, words] }))
     on('key:changed', ({ key }) => about(key, 'write', 'changed here'))
     on('hint:stored', ({ key, target }) => about(key, 'hint', 'hint kept for', { peer: target }))
-    on('hint:delivered', ({ key, target }) => about(key, 'hint', 'hint delivered to', { peer: target }))
+    on('hint:delivered', ({ key, target }) =>
+      about(key, 'hint', 'hint delivered to', { peer: target })
+    )
     on('repair:sent', ({ key, target }) => about(key, 'repair', 'repaired at', { peer: target }))
     on('difference:found', ({ peer: other, partition, copies }) => {
-      return { kind: 'exchange', parts: ['compared with', { peer: other }, `which lacks ${copies} of its copies`], partition }
+      return {
+        kind: 'exchange',
+        parts: ['compared with', { peer: other }, `which lacks ${copies} of its copies`],
+        partition
+      }
     })
     on('connection:opened', ({ peer: other, transport, relayed }) => {
-      return { kind: 'connection', parts: ['connected to', { peer: other }, `over ${transport}${relayed ? ', relayed' : ''}`] }
+      return {
+        kind: 'connection',
+        parts: ['connected to', { peer: other }, `over ${transport}${relayed ? ', relayed' : ''}`]
+      }
     })
-    on('connection:closed', ({ peer: other }) => ({ kind: 'connection', parts: ['connection to', { peer: other }, 'ended'] }))
-    on('network:cut', ({ cut }) => ({ kind: 'connection', parts: [cut ? 'network cut: this tab is on its own' : 'network restored'] }))
-    for (const name of ['join:refused', 'peer:refused', 'storage:full', 'storage:corrupt', 'error'] as const) on(name, trouble)
+    on('connection:closed', ({ peer: other }) => ({
+      kind: 'connection',
+      parts: ['connection to', { peer: other }, 'ended']
+    }))
+    on('network:cut', ({ cut }) => ({
+      kind: 'connection',
+      parts: [cut ? 'network cut: this tab is on its own' : 'network restored']
+    }))
+    for (const name of [
+      'join:refused',
+      'peer:refused',
+      'storage:full',
+      'storage:corrupt',
+      'error'
+    ] as const)
+      on(name, trouble)
     return this
   }
 

@@ -1,4 +1,7 @@
-/** What the drawing of the ring and the activity list need. A real peer provides it, and so does the simulator. */
+/**
+ * What the drawing of the ring and the activity list need. A real peer provides it, and so does the
+ * simulator.
+ */
 import type { MemberInfo, RingInfo } from 'dynamesh'
 import { createContext } from 'preact'
 import { useContext, useEffect, useState } from 'preact/hooks'

@@ -2,9 +2,10 @@
  * Where this tab is to join: from the server's `dynamesh.json`, or from an invite in the address,
  * `#cluster=NAME&join=ADDRESS&secret=SECRET`.
  *
- * An invite is checked whole before a peer is started, so that a truncated link joins nothing. It is taken out of the address at once: a
- * secret must not stay in the history, or on a screen that is shared. Anybody can send a link, so an invite that differs from the server's
- * configuration needs the user's consent. The tab then remembers it across reloads.
+ * An invite is checked whole before a peer is started, so that a truncated link joins nothing. It
+ * is taken out of the address at once: a secret must not stay in the history, or on a screen that
+ * is shared. Anybody can send a link, so an invite that differs from the server's configuration
+ * needs the user's consent. The tab then remembers it across reloads.
  */
 import { visibleText } from './plain-text.ts'
 
@@ -37,11 +38,19 @@ export function parseInvite(fragment: string): Invitation | undefined {
   if (!fields.has('cluster') && !fields.has('join')) return undefined
   const cluster = fields.get('cluster') ?? ''
   const join = fields.getAll('join').slice(0, joinMax).map(withoutSentenceEnd)
-  if (cluster === '') throw new InvitationError('This invite link is cut short: it names no cluster. Ask for the whole link.')
-  if (join.length === 0) throw new InvitationError('This invite link is cut short: it has no address to join by. Ask for the whole link.')
+  if (cluster === '')
+    throw new InvitationError(
+      'This invite link is cut short: it names no cluster. Ask for the whole link.'
+    )
+  if (join.length === 0)
+    throw new InvitationError(
+      'This invite link is cut short: it has no address to join by. Ask for the whole link.'
+    )
   for (const address of join) checkAddress(address)
-  // Links that this page makes end in an address. A cluster or a secret may really end in a dot, so there nothing is taken off.
-  const [, last] = /[#&](cluster|secret)=[^&]*(?:[.,;:!?)\]>"'\s]|%(?:20|22|3E))$/.exec(fragment) ?? []
+  // Links that this page makes end in an address. A cluster or a secret may really end in a dot, so
+  // there nothing is taken off.
+  const [, last] =
+    /[#&](cluster|secret)=[^&]*(?:[.,;:!?)\]>"'\s]|%(?:20|22|3E))$/.exec(fragment) ?? []
   if (last !== undefined)
     throw new InvitationError(
       `This invite link ends in punctuation or a space, which may come from the sentence around it. Take that away, or add "&" after it if it is a part of the ${last}.`
@@ -49,7 +58,10 @@ export function parseInvite(fragment: string): Invitation | undefined {
   return { cluster, join, peers: [], ...secretOf(fields.get('secret')) }
 }
 
-/** Undoes what mail programs do to a link: they wrap it, and write `&` as HTML does. A browser shows a pasted line break as `%20`. */
+/**
+ * Undoes what mail programs do to a link: they wrap it, and write `&` as HTML does. A browser shows
+ * a pasted line break as `%20`.
+ */
 function inviteFields(fragment: string): URLSearchParams {
   const fields = fragment
     .replace(/^#|[\r\n]/g, '')
@@ -62,7 +74,10 @@ function inviteFields(fragment: string): URLSearchParams {
   return new URLSearchParams(fields.join('&'))
 }
 
-/** An address ends in a peer id, so punctuation after it belongs to the sentence that the link stood in. */
+/**
+ * An address ends in a peer id, so punctuation after it belongs to the sentence that the link stood
+ * in.
+ */
 function withoutSentenceEnd(address: string): string {
   return address.replace(/(?<=[a-z\d])[^a-z\d]+$/i, '')
 }
@@ -81,19 +96,32 @@ export function inviteLink(page: string, invitation: Invitation): string {
 /** Reads `dynamesh.json`; a file of another shape gives `undefined`. */
 export function parseServed(json: unknown): Invitation | undefined {
   if (typeof json !== 'object' || json === null) return undefined
-  const { cluster, join, peers, secret } = json as { cluster?: unknown; join?: unknown; peers?: unknown; secret?: unknown }
+  const { cluster, join, peers, secret } = json as {
+    cluster?: unknown
+    join?: unknown
+    peers?: unknown
+    secret?: unknown
+  }
   if (typeof cluster !== 'string' || !Array.isArray(join)) return undefined
   const addresses = join.filter(address => typeof address === 'string').slice(0, joinMax)
   const named = Array.isArray(peers) ? peers.filter(isNamedPeer).slice(0, peersMax) : []
   return { cluster, join: addresses, peers: named, ...secretOf(secret) }
 }
 
-/** How an invite differs from what the page's own server says, to end a sentence with; `undefined` when it leads to the same. */
-export function differenceOf(invite: Invitation, served: Invitation | undefined): string | undefined {
+/**
+ * How an invite differs from what the page's own server says, to end a sentence with; `undefined`
+ * when it leads to the same.
+ */
+export function differenceOf(
+  invite: Invitation,
+  served: Invitation | undefined
+): string | undefined {
   if (invite.cluster !== served?.cluster) return 'this page’s own server does not name that cluster'
-  if (!invite.join.every(address => served.join.includes(address))) return 'it leads to addresses that this page’s own server does not name'
+  if (!invite.join.every(address => served.join.includes(address)))
+    return 'it leads to addresses that this page’s own server does not name'
   if (invite.secret === served.secret) return undefined
-  if (served.secret === undefined) return 'it has a secret that this page’s own server cannot confirm'
+  if (served.secret === undefined)
+    return 'it has a secret that this page’s own server cannot confirm'
   return 'it lacks the secret that this page’s own server has for that cluster: the link may be mistyped or out of date'
 }
 
@@ -101,7 +129,8 @@ export function differenceOf(invite: Invitation, served: Invitation | undefined)
 export type Agrees = (invite: Invitation, difference: string) => Promise<boolean>
 
 /**
- * The invitation that this page's address and server give. `agrees` asks the person about an invite that leads elsewhere.
+ * The invitation that this page's address and server give. `agrees` asks the person about an invite
+ * that leads elsewhere.
  *
  * @throws InvitationError when there is none, or the person does not agree
  */
@@ -110,7 +139,8 @@ export async function findInvitation(agrees: Agrees): Promise<Invitation> {
   const served = await fetchServed()
   const difference = invite === undefined ? undefined : differenceOf(invite, served)
   if (invite !== undefined && difference !== undefined) {
-    if (!(await agrees(invite, difference))) throw new InvitationError('The invite was not followed. Nothing was joined.')
+    if (!(await agrees(invite, difference)))
+      throw new InvitationError('The invite was not followed. Nothing was joined.')
     sessionStorage.setItem(rememberedKey, inviteLink('', invite))
     return invite
   }
@@ -126,7 +156,10 @@ export function forgetInvite(): void {
   sessionStorage.removeItem(rememberedKey)
 }
 
-/** A browser does not load the page again for a link that is pasted into its tab: the secret would stay in the address. */
+/**
+ * A browser does not load the page again for a link that is pasted into its tab: the secret would
+ * stay in the address.
+ */
 export function followPastedInvites(): void {
   window.addEventListener('hashchange', () => {
     if (inviteField.test(location.hash)) location.reload()
@@ -142,7 +175,8 @@ function remembered(): Invitation | undefined {
 
 function takeInvite(): Invitation | undefined {
   const fragment = location.hash
-  if (inviteField.test(fragment)) history.replaceState(history.state, '', location.pathname + location.search)
+  if (inviteField.test(fragment))
+    history.replaceState(history.state, '', location.pathname + location.search)
   return parseInvite(fragment)
 }
 
@@ -161,10 +195,13 @@ async function fetchServed(): Promise<Invitation | undefined> {
 
 function checkAddress(address: string): void {
   if (!address.startsWith('/'))
-    throw new InvitationError(`This invite link is damaged: "${preview(address)}" is not an address that starts with "/".`)
+    throw new InvitationError(
+      `This invite link is damaged: "${preview(address)}" is not an address that starts with "/".`
+    )
   const peerId = address.split('/p2p/').at(-1) ?? ''
   const isWhole =
-    address.includes('/p2p/') && /^(12D3KooW[1-9A-HJ-NP-Za-km-z]{44}|Qm[1-9A-HJ-NP-Za-km-z]{44}|[a-z0-9]{50,128})$/.test(peerId)
+    address.includes('/p2p/') &&
+    /^(12D3KooW[1-9A-HJ-NP-Za-km-z]{44}|Qm[1-9A-HJ-NP-Za-km-z]{44}|[a-z0-9]{50,128})$/.test(peerId)
   if (!isWhole)
     throw new InvitationError(
       `This invite link is cut short: the address "${preview(address)}" does not end in a whole peer id. Ask for the whole link.`

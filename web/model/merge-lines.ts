@@ -1,6 +1,7 @@
 /**
- * The shopping cart's merge: a value is a list of lines, and the union keeps each line as often as the version that has it
- * most. Nothing that was added is lost; a line that only one version removed comes back, as in the paper's own cart (section 2.3).
+ * The shopping cart's merge: a value is a list of lines, and the union keeps each line as often as
+ * the version that has it most. Nothing that was added is lost; a line that only one version
+ * removed comes back, as in the paper's own cart (section 2.3).
  */
 
 /** Lines of a text, without the empty ones at its end. */

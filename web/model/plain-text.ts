@@ -1,6 +1,7 @@
 /**
- * Makes untrusted keys and values safe to show. Control characters, zero-width characters and direction overrides are replaced by their
- * names. Long texts are truncated, with their length shown.
+ * Makes untrusted keys and values safe to show. Control characters, zero-width characters and
+ * direction overrides are replaced by their names. Long texts are truncated, with their length
+ * shown.
  */
 
 export interface TextPiece {
@@ -9,12 +10,15 @@ export interface TextPiece {
   readonly control: boolean
 }
 
-// Everything that has no visible form of its own: C0, DEL, C1, soft hyphen, zero-width and direction characters, BOM, tags, lone
-// surrogates.
+// Everything that has no visible form of its own: C0, DEL, C1, soft hyphen, zero-width and
+// direction characters, BOM, tags, lone surrogates.
 const hidden =
   /[\u0000-\u001f\u007f-\u009f\u00ad\u061c\u180e\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff\ufff9-\ufffb\u{e0000}-\u{e007f}]|\p{Surrogate}/gu
 
-/** Splits `text` at characters that cannot be seen; with `lines`, line feeds and tabs stay as they are. */
+/**
+ * Splits `text` at characters that cannot be seen; with `lines`, line feeds and tabs stay as they
+ * are.
+ */
 export function textPieces(text: string, lines: boolean): readonly TextPiece[] {
   const pieces: TextPiece[] = []
   let end = 0
@@ -42,7 +46,9 @@ export function cutText(text: string, lengthMax: number): string {
 
 /** `bytes` as hexadecimal pairs, at most `bytesMax` of them. */
 export function hexPreview(bytes: Uint8Array, bytesMax: number): string {
-  const shown = Array.from(bytes.subarray(0, bytesMax), byte => byte.toString(16).padStart(2, '0')).join(' ')
+  const shown = Array.from(bytes.subarray(0, bytesMax), byte =>
+    byte.toString(16).padStart(2, '0')
+  ).join(' ')
   return bytes.length > bytesMax ? `${shown} …` : shown
 }
 
@@ -50,7 +56,9 @@ export function hexPreview(bytes: Uint8Array, bytesMax: number): string {
 export function byteCount(bytes: number): string {
   if (bytes === 1) return '1 byte'
   if (bytes < 10_000) return `${bytes.toLocaleString('en')} bytes`
-  return bytes < 1024 * 1024 ? `${(bytes / 1024).toFixed(0)} KiB` : `${(bytes / 1024 / 1024).toFixed(1)} MiB`
+  return bytes < 1024 * 1024
+    ? `${(bytes / 1024).toFixed(0)} KiB`
+    : `${(bytes / 1024 / 1024).toFixed(1)} MiB`
 }
 
 function nameOfHidden(character: string): string {

@@ -1,10 +1,18 @@
-/** Stored values as text for people. A collection stores an entry with its history, which nobody wants to read. */
+/**
+ * Stored values as text for people. A collection stores an entry with its history, which nobody
+ * wants to read.
+ */
 import { readableValues, type ReadableValue, type SiblingInfo } from 'dynamesh'
 import { byteCount } from './plain-text.ts'
 
-/** The siblings of a collection's entry, merged, as JSON with one field to a line. It is `undefined` for any other value. */
+/**
+ * The siblings of a collection's entry, merged, as JSON with one field to a line. It is `undefined`
+ * for any other value.
+ */
 export function entryText(siblings: readonly Pick<SiblingInfo, 'value'>[]): string | undefined {
-  const [first] = readableValues(siblings.flatMap(({ value }) => (value === undefined ? [] : [value])))
+  const [first] = readableValues(
+    siblings.flatMap(({ value }) => (value === undefined ? [] : [value]))
+  )
   return first?.kind === 'entry' ? JSON.stringify(first.value, undefined, 2) : undefined
 }
 

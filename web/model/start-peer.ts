@@ -14,20 +14,31 @@ export class InsecureContextError extends Error {
   readonly code = 'ERR_INSECURE_CONTEXT'
 }
 
-/** Starts this tab's peer; `inMemory` forgets everything when the tab is closed, `agrees` asks about an invite that leads elsewhere. */
+/**
+ * Starts this tab's peer; `inMemory` forgets everything when the tab is closed, `agrees` asks about
+ * an invite that leads elsewhere.
+ */
 export async function startPeer(inMemory: boolean, agrees: Agrees): Promise<Started> {
   checkContext()
   const invitation = await findInvitation(agrees)
   checkAddresses(invitation)
   const storage = inMemory ? 'memory' : `page:${invitation.cluster}`
   const { cluster, join, secret } = invitation
-  const peer = await createPeer({ cluster, join, storage, tabs: 'each', settleMs: 0, ...(secret === undefined ? {} : { secret }) })
+  const peer = await createPeer({
+    cluster,
+    join,
+    storage,
+    tabs: 'each',
+    settleMs: 0,
+    ...(secret === undefined ? {} : { secret })
+  })
   return { peer, invitation }
 }
 
 function checkContext(): void {
   if (window.isSecureContext && globalThis.crypto?.subtle !== undefined) return
-  const here = location.protocol === 'file:' ? 'a file' : `${location.protocol}//${location.hostname}`
+  const here =
+    location.protocol === 'file:' ? 'a file' : `${location.protocol}//${location.hostname}`
   throw new InsecureContextError(
     `This page was opened from ${here}. Browsers give encryption, WebRTC and lasting storage only to pages from https:// or http://localhost.`
   )
@@ -37,7 +48,8 @@ function checkContext(): void {
 function checkAddresses({ join }: Invitation): void {
   if (location.protocol !== 'https:' || join.length === 0) return
   const isUsable = (address: string): boolean =>
-    /\/(wss|tls|webrtc-direct)(\/|$)/.test(address) || /^\/(ip4\/127\.|ip6\/::1\/|dns\d?\/localhost\/)/.test(address)
+    /\/(wss|tls|webrtc-direct)(\/|$)/.test(address) ||
+    /^\/(ip4\/127\.|ip6\/::1\/|dns\d?\/localhost\/)/.test(address)
   if (join.some(isUsable)) return
   throw new InvitationError(
     'All addresses to join by are ws://, which a page from https:// may not open. Give the edge peer a certificate (wss), or open this page from http://localhost.'

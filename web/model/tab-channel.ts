@@ -1,4 +1,7 @@
-/** Cuts or restores all tabs of this browser at once, for demonstrations: the tabs tell each other over a BroadcastChannel. */
+/**
+ * Cuts or restores all tabs of this browser at once, for demonstrations: the tabs tell each other
+ * over a BroadcastChannel.
+ */
 import type { Peer } from 'dynamesh'
 import { useEffect } from 'preact/hooks'
 
@@ -17,7 +20,8 @@ export function useTabChannel(peer: Peer): void {
   useEffect(() => {
     const channel = new BroadcastChannel(channelName)
     channel.onmessage = ({ data }: MessageEvent<unknown>) => {
-      if (typeof data !== 'object' || data === null || !('isCut' in data) || !('cluster' in data)) return
+      if (typeof data !== 'object' || data === null || !('isCut' in data) || !('cluster' in data))
+        return
       if (data.cluster === peer.cluster) peer.cutNetwork(data.isCut === true)
     }
     return () => channel.close()

@@ -1,8 +1,9 @@
 /**
  * The text being edited, with the context of what its author had seen.
  *
- * An untouched draft follows what is stored. Once touched it keeps its text *and its context*: if others write meanwhile, saving
- * makes a sibling instead of silently erasing what the author never saw. That is the whole point of contexts.
+ * An untouched draft follows what is stored. Once touched it keeps its text *and its context*: if
+ * others write meanwhile, saving makes a sibling instead of silently erasing what the author never
+ * saw. That is the whole point of contexts.
  */
 import type { PutResult } from 'dynamesh'
 import { useState } from 'preact/hooks'
@@ -23,7 +24,10 @@ export interface Draft {
   readonly edit: (text: string) => void
   /** Drops the draft and follows what is stored. */
   readonly reset: () => void
-  /** Keeps the text but takes over the newest context: saving then replaces everything that is shown. */
+  /**
+   * Keeps the text but takes over the newest context: saving then replaces everything that is
+   * shown.
+   */
   readonly catchUp: () => void
   /** Call when `text` was stored. Later edits are kept, and are now based on that write. */
   readonly saved: (text: string, result: PutResult) => void
@@ -44,7 +48,10 @@ interface Touched {
 /** The draft for the open key. */
 export function useDraft(keyId: string, reading: Reading | undefined): Draft {
   const [touched, setTouched] = useState<Touched>()
-  const stored: Base = { dots: (reading?.siblings ?? []).map(sibling => sibling.dot), context: reading?.context }
+  const stored: Base = {
+    dots: (reading?.siblings ?? []).map(sibling => sibling.dot),
+    context: reading?.context
+  }
   const own = touched?.keyId === keyId ? touched : undefined
   const base = own?.base ?? stored
   const change = (next: (former: Touched) => Touched | undefined): void => {
@@ -59,13 +66,18 @@ export function useDraft(keyId: string, reading: Reading | undefined): Draft {
     edit: text => setTouched({ keyId, text, base }),
     reset: () => change(() => undefined),
     catchUp: () => change(former => ({ ...former, base: stored })),
-    saved: (text, { dot, context }) => change(former => (former.text === text ? undefined : { ...former, base: { dots: [dot], context } }))
+    saved: (text, { dot, context }) =>
+      change(former =>
+        former.text === text ? undefined : { ...former, base: { dots: [dot], context } }
+      )
   }
 }
 
 /** What an untouched editor shows: the value, or the union of the siblings' lines. */
 function storedText(reading: Reading | undefined): string {
-  const editable = (reading?.siblings ?? []).filter(sibling => (sibling.value?.length ?? 0) <= editableBytesMax)
+  const editable = (reading?.siblings ?? []).filter(
+    sibling => (sibling.value?.length ?? 0) <= editableBytesMax
+  )
   const texts = editable.map(sibling => sibling.text ?? '')
   return texts.length === 1 ? (texts[0] ?? '') : unionOfLines(texts)
 }

@@ -1,9 +1,9 @@
 /**
  * The open key: what was last read of it, and the requests a person makes on it.
  *
- * `watch` delivers its state and every change, but is silent while the key is unknown. To show the reason, the page also reads once when a
- * key is opened and when the network is cut or restored. A reading always replaces the former one as a whole: siblings and their context
- * belong together.
+ * `watch` delivers its state and every change, but is silent while the key is unknown. To show the
+ * reason, the page also reads once when a key is opened and when the network is cut or restored. A
+ * reading always replaces the former one as a whole: siblings and their context belong together.
  */
 import { asContext } from 'dynamesh'
 import type { GetResult, Peer, PutResult, ValueInput } from 'dynamesh'
@@ -25,7 +25,12 @@ export type Outcome =
   | { readonly kind: 'get'; readonly tookMs: number; readonly result: GetResult }
   | { readonly kind: 'put'; readonly tookMs: number; readonly result: PutResult }
   | { readonly kind: 'delete'; readonly tookMs: number; readonly existed: boolean }
-  | { readonly kind: 'error'; readonly tookMs: number; readonly verb: RequestVerb; readonly error: ErrorWords }
+  | {
+      readonly kind: 'error'
+      readonly tookMs: number
+      readonly verb: RequestVerb
+      readonly error: ErrorWords
+    }
 
 export type RequestVerb = 'get' | 'put' | 'delete'
 
@@ -37,7 +42,10 @@ export interface OpenKey {
   readonly pending: RequestVerb | undefined
   readonly get: () => Promise<void>
   /** The result, or `undefined` when the write was not acknowledged. */
-  readonly put: (value: ValueInput, context: Uint8Array | undefined) => Promise<PutResult | undefined>
+  readonly put: (
+    value: ValueInput,
+    context: Uint8Array | undefined
+  ) => Promise<PutResult | undefined>
   readonly remove: (context: Uint8Array | undefined) => Promise<void>
 }
 
@@ -51,7 +59,11 @@ export function useKey(peer: Peer, key: KeyName, quorum: Quorum, isCut: boolean)
   const [pending, setPending] = useState<RequestVerb>()
 
   /** Performs a request and shows its outcome; returns its result, or `undefined` for an error. */
-  const request = async <Result>(verb: RequestVerb, perform: () => Promise<Result>, told: (result: Result, tookMs: number) => Outcome) => {
+  const request = async <Result>(
+    verb: RequestVerb,
+    perform: () => Promise<Result>,
+    told: (result: Result, tookMs: number) => Outcome
+  ) => {
     const startedMs = performance.now()
     const tookMs = (): number => performance.now() - startedMs
     setPending(verb)
@@ -60,7 +72,10 @@ export function useKey(peer: Peer, key: KeyName, quorum: Quorum, isCut: boolean)
       setEnded({ keyId: key.id, outcome: told(result, tookMs()) })
       return result
     } catch (error) {
-      setEnded({ keyId: key.id, outcome: { kind: 'error', verb, tookMs: tookMs(), error: errorWords(error, verb !== 'get') } })
+      setEnded({
+        keyId: key.id,
+        outcome: { kind: 'error', verb, tookMs: tookMs(), error: errorWords(error, verb !== 'get') }
+      })
       return undefined
     } finally {
       setPending(undefined)
@@ -83,14 +98,23 @@ export function useKey(peer: Peer, key: KeyName, quorum: Quorum, isCut: boolean)
       await request('get', read, (result, tookMs) => ({ kind: 'get', tookMs, result }))
     },
     put: async (value, context) => {
-      const put = (): Promise<PutResult> => peer.put(key.input, asContext(context), value, { w, sloppy })
-      const result = await request('put', put, (result, tookMs) => ({ kind: 'put', tookMs, result }))
+      const put = (): Promise<PutResult> =>
+        peer.put(key.input, asContext(context), value, { w, sloppy })
+      const result = await request('put', put, (result, tookMs) => ({
+        kind: 'put',
+        tookMs,
+        result
+      }))
       reread()
       return result
     },
     remove: async context => {
       const remove = () => peer.delete(key.input, asContext(context), { w, sloppy })
-      await request('delete', remove, ({ existed }, tookMs) => ({ kind: 'delete', tookMs, existed }))
+      await request('delete', remove, ({ existed }, tookMs) => ({
+        kind: 'delete',
+        tookMs,
+        existed
+      }))
       reread()
     }
   }
@@ -101,7 +125,8 @@ interface HeldReading extends Pick<OpenKey, 'reading' | 'unreadable'> {
 }
 
 function useReading(peer: Peer, key: KeyName, isCut: boolean): HeldReading {
-  const [held, setHeld] = useState<OfKey<{ readonly reading?: Reading; readonly unreadable?: ErrorWords }>>()
+  const [held, setHeld] =
+    useState<OfKey<{ readonly reading?: Reading; readonly unreadable?: ErrorWords }>>()
   const { id: keyId } = key
   const keep = useCallback((reading: Reading) => setHeld({ keyId, reading }), [keyId])
   useEffect(() => {
@@ -113,7 +138,10 @@ function useReading(peer: Peer, key: KeyName, isCut: boolean): HeldReading {
     const ended = new AbortController()
     const { signal } = ended
     peer.get(key.input, { signal }).then(keep, (error: unknown) => {
-      if (!signal.aborted) setHeld(former => (former?.keyId === keyId ? former : { keyId, unreadable: errorWords(error, false) }))
+      if (!signal.aborted)
+        setHeld(former =>
+          former?.keyId === keyId ? former : { keyId, unreadable: errorWords(error, false) }
+        )
     })
     return () => ended.abort()
   }, [peer, keyId, isCut])
@@ -121,7 +149,12 @@ function useReading(peer: Peer, key: KeyName, isCut: boolean): HeldReading {
   return { reading: own?.reading, unreadable: own?.unreadable, setReading: keep }
 }
 
-async function follow(peer: Peer, key: KeyName, signal: AbortSignal, keep: (reading: Reading) => void): Promise<void> {
+async function follow(
+  peer: Peer,
+  key: KeyName,
+  signal: AbortSignal,
+  keep: (reading: Reading) => void
+): Promise<void> {
   try {
     for await (const change of peer.watch(key.input, { signal })) {
       if (signal.aborted) return

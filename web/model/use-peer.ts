@@ -1,5 +1,6 @@
 /**
- * The running peer as Preact sees it: a snapshot of its members, ring and status, renewed when the peer reports something.
+ * The running peer as Preact sees it: a snapshot of its members, ring and status, renewed when the
+ * peer reports something.
  */
 import type { MemberInfo, Peer, PeerEvents, PeerStatus, RingInfo } from 'dynamesh'
 import { createContext } from 'preact'
@@ -51,7 +52,10 @@ const changes = [
   'join:refused'
 ] as const satisfies readonly (keyof PeerEvents)[]
 
-/** Numbers without an event of their own (bytes stored, connections that became direct) are polled this often. */
+/**
+ * Numbers without an event of their own (bytes stored, connections that became direct) are polled
+ * this often.
+ */
 const lookEveryMs = 2000
 /** Bursts of events become one new snapshot. */
 const settleMs = 60
@@ -83,8 +87,14 @@ export function usePeerSnapshot(peer: Peer, invitation: Invitation): PeerView {
       feed.end()
     }
   }, [peer, feed])
-  const looks = useMemo(() => memberLooks(snapshot.members, invitation.peers), [snapshot.members, invitation])
-  return useMemo(() => ({ ...snapshot, peer, invitation, looks, feed }), [snapshot, peer, invitation, looks, feed])
+  const looks = useMemo(
+    () => memberLooks(snapshot.members, invitation.peers),
+    [snapshot.members, invitation]
+  )
+  return useMemo(
+    () => ({ ...snapshot, peer, invitation, looks, feed }),
+    [snapshot, peer, invitation, looks, feed]
+  )
 }
 
 /** The ring keeps its identity while its digest does, so that its drawing is made once. */

@@ -1,6 +1,7 @@
 /**
- * R, W and the sloppy switch as the person set them. While the network is cut, both are 1 unless they are chosen again: a tab on its own
- * can promise no more. The former choice comes back with the network.
+ * R, W and the sloppy switch as the person set them. While the network is cut, both are 1 unless
+ * they are chosen again: a tab on its own can promise no more. The former choice comes back with
+ * the network.
  */
 import { useEffect, useState } from 'preact/hooks'
 import type { Quorum } from './use-key.ts'

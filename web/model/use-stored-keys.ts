@@ -1,4 +1,7 @@
-/** The keys that this peer stores, read again when one of them changed. At most {@link keysShownMax} are listed. */
+/**
+ * The keys that this peer stores, read again when one of them changed. At most {@link keysShownMax}
+ * are listed.
+ */
 import type { KeyInfo, Peer } from 'dynamesh'
 import { useEffect, useState } from 'preact/hooks'
 

@@ -20,10 +20,15 @@ export function useTroubles(peer: Peer): Troubles {
   useEffect(() => {
     const ended = new AbortController()
     const { signal } = ended
-    const note = (words: string): void => setEarlier(`At ${new Date().toLocaleTimeString('en-GB')}: ${words}`)
-    peer.addEventListener('error', ({ detail }) => note(`${detail.message} (${detail.code})`), { signal })
+    const note = (words: string): void =>
+      setEarlier(`At ${new Date().toLocaleTimeString('en-GB')}: ${words}`)
+    peer.addEventListener('error', ({ detail }) => note(`${detail.message} (${detail.code})`), {
+      signal
+    })
     peer.addEventListener('storage:corrupt', ({ detail }) => note(detail.message), { signal })
-    peer.addEventListener('storage:full', ({ detail }) => setStorageFull(detail.message), { signal })
+    peer.addEventListener('storage:full', ({ detail }) => setStorageFull(detail.message), {
+      signal
+    })
     peer.addEventListener('key:changed', () => setStorageFull(undefined), { signal })
     return () => ended.abort()
   }, [peer])

@@ -6,7 +6,13 @@ import type { Send } from './use-simulation.ts'
 
 const goods = ['milk', 'eggs', 'tea', 'bread', 'figs', 'rice']
 
-export function CartPanel({ snapshot: { view, selected, result }, send }: { readonly snapshot: Snapshot; readonly send: Send }) {
+export function CartPanel({
+  snapshot: { view, selected, result },
+  send
+}: {
+  readonly snapshot: Snapshot
+  readonly send: Send
+}) {
   return (
     <section class='panel cart-panel' id='cart-panel' tabIndex={-1} aria-labelledby='cart-heading'>
       <div class='key-title'>

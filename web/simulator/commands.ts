@@ -4,7 +4,10 @@ import type { PeerId } from 'dynamesh/core'
 import type { Report } from '../model/activity.ts'
 import type { Setting } from './setting.ts'
 
-/** `move` takes a peer to the other side of a network partition. `select` makes it the one that requests go through. */
+/**
+ * `move` takes a peer to the other side of a network partition. `select` makes it the one that
+ * requests go through.
+ */
 export type PeerAction = 'select' | 'crash' | 'restart' | 'wipe' | 'move' | 'leave' | 'evict'
 
 export type Command =
@@ -13,7 +16,10 @@ export type Command =
   | { readonly kind: 'put'; readonly item: string }
   | { readonly kind: 'get' | 'add' | 'heal' | 'step' }
 
-export type WorkerCommand = Command | { readonly kind: 'begin'; readonly setting: Setting } | { readonly kind: 'continue' }
+export type WorkerCommand =
+  | Command
+  | { readonly kind: 'begin'; readonly setting: Setting }
+  | { readonly kind: 'continue' }
 
 /** The true state of a peer, whatever the others believe. */
 export interface PeerRow {
@@ -41,7 +47,12 @@ export interface Snapshot {
   readonly rows: readonly PeerRow[]
   readonly selected: PeerId
   /** The cluster as one peer sees it: the selected one, while it runs. */
-  readonly view: { readonly of: string; readonly members: readonly MemberInfo[]; readonly ring: RingInfo; readonly placement: KeyPlacement }
+  readonly view: {
+    readonly of: string
+    readonly members: readonly MemberInfo[]
+    readonly ring: RingInfo
+    readonly placement: KeyPlacement
+  }
   /** The newest first. */
   readonly messages: readonly SentMessage[]
   /** Since the last snapshot. */
@@ -56,7 +67,9 @@ export interface Scene {
   readonly action?: string
 }
 
-export type WorkerReply = { readonly snapshot: Snapshot; readonly scene: Scene | undefined } | { readonly failure: string }
+export type WorkerReply =
+  | { readonly snapshot: Snapshot; readonly scene: Scene | undefined }
+  | { readonly failure: string }
 
 export function secondsText(ms: number): string {
   return `${(ms / 1000).toFixed(3)} s`

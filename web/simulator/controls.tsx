@@ -2,12 +2,23 @@
 import { useEffect, useState } from 'preact/hooks'
 import { peersMax, seedMax, type Setting } from './setting.ts'
 
-export function SpeedChoice({ speed, onSpeed }: { readonly speed: number; readonly onSpeed: (speed: number) => void }) {
+export function SpeedChoice({
+  speed,
+  onSpeed
+}: {
+  readonly speed: number
+  readonly onSpeed: (speed: number) => void
+}) {
   return (
     <span class='choices' role='radiogroup' aria-label='Speed'>
       {[0.1, 1, 10].map(each => (
         <label key={each} class='choice'>
-          <input type='radio' name='speed' checked={speed === each} onChange={() => onSpeed(each)} />
+          <input
+            type='radio'
+            name='speed'
+            checked={speed === each}
+            onChange={() => onSpeed(each)}
+          />
           <span>{each}×</span>
         </label>
       ))}
@@ -15,7 +26,13 @@ export function SpeedChoice({ speed, onSpeed }: { readonly speed: number; readon
   )
 }
 
-export function SettingForm({ setting, onBegin }: { readonly setting: Setting; readonly onBegin: (setting: Setting) => void }) {
+export function SettingForm({
+  setting,
+  onBegin
+}: {
+  readonly setting: Setting
+  readonly onBegin: (setting: Setting) => void
+}) {
   const [typed, setTyped] = useState<{ readonly seed?: string; readonly peers?: string }>({})
   useEffect(() => setTyped({}), [setting])
   const values = { ...setting, ...typed }

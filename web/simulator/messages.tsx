@@ -13,7 +13,14 @@ export function MessageLines({ messages }: Pick<Snapshot, 'messages'>) {
       {messages.map(({ id, from, to }) => {
         const [start, end] = [places.get(from), places.get(to)]
         if (start === undefined || end === undefined) return undefined
-        return <path key={id} class='flash-line flash-exchange' d={chordPath(start.point, end.point)} pathLength={1} />
+        return (
+          <path
+            key={id}
+            class='flash-line flash-exchange'
+            d={chordPath(start.point, end.point)}
+            pathLength={1}
+          />
+        )
       })}
     </g>
   )

@@ -4,13 +4,24 @@ import type { PeerAction, PeerRow, Snapshot } from './commands.ts'
 import { peersMax } from './setting.ts'
 import type { Send } from './use-simulation.ts'
 
-export function PeersPanel({ snapshot: { rows, selected }, send }: { readonly snapshot: Snapshot; readonly send: Send }) {
+export function PeersPanel({
+  snapshot: { rows, selected },
+  send
+}: {
+  readonly snapshot: Snapshot
+  readonly send: Send
+}) {
   return (
     <section class='panel' aria-labelledby='peers-heading'>
       <div class='panel-head'>
         <h2 id='peers-heading'>Peers and their disks</h2>
         <div class='button-row'>
-          <button type='button' class='button button-small' disabled={rows.length >= peersMax} onClick={() => send({ kind: 'add' })}>
+          <button
+            type='button'
+            class='button button-small'
+            disabled={rows.length >= peersMax}
+            onClick={() => send({ kind: 'add' })}
+          >
             Add a peer
           </button>
           <button type='button' class='button button-small' onClick={() => send({ kind: 'heal' })}>
@@ -23,16 +34,31 @@ export function PeersPanel({ snapshot: { rows, selected }, send }: { readonly sn
           <Row key={row.peer} row={row} isSelected={row.peer === selected} send={send} />
         ))}
       </ul>
-      <p class='fine told'>Select a peer to send requests through it. Peers that are cut off still reach each other.</p>
+      <p class='fine told'>
+        Select a peer to send requests through it. Peers that are cut off still reach each other.
+      </p>
     </section>
   )
 }
 
-function Row({ row, isSelected, send }: { readonly row: PeerRow; readonly isSelected: boolean; readonly send: Send }) {
+function Row({
+  row,
+  isSelected,
+  send
+}: {
+  readonly row: PeerRow
+  readonly isSelected: boolean
+  readonly send: Send
+}) {
   const { peer, state, isCutOff, values, keys, hints } = row
   const isDown = state === 'crashed'
   const button = (kind: PeerAction, words: string) => (
-    <button type='button' class='button button-small' aria-label={`${words} ${peer}`} onClick={() => send({ kind, peer })}>
+    <button
+      type='button'
+      class='button button-small'
+      aria-label={`${words} ${peer}`}
+      onClick={() => send({ kind, peer })}
+    >
       {words}
     </button>
   )
@@ -49,7 +75,9 @@ function Row({ row, isSelected, send }: { readonly row: PeerRow; readonly isSele
           />
           <MemberName peerId={peer} />
         </label>
-        <span class={`tone tone-${isDown || isCutOff ? 'suspect' : state === 'up' ? 'good' : 'busy'}`}>
+        <span
+          class={`tone tone-${isDown || isCutOff ? 'suspect' : state === 'up' ? 'good' : 'busy'}`}
+        >
           <span class='tone-sign' aria-hidden='true' />
           {isCutOff ? `${state}, cut off` : state}
         </span>
@@ -61,7 +89,9 @@ function Row({ row, isSelected, send }: { readonly row: PeerRow; readonly isSele
             {value}
           </code>
         ))}
-        {hints > 0 && <span class='mark-fallback'>{hints === 1 ? '1 hint' : `${hints} hints`}</span>}
+        {hints > 0 && (
+          <span class='mark-fallback'>{hints === 1 ? '1 hint' : `${hints} hints`}</span>
+        )}
       </p>
       <div class='button-row'>
         {isDown ? button('restart', 'Restart') : button('crash', 'Crash')}

@@ -1,4 +1,7 @@
-/** What decides a simulation, as the page's address has it: `?seed=7&peers=12`, or `?seed=7&story=4`. */
+/**
+ * What decides a simulation, as the page's address has it: `?seed=7&peers=12`, or
+ * `?seed=7&story=4`.
+ */
 
 export interface Setting {
   readonly seed: number
@@ -30,7 +33,11 @@ export function settingOf(search: string): Setting {
     return Number.isInteger(value) && value >= 1 && value <= max ? value : otherwise
   }
   const story = integer('story', chapters.length, 0)
-  return { seed: integer('seed', seedMax, 1), peers: story > 0 ? storyPeers : integer('peers', peersMax, storyPeers), story }
+  return {
+    seed: integer('seed', seedMax, 1),
+    peers: story > 0 ? storyPeers : integer('peers', peersMax, storyPeers),
+    story
+  }
 }
 
 export function searchOf({ seed, peers, story }: Setting): string {

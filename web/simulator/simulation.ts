@@ -1,21 +1,37 @@
-/** A simulated cluster with one shopping cart, driven by commands. The same seed and the same commands give the same run. */
+/**
+ * A simulated cluster with one shopping cart, driven by commands. The same seed and the same
+ * commands give the same run.
+ */
 import type { Peer } from 'dynamesh'
 import { isStoreError, type PeerId } from 'dynamesh/core'
 import { simulateCluster, type Cluster, type ClusterObserver } from 'dynamesh/simulation'
 import type { ActivityKind, ActivityPart, Report } from '../model/activity.ts'
-import { secondsText, type Command, type PeerAction, type PeerRow, type SentMessage, type Snapshot } from './commands.ts'
+import {
+  secondsText,
+  type Command,
+  type PeerAction,
+  type PeerRow,
+  type SentMessage,
+  type Snapshot
+} from './commands.ts'
 import { cartKey, peersMax, type Setting } from './setting.ts'
 
 /** A hundred peers that join all at once take five times as long to simulate. */
 const joinsAtOnce = 5
 const messagesMax = 8
 const reportsMax = 40
-/** A `run` ends early after this many events, so that a large cluster slows down and still takes commands. */
+/**
+ * A `run` ends early after this many events, so that a large cluster slows down and still takes
+ * commands.
+ */
 const eventsPerRunMax = 2000
 /** A step ends after this time even if nobody has sent anything. */
 const stepMsMax = 10_000
 
-export async function startSimulation({ seed, peers }: Pick<Setting, 'seed' | 'peers'>): Promise<Simulation> {
+export async function startSimulation({
+  seed,
+  peers
+}: Pick<Setting, 'seed' | 'peers'>): Promise<Simulation> {
   const network = { delayMinMs: 10, delayMaxMs: 40, gossip: peers > 16 ? 'mesh' : 'flood' } as const
   const cluster = await simulateCluster({
     seed,
@@ -48,7 +64,10 @@ export class Simulation {
       sent: (from, to, { type }) => {
         if (from === to) return
         const id = (this.#messages[0]?.id ?? 0) + 1
-        this.#messages = [{ id, atMs: cluster.time.nowMs, from, to, type }, ...this.#messages.slice(0, messagesMax - 1)]
+        this.#messages = [
+          { id, atMs: cluster.time.nowMs, from, to, type },
+          ...this.#messages.slice(0, messagesMax - 1)
+        ]
       },
       reported: this.#reported
     }
@@ -59,8 +78,13 @@ export class Simulation {
     const { cluster } = this
     const [last, happened] = [this.#messages[0], cluster.time.happened]
     if ('peer' in command) this.act(command.kind, command.peer)
-    else if (command.kind === 'run') await cluster.runUntil(() => cluster.time.happened > happened + eventsPerRunMax, command.forMs)
-    else if (command.kind === 'step') await cluster.runUntil(() => this.#messages[0] !== last, stepMsMax)
+    else if (command.kind === 'run')
+      await cluster.runUntil(
+        () => cluster.time.happened > happened + eventsPerRunMax,
+        command.forMs
+      )
+    else if (command.kind === 'step')
+      await cluster.runUntil(() => this.#messages[0] !== last, stepMsMax)
     else if (command.kind === 'put') void this.put(this.#selected, command.item)
     else if (command.kind === 'get') void this.get(this.#selected)
     else if (command.kind === 'heal') this.heal()
@@ -87,13 +111,18 @@ export class Simulation {
       case 'move':
         if (!this.#cutOff.delete(peer)) this.#cutOff.add(peer)
         this.#partition()
-        return this.#report('connection', { peer }, this.#cutOff.has(peer) ? 'is cut off' : 'is connected again')
+        return this.#report(
+          'connection',
+          { peer },
+          this.#cutOff.has(peer) ? 'is cut off' : 'is connected again'
+        )
       case 'leave':
         cluster.peer(peer).leave()
         return this.#report('member', { peer }, 'is leaving')
       case 'evict': {
         const operator = this.#viewer()
-        if (operator === undefined) return this.#report('trouble', 'no peer runs that could evict', { peer })
+        if (operator === undefined)
+          return this.#report('trouble', 'no peer runs that could evict', { peer })
         cluster.peer(operator).evict(peer)
         cluster.departed.add(peer)
         return this.#report('member', { peer: operator }, 'evicts', { peer })
@@ -114,11 +143,18 @@ export class Simulation {
     this.#report('connection', 'the network heals')
   }
 
-  /** Reads the cart, merges its siblings, adds an item and writes. Resolves to a sentence, once enough time was let pass. */
+  /**
+   * Reads the cart, merges its siblings, adds an item and writes. Resolves to a sentence, once
+   * enough time was let pass.
+   */
   put(through: PeerId, item: string): Promise<string> {
     return this.#request(through, 'write', async peer => {
       const read = await peer.get(cartKey).catch(() => undefined)
-      const cart = [...new Set([...(read?.texts ?? []).flatMap(text => text?.split(', ') ?? []), item])].sort().join(', ')
+      const cart = [
+        ...new Set([...(read?.texts ?? []).flatMap(text => text?.split(', ') ?? []), item])
+      ]
+        .sort()
+        .join(', ')
       const { acknowledged } = await peer.put(cartKey, read?.context, cart)
       return `wrote “${cart}”, acknowledged by ${listed(acknowledged)}`
     })
@@ -127,7 +163,8 @@ export class Simulation {
   get(through: PeerId, sloppy = true): Promise<string> {
     return this.#request(through, 'read', async peer => {
       const { texts, replied, from } = await peer.get(cartKey, { sloppy })
-      const found = texts.length === 0 ? 'no cart' : listed(texts.map(text => `“${text ?? ''}”`).sort())
+      const found =
+        texts.length === 0 ? 'no cart' : listed(texts.map(text => `“${text ?? ''}”`).sort())
       return `read ${found} from ${from === 'kept' ? 'its own copy' : listed(replied)}`
     })
   }
@@ -158,11 +195,17 @@ export class Simulation {
     }
   }
 
-  async #request(peer: PeerId, kind: ActivityKind, ask: (peer: Peer) => Promise<string>): Promise<string> {
+  async #request(
+    peer: PeerId,
+    kind: ActivityKind,
+    ask: (peer: Peer) => Promise<string>
+  ): Promise<string> {
     this.#selected = peer
     this.#result = `${peer} waits for replies. They come as time passes: Play or Step.`
-    const failed = (error: unknown): string => `failed with ${isStoreError(error) ? error.code : String(error)}`
-    const words = (await this.cluster.peer(peer).call(ask).catch(failed)) ?? 'is down and cannot answer'
+    const failed = (error: unknown): string =>
+      `failed with ${isStoreError(error) ? error.code : String(error)}`
+    const words =
+      (await this.cluster.peer(peer).call(ask).catch(failed)) ?? 'is down and cannot answer'
     this.#report(kind, { peer }, words)
     this.#result = `${peer} ${words}.`
     return this.#result
@@ -187,7 +230,9 @@ export class Simulation {
 
   /** A peer that can answer without time passing; the selected one if possible. */
   #viewer(): PeerId | undefined {
-    const ready = this.#present().filter(peer => this.cluster.peer(peer).isRunning && !this.cluster.peer(peer).isStarting)
+    const ready = this.#present().filter(
+      peer => this.cluster.peer(peer).isRunning && !this.cluster.peer(peer).isStarting
+    )
     return ready.includes(this.#selected) ? this.#selected : ready[0]
   }
 
@@ -203,17 +248,26 @@ export class Simulation {
     if ('key' in event && new TextDecoder().decode(event.key) !== cartKey) return
     if (event.type === 'key-changed') this.#report('write', { peer }, 'stores the cart')
     else if (event.type === 'key-dropped') this.#report('hint', { peer }, 'drops its copy')
-    else if (event.type === 'hint-stored') this.#report('hint', { peer }, 'keeps a hint for', { peer: event.target })
-    else if (event.type === 'hint-delivered') this.#report('hint', { peer }, 'hands the cart to', { peer: event.target })
-    else if (event.type === 'repair-sent') this.#report('repair', { peer }, 'repairs', { peer: event.target })
-    else if (event.type === 'difference-found') this.#report('exchange', { peer }, 'finds a difference at', { peer: event.peer })
+    else if (event.type === 'hint-stored')
+      this.#report('hint', { peer }, 'keeps a hint for', { peer: event.target })
+    else if (event.type === 'hint-delivered')
+      this.#report('hint', { peer }, 'hands the cart to', { peer: event.target })
+    else if (event.type === 'repair-sent')
+      this.#report('repair', { peer }, 'repairs', { peer: event.target })
+    else if (event.type === 'difference-found')
+      this.#report('exchange', { peer }, 'finds a difference at', { peer: event.peer })
     else if (event.type === 'left') this.#report('member', { peer }, 'has left')
     else if (event.type === 'reachability' && peer === this.#selected)
-      this.#report('member', { peer }, event.reachable ? 'reaches' : 'suspects', { peer: event.peer })
+      this.#report('member', { peer }, event.reachable ? 'reaches' : 'suspects', {
+        peer: event.peer
+      })
   }
 
   #report(kind: ActivityKind, ...parts: readonly ActivityPart[]): void {
-    this.#reports = [...this.#reports.slice(1 - reportsMax), { kind, parts, when: secondsText(this.cluster.time.nowMs) }]
+    this.#reports = [
+      ...this.#reports.slice(1 - reportsMax),
+      { kind, parts, when: secondsText(this.cluster.time.nowMs) }
+    ]
   }
 }
 

@@ -1,4 +1,7 @@
-/** The page's second mode: a whole cluster under virtual time. It starts no real peer and stores nothing. */
+/**
+ * The page's second mode: a whole cluster under virtual time. It starts no real peer and stores
+ * nothing.
+ */
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { ActivityFeed } from '../model/activity.ts'
 import { ClusterViewProvider } from '../model/cluster-view.ts'
@@ -46,10 +49,19 @@ export function Simulator() {
           <strong>simulator</strong>
         </p>
         <div class='button-row' role='group' aria-label='Virtual time'>
-          <button type='button' class='button button-main play' onClick={() => setPlaying(!isPlaying)}>
+          <button
+            type='button'
+            class='button button-main play'
+            onClick={() => setPlaying(!isPlaying)}
+          >
             {isPlaying ? 'Pause' : 'Play'}
           </button>
-          <button type='button' class='button' title='Run until the next message is sent' onClick={step}>
+          <button
+            type='button'
+            class='button'
+            title='Run until the next message is sent'
+            onClick={step}
+          >
             Step
           </button>
           <SpeedChoice speed={speed} onSpeed={setSpeed} />
@@ -80,15 +92,23 @@ export function Simulator() {
       </main>
       <footer class='foot'>
         <p>
-          These peers run the library’s own code on simulated clocks, disks and links. The same seed and the same actions at the same
-          virtual times give the same run.
+          These peers run the library’s own code on simulated clocks, disks and links. The same seed
+          and the same actions at the same virtual times give the same run.
         </p>
       </footer>
     </>
   )
 }
 
-function Panels({ snapshot, feed, send }: { readonly snapshot: Snapshot; readonly feed: ActivityFeed; readonly send: Send }) {
+function Panels({
+  snapshot,
+  feed,
+  send
+}: {
+  readonly snapshot: Snapshot
+  readonly feed: ActivityFeed
+  readonly send: Send
+}) {
   const { names, view, messages } = snapshot
   const [lookedAt, setLookedAt] = useState<string>()
   const looks = useMemo(
@@ -103,7 +123,12 @@ function Panels({ snapshot, feed, send }: { readonly snapshot: Snapshot; readonl
   return (
     <ClusterViewProvider value={{ members: view.members, ring, looks, feed }}>
       <div class='columns'>
-        <RingPanel title={`Ring, as ${view.of} sees it`} placement={view.placement} lookedAt={lookedAt} onLook={setLookedAt}>
+        <RingPanel
+          title={`Ring, as ${view.of} sees it`}
+          placement={view.placement}
+          lookedAt={lookedAt}
+          onLook={setLookedAt}
+        >
           <MessageLines messages={messages} />
         </RingPanel>
         <div class='column-middle'>

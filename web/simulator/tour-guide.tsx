@@ -1,4 +1,7 @@
-/** The tour's six stories and the current scene. One button leads through all of them, so that pressing Enter is enough. */
+/**
+ * The tour's six stories and the current scene. One button leads through all of them, so that
+ * pressing Enter is enough.
+ */
 import type { Scene } from './commands.ts'
 import { chapters } from './setting.ts'
 
@@ -11,7 +14,8 @@ interface TourProps {
 
 export function TourGuide({ story, scene, onStory, onContinue }: TourProps) {
   const next = chapters[story]
-  const onward = story === 0 ? 'Start the tour' : next === undefined ? 'End the tour' : `Next: ${next.title}`
+  const onward =
+    story === 0 ? 'Start the tour' : next === undefined ? 'End the tour' : `Next: ${next.title}`
   return (
     <section class='guide tour' aria-labelledby='tour-heading'>
       <h2 id='tour-heading' class='guide-heading'>
@@ -37,12 +41,17 @@ export function TourGuide({ story, scene, onStory, onContinue }: TourProps) {
         <button
           type='button'
           class='button button-main'
-          onClick={scene?.action === undefined ? () => onStory(next === undefined ? 0 : story + 1) : onContinue}
+          onClick={
+            scene?.action === undefined
+              ? () => onStory(next === undefined ? 0 : story + 1)
+              : onContinue
+          }
         >
           {scene?.action ?? onward}
         </button>
         <p role='status'>
-          {scene?.text ?? 'Take the tour, or press Play and try it yourself: fill the cart, crash its owners, split the network.'}
+          {scene?.text ??
+            'Take the tour, or press Play and try it yourself: fill the cart, crash its owners, split the network.'}
           {story > 0 && <span class='fine'> §&nbsp;{chapters[story - 1]?.sections}</span>}
         </p>
       </div>

@@ -1,6 +1,7 @@
 /**
- * Six stories from section 4 of the paper, in the order of `chapters`. Nothing is recorded: each runs on a fresh cluster, takes its names
- * and numbers from it, and fails if what it is about to tell has not happened.
+ * Six stories from section 4 of the paper, in the order of `chapters`. Nothing is recorded: each
+ * runs on a fresh cluster, takes its names and numbers from it, and fails if what it is about to
+ * tell has not happened.
  */
 import type { PeerId } from 'dynamesh/core'
 import type { Scene } from './commands.ts'
@@ -14,7 +15,9 @@ const noticeMs = 10_000
 const patienceMs = 600_000
 
 export function tell(story: number, simulation: Simulation): Story | undefined {
-  return [ring, siblings, quorums, hintedHandoff, antiEntropy, membership][story - 1]?.(stageOf(simulation))
+  return [ring, siblings, quorums, hintedHandoff, antiEntropy, membership][story - 1]?.(
+    stageOf(simulation)
+  )
 }
 
 type Stage = ReturnType<typeof stageOf>
@@ -22,7 +25,8 @@ type Stage = ReturnType<typeof stageOf>
 function stageOf(simulation: Simulation) {
   const { cluster } = simulation
   const until = async (condition: () => boolean): Promise<void> => {
-    if (!(await cluster.runUntil(condition, patienceMs))) throw new Error('the cluster did not do what the story tells')
+    if (!(await cluster.runUntil(condition, patienceMs)))
+      throw new Error('the cluster did not do what the story tells')
   }
   const answered = async (request: Promise<string>): Promise<string> => {
     let sentence = ''
@@ -31,7 +35,9 @@ function stageOf(simulation: Simulation) {
     return sentence
   }
   const hold = (peers: readonly PeerId[], ...values: readonly string[]): Promise<void> =>
-    until(() => peers.every(peer => cluster.copyValues(peer, cartKey).join('|') === values.join('|')))
+    until(() =>
+      peers.every(peer => cluster.copyValues(peer, cartKey).join('|') === values.join('|'))
+    )
   return {
     simulation,
     cluster,
@@ -46,7 +52,8 @@ function stageOf(simulation: Simulation) {
       await until(() => cluster.isSettled())
     },
     fill: async (keys: number): Promise<void> => {
-      for (let index = 0; index < keys; index++) await cluster.put(cluster.peers[0] as PeerId, `order:${index}`, 'paid', { quorum: 3 })
+      for (let index = 0; index < keys; index++)
+        await cluster.put(cluster.peers[0] as PeerId, `order:${index}`, 'paid', { quorum: 3 })
     }
   }
 }
@@ -58,35 +65,63 @@ async function* ring({ cluster, owners, fallbacks: [other], put, hold, fill }: S
   }
   const wrote = await put(other, 'milk')
   await hold(owners, 'milk')
-  yield { text: `${wrote} All three owners now have the cart. ${other} only passed it on.`, action: 'Write 49 more keys' }
+  yield {
+    text: `${wrote} All three owners now have the cart. ${other} only passed it on.`,
+    action: 'Write 49 more keys'
+  }
   await fill(49)
   const loads = cluster.peers.map(peer => `${peer} ${cluster.keys(peer).length}`)
-  yield { text: `Other keys have other owners. The 150 copies are spread over all peers: ${listed(loads)}.` }
+  yield {
+    text: `Other keys have other owners. The 150 copies are spread over all peers: ${listed(loads)}.`
+  }
 }
 
-async function* siblings({ simulation, cluster, owners, fallbacks: [other], put, get, hold, settle }: Stage): Story {
+async function* siblings({
+  simulation,
+  cluster,
+  owners,
+  fallbacks: [other],
+  put,
+  get,
+  hold,
+  settle
+}: Stage): Story {
   const [first, second] = owners
   await put(first, 'milk')
   await settle()
-  yield { text: 'The cart has milk in it. A shop must take orders even when its network is split.', action: 'Split the network' }
+  yield {
+    text: 'The cart has milk in it. A shop must take orders even when its network is split.',
+    action: 'Split the network'
+  }
   for (const peer of [first, other]) simulation.act('move', peer)
   await cluster.run(noticeMs)
   yield { text: `${first} and ${other} reach only each other.`, action: 'Write on both sides' }
-  yield { text: `${await put(first, 'eggs')} ${await put(second, 'tea')} Neither saw the other’s write.`, action: 'Heal and read' }
+  yield {
+    text: `${await put(first, 'eggs')} ${await put(second, 'tea')} Neither saw the other’s write.`,
+    action: 'Heal and read'
+  }
   simulation.heal()
   await settle()
   await hold(owners, 'eggs, milk', 'milk, tea')
-  yield { text: `${await get(first)} Neither version descends from the other, so both are kept as siblings.`, action: 'Merge them' }
+  yield {
+    text: `${await get(first)} Neither version descends from the other, so both are kept as siblings.`,
+    action: 'Merge them'
+  }
   const merged = await put(first, 'milk')
   await hold(owners, 'eggs, milk, tea')
-  yield { text: `${merged} This write had read both siblings, so it replaces them. Nothing was lost.` }
+  yield {
+    text: `${merged} This write had read both siblings, so it replaces them. Nothing was lost.`
+  }
 }
 
 async function* quorums({ simulation, cluster, owners, put, get, hold }: Stage): Story {
   const [first, second, third] = owners
   const wrote = await put(first, 'milk')
   await hold(owners, 'milk')
-  yield { text: `${wrote} A write waits for W = 2 of the three owners, and a read for R = 2.`, action: `Crash ${third} and read` }
+  yield {
+    text: `${wrote} A write waits for W = 2 of the three owners, and a read for R = 2.`,
+    action: `Crash ${third} and read`
+  }
   simulation.act('crash', third)
   yield {
     text: `${await get(first, false)} R + W > N, so any two owners include one that has the write.`,
@@ -94,21 +129,44 @@ async function* quorums({ simulation, cluster, owners, put, get, hold }: Stage):
   }
   simulation.act('crash', second)
   await cluster.run(noticeMs)
-  yield { text: `${await get(first, false)} A strict quorum counts only owners, and one is too few.`, action: 'Read with a sloppy quorum' }
-  yield { text: `${await get(first)} A sloppy quorum does not insist on owners. It stays available, but may miss a write.` }
+  yield {
+    text: `${await get(first, false)} A strict quorum counts only owners, and one is too few.`,
+    action: 'Read with a sloppy quorum'
+  }
+  yield {
+    text: `${await get(first)} A sloppy quorum does not insist on owners. It stays available, but may miss a write.`
+  }
 }
 
-async function* hintedHandoff({ simulation, cluster, owners: [first, , third], fallbacks, put, hold, until, settle }: Stage): Story {
+async function* hintedHandoff({
+  simulation,
+  cluster,
+  owners: [first, , third],
+  fallbacks,
+  put,
+  hold,
+  until,
+  settle
+}: Stage): Story {
   simulation.act('select', first)
-  yield { text: `${third} is an owner of the cart. A write should get three copies even while it is down.`, action: `Crash ${third}` }
+  yield {
+    text: `${third} is an owner of the cart. A write should get three copies even while it is down.`,
+    action: `Crash ${third}`
+  }
   simulation.act('crash', third)
   await cluster.run(noticeMs)
-  yield { text: `The others suspect ${third}. The ring stays as it is, because most outages are short.`, action: 'Write the cart' }
+  yield {
+    text: `The others suspect ${third}. The ring stays as it is, because most outages are short.`,
+    action: 'Write the cart'
+  }
   const wrote = await put(first, 'milk')
   const holders = (): readonly PeerId[] => fallbacks.filter(peer => cluster.hintCount(peer) > 0)
   await until(() => holders().length > 0)
   const holder = listed(holders())
-  yield { text: `${wrote} ${holder} is no owner, but keeps the third copy with a hint for ${third}.`, action: `Restart ${third}` }
+  yield {
+    text: `${wrote} ${holder} is no owner, but keeps the third copy with a hint for ${third}.`,
+    action: `Restart ${third}`
+  }
   simulation.act('restart', third)
   await settle()
   await hold([third], 'milk')
@@ -121,23 +179,44 @@ async function* antiEntropy({ simulation, cluster, owners, put, hold, fill, unti
   await put(first, 'milk')
   await fill(20)
   const keys = cluster.keys(third).length
-  yield { text: `${third} stores ${keys} keys. All were delivered, so nobody has a hint for them.`, action: `Wipe the disk of ${third}` }
+  yield {
+    text: `${third} stores ${keys} keys. All were delivered, so nobody has a hint for them.`,
+    action: `Wipe the disk of ${third}`
+  }
   simulation.act('wipe', third)
-  yield { text: `${third} has lost everything. Nobody is going to read or write these keys.`, action: `Restart ${third}` }
+  yield {
+    text: `${third} has lost everything. Nobody is going to read or write these keys.`,
+    action: `Restart ${third}`
+  }
   const startedAtMs = cluster.time.nowMs
   simulation.act('restart', third)
   await hold(owners, 'milk')
   await until(() => cluster.keys(third).length === keys)
   const seconds = ((cluster.time.nowMs - startedAtMs) / 1000).toFixed(1)
-  yield { text: `The owners compared their Merkle trees and sent what differed. After ${seconds} s, ${third} has all ${keys} keys again.` }
+  yield {
+    text: `The owners compared their Merkle trees and sent what differed. After ${seconds} s, ${third} has all ${keys} keys again.`
+  }
 }
 
-async function* membership({ simulation, cluster, owners: [first, second], put, get, fill, until, settle }: Stage): Story {
-  const copies = (): readonly string[] => cluster.running().flatMap(({ peer }) => cluster.keys(peer).map(key => `${peer} ${key}`))
+async function* membership({
+  simulation,
+  cluster,
+  owners: [first, second],
+  put,
+  get,
+  fill,
+  until,
+  settle
+}: Stage): Story {
+  const copies = (): readonly string[] =>
+    cluster.running().flatMap(({ peer }) => cluster.keys(peer).map(key => `${peer} ${key}`))
   await put(second, 'milk')
   await fill(29)
   const before = new Set(copies())
-  yield { text: `Five peers hold ${before.size} copies. A new peer needs only the address of a member.`, action: 'Add a peer' }
+  yield {
+    text: `Five peers hold ${before.size} copies. A new peer needs only the address of a member.`,
+    action: 'Add a peer'
+  }
   const added = simulation.add()
   await settle()
   await until(() => copies().length === before.size)
@@ -150,5 +229,7 @@ async function* membership({ simulation, cluster, owners: [first, second], put, 
   await until(() => !cluster.peer(first).isRunning)
   await settle()
   await until(() => copies().length === before.size)
-  yield { text: `${first} handed its keys over before it left: there are still ${before.size} copies. ${await get(added)}` }
+  yield {
+    text: `${first} handed its keys over before it left: there are still ${before.size} copies. ${await get(added)}`
+  }
 }

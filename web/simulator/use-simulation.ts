@@ -15,7 +15,10 @@ interface Shown {
 
 const tickMs = 100
 
-/** `speed` is virtual time per real time; 0 pauses. The last simulation stays shown until the next has started, so that focus stays. */
+/**
+ * `speed` is virtual time per real time; 0 pauses. The last simulation stays shown until the next
+ * has started, so that focus stays.
+ */
 export function useSimulation(setting: Setting, speed: number) {
   const [shown, setShown] = useState<Shown>()
   const [failure, setFailure] = useState<string>()
@@ -26,7 +29,10 @@ export function useSimulation(setting: Setting, speed: number) {
     running.current.worker.postMessage(command)
   }
   useEffect(() => {
-    const started = { worker: new Worker(new URL('./worker.ts', import.meta.url), { type: 'module' }), unanswered: 0 }
+    const started = {
+      worker: new Worker(new URL('./worker.ts', import.meta.url), { type: 'module' }),
+      unanswered: 0
+    }
     const feed = new ActivityFeed()
     started.worker.onerror = () => setFailure('its worker could not run')
     started.worker.onmessage = ({ data }: MessageEvent<WorkerReply>) => {
@@ -43,7 +49,10 @@ export function useSimulation(setting: Setting, speed: number) {
   useEffect(() => {
     if (speed === 0) return undefined
     // A worker that cannot keep up skips ticks, so that no commands pile up.
-    const timer = setInterval(() => running.current?.unanswered === 0 && send({ kind: 'run', forMs: tickMs * speed }), tickMs)
+    const timer = setInterval(
+      () => running.current?.unanswered === 0 && send({ kind: 'run', forMs: tickMs * speed }),
+      tickMs
+    )
     return () => clearInterval(timer)
   }, [speed])
   const isStarting = shown?.setting !== setting

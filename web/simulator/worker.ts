@@ -14,7 +14,8 @@ async function answer(command: WorkerCommand): Promise<WorkerReply> {
     story = tell(command.setting.story, simulation)
   }
   if (simulation === undefined) throw new Error('the simulation has not begun')
-  if (command.kind === 'begin' || command.kind === 'continue') scene = (await story?.next())?.value ?? scene
+  if (command.kind === 'begin' || command.kind === 'continue')
+    scene = (await story?.next())?.value ?? scene
   else {
     // After a change by hand the story's next words might be false.
     if (!['select', 'step', 'run'].includes(command.kind)) story = scene = undefined
@@ -26,6 +27,8 @@ async function answer(command: WorkerCommand): Promise<WorkerReply> {
 addEventListener('message', ({ data }: MessageEvent<WorkerCommand>) => {
   queue = queue
     .then(() => answer(data))
-    .catch((error: unknown): WorkerReply => ({ failure: error instanceof Error ? error.message : String(error) }))
+    .catch((error: unknown): WorkerReply => ({
+      failure: error instanceof Error ? error.message : String(error)
+    }))
     .then(reply => postMessage(reply))
 })

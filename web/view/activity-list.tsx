@@ -1,4 +1,7 @@
-/** What this peer reported lately, newest first. Not announced by screen readers: it changes constantly. */
+/**
+ * What this peer reported lately, newest first. Not announced by screen readers: it changes
+ * constantly.
+ */
 import type { Activity, ActivityPart } from '../model/activity.ts'
 import { keyOfBytes } from '../model/key-name.ts'
 import { useActivities, useClusterView } from '../model/cluster-view.ts'

@@ -1,4 +1,7 @@
-/** The page of a running peer. It holds what several panels share: the open key, the highlighted member, R and W. */
+/**
+ * The page of a running peer. It holds what several panels share: the open key, the highlighted
+ * member, R and W.
+ */
 import type { KeyPlacement } from 'dynamesh'
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { ActivityPart, Report } from '../model/activity.ts'
@@ -59,11 +62,22 @@ export function Bench({
         <TopBar />
         <main class={isCut ? 'bench is-cut' : 'bench'}>
           <Notices />
-          <Guide open={open} isFirstKey={key.id === firstKey.id} onOpenFirst={() => setKey(firstKey)} />
+          <Guide
+            open={open}
+            isFirstKey={key.id === firstKey.id}
+            onOpenFirst={() => setKey(firstKey)}
+          />
           <div class='columns'>
             <RingPanel placement={placement} lookedAt={lookedAt} onLook={setLookedAt} />
             <div class='column-middle'>
-              <KeyPanel keyName={key} open={open} draft={draft} quorum={quorum} onQuorum={setQuorum} onOpen={setKey} />
+              <KeyPanel
+                keyName={key}
+                open={open}
+                draft={draft}
+                quorum={quorum}
+                onQuorum={setQuorum}
+                onOpen={setKey}
+              />
             </div>
             <MemberList lookedAt={lookedAt} onLook={setLookedAt} />
             <div class='column-side'>
@@ -75,7 +89,10 @@ export function Bench({
           </div>
         </main>
         <footer class='foot'>
-          <p>Amazon’s Dynamo (SOSP 2007) as a peer-to-peer store. Every tab on this page is a peer like any other.</p>
+          <p>
+            Amazon’s Dynamo (SOSP 2007) as a peer-to-peer store. Every tab on this page is a peer
+            like any other.
+          </p>
         </footer>
       </ClusterViewProvider>
     </PeerViewProvider>
@@ -83,11 +100,24 @@ export function Bench({
 }
 
 /** A request that a person made, as a line of the activity list and a flash on the ring. */
-function reportOf(outcome: Outcome | undefined, { key, partition }: KeyPlacement): Report | undefined {
+function reportOf(
+  outcome: Outcome | undefined,
+  { key, partition }: KeyPlacement
+): Report | undefined {
   const peers = (ids: readonly string[]): readonly ActivityPart[] => ids.map(peer => ({ peer }))
   if (outcome?.kind === 'put')
-    return { kind: 'write', parts: [{ key }, 'put: on disk at', ...peers(outcome.result.acknowledged)], partition }
-  if (outcome?.kind === 'get') return { kind: 'read', parts: [{ key }, 'got from', ...peers(outcome.result.replied)], partition }
-  if (outcome?.kind === 'delete' && outcome.existed) return { kind: 'write', parts: [{ key }, 'deleted'], partition }
+    return {
+      kind: 'write',
+      parts: [{ key }, 'put: on disk at', ...peers(outcome.result.acknowledged)],
+      partition
+    }
+  if (outcome?.kind === 'get')
+    return {
+      kind: 'read',
+      parts: [{ key }, 'got from', ...peers(outcome.result.replied)],
+      partition
+    }
+  if (outcome?.kind === 'delete' && outcome.existed)
+    return { kind: 'write', parts: [{ key }, 'deleted'], partition }
   return undefined
 }

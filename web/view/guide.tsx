@@ -1,5 +1,6 @@
 /**
- * "Try this": the way to two siblings and back in five steps. Each step notices by itself that it was done.
+ * "Try this": the way to two siblings and back in five steps. Each step notices by itself that it
+ * was done.
  */
 import type { ComponentChildren } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
@@ -7,7 +8,13 @@ import type { OpenKey } from '../model/use-key.ts'
 import { usePeerView } from '../model/use-peer.ts'
 import { cutAllTabs } from '../model/tab-channel.ts'
 
-const steps = ['Write a cart', 'Open a second tab', 'Cut both, edit both', 'Reconnect', 'Merge'] as const
+const steps = [
+  'Write a cart',
+  'Open a second tab',
+  'Cut both, edit both',
+  'Reconnect',
+  'Merge'
+] as const
 
 interface GuideProps {
   readonly open: OpenKey
@@ -25,7 +32,11 @@ export function Guide({ open, isFirstKey, onOpenFirst }: GuideProps) {
       </h2>
       <ol class='guide-steps'>
         {steps.map((step, index) => (
-          <li key={step} class={stepClass(done.has(index), index === current)} aria-current={index === current ? 'step' : undefined}>
+          <li
+            key={step}
+            class={stepClass(done.has(index), index === current)}
+            aria-current={index === current ? 'step' : undefined}
+          >
             <span class='guide-number' aria-hidden='true'>
               {done.has(index) ? '✓' : index + 1}
             </span>
@@ -34,7 +45,13 @@ export function Guide({ open, isFirstKey, onOpenFirst }: GuideProps) {
           </li>
         ))}
       </ol>
-      <div class='guide-now'>{isFirstKey ? <StepText step={current} open={open} /> : <OtherKey onOpenFirst={onOpenFirst} />}</div>
+      <div class='guide-now'>
+        {isFirstKey ? (
+          <StepText step={current} open={open} />
+        ) : (
+          <OtherKey onOpenFirst={onOpenFirst} />
+        )}
+      </div>
     </section>
   )
 }
@@ -72,16 +89,27 @@ function StepText({ step, open }: { readonly step: number; readonly open: OpenKe
       <>Now add one thing here, press Put, and add a different one in the other tab.</>
     ) : (
       <>
-        Cut both tabs off, then edit the cart in each. <Act onAct={() => cutAllTabs(peer, true)}>Cut all my tabs</Act>
+        Cut both tabs off, then edit the cart in each.{' '}
+        <Act onAct={() => cutAllTabs(peer, true)}>Cut all my tabs</Act>
       </>
     ),
     <>
-      {status.networkCut ? 'Both tabs wrote without seeing each other. Let them meet. ' : 'Waiting for the other tab’s write to arrive. '}
+      {status.networkCut
+        ? 'Both tabs wrote without seeing each other. Let them meet. '
+        : 'Waiting for the other tab’s write to arrive. '}
       <Act onAct={() => cutAllTabs(peer, false)}>Reconnect all my tabs</Act>
     </>,
-    <>Two siblings: both carts survived. The editor holds their union. Put the merge, and the siblings are gone in every tab.</>
+    <>
+      Two siblings: both carts survived. The editor holds their union. Put the merge, and the
+      siblings are gone in every tab.
+    </>
   ]
-  return <p>{texts[step] ?? 'That was Dynamo: always writeable, nothing lost, conflicts shown instead of decided.'}</p>
+  return (
+    <p>
+      {texts[step] ??
+        'That was Dynamo: always writeable, nothing lost, conflicts shown instead of decided.'}
+    </p>
+  )
 }
 
 function Act({
@@ -109,12 +137,15 @@ function useDoneSteps(open: OpenKey, isFirstKey: boolean): ReadonlySet<number> {
   const { members, status, looks } = usePeerView()
   const [last, setLast] = useState(-1)
   const siblings = open.reading?.siblings ?? []
-  const hasOtherTab = members.some(member => member.reachability === 'reachable' && looks.get(member.peerId)?.kind === 'tab')
+  const hasOtherTab = members.some(
+    member => member.reachability === 'reachable' && looks.get(member.peerId)?.kind === 'tab'
+  )
   const beforeCut = useRef(open.outcome)
   useEffect(() => {
     if (!status.networkCut) beforeCut.current = open.outcome
     if (!isFirstKey) return
-    const wroteAlone = status.networkCut && open.outcome?.kind === 'put' && open.outcome !== beforeCut.current
+    const wroteAlone =
+      status.networkCut && open.outcome?.kind === 'put' && open.outcome !== beforeCut.current
     setLast(former => {
       if (siblings.length > 1) return Math.max(former, 3)
       if (former === 3) return siblings.length === 1 ? 4 : 3

@@ -35,8 +35,11 @@ export function KeyPanel({ keyName, open, draft, quorum, onQuorum, onOpen }: Key
           <PlainText text={keyName.text} lengthMax={120} />
         </h2>
         <p class='fine'>
-          Partition {placement.partition}, position <code title={placement.position}>{placement.position.slice(0, 8)}…</code>.{' '}
-          {isOwner ? 'This tab is an owner.' : 'This tab is not an owner: requests go to those who are.'}
+          Partition {placement.partition}, position{' '}
+          <code title={placement.position}>{placement.position.slice(0, 8)}…</code>.{' '}
+          {isOwner
+            ? 'This tab is an owner.'
+            : 'This tab is not an owner: requests go to those who are.'}
         </p>
         <p class='owners'>
           <span class='owners-word'>Owners</span>
@@ -47,7 +50,9 @@ export function KeyPanel({ keyName, open, draft, quorum, onQuorum, onOpen }: Key
       {entryText(open.reading?.siblings ?? []) === undefined ? (
         <ValueEditor keyName={keyName} open={open} draft={draft} />
       ) : (
-        <p class='fine'>This is an entry of a collection. Only an app that knows its data type can change it.</p>
+        <p class='fine'>
+          This is an entry of a collection. Only an app that knows its data type can change it.
+        </p>
       )}
       <RequestResult outcome={open.outcome} />
       <RequestSettings quorum={quorum} onQuorum={onQuorum} />

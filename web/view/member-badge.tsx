@@ -1,4 +1,6 @@
-/** A member as a badge: its colour, its two letters, square for an edge peer and round for a tab. */
+/**
+ * A member as a badge: its colour, its two letters, square for an edge peer and round for a tab.
+ */
 import type { MemberLook } from '../model/member-looks.ts'
 import { lookOf, slotClass } from '../model/member-looks.ts'
 import { useClusterView } from '../model/cluster-view.ts'

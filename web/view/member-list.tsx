@@ -23,7 +23,9 @@ export function MemberList({ lookedAt, onLook }: LookProps) {
     <section class='panel members-panel' aria-labelledby='members-heading'>
       <div class='panel-head'>
         <h2 id='members-heading'>Members</h2>
-        <p class='fine'>{listed.length > rowsMax ? `${rowsMax} of ${listed.length} shown` : listed.length}</p>
+        <p class='fine'>
+          {listed.length > rowsMax ? `${rowsMax} of ${listed.length} shown` : listed.length}
+        </p>
       </div>
       <table class='table members'>
         <thead>
@@ -51,7 +53,11 @@ function MemberRow({ member, lookedAt, onLook }: LookProps & { readonly member: 
   const link = usePeerView().status.links.find(({ peer }) => peer === member.peerId)
   const isLookedAt = lookedAt === member.peerId
   return (
-    <tr class={isLookedAt ? 'is-looked-at' : undefined} onMouseEnter={() => onLook(member.peerId)} onMouseLeave={() => onLook(undefined)}>
+    <tr
+      class={isLookedAt ? 'is-looked-at' : undefined}
+      onMouseEnter={() => onLook(member.peerId)}
+      onMouseLeave={() => onLook(undefined)}
+    >
       <th scope='row'>
         <MemberName peerId={member.peerId} />
         <span class='member-kind'>{memberKind(member)}</span>

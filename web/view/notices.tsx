@@ -16,13 +16,14 @@ export function Notices() {
     <div class='notices'>
       {status.networkCut && (
         <Notice tone='alone'>
-          <strong>This tab is on its own.</strong> It can still read what it stores and write with W=1; what it writes waits here as hints.
-          R and W are set to 1 until the network is back.
+          <strong>This tab is on its own.</strong> It can still read what it stores and write with
+          W=1; what it writes waits here as hints. R and W are set to 1 until the network is back.
         </Notice>
       )}
       {!status.networkCut && status.state === 'isolated' && (
         <Notice tone='alone'>
-          <strong>No other peer can be reached.</strong> The tab keeps trying. Is <code>npm start</code> (or the edge peer) still running?{' '}
+          <strong>No other peer can be reached.</strong> The tab keeps trying. Is{' '}
+          <code>npm start</code> (or the edge peer) still running?{' '}
           {[...new Set(status.joinFailures.map(({ message }) => message))].join(' ')}
         </Notice>
       )}
@@ -37,7 +38,8 @@ export function Notices() {
       )}
       {typeof RTCPeerConnection === 'undefined' && (
         <Notice tone='plain'>
-          <strong>This browser has no WebRTC,</strong> or it is blocked: other tabs are reached through an edge peer (relayed).
+          <strong>This browser has no WebRTC,</strong> or it is blocked: other tabs are reached
+          through an edge peer (relayed).
         </Notice>
       )}
       {ring.warnings.map(warning => (
@@ -45,7 +47,11 @@ export function Notices() {
           {visibleText(warning)}
         </Notice>
       ))}
-      {status.refusal !== undefined && <Notice tone='trouble'>{visibleText(`${status.refusal.message} (${status.refusal.code})`)}</Notice>}
+      {status.refusal !== undefined && (
+        <Notice tone='trouble'>
+          {visibleText(`${status.refusal.message} (${status.refusal.code})`)}
+        </Notice>
+      )}
       {storageFull !== undefined && <Notice tone='trouble'>{storageFull}</Notice>}
       {earlier !== undefined && (
         <Notice tone='plain' onClose={dismissEarlier}>

@@ -1,4 +1,7 @@
-/** This tab's own peer: what it stores, the hints it keeps for others, an invite for other machines, stopping and leaving. */
+/**
+ * This tab's own peer: what it stores, the hints it keeps for others, an invite for other machines,
+ * stopping and leaving.
+ */
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { inviteLink } from '../model/invitation.ts'
 import { byteCount } from '../model/plain-text.ts'
@@ -25,7 +28,8 @@ export function PeerPanel({ onStopped }: { readonly onStopped: (hasLeft: boolean
           <>
             <dt>Started</dt>
             <dd>
-              empty (a first visit, or cleared by the browser); {status.state === 'up' ? 'filled' : 'to be filled'} by the other peers
+              empty (a first visit, or cleared by the browser);{' '}
+              {status.state === 'up' ? 'filled' : 'to be filled'} by the other peers
             </dd>
           </>
         )}
@@ -54,8 +58,12 @@ function Moves() {
   if (done >= all) return <span>nothing</span>
   return (
     <span>
-      <progress value={done} max={all} aria-label='Partitions that have arrived where they belong' /> {done} of {all} partitions,{' '}
-      {byteCount(give.bytesDone + take.bytesDone)}
+      <progress
+        value={done}
+        max={all}
+        aria-label='Partitions that have arrived where they belong'
+      />{' '}
+      {done} of {all} partitions, {byteCount(give.bytesDone + take.bytesDone)}
     </span>
   )
 }
@@ -75,14 +83,24 @@ function Hints() {
 }
 
 /** Whether the browser promised to keep the data. It is asked at the first write, or on a click. */
-function StorageKept({ isGranted, isMemory }: { readonly isGranted: boolean; readonly isMemory: boolean }) {
+function StorageKept({
+  isGranted,
+  isMemory
+}: {
+  readonly isGranted: boolean
+  readonly isMemory: boolean
+}) {
   const [answer, setAnswer] = useState<'unasked' | 'granted' | 'refused'>('unasked')
   const { peer } = usePeerView()
   useEffect(() => {
     const ended = new AbortController()
-    peer.addEventListener('storage:persistence', ({ detail }) => setAnswer(detail.persistent ? 'granted' : 'refused'), {
-      signal: ended.signal
-    })
+    peer.addEventListener(
+      'storage:persistence',
+      ({ detail }) => setAnswer(detail.persistent ? 'granted' : 'refused'),
+      {
+        signal: ended.signal
+      }
+    )
     return () => ended.abort()
   }, [peer])
   useEffect(() => {
@@ -93,7 +111,8 @@ function StorageKept({ isGranted, isMemory }: { readonly isGranted: boolean; rea
   }, [])
   if (isMemory) return <span>in memory only: forgotten with the tab</span>
   if (isGranted || answer === 'granted') return <span>kept for good</span>
-  if (answer === 'refused') return <span>may be cleared by the browser (it declined to keep it)</span>
+  if (answer === 'refused')
+    return <span>may be cleared by the browser (it declined to keep it)</span>
   const ask = (): void =>
     void navigator.storage?.persist().then(
       isKept => setAnswer(isKept ? 'granted' : 'refused'),
@@ -137,7 +156,11 @@ function PeerActions({ onStopped }: { readonly onStopped: (hasLeft: boolean) => 
         <button type='button' class='button button-small' onClick={() => end(false)}>
           Stop
         </button>
-        <button type='button' class='button button-small' onClick={() => dialog.current?.showModal()}>
+        <button
+          type='button'
+          class='button button-small'
+          onClick={() => dialog.current?.showModal()}
+        >
           Leave the ring…
         </button>
       </p>
@@ -146,9 +169,16 @@ function PeerActions({ onStopped }: { readonly onStopped: (hasLeft: boolean) => 
       </p>
       <dialog ref={dialog} class='dialog' aria-labelledby='leave-heading'>
         <h2 id='leave-heading'>Leave the ring for good?</h2>
-        <p>This peer hands what it stores to the new owners, then leaves. To be away for a while, stop it or cut the network instead.</p>
+        <p>
+          This peer hands what it stores to the new owners, then leaves. To be away for a while,
+          stop it or cut the network instead.
+        </p>
         <p class='button-row'>
-          <button type='button' class='button button-main' onClick={() => (dialog.current?.close(), end(true))}>
+          <button
+            type='button'
+            class='button button-main'
+            onClick={() => (dialog.current?.close(), end(true))}
+          >
             Leave
           </button>
           <button type='button' class='button' onClick={() => dialog.current?.close()}>

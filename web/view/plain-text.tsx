@@ -1,4 +1,7 @@
-/** Renders untrusted text safely: text nodes only, invisible characters named, text direction isolated, long texts truncated. */
+/**
+ * Renders untrusted text safely: text nodes only, invisible characters named, text direction
+ * isolated, long texts truncated.
+ */
 import { useState } from 'preact/hooks'
 import { byteCount, cutText, hexPreview, textPieces } from '../model/plain-text.ts'
 
@@ -15,7 +18,9 @@ export function PlainText({
   const cut = cutText(text, lengthMax)
   return (
     <bdi class='plain-text'>
-      {textPieces(cut, lines).map(piece => (piece.control ? <span class='control'>{piece.text}</span> : piece.text))}
+      {textPieces(cut, lines).map(piece =>
+        piece.control ? <span class='control'>{piece.text}</span> : piece.text
+      )}
       {cut.length < text.length && <span class='cut'>…</span>}
     </bdi>
   )
@@ -25,7 +30,10 @@ const previewLength = 1200
 const wholeLengthMax = 64 * 1024
 const hexBytesMax = 256
 
-/** A stored value: its lines, or its bytes when it is binary. `common` lines are in every sibling; the others are marked. */
+/**
+ * A stored value: its lines, or its bytes when it is binary. `common` lines are in every sibling;
+ * the others are marked.
+ */
 export function ValueText({
   value,
   text,
@@ -63,7 +71,13 @@ export function ValueText({
   )
 }
 
-function ValueLines({ lines, common }: { readonly lines: readonly string[]; readonly common: ReadonlySet<string> | undefined }) {
+function ValueLines({
+  lines,
+  common
+}: {
+  readonly lines: readonly string[]
+  readonly common: ReadonlySet<string> | undefined
+}) {
   return (
     <ul class='value-lines'>
       {lines.map((line, index) => {

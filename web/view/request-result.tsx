@@ -1,4 +1,7 @@
-/** The outcome of the last request: who answered, who keeps only a hint, how long it took; or the error, with what is known. */
+/**
+ * The outcome of the last request: who answered, who keeps only a hint, how long it took; or the
+ * error, with what is known.
+ */
 import type { ErrorWords } from '../model/error-words.ts'
 import type { Outcome } from '../model/use-key.ts'
 import { MemberNames } from './member-badge.tsx'
@@ -6,20 +9,26 @@ import { MemberNames } from './member-badge.tsx'
 export function RequestResult({ outcome }: { readonly outcome: Outcome | undefined }) {
   return (
     <div class='result' role='status' aria-label='Result of the last request'>
-      {outcome === undefined ? <p class='empty'>The result of your next request appears here.</p> : <OutcomeText outcome={outcome} />}
+      {outcome === undefined ? (
+        <p class='empty'>The result of your next request appears here.</p>
+      ) : (
+        <OutcomeText outcome={outcome} />
+      )}
     </div>
   )
 }
 
 function OutcomeText({ outcome }: { readonly outcome: Outcome }) {
-  if (outcome.kind === 'error') return <ErrorText verb={outcome.verb} error={outcome.error} tookMs={outcome.tookMs} />
+  if (outcome.kind === 'error')
+    return <ErrorText verb={outcome.verb} error={outcome.error} tookMs={outcome.tookMs} />
   return (
     <>
       <p class='result-head'>
         <span class='result-sign' aria-hidden='true'>
           ✓
         </span>
-        <strong>{headline(outcome)}</strong> <span class='fine'>in {milliseconds(outcome.tookMs)}</span>
+        <strong>{headline(outcome)}</strong>{' '}
+        <span class='fine'>in {milliseconds(outcome.tookMs)}</span>
       </p>
       {outcome.kind === 'put' && <PutFacts outcome={outcome} />}
       {outcome.kind === 'get' && (
@@ -34,7 +43,11 @@ function OutcomeText({ outcome }: { readonly outcome: Outcome }) {
   )
 }
 
-function PutFacts({ outcome: { result } }: { readonly outcome: Extract<Outcome, { kind: 'put' }> }) {
+function PutFacts({
+  outcome: { result }
+}: {
+  readonly outcome: Extract<Outcome, { kind: 'put' }>
+}) {
   return (
     <dl class='facts'>
       <dt>On disk at</dt>
@@ -63,14 +76,23 @@ function PutFacts({ outcome: { result } }: { readonly outcome: Extract<Outcome, 
   )
 }
 
-function ErrorText({ verb, error, tookMs }: { readonly verb: string; readonly error: ErrorWords; readonly tookMs: number }) {
+function ErrorText({
+  verb,
+  error,
+  tookMs
+}: {
+  readonly verb: string
+  readonly error: ErrorWords
+  readonly tookMs: number
+}) {
   return (
     <div class='result-error'>
       <p class='result-head'>
         <span class='result-sign' aria-hidden='true'>
           !
         </span>
-        <strong>The {verb} did not succeed</strong> <span class='fine'>after {milliseconds(tookMs)}</span>
+        <strong>The {verb} did not succeed</strong>{' '}
+        <span class='fine'>after {milliseconds(tookMs)}</span>
       </p>
       <p>{error.message}</p>
       {error.outcome !== undefined && (

@@ -1,8 +1,17 @@
-/** N, R and W of the requests, and whether fallbacks may stand in for owners. N is the cluster's and cannot be changed here. */
+/**
+ * N, R and W of the requests, and whether fallbacks may stand in for owners. N is the cluster's and
+ * cannot be changed here.
+ */
 import type { Quorum } from '../model/use-key.ts'
 import { usePeerView } from '../model/use-peer.ts'
 
-export function RequestSettings({ quorum, onQuorum }: { readonly quorum: Quorum; readonly onQuorum: (quorum: Quorum) => void }) {
+export function RequestSettings({
+  quorum,
+  onQuorum
+}: {
+  readonly quorum: Quorum
+  readonly onQuorum: (quorum: Quorum) => void
+}) {
   const { ring } = usePeerView()
   return (
     <div class='settings' role='group' aria-label='Settings of requests'>
@@ -29,7 +38,11 @@ export function RequestSettings({ quorum, onQuorum }: { readonly quorum: Quorum;
         onChange={w => onQuorum({ ...quorum, w })}
       />
       <label class='check'>
-        <input type='checkbox' checked={quorum.sloppy} onChange={event => onQuorum({ ...quorum, sloppy: event.currentTarget.checked })} />
+        <input
+          type='checkbox'
+          checked={quorum.sloppy}
+          onChange={event => onQuorum({ ...quorum, sloppy: event.currentTarget.checked })}
+        />
         <span>
           Sloppy quorum <span class='fine'>fallbacks count</span>
         </span>

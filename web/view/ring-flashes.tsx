@@ -1,6 +1,6 @@
 /**
- * Activity on the ring: a mark at the partition it happened in, a line to the peer it happened with. Each lives for about a second;
- * with reduced motion it is a still mark.
+ * Activity on the ring: a mark at the partition it happened in, a line to the peer it happened
+ * with. Each lives for about a second; with reduced motion it is a still mark.
  */
 import { useEffect, useState } from 'preact/hooks'
 import type { Activity } from '../model/activity.ts'
@@ -38,16 +38,32 @@ function Flash({ flash, places, partitions }: FlashProps) {
   const from = pointAt(turn, drawing.innerRadius)
   return (
     <>
-      <path class={`flash-arc flash-${flash.kind}`} d={arcPath(turn - 0.012, turn + 0.012, drawing.outerRadius + 5)} />
+      <path
+        class={`flash-arc flash-${flash.kind}`}
+        d={arcPath(turn - 0.012, turn + 0.012, drawing.outerRadius + 5)}
+      />
       {involved.map(({ member, point }) => (
-        <path key={member.peerId} class={`flash-line flash-${flash.kind}`} d={chordPath(from, point)} pathLength={1} />
+        <path
+          key={member.peerId}
+          class={`flash-line flash-${flash.kind}`}
+          d={chordPath(from, point)}
+          pathLength={1}
+        />
       ))}
     </>
   )
 }
 
 function ripple(flash: Activity, { member, point }: MemberPlace) {
-  return <circle key={member.peerId} class={`flash-ripple flash-${flash.kind}`} cx={point.x} cy={point.y} r='26' />
+  return (
+    <circle
+      key={member.peerId}
+      class={`flash-ripple flash-${flash.kind}`}
+      cx={point.x}
+      cy={point.y}
+      r='26'
+    />
+  )
 }
 
 /** Reports of the last moment. Several of one kind, place and peer are one flash. */

@@ -1,4 +1,7 @@
-/** The open key on the ring: its partition in its owners' colours, a pin, a line to each owner, its name in the middle. */
+/**
+ * The open key on the ring: its partition in its owners' colours, a pin, a line to each owner, its
+ * name in the middle.
+ */
 import type { KeyPlacement } from 'dynamesh'
 import { keyOfBytes } from '../model/key-name.ts'
 import { lookOf, slotClass } from '../model/member-looks.ts'
@@ -12,14 +15,28 @@ const nameLengthMax = 18
 /** Half the width of the key's partition, in turns: wider than it is, so that it can be seen. */
 const halfTurn = 0.009
 
-export function RingKey({ placement, places }: { readonly placement: KeyPlacement; readonly places: ReadonlyMap<string, MemberPlace> }) {
+export function RingKey({
+  placement,
+  places
+}: {
+  readonly placement: KeyPlacement
+  readonly places: ReadonlyMap<string, MemberPlace>
+}) {
   const turn = Number.parseInt(placement.position.slice(0, 8), 16) / 2 ** 32
   const tail = pointAt(turn, drawing.innerRadius - 13)
   return (
     <g class='ring-key' aria-hidden='true'>
       {placement.owners.map(owner => {
         const place = places.get(owner)
-        return place !== undefined && <path key={owner} class={`owner-line ${slotClass(place.look)}`} d={chordPath(tail, place.point)} />
+        return (
+          place !== undefined && (
+            <path
+              key={owner}
+              class={`owner-line ${slotClass(place.look)}`}
+              d={chordPath(tail, place.point)}
+            />
+          )
+        )
       })}
       <OwnPartition turn={turn} owners={placement.owners} />
       <Pin turn={turn} />
@@ -33,7 +50,13 @@ export function RingKey({ placement, places }: { readonly placement: KeyPlacemen
   )
 }
 
-function OwnPartition({ turn, owners }: { readonly turn: number; readonly owners: readonly string[] }) {
+function OwnPartition({
+  turn,
+  owners
+}: {
+  readonly turn: number
+  readonly owners: readonly string[]
+}) {
   const { looks } = useClusterView()
   const bands = drawing.bands.slice(0, owners.length)
   const inner = (bands.at(-1)?.radius ?? 0) - (bands.at(-1)?.width ?? 0) / 2
@@ -61,7 +84,9 @@ function Pin({ turn }: { readonly turn: number }) {
   const tip = pointAt(turn, drawing.innerRadius + 3)
   const left = pointAt(turn - 0.017, drawing.innerRadius - 14)
   const right = pointAt(turn + 0.017, drawing.innerRadius - 14)
-  return <path class='key-pin' d={`M${tip.x} ${tip.y}L${left.x} ${left.y}L${right.x} ${right.y}Z`} />
+  return (
+    <path class='key-pin' d={`M${tip.x} ${tip.y}L${left.x} ${left.y}L${right.x} ${right.y}Z`} />
+  )
 }
 
 function visibleName(text: string): string {

@@ -1,4 +1,7 @@
-/** Members around the ring: square for an edge peer, round for a tab; the rim tells the state. Each can be focused and pinned. */
+/**
+ * Members around the ring: square for an edge peer, round for a tab; the rim tells the state. Each
+ * can be focused and pinned.
+ */
 import type { MemberInfo } from 'dynamesh'
 import type { MemberLook } from '../model/member-looks.ts'
 import { lookOf, slotClass } from '../model/member-looks.ts'
@@ -18,17 +21,29 @@ export interface MemberPlace {
 const namesMax = 16
 
 /** Places of the members that are part of the ring or on their way in or out, edge peers first. */
-export function memberPlaces(members: readonly MemberInfo[], looks: ReadonlyMap<string, MemberLook>): ReadonlyMap<string, MemberPlace> {
+export function memberPlaces(
+  members: readonly MemberInfo[],
+  looks: ReadonlyMap<string, MemberLook>
+): ReadonlyMap<string, MemberPlace> {
   const present = members
     .filter(member => member.status !== 'left' && member.status !== 'evicted')
     .map(member => ({ member, look: lookOf(looks, member.peerId) }))
-    .sort((a, b) => a.look.kind.localeCompare(b.look.kind) || a.look.name.localeCompare(b.look.name))
+    .sort(
+      (a, b) => a.look.kind.localeCompare(b.look.kind) || a.look.name.localeCompare(b.look.name)
+    )
   return new Map(
-    present.map((place, index) => [place.member.peerId, { ...place, point: pointAt(index / present.length, drawing.memberRadius) }])
+    present.map((place, index) => [
+      place.member.peerId,
+      { ...place, point: pointAt(index / present.length, drawing.memberRadius) }
+    ])
   )
 }
 
-export function RingMembers({ places, lookedAt, onLook }: LookProps & { readonly places: ReadonlyMap<string, MemberPlace> }) {
+export function RingMembers({
+  places,
+  lookedAt,
+  onLook
+}: LookProps & { readonly places: ReadonlyMap<string, MemberPlace> }) {
   const size = places.size > 40 ? 4 : places.size > 24 ? 9 : 17
   return (
     <g class='ring-members'>
@@ -54,7 +69,13 @@ interface RingMemberProps {
   readonly onLook: (peerId: string | undefined) => void
 }
 
-function RingMember({ place: { member, look, point }, size, isNamed, isLookedAt, onLook }: RingMemberProps) {
+function RingMember({
+  place: { member, look, point },
+  size,
+  isNamed,
+  isLookedAt,
+  onLook
+}: RingMemberProps) {
   const { ring } = useClusterView()
   const { tone, words } = memberState(member)
   const label = `${look.name}${member.self ? ', this tab' : ''}: ${words}, owns ${member.partitionsOwned} of ${ring.partitions} partitions`
@@ -77,7 +98,12 @@ function RingMember({ place: { member, look, point }, size, isNamed, isLookedAt,
         onLook(isLookedAt ? undefined : member.peerId)
       }}
     >
-      <MemberShape kind={look.kind} point={point} size={size + Math.min(5, size / 2)} className='member-rim' />
+      <MemberShape
+        kind={look.kind}
+        point={point}
+        size={size + Math.min(5, size / 2)}
+        className='member-rim'
+      />
       <MemberShape kind={look.kind} point={point} size={size} className='member-body' />
       {size > 10 && (
         <text class='member-badge' x={point.x} y={point.y} dy='0.36em'>
@@ -89,7 +115,13 @@ function RingMember({ place: { member, look, point }, size, isNamed, isLookedAt,
   )
 }
 
-function NameTag({ place: { member, look, point }, offset }: { readonly place: MemberPlace; readonly offset: number }) {
+function NameTag({
+  place: { member, look, point },
+  offset
+}: {
+  readonly place: MemberPlace
+  readonly offset: number
+}) {
   const { tone, words } = memberState(member)
   const second = tone === 'good' ? undefined : tone === 'self' ? 'you' : words
   const isAbove = point.y < drawing.center - drawing.memberRadius * 0.9
@@ -118,5 +150,14 @@ function MemberShape({
   readonly className: string
 }) {
   if (kind === 'tab') return <circle class={className} cx={point.x} cy={point.y} r={size} />
-  return <rect class={className} x={point.x - size} y={point.y - size} width={2 * size} height={2 * size} rx={size * 0.32} />
+  return (
+    <rect
+      class={className}
+      x={point.x - size}
+      y={point.y - size}
+      width={2 * size}
+      height={2 * size}
+      rx={size * 0.32}
+    />
+  )
 }

@@ -1,4 +1,7 @@
-/** The ring: who owns what, where the open key lives, and what is happening; with the same facts as a table. */
+/**
+ * The ring: who owns what, where the open key lives, and what is happening; with the same facts as
+ * a table.
+ */
 import { useMemo } from 'preact/hooks'
 import { lookOf } from '../model/member-looks.ts'
 import { useClusterView } from '../model/cluster-view.ts'
@@ -9,7 +12,8 @@ export function RingPanel({ title = 'Ring', ...drawn }: RingProps & { readonly t
   const { lookedAt } = drawn
   const { ring, looks } = useClusterView()
   const looked = lookedAt === undefined ? undefined : lookOf(looks, lookedAt)
-  const owned = lookedAt === undefined ? 0 : ring.owners.filter(owners => owners.includes(lookedAt)).length
+  const owned =
+    lookedAt === undefined ? 0 : ring.owners.filter(owners => owners.includes(lookedAt)).length
   return (
     <section class='panel ring-panel' aria-labelledby='ring-heading'>
       <div class='panel-head'>

@@ -1,6 +1,7 @@
 /**
- * The drawing of the ring: bands of arcs coloured by owner, members around it, the open key with its owners, flashes of activity.
- * Looking at a member (pointer or keyboard) leaves only its arcs in colour.
+ * The drawing of the ring: bands of arcs coloured by owner, members around it, the open key with
+ * its owners, flashes of activity. Looking at a member (pointer or keyboard) leaves only its arcs
+ * in colour.
  */
 import type { KeyPlacement } from 'dynamesh'
 import type { ComponentChildren } from 'preact'
@@ -48,7 +49,14 @@ function RingBands({ lookedAt }: { readonly lookedAt: string | undefined }) {
   return (
     <g class='bands' aria-hidden='true'>
       {used.map(({ radius, width }) => (
-        <circle key={radius} class='band-ground' cx={center} cy={center} r={radius} stroke-width={width} />
+        <circle
+          key={radius}
+          class='band-ground'
+          cx={center}
+          cy={center}
+          r={radius}
+          stroke-width={width}
+        />
       ))}
       {paths.map(({ owner, band, path }) => (
         <path
@@ -66,7 +74,13 @@ function RingBands({ lookedAt }: { readonly lookedAt: string | undefined }) {
 function StripePatterns() {
   return (
     <defs>
-      <pattern id='stripes' width='6' height='6' patternUnits='userSpaceOnUse' patternTransform='rotate(45)'>
+      <pattern
+        id='stripes'
+        width='6'
+        height='6'
+        patternUnits='userSpaceOnUse'
+        patternTransform='rotate(45)'
+      >
         <rect class='stripe-mask-on' width='6' height='6' />
         <rect class='stripe-mask-off' width='2.5' height='6' />
       </pattern>

@@ -1,4 +1,6 @@
-/** A list that all tabs share, and who is here. Unlike the open key, its items merge by themselves. */
+/**
+ * A list that all tabs share, and who is here. Unlike the open key, its items merge by themselves.
+ */
 import { counter, flag, record, text, type SyncState, type ValueOf } from 'dynamesh'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { errorWords, type ErrorWords } from '../model/error-words.ts'
@@ -24,7 +26,9 @@ const tones: Readonly<Record<SyncState, string>> = {
 export function SharedList() {
   const { peer } = usePeerView()
   const items = useMemo(() => peer.collection('list', { of: itemType }), [peer])
-  const { entries, isKnown, next, unreadable, error } = useLive(useMemo(() => items.live({ reverse: true, limit: itemsShownMax }), [items]))
+  const { entries, isKnown, next, unreadable, error } = useLive(
+    useMemo(() => items.live({ reverse: true, limit: itemsShownMax }), [items])
+  )
   const sync = useLive(useMemo(() => items.sync(), [items]))
   const [draft, setDraft] = useState('')
   const [problem, setProblem] = useState<ErrorWords>()
@@ -81,7 +85,9 @@ export function SharedList() {
       )}
       {entries.length === 0 ? (
         <p class='empty'>
-          {isKnown ? 'Every tab sees this list. Edits merge by themselves, also those made offline.' : (error?.message ?? 'Reading…')}
+          {isKnown
+            ? 'Every tab sees this list. Edits merge by themselves, also those made offline.'
+            : (error?.message ?? 'Reading…')}
         </p>
       ) : (
         <ul class='items'>
@@ -126,7 +132,12 @@ function Row({ item: { title, done, amount }, onEdit, onRemove }: RowProps) {
       >
         +
       </button>
-      <button type='button' class='button button-small' aria-label={`Remove ${name}`} onClick={onRemove}>
+      <button
+        type='button'
+        class='button button-small'
+        aria-label={`Remove ${name}`}
+        onClick={onRemove}
+      >
         ×
       </button>
     </li>

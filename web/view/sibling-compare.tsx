@@ -1,6 +1,7 @@
 /**
- * The values of the open key. One is simply shown; several stand side by side with who wrote each and when, lines that only one of
- * them has are marked, and each can be kept alone. A delete that is concurrent with a value is a version like any other.
+ * The values of the open key. One is simply shown; several stand side by side with who wrote each
+ * and when, lines that only one of them has are marked, and each can be kept alone. A delete that
+ * is concurrent with a value is a version like any other.
  */
 import type { SiblingInfo } from 'dynamesh'
 import { commonLines } from '../model/merge-lines.ts'
@@ -21,8 +22,11 @@ export function SiblingCompare({ open }: { readonly open: OpenKey }) {
   return (
     <div class='siblings' role='group' aria-label='Stored values'>
       <p class={siblings.length > 1 ? 'siblings-told is-conflict' : 'siblings-told'} role='status'>
-        {merged === undefined ? toldAbout(open) : `${siblings.length} siblings, which the collection merges by itself.`}
-        {open.reading?.from === 'kept' && ' From this device only: the owners cannot be reached, and others may have written since.'}
+        {merged === undefined
+          ? toldAbout(open)
+          : `${siblings.length} siblings, which the collection merges by itself.`}
+        {open.reading?.from === 'kept' &&
+          ' From this device only: the owners cannot be reached, and others may have written since.'}
       </p>
       {merged !== undefined && (
         <div class='sibling merged' role='group' aria-label='Merged entry'>
@@ -43,7 +47,10 @@ export function SiblingCompare({ open }: { readonly open: OpenKey }) {
         ))}
       </ul>
       {siblings.length > siblingsShownMax && (
-        <p class='fine'>{siblings.length - siblingsShownMax} more siblings are not shown; merging replaces them too.</p>
+        <p class='fine'>
+          {siblings.length - siblingsShownMax} more siblings are not shown; merging replaces them
+          too.
+        </p>
       )}
     </div>
   )
@@ -51,7 +58,9 @@ export function SiblingCompare({ open }: { readonly open: OpenKey }) {
 
 function toldAbout({ reading, unreadable }: OpenKey): string {
   if (reading === undefined)
-    return unreadable === undefined ? 'Reading…' : `Cannot be read at the moment: ${unreadable.message} (${unreadable.code})`
+    return unreadable === undefined
+      ? 'Reading…'
+      : `Cannot be read at the moment: ${unreadable.message} (${unreadable.code})`
   if (reading.siblings.length > 1)
     return `${reading.siblings.length} siblings: written without seeing each other. All are kept until someone merges them.`
   const [only] = reading.siblings
@@ -63,7 +72,9 @@ interface SiblingProps {
   readonly sibling: SiblingInfo
   readonly open: OpenKey
   readonly common: ReadonlySet<string> | undefined
-  /** False for a collection's entry, where keeping one sibling would drop the edits of the others. */
+  /**
+   * False for a collection's entry, where keeping one sibling would drop the edits of the others.
+   */
   readonly canBeKept: boolean
   readonly letter: string | undefined
 }
@@ -71,14 +82,19 @@ interface SiblingProps {
 function Sibling({ sibling, open, common, canBeKept, letter }: SiblingProps) {
   const { peer } = usePeerView()
   const context = open.reading?.context
-  const keep = (): void => void (sibling.value === undefined ? open.remove(context) : open.put(sibling.value, context))
+  const keep = (): void =>
+    void (sibling.value === undefined ? open.remove(context) : open.put(sibling.value, context))
   const writtenMs = new Date(sibling.wallTimeMs)
   return (
     <li class='sibling'>
       <div class='sibling-head'>
         {letter !== undefined && <span class='sibling-letter'>{letter}</span>}
         <span class='sibling-writer'>
-          {sibling.writer === undefined ? <span>a device, or a peer that is gone</span> : <MemberName peerId={sibling.writer} />}
+          {sibling.writer === undefined ? (
+            <span>a device, or a peer that is gone</span>
+          ) : (
+            <MemberName peerId={sibling.writer} />
+          )}
           {sibling.writer === peer.peerId && <span class='visually-hidden'> (this tab)</span>}
         </span>
         <time class='sibling-time' dateTime={isoTime(writtenMs)} title={sibling.dot}>
@@ -96,7 +112,11 @@ function Sibling({ sibling, open, common, canBeKept, letter }: SiblingProps) {
           class='button button-small'
           disabled={open.pending !== undefined}
           onClick={keep}
-          aria-label={sibling.value === undefined ? `Keep the delete, version ${letter}` : `Keep only version ${letter}`}
+          aria-label={
+            sibling.value === undefined
+              ? `Keep the delete, version ${letter}`
+              : `Keep only version ${letter}`
+          }
         >
           {sibling.value === undefined ? 'Keep the delete' : 'Keep only this'}
         </button>

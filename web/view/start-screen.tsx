@@ -1,4 +1,7 @@
-/** What is shown while there is no running peer: starting, failed with what to do, stopped on purpose. */
+/**
+ * What is shown while there is no running peer: starting, failed with what to do, stopped on
+ * purpose.
+ */
 import type { ErrorWords } from '../model/error-words.ts'
 import type { Invitation } from '../model/invitation.ts'
 import { Mark } from './mark.tsx'
@@ -30,8 +33,9 @@ export function Invited({ invite, difference, onAnswer }: InvitedProps) {
         ”?
       </h1>
       <p>
-        A link brought you here, and {difference}. If you join, this tab keeps data of its members on this device, and whatever you write
-        there can be read and changed by everybody who has the link.
+        A link brought you here, and {difference}. If you join, this tab keeps data of its members
+        on this device, and whatever you write there can be read and changed by everybody who has
+        the link.
       </p>
       <p>Join only if you know who sent it. Its peers are at:</p>
       <ul class='fine'>
@@ -55,12 +59,20 @@ export function Invited({ invite, difference, onAnswer }: InvitedProps) {
   )
 }
 
-export function StartFailed({ error, onStart }: { readonly error: ErrorWords; readonly onStart: (inMemory: boolean) => void }) {
+export function StartFailed({
+  error,
+  onStart
+}: {
+  readonly error: ErrorWords
+  readonly onStart: (inMemory: boolean) => void
+}) {
   const isFinal = error.code === 'ERR_INSECURE_CONTEXT'
   return (
     <main class='plain-screen'>
       <Mark />
-      <h1>{isFinal ? 'This page needs https:// or localhost' : 'This tab could not become a peer'}</h1>
+      <h1>
+        {isFinal ? 'This page needs https:// or localhost' : 'This tab could not become a peer'}
+      </h1>
       <div role='alert' class='notice notice-trouble'>
         <p class='notice-text'>{error.message}</p>
         {error.advice !== undefined && <p>{error.advice}</p>}
@@ -84,7 +96,13 @@ export function StartFailed({ error, onStart }: { readonly error: ErrorWords; re
   )
 }
 
-export function Stopped({ hasLeft, onStart }: { readonly hasLeft: boolean; readonly onStart: () => void }) {
+export function Stopped({
+  hasLeft,
+  onStart
+}: {
+  readonly hasLeft: boolean
+  readonly onStart: () => void
+}) {
   return (
     <main class='plain-screen'>
       <Mark />

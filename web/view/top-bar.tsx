@@ -51,7 +51,8 @@ function stateTone({ status }: PeerView): 'good' | 'busy' | 'alone' {
 function stateWords({ status, members }: PeerView): string {
   if (status.networkCut) return 'Network cut: alone'
   if (status.state === 'isolated') return 'No other peer can be reached'
-  if (status.state !== 'up') return `${status.state[0]?.toUpperCase() ?? ''}${status.state.slice(1)}…`
+  if (status.state !== 'up')
+    return `${status.state[0]?.toUpperCase() ?? ''}${status.state.slice(1)}…`
   const present = members.filter(member => member.status !== 'left' && member.status !== 'evicted')
   const reachable = present.filter(member => member.reachability === 'reachable' || member.self)
   return reachable.length === present.length

@@ -1,4 +1,7 @@
-/** Writes the open key: a first value, a new value, or a merge of siblings. The write carries the context that the draft began with. */
+/**
+ * Writes the open key: a first value, a new value, or a merge of siblings. The write carries the
+ * context that the draft began with.
+ */
 import type { KeyName } from '../model/key-name.ts'
 import { byteCount } from '../model/plain-text.ts'
 import { unionOfLines } from '../model/merge-lines.ts'
@@ -20,7 +23,10 @@ export function ValueEditor({ keyName, open, draft }: ValueEditorProps) {
   // The user cannot intend to replace a value that has not loaded yet.
   const isReading = open.reading === undefined && open.unreadable === undefined
   const isBusy = open.pending !== undefined || isReading
-  const left = siblings.filter(({ text, value }) => value !== undefined && (text === undefined || value.length > editableBytesMax)).length
+  const left = siblings.filter(
+    ({ text, value }) =>
+      value !== undefined && (text === undefined || value.length > editableBytesMax)
+  ).length
   const save = async (event: Event): Promise<void> => {
     event.preventDefault()
     const result = await open.put(draft.text, draft.context)
@@ -30,7 +36,9 @@ export function ValueEditor({ keyName, open, draft }: ValueEditorProps) {
     <form class='editor' onSubmit={save}>
       <div class='editor-head'>
         <label for='value' class='editor-label'>
-          {isMerge ? 'Merge: the union of all lines, to be changed as you like' : 'Value, one line per item'}
+          {isMerge
+            ? 'Merge: the union of all lines, to be changed as you like'
+            : 'Value, one line per item'}
         </label>
         {draft.isTouched && (
           <button type='button' class='link-button' onClick={draft.reset}>
@@ -49,8 +57,8 @@ export function ValueEditor({ keyName, open, draft }: ValueEditorProps) {
       />
       {left > 0 && (
         <p class='fine'>
-          {left === 1 ? 'One value is' : `${left} values are`} not in the editor: binary, or over {byteCount(editableBytesMax)}. Saving
-          replaces {left === 1 ? 'it' : 'them'}.
+          {left === 1 ? 'One value is' : `${left} values are`} not in the editor: binary, or over{' '}
+          {byteCount(editableBytesMax)}. Saving replaces {left === 1 ? 'it' : 'them'}.
         </p>
       )}
       {keyName.text.startsWith('cart:') && <Goods draft={draft} isBusy={isBusy} />}
@@ -59,7 +67,12 @@ export function ValueEditor({ keyName, open, draft }: ValueEditorProps) {
         <button type='submit' class='button button-main' disabled={isBusy}>
           {saveWords(draft.replaces)}
         </button>
-        <button type='button' class='button' disabled={open.pending !== undefined} onClick={open.get}>
+        <button
+          type='button'
+          class='button'
+          disabled={open.pending !== undefined}
+          onClick={open.get}
+        >
           Get
         </button>
         <button
@@ -100,7 +113,8 @@ function BehindNote({ draft }: { readonly draft: Draft }) {
   return (
     <div class='notice notice-plain' role='status'>
       <p class='notice-text'>
-        This key changed while you were editing. Saved as it is, your text becomes a sibling: it will not erase what you have not seen.
+        This key changed while you were editing. Saved as it is, your text becomes a sibling: it
+        will not erase what you have not seen.
       </p>
       <p class='button-row'>
         <button type='button' class='button button-small' onClick={draft.catchUp}>

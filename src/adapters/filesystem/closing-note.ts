@@ -1,10 +1,12 @@
 /**
- * Records the log lengths when a database is closed. Without this, a log that was cut short later looks like one that a crash left.
+ * Records the log lengths when a database is closed. Without this, a log that was cut short later
+ * looks like one that a crash left.
  *
- * LevelDB never writes to a log again after it was closed, so an old note stays true and need not be removed. A missing or damaged note is
- * ignored.
+ * LevelDB never writes to a log again after it was closed, so an old note stays true and need not
+ * be removed. A missing or damaged note is ignored.
  *
- * The note also names the files that it was left in, so that a copy of the folder can be told from the original.
+ * The note also names the files that it was left in, so that a copy of the folder can be told from
+ * the original.
  */
 import { readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -39,7 +41,10 @@ export async function isAsClosed(path: string): Promise<boolean> {
 }
 
 export function encodeClosingNote(lengths: LogLengths, files = ''): Uint8Array {
-  return encodeRow(KEY, Buffer.from(JSON.stringify([...lengths].map(([log, bytes]): Line => [log, bytes, files]))))
+  return encodeRow(
+    KEY,
+    Buffer.from(JSON.stringify([...lengths].map(([log, bytes]): Line => [log, bytes, files])))
+  )
 }
 
 export function decodeClosingNote(note: Uint8Array): LogLengths | undefined {
@@ -56,7 +61,10 @@ async function bytesOfNote(path: string): Promise<Uint8Array> {
   return (await unlessMissing(readFile(join(path, closingFile)))) ?? Buffer.alloc(0)
 }
 
-/** LevelDB makes the file `CURRENT` anew when it opens, and no program can give a copy of a file the same time of change. */
+/**
+ * LevelDB makes the file `CURRENT` anew when it opens, and no program can give a copy of a file the
+ * same time of change.
+ */
 async function nameOfFiles(path: string): Promise<string> {
   const found = await unlessMissing(stat(join(path, 'CURRENT'), { bigint: true }))
   return `${found?.ino}:${found?.ctimeNs}`

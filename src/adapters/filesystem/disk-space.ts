@@ -18,7 +18,10 @@ export async function diskSpace(folder: string): Promise<DiskSpace> {
   return spaceOf(await statfs(folder))
 }
 
-/** Blocks are counted in `frsize`. `bsize` is the best size for a transfer, which is 256 times as much on virtiofs. */
+/**
+ * Blocks are counted in `frsize`. `bsize` is the best size for a transfer, which is 256 times as
+ * much on virtiofs.
+ */
 export function spaceOf({ bavail, blocks, bsize, frsize = 0 }: Blocks): DiskSpace {
   const blockBytes = frsize > 0 ? frsize : bsize
   return { freeBytes: bavail * blockBytes, sizeBytes: blocks * blockBytes }

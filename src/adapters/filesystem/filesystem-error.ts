@@ -1,7 +1,8 @@
 /**
  * Turns file system and LevelDB failures into typed errors that say what to do.
  *
- * LevelDB reports only text that ends in the operating system's message. It is mapped back to the errno name that an operator looks for.
+ * LevelDB reports only text that ends in the operating system's message. It is mapped back to the
+ * errno name that an operator looks for.
  */
 import { StoreError, type WriteOutcome } from '../../core/errors.ts'
 import { lockedError } from '../rows/lifecycle.ts'
@@ -30,15 +31,23 @@ const FULL: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT', 'EFBIG'])
 const OPENING: ReadonlySet<string> = new Set(['open', 'repair'])
 
 /** The typed error for `error`, met while doing `action` on the storage in `folder`. */
-export function filesystemError(error: unknown, action: string, folder: string, outcome: WriteOutcome = 'none'): StoreError {
+export function filesystemError(
+  error: unknown,
+  action: string,
+  folder: string,
+  outcome: WriteOutcome = 'none'
+): StoreError {
   if (error instanceof StoreError) return error
   const root = rootCause(error)
   const code = codeOf(root)
-  if (code === 'LEVEL_LOCKED') return lockedError(folder, 'this or another process has it open', error)
+  if (code === 'LEVEL_LOCKED')
+    return lockedError(folder, 'this or another process has it open', error)
   if (code === 'LEVEL_CORRUPTION') return damaged(action, folder, error)
   const errno = errnoOf(root)
-  // Windows lets nobody else read or link the files of an open database, so the lock is never reached.
-  if (errno === 'EBUSY' && OPENING.has(action)) return lockedError(folder, 'another process has its files open', error)
+  // Windows lets nobody else read or link the files of an open database, so the lock is never
+  // reached.
+  if (errno === 'EBUSY' && OPENING.has(action))
+    return lockedError(folder, 'another process has its files open', error)
   const details = { folder, action, errno, engineCode: code }
   if (errno !== undefined && FULL.has(errno)) {
     const message = `There is no room left for the storage ${folder} (${errno} on ${action}). Free some space on its disk; nothing acknowledged is lost.`
@@ -50,7 +59,11 @@ export function filesystemError(error: unknown, action: string, folder: string, 
 
 function damaged(action: string, folder: string, cause: unknown): StoreError {
   const message = `The storage ${folder} is damaged (found on ${action}). Run "npx dynamesh salvage --data ${folder}": it tells what can be saved before it does anything.`
-  return new StoreError('ERR_RECORD_CORRUPT', message, { details: { folder, action }, cause, outcome: 'indeterminate' })
+  return new StoreError('ERR_RECORD_CORRUPT', message, {
+    details: { folder, action },
+    cause,
+    outcome: 'indeterminate'
+  })
 }
 
 /** The result of `action`, or `undefined` if the file or folder does not exist. */
@@ -66,7 +79,8 @@ export async function unlessMissing<Value>(action: Promise<Value>): Promise<Valu
 /** The engine wraps what really happened in `cause`. */
 function rootCause(error: unknown): unknown {
   let root = error
-  for (let depth = 0; depth < 8 && root instanceof Error && root.cause !== undefined; depth++) root = root.cause
+  for (let depth = 0; depth < 8 && root instanceof Error && root.cause !== undefined; depth++)
+    root = root.cause
   return root
 }
 
@@ -78,7 +92,9 @@ function errnoOf(error: unknown): string | undefined {
 }
 
 function codeOf(error: unknown): string | undefined {
-  return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : undefined
+  return error instanceof Error && 'code' in error && typeof error.code === 'string'
+    ? error.code
+    : undefined
 }
 
 function textOf(error: unknown): string {

@@ -1,28 +1,42 @@
 /**
  * A storage in a folder, for Node.js: durable on return, exclusive, and checked row by row.
  *
- * - A write is acknowledged after the engine flushed it to the disk; concurrent writes share a flush (see group-commit.ts).
- *   On macOS the engine calls `fsync`, which leaves the data in the drive's cache: a power cut can lose the last writes there.
- * - The operating system's file lock keeps other processes out and goes away with its process, however that ends; within the process, the
- *   claim of storage-folder.ts does.
- * - A corrupt row is never returned: `ERR_RECORD_CORRUPT` names its key, and once the caller overwrites it the damaged bytes are kept aside
- *   in the same folder.
- * - After a failed write the engine is closed and opened again before anything else is written: what a failed flush left behind is unknown,
- *   and only reading it back tells.
- * - A share of the disk is left free, so that a full disk refuses growth early and still takes deletes.
- * - A folder whose files are incomplete is repaired where that loses nothing, and otherwise refused and left untouched (see
- *   level-repair.ts).
- * - A folder that is deleted or unmounted while it is open takes no further write: `ERR_STORE_EVICTED`. Opened again, the storage starts
- *   empty, unless its disk is missing.
+ * - A write is acknowledged after the engine flushed it to the disk; concurrent writes share a
+ *   flush (see group-commit.ts). On macOS the engine calls `fsync`, which leaves the data in the
+ *   drive's cache: a power cut can lose the last writes there.
+ * - The operating system's file lock keeps other processes out and goes away with its process,
+ *   however that ends; within the process, the claim of storage-folder.ts does.
+ * - A corrupt row is never returned: `ERR_RECORD_CORRUPT` names its key, and once the caller
+ *   overwrites it the damaged bytes are kept aside in the same folder.
+ * - After a failed write the engine is closed and opened again before anything else is written:
+ *   what a failed flush left behind is unknown, and only reading it back tells.
+ * - A share of the disk is left free, so that a full disk refuses growth early and still takes
+ *   deletes.
+ * - A folder whose files are incomplete is repaired where that loses nothing, and otherwise refused
+ *   and left untouched (see level-repair.ts).
+ * - A folder that is deleted or unmounted while it is open takes no further write:
+ *   `ERR_STORE_EVICTED`. Opened again, the storage starts empty, unless its disk is missing.
  *
- * It can tell a copy of its files from the original, but not a snapshot of the whole disk, nor how old either is. The store above finds that
- * out from other peers.
+ * It can tell a copy of its files from the original, but not a snapshot of the whole disk, nor how
+ * old either is. The store above finds that out from other peers.
  */
 import { join, resolve } from 'node:path'
 import { StoreError } from '../../core/errors.ts'
-import { damagedRowsMax, diskReserveBytesDefault, rowSizesMax, scanPageBytes, scanPageRows } from '../../core/limits.ts'
+import {
+  damagedRowsMax,
+  diskReserveBytesDefault,
+  rowSizesMax,
+  scanPageBytes,
+  scanPageRows
+} from '../../core/limits.ts'
 import { mapped } from '../../core/short-list.ts'
-import type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } from '../../ports/storage.ts'
+import type {
+  ScanRange,
+  Storage,
+  StorageOperation,
+  StorageRow,
+  StorageStatus
+} from '../../ports/storage.ts'
 import { AbsentRows } from '../rows/absent-rows.ts'
 import { ByteLimit } from '../rows/byte-limit.ts'
 import { CommitPlan } from '../rows/commit-plan.ts'
@@ -48,21 +62,33 @@ const FIRST_PAGE_ROWS = 16
 
 /** Options of {@link filesystemStorage}. */
 export interface FilesystemStorageOptions {
-  /** Most bytes of keys and values; a growing write past it is refused with `ERR_QUOTA`. @default unlimited */
+  /**
+   * Most bytes of keys and values; a growing write past it is refused with `ERR_QUOTA`.
+   * @default unlimited
+   */
   readonly bytesMax?: number
-  /** Bytes to leave free on the disk; below it only writes that do not grow the storage pass. @default 32 MiB */
+  /**
+   * Bytes to leave free on the disk; below it only writes that do not grow the storage pass.
+   * @default 32 MiB
+   */
   readonly reserveBytes?: number
 }
 
 /**
- * A storage in `folder`, which is created when missing. One storage per folder; a folder with other contents is refused.
+ * A storage in `folder`, which is created when missing. One storage per folder; a folder with other
+ * contents is refused.
  *
- * `open` rejects with `ERR_STORE_LOCKED`, `ERR_STORE_VERSION`, `ERR_CONFIG` (not a storage folder), `ERR_IO` or `ERR_RECORD_CORRUPT`.
+ * `open` rejects with `ERR_STORE_LOCKED`, `ERR_STORE_VERSION`, `ERR_CONFIG` (not a storage folder),
+ * `ERR_IO` or `ERR_RECORD_CORRUPT`.
  *
  * @example await createPeer({ cluster: 'shop', storage: filesystemStorage('shop-data') })
  */
 export function filesystemStorage(folder: string, options: FilesystemStorageOptions = {}): Storage {
-  if (folder === '') throw new StoreError('ERR_OPTIONS', 'The storage folder has an empty name. Give the path of a folder.')
+  if (folder === '')
+    throw new StoreError(
+      'ERR_OPTIONS',
+      'The storage folder has an empty name. Give the path of a folder.'
+    )
   return new FilesystemStorage(resolve(folder), options)
 }
 
@@ -133,7 +159,8 @@ class FilesystemStorage implements Storage {
 
   async read(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
     this.#lifecycle.assertOpen()
-    if (keys.length <= SYNCHRONOUS_KEYS_MAX && this.#engine !== undefined) return this.#getEach(this.#engine, keys)
+    if (keys.length <= SYNCHRONOUS_KEYS_MAX && this.#engine !== undefined)
+      return this.#getEach(this.#engine, keys)
     const rows = await this.#reading(engine => engine.getMany(keys))
     return keys.map((key, index) => {
       const row = rows[index]
@@ -142,7 +169,9 @@ class FilesystemStorage implements Storage {
   }
 
   write(batch: readonly StorageOperation[]): Promise<void> {
-    return this.#lifecycle.isOpen ? this.#commits.write(batch) : Promise.reject(this.#lifecycle.closedError())
+    return this.#lifecycle.isOpen
+      ? this.#commits.write(batch)
+      : Promise.reject(this.#lifecycle.closedError())
   }
 
   async *scan(range: ScanRange): AsyncGenerator<StorageRow, void, undefined> {
@@ -158,7 +187,9 @@ class FilesystemStorage implements Storage {
       if (last === undefined) return
       // A copy: the caller owns the bytes of the rows that it was given.
       const reached = last[0].slice()
-      bounds = isBackwards ? { ...bounds, end: reached } : { ...bounds, from: reached, isBehind: true }
+      bounds = isBackwards
+        ? { ...bounds, end: reached }
+        : { ...bounds, from: reached, isBehind: true }
       let bytes = 0
       for (const [key, row] of rows) {
         this.#lifecycle.assertOpen()
@@ -253,7 +284,9 @@ class FilesystemStorage implements Storage {
     if (value !== undefined) return value
     if (this.#damaged.size < damagedRowsMax) this.#damaged.set(keyText(key), row)
     const message = `A row of the storage ${this.#location} is damaged. Fetch it from another replica; it is kept aside when it is overwritten.`
-    throw new StoreError('ERR_RECORD_CORRUPT', message, { details: { folder: this.#location, key } })
+    throw new StoreError('ERR_RECORD_CORRUPT', message, {
+      details: { folder: this.#location, key }
+    })
   }
 
   async #commit(batches: readonly Batch[]): Promise<readonly (StoreError | undefined)[]> {
@@ -280,8 +313,14 @@ class FilesystemStorage implements Storage {
   }
 
   async #apply(engine: LevelEngine, plan: CommitPlan): Promise<void> {
-    const overwritten = this.#damaged.size === 0 ? [] : plan.operations.filter(({ key }) => this.#damaged.has(keyText(key)))
-    const aside = overwritten.map(({ key }): StoredRow => [key, this.#damaged.get(keyText(key)) as Uint8Array])
+    const overwritten =
+      this.#damaged.size === 0
+        ? []
+        : plan.operations.filter(({ key }) => this.#damaged.has(keyText(key)))
+    const aside = overwritten.map(({ key }): StoredRow => [
+      key,
+      this.#damaged.get(keyText(key)) as Uint8Array
+    ])
     this.#isSuspect = true
     await engine.commit(plan.operations, plan.bytes, aside)
     this.#watch?.assertCommitted()
@@ -295,7 +334,9 @@ class FilesystemStorage implements Storage {
   #refuse(bytes: number, growth: number): StoreError | undefined {
     if (this.#hasRoom) return this.#limit.refuse(bytes, growth)
     const message = `The disk of the storage ${this.#location} has less than ${this.#reserveBytes} bytes left. Free some space on it, or delete something.`
-    return new StoreError('ERR_QUOTA', message, { details: { folder: this.#location, reserveBytes: this.#reserveBytes, growth } })
+    return new StoreError('ERR_QUOTA', message, {
+      details: { folder: this.#location, reserveBytes: this.#reserveBytes, growth }
+    })
   }
 
   async #checkRoom(): Promise<void> {
@@ -321,7 +362,8 @@ class FilesystemStorage implements Storage {
     await this.#closeEngine()
     this.#sizes.clear()
     this.#absent.clear()
-    const hasRows = this.#claim?.hasRows === true || (await findLevelFiles(join(this.#path, rowsFolder))).hasRows
+    const hasRows =
+      this.#claim?.hasRows === true || (await findLevelFiles(join(this.#path, rowsFolder))).hasRows
     const repaired = hasRows ? await mendRows(this.#path, this.#watch === undefined) : undefined
     const engine = await LevelEngine.open(this.#path, !hasRows)
     try {
@@ -349,5 +391,8 @@ class FilesystemStorage implements Storage {
 
 /** Pages grow while their rows are small. */
 function nextPageRows(rowsMax: number, meanRowBytes: number): number {
-  return Math.max(1, Math.min(rowsMax * 4, scanPageRows, Math.floor(scanPageBytes / 4 / Math.max(1, meanRowBytes))))
+  return Math.max(
+    1,
+    Math.min(rowsMax * 4, scanPageRows, Math.floor(scanPageBytes / 4 / Math.max(1, meanRowBytes)))
+  )
 }

@@ -1,9 +1,10 @@
 /**
- * Notices that a folder is not there any more while its files are open: deleted, replaced by another one, or its disk unmounted.
+ * Notices that a folder is not there any more while its files are open: deleted, replaced by
+ * another one, or its disk unmounted.
  *
- * Open files outlive their names, and writes into them succeed. So before a commit is acknowledged the log is looked up by its path, in one
- * call: it must be the same file, and longer. At most once a second, and when LevelDB has begun a new log, all files in the manifest are
- * checked.
+ * Open files outlive their names, and writes into them succeed. So before a commit is acknowledged
+ * the log is looked up by its path, in one call: it must be the same file, and longer. At most once
+ * a second, and when LevelDB has begun a new log, all files in the manifest are checked.
  */
 import { closeSync, openSync, readdirSync, readFileSync, readSync, statSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
@@ -28,7 +29,10 @@ export class FolderWatch {
   readonly #rows: string
   readonly #identity: string | undefined
   readonly #manifestName: string
-  /** Files that LevelDB holds open or needs for a start, except tables; logs with their acknowledged bytes. */
+  /**
+   * Files that LevelDB holds open or needs for a start, except tables; logs with their acknowledged
+   * bytes.
+   */
   readonly #files = new Map<string, SeenFile>()
   #manifest: Manifest | undefined
   /** The log that the next commit is expected in. */
@@ -76,15 +80,22 @@ export class FolderWatch {
     this.#noteGrowth()
   }
 
-  /** Records the acknowledged log lengths for the next start. To be called while the engine still holds the lock. */
+  /**
+   * Records the acknowledged log lengths for the next start. To be called while the engine still
+   * holds the lock.
+   */
   async noteClosing(): Promise<void> {
     const logs = [...this.#files].filter(([name]) => isLog(name))
     try {
-      if (this.#look(currentFile)?.identity !== this.#files.get(currentFile)?.identity || this.#look('.')?.identity !== this.#identity)
+      if (
+        this.#look(currentFile)?.identity !== this.#files.get(currentFile)?.identity ||
+        this.#look('.')?.identity !== this.#identity
+      )
         return
       await writeClosingNote(this.#rows, new Map(logs.map(([name, { bytes }]) => [name, bytes])))
     } catch {
-      // A full disk must not keep a storage from closing. The next start is then like one after a crash.
+      // A full disk must not keep a storage from closing. The next start is then like one after a
+      // crash.
     }
   }
 
@@ -92,20 +103,24 @@ export class FolderWatch {
     this.#isGone ||= !isThere
     if (!this.#isGone) return
     const message = `The storage ${this.#folder} was deleted, replaced or unmounted while it was open, or one of its files was. Nothing more is stored in it.`
-    throw new StoreError('ERR_STORE_EVICTED', message, { details: { folder: this.#folder }, outcome: 'indeterminate' })
+    throw new StoreError('ERR_STORE_EVICTED', message, {
+      details: { folder: this.#folder },
+      outcome: 'indeterminate'
+    })
   }
 
   /** False unless the log is the same file as before, and longer. */
   #noteGrowth(): boolean {
     const [before, now] = [this.#files.get(this.#log), this.#look(this.#log)]
-    if (now === undefined || now.identity !== before?.identity || now.bytes <= before.bytes) return false
+    if (now === undefined || now.identity !== before?.identity || now.bytes <= before.bytes)
+      return false
     this.#files.set(this.#log, now)
     return true
   }
 
   /**
-   * A compaction makes a file before the manifest names it, and deletes it when it no longer does. So only files named both before and
-   * after the check count.
+   * A compaction makes a file before the manifest names it, and deletes it when it no longer does.
+   * So only files named both before and after the check count.
    */
   #hasAllFiles(): boolean {
     const tables = [...(this.#readManifest()?.tables.keys() ?? [])]
@@ -117,9 +132,12 @@ export class FolderWatch {
     })
     const after = this.#readManifest()
     if (after === undefined) return false
-    for (const name of this.#files.keys()) if (isLog(name) && numberOf(name) < after.log) this.#files.delete(name)
+    for (const name of this.#files.keys())
+      if (isLog(name) && numberOf(name) < after.log) this.#files.delete(name)
     const isLost = (table: number): boolean =>
-      after.tables.has(table) && !names.has(fileName(table, 'ldb')) && !names.has(fileName(table, 'sst'))
+      after.tables.has(table) &&
+      !names.has(fileName(table, 'ldb')) &&
+      !names.has(fileName(table, 'sst'))
     return !tables.some(isLost) && !changed.some(([name]) => this.#files.has(name))
   }
 
@@ -130,7 +148,10 @@ export class FolderWatch {
     const bytes = Buffer.alloc(size - from)
     const file = openSync(join(this.#rows, this.#manifestName), 'r')
     try {
-      this.#manifest = readManifest(bytes.subarray(0, readSync(file, bytes, 0, bytes.length, from)), this.#manifest)
+      this.#manifest = readManifest(
+        bytes.subarray(0, readSync(file, bytes, 0, bytes.length, from)),
+        this.#manifest
+      )
       return this.#manifest
     } finally {
       closeSync(file)
@@ -145,12 +166,17 @@ export class FolderWatch {
   }
 
   #newestLog(): string {
-    return fileName(Math.max(this.#manifest?.log ?? 0, ...[...this.#files.keys()].filter(isLog).map(numberOf)), 'log')
+    return fileName(
+      Math.max(this.#manifest?.log ?? 0, ...[...this.#files.keys()].filter(isLog).map(numberOf)),
+      'log'
+    )
   }
 
   #look(name: string): SeenFile | undefined {
     const found = statSync(`${this.#rows}/${name}`, { bigint: true, throwIfNoEntry: false })
-    return found === undefined ? undefined : { identity: `${found.dev}:${found.ino}`, bytes: Number(found.size) }
+    return found === undefined
+      ? undefined
+      : { identity: `${found.dev}:${found.ino}`, bytes: Number(found.size) }
   }
 }
 

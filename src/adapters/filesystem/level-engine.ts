@@ -1,9 +1,11 @@
 /**
- * The rows of a storage in LevelDB (`classic-level`): how keys are laid out, and the few calls that the storage needs.
+ * The rows of a storage in LevelDB (`classic-level`): how keys are laid out, and the few calls that
+ * the storage needs.
  *
- * LevelDB is a log-structured merge tree: a write is appended to a log and flushed, and sorted tables are merged in the background. After a
- * failed write its log may end in half a record, after which later records would be unreadable: an engine that failed once must be closed
- * and opened again before the next write. The caller does that.
+ * LevelDB is a log-structured merge tree: a write is appended to a log and flushed, and sorted
+ * tables are merged in the background. After a failed write its log may end in half a record, after
+ * which later records would be unreadable: an engine that failed once must be closed and opened
+ * again before the next write. The caller does that.
  */
 import { readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -18,7 +20,10 @@ import { encodeRow } from '../rows/row-writing.ts'
 /** First byte of every key: what the row is. */
 const Space = { meta: 0, row: 1, damaged: 2 } as const
 const TOTAL_KEY = Uint8Array.of(Space.meta, 1)
-/** Marker row, present from a repair until the next commit. It reports the repair at the next open, even after a crash. */
+/**
+ * Marker row, present from a repair until the next commit. It reports the repair at the next open,
+ * even after a crash.
+ */
 const REPAIRED_KEY = Uint8Array.of(Space.meta, 2)
 /** LevelDB's info logs, of this run and the previous one. */
 const INFO_LOG = 'LOG'
@@ -29,7 +34,10 @@ export const rowsFolder = 'rows'
 
 type Level = ClassicLevel<Uint8Array, Uint8Array>
 
-/** Which rows a page may hold: keys at or after `from` (without `from` itself if `isBehind`) and before `end`. */
+/**
+ * Which rows a page may hold: keys at or after `from` (without `from` itself if `isBehind`) and
+ * before `end`.
+ */
 export interface PageRange {
   readonly from: Uint8Array
   readonly isBehind: boolean
@@ -51,7 +59,10 @@ export interface RowCount {
 /** One opened LevelDB database. */
 export class LevelEngine {
   readonly #level: Level
-  /** Repairs, plus unreadable log sections that LevelDB skipped, between the last commit and this open. */
+  /**
+   * Repairs, plus unreadable log sections that LevelDB skipped, between the last commit and this
+   * open.
+   */
   readonly recovered: number
   #isNoted: boolean
 
@@ -67,12 +78,20 @@ export class LevelEngine {
     const { ClassicLevel: Constructor } = await loadEngine()
     // Do this before constructing the engine, which starts to open at the next await.
     const before = await inodeOf(join(path, INFO_LOG))
-    // Uncompressed, so that a flipped bit damages one row, which its checksum finds, and not a whole block.
-    const level: Level = new Constructor(path, { keyEncoding: 'view', valueEncoding: 'view', compression: false })
+    // Uncompressed, so that a flipped bit damages one row, which its checksum finds, and not a
+    // whole block.
+    const level: Level = new Constructor(path, {
+      keyEncoding: 'view',
+      valueEncoding: 'view',
+      compression: false
+    })
     await level.open({ createIfMissing: mayCreate })
     try {
       const dropped = await droppedStretches(path, before)
-      const engine = new LevelEngine(level, dropped + ((await level.get(REPAIRED_KEY)) === undefined ? 0 : 1))
+      const engine = new LevelEngine(
+        level,
+        dropped + ((await level.get(REPAIRED_KEY)) === undefined ? 0 : 1)
+      )
       if (dropped > 0) await engine.noteRepair()
       return engine
     } catch (error) {
@@ -86,7 +105,9 @@ export class LevelEngine {
     const stored = plain(this.#level.getSync(TOTAL_KEY))
     const total = stored === undefined ? undefined : decodeRow(TOTAL_KEY, stored)
     if (stored !== undefined && total?.length !== 8) {
-      throw Object.assign(new Error('the row of the byte count is damaged'), { code: 'LEVEL_CORRUPTION' })
+      throw Object.assign(new Error('the row of the byte count is damaged'), {
+        code: 'LEVEL_CORRUPTION'
+      })
     }
     return total === undefined ? 0 : new DataView(total.buffer, total.byteOffset).getFloat64(0)
   }
@@ -94,13 +115,19 @@ export class LevelEngine {
   /** The same, or `undefined` where it is not there or damaged. */
   totalIfKnown(): number | undefined {
     const stored = plain(this.#level.getSync(TOTAL_KEY))
-    return stored === undefined || decodeRow(TOTAL_KEY, stored) === undefined ? undefined : this.total()
+    return stored === undefined || decodeRow(TOTAL_KEY, stored) === undefined
+      ? undefined
+      : this.total()
   }
 
   /** Counts the rows by reading them all. */
   async count(): Promise<RowCount> {
     let [rows, bytes] = [0, 0]
-    const range = { gte: Uint8Array.of(Space.row), lt: Uint8Array.of(Space.row + 1), highWaterMarkBytes: scanPageBytes }
+    const range = {
+      gte: Uint8Array.of(Space.row),
+      lt: Uint8Array.of(Space.row + 1),
+      highWaterMarkBytes: scanPageBytes
+    }
     for await (const [key, row] of this.#level.iterator(range)) {
       rows += 1
       bytes += key.length - 1 + valueBytesOf(row)
@@ -118,7 +145,10 @@ export class LevelEngine {
     await this.#level.compactRange(Uint8Array.of(0), Uint8Array.of(0xff))
   }
 
-  /** Stored row of `key`. Synchronous: twice as fast as waiting for a thread, as long as the keys are few. */
+  /**
+   * Stored row of `key`. Synchronous: twice as fast as waiting for a thread, as long as the keys
+   * are few.
+   */
   get(key: Uint8Array): Uint8Array | undefined {
     return plain(this.#level.getSync(inSpace(Space.row, key)))
   }
@@ -143,7 +173,8 @@ export class LevelEngine {
   /** The next rows of a range in order; none at its end. */
   async page(range: PageRange): Promise<StoredRow[]> {
     const from = inSpace(Space.row, range.from)
-    const end = range.end === undefined ? Uint8Array.of(Space.row + 1) : inSpace(Space.row, range.end)
+    const end =
+      range.end === undefined ? Uint8Array.of(Space.row + 1) : inSpace(Space.row, range.end)
     const iterator = this.#level.iterator({
       ...(range.isBehind ? { gt: from } : { gte: from }),
       lt: end,
@@ -160,14 +191,20 @@ export class LevelEngine {
   }
 
   /**
-   * Applies `operations` and the new total in one atomic, durable step, and copies the damaged rows `aside` before they are overwritten.
+   * Applies `operations` and the new total in one atomic, durable step, and copies the damaged rows
+   * `aside` before they are overwritten.
    */
-  async commit(operations: readonly StorageOperation[], total: number, aside: readonly StoredRow[]): Promise<void> {
+  async commit(
+    operations: readonly StorageOperation[],
+    total: number,
+    aside: readonly StoredRow[]
+  ): Promise<void> {
     const batch = this.#level.batch()
     for (const [key, row] of aside) batch.put(inSpace(Space.damaged, key), row)
     for (const operation of operations) {
       const key = inSpace(Space.row, operation.key)
-      if (operation.type === 'put') batch.put(key, encodeRow(operation.key, operation.value, reused))
+      if (operation.type === 'put')
+        batch.put(key, encodeRow(operation.key, operation.value, reused))
       else batch.del(key)
     }
     batch.put(TOTAL_KEY, encodeTotal(total))
@@ -176,7 +213,10 @@ export class LevelEngine {
     this.#isNoted = false
   }
 
-  /** Compacts about `rowsMax` rows after `after` in a thread, freeing deleted rows. Returns the key to resume from. */
+  /**
+   * Compacts about `rowsMax` rows after `after` in a thread, freeing deleted rows. Returns the key
+   * to resume from.
+   */
   async compact(after: Uint8Array | undefined, rowsMax: number): Promise<Uint8Array | undefined> {
     const start = after === undefined ? Uint8Array.of(Space.row) : inSpace(Space.row, after)
     const end = Uint8Array.of(Space.row + 1)
@@ -211,13 +251,17 @@ export async function loadEngine(): Promise<typeof import('classic-level')> {
     // The runtime's own words name the cause, such as a permission that Deno was not given.
     const [reason] = String(cause).split('\n')
     const message = `The storage engine classic-level does not load on ${process.platform}-${process.arch} (${reason}). See docs/guides/installing.md in the package, or choose another storage.`
-    throw new StoreError('ERR_CONFIG', message, { cause, details: { platform: process.platform, arch: process.arch } })
+    throw new StoreError('ERR_CONFIG', message, {
+      cause,
+      details: { platform: process.platform, arch: process.arch }
+    })
   }
 }
 
 /**
- * LevelDB skips unreadable log sections and reports that only in its info log. Another process renames that file even when it fails to open
- * the database, so both names are checked. `before` is the inode of the previous run's info log.
+ * LevelDB skips unreadable log sections and reports that only in its info log. Another process
+ * renames that file even when it fails to open the database, so both names are checked. `before` is
+ * the inode of the previous run's info log.
  */
 async function droppedStretches(path: string, before: bigint | undefined): Promise<number> {
   let dropped = 0
@@ -239,15 +283,21 @@ async function inodeOf(file: string): Promise<bigint | undefined> {
 function plain(bytes: Uint8Array): Uint8Array
 function plain(bytes: Uint8Array | undefined): Uint8Array | undefined
 function plain(bytes: Uint8Array | undefined): Uint8Array | undefined {
-  return bytes === undefined ? undefined : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+  return bytes === undefined
+    ? undefined
+    : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }
 
 let rowBuffer = new ArrayBuffer(0)
 
-/** Memory for one row at a time, which the engine copies at once. A new buffer for each row would cost more than storing the row. */
+/**
+ * Memory for one row at a time, which the engine copies at once. A new buffer for each row would
+ * cost more than storing the row.
+ */
 function reused(bytes: number): Uint8Array {
   if (bytes > scratchBytesMax) return new Uint8Array(bytes)
-  if (bytes > rowBuffer.byteLength) rowBuffer = new ArrayBuffer(Math.min(2 * bytes, scratchBytesMax))
+  if (bytes > rowBuffer.byteLength)
+    rowBuffer = new ArrayBuffer(Math.min(2 * bytes, scratchBytesMax))
   return new Uint8Array(rowBuffer, 0, bytes)
 }
 

@@ -5,8 +5,9 @@ import { dirname, resolve } from 'node:path'
 import { promisify } from 'node:util'
 
 /**
- * Creates a folder and its missing parents, one by one: the recursive `mkdir` of Node.js loops for ever where folders cannot be created,
- * such as below `/proc`. Each is flushed before the next, or a power failure could lose it with all acknowledged writes below it.
+ * Creates a folder and its missing parents, one by one: the recursive `mkdir` of Node.js loops for
+ * ever where folders cannot be created, such as below `/proc`. Each is flushed before the next, or
+ * a power failure could lose it with all acknowledged writes below it.
  *
  * @throws the error of the file system, with its code
  */
@@ -32,7 +33,8 @@ async function makeOne(path: string): Promise<void> {
 }
 
 /**
- * Makes a new name durable. Windows has no such call; a parent that may not be listed cannot be flushed, and holds a folder that exists.
+ * Makes a new name durable. Windows has no such call; a parent that may not be listed cannot be
+ * flushed, and holds a folder that exists.
  */
 export async function syncFolder(path: string): Promise<void> {
   if (process.platform === 'win32') return
@@ -47,7 +49,10 @@ export async function syncFolder(path: string): Promise<void> {
   }
 }
 
-/** Makes what was written durable. Yarn's Plug'n'Play replaces `FileHandle` by one whose `sync` throws, so this uses the descriptor. */
+/**
+ * Makes what was written durable. Yarn's Plug'n'Play replaces `FileHandle` by one whose `sync`
+ * throws, so this uses the descriptor.
+ */
 export function syncFile({ fd }: FileHandle): Promise<void> {
   return promisify(fsync)(fd)
 }

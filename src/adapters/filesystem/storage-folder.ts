@@ -1,13 +1,15 @@
 /**
- * Marks a folder as a dynamesh storage and records the label of its format (`core/stored-format.ts`).
+ * Marks a folder as a dynamesh storage and records the label of its format
+ * (`core/stored-format.ts`).
  *
- * The file `FORMAT` is written first and read before anything else is touched, so a folder of a newer format, or one that holds something
- * else, is left exactly as it was found. A line is added once the database exists. From then on a missing database counts as lost and is
- * not recreated.
+ * The file `FORMAT` is written first and read before anything else is touched, so a folder of a
+ * newer format, or one that holds something else, is left exactly as it was found. A line is added
+ * once the database exists. From then on a missing database counts as lost and is not recreated.
  *
- * The engine's file lock keeps other processes out, and only them: POSIX releases a process's lock when it closes any descriptor of the
- * file, which a failed second open does. So within the process a second opener is turned away here, before the engine is touched. Worker
- * threads do not see each other's claims: one storage belongs to one thread.
+ * The engine's file lock keeps other processes out, and only them: POSIX releases a process's lock
+ * when it closes any descriptor of the file, which a failed second open does. So within the process
+ * a second opener is turned away here, before the engine is touched. Worker threads do not see each
+ * other's claims: one storage belongs to one thread.
  */
 import { open, readFile, readdir, realpath, rename, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -24,7 +26,10 @@ const FORMAT_DRAFT = 'FORMAT.draft'
 const ROWS_LINE = 'has rows\n'
 let drafts = 0
 
-/** Folders in use by storages of this process, by device and inode: two spellings of one folder are one folder. */
+/**
+ * Folders in use by storages of this process, by device and inode: two spellings of one folder are
+ * one folder.
+ */
 const claimed = new Set<string>()
 
 /** A folder that nobody else in this process may open until it is released. */
@@ -33,7 +38,10 @@ export interface FolderClaim {
   readonly path: string
   /** True once there was a database in it. */
   readonly hasRows: boolean
-  /** True if `FORMAT` says so, under the current label. Otherwise {@link noteRows} is due before anything is written. */
+  /**
+   * True if `FORMAT` says so, under the current label. Otherwise {@link noteRows} is due before
+   * anything is written.
+   */
   readonly isNoted: boolean
   release(): void
 }
@@ -41,11 +49,14 @@ export interface FolderClaim {
 /**
  * Creates `folder` or recognises it as a storage, and claims it.
  *
- * @throws `ERR_STORE_LOCKED` while another storage of this process has it, `ERR_STORE_VERSION`, `ERR_CONFIG`, `ERR_RECORD_CORRUPT`
+ * @throws `ERR_STORE_LOCKED` while another storage of this process has it, `ERR_STORE_VERSION`,
+ * `ERR_CONFIG`, `ERR_RECORD_CORRUPT`
  */
 export async function claimFolder(folder: string): Promise<FolderClaim> {
   await makeFolder(folder).catch((error: unknown) => {
-    throw error instanceof Error && 'code' in error && error.code === 'EEXIST' ? fileError(folder) : error
+    throw error instanceof Error && 'code' in error && error.code === 'EEXIST'
+      ? fileError(folder)
+      : error
   })
   return claimWith(folder, async path => {
     const isNew = (await readFormat(path)) === undefined && (await isUnclaimed(path))
@@ -56,8 +67,13 @@ export async function claimFolder(folder: string): Promise<FolderClaim> {
   })
 }
 
-/** Claims a folder for its repair. Its `FORMAT` may be missing or damaged, which `problems` tells, but not newer. */
-export async function claimForRepair(folder: string): Promise<FolderClaim & { readonly problems: readonly string[] }> {
+/**
+ * Claims a folder for its repair. Its `FORMAT` may be missing or damaged, which `problems` tells,
+ * but not newer.
+ */
+export async function claimForRepair(
+  folder: string
+): Promise<FolderClaim & { readonly problems: readonly string[] }> {
   const problems: string[] = []
   const claim = await claimWith(folder, async path => {
     const format = await readFormat(path)
@@ -73,7 +89,10 @@ export async function noteRows({ path }: Pick<FolderClaim, 'path'>): Promise<voi
   await writeFormat(path, formatText() + ROWS_LINE)
 }
 
-async function claimWith(folder: string, look: (path: string) => Promise<Pick<FolderClaim, 'hasRows' | 'isNoted'>>): Promise<FolderClaim> {
+async function claimWith(
+  folder: string,
+  look: (path: string) => Promise<Pick<FolderClaim, 'hasRows' | 'isNoted'>>
+): Promise<FolderClaim> {
   const path = await realpath(folder)
   const { dev, ino } = await stat(path, { bigint: true })
   const identity = `${dev}:${ino}`
@@ -103,20 +122,32 @@ function checkFormat(path: string, format: string): void {
 
 function formatError(path: string, state: 'damaged' | 'missing'): StoreError {
   const message = `The file ${join(path, FORMAT_FILE)} is ${state}. Nothing was changed. Put it back, or run "npx dynamesh salvage --data ${path}", which writes it again.`
-  return new StoreError('ERR_RECORD_CORRUPT', message, { details: { folder: path, file: FORMAT_FILE } })
+  return new StoreError('ERR_RECORD_CORRUPT', message, {
+    details: { folder: path, file: FORMAT_FILE }
+  })
 }
 
 function fileError(folder: string): StoreError {
-  return new StoreError('ERR_CONFIG', `${folder} is a file. Choose a folder for the storage; nothing was changed.`, { details: { folder } })
+  return new StoreError(
+    'ERR_CONFIG',
+    `${folder} is a file. Choose a folder for the storage; nothing was changed.`,
+    { details: { folder } }
+  )
 }
 
-/** Hidden files and what file systems leave behind do not count as contents. False when another opener claimed the folder meanwhile. */
+/**
+ * Hidden files and what file systems leave behind do not count as contents. False when another
+ * opener claimed the folder meanwhile.
+ */
 async function isUnclaimed(path: string): Promise<boolean> {
   const names = await readdir(path)
   if (names.includes(FORMAT_FILE)) return false
-  const foreign = names.filter(name => !name.startsWith('.') && name !== 'lost+found' && !name.startsWith(FORMAT_DRAFT))
+  const foreign = names.filter(
+    name => !name.startsWith('.') && name !== 'lost+found' && !name.startsWith(FORMAT_DRAFT)
+  )
   if (foreign.length === 0) return true
-  if (foreign.includes(rowsFolder) && (await findLevelFiles(join(path, rowsFolder))).hasRows) throw formatError(path, 'missing')
+  if (foreign.includes(rowsFolder) && (await findLevelFiles(join(path, rowsFolder))).hasRows)
+    throw formatError(path, 'missing')
   const found = foreign.slice(0, 3)
   const message = `The folder ${path} is not a dynamesh storage: it holds ${found.join(', ')}. Choose an empty or a new folder; nothing was changed.`
   throw new StoreError('ERR_CONFIG', message, { details: { folder: path, found } })

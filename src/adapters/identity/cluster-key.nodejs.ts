@@ -10,7 +10,9 @@ export function nodejsClusterKey(secret: string, cluster: string): Promise<Ident
     cluster,
     (password, salt, { N, r, p, dkLen }) =>
       new Promise((resolve, reject) =>
-        scrypt(password, salt, dkLen, { N, r, p }, (error, key) => (error === null ? resolve(new Uint8Array(key)) : reject(error)))
+        scrypt(password, salt, dkLen, { N, r, p }, (error, key) =>
+          error === null ? resolve(new Uint8Array(key)) : reject(error)
+        )
       ),
     nodejsIdentity
   )

@@ -1,4 +1,7 @@
-/** Signatures through OpenSSL, many times as fast as in JavaScript. Ed25519 draws no randomness, so they are the same bytes. */
+/**
+ * Signatures through OpenSSL, many times as fast as in JavaScript. Ed25519 draws no randomness, so
+ * they are the same bytes.
+ */
 import { createPrivateKey, createPublicKey, sign } from 'node:crypto'
 import { concatBytes } from '../../core/bytes.ts'
 import type { Identity } from '../../ports/identity.ts'
@@ -14,5 +17,8 @@ export function nodejsIdentity(seed: Uint8Array): Identity {
   const key = createPrivateKey({ key: der, type: 'pkcs8', format: 'der' })
   // In JavaScript, the first public key costs a tenth of a peer's start.
   const { x = '' } = createPublicKey(key).export({ format: 'jwk' })
-  return { peerId: peerIdOf(new Uint8Array(Buffer.from(x, 'base64url'))), sign: bytes => new Uint8Array(sign(null, bytes, key)) }
+  return {
+    peerId: peerIdOf(new Uint8Array(Buffer.from(x, 'base64url'))),
+    sign: bytes => new Uint8Array(sign(null, bytes, key))
+  }
 }

@@ -1,9 +1,10 @@
 /**
- * A peer's key pair, and the check of other peers' signatures: Ed25519 in plain JavaScript, so that it is synchronous in browsers and under
- * Node.js alike.
+ * A peer's key pair, and the check of other peers' signatures: Ed25519 in plain JavaScript, so that
+ * it is synchronous in browsers and under Node.js alike.
  *
- * A peer id of this kind *is* the public key in another spelling (libp2p wraps the 32 bytes in a short header and writes them in base58),
- * so a signature can be checked with nothing but the signer's id.
+ * A peer id of this kind *is* the public key in another spelling (libp2p wraps the 32 bytes in a
+ * short header and writes them in base58), so a signature can be checked with nothing but the
+ * signer's id.
  */
 import { peerIdFromPublicKey, peerIdFromString } from '@libp2p/peer-id'
 import { publicKeyFromRaw } from '@libp2p/crypto/keys'
@@ -16,16 +17,25 @@ import type { Identity, Verifier } from '../../ports/identity.ts'
 const seedBytes = 32
 const signatureBytes = 64
 
-/** The identity whose key pair is derived from `seed` (32 secret bytes). The same seed is the same peer everywhere. */
+/**
+ * The identity whose key pair is derived from `seed` (32 secret bytes). The same seed is the same
+ * peer everywhere.
+ */
 export function ed25519Identity(seed: Uint8Array): Identity {
   const secret = checkedSeed(seed).slice()
-  return { peerId: peerIdOf(ed25519.getPublicKey(secret)), sign: bytes => ed25519.sign(bytes, secret) }
+  return {
+    peerId: peerIdOf(ed25519.getPublicKey(secret)),
+    sign: bytes => ed25519.sign(bytes, secret)
+  }
 }
 
 /** Throws `ERR_OPTIONS` for a seed of the wrong length. */
 export function checkedSeed(seed: Uint8Array): Uint8Array {
   if (seed.length === seedBytes) return seed
-  throw new StoreError('ERR_OPTIONS', `An identity is made from ${seedBytes} secret bytes, not ${seed.length}.`)
+  throw new StoreError(
+    'ERR_OPTIONS',
+    `An identity is made from ${seedBytes} secret bytes, not ${seed.length}.`
+  )
 }
 
 export function peerIdOf(publicKey: Uint8Array): PeerId {
@@ -43,7 +53,10 @@ export const ed25519Verifier: Verifier = {
   }
 }
 
-/** True when `signature` over `bytes` was made by the key, per RFC 8032; keys of small order are rejected. Never throws. */
+/**
+ * True when `signature` over `bytes` was made by the key, per RFC 8032; keys of small order are
+ * rejected. Never throws.
+ */
 export function isSignedBy(key: Uint8Array, bytes: Uint8Array, signature: Uint8Array): boolean {
   if (signature.length !== signatureBytes) return false
   try {

@@ -1,10 +1,11 @@
 /**
- * The check of signatures through OpenSSL, about fifteen times as fast as in JavaScript: a peer that starts checks a record of every
- * member.
+ * The check of signatures through OpenSSL, about fifteen times as fast as in JavaScript: a peer
+ * that starts checks a record of every member.
  *
- * All peers must agree on which signatures are valid, or their views would differ for ever. So a signature that OpenSSL rejects is checked
- * again by the JavaScript verifier that browsers use. Keys on which the two could disagree (small order, or a non-canonical encoding) go
- * only to that verifier.
+ * All peers must agree on which signatures are valid, or their views would differ for ever. So a
+ * signature that OpenSSL rejects is checked again by the JavaScript verifier that browsers use.
+ * Keys on which the two could disagree (small order, or a non-canonical encoding) go only to that
+ * verifier.
  */
 import { createPublicKey, verify, type KeyObject } from 'node:crypto'
 import { ed25519 } from '@noble/curves/ed25519.js'

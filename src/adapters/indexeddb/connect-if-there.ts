@@ -1,4 +1,7 @@
-/** Opens a database without creating or upgrading it. A page loads this file before the engine, so it does without `idb`. */
+/**
+ * Opens a database without creating or upgrading it. A page loads this file before the engine, so
+ * it does without `idb`.
+ */
 import { unavailableError } from './indexeddb-error.ts'
 import { resultOf } from './requests.ts'
 

@@ -1,6 +1,6 @@
 /**
- * Opens, creates and deletes databases, with `idb`. The version of a storage's database is the label of its format
- * (`core/stored-format.ts`).
+ * Opens, creates and deletes databases, with `idb`. The version of a storage's database is the
+ * label of its format (`core/stored-format.ts`).
  */
 import { deleteDB, openDB, unwrap, type IDBPDatabase, type IDBPTransaction } from 'idb'
 import { StoreError } from '../../core/errors.ts'
@@ -19,20 +19,29 @@ const DELETE_WAIT_MS = 2000
 /** The object stores of a storage. */
 export const STORES: readonly string[] = ['log', 'pages', 'large', 'meta']
 
-/** The database that holds the rows of `location` while that is rebuilt (`first-database.ts`). No storage can have such a name. */
+/**
+ * The database that holds the rows of `location` while that is rebuilt (`first-database.ts`). No
+ * storage can have such a name.
+ */
 export function copyNameOf(location: string): string {
   return `dynamesh-rebuilding:${location}`
 }
 
 export interface ConnectOptions {
-  /** False for an opener that lost its connection and comes back. A missing database then means that the browser removed it. */
+  /**
+   * False for an opener that lost its connection and comes back. A missing database then means that
+   * the browser removed it.
+   */
   readonly mayCreate: boolean
   /** The browser closed the connection, or somebody wants to delete the database. */
   readonly onLost: () => void
 }
 
 /** Opens the database of a storage. */
-export async function connect(name: string, { mayCreate, onLost }: ConnectOptions): Promise<IDBPDatabase> {
+export async function connect(
+  name: string,
+  { mayCreate, onLost }: ConnectOptions
+): Promise<IDBPDatabase> {
   let isGone = false
   try {
     const opening = openDB(name, storedLabel, {
@@ -49,7 +58,8 @@ export async function connect(name: string, { mayCreate, onLost }: ConnectOption
     return await withTimeout(opening, name)
   } catch (error) {
     if (isGone) throw evictedError(name)
-    if (error instanceof DOMException && error.name === 'VersionError') throw await versionError(name)
+    if (error instanceof DOMException && error.name === 'VersionError')
+      throw await versionError(name)
     // The browser aborts a reconnection while it clears the site's data.
     throw !mayCreate && isConnectionLost(error) ? error : unavailableError(name, error)
   }
@@ -57,24 +67,37 @@ export async function connect(name: string, { mayCreate, onLost }: ConnectOption
 
 /** Throws `ERR_IDB_UNAVAILABLE` where the platform has no IndexedDB at all. */
 export function assertIndexedDb(location: string): void {
-  if (typeof indexedDB === 'undefined') throw unavailableError(location, new Error('there is none here'))
+  if (typeof indexedDB === 'undefined')
+    throw unavailableError(location, new Error('there is none here'))
 }
 
-/** Rejects when `opening` takes too long, as it does behind a deletion that another tab holds up. */
-export async function withTimeout(opening: Promise<IDBPDatabase>, location: string): Promise<IDBPDatabase> {
+/**
+ * Rejects when `opening` takes too long, as it does behind a deletion that another tab holds up.
+ */
+export async function withTimeout(
+  opening: Promise<IDBPDatabase>,
+  location: string
+): Promise<IDBPDatabase> {
   let timer: ReturnType<typeof setTimeout> | undefined
   const timeout = new Promise<never>((_resolve, reject) => {
     timer = setTimeout(() => {
       // Close a connection that opens too late, so that it blocks no other opener.
       opening.then(connection => connection.close()).catch(() => undefined)
       const message = `The browser did not open the storage ${location} within ${OPEN_TIMEOUT_MS} ms. Close other tabs of this page and reload.`
-      reject(new StoreError('ERR_IDB_CONNECTION_LOST', message, { details: { location, timeoutMs: OPEN_TIMEOUT_MS } }))
+      reject(
+        new StoreError('ERR_IDB_CONNECTION_LOST', message, {
+          details: { location, timeoutMs: OPEN_TIMEOUT_MS }
+        })
+      )
     }, OPEN_TIMEOUT_MS)
   })
   return Promise.race([opening, timeout]).finally(() => clearTimeout(timer))
 }
 
-/** Runs `work` in a transaction that is on the disk when this resolves. `work` must await all its requests, and nothing else. */
+/**
+ * Runs `work` in a transaction that is on the disk when this resolves. `work` must await all its
+ * requests, and nothing else.
+ */
 export async function writing<Result>(
   connection: IDBPDatabase,
   stores: readonly string[],
@@ -86,12 +109,16 @@ export async function writing<Result>(
     return result
   } catch (error) {
     abort(unwrap(transaction))
-    // The requests of a transaction that has failed say only that they were aborted. Its own error says why.
+    // The requests of a transaction that has failed say only that they were aborted. Its own error
+    // says why.
     throw transaction.error ?? error
   }
 }
 
-/** Closes the connection and deletes its database. A tab that hangs with it open delays that as long as it hangs, which is not awaited. */
+/**
+ * Closes the connection and deletes its database. A tab that hangs with it open delays that as long
+ * as it hangs, which is not awaited.
+ */
 export async function deleteDatabase(connection: IDBPDatabase): Promise<void> {
   const deleted = deleteDB(connection.name)
   connection.close()
@@ -101,8 +128,14 @@ export async function deleteDatabase(connection: IDBPDatabase): Promise<void> {
 async function versionError(location: string): Promise<StoreError> {
   const connection = await openDB(location)
   try {
-    const needs: unknown = connection.objectStoreNames.contains('meta') ? await connection.get('meta', 'needs') : undefined
-    return unknownFormatError(location, connection.version, typeof needs === 'string' ? needs : undefined)
+    const needs: unknown = connection.objectStoreNames.contains('meta')
+      ? await connection.get('meta', 'needs')
+      : undefined
+    return unknownFormatError(
+      location,
+      connection.version,
+      typeof needs === 'string' ? needs : undefined
+    )
   } finally {
     connection.close()
   }

@@ -1,4 +1,7 @@
-/** Tells whether a storage's database is of the first format, or in the middle of being rebuilt, and loads the code for that only then. */
+/**
+ * Tells whether a storage's database is of the first format, or in the middle of being rebuilt, and
+ * loads the code for that only then.
+ */
 import type { IDBPDatabase } from 'idb'
 import { copyNameOf } from './connection.ts'
 

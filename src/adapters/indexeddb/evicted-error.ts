@@ -1,4 +1,7 @@
-/** The error of a database that the browser has removed. Only a running peer meets it, so a page does not load it first. */
+/**
+ * The error of a database that the browser has removed. Only a running peer meets it, so a page
+ * does not load it first.
+ */
 import { StoreError } from '../../core/errors.ts'
 
 export function evictedError(location: string): StoreError {

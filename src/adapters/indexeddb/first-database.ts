@@ -1,10 +1,12 @@
 /**
- * Rebuilds a database of the first format, which had one object store `rows` with a record for each row. Only such a database loads this
- * module. It carries the rows over byte for byte; the store above migrates their contents.
+ * Rebuilds a database of the first format, which had one object store `rows` with a record for each
+ * row. Only such a database loads this module. It carries the rows over byte for byte; the store
+ * above migrates their contents.
  *
- * Object stores can be added only by raising the database's version, and the release before this one would then refuse it. So the rows
- * are copied to a database of their own, the old database is deleted and made anew, and the rows are written back. At every moment one of
- * the two has all rows, and each opener looks for the copy. So a tab may be closed at any point.
+ * Object stores can be added only by raising the database's version, and the release before this
+ * one would then refuse it. So the rows are copied to a database of their own, the old database is
+ * deleted and made anew, and the rows are written back. At every moment one of the two has all
+ * rows, and each opener looks for the copy. So a tab may be closed at any point.
  */
 import { openDB, unwrap, wrap, type IDBPDatabase } from 'idb'
 import { scanPageBytes } from '../../core/limits.ts'
@@ -18,12 +20,17 @@ import { isQuotaExceeded } from './indexeddb-error.ts'
 import { reading, resultOf } from './requests.ts'
 import { recordOf, unreadableRow } from './stored-rows.ts'
 
-/** A row may have megabytes, so the first page is small, and pages grow only while their rows are. */
+/**
+ * A row may have megabytes, so the first page is small, and pages grow only while their rows are.
+ */
 const PAGE_ROWS = { first: 4, max: 128 } as const
 
 type StoredRow = readonly [key: Uint8Array<ArrayBuffer>, row: Uint8Array]
 
-/** Copies the rows of the open database `old`, and deletes it. Without room for the copy, `old` keeps all its rows. */
+/**
+ * Copies the rows of the open database `old`, and deletes it. Without room for the copy, `old`
+ * keeps all its rows.
+ */
 export async function setAside(old: IDBPDatabase, logger: Logger | undefined): Promise<void> {
   let isNew = false
   const opening = openDB(copyNameOf(old.name), 1, {
@@ -33,16 +40,21 @@ export async function setAside(old: IDBPDatabase, logger: Logger | undefined): P
     },
     blocking: () => void opening.then(connection => connection.close())
   })
-  // Rows that an earlier attempt has copied stay. They may be of a database that was deleted before an old page made this one.
+  // Rows that an earlier attempt has copied stay. They may be of a database that was deleted before
+  // an old page made this one.
   const copy = await withTimeout(opening, old.name)
   try {
     const epoch = await takeOver(old)
-    for await (const rows of pagesOf(old, percent => logger?.warn('the rows of an earlier database are being copied', { percent })))
+    for await (const rows of pagesOf(old, percent =>
+      logger?.warn('the rows of an earlier database are being copied', { percent })
+    ))
       await writing(copy, ['rows'], async transaction =>
         Promise.all(rows.map(async ([key, row]) => transaction.objectStore('rows').put(row, key)))
       )
-    // The deletion is asked for in the task of the check, so that it cannot reach the database that a later opener has made.
-    if ((await old.get('meta', 'epoch')) !== epoch) throw lockedError(old.name, 'another tab has taken it over')
+    // The deletion is asked for in the task of the check, so that it cannot reach the database that
+    // a later opener has made.
+    if ((await old.get('meta', 'epoch')) !== epoch)
+      throw lockedError(old.name, 'another tab has taken it over')
     await deleteDatabase(old)
   } catch (error) {
     if (isNew && isQuotaExceeded(error)) await deleteDatabase(copy)
@@ -60,15 +72,24 @@ export interface Rebuilt extends Pick<Storage, 'write'> {
   noteLoss(): Promise<void>
 }
 
-/** Writes the copied rows, if there are any, into the new database, and deletes the copy. A row that is there already stays. */
-export async function takeBack(storage: Rebuilt, location: string, logger: Logger | undefined): Promise<void> {
+/**
+ * Writes the copied rows, if there are any, into the new database, and deletes the copy. A row that
+ * is there already stays.
+ */
+export async function takeBack(
+  storage: Rebuilt,
+  location: string,
+  logger: Logger | undefined
+): Promise<void> {
   const found = await connectIfThere(copyNameOf(location))
   if (found === undefined) return
   const copy = wrap(found)
   copy.addEventListener('versionchange', () => copy.close())
   try {
     let isWhole = true
-    for await (const rows of pagesOf(copy, percent => logger?.warn('the rows of an earlier database are being restored', { percent }))) {
+    for await (const rows of pagesOf(copy, percent =>
+      logger?.warn('the rows of an earlier database are being restored', { percent })
+    )) {
       const existing = new Set(await storage.existing(rows.map(([key]) => key)))
       const batch: StorageOperation[] = []
       for (const [key, row] of rows.filter(([each]) => !existing.has(each))) {
@@ -87,7 +108,10 @@ export async function takeBack(storage: Rebuilt, location: string, logger: Logge
   }
 }
 
-/** Takes the next epoch. Each commit of the first release checks it, so a tab that still runs that release acknowledges no more writes. */
+/**
+ * Takes the next epoch. Each commit of the first release checks it, so a tab that still runs that
+ * release acknowledges no more writes.
+ */
 function takeOver(old: IDBPDatabase): Promise<number> {
   return writing(old, ['meta'], async transaction => {
     const meta = transaction.objectStore('meta')
@@ -98,9 +122,16 @@ function takeOver(old: IDBPDatabase): Promise<number> {
 }
 
 /** All records of `rows`. `tell` gets each tenth. */
-async function* pagesOf(database: IDBPDatabase, tell: (percent: number) => void): AsyncGenerator<readonly StoredRow[], void, undefined> {
+async function* pagesOf(
+  database: IDBPDatabase,
+  tell: (percent: number) => void
+): AsyncGenerator<readonly StoredRow[], void, undefined> {
   const total = await database.count('rows')
-  let [done, toldPercent, rowsMax]: [number, number, number] = [0, Number.NEGATIVE_INFINITY, PAGE_ROWS.first]
+  let [done, toldPercent, rowsMax]: [number, number, number] = [
+    0,
+    Number.NEGATIVE_INFINITY,
+    PAGE_ROWS.first
+  ]
   for (let ahead: IDBKeyRange | undefined; ;) {
     const rows = await pageOf(unwrap(database), ahead, rowsMax)
     const last = rows.at(-1)
@@ -109,22 +140,38 @@ async function* pagesOf(database: IDBPDatabase, tell: (percent: number) => void)
     if (percent > toldPercent) tell((toldPercent = percent))
     yield rows
     const bytes = rows.reduce((sum, [, row]) => sum + row.length, 1)
-    rowsMax = Math.max(1, Math.min(rowsMax * 4, PAGE_ROWS.max, Math.floor((scanPageBytes * rows.length) / bytes)))
+    rowsMax = Math.max(
+      1,
+      Math.min(rowsMax * 4, PAGE_ROWS.max, Math.floor((scanPageBytes * rows.length) / bytes))
+    )
     done += rows.length
     ahead = IDBKeyRange.lowerBound(last[0], true)
   }
 }
 
-/** One record that the browser cannot read fails the request for all. Then each gets a request of its own, so that it hides no other. */
-async function pageOf(connection: IDBDatabase, ahead: IDBKeyRange | undefined, rowsMax: number): Promise<readonly StoredRow[]> {
+/**
+ * One record that the browser cannot read fails the request for all. Then each gets a request of
+ * its own, so that it hides no other.
+ */
+async function pageOf(
+  connection: IDBDatabase,
+  ahead: IDBKeyRange | undefined,
+  rowsMax: number
+): Promise<readonly StoredRow[]> {
   const ask = <Result>(question: (rows: IDBObjectStore) => Promise<Result>): Promise<Result> =>
     reading(connection, 'rows', transaction => question(transaction.objectStore('rows')))
   const [keys, together] = await ask(rows =>
-    Promise.all([resultOf(rows.getAllKeys(ahead, rowsMax)), resultOf<unknown[]>(rows.getAll(ahead, rowsMax)).catch(() => undefined)])
+    Promise.all([
+      resultOf(rows.getAllKeys(ahead, rowsMax)),
+      resultOf<unknown[]>(rows.getAll(ahead, rowsMax)).catch(() => undefined)
+    ])
   )
   const records = together ?? (await ask(rows => Promise.all(keys.map(key => recordOf(rows, key)))))
   return keys.map((key, index) => {
     const record = records[index]
-    return [new Uint8Array(key as ArrayBuffer), record instanceof Uint8Array ? record : unreadableRow]
+    return [
+      new Uint8Array(key as ArrayBuffer),
+      record instanceof Uint8Array ? record : unreadableRow
+    ]
   })
 }

@@ -1,11 +1,12 @@
 /**
  * One connection to the database of a storage, and the few transactions that the storage needs.
  *
- * `stored-rows.ts` says where the rows are. `meta` holds the epoch of the current opener, whether it is open, whether rows were lost, rows
- * that were found damaged, and a reserve of space.
+ * `stored-rows.ts` says where the rows are. `meta` holds the epoch of the current opener, whether
+ * it is open, whether rows were lost, rows that were found damaged, and a reserve of space.
  *
- * A transaction commits by itself as soon as it has nothing to do, so nothing but its own requests is awaited inside one. In Chromium a
- * write is committed in the task that begins it. One that waits for its tab locks out the next opener if that tab hangs.
+ * A transaction commits by itself as soon as it has nothing to do, so nothing but its own requests
+ * is awaited inside one. In Chromium a write is committed in the task that begins it. One that
+ * waits for its tab locks out the next opener if that tab hangs.
  */
 import { unwrap, type IDBPDatabase } from 'idb'
 import { pooledBytes } from '../../core/pooled-bytes.ts'
@@ -25,7 +26,14 @@ import { packedBytes } from './row-packing.ts'
 import { recover, type Recovered } from './recovery.ts'
 import { resultOf, unwatched } from './requests.ts'
 import { abort, completion } from './transactions.ts'
-import { binaryKey, DamagedPage, readRows, readStretch, type Stretch, type Wanted } from './stored-rows.ts'
+import {
+  binaryKey,
+  DamagedPage,
+  readRows,
+  readStretch,
+  type Stretch,
+  type Wanted
+} from './stored-rows.ts'
 import { seal, type Write, type WriteAheadLog } from './write-ahead-log.ts'
 
 /** Earlier openers whose fence is kept. An older one is still refused its acknowledgement. */
@@ -35,8 +43,9 @@ const FENCES_MAX = 1024
 export const SMALL_ROW_BYTES_MAX = 2048
 
 /**
- * What stops the write of an opener that was replaced. `key`: see {@link passFence}; it nearly doubles the time of a commit. `seal`: the
- * number of its log entry is taken. `epoch`: it waits to read the epoch, which needs no room.
+ * What stops the write of an opener that was replaced. `key`: see {@link passFence}; it nearly
+ * doubles the time of a commit. `seal`: the number of its log entry is taken. `epoch`: it waits to
+ * read the epoch, which needs no room.
  */
 type Fence = 'key' | 'seal' | 'epoch'
 
@@ -53,7 +62,9 @@ export interface RowChange {
 
 export interface DatabaseOptions {
   readonly name: string
-  /** Epoch of an opener that lost its connection and comes back, or `undefined` for a new opener. */
+  /**
+   * Epoch of an opener that lost its connection and comes back, or `undefined` for a new opener.
+   */
   readonly epoch: number | undefined
   /** The browser closed the connection, or somebody wants to delete the database. */
   readonly onLost: (database: IndexedDbDatabase) => void
@@ -84,7 +95,12 @@ export class IndexedDbDatabase {
   /** A commit of large rows. Reads wait for it, or they would see those before its small rows. */
   #largeCommit: Promise<unknown> | undefined
 
-  private constructor(connection: IDBPDatabase, location: string, entered: Entered, recovered: Recovered) {
+  private constructor(
+    connection: IDBPDatabase,
+    location: string,
+    entered: Entered,
+    recovered: Recovered
+  ) {
     this.#wrapped = connection
     this.#connection = unwrap(connection)
     this.#location = location
@@ -96,11 +112,15 @@ export class IndexedDbDatabase {
     this.#hasReserve = recovered.hasReserve
     this.#hasLargeRows = recovered.hasLargeRows
     connection.addEventListener('close', () => {
-      for (const reject of this.#waiting) reject(new DOMException('The browser closed the connection.', 'AbortError'))
+      for (const reject of this.#waiting)
+        reject(new DOMException('The browser closed the connection.', 'AbortError'))
     })
   }
 
-  /** Runs `work`, and rejects if the browser closes the connection. Chromium then never ends a transaction that was told to commit. */
+  /**
+   * Runs `work`, and rejects if the browser closes the connection. Chromium then never ends a
+   * transaction that was told to commit.
+   */
   run<Result>(work: (database: IndexedDbDatabase) => Promise<Result>): Promise<Result> {
     const { promise, resolve, reject } = Promise.withResolvers<Result>()
     this.#waiting.add(reject)
@@ -117,7 +137,8 @@ export class IndexedDbDatabase {
       if (database !== undefined) options.onLost(database)
     })
     try {
-      if (!STORES.every(store => connection.objectStoreNames.contains(store))) throw foreignError(options.name)
+      if (!STORES.every(store => connection.objectStoreNames.contains(store)))
+        throw foreignError(options.name)
       const entered = await enter(connection, options)
       const recovered = await recover(unwrap(connection))
       // Only a peer that starts asks whether rows were lost.
@@ -132,7 +153,9 @@ export class IndexedDbDatabase {
 
   /** Records a clean close, unless a later opener has taken over. */
   async leave(): Promise<void> {
-    const { store, done } = this.#wrapped.transaction('meta', 'readwrite', { durability: 'relaxed' })
+    const { store, done } = this.#wrapped.transaction('meta', 'readwrite', {
+      durability: 'relaxed'
+    })
     void unwatched(done)
     if ((await store.get('open')) === this.epoch) await store.delete('open')
     await done
@@ -140,13 +163,15 @@ export class IndexedDbDatabase {
 
   /** Records that rows are missing. Openers report that until the next commit. */
   async noteLoss(): Promise<void> {
-    await writing(this.#wrapped, ['meta'], transaction => transaction.objectStore('meta').put(0, 'lost'))
+    await writing(this.#wrapped, ['meta'], transaction =>
+      transaction.objectStore('meta').put(0, 'lost')
+    )
     this.hasLostRows = true
   }
 
   /**
-   * Deletes the database, unless a later opener has taken over. A tab that hangs with an open connection delays the deletion for as long
-   * as it hangs, so the contents go first.
+   * Deletes the database, unless a later opener has taken over. A tab that hangs with an open
+   * connection delays the deletion for as long as it hangs, so the contents go first.
    */
   async erase(): Promise<void> {
     let deleted: Promise<void> | undefined
@@ -168,20 +193,27 @@ export class IndexedDbDatabase {
   /** Stored rows of `keys`. */
   read(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
     return this.#reading(connection =>
-      readRows(connection, this.#log.rows, keys, { cache: this.#log.cache, hasLargeRows: this.#hasLargeRows })
+      readRows(connection, this.#log.rows, keys, {
+        cache: this.#log.cache,
+        hasLargeRows: this.#hasLargeRows
+      })
     )
   }
 
   /** The first rows of a scan. */
   stretch(wanted: Wanted): Promise<Stretch> {
-    return this.#reading(connection => readStretch(connection, this.#log.rows, wanted, keys => this.read(keys)))
+    return this.#reading(connection =>
+      readStretch(connection, this.#log.rows, wanted, keys => this.read(keys))
+    )
   }
 
   /**
-   * Applies `changes`, by key text, atomically. Resolves when all of it is on the disk, as far as the browser tells. Commits must not overlap.
+   * Applies `changes`, by key text, atomically. Resolves when all of it is on the disk, as far as
+   * the browser tells. Commits must not overlap.
    *
-   * At its quota the browser allows only transactions that delete records. That is enough for large rows. To delete small ones takes an
-   * entry in the log, for which the reserve is given up. It is taken again before anything else is written.
+   * At its quota the browser allows only transactions that delete records. That is enough for large
+   * rows. To delete small ones takes an entry in the log, for which the reserve is given up. It is
+   * taken again before anything else is written.
    */
   async commit(changes: ReadonlyMap<string, RowChange>, total: number): Promise<void> {
     const isDeleting = [...changes.values()].every(({ value }) => value === undefined)
@@ -189,12 +221,19 @@ export class IndexedDbDatabase {
       text,
       isSmall(bytesAfter(change)) ? storedRow(change, pooledBytes) : undefined
     ])
-    const large = [...changes].filter(([, change]) => isLarge(change.bytesBefore) || isLarge(bytesAfter(change)) || change.damaged)
-    const freed = [...changes.values()].reduce((sum, { value, bytesBefore }) => sum + (!value && isSmall(bytesBefore) ? bytesBefore : 0), 0)
+    const large = [...changes].filter(
+      ([, change]) => isLarge(change.bytesBefore) || isLarge(bytesAfter(change)) || change.damaged
+    )
+    const freed = [...changes.values()].reduce(
+      (sum, { value, bytesBefore }) => sum + (!value && isSmall(bytesBefore) ? bytesBefore : 0),
+      0
+    )
     try {
       const bytes = rows.reduce((sum, row) => sum + packedBytes(row), freed)
-      // Without the reserve, deletes need the room that is left. A put needs all the room that a checkpoint can free.
-      if (this.#hasReserve || !isDeleting) await this.#log.makeRoom(this.#connection, this.#write, this.#hasReserve ? bytes : Infinity)
+      // Without the reserve, deletes need the room that is left. A put needs all the room that a
+      // checkpoint can free.
+      if (this.#hasReserve || !isDeleting)
+        await this.#log.makeRoom(this.#connection, this.#write, this.#hasReserve ? bytes : Infinity)
       await this.#apply({ rows, large, total, hasRoom: true })
       this.#hasReserve = true
       this.hasLostRows = false
@@ -213,31 +252,52 @@ export class IndexedDbDatabase {
     const work = (transaction: IDBTransaction): void => {
       const meta = transaction.objectStore('meta')
       // Random, because browsers compress.
-      if (hasRoom && !this.#hasReserve) meta.put(systemRandom().bytes(browserReserveBytes), 'reserve')
+      if (hasRoom && !this.#hasReserve)
+        meta.put(systemRandom().bytes(browserReserveBytes), 'reserve')
       if (hasRoom && this.hasLostRows) meta.delete('lost')
       for (const [text, change] of large) {
         if (hasRoom && change.damaged !== undefined) meta.put(change.damaged, binaryKey(text))
-        if (isLarge(bytesAfter(change))) transaction.objectStore('large').put(storedRow(change), binaryKey(text))
+        if (isLarge(bytesAfter(change)))
+          transaction.objectStore('large').put(storedRow(change), binaryKey(text))
         else transaction.objectStore('large').delete(binaryKey(text))
       }
       logged = rows && this.#log.append(transaction, rows, total)
     }
     const isEntryAlone = large.length === 0 && this.#hasReserve && !this.hasLostRows
     const fence = hasRoom ? (isEntryAlone ? 'seal' : 'key') : 'epoch'
-    const committed = this.#write(large.length > 0 ? ['log', 'large'] : ['log'], work, fence).then(() => logged?.())
-    if (large.length > 0) this.#largeCommit = committed.catch(() => undefined).then(() => (this.#largeCommit = undefined))
+    const committed = this.#write(large.length > 0 ? ['log', 'large'] : ['log'], work, fence).then(
+      () => logged?.()
+    )
+    if (large.length > 0)
+      this.#largeCommit = committed
+        .catch(() => undefined)
+        .then(() => (this.#largeCommit = undefined))
     await committed
   }
 
   /** Without the reserve, the next opener checks and counts all records. */
   async #releaseReserve(): Promise<void> {
-    if (this.#hasReserve) await this.#write([], transaction => transaction.objectStore('meta').delete('reserve'), 'epoch')
+    if (this.#hasReserve)
+      await this.#write(
+        [],
+        transaction => transaction.objectStore('meta').delete('reserve'),
+        'epoch'
+      )
     this.#hasReserve = false
   }
 
-  /** Fails if a later opener has taken over. Nobody watches the requests of `work`: a failure aborts the transaction. */
-  readonly #write = async (stores: readonly string[], work: Parameters<Write>[1], fence: Fence = 'key'): Promise<void> => {
-    const transaction = this.#connection.transaction([...stores, 'meta'], 'readwrite', { durability: 'strict' })
+  /**
+   * Fails if a later opener has taken over. Nobody watches the requests of `work`: a failure aborts
+   * the transaction.
+   */
+  readonly #write = async (
+    stores: readonly string[],
+    work: Parameters<Write>[1],
+    fence: Fence = 'key'
+  ): Promise<void> => {
+    const transaction = this.#connection.transaction([...stores, 'meta'], 'readwrite', {
+      durability: 'strict'
+    })
     const done = unwatched(completion(transaction))
     try {
       const stored = unwatched(resultOf<unknown>(transaction.objectStore('meta').get('epoch')))
@@ -245,7 +305,8 @@ export class IndexedDbDatabase {
       const isFenced = fence !== 'epoch' && 'userAgentData' in navigator
       if (isFenced && fence === 'key') passFence(transaction.objectStore('meta'), this.epoch)
       work(transaction)
-      // Without the fence the transaction waits for the epoch, and the abort below takes the rows back.
+      // Without the fence the transaction waits for the epoch, and the abort below takes the rows
+      // back.
       if (isFenced) transaction.commit()
       const epoch = await stored
       if (epoch !== this.epoch) throw this.#fenced(epoch === undefined)
@@ -253,7 +314,9 @@ export class IndexedDbDatabase {
     } catch (error) {
       abort(transaction)
       // An opener that shares this epoch has written the next entry of the log.
-      throw error instanceof DOMException && error.name === 'ConstraintError' ? this.#fenced(false) : error
+      throw error instanceof DOMException && error.name === 'ConstraintError'
+        ? this.#fenced(false)
+        : error
     }
   }
 
@@ -263,7 +326,10 @@ export class IndexedDbDatabase {
     return read(this.#connection)
   }
 
-  /** After a damaged page any row may be missing. Nothing is served until the next opener has dropped the page and reported the loss. */
+  /**
+   * After a damaged page any row may be missing. Nothing is served until the next opener has
+   * dropped the page and reported the loss.
+   */
   async #failed(error: unknown): Promise<never> {
     if (!(error instanceof DamagedPage)) throw error
     this.#isDamaged = true
@@ -272,12 +338,17 @@ export class IndexedDbDatabase {
   }
 
   #fenced(isGone: boolean): StoreError {
-    return isGone ? evictedError(this.#location) : lockedError(this.#location, 'another tab has taken it over')
+    return isGone
+      ? evictedError(this.#location)
+      : lockedError(this.#location, 'another tab has taken it over')
   }
 }
 
 interface Commit {
-  /** What is logged, if anything. A large row is logged as absent, which hides a small one of its key. */
+  /**
+   * What is logged, if anything. A large row is logged as absent, which hides a small one of its
+   * key.
+   */
   readonly rows: readonly PackedRow[] | undefined
   readonly large: readonly (readonly [text: string, change: RowChange])[]
   readonly total: number
@@ -297,18 +368,30 @@ function isLarge(bytes: number | undefined): boolean {
   return bytes !== undefined && bytes > SMALL_ROW_BYTES_MAX
 }
 
-function storedRow({ key, value }: RowChange, allocate?: (bytes: number) => Uint8Array): Uint8Array | undefined {
+function storedRow(
+  { key, value }: RowChange,
+  allocate?: (bytes: number) => Uint8Array
+): Uint8Array | undefined {
   return value && encodeRow(key, value, allocate)
 }
 
-/** The next opener stores this one's epoch as a key. Adding that key then fails, and the database itself aborts the transaction. */
+/**
+ * The next opener stores this one's epoch as a key. Adding that key then fails, and the database
+ * itself aborts the transaction.
+ */
 function passFence(meta: IDBObjectStore, epoch: number): void {
   meta.add(0, epoch)
   meta.delete(epoch)
 }
 
-/** A database of the first format gives way to an empty one. The storage then fills that from the copy. */
-async function connectCurrent({ name, epoch, logger }: DatabaseOptions, onLost: () => void): Promise<IDBPDatabase> {
+/**
+ * A database of the first format gives way to an empty one. The storage then fills that from the
+ * copy.
+ */
+async function connectCurrent(
+  { name, epoch, logger }: DatabaseOptions,
+  onLost: () => void
+): Promise<IDBPDatabase> {
   const mayCreate = epoch === undefined
   const connection = await connect(name, { mayCreate, onLost })
   if (!mayCreate || !isFirstFormat(connection)) return connection
@@ -337,8 +420,15 @@ async function enter(connection: IDBPDatabase, options: DatabaseOptions): Promis
   }
 }
 
-/** Where there is no room for the next epoch, a new opener shares that of the last one: then the lock alone keeps others out. */
-async function enterWith(connection: IDBPDatabase, { name, epoch: own }: DatabaseOptions, hasRoom: boolean): Promise<Entered> {
+/**
+ * Where there is no room for the next epoch, a new opener shares that of the last one: then the
+ * lock alone keeps others out.
+ */
+async function enterWith(
+  connection: IDBPDatabase,
+  { name, epoch: own }: DatabaseOptions,
+  hasRoom: boolean
+): Promise<Entered> {
   const { last, ...entered } = await writing(connection, ['meta', 'log'], async transaction => {
     const meta = transaction.objectStore('meta')
     const [stored, open] = await Promise.all<unknown>([meta.get('epoch'), meta.get('open')])

@@ -1,8 +1,16 @@
-/** Turns IndexedDB exceptions into typed errors that say what to do. Browsers agree on the names of a `DOMException`, not on its text. */
+/**
+ * Turns IndexedDB exceptions into typed errors that say what to do. Browsers agree on the names of
+ * a `DOMException`, not on its text.
+ */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 
 /** Exception names that mean the browser cannot read a value back. */
-const UNREADABLE: ReadonlySet<string> = new Set(['NotReadableError', 'DataError', 'DataCloneError', 'EncodingError'])
+const UNREADABLE: ReadonlySet<string> = new Set([
+  'NotReadableError',
+  'DataError',
+  'DataCloneError',
+  'EncodingError'
+])
 
 /** True when the browser has no room left for this origin. */
 export function isQuotaExceeded(error: unknown): boolean {
@@ -11,7 +19,10 @@ export function isQuotaExceeded(error: unknown): boolean {
 
 export function quotaError(cause: unknown, action: string, location: string): StoreError {
   const message = `The browser has no room left for the storage ${location}. Free some space on the disk; nothing acknowledged is lost.`
-  return new StoreError('ERR_QUOTA', message, { details: { location, action, name: nameOf(cause) }, cause })
+  return new StoreError('ERR_QUOTA', message, {
+    details: { location, action, name: nameOf(cause) },
+    cause
+  })
 }
 
 /** The error for a browser that denies access to IndexedDB. */
@@ -21,7 +32,10 @@ export function unavailableError(location: string, cause: unknown): StoreError {
   const message =
     `IndexedDB is not available for the storage ${location} (${nameOf(cause)}): it is disabled, blocked for this frame, or missing. ` +
     `To run without keeping data, choose it explicitly: storage: 'memory'.`
-  return new StoreError('ERR_IDB_UNAVAILABLE', message, { details: { location, name: nameOf(cause) }, cause })
+  return new StoreError('ERR_IDB_UNAVAILABLE', message, {
+    details: { location, name: nameOf(cause) },
+    cause
+  })
 }
 
 /** The error of a row that is damaged or cannot be read back. */

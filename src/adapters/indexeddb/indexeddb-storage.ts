@@ -1,21 +1,32 @@
 /**
  * A storage in a browser: one IndexedDB database per name.
  *
- * - A write is acknowledged after a transaction of `strict` durability completed; concurrent writes share a transaction, and concurrent
- *   reads share one too.
- * - One opener per origin and name, by a Web Lock; each commit also checks the opener's epoch, in case the lock was stolen.
- * - A corrupt row is never returned: `ERR_RECORD_CORRUPT` names its key, and it is kept aside once the caller overwrites it.
- * - Where the browser has no room left, large rows can still be deleted. Small ones often cannot: see `docs/design/browser-storage.md`.
+ * - A write is acknowledged after a transaction of `strict` durability completed; concurrent writes
+ *   share a transaction, and concurrent reads share one too.
+ * - One opener per origin and name, by a Web Lock; each commit also checks the opener's epoch, in
+ *   case the lock was stolen.
+ * - A corrupt row is never returned: `ERR_RECORD_CORRUPT` names its key, and it is kept aside once
+ *   the caller overwrites it.
+ * - Where the browser has no room left, large rows can still be deleted. Small ones often cannot:
+ *   see `docs/design/browser-storage.md`.
  * - A database of the first format is rebuilt when it is opened (`first-database.ts`).
- * - When the browser closes the connection, the storage opens a new one and retries pending operations once.
+ * - When the browser closes the connection, the storage opens a new one and retries pending
+ *   operations once.
  *
- * A browser may remove the whole database at any time unless it granted persistence (`status().persistent`); then the storage says
- * `ERR_STORE_EVICTED`, and starts empty at the next opening.
+ * A browser may remove the whole database at any time unless it granted persistence
+ * (`status().persistent`); then the storage says `ERR_STORE_EVICTED`, and starts empty at the next
+ * opening.
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { browserStorageBytesMaxDefault, damagedRowsMax } from '../../core/limits.ts'
 import type { Logger } from '../../ports/logger.ts'
-import type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } from '../../ports/storage.ts'
+import type {
+  ScanRange,
+  Storage,
+  StorageOperation,
+  StorageRow,
+  StorageStatus
+} from '../../ports/storage.ts'
 import { afterTurn } from '../system/after-turn.ts'
 import { AbsentRows } from '../rows/absent-rows.ts'
 import { ByteLimit } from '../rows/byte-limit.ts'
@@ -42,22 +53,38 @@ const LOCK_WAIT_MS = 1000
 
 /** Options of {@link indexedDbStorage}. */
 export interface IndexedDbStorageOptions {
-  /** Most bytes of keys and values; a growing write past it is refused with `ERR_QUOTA`. @default 256 MiB */
+  /**
+   * Most bytes of keys and values; a growing write past it is refused with `ERR_QUOTA`.
+   * @default 256 MiB
+   */
   readonly bytesMax?: number
-  /** How long `open` waits for another opener to let go, in milliseconds; 0 does not wait. @default 1000 */
+  /**
+   * How long `open` waits for another opener to let go, in milliseconds; 0 does not wait.
+   * @default 1000
+   */
   readonly lockWaitMs?: number
 }
 
 /**
- * A storage in the browser's IndexedDB, in the database `dynamesh:<name>` of the page's origin, for one tab at a time.
+ * A storage in the browser's IndexedDB, in the database `dynamesh:<name>` of the page's origin, for
+ * one tab at a time.
  *
- * `open` rejects with `ERR_IDB_UNAVAILABLE`, `ERR_STORE_LOCKED`, `ERR_STORE_VERSION`, `ERR_INSECURE_CONTEXT` or `ERR_QUOTA`.
+ * `open` rejects with `ERR_IDB_UNAVAILABLE`, `ERR_STORE_LOCKED`, `ERR_STORE_VERSION`,
+ * `ERR_INSECURE_CONTEXT` or `ERR_QUOTA`.
  *
  * @example await createPeer({ cluster: 'shop', storage: indexedDbStorage('shop-data') })
  */
 export function indexedDbStorage(name: string, options: IndexedDbStorageOptions = {}): Storage {
-  if (name === '') throw new StoreError('ERR_OPTIONS', 'The storage has an empty name. Give the name of a database.')
-  return new IndexedDbStorage(`dynamesh:${name}`, options.bytesMax ?? browserStorageBytesMaxDefault, options.lockWaitMs ?? LOCK_WAIT_MS)
+  if (name === '')
+    throw new StoreError(
+      'ERR_OPTIONS',
+      'The storage has an empty name. Give the name of a database.'
+    )
+  return new IndexedDbStorage(
+    `dynamesh:${name}`,
+    options.bytesMax ?? browserStorageBytesMaxDefault,
+    options.lockWaitMs ?? LOCK_WAIT_MS
+  )
 }
 
 interface Holder {
@@ -68,7 +95,11 @@ interface Holder {
 }
 
 /** The storage of a caller that holds the database's lock itself. */
-export function leasedStorage(location: string, bytesMax: number | undefined, holder: Holder): Storage {
+export function leasedStorage(
+  location: string,
+  bytesMax: number | undefined,
+  holder: Holder
+): Storage {
   return new IndexedDbStorage(location, bytesMax ?? browserStorageBytesMaxDefault, 0, holder)
 }
 
@@ -78,7 +109,10 @@ class IndexedDbStorage implements Storage {
   readonly #limit: ByteLimit
   readonly #lockWaitMs: number
   readonly #lifecycle: Lifecycle
-  readonly #commits = new GroupCommit({ commit: batches => this.#commit(batches), turn: () => new Promise(afterTurn) })
+  readonly #commits = new GroupCommit({
+    commit: batches => this.#commit(batches),
+    turn: () => new Promise(afterTurn)
+  })
   readonly #reads = new ReadGroup(keys => this.#readRows(keys))
   readonly #sizes = new RowSizes()
   readonly #absent = new AbsentRows(this)
@@ -89,7 +123,10 @@ class IndexedDbStorage implements Storage {
   #releaseLock: (() => void) | undefined
   #database: IndexedDbDatabase | undefined
   #connecting: Promise<IndexedDbDatabase> | undefined
-  /** Kept until the next `open`. Otherwise each queued call would create the database and abort that again, which is slow. */
+  /**
+   * Kept until the next `open`. Otherwise each queued call would create the database and abort that
+   * again, which is slow.
+   */
   #eviction: StoreError | undefined
   #epoch: number | undefined
   #bytes = 0
@@ -102,14 +139,16 @@ class IndexedDbStorage implements Storage {
     this.#limit = new ByteLimit(bytesMax)
     this.#lockWaitMs = lockWaitMs
     this.#lifecycle = new Lifecycle(location)
-    // The page may be frozen before it gets to `close`, and an open connection would block the next leader's `erase`.
+    // The page may be frozen before it gets to `close`, and an open connection would block the next
+    // leader's `erase`.
     holder?.lease.addEventListener('abort', () => this.#disconnect())
   }
 
   async open(logger?: Logger): Promise<void> {
     await this.#lifecycle.open(async () => {
       assertIndexedDb(this.#location)
-      if (this.#holder === undefined) this.#releaseLock = await holdWebLock(this.#location, this.#location, this.#lockWaitMs)
+      if (this.#holder === undefined)
+        this.#releaseLock = await holdWebLock(this.#location, this.#location, this.#lockWaitMs)
       try {
         this.#epoch = undefined
         this.#eviction = undefined
@@ -117,7 +156,8 @@ class IndexedDbStorage implements Storage {
         this.#recovered = Number(hasLostRows)
         if (await mayHaveCopy(this.#location)) await this.#takeBack(logger)
         // Only a precaution: the storage still works if it fails, for example at the quota.
-        if (wasLeftOpen && this.#holder?.isTakeover !== true) void beginNewLog().catch(() => undefined)
+        if (wasLeftOpen && this.#holder?.isTakeover !== true)
+          void beginNewLog().catch(() => undefined)
       } catch (error) {
         this.#disconnect()
         this.#releaseLock?.()
@@ -160,7 +200,8 @@ class IndexedDbStorage implements Storage {
 
   async read(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
     this.#lifecycle.assertOpen()
-    if (this.#database !== undefined && keys.every(key => this.#absent.has(key))) return keys.map(() => undefined)
+    if (this.#database !== undefined && keys.every(key => this.#absent.has(key)))
+      return keys.map(() => undefined)
     const rows = await this.#reads.read(keys)
     return keys.map((key, index) => {
       const row = rows[index]
@@ -169,7 +210,9 @@ class IndexedDbStorage implements Storage {
   }
 
   write(batch: readonly StorageOperation[]): Promise<void> {
-    return this.#lifecycle.isOpen ? this.#commits.write(batch) : Promise.reject(this.#lifecycle.closedError())
+    return this.#lifecycle.isOpen
+      ? this.#commits.write(batch)
+      : Promise.reject(this.#lifecycle.closedError())
   }
 
   async *scan(range: ScanRange): AsyncGenerator<StorageRow, void, undefined> {
@@ -226,7 +269,8 @@ class IndexedDbStorage implements Storage {
       const rows = await this.#whileOpen('read', database => database.read(keys))
       for (const [index, key] of keys.entries()) {
         const text = keyText(key)
-        if (!commits.some(changed => changed.has(text))) this.#sizes.set(text, rowBytes(key, rows[index]))
+        if (!commits.some(changed => changed.has(text)))
+          this.#sizes.set(text, rowBytes(key, rows[index]))
       }
       return rows
     } finally {
@@ -246,9 +290,11 @@ class IndexedDbStorage implements Storage {
       void this.#absent.refresh()
       const { sizes, unknown } = this.#sizesBefore(batches)
       const rows = await database.read(unknown)
-      for (const [index, key] of unknown.entries()) sizes.set(keyText(key), rowBytes(key, rows[index]))
+      for (const [index, key] of unknown.entries())
+        sizes.set(keyText(key), rowBytes(key, rows[index]))
       for (const [text, bytes] of sizes) this.#sizes.set(text, bytes)
-      const rowBytesOf = (key: Uint8Array, text: string): number => this.#absent.changing(key, text, () => sizes.get(text) ?? 0)
+      const rowBytesOf = (key: Uint8Array, text: string): number =>
+        this.#absent.changing(key, text, () => sizes.get(text) ?? 0)
       const plan = new CommitPlan({
         bytes: this.#bytes,
         refuse: (bytes, growth) => this.#limit.refuse(bytes, growth),
@@ -259,7 +305,12 @@ class IndexedDbStorage implements Storage {
       for (const operation of plan.operations) {
         const text = keyText(operation.key)
         const value = operation.type === 'put' ? operation.value : undefined
-        changes.set(text, { key: operation.key, value, bytesBefore: sizes.get(text) ?? 0, damaged: this.#damaged.get(text) })
+        changes.set(text, {
+          key: operation.key,
+          value,
+          bytesBefore: sizes.get(text) ?? 0,
+          damaged: this.#damaged.get(text)
+        })
       }
       if (changes.size > 0) await database.commit(changes, plan.bytes)
       this.#bytes = plan.bytes
@@ -271,7 +322,10 @@ class IndexedDbStorage implements Storage {
   }
 
   /** Sizes of the rows that `batches` change, as far as remembered, and the keys of the others. */
-  #sizesBefore(batches: readonly Batch[]): { readonly sizes: Map<string, number>; readonly unknown: readonly Uint8Array[] } {
+  #sizesBefore(batches: readonly Batch[]): {
+    readonly sizes: Map<string, number>
+    readonly unknown: readonly Uint8Array[]
+  } {
     const sizes = new Map<string, number>()
     const unknown = new Map<string, Uint8Array>()
     for (const batch of batches) {
@@ -287,7 +341,10 @@ class IndexedDbStorage implements Storage {
   }
 
   /** Runs `work`, and retries once on a new connection if the browser closed the old one. */
-  async #whileOpen<Result>(action: 'read' | 'write', work: (database: IndexedDbDatabase) => Promise<Result>): Promise<Result> {
+  async #whileOpen<Result>(
+    action: 'read' | 'write',
+    work: (database: IndexedDbDatabase) => Promise<Result>
+  ): Promise<Result> {
     try {
       return await (await this.#connected()).run(work).catch(async (error: unknown) => {
         if (!isConnectionLost(error)) throw error
@@ -297,12 +354,18 @@ class IndexedDbStorage implements Storage {
     } catch (error) {
       if (isConnectionLost(error)) this.#disconnect()
       if (error instanceof StoreError && error.code === 'ERR_STORE_EVICTED') this.#eviction = error
-      throw indexedDbError(error, action, this.#location, action === 'write' ? 'indeterminate' : 'none')
+      throw indexedDbError(
+        error,
+        action,
+        this.#location,
+        action === 'write' ? 'indeterminate' : 'none'
+      )
     }
   }
 
   async #connected(logger?: Logger): Promise<IndexedDbDatabase> {
-    if (this.#holder?.lease.aborted === true) throw lockedError(this.#location, 'another tab has taken it over')
+    if (this.#holder?.lease.aborted === true)
+      throw lockedError(this.#location, 'another tab has taken it over')
     if (this.#eviction !== undefined) throw this.#eviction
     if (this.#database !== undefined) return this.#database
     this.#connecting ??= this.#connect(logger).finally(() => {
@@ -315,7 +378,12 @@ class IndexedDbStorage implements Storage {
     const onLost = (lost: IndexedDbDatabase): void => {
       if (this.#database === lost) this.#disconnect()
     }
-    const database = await IndexedDbDatabase.open({ name: this.#location, epoch: this.#epoch, onLost, logger })
+    const database = await IndexedDbDatabase.open({
+      name: this.#location,
+      epoch: this.#epoch,
+      onLost,
+      logger
+    })
     this.#epoch = database.epoch
     this.#bytes = database.total
     this.#sizes.clear()

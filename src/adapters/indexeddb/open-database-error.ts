@@ -1,9 +1,17 @@
-/** The failures of a database that a running peer has open. A page that only reads before its engine has loaded does not need them. */
+/**
+ * The failures of a database that a running peer has open. A page that only reads before its engine
+ * has loaded does not need them.
+ */
 import { isStoreError, StoreError, type WriteOutcome } from '../../core/errors.ts'
 import { isQuotaExceeded, nameOf, quotaError } from './indexeddb-error.ts'
 
 /** Exception names that mean the browser closed the connection. */
-const LOST: ReadonlySet<string> = new Set(['InvalidStateError', 'AbortError', 'UnknownError', 'TransactionInactiveError'])
+const LOST: ReadonlySet<string> = new Set([
+  'InvalidStateError',
+  'AbortError',
+  'UnknownError',
+  'TransactionInactiveError'
+])
 
 /** True when opening the database again may help. */
 export function isConnectionLost(error: unknown): boolean {
@@ -11,7 +19,12 @@ export function isConnectionLost(error: unknown): boolean {
 }
 
 /** The typed error for `error`, met while doing `action` on the database at `location`. */
-export function indexedDbError(error: unknown, action: string, location: string, outcome: WriteOutcome = 'none'): StoreError {
+export function indexedDbError(
+  error: unknown,
+  action: string,
+  location: string,
+  outcome: WriteOutcome = 'none'
+): StoreError {
   if (isStoreError(error)) return error
   if (isQuotaExceeded(error)) return quotaError(error, action, location)
   const name = nameOf(error)

@@ -1,13 +1,17 @@
 /**
  * Many small rows as one IndexedDB record: a page, or an entry of the write-ahead log.
  *
- * The head has a checksum, its own length, the byte total of the storage, and for each row two lengths and the key. The rows follow. Each
- * has its own checksum (`row-checksum.ts`), so a flipped bit in a value costs that row alone.
+ * The head has a checksum, its own length, the byte total of the storage, and for each row two
+ * lengths and the key. The rows follow. Each has its own checksum (`row-checksum.ts`), so a flipped
+ * bit in a value costs that row alone.
  */
 import { crc32c } from '../rows/row-checksum.ts'
 import { keyText } from '../rows/key-text.ts'
 
-/** The text of a key, and its row as stored. Only the log has keys without a row: those have none in a page any more. */
+/**
+ * The text of a key, and its row as stored. Only the log has keys without a row: those have none in
+ * a page any more.
+ */
 export type PackedRow = readonly [text: string, row: Uint8Array | undefined]
 
 export interface Packed {
@@ -26,18 +30,31 @@ export function unpack(bytes: unknown): Packed | undefined {
   if (!(bytes instanceof Uint8Array) || bytes.length < KEYS_AT) return undefined
   const view = new DataView(bytes.buffer, bytes.byteOffset)
   const headEnd = view.getUint32(HEAD_END_AT)
-  if (headEnd < KEYS_AT || headEnd > bytes.length || view.getInt32(0) !== checksumOf(bytes, headEnd)) return undefined
+  if (
+    headEnd < KEYS_AT ||
+    headEnd > bytes.length ||
+    view.getInt32(0) !== checksumOf(bytes, headEnd)
+  )
+    return undefined
   const rows: PackedRow[] = []
   let [keyAt, rowAt] = [KEYS_AT, headEnd]
   while (keyAt + LENGTHS_BYTES <= headEnd) {
     const lengths = view.getUint32(keyAt)
-    const [keyEnd, rowEnd] = [keyAt + LENGTHS_BYTES + (lengths >>> ROW_BITS), rowAt + (lengths % 2 ** ROW_BITS)]
-    rows.push([keyText(bytes.subarray(keyAt + LENGTHS_BYTES, keyEnd)), rowEnd > rowAt ? bytes.subarray(rowAt, rowEnd) : undefined])
+    const [keyEnd, rowEnd] = [
+      keyAt + LENGTHS_BYTES + (lengths >>> ROW_BITS),
+      rowAt + (lengths % 2 ** ROW_BITS)
+    ]
+    rows.push([
+      keyText(bytes.subarray(keyAt + LENGTHS_BYTES, keyEnd)),
+      rowEnd > rowAt ? bytes.subarray(rowAt, rowEnd) : undefined
+    ])
     keyAt = keyEnd
     rowAt = rowEnd
   }
   const total = view.getFloat64(TOTAL_AT)
-  return keyAt === headEnd && rowAt === bytes.length && Number.isSafeInteger(total) ? { rows, total } : undefined
+  return keyAt === headEnd && rowAt === bytes.length && Number.isSafeInteger(total)
+    ? { rows, total }
+    : undefined
 }
 
 export function checksumOf(bytes: Uint8Array, headEnd: number): number {

@@ -1,4 +1,7 @@
-/** The rows of pages that were read lately. A read brings a whole page, and neighbouring keys are often read together. */
+/**
+ * The rows of pages that were read lately. A read brings a whole page, and neighbouring keys are
+ * often read together.
+ */
 import { cachedPagesMax } from '../../core/limits.ts'
 import type { PackedRow } from './packed-rows.ts'
 

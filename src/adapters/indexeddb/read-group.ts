@@ -1,4 +1,7 @@
-/** Reads issued in the same tick share a transaction: in a browser a transaction costs more than the reads in it. */
+/**
+ * Reads issued in the same tick share a transaction: in a browser a transaction costs more than the
+ * reads in it.
+ */
 
 /** What is found under a key: a stored row, or nothing. */
 type Found = Uint8Array | undefined
@@ -32,11 +35,14 @@ export class ReadGroup {
 
   /** Resolves when no read is under way. */
   async drained(): Promise<void> {
-    while (this.#running.size > 0 || this.#waiting.length > 0) await Promise.allSettled(this.#running)
+    while (this.#running.size > 0 || this.#waiting.length > 0)
+      await Promise.allSettled(this.#running)
   }
 
   #start(): void {
-    const running = this.#run(this.#keys, this.#waiting).finally(() => this.#running.delete(running))
+    const running = this.#run(this.#keys, this.#waiting).finally(() =>
+      this.#running.delete(running)
+    )
     this.#running.add(running)
     this.#keys = []
     this.#waiting = []

@@ -1,14 +1,29 @@
-/** Reads the rows of a database without its lock and without an epoch. It creates nothing, and leaves no connection open. */
+/**
+ * Reads the rows of a database without its lock and without an epoch. It creates nothing, and
+ * leaves no connection open.
+ */
 import type { Storage } from '../../ports/storage.ts'
 import { decodeRow } from '../rows/row-checksum.ts'
 import { connectIfThere } from './connect-if-there.ts'
 import { damagedError, unavailableError } from './indexeddb-error.ts'
-import { readLog, readRows, readStretch, stretches, type LoggedRows, type ReadStretch } from './stored-rows.ts'
+import {
+  readLog,
+  readRows,
+  readStretch,
+  stretches,
+  type LoggedRows,
+  type ReadStretch
+} from './stored-rows.ts'
 
-/** A database that does not exist has no rows. A read fails if a peer writes meanwhile: then that peer can be asked. */
+/**
+ * A database that does not exist has no rows. A read fails if a peer writes meanwhile: then that
+ * peer can be asked.
+ */
 export function readOnlyRows(location: string): Pick<Storage, 'read' | 'scan'> {
   let log = Promise.resolve(NO_LOG)
-  const using = async <Result>(read: (connection: IDBDatabase, logged: LoggedRows) => Promise<Result>): Promise<Result | undefined> => {
+  const using = async <Result>(
+    read: (connection: IDBDatabase, logged: LoggedRows) => Promise<Result>
+  ): Promise<Result | undefined> => {
     const connection = await connectIfThere(location)
     if (connection === undefined) return undefined
     try {
@@ -17,7 +32,8 @@ export function readOnlyRows(location: string): Pick<Storage, 'read' | 'scan'> {
       log = followed.catch(() => NO_LOG)
       const { rows, last } = await followed
       const result = await read(connection, rows)
-      if ((await readLog(connection, last + 1)).length > 0) throw new Error('Rows have changed while they were read.')
+      if ((await readLog(connection, last + 1)).length > 0)
+        throw new Error('Rows have changed while they were read.')
       return result
     } catch (error) {
       throw unavailableError(location, error)
@@ -37,8 +53,11 @@ export function readOnlyRows(location: string): Pick<Storage, 'read' | 'scan'> {
     },
     async *scan(range) {
       const next: ReadStretch = wanted =>
-        using((connection, logged) => readStretch(connection, logged, wanted, keys => readRows(connection, logged, keys)))
-      for await (const rows of stretches(range, next)) for (const [key, row] of rows) yield { key, value: checked(key, row) }
+        using((connection, logged) =>
+          readStretch(connection, logged, wanted, keys => readRows(connection, logged, keys))
+        )
+      for await (const rows of stretches(range, next))
+        for (const [key, row] of rows) yield { key, value: checked(key, row) }
     }
   }
 }
@@ -55,7 +74,8 @@ const NO_LOG: KnownLog = { rows: new Map(), last: 0, total: 0 }
 /** Reads the log again, unless its last entry is still the same. */
 async function follow(connection: IDBDatabase, known: KnownLog): Promise<KnownLog> {
   const news = await readLog(connection, known.last)
-  if (news.length === 1 && news[0]?.[0] === known.last && news[0][1]?.total === known.total) return known
+  if (news.length === 1 && news[0]?.[0] === known.last && news[0][1]?.total === known.total)
+    return known
   const entries = known.last === 0 ? news : await readLog(connection, 0)
   const rows = entries.flatMap(([, entry]) => {
     if (entry === undefined) throw new Error('An entry of the log is damaged.')

@@ -1,4 +1,7 @@
-/** How the code that rebuilds a database of the first format is loaded. A page loads this file before the engine. */
+/**
+ * How the code that rebuilds a database of the first format is loaded. A page loads this file
+ * before the engine.
+ */
 import { MigrationCode } from '../../core/migration-code.ts'
 import type * as Rebuilding from './first-database.ts'
 

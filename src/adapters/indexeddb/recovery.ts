@@ -1,8 +1,9 @@
 /**
  * What an opener finds: it replays the log, whose last entry has the byte total.
  *
- * That total is sure only while the reserve is there, because at the quota large rows are deleted without an entry. Otherwise all records
- * are counted. Damaged ones are dropped then, and `lost` says so until a write has followed.
+ * That total is sure only while the reserve is there, because at the quota large rows are deleted
+ * without an entry. Otherwise all records are counted. Damaged ones are dropped then, and `lost`
+ * says so until a write has followed.
  */
 import { valueBytesOf } from '../rows/row-checksum.ts'
 import { unpack, type PackedRow } from './packed-rows.ts'
@@ -28,7 +29,11 @@ type Place = readonly [store: string, key: IDBValidKey]
 /** Earlier openers must be fenced already. */
 export async function recover(connection: IDBDatabase): Promise<Recovered> {
   const has = (store: string, key: IDBValidKey | IDBKeyRange): Promise<boolean> =>
-    reading(connection, store, async of => (await resultOf(of.objectStore(store).getKey(key))) !== undefined)
+    reading(
+      connection,
+      store,
+      async of => (await resultOf(of.objectStore(store).getKey(key))) !== undefined
+    )
   const [entries, hasReserve, wasLost, hasLargeRows] = await Promise.all([
     readLog(connection, 0),
     has('meta', 'reserve'),
@@ -41,12 +46,20 @@ export async function recover(connection: IDBDatabase): Promise<Recovered> {
     log.replay(number, entry ?? { rows: [] })
     if (entry === undefined) damaged.push(['log', number])
   }
-  const logged = hasReserve && !wasLost && damaged.length === 0 ? entries.at(-1)?.[1]?.total : undefined
-  if (logged !== undefined) return { log, total: logged, hasReserve, hasLargeRows, hasLostRows: false }
+  const logged =
+    hasReserve && !wasLost && damaged.length === 0 ? entries.at(-1)?.[1]?.total : undefined
+  if (logged !== undefined)
+    return { log, total: logged, hasReserve, hasLargeRows, hasLostRows: false }
   const counted = await count(connection, log, damaged)
   const isSound = damaged.length === 0
   if (!isSound) await drop(connection, log, damaged, counted)
-  return { log, total: counted.total, hasReserve: hasReserve && isSound, hasLargeRows, hasLostRows: wasLost || !isSound }
+  return {
+    log,
+    total: counted.total,
+    hasReserve: hasReserve && isSound,
+    hasLargeRows,
+    hasLostRows: wasLost || !isSound
+  }
 }
 
 interface Counted {
@@ -56,7 +69,11 @@ interface Counted {
 }
 
 /** Counts the accounted bytes of all rows. Adds the damaged pages to `damaged`. */
-async function count(connection: IDBDatabase, log: WriteAheadLog, damaged: Place[]): Promise<Counted> {
+async function count(
+  connection: IDBDatabase,
+  log: WriteAheadLog,
+  damaged: Place[]
+): Promise<Counted> {
   let total = 0
   const large = new Set<string>()
   const outdated: string[] = []
@@ -79,10 +96,15 @@ async function count(connection: IDBDatabase, log: WriteAheadLog, damaged: Place
 }
 
 /** One request for each record, so that one that cannot be read hides no other. */
-async function* recordsOf(connection: IDBDatabase, store: string): AsyncGenerator<readonly [IDBValidKey, Uint8Array | undefined]> {
+async function* recordsOf(
+  connection: IDBDatabase,
+  store: string
+): AsyncGenerator<readonly [IDBValidKey, Uint8Array | undefined]> {
   for (let last: IDBValidKey | undefined = 0; last !== undefined;) {
     const ahead: IDBKeyRange = IDBKeyRange.lowerBound(last, true)
-    const keys = await reading(connection, store, of => resultOf(of.objectStore(store).getAllKeys(ahead, RECORDS_AT_ONCE)))
+    const keys = await reading(connection, store, of =>
+      resultOf(of.objectStore(store).getAllKeys(ahead, RECORDS_AT_ONCE))
+    )
     yield* await reading(connection, store, of =>
       Promise.all(keys.map(async key => [key, await recordOf(of.objectStore(store), key)] as const))
     )
@@ -90,12 +112,19 @@ async function* recordsOf(connection: IDBDatabase, store: string): AsyncGenerato
   }
 }
 
-async function drop(connection: IDBDatabase, log: WriteAheadLog, damaged: readonly Place[], { total, outdated }: Counted): Promise<void> {
+async function drop(
+  connection: IDBDatabase,
+  log: WriteAheadLog,
+  damaged: readonly Place[],
+  { total, outdated }: Counted
+): Promise<void> {
   // At the quota this makes room for the rest.
   const releasing = connection.transaction('meta', 'readwrite')
   releasing.objectStore('meta').delete('reserve')
   await completion(releasing)
-  const transaction = connection.transaction(['log', 'pages', 'meta'], 'readwrite', { durability: 'strict' })
+  const transaction = connection.transaction(['log', 'pages', 'meta'], 'readwrite', {
+    durability: 'strict'
+  })
   for (const [store, key] of damaged) transaction.objectStore(store).delete(key)
   transaction.objectStore('meta').put(0, 'lost')
   const logged = log.append(

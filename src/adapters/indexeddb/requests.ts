@@ -1,6 +1,7 @@
 /**
- * IndexedDB's own requests and transactions as promises, for reads and commits. Those do without `idb`: they commit before their requests
- * have answered, and a failed request must not end the others.
+ * IndexedDB's own requests and transactions as promises, for reads and commits. Those do without
+ * `idb`: they commit before their requests have answered, and a failed request must not end the
+ * others.
  */
 
 export function resultOf<Result>(request: IDBRequest<Result>): Promise<Result> {
@@ -14,7 +15,10 @@ export function resultOf<Result>(request: IDBRequest<Result>): Promise<Result> {
   })
 }
 
-/** A transaction for reading. It is committed at once, because one that waits for a hanging tab locks out the next opener. */
+/**
+ * A transaction for reading. It is committed at once, because one that waits for a hanging tab
+ * locks out the next opener.
+ */
 export function reading<Result>(
   connection: IDBDatabase,
   stores: string | string[],

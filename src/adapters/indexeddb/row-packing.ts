@@ -1,5 +1,17 @@
-/** Writes the records that `packed-rows.ts` describes and reads. A page reads them before it has loaded this. */
-import { checksumOf, HEAD_END_AT, KEYS_AT, LENGTHS_BYTES, ROW_BITS, TOTAL_AT, type Packed, type PackedRow } from './packed-rows.ts'
+/**
+ * Writes the records that `packed-rows.ts` describes and reads. A page reads them before it has
+ * loaded this.
+ */
+import {
+  checksumOf,
+  HEAD_END_AT,
+  KEYS_AT,
+  LENGTHS_BYTES,
+  ROW_BITS,
+  TOTAL_AT,
+  type Packed,
+  type PackedRow
+} from './packed-rows.ts'
 
 /** Bytes that a row takes in a record. */
 export function packedBytes([text, row]: PackedRow): number {
@@ -27,7 +39,10 @@ export function pack({ rows, total }: Packed): Uint8Array {
 }
 
 /** Cuts rows into records of about equal size. One may exceed `bytesMax` by its last row. */
-export function split(rows: readonly PackedRow[], bytesMax: number): readonly (readonly PackedRow[])[] {
+export function split(
+  rows: readonly PackedRow[],
+  bytesMax: number
+): readonly (readonly PackedRow[])[] {
   const all = rows.reduce((sum, row) => sum + packedBytes(row), 0)
   const share = all / Math.ceil(all / bytesMax)
   const records: PackedRow[][] = []

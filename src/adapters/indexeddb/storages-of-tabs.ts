@@ -1,14 +1,22 @@
-/** Finds the databases that `tab-storage.ts` has made. Only a running peer needs that, so a page does not load it first. */
+/**
+ * Finds the databases that `tab-storage.ts` has made. Only a running peer needs that, so a page
+ * does not load it first.
+ */
 import { browserTabsMax } from '../../core/limits.ts'
 import type { Storage } from '../../ports/storage.ts'
 import { indexedDbStorage, type IndexedDbStorageOptions } from './indexeddb-storage.ts'
 import { numbered } from './tab-storage.ts'
 
 /**
- * The storages of all tabs that ever had one of this name, from the tab with the number `first` on. Those of tabs that are open are refused
- * with `ERR_STORE_LOCKED`, at once unless `lockWaitMs` is given.
+ * The storages of all tabs that ever had one of this name, from the tab with the number `first` on.
+ * Those of tabs that are open are refused with `ERR_STORE_LOCKED`, at once unless `lockWaitMs` is
+ * given.
  */
-export async function storagesOfTabs(name: string, options: IndexedDbStorageOptions = {}, first = 1): Promise<readonly Storage[]> {
+export async function storagesOfTabs(
+  name: string,
+  options: IndexedDbStorageOptions = {},
+  first = 1
+): Promise<readonly Storage[]> {
   const databases = new Set((await indexedDB.databases()).map(database => database.name))
   const numbers = Array.from({ length: browserTabsMax - first + 1 }, (_, index) => first + index)
   return numbers

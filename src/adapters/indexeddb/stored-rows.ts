@@ -1,11 +1,13 @@
 /**
  * Where the rows of a database are, and how they are read.
  *
- * A request to IndexedDB costs about the same for 30 bytes as for some kB, and more than all else that a put does. So small rows share
- * records:
+ * A request to IndexedDB costs about the same for 30 bytes as for some kB, and more than all else
+ * that a put does. So small rows share records:
  *
- * - `log`, by number: the write-ahead log. A commit adds one entry with all its small rows. Whoever reads has the log in memory.
- * - `pages`, by the last key in them: sorted rows. Checkpoints move rows here from the log (`write-ahead-log.ts`). The log is newer.
+ * - `log`, by number: the write-ahead log. A commit adds one entry with all its small rows. Whoever
+ *   reads has the log in memory.
+ * - `pages`, by the last key in them: sorted rows. Checkpoints move rows here from the log
+ *   (`write-ahead-log.ts`). The log is newer.
  * - `large`, by key: one row each. A key has a row either here or in the other two.
  */
 import { scanPageBytes, scanPageRows } from '../../core/limits.ts'
@@ -40,14 +42,20 @@ export type ReadStretch = (wanted: Wanted) => Promise<Stretch | undefined>
 /** Thrown at a page whose head is damaged: nobody can tell which rows it had. */
 export class DamagedPage extends Error {}
 
-/** Stands for a record that the browser cannot read back. It fails the check of a row, and of a page. */
+/**
+ * Stands for a record that the browser cannot read back. It fails the check of a row, and of a
+ * page.
+ */
 export const unreadableRow: Uint8Array = new Uint8Array(0)
 
 /** Records that a scan asks each store for at a time. */
 const RECORDS = { first: 4, max: 128 }
 
 /** The entries of the log from a number on; `undefined` for a damaged one. */
-export function readLog(connection: IDBDatabase, from: number): Promise<readonly (readonly [number, Packed | undefined])[]> {
+export function readLog(
+  connection: IDBDatabase,
+  from: number
+): Promise<readonly (readonly [number, Packed | undefined])[]> {
   return reading(connection, ['log', 'meta'], async transaction => {
     const [log, ahead] = [transaction.objectStore('log'), IDBKeyRange.lowerBound(from)]
     const [numbers, entries, first = 0] = await Promise.all([
@@ -55,8 +63,11 @@ export function readLog(connection: IDBDatabase, from: number): Promise<readonly
       resultOf<unknown[]>(log.getAll(ahead)),
       resultOf<unknown>(transaction.objectStore('meta').get('first'))
     ])
-    // An entry in front of the first is from an opener that had been replaced. It was never acknowledged.
-    return numbers.map((number, index) => [Number(number), unpack(entries[index])] as const).filter(([number]) => number >= Number(first))
+    // An entry in front of the first is from an opener that had been replaced. It was never
+    // acknowledged.
+    return numbers
+      .map((number, index) => [Number(number), unpack(entries[index])] as const)
+      .filter(([number]) => number >= Number(first))
   })
 }
 
@@ -65,7 +76,10 @@ export async function readRows(
   connection: IDBDatabase,
   logged: LoggedRows,
   keys: readonly Uint8Array[],
-  { cache, hasLargeRows = true }: { readonly cache?: PageCache; readonly hasLargeRows?: boolean } = {}
+  {
+    cache,
+    hasLargeRows = true
+  }: { readonly cache?: PageCache; readonly hasLargeRows?: boolean } = {}
 ): Promise<(Uint8Array | undefined)[]> {
   const texts = keys.map(keyText)
   const known = texts.map(text => (logged.has(text) ? logged.get(text) : cache?.get(text))?.slice())
@@ -87,7 +101,10 @@ export async function readRows(
 }
 
 /** The first record at `keys`, or {@link unreadableRow}. */
-export async function recordOf(store: IDBObjectStore, keys: IDBValidKey | IDBKeyRange): Promise<Uint8Array | undefined> {
+export async function recordOf(
+  store: IDBObjectStore,
+  keys: IDBValidKey | IDBKeyRange
+): Promise<Uint8Array | undefined> {
   try {
     const record = await resultOf<unknown>(store.get(keys))
     return record === undefined || record instanceof Uint8Array ? record : unreadableRow
@@ -98,8 +115,9 @@ export async function recordOf(store: IDBObjectStore, keys: IDBValidKey | IDBKey
 }
 
 /**
- * The first rows of a scan, out of at most so many `records` of each store. They are copies. Ignores the scan's limit. Large rows are left
- * to `read`, once it is known which of them are needed.
+ * The first rows of a scan, out of at most so many `records` of each store. They are copies.
+ * Ignores the scan's limit. Large rows are left to `read`, once it is known which of them are
+ * needed.
  */
 export async function readStretch(
   connection: IDBDatabase,
@@ -111,16 +129,24 @@ export async function readStretch(
   if (bounds === undefined) return { rows: [], rest: undefined }
   const { isBackwards = false } = range
   const [from, end] = [keyText(bounds.from), bounds.end && keyText(bounds.end)]
-  const isInRange = (text: string): boolean => (bounds.isBehind ? text > from : text >= from) && (end === undefined || text < end)
+  const isInRange = (text: string): boolean =>
+    (bounds.isBehind ? text > from : text >= from) && (end === undefined || text < end)
   const recent: PackedRow[] = []
   logged.forEach((row, text) => isInRange(text) && recent.push([text, row]))
   // An array sorts after every binary key.
   const keys = IDBKeyRange.bound(bounds.from, bounds.end ?? [], bounds.isBehind, true)
   const transaction = connection.transaction(['pages', 'large'])
-  const [pageStore, largeStore] = [transaction.objectStore('pages'), transaction.objectStore('large')]
+  const [pageStore, largeStore] = [
+    transaction.objectStore('pages'),
+    transaction.objectStore('large')
+  ]
   const asked = [
-    isBackwards ? walk(pageStore.openCursor(keys, 'prev'), records) : resultOf<unknown[]>(pageStore.getAll(keys, records)),
-    isBackwards ? walk(largeStore.openKeyCursor(keys, 'prev'), records) : resultOf(largeStore.getAllKeys(keys, records)),
+    isBackwards
+      ? walk(pageStore.openCursor(keys, 'prev'), records)
+      : resultOf<unknown[]>(pageStore.getAll(keys, records)),
+    isBackwards
+      ? walk(largeStore.openKeyCursor(keys, 'prev'), records)
+      : resultOf(largeStore.getAllKeys(keys, records)),
     // The page after the range may begin within it.
     recordOf(pageStore, IDBKeyRange.lowerBound(bounds.end ?? []))
   ] as const
@@ -130,21 +156,40 @@ export async function readStretch(
 
   const order = (a: string, b: string): number => (a < b === isBackwards ? 1 : -1)
   // Past the last record of a store that has more, rows may be missing.
-  let [horizon] = [pages[records - 1]?.at(-1)?.[0], large[records - 1]].filter(text => text !== undefined).sort(order)
-  const isNear = (text: string): boolean => horizon === undefined || text === horizon || order(text, horizon) < 0
+  let [horizon] = [pages[records - 1]?.at(-1)?.[0], large[records - 1]]
+    .filter(text => text !== undefined)
+    .sort(order)
+  const isNear = (text: string): boolean =>
+    horizon === undefined || text === horizon || order(text, horizon) < 0
   const small = new Map([...pages.flat(), ...rowsOfPage(lastPage), ...recent])
-  const texts = [...[...small.keys()].filter(text => small.get(text) !== undefined && isInRange(text)), ...large].filter(isNear).sort(order)
+  const texts = [
+    ...[...small.keys()].filter(text => small.get(text) !== undefined && isInRange(text)),
+    ...large
+  ]
+    .filter(isNear)
+    .sort(order)
   if (texts.splice(scanPageRows).length > 0) horizon = texts.at(-1)
-  const largeRows = [...(await read(texts.filter(text => small.get(text) === undefined).map(keyBytes)))]
+  const largeRows = [
+    ...(await read(texts.filter(text => small.get(text) === undefined).map(keyBytes)))
+  ]
   const rows = texts.flatMap((text): StoredRow[] => {
     const row = small.get(text)?.slice() ?? largeRows.shift()
     return row === undefined ? [] : [[keyBytes(text), row]]
   })
-  return { rows, rest: horizon === undefined ? undefined : { ...range, [isBackwards ? 'before' : 'after']: keyBytes(horizon) } }
+  return {
+    rows,
+    rest:
+      horizon === undefined
+        ? undefined
+        : { ...range, [isBackwards ? 'before' : 'after']: keyBytes(horizon) }
+  }
 }
 
 /** All rows of a scan, some at a time. Stretches grow while they have few rows and bytes. */
-export async function* stretches(range: ScanRange, read: ReadStretch): AsyncGenerator<readonly StoredRow[], void, undefined> {
+export async function* stretches(
+  range: ScanRange,
+  read: ReadStretch
+): AsyncGenerator<readonly StoredRow[], void, undefined> {
   let left = range.limit ?? Number.POSITIVE_INFINITY
   let records = RECORDS.first
   for (let rest: ScanRange | undefined = range; rest !== undefined && left > 0;) {
@@ -175,11 +220,18 @@ export function textOf(key: unknown): string {
   return keyText(new Uint8Array(key as ArrayBuffer))
 }
 
-/** The first values of a cursor, or its keys if it has no values. Browsers read many records at once in one direction only. */
-async function walk<Cursor extends IDBCursor>(request: IDBRequest<Cursor | null>, count: number): Promise<readonly unknown[]> {
+/**
+ * The first values of a cursor, or its keys if it has no values. Browsers read many records at once
+ * in one direction only.
+ */
+async function walk<Cursor extends IDBCursor>(
+  request: IDBRequest<Cursor | null>,
+  count: number
+): Promise<readonly unknown[]> {
   const found: unknown[] = []
   for (let cursor = await resultOf(request); cursor !== null; cursor = await resultOf(request)) {
-    if (found.push(cursor instanceof IDBCursorWithValue ? cursor.value : cursor.key) === count) break
+    if (found.push(cursor instanceof IDBCursorWithValue ? cursor.value : cursor.key) === count)
+      break
     cursor.continue()
   }
   return found

@@ -1,8 +1,9 @@
 /**
  * Which of its numbered databases a tab had, so that a reload finds the same one.
  *
- * The number is in sessionStorage, which lives as long as the tab and is copied when the tab is duplicated: having a number is not owning
- * it. Where the browser denies sessionStorage the tab works all the same, and after a reload takes whichever database is free.
+ * The number is in sessionStorage, which lives as long as the tab and is copied when the tab is
+ * duplicated: having a number is not owning it. Where the browser denies sessionStorage the tab
+ * works all the same, and after a reload takes whichever database is free.
  */
 
 /** Where the number is kept: the tab's sessionStorage. */
@@ -33,7 +34,10 @@ export class TabMemory {
     }
   }
 
-  /** Says that a storage of this page has taken the number. Of two storages of one name in a page, the first is the one remembered. */
+  /**
+   * Says that a storage of this page has taken the number. Of two storages of one name in a page,
+   * the first is the one remembered.
+   */
   hold(name: string, number: number, numberMax: number): void {
     const before = this.recall(name, numberMax)
     if (before === undefined || !this.#held.has(heldKey(name, before))) this.#remember(name, number)

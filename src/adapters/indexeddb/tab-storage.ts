@@ -1,25 +1,32 @@
 /**
  * A storage that works in every tab: one IndexedDB database per tab, told apart by a number.
  *
- * A database has one opener, so tabs of one page cannot share it: each is a peer of its own, with a disk of its own. The first tab takes
- * the database `name`, further ones take `name~2`, `name~3` and so on, always the lowest that is free, so that the databases of closed tabs
- * are used again instead of piling up. A tab remembers its number, and a reload waits a moment for it, since the page before may not have
- * let go yet.
+ * A database has one opener, so tabs of one page cannot share it: each is a peer of its own, with a
+ * disk of its own. The first tab takes the database `name`, further ones take `name~2`, `name~3`
+ * and so on, always the lowest that is free, so that the databases of closed tabs are used again
+ * instead of piling up. A tab remembers its number, and a reload waits a moment for it, since the
+ * page before may not have let go yet.
  *
- * It does not promise which tab gets which number once tabs were closed, nor that the tabs have the same contents: that is what replication
- * between their peers is for.
+ * It does not promise which tab gets which number once tabs were closed, nor that the tabs have the
+ * same contents: that is what replication between their peers is for.
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { browserTabsMax } from '../../core/limits.ts'
 import type { Logger } from '../../ports/logger.ts'
-import type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } from '../../ports/storage.ts'
+import type {
+  ScanRange,
+  Storage,
+  StorageOperation,
+  StorageRow,
+  StorageStatus
+} from '../../ports/storage.ts'
 import { indexedDbStorage } from './indexeddb-storage.ts'
 import { Lifecycle } from '../rows/lifecycle.ts'
 import { TabMemory } from './tab-memory.ts'
 
 /**
- * How long a tab waits for the number that it had. After a reload the holder will let go, though slowly on a busy machine. Otherwise this
- * tab may be a duplicate of the holder.
+ * How long a tab waits for the number that it had. After a reload the holder will let go, though
+ * slowly on a busy machine. Otherwise this tab may be a duplicate of the holder.
  */
 const OWN_NUMBER_WAIT_MS = { reloaded: 10_000, otherwise: 1000 } as const
 
@@ -27,20 +34,28 @@ const thisTab = new TabMemory(() => sessionStorage)
 
 /** Options of {@link tabStorage}. */
 export interface TabStorageOptions {
-  /** Most bytes of keys and values in each tab's database; a growing write past it is refused with `ERR_QUOTA`. @default 256 MiB */
+  /**
+   * Most bytes of keys and values in each tab's database; a growing write past it is refused with
+   * `ERR_QUOTA`.
+   * @default 256 MiB
+   */
   readonly bytesMax?: number
 }
 
 /**
- * A storage in the browser's IndexedDB, one per tab: in the database `dynamesh:<name>`, or `dynamesh:<name>~2` and so on while other tabs
- * have the lower ones. It is chosen when the storage is opened; then `status().location` names it, and the object stays with it.
+ * A storage in the browser's IndexedDB, one per tab: in the database `dynamesh:<name>`, or
+ * `dynamesh:<name>~2` and so on while other tabs have the lower ones. It is chosen when the storage
+ * is opened; then `status().location` names it, and the object stays with it.
  *
- * `open` rejects with `ERR_STORE_LOCKED` when 32 tabs have a database of this name open, and else as `indexedDbStorage` does.
+ * `open` rejects with `ERR_STORE_LOCKED` when 32 tabs have a database of this name open, and else
+ * as `indexedDbStorage` does.
  *
  * @example await createPeer({ cluster: 'shop', storage: tabStorage('shop-data') })
  */
 export function tabStorage(name: string, options: TabStorageOptions = {}): Storage {
-  const isReloaded = performance.getEntriesByType('navigation').some(entry => 'type' in entry && entry.type === 'reload')
+  const isReloaded = performance
+    .getEntriesByType('navigation')
+    .some(entry => 'type' in entry && entry.type === 'reload')
   const ownWaitMs = OWN_NUMBER_WAIT_MS[isReloaded && !thisTab.holdsAny ? 'reloaded' : 'otherwise']
   return new TabStorage(name, options, { memory: thisTab, tabsMax: browserTabsMax, ownWaitMs })
 }
@@ -73,7 +88,9 @@ export class TabStorage implements Storage {
   async open(logger?: Logger): Promise<void> {
     await this.#lifecycle.open(async () => {
       const number =
-        this.#number === undefined ? await this.#openFree(logger) : await this.#openNumber(this.#number, this.#tab.ownWaitMs, logger)
+        this.#number === undefined
+          ? await this.#openFree(logger)
+          : await this.#openNumber(this.#number, this.#tab.ownWaitMs, logger)
       this.#number = number
       this.#tab.memory.hold(this.#name, number, this.#tab.tabsMax)
     })
@@ -122,7 +139,9 @@ export class TabStorage implements Storage {
   async #openFree(logger: Logger | undefined): Promise<number> {
     const { memory, tabsMax, ownWaitMs } = this.#tab
     const own = memory.recall(this.#name, tabsMax)
-    const numbers = Array.from({ length: tabsMax }, (_, index) => index + 1).filter(number => number !== own)
+    const numbers = Array.from({ length: tabsMax }, (_, index) => index + 1).filter(
+      number => number !== own
+    )
     for (const number of own === undefined ? numbers : [own, ...numbers]) {
       try {
         return await this.#openNumber(number, number === own ? ownWaitMs : 0, logger)
@@ -133,7 +152,11 @@ export class TabStorage implements Storage {
     throw allTakenError(this.#storage.status().location, tabsMax)
   }
 
-  async #openNumber(number: number, lockWaitMs: number, logger: Logger | undefined): Promise<number> {
+  async #openNumber(
+    number: number,
+    lockWaitMs: number,
+    logger: Logger | undefined
+  ): Promise<number> {
     const storage = indexedDbStorage(numbered(this.#name, number), { ...this.#options, lockWaitMs })
     await storage.open(logger)
     this.#storage = storage

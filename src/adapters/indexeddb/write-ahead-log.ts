@@ -1,8 +1,9 @@
 /**
  * The write-ahead log of an opener, and the checkpoints that keep it short.
  *
- * A checkpoint goes through the logged keys in their order and writes their rows into pages, a few pages in each transaction. Then it
- * deletes the entries that were there when it began. It may stop anywhere: the log still has every change, and is newer than the pages.
+ * A checkpoint goes through the logged keys in their order and writes their rows into pages, a few
+ * pages in each transaction. Then it deletes the entries that were there when it began. It may stop
+ * anywhere: the log still has every change, and is newer than the pages.
  */
 import { checkpointBytes, checkpointEntries } from '../../core/limits.ts'
 import { PageCache } from './page-cache.ts'
@@ -11,17 +12,26 @@ import { pack, packedBytes, split } from './row-packing.ts'
 import { reading, resultOf } from './requests.ts'
 import { binaryKey, rowsOfPage, textOf } from './stored-rows.ts'
 
-/** Larger pages save requests. But where writes are spread over a large storage, each rewrites a whole page. */
+/**
+ * Larger pages save requests. But where writes are spread over a large storage, each rewrites a
+ * whole page.
+ */
 const PAGE_BYTES = 16 * 1024
 /** Chromium keeps a record of more than 64 KiB in a file of its own, which costs another flush. */
 const ENTRY_BYTES = 48 * 1024
-/** What a tiny row counts for. A start replays the log in one task, whose time depends on the number of rows. */
+/**
+ * What a tiny row counts for. A start replays the log in one task, whose time depends on the number
+ * of rows.
+ */
 const ROW_BYTES_MIN = 100
 /** The most that one step looks at, rewrites and moves. Commits wait for it. */
 const STEP = { pageKeys: 32, pages: 16, bytes: 128 * 1024 } as const
 
 /** Runs `work` in a durable transaction on these stores and `meta`. */
-export type Write = (stores: readonly string[], work: (transaction: IDBTransaction) => void) => Promise<void>
+export type Write = (
+  stores: readonly string[],
+  work: (transaction: IDBTransaction) => void
+) => Promise<void>
 
 type Rewrite = (pages: IDBObjectStore) => void
 
@@ -30,7 +40,10 @@ interface Checkpoint {
   readonly texts: string[]
   /** The last entry when it began. It stays, because the newest entry has the byte total. */
   readonly last: number
-  /** True when it must end before the next commit. Otherwise short visits could begin it again and again, while the log grows. */
+  /**
+   * True when it must end before the next commit. Otherwise short visits could begin it again and
+   * again, while the log grows.
+   */
   readonly isOverdue: boolean
 }
 
@@ -55,10 +68,13 @@ export class WriteAheadLog {
     this.#last = number
   }
 
-  /** Adds the entries of a commit to its transaction. Returns what to call when that is complete. */
+  /**
+   * Adds the entries of a commit to its transaction. Returns what to call when that is complete.
+   */
   append(transaction: IDBTransaction, rows: readonly PackedRow[], total: number): () => void {
     const entries = rows.length === 0 ? [rows] : split(rows, ENTRY_BYTES)
-    for (const [index, some] of entries.entries()) transaction.objectStore('log').add(pack({ rows: some, total }), this.#last + 1 + index)
+    for (const [index, some] of entries.entries())
+      transaction.objectStore('log').add(pack({ rows: some, total }), this.#last + 1 + index)
     return () => {
       for (const some of entries) this.replay(this.#last + 1, { rows: some })
     }
@@ -69,12 +85,16 @@ export class WriteAheadLog {
     this.#since.bytes += bytes
   }
 
-  /** Before `bytes` are logged, moves twice as many to the pages, if a checkpoint is due. So the log cannot outgrow its checkpoints. */
+  /**
+   * Before `bytes` are logged, moves twice as many to the pages, if a checkpoint is due. So the log
+   * cannot outgrow its checkpoints.
+   */
   async makeRoom(connection: IDBDatabase, write: Write, bytes: number): Promise<void> {
     for (let moved = 0; moved <= 2 * bytes || this.#checkpoint?.isOverdue === true;) {
       const checkpoint = (this.#checkpoint ??= this.#begin())
       if (checkpoint === undefined) return
-      if (checkpoint.texts.length > 0) moved += await this.#step(connection, write, checkpoint.texts)
+      if (checkpoint.texts.length > 0)
+        moved += await this.#step(connection, write, checkpoint.texts)
       else {
         await write(['log'], transaction => {
           transaction.objectStore('log').delete(IDBKeyRange.upperBound(checkpoint.last, true))
@@ -86,7 +106,10 @@ export class WriteAheadLog {
   }
 
   #begin(): Checkpoint | undefined {
-    const fill = Math.max(this.#since.bytes / checkpointBytes, this.#since.entries / checkpointEntries)
+    const fill = Math.max(
+      this.#since.bytes / checkpointBytes,
+      this.#since.entries / checkpointEntries
+    )
     if (fill < 1) return undefined
     this.#since = { entries: 0, bytes: 0 }
     return { texts: [...this.rows.keys()].sort().reverse(), last: this.#last, isOverdue: fill >= 2 }
@@ -97,9 +120,15 @@ export class WriteAheadLog {
     const ask = <Result>(question: (pages: IDBObjectStore) => Promise<Result>): Promise<Result> =>
       reading(connection, 'pages', transaction => question(transaction.objectStore('pages')))
     const from = (text: string): IDBKeyRange => IDBKeyRange.lowerBound(binaryKey(text))
-    const pageKeys = await ask(pages => resultOf(pages.getAllKeys(from(texts.at(-1) as string), STEP.pageKeys)))
+    const pageKeys = await ask(pages =>
+      resultOf(pages.getAllKeys(from(texts.at(-1) as string), STEP.pageKeys))
+    )
     const changes = this.#byPage(texts, pageKeys.map(textOf))
-    const before = await ask(pages => Promise.all(changes.map(rows => resultOf<unknown>(pages.get(from((rows[0] as PackedRow)[0]))))))
+    const before = await ask(pages =>
+      Promise.all(
+        changes.map(rows => resultOf<unknown>(pages.get(from((rows[0] as PackedRow)[0]))))
+      )
+    )
     const rewrites = changes.map((rows, index) => rewrite(rowsOfPage(before[index]), rows))
     await write(['pages'], transaction => {
       for (const apply of rewrites) apply(transaction.objectStore('pages'))
@@ -113,7 +142,11 @@ export class WriteAheadLog {
   /** The changes of a step, one list for each page. Keys after all pages begin a new one. */
   #byPage(texts: readonly string[], pages: readonly string[]): readonly (readonly PackedRow[])[] {
     const changes = new Map<number, PackedRow[]>()
-    for (let [index, page, bytes] = [texts.length - 1, 0, 0]; index >= 0 && bytes < STEP.bytes; index--) {
+    for (
+      let [index, page, bytes] = [texts.length - 1, 0, 0];
+      index >= 0 && bytes < STEP.bytes;
+      index--
+    ) {
       const text = texts[index] as string
       while (page < pages.length && (pages[page] as string) < text) page++
       if (page === STEP.pageKeys || (!changes.has(page) && changes.size === STEP.pages)) break
@@ -136,7 +169,8 @@ function merged(before: readonly PackedRow[], changes: readonly PackedRow[]): re
   const rows: PackedRow[] = []
   let at = 0
   for (const change of changes) {
-    for (let row = before[at]; row !== undefined && row[0] <= change[0]; row = before[++at]) if (row[0] !== change[0]) rows.push(row)
+    for (let row = before[at]; row !== undefined && row[0] <= change[0]; row = before[++at])
+      if (row[0] !== change[0]) rows.push(row)
     if (change[1] !== undefined) rows.push(change)
   }
   return rows.concat(before.slice(at))
@@ -146,8 +180,14 @@ function merged(before: readonly PackedRow[], changes: readonly PackedRow[]): re
 function rewrite(before: readonly PackedRow[], changes: readonly PackedRow[]): Rewrite {
   const page = before.at(-1)?.[0]
   const rows = merged(before, changes)
-  if (rows.length === before.length && changes.every(([, row]) => row === undefined)) return () => undefined
-  const records = new Map(split(rows, PAGE_BYTES).map(some => [(some.at(-1) as PackedRow)[0], pack({ rows: some, total: 0 })]))
+  if (rows.length === before.length && changes.every(([, row]) => row === undefined))
+    return () => undefined
+  const records = new Map(
+    split(rows, PAGE_BYTES).map(some => [
+      (some.at(-1) as PackedRow)[0],
+      pack({ rows: some, total: 0 })
+    ])
+  )
   return pages => {
     if (page !== undefined && !records.has(page)) pages.delete(binaryKey(page))
     for (const [text, record] of records) pages.put(record, binaryKey(text))

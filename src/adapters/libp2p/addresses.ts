@@ -8,7 +8,14 @@
  */
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
-import { Circuit, TCP, WebRTC, WebRTCDirect, WebSockets, WebSocketsSecure } from '@multiformats/multiaddr-matcher'
+import {
+  Circuit,
+  TCP,
+  WebRTC,
+  WebRTCDirect,
+  WebSockets,
+  WebSocketsSecure
+} from '@multiformats/multiaddr-matcher'
 import type { PeerId } from '../../core/identifiers.ts'
 import { addressBytesMax } from '../../core/limits.ts'
 import type { ConnectionInfo } from '../../ports/network.ts'
@@ -29,8 +36,10 @@ export interface ParsedAddress {
 
 /** Why `text` cannot be an address to join by, or `undefined` when it can. */
 export function checkAddress(text: string): string | undefined {
-  if (typeof text !== 'string' || text === '') return 'it is not a text like /ip4/127.0.0.1/tcp/4001/ws/p2p/12D3Koo…'
-  if (text.length > addressBytesMax) return `it has ${text.length} characters; the most is ${addressBytesMax}`
+  if (typeof text !== 'string' || text === '')
+    return 'it is not a text like /ip4/127.0.0.1/tcp/4001/ws/p2p/12D3Koo…'
+  if (text.length > addressBytesMax)
+    return `it has ${text.length} characters; the most is ${addressBytesMax}`
   if (isUrl(text)) return checkUrl(text)
   const parsed = parseAddress(text)
   if (parsed === undefined) return whyMalformed(text)
@@ -42,10 +51,14 @@ export function checkAddress(text: string): string | undefined {
 const dialledForms = [TCP, WebSockets, WebSocketsSecure, WebRTCDirect, Circuit, WebRTC]
 
 /** Why no transport dials the address, or `undefined` when one does. */
-export function whyUnsupported({ multiaddr: address, transport }: ParsedAddress): string | undefined {
+export function whyUnsupported({
+  multiaddr: address,
+  transport
+}: ParsedAddress): string | undefined {
   if (partValue(address, 'http-path') !== undefined)
     return 'a multiaddr with /http-path is not supported; join a server below a path by its URL, like https://shop.example/edge1/'
-  if (transport === 'other') return 'it names no transport that is supported: tcp, ws, wss, webrtc or webrtc-direct'
+  if (transport === 'other')
+    return 'it names no transport that is supported: tcp, ws, wss, webrtc or webrtc-direct'
   if (dialledForms.some(form => form.exactMatch(address))) return undefined
   return 'these parts in this order are not supported; examples are /dns4/edge.example/tcp/443/wss and https://shop.example'
 }
@@ -53,10 +66,13 @@ export function whyUnsupported({ multiaddr: address, transport }: ParsedAddress)
 function whyMalformed(text: string): string {
   const [, host, port] = /^([\w.-]+|\[[\da-f:]+\]):(\d{1,5})$/i.exec(text) ?? []
   if (host !== undefined) {
-    const start = host.startsWith('[') ? `ip6/${host.slice(1, -1)}` : `${isIp(host) ? 'ip4' : 'dns'}/${host}`
+    const start = host.startsWith('[')
+      ? `ip6/${host.slice(1, -1)}`
+      : `${isIp(host) ? 'ip4' : 'dns'}/${host}`
     return `a host and a port do not say how to connect; write /${start}/tcp/${port} for a peer's TCP port, or http://${text} for its WebSocket port`
   }
-  if (/^[a-z]:[\\/].*[\\/](ip[46]|dns[46]?)[\\/]/i.test(text)) return 'Git Bash has turned it into a path; set MSYS_NO_PATHCONV=1'
+  if (/^[a-z]:[\\/].*[\\/](ip[46]|dns[46]?)[\\/]/i.test(text))
+    return 'Git Bash has turned it into a path; set MSYS_NO_PATHCONV=1'
   return 'it is not a valid multiaddr or URL; examples are /ip4/127.0.0.1/tcp/4001/ws/p2p/12D3Koo… and https://shop.example'
 }
 
@@ -67,10 +83,23 @@ export function parseAddress(text: string): ParsedAddress | undefined {
     const address = multiaddr(text)
     const names = address.getComponents().map(part => part.name)
     const circuit = names.indexOf('p2p-circuit')
-    const peers = address.getComponents().map((part, index) => (part.name === 'p2p' ? { id: checkedId(part.value), index } : undefined))
+    const peers = address
+      .getComponents()
+      .map((part, index) =>
+        part.name === 'p2p' ? { id: checkedId(part.value), index } : undefined
+      )
     const relay = peers.find(peer => peer !== undefined && peer.index < circuit)?.id
-    const peer = peers.findLast(candidate => candidate !== undefined && candidate.index > circuit)?.id
-    return { text: address.toString(), multiaddr: address, peer, relay, transport: transportOf(names), relayed: isRelayed(names) }
+    const peer = peers.findLast(
+      candidate => candidate !== undefined && candidate.index > circuit
+    )?.id
+    return {
+      text: address.toString(),
+      multiaddr: address,
+      peer,
+      relay,
+      transport: transportOf(names),
+      relayed: isRelayed(names)
+    }
   } catch {
     return undefined
   }
@@ -96,7 +125,9 @@ function isIp(host: string): boolean {
 }
 
 function isLoopbackHost(host: string): boolean {
-  return (isIp(host) && (host.startsWith('127.') || host === '::1')) || /^(.*\.)?localhost$/i.test(host)
+  return (
+    (isIp(host) && (host.startsWith('127.') || host === '::1')) || /^(.*\.)?localhost$/i.test(host)
+  )
 }
 
 /** True for an address that only means something on this machine or in this network. */
@@ -116,11 +147,19 @@ export function isLoopbackAddress(address: ParsedAddress): boolean {
   return isLoopbackHost(address.multiaddr.getComponents()[0]?.value ?? '')
 }
 
-/** False for an address beyond this machine. Relay and WebRTC addresses reach only as far as the `join` addresses do. */
+/**
+ * False for an address beyond this machine. Relay and WebRTC addresses reach only as far as the
+ * `join` addresses do.
+ */
 export function isLocal(text: string): boolean {
   if (isUrl(text)) return checkUrl(text) !== undefined || isLoopbackOrigin(text)
   const parsed = parseAddress(text)
-  return parsed === undefined || text === '/p2p-circuit' || text === '/webrtc' || isLoopbackAddress(parsed)
+  return (
+    parsed === undefined ||
+    text === '/p2p-circuit' ||
+    text === '/webrtc' ||
+    isLoopbackAddress(parsed)
+  )
 }
 
 /** True for a page that this machine serves itself. */
@@ -128,24 +167,38 @@ export function isLoopbackOrigin(origin: string): boolean {
   return isLoopbackHost(URL.parse(origin)?.hostname.replace(/^\[(.*)\]$/, '$1') ?? '')
 }
 
-/** Host and port that a connection by this address goes to: those of the relay, where there is one. */
+/**
+ * Host and port that a connection by this address goes to: those of the relay, where there is one.
+ */
 export function endpointOf(address: Multiaddr): readonly [host: string, port: string] {
-  return [address.getComponents()[0]?.value ?? '', partValue(address, 'tcp') ?? partValue(address, 'udp') ?? '']
+  return [
+    address.getComponents()[0]?.value ?? '',
+    partValue(address, 'tcp') ?? partValue(address, 'udp') ?? ''
+  ]
 }
 
-/** Normalises an IP address to the form of {@link endpointOf}: an IPv6 address has many spellings. */
+/**
+ * Normalises an IP address to the form of {@link endpointOf}: an IPv6 address has many spellings.
+ */
 export function hostText(address: string): string {
-  return address.includes(':') ? endpointOf(multiaddr(`/ip6/${address.split('%', 1)[0] ?? ''}`))[0] : address
+  return address.includes(':')
+    ? endpointOf(multiaddr(`/ip6/${address.split('%', 1)[0] ?? ''}`))[0]
+    : address
 }
 
-/** Orders addresses for a dial, best first: plain TCP, which is the cheapest, then WebSockets, WebRTC, plain relaying last. */
+/**
+ * Orders addresses for a dial, best first: plain TCP, which is the cheapest, then WebSockets,
+ * WebRTC, plain relaying last.
+ */
 export function inDialOrder(addresses: readonly ParsedAddress[]): readonly ParsedAddress[] {
   return addresses.toSorted((a, b) => dialRank(a) - dialRank(b))
 }
 
 function dialRank(address: ParsedAddress): number {
   if (address.relayed) return 4
-  return { memory: 0, tcp: 0, websocket: 1, 'webrtc-direct': 3, webrtc: 2, other: 5 }[address.transport]
+  return { memory: 0, tcp: 0, websocket: 1, 'webrtc-direct': 3, webrtc: 2, other: 5 }[
+    address.transport
+  ]
 }
 
 function transportOf(names: readonly string[]): ConnectionInfo['transport'] {

@@ -1,4 +1,7 @@
-/** Capped exponential backoff. Jitter keeps peers that lost the same relay from reconnecting in step. */
+/**
+ * Capped exponential backoff. Jitter keeps peers that lost the same relay from reconnecting in
+ * step.
+ */
 
 export interface Backoff {
   readonly firstMs: number
@@ -9,10 +12,15 @@ export interface Backoff {
 export const redialBackoff: Backoff = { firstMs: 400, mostMs: 15_000 }
 /** Between attempts to replace a relayed connection by a direct one. */
 export const upgradeBackoff: Backoff = { firstMs: 2_000, mostMs: 60_000 }
-/** Between attempts to reach a peer that refused this one, was refused by it, or broke the rules. */
+/**
+ * Between attempts to reach a peer that refused this one, was refused by it, or broke the rules.
+ */
 export const refusedBackoff: Backoff = { firstMs: 10_000, mostMs: 300_000 }
 
-/** Milliseconds to wait after `failures` (1 or more) failures in a row; `fraction` in 0..1 decides within 50 %..150 %. */
+/**
+ * Milliseconds to wait after `failures` (1 or more) failures in a row; `fraction` in 0..1 decides
+ * within 50 %..150 %.
+ */
 export function backoffMs(backoff: Backoff, failures: number, fraction: number): number {
   const exponent = Math.min(Math.max(failures - 1, 0), 30)
   return Math.min(backoff.firstMs * 2 ** exponent, backoff.mostMs) * (0.5 + fraction)

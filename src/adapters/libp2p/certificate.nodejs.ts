@@ -1,8 +1,10 @@
 /**
- * The certificate of a peer that listens by webrtc-direct. Its hash is part of the address, so it must be the same after a restart.
+ * The certificate of a peer that listens by webrtc-direct. Its hash is part of the address, so it
+ * must be the same after a restart.
  *
- * It is therefore derived from the peer's seed, byte for byte: ECDSA signatures by RFC 6979 take no randomness. WebRTC checks nothing
- * but the hash, so the names and dates mean nothing. Libraries for X.509 sign with WebCrypto, whose signatures differ each time.
+ * It is therefore derived from the peer's seed, byte for byte: ECDSA signatures by RFC 6979 take no
+ * randomness. WebRTC checks nothing but the hash, so the names and dates mean nothing. Libraries
+ * for X.509 sign with WebCrypto, whose signatures differ each time.
  */
 import { createPrivateKey, createPublicKey, hkdfSync } from 'node:crypto'
 import { p256 } from '@noble/curves/nist.js'
@@ -15,22 +17,57 @@ export interface Certificate {
   readonly certhash: string
 }
 
-const tags = { integer: 0x02, bits: 0x03, id: 0x06, text: 0x0c, time: 0x17, sequence: 0x30, set: 0x31 } as const
+const tags = {
+  integer: 0x02,
+  bits: 0x03,
+  id: 0x06,
+  text: 0x0c,
+  time: 0x17,
+  sequence: 0x30,
+  set: 0x31
+} as const
 const ecdsaWithSha256 = der('sequence', der('id', Buffer.from('2a8648ce3d040302', 'hex')))
 const commonName = der('id', Buffer.from('550403', 'hex'))
 const sha256Multihash = Buffer.of(0x12, 32)
 
 export function certificateOf(seed: Uint8Array): Certificate {
-  const secret = p256.utils.randomSecretKey(new Uint8Array(hkdfSync('sha256', seed, '', 'dynamesh webrtc-direct', 48)))
+  const secret = p256.utils.randomSecretKey(
+    new Uint8Array(hkdfSync('sha256', seed, '', 'dynamesh webrtc-direct', 48))
+  )
   const point = p256.getPublicKey(secret, false)
-  const [d, x, y] = [secret, point.subarray(1, 33), point.subarray(33)].map(part => Buffer.from(part).toString('base64url'))
-  const key = createPrivateKey({ format: 'jwk', key: { kty: 'EC', crv: 'P-256', d: d ?? '', x: x ?? '', y: y ?? '' } })
+  const [d, x, y] = [secret, point.subarray(1, 33), point.subarray(33)].map(part =>
+    Buffer.from(part).toString('base64url')
+  )
+  const key = createPrivateKey({
+    format: 'jwk',
+    key: { kty: 'EC', crv: 'P-256', d: d ?? '', x: x ?? '', y: y ?? '' }
+  })
   const privateKey = key.export({ type: 'pkcs8', format: 'pem' }).toString()
-  const name = der('sequence', der('set', der('sequence', commonName, der('text', Buffer.from('dynamesh')))))
-  const validity = der('sequence', der('time', Buffer.from('200101000000Z')), der('time', Buffer.from('491231235959Z')))
+  const name = der(
+    'sequence',
+    der('set', der('sequence', commonName, der('text', Buffer.from('dynamesh'))))
+  )
+  const validity = der(
+    'sequence',
+    der('time', Buffer.from('200101000000Z')),
+    der('time', Buffer.from('491231235959Z'))
+  )
   const publicKey = createPublicKey(privateKey).export({ type: 'spki', format: 'der' })
-  const signed = der('sequence', der('integer', Buffer.of(1)), ecdsaWithSha256, name, validity, name, publicKey)
-  const bytes = der('sequence', signed, ecdsaWithSha256, der('bits', Buffer.of(0), p256.sign(signed, secret, { format: 'der' })))
+  const signed = der(
+    'sequence',
+    der('integer', Buffer.of(1)),
+    ecdsaWithSha256,
+    name,
+    validity,
+    name,
+    publicKey
+  )
+  const bytes = der(
+    'sequence',
+    signed,
+    ecdsaWithSha256,
+    der('bits', Buffer.of(0), p256.sign(signed, secret, { format: 'der' }))
+  )
   const lines = bytes.toString('base64').replaceAll(/.{1,64}/g, '$&\n')
   return {
     privateKey,
@@ -43,6 +80,7 @@ export function certificateOf(seed: Uint8Array): Certificate {
 function der(tag: keyof typeof tags, ...parts: readonly Uint8Array[]): Buffer {
   const content = Buffer.concat(parts)
   const { length } = content
-  const size = length < 0x80 ? [length] : length < 0x100 ? [0x81, length] : [0x82, length >> 8, length & 0xff]
+  const size =
+    length < 0x80 ? [length] : length < 0x100 ? [0x81, length] : [0x82, length >> 8, length & 0xff]
   return Buffer.concat([Buffer.of(tags[tag], ...size), content])
 }

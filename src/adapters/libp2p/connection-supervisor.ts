@@ -1,21 +1,30 @@
 /**
  * Keeps the connections that are wanted, for ever.
  *
- * A target is a peer, or an address whose peer is not known yet. A target without a connection is redialled with backoff and jitter. A
- * target on a worse transport than its addresses allow is upgraded in the background. Success, a lost connection and the end of a cut reset
- * the backoff. At most `dialsMax` dials run at a time, each with a timeout.
+ * A target is a peer, or an address whose peer is not known yet. A target without a connection is
+ * redialled with backoff and jitter. A target on a worse transport than its addresses allow is
+ * upgraded in the background. Success, a lost connection and the end of a cut reset the backoff. At
+ * most `dialsMax` dials run at a time, each with a timeout.
  *
- * A proxy or a server in trouble may take each connection and end it a moment later. Every dial succeeds then, and a client turns to
- * another target each time. So a peer that keeps losing its only connection backs off from all targets.
+ * A proxy or a server in trouble may take each connection and end it a moment later. Every dial
+ * succeeds then, and a client turns to another target each time. So a peer that keeps losing its
+ * only connection backs off from all targets.
  *
- * libp2p's own redialling gives up after one attempt over WebSockets and does not renew relay reservations, hence this.
+ * libp2p's own redialling gives up after one attempt over WebSockets and does not renew relay
+ * reservations, hence this.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { dialsMax, membersMax } from '../../core/limits.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { WantedPeer } from '../../ports/network.ts'
 import { parseAddress } from './addresses.ts'
-import { backoffMs, redialBackoff, refusedBackoff, upgradeBackoff, type Backoff } from './backoff.ts'
+import {
+  backoffMs,
+  redialBackoff,
+  refusedBackoff,
+  upgradeBackoff,
+  type Backoff
+} from './backoff.ts'
 import { isUrl } from './join-url.ts'
 import { isBetter, reachOf, type Reach } from './reach.ts'
 
@@ -33,8 +42,17 @@ export interface SupervisorOptions {
   isDialable(): boolean
   /** True when no further connection may be opened. */
   isFull(): boolean
-  /** Dials a target over a better transport than `present`. Resolves with the peer id once admitted, or rejects with the last error. */
-  dial(peer: PeerId | undefined, addresses: readonly string[], present: Reach, signal: AbortSignal, failures: number): Promise<PeerId>
+  /**
+   * Dials a target over a better transport than `present`. Resolves with the peer id once admitted,
+   * or rejects with the last error.
+   */
+  dial(
+    peer: PeerId | undefined,
+    addresses: readonly string[],
+    present: Reach,
+    signal: AbortSignal,
+    failures: number
+  ): Promise<PeerId>
   /** True for an error that will not go away soon: a refusal, a fault. */
   isLasting(error: unknown): boolean
 }
@@ -54,7 +72,10 @@ interface Target {
   attempt: AbortController | undefined
 }
 
-/** A peer with the larger id waits this long for the other's first dial, to avoid a duplicate connection. */
+/**
+ * A peer with the larger id waits this long for the other's first dial, to avoid a duplicate
+ * connection.
+ */
 const courtesyMs = 1_000
 /** Abort reason: the peer connected another way. */
 const superseded = 'superseded'
@@ -62,7 +83,10 @@ const superseded = 'superseded'
 const moved = 'moved'
 /** A connection that lasted this long resets the failure count. */
 const steadyMs = 10_000
-/** So many times in a row, a peer may lose its last connection before that is steady, and still dial again at once. */
+/**
+ * So many times in a row, a peer may lose its last connection before that is steady, and still dial
+ * again at once.
+ */
 const quickDropsMax = 3
 
 export class ConnectionSupervisor {
@@ -119,7 +143,8 @@ export class ConnectionSupervisor {
   /** Aborts dials that could not improve on the peer's new connection. */
   connected(peer: PeerId): void {
     this.#restUntilMs = 0
-    if (!this.#connectedAtMs.has(peer)) this.#connectedAtMs.set(peer, this.#options.clock.monotonicMs())
+    if (!this.#connectedAtMs.has(peer))
+      this.#connectedAtMs.set(peer, this.#options.clock.monotonicMs())
     for (const target of this.#targets.values()) {
       if (target.peer === peer && !this.#canImprove(target)) target.attempt?.abort(superseded)
     }
@@ -133,7 +158,9 @@ export class ConnectionSupervisor {
     const wasLast = this.#connectedAtMs.delete(peer) && this.#connectedAtMs.size === 0
     if (wasSteady) this.#quickDrops = 0
     else if (wasLast && ++this.#quickDrops > quickDropsMax)
-      this.#restUntilMs = now + backoffMs(redialBackoff, this.#quickDrops - quickDropsMax + 1, this.#options.fraction())
+      this.#restUntilMs =
+        now +
+        backoffMs(redialBackoff, this.#quickDrops - quickDropsMax + 1, this.#options.fraction())
     for (const target of this.#targets.values()) {
       if (target.peer !== peer) continue
       target.wasConnected = true
@@ -143,7 +170,9 @@ export class ConnectionSupervisor {
     this.#run()
   }
 
-  /** A peer refused this one, was refused by it, or broke the rules: it is left alone for a while. */
+  /**
+   * A peer refused this one, was refused by it, or broke the rules: it is left alone for a while.
+   */
   punish(peer: PeerId): void {
     const now = this.#options.clock.monotonicMs()
     for (const target of this.#targets.values()) {
@@ -178,11 +207,15 @@ export class ConnectionSupervisor {
     const before = target.addresses
     const joined = target.isJoin ? before : []
     target.addresses = [...new Set([...addresses, ...joined])]
-    if (!isNew && target.addresses.some(address => !before.includes(address))) this.#moved(target, before)
-    if (isNew && this.#options.self > peer && this.#options.isDialable()) target.dueMs += courtesyMs * (0.5 + this.#options.fraction())
+    if (!isNew && target.addresses.some(address => !before.includes(address)))
+      this.#moved(target, before)
+    if (isNew && this.#options.self > peer && this.#options.isDialable())
+      target.dueMs += courtesyMs * (0.5 + this.#options.fraction())
   }
 
-  /** Retries a peer that has a new address. Aborts a running dial if all its addresses are outdated. */
+  /**
+   * Retries a peer that has a new address. Aborts a running dial if all its addresses are outdated.
+   */
   #moved(target: Target, before: readonly string[]): void {
     const { dueMs } = target
     target.failures = 0
@@ -224,7 +257,9 @@ export class ConnectionSupervisor {
 
   #later(target: Target, backoff: Backoff): void {
     target.failures++
-    const dueMs = this.#options.clock.monotonicMs() + backoffMs(backoff, target.failures, this.#options.fraction())
+    const dueMs =
+      this.#options.clock.monotonicMs() +
+      backoffMs(backoff, target.failures, this.#options.fraction())
     target.dueMs = Math.max(dueMs, target.punishedUntilMs)
   }
 
@@ -239,27 +274,45 @@ export class ConnectionSupervisor {
     }
     for (const target of this.#waiting()) {
       if (target.dueMs > now || this.#dials >= dialsMax) break
-      if (this.#options.isFull() && this.#reach(target) === 'not') this.#later(target, redialBackoff)
+      if (this.#options.isFull() && this.#reach(target) === 'not')
+        this.#later(target, redialBackoff)
       else if (this.#hasSlot(target)) void this.#attempt(target)
     }
-    const next = this.#dials < dialsMax ? this.#waiting().find(target => this.#hasSlot(target)) : undefined
-    if (next !== undefined) this.#cancelTimer = this.#options.clock.schedule(Math.max(0, next.dueMs - now), () => this.#run())
+    const next =
+      this.#dials < dialsMax ? this.#waiting().find(target => this.#hasSlot(target)) : undefined
+    if (next !== undefined)
+      this.#cancelTimer = this.#options.clock.schedule(Math.max(0, next.dueMs - now), () =>
+        this.#run()
+      )
   }
 
-  /** Upgrades get half of the slots. Where UDP is blocked they all time out, and must not delay the dial of an edge peer. */
+  /**
+   * Upgrades get half of the slots. Where UDP is blocked they all time out, and must not delay the
+   * dial of an edge peer.
+   */
   #hasSlot(target: Target): boolean {
     return this.#dials < dialsMax / 2 || this.#reach(target) === 'not'
   }
 
   #waiting(): readonly Target[] {
-    return [...this.#targets.values()].filter(target => this.#needsDial(target)).toSorted((a, b) => a.dueMs - b.dueMs)
+    return [...this.#targets.values()]
+      .filter(target => this.#needsDial(target))
+      .toSorted((a, b) => a.dueMs - b.dueMs)
   }
 
   #needsDial(target: Target): boolean {
-    return target.attempt === undefined && target.addresses.length > 0 && this.#canImprove(target) && !this.#isSpare(target)
+    return (
+      target.attempt === undefined &&
+      target.addresses.length > 0 &&
+      this.#canImprove(target) &&
+      !this.#isSpare(target)
+    )
   }
 
-  /** In a large cluster a `join` peer is not redialled while other peers are connected: a thousand members would overload it. */
+  /**
+   * In a large cluster a `join` peer is not redialled while other peers are connected: a thousand
+   * members would overload it.
+   */
   #isSpare({ peer, isWanted, wasConnected }: Target): boolean {
     return (
       !isWanted &&
@@ -270,7 +323,10 @@ export class ConnectionSupervisor {
     )
   }
 
-  /** A relayed connection can always be upgraded to WebRTC. WebRTC is upgraded only if the peer has a direct address. */
+  /**
+   * A relayed connection can always be upgraded to WebRTC. WebRTC is upgraded only if the peer has
+   * a direct address.
+   */
   #canImprove(target: Target): boolean {
     const reach = this.#reach(target)
     if (reach !== 'webrtc') return reach !== 'direct'
@@ -288,7 +344,13 @@ export class ConnectionSupervisor {
     this.#dials++
     try {
       const isKnown = target.peer === undefined || target.key === target.peer
-      target.peer = await this.#options.dial(isKnown ? target.peer : undefined, target.addresses, present, attempt.signal, target.failures)
+      target.peer = await this.#options.dial(
+        isKnown ? target.peer : undefined,
+        target.addresses,
+        present,
+        attempt.signal,
+        target.failures
+      )
       target.failures = 0
       if (this.#reach(target) !== 'direct') this.#later(target, upgradeBackoff)
     } catch (error) {

@@ -1,4 +1,7 @@
-/** libp2p sends the length and the body of a WebRTC frame as two messages. A data channel's cost is per message, so they are joined. */
+/**
+ * libp2p sends the length and the body of a WebRTC frame as two messages. A data channel's cost is
+ * per message, so they are joined.
+ */
 import { concatBytes } from '../../core/bytes.ts'
 import { optionalPart, optionalParts } from './private-parts.ts'
 
@@ -7,7 +10,9 @@ interface FrameSender {
   _sendMessage: (pieces: Iterable<Uint8Array>) => void
 }
 
-/** Does nothing to streams of other transports. libp2p's limit of a frame already counts its length. */
+/**
+ * Does nothing to streams of other transports. libp2p's limit of a frame already counts its length.
+ */
 export function joinFramePieces(stream: object): void {
   const sender = optionalPart<FrameSender>(optionalParts.webRtcStream, stream)
   if (sender === undefined) return

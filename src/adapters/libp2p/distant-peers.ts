@@ -1,4 +1,7 @@
-/** Peers without a standing connection. They are dialled on demand, and disconnected when idle or when connections run short. */
+/**
+ * Peers without a standing connection. They are dialled on demand, and disconnected when idle or
+ * when connections run short.
+ */
 import type { Writer } from '../../core/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -58,16 +61,31 @@ export class DistantPeers {
   letGo(connections: number): void {
     const { clock, table, connectionsMax } = this.#parts
     const surplus = connections - connectionsMax + spareConnections
-    const closable = table.currents().flatMap(session => (this.#mayClose(session, surplus > 0) ? [session.peer] : []))
-    for (const peer of this.#idle.toClose(clock.monotonicMs(), closable, surplus)) void table.current(peer)?.close()
+    const closable = table
+      .currents()
+      .flatMap(session => (this.#mayClose(session, surplus > 0) ? [session.peer] : []))
+    for (const peer of this.#idle.toClose(clock.monotonicMs(), closable, surplus))
+      void table.current(peer)?.close()
   }
 
-  /** The dialling side closes an idle connection. Connections to relays stay, and so do those of relay clients, which are inbound. */
+  /**
+   * The dialling side closes an idle connection. Connections to relays stay, and so do those of
+   * relay clients, which are inbound.
+   */
   #mayClose({ peer, isOpener }: Session, isScarce: boolean): boolean {
-    return (isOpener || isScarce) && this.#parts.addresses(peer) !== undefined && !this.#parts.isRelay(peer)
+    return (
+      (isOpener || isScarce) &&
+      this.#parts.addresses(peer) !== undefined &&
+      !this.#parts.isRelay(peer)
+    )
   }
 
   async #dial(peer: PeerId): Promise<void> {
-    await this.#parts.dialler.dial(peer, this.#parts.addresses(peer) ?? [], 'not', AbortSignal.timeout(demandDialMs))
+    await this.#parts.dialler.dial(
+      peer,
+      this.#parts.addresses(peer) ?? [],
+      'not',
+      AbortSignal.timeout(demandDialMs)
+    )
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Noise with one socket write per message. libp2p writes the length and the ciphertext separately, which under load costs more than the
- * encryption. It is also spared an exception for each chunk that arrives, and a copy of each large message.
+ * Noise with one socket write per message. libp2p writes the length and the ciphertext separately,
+ * which under load costs more than the encryption. It is also spared an exception for each chunk
+ * that arrives, and a copy of each large message.
  */
 import type { ConnectionEncrypter } from '@libp2p/interface'
 import { noise, type NoiseInit } from '@libp2p/noise'
@@ -12,22 +13,30 @@ type Secured = Parameters<ConnectionEncrypter['secureOutbound']>[0]
 
 /** Larger messages are not worth the copy. */
 const joinedBytesMax = 128 * 1024
-/** From this size on, the copy costs more than handing the pieces to a TCP socket, which can join them itself. */
+/**
+ * From this size on, the copy costs more than handing the pieces to a TCP socket, which can join
+ * them itself.
+ */
 const corkedBytesMin = 4 * 1024
 
 export function joiningNoise(init: NoiseInit): EncrypterFactory {
   const create = noise(init)
   return components => {
     const encrypter = create(components)
-    const [inbound, outbound] = [encrypter.secureInbound.bind(encrypter), encrypter.secureOutbound.bind(encrypter)]
+    const [inbound, outbound] = [
+      encrypter.secureInbound.bind(encrypter),
+      encrypter.secureOutbound.bind(encrypter)
+    ]
     const tuned = <Result extends { readonly connection: object }>(secured: Result): Result => {
       avoidExceptions(secured.connection)
       // libp2p's own cipher decrypts in place, so it needs the copy.
       if (init.crypto !== undefined) avoidCopies(secured.connection)
       return secured
     }
-    encrypter.secureInbound = (connection, options) => inbound(joining(connection), options).then(tuned)
-    encrypter.secureOutbound = (connection, options) => outbound(joining(connection), options).then(tuned)
+    encrypter.secureInbound = (connection, options) =>
+      inbound(joining(connection), options).then(tuned)
+    encrypter.secureOutbound = (connection, options) =>
+      outbound(joining(connection), options).then(tuned)
     return encrypter
   }
 }
@@ -58,9 +67,15 @@ interface Decoder {
   lengthDecoder: (bytes: { readonly byteLength: number }) => number
 }
 
-/** Noise finds the end of every chunk by catching an exception, stack trace included. A length that is not there yet has the same effect. */
+/**
+ * Noise finds the end of every chunk by catching an exception, stack trace included. A length that
+ * is not there yet has the same effect.
+ */
 function avoidExceptions(connection: object): void {
-  const stream = optionalPart<{ readonly decoder: unknown }>(optionalParts.encryptedStream, connection)
+  const stream = optionalPart<{ readonly decoder: unknown }>(
+    optionalParts.encryptedStream,
+    connection
+  )
   const decoder = optionalPart<Decoder>(optionalParts.lengthDecoder, stream?.decoder)
   if (decoder === undefined) return
   const { lengthDecoder } = decoder
@@ -71,7 +86,10 @@ interface Decrypter {
   decrypt: (message: Uint8Array | Iterable<Uint8Array>) => unknown
 }
 
-/** Noise copies a message that came in pieces into a new buffer, as room for its plain text. One in a single piece is not copied. */
+/**
+ * Noise copies a message that came in pieces into a new buffer, as room for its plain text. One in
+ * a single piece is not copied.
+ */
 function avoidCopies(connection: object): void {
   const stream = optionalPart<Decrypter>(optionalParts.decrypter, connection)
   if (stream === undefined) return

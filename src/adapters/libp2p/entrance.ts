@@ -1,4 +1,7 @@
-/** What a listening peer says to those who are not admitted yet, and what it tells its operator about them. */
+/**
+ * What a listening peer says to those who are not admitted yet, and what it tells its operator
+ * about them.
+ */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Logger } from '../../ports/logger.ts'
@@ -20,7 +23,10 @@ interface EntranceOptions {
   readonly metrics?: Metrics
 }
 
-/** How long the list of peers mentions a missing Upgrade header. A device tries again well within it. */
+/**
+ * How long the list of peers mentions a missing Upgrade header. A device tries again well within
+ * it.
+ */
 const missedUpgradeMs = 120_000
 
 export class PeerEntrance implements Entrance {
@@ -33,14 +39,21 @@ export class PeerEntrance implements Entrance {
   readonly #told = new Set<string>()
   #missedUpgradeAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(options: EntranceOptions, strangers: Strangers, edgeAddresses: (peer: string) => readonly string[]) {
+  constructor(
+    options: EntranceOptions,
+    strangers: Strangers,
+    edgeAddresses: (peer: string) => readonly string[]
+  ) {
     this.edgeAddresses = edgeAddresses
     this.#options = options
     this.#strangers = strangers
     this.proxies = options.proxies
     this.announce = options.announce.map(address => withoutOtherPeer(address, options.peerId))
     for (const address of options.announce.filter(each => !this.announce.includes(each)))
-      this.#tell('an address in announce ends in the id of another peer, so this peer publishes its own: leave the id out', address)
+      this.#tell(
+        'an address in announce ends in the id of another peer, so this peer publishes its own: leave the id out',
+        address
+      )
   }
 
   came(host: string, port: number, end: () => void): Stranger {
@@ -49,7 +62,11 @@ export class PeerEntrance implements Entrance {
 
   peerList(): string {
     const { peerId, clock } = this.#options
-    return ownPeerList(peerId, this.announce, clock.monotonicMs() - this.#missedUpgradeAtMs < missedUpgradeMs)
+    return ownPeerList(
+      peerId,
+      this.announce,
+      clock.monotonicMs() - this.#missedUpgradeAtMs < missedUpgradeMs
+    )
   }
 
   missedUpgrade(): void {
@@ -61,7 +78,10 @@ export class PeerEntrance implements Entrance {
     const sign = this.#options.isLocalOnly === true ? signOfElsewhere(request) : undefined
     if (sign === undefined) return true
     this.#options.metrics?.count('network.refused')
-    this.#tell('a request was turned away, because a cluster without a secret stays on its machine: give it a secret', sign)
+    this.#tell(
+      'a request was turned away, because a cluster without a secret stays on its machine: give it a secret',
+      sign
+    )
     return false
   }
 

@@ -1,6 +1,7 @@
 /**
- * Recognises test environments such as jsdom, which replace the global `Uint8Array`. libp2p then takes the bytes of a socket for something
- * else, and throws where nobody can catch it. A peer without connections works there.
+ * Recognises test environments such as jsdom, which replace the global `Uint8Array`. libp2p then
+ * takes the bytes of a socket for something else, and throws where nobody can catch it. A peer
+ * without connections works there.
  */
 import { StoreError } from '../../core/errors.ts'
 

@@ -1,8 +1,9 @@
 /**
  * Cuts the chunks of a stream back into frames, however the bytes were chunked on the way.
  *
- * A frame that lies whole within a chunk is handed on as a view of it. Only a frame that spans chunks is collected, in a buffer
- * that grows with what *arrived*: the length that a frame claims never decides how much memory is taken.
+ * A frame that lies whole within a chunk is handed on as a view of it. Only a frame that spans
+ * chunks is collected, in a buffer that grows with what *arrived*: the length that a frame claims
+ * never decides how much memory is taken.
  */
 import { StoreError } from '../../core/errors.ts'
 import { frameBytesMax } from '../../core/limits.ts'
@@ -11,10 +12,15 @@ const lengthBytes = 4
 const smallestBufferBytes = 4 * 1024
 const keptBufferBytes = 64 * 1024
 
-/** Gets each frame without its length: kind and body, as a view that is valid during the call only. */
+/**
+ * Gets each frame without its length: kind and body, as a view that is valid during the call only.
+ */
 export type FrameSink = (frame: Uint8Array) => void
 
-/** One direction of one stream. A fault throws a `StoreError` with an `ERR_WIRE_*` code; the stream cannot be used after that. */
+/**
+ * One direction of one stream. A fault throws a `StoreError` with an `ERR_WIRE_*` code; the stream
+ * cannot be used after that.
+ */
 export class FrameDecoder {
   /** Longest body of a frame; a longer one is a fault. */
   bodyBytesMax: number = frameBytesMax
@@ -44,7 +50,10 @@ export class FrameDecoder {
     if (offset < chunk.length) this.#keep(chunk, offset, chunk.length)
   }
 
-  /** Appends from `chunk` to the pending frame, and delivers it once complete. Returns the bytes consumed. */
+  /**
+   * Appends from `chunk` to the pending frame, and delivers it once complete. Returns the bytes
+   * consumed.
+   */
   #complete(chunk: Uint8Array): number {
     const prefix = Math.min(chunk.length, Math.max(0, lengthBytes - this.#pendingLength))
     this.#keep(chunk, 0, prefix)
@@ -77,10 +86,16 @@ export class FrameDecoder {
 
   /** The checked length of the frame that starts at `offset`. */
   #length(bytes: Uint8Array, offset: number): number {
-    const low = ((bytes[offset + 1] as number) << 16) | ((bytes[offset + 2] as number) << 8) | (bytes[offset + 3] as number)
+    const low =
+      ((bytes[offset + 1] as number) << 16) |
+      ((bytes[offset + 2] as number) << 8) |
+      (bytes[offset + 3] as number)
     const length = (bytes[offset] as number) * 0x1_00_00_00 + low
     if (length > this.bodyBytesMax + 1) {
-      throw new StoreError('ERR_WIRE_FRAME_TOO_LARGE', `A frame claims ${length} bytes; the most is ${this.bodyBytesMax + 1}.`)
+      throw new StoreError(
+        'ERR_WIRE_FRAME_TOO_LARGE',
+        `A frame claims ${length} bytes; the most is ${this.bodyBytesMax + 1}.`
+      )
     }
     if (length === 0) throw new StoreError('ERR_WIRE_MALFORMED', 'A frame is empty.')
     return length

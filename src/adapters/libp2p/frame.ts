@@ -1,8 +1,10 @@
 /**
- * A stream carries frames, each `length (4 bytes, big-endian) · kind (1 byte) · body`, where the length counts the kind and the body.
+ * A stream carries frames, each `length (4 bytes, big-endian) · kind (1 byte) · body`, where the
+ * length counts the kind and the body.
  *
- * Most frames are messages of the store, which this layer does not look into. The others control the stream: the hello exchange, credit,
- * heartbeats and the goodbye. Their bodies are protobuf fields, given beside each kind.
+ * Most frames are messages of the store, which this layer does not look into. The others control
+ * the stream: the hello exchange, credit, heartbeats and the goodbye. Their bodies are protobuf
+ * fields, given beside each kind.
  */
 
 /** Kinds of frames by their number on the wire. */
@@ -10,12 +12,15 @@ export const FrameKind = {
   /** A message of the store. */
   message: 0,
   /**
-   * Identifies the sender: `startedMs = 1, session = 2 (8 bytes), hello = 3 (bytes)`. First frame in both directions of a request stream.
+   * Identifies the sender: `startedMs = 1, session = 2 (8 bytes), hello = 3 (bytes)`. First frame
+   * in both directions of a request stream.
    */
   hello: 1,
   /** Admits the other peer. No body. */
   admit: 2,
-  /** Refuses the other peer: `code = 1, message = 2`, both text. The last frame of its direction. */
+  /**
+   * Refuses the other peer: `code = 1, message = 2`, both text. The last frame of its direction.
+   */
   refuse: 3,
   /** Returns flow-control credit for consumed bytes: `bytes = 1`. */
   credit: 4,
@@ -34,5 +39,8 @@ export const FrameKind = {
 /** Bytes of a frame in front of its body. */
 export const frameHeaderBytes = 5
 
-/** Protocol names of the two lanes. The number is the major version: peers of another major do not find each other's lanes. */
+/**
+ * Protocol names of the two lanes. The number is the major version: peers of another major do not
+ * find each other's lanes.
+ */
 export const laneProtocols = { request: '/dynamesh/request/1', bulk: '/dynamesh/bulk/1' } as const

@@ -1,4 +1,7 @@
-/** Joins the pieces of a message of Noise without a new buffer, which would cost more than encrypting it (see `core/scratch.ts`). */
+/**
+ * Joins the pieces of a message of Noise without a new buffer, which would cost more than
+ * encrypting it (see `core/scratch.ts`).
+ */
 import { Writer } from '../../core/codec.ts'
 
 /** A message of Noise has at most 64 KiB, so this stays small. */

@@ -1,8 +1,9 @@
 /**
  * Gossipsub on one topic per cluster, for news that may get lost.
  *
- * The settings matter in small clusters. By default gossipsub scores down peers that share an IP address (a laptop with 14 tabs
- * delivers nothing) and throws when nobody listens. Messages travel unsigned here: what they carry is signed by its author.
+ * The settings matter in small clusters. By default gossipsub scores down peers that share an IP
+ * address (a laptop with 14 tabs delivers nothing) and throws when nobody listens. Messages travel
+ * unsigned here: what they carry is signed by its author.
  */
 import { gossipsub, StrictNoSign, TopicValidatorResult, type GossipSub } from '@libp2p/gossipsub'
 import { sha256 } from '../../core/hash.ts'
@@ -28,21 +29,34 @@ export function gossipTopic(cluster: string): string {
   return `/dynamesh/gossip/1/${toHex(sha256(encodeUtf8(cluster)).subarray(0, 16))}`
 }
 
-/** Below gossipsub's threshold for sending to a peer (-50), above its threshold for ignoring the peer's subscriptions (-80). */
+/**
+ * Below gossipsub's threshold for sending to a peer (-50), above its threshold for ignoring the
+ * peer's subscriptions (-80).
+ */
 const strangerScore = -60
 /**
- * Keeps a client out of the mesh, where it would take the place of a peer that forwards. Only clients of wire version 1 subscribe, and they
- * still get what this peer publishes.
+ * Keeps a client out of the mesh, where it would take the place of a peer that forwards. Only
+ * clients of wire version 1 subscribe, and they still get what this peer publishes.
  */
 const clientScore = -1
 
 /** The part of gossipsub that takes a peer's messages. */
 interface RpcTaker {
-  handleReceivedRpc(from: { toString(): string }, rpc: Record<'subscriptions' | 'messages', readonly unknown[]>): Promise<void>
+  handleReceivedRpc(
+    from: { toString(): string },
+    rpc: Record<'subscriptions' | 'messages', readonly unknown[]>
+  ): Promise<void>
 }
 
-/** The gossipsub service of a host that takes part in `topic` only, and tells nothing to peers that are not admitted. */
-export function gossipService(topic: string, isAdmitted: (peer: PeerId) => boolean, isClient: (peer: PeerId) => boolean): GossipFactory {
+/**
+ * The gossipsub service of a host that takes part in `topic` only, and tells nothing to peers that
+ * are not admitted.
+ */
+export function gossipService(
+  topic: string,
+  isAdmitted: (peer: PeerId) => boolean,
+  isClient: (peer: PeerId) => boolean
+): GossipFactory {
   const create = gossipsub({
     allowPublishToZeroTopicPeers: true,
     ignoreDuplicatePublishError: true,
@@ -60,26 +74,34 @@ export function gossipService(topic: string, isAdmitted: (peer: PeerId) => boole
     scoreParams: {
       IPColocationFactorWeight: 0,
       appSpecificWeight: 1,
-      appSpecificScore: peer => (isClient(peer as PeerId) ? clientScore : isAdmitted(peer as PeerId) ? 0 : strangerScore)
+      appSpecificScore: peer =>
+        isClient(peer as PeerId) ? clientScore : isAdmitted(peer as PeerId) ? 0 : strangerScore
     }
   })
   return components => withMuteClients(create(components), isClient)
 }
 
 /**
- * A client may only subscribe. Gossipsub remembers each message for minutes, even one that is ignored. So a client could fill the memory,
- * and a member's copy of a message that a client sent first would be dropped as a duplicate.
+ * A client may only subscribe. Gossipsub remembers each message for minutes, even one that is
+ * ignored. So a client could fill the memory, and a member's copy of a message that a client sent
+ * first would be dropped as a duplicate.
  */
 function withMuteClients(service: GossipSub, isClient: (peer: PeerId) => boolean): GossipSub {
   const taker = requiredPart<RpcTaker>(requiredParts.gossip, service)
   const take = taker.handleReceivedRpc.bind(taker)
   taker.handleReceivedRpc = (from, rpc) =>
-    take(from, isClient(from.toString() as PeerId) ? { subscriptions: rpc.subscriptions, messages: [] } : rpc)
+    take(
+      from,
+      isClient(from.toString() as PeerId) ? { subscriptions: rpc.subscriptions, messages: [] } : rpc
+    )
   return service
 }
 
 /** Subscribes to the topic, with `judge` deciding what is passed on. */
 export function joinGossip(service: GossipSub, topic: string, judge: GossipJudge): void {
-  service.topicValidators.set(topic, (from, message) => results[judge(from.toString() as PeerId, message.data)])
+  service.topicValidators.set(
+    topic,
+    (from, message) => results[judge(from.toString() as PeerId, message.data)]
+  )
   service.subscribe(topic)
 }

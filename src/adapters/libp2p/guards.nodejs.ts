@@ -1,4 +1,7 @@
-/** Hardens libp2p's Node.js listeners for public addresses. By default they accept every connection and keep it open. */
+/**
+ * Hardens libp2p's Node.js listeners for public addresses. By default they accept every connection
+ * and keep it open.
+ */
 import { createSocket } from 'node:dgram'
 import { once, type EventEmitter } from 'node:events'
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
@@ -46,11 +49,17 @@ interface OpenWebSocket extends EventEmitter {
 /** Reports each socket to the entrance before it is read. */
 export function guardedTcp(factory: TransportFactory, entrance: Entrance): TransportFactory {
   return withListeners(factory, created => {
-    requiredPart<SocketListener>(requiredParts.tcpListener, created).server.on('connection', socket => watch(socket, entrance))
+    requiredPart<SocketListener>(requiredParts.tcpListener, created).server.on(
+      'connection',
+      socket => watch(socket, entrance)
+    )
   })
 }
 
-/** The same for WebSockets, where libp2p never closes a silent socket. It also guards the HTTP requests. */
+/**
+ * The same for WebSockets, where libp2p never closes a silent socket. It also guards the HTTP
+ * requests.
+ */
 export function guardedWebSockets(factory: TransportFactory, entrance: Entrance): TransportFactory {
   return withListeners(factory, created => {
     const listener = requiredPart<WebSocketListener>(requiredParts.webSocketListener, created)
@@ -62,7 +71,9 @@ export function guardedWebSockets(factory: TransportFactory, entrance: Entrance)
       tunnels.closeAll()
       return close()
     }
-    listener.server.on('connection', socket => strangers.set(socket, watch(socket, entrance, clientOf)))
+    listener.server.on('connection', socket =>
+      strangers.set(socket, watch(socket, entrance, clientOf))
+    )
     guardUpgrades(listener, entrance, (request, socket, head) => {
       if (listReaders.has(socket)) return socket.destroy().destroyed
       const isPassedOn = tunnels.takes(request, socket, head)
@@ -72,7 +83,10 @@ export function guardedWebSockets(factory: TransportFactory, entrance: Entrance)
   })
 }
 
-function withListeners(factory: TransportFactory, guard: (listener: Listener) => void): TransportFactory {
+function withListeners(
+  factory: TransportFactory,
+  guard: (listener: Listener) => void
+): TransportFactory {
   return components => {
     const transport = factory(components)
     const createListener = transport.createListener.bind(transport)
@@ -86,8 +100,9 @@ function withListeners(factory: TransportFactory, guard: (listener: Listener) =>
 }
 
 /**
- * Sockets that began by asking for the list of peers. That needs no cryptography, so they wait for no turn and may not become WebSockets.
- * Every client asks before it reconnects, and a crowd would otherwise come back no faster than strangers may make handshakes.
+ * Sockets that began by asking for the list of peers. That needs no cryptography, so they wait for
+ * no turn and may not become WebSockets. Every client asks before it reconnects, and a crowd would
+ * otherwise come back no faster than strangers may make handshakes.
  */
 const listReaders = new WeakSet<Duplex>()
 
@@ -134,16 +149,26 @@ const peerListHeaders = {
 }
 
 /**
- * Rejects the requests that the entrance does not welcome. Also closes WebSockets that violate the protocol: libp2p leaves their errors
- * unhandled, which ends the process, and accepts messages of 100 MiB. Any other HTTP request gets a single response.
+ * Rejects the requests that the entrance does not welcome. Also closes WebSockets that violate the
+ * protocol: libp2p leaves their errors unhandled, which ends the process, and accepts messages of
+ * 100 MiB. Any other HTTP request gets a single response.
  */
-function guardUpgrades(listener: WebSocketListener, entrance: Entrance, passOn: Tunnels['takes']): void {
+function guardUpgrades(
+  listener: WebSocketListener,
+  entrance: Entrance,
+  passOn: Tunnels['takes']
+): void {
   const { onUpgrade } = listener
   const wsServer = requiredPart<WebSocketServer>(requiredParts.webSocketServer, listener.wsServer)
-  requiredPart<{ maxPayload: number }>(requiredParts.webSocketOptions, wsServer.options).maxPayload = webSocketBytesMax
+  requiredPart<{ maxPayload: number }>(
+    requiredParts.webSocketOptions,
+    wsServer.options
+  ).maxPayload = webSocketBytesMax
   listener.httpRequestHandler = (request, response) => {
     const answer = (status: number, headers: OutgoingHttpHeaders, text: string): void =>
-      void response.writeHead(status, { ...headers, connection: 'close' }).end(text, () => request.socket.destroy())
+      void response
+        .writeHead(status, { ...headers, connection: 'close' })
+        .end(text, () => request.socket.destroy())
     if (!entrance.isWelcome(request)) answer(403, {}, unwelcomeText)
     // A proxy may pass on the path that the peer stands behind.
     else if (request.url?.endsWith(peerListPath) === true && entrance.peerList !== undefined)
@@ -163,7 +188,8 @@ function guardUpgrades(listener: WebSocketListener, entrance: Entrance, passOn: 
       )
     })
   listener.onUpgrade = (request, socket, head) => {
-    if (!entrance.isWelcome(request)) socket.end(`HTTP/1.1 403 Forbidden\r\nConnection: close\r\n\r\n${unwelcomeText}`)
+    if (!entrance.isWelcome(request))
+      socket.end(`HTTP/1.1 403 Forbidden\r\nConnection: close\r\n\r\n${unwelcomeText}`)
     else if (!passOn(request, socket, head)) onUpgrade.call(listener, request, socket, head)
   }
 }
@@ -176,21 +202,24 @@ interface WebRtcListener {
 
 interface WebRtcConnection extends EventTarget {
   readonly connectionState: string
-  getStats(): Promise<ReadonlyMap<string, { readonly type: string; readonly bytesReceived?: number }>>
+  getStats(): Promise<
+    ReadonlyMap<string, { readonly type: string; readonly bytesReceived?: number }>
+  >
   close(): void
 }
 
 /**
- * Interval and duration of polling the bytes that a stranger has sent over WebRTC, which has no per-message event. By the end the stranger
- * is admitted or disconnected.
+ * Interval and duration of polling the bytes that a stranger has sent over WebRTC, which has no
+ * per-message event. By the end the stranger is admitted or disconnected.
  */
 const lookMs = { every: 100, within: 20_000 } as const
 /** Shorter than for a socket, because a slow stranger cannot be told from a silent one here. */
 const webRtcHandshakeMs = 10_000
 
 /**
- * Limits pending WebRTC connections: each request packet costs a thread and a port for ten seconds, and its source may be spoofed. A
- * refused client retries by itself. Once it has answered, the usual limits for strangers apply.
+ * Limits pending WebRTC connections: each request packet costs a thread and a port for ten seconds,
+ * and its source may be spoofed. A refused client retries by itself. Once it has answered, the
+ * usual limits for strangers apply.
  */
 export function guardedWebRtc(factory: TransportFactory, entrance: Entrance): TransportFactory {
   /** The listeners for IPv4 and IPv6 share a port. */
@@ -231,7 +260,10 @@ export function guardedWebRtc(factory: TransportFactory, entrance: Entrance): Tr
   })
 }
 
-/** libp2p does not say why a UDP port could not be bound, and remembers the failure: it could then neither stop nor try again. */
+/**
+ * libp2p does not say why a UDP port could not be bound, and remembers the failure: it could then
+ * neither stop nor try again.
+ */
 async function mustBeFree(host: string, port: number): Promise<void> {
   const socket = createSocket(host.includes(':') ? 'udp6' : 'udp4')
   try {

@@ -1,10 +1,12 @@
 /**
- * Rate-limits handshakes with strangers, so that members are still served. Each takes 7 to 18 ms of a peer's only thread, and can cost an
- * attacker almost nothing. The priority is: addresses that members came from, then those that were passed over before, then those without a
- * recent turn. Among equals the newest goes first, because the oldest are about to time out.
+ * Rate-limits handshakes with strangers, so that members are still served. Each takes 7 to 18 ms of
+ * a peer's only thread, and can cost an attacker almost nothing. The priority is: addresses that
+ * members came from, then those that were passed over before, then those without a recent turn.
+ * Among equals the newest goes first, because the oldest are about to time out.
  *
- * An address may be that of a proxy. Its turn goes to the client that has the fewest connections waiting, and to that client's newest and
- * oldest in alternation: somebody who keeps connecting would always be the newest.
+ * An address may be that of a proxy. Its turn goes to the client that has the fewest connections
+ * waiting, and to that client's newest and oldest in alternation: somebody who keeps connecting
+ * would always be the newest.
  */
 import { familiarHostsMax, handshakesAtOnceMax, handshakesPerSecondMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/recent-map.ts'
@@ -26,7 +28,10 @@ export class HandshakeTurns {
   readonly #waiting = new Map<string, Set<Waiter>>()
   /** When addresses had their last turn. */
   readonly #turnsMs = new RecentMap<string, number>(familiarHostsMax)
-  /** Addresses that got no turn. They have priority next time, so a newcomer does not depend on luck. */
+  /**
+   * Addresses that got no turn. They have priority next time, so a newcomer does not depend on
+   * luck.
+   */
   readonly #passedOver = new RecentMap<string, true>(familiarHostsMax)
   /** The time until which started handshakes have used up the rate limit. */
   #paidUntilMs = 0
@@ -41,7 +46,10 @@ export class HandshakeTurns {
     this.#isFamiliar = isFamiliar
   }
 
-  /** Calls `begin` at this stranger's turn, at once under low load. Returns a function that cancels the wait. */
+  /**
+   * Calls `begin` at this stranger's turn, at once under low load. Returns a function that cancels
+   * the wait.
+   */
   wait(host: string, begin: () => void, client = ''): () => void {
     const waiter = { client, begin }
     const ofHost = this.#waiting.get(host) ?? new Set()
@@ -50,7 +58,10 @@ export class HandshakeTurns {
     return () => this.#remove(host, waiter)
   }
 
-  /** A handshake has ended with an admitted peer, so the next may begin. A peer that connects again and again earns no more turns. */
+  /**
+   * A handshake has ended with an admitted peer, so the next may begin. A peer that connects again
+   * and again earns no more turns.
+   */
   giveBack(peer: string): void {
     const nowMs = this.#clock.monotonicMs()
     if (nowMs - (this.#admittedMs.get(peer) ?? Number.NEGATIVE_INFINITY) < forgetTurnMs) return
@@ -76,7 +87,9 @@ export class HandshakeTurns {
 
   #nextHost(nowMs: number): string {
     const hosts = [...this.#waiting.keys()]
-    const rested = hosts.filter(host => nowMs - (this.#turnsMs.get(host) ?? Number.NEGATIVE_INFINITY) >= forgetTurnMs)
+    const rested = hosts.filter(
+      host => nowMs - (this.#turnsMs.get(host) ?? Number.NEGATIVE_INFINITY) >= forgetTurnMs
+    )
     const again = rested.findLast(host => this.#passedOver.get(host) === true)
     return rested.find(host => this.#isFamiliar(host)) ?? again ?? rested.at(-1) ?? hosts[0] ?? ''
   }
@@ -103,8 +116,11 @@ export class HandshakeTurns {
 }
 
 /** The connections of each client, in their order. */
-export function byClient<Each extends Pick<Waiter, 'client'>>(connections: Iterable<Each>): (readonly Each[])[] {
+export function byClient<Each extends Pick<Waiter, 'client'>>(
+  connections: Iterable<Each>
+): (readonly Each[])[] {
   const clients = new Map<string, Each[]>()
-  for (const each of connections) if (clients.get(each.client)?.push(each) === undefined) clients.set(each.client, [each])
+  for (const each of connections)
+    if (clients.get(each.client)?.push(each) === undefined) clients.set(each.client, [each])
   return [...clients.values()]
 }

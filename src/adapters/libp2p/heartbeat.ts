@@ -1,17 +1,21 @@
 /**
  * Finds out whether a connection is still alive, and keeps proxies from closing it.
  *
- * Whatever arrives proves that the other end is there, so only a silent connection is pinged. How long it may be silent depends on what is
- * at stake: a moment while this end sends on it, and longer while it is idle.
+ * Whatever arrives proves that the other end is there, so only a silent connection is pinged. How
+ * long it may be silent depends on what is at stake: a moment while this end sends on it, and
+ * longer while it is idle.
  */
 import type { Clock } from '../../ports/clock.ts'
 
 /**
- * Silence after which an idle connection is pinged: well below the 60 s after which proxies close it. The end that was dialled waits
- * longer, so that the two do not both ping.
+ * Silence after which an idle connection is pinged: well below the 60 s after which proxies close
+ * it. The end that was dialled waits longer, so that the two do not both ping.
  */
 export const idleMs = { dialler: 20_000, listener: 25_000 } as const
-/** Time between pings: on an idle connection that has not answered, while this end sends, and while the connection is doubted. */
+/**
+ * Time between pings: on an idle connection that has not answered, while this end sends, and while
+ * the connection is doubted.
+ */
 const pingEveryMs = { idle: 2500, busy: 2000, doubted: 1000 } as const
 /** Pings without an answer, after which the other end counts as gone. */
 const unansweredMax = 4

@@ -1,8 +1,9 @@
 /**
  * Encodes and strictly decodes the bodies of control frames (see `frame.ts`).
  *
- * A hello carries the store's greeting and identifies the sender's *run*: its start time and 8 random bytes. Two runs with one peer id mean
- * either a restart, where the newer run wins, or a copied identity, which must be reported.
+ * A hello carries the store's greeting and identifies the sender's *run*: its start time and 8
+ * random bytes. Two runs with one peer id mean either a restart, where the newer run wins, or a
+ * copied identity, which must be reported.
  */
 import { Reader, type Writer } from '../../core/codec.ts'
 import { StoreError } from '../../core/errors.ts'
@@ -44,8 +45,10 @@ export function readHello(body: Uint8Array): Hello {
     else if (field === 3) greeting = reader.bytes(helloBytesMax).slice()
     else reader.unknown(field)
   }
-  if (session === '') throw new StoreError('ERR_WIRE_MALFORMED', 'A hello does not name its session.')
-  if (greeting?.length === 0) throw new StoreError('ERR_WIRE_MALFORMED', 'A hello writes out an empty greeting.')
+  if (session === '')
+    throw new StoreError('ERR_WIRE_MALFORMED', 'A hello does not name its session.')
+  if (greeting?.length === 0)
+    throw new StoreError('ERR_WIRE_MALFORMED', 'A hello writes out an empty greeting.')
   return { startedMs, session, greeting: greeting ?? new Uint8Array(0) }
 }
 
@@ -63,8 +66,16 @@ export function readRefusal(body: Uint8Array): Reason {
     else if (field === 2) message = reader.string(refusalBytesMax)
     else reader.unknown(field)
   }
-  if (code === undefined || message === undefined || code !== clip(code) || message !== clip(message))
-    throw new StoreError('ERR_WIRE_MALFORMED', 'The code or the message of a refusal is missing or too long.')
+  if (
+    code === undefined ||
+    message === undefined ||
+    code !== clip(code) ||
+    message !== clip(message)
+  )
+    throw new StoreError(
+      'ERR_WIRE_MALFORMED',
+      'The code or the message of a refusal is missing or too long.'
+    )
   return { code, message }
 }
 
@@ -75,7 +86,8 @@ export function writeCredit(out: Writer, bytes: number): void {
 export function readCredit(body: Uint8Array): number {
   const reader = new Reader(body)
   const field = reader.field()
-  if (field !== 1) throw new StoreError('ERR_WIRE_MALFORMED', 'A credit frame does not say how much.')
+  if (field !== 1)
+    throw new StoreError('ERR_WIRE_MALFORMED', 'A credit frame does not say how much.')
   const bytes = reader.uint()
   reader.finish()
   return bytes

@@ -1,8 +1,9 @@
 /**
  * The libp2p host: created with settings that fit small clusters, and listening.
  *
- * libp2p's defaults turn away the sixth of simultaneous dials from one IP address, and fail to start when a relay is down. Addresses are
- * therefore listened on one by one after the start: one that cannot be bound is an error that names it, and relays are asked later.
+ * libp2p's defaults turn away the sixth of simultaneous dials from one IP address, and fail to
+ * start when a relay is down. Addresses are therefore listened on one by one after the start: one
+ * that cannot be bound is an error that names it, and relays are asked later.
  */
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import type { GossipSub } from '@libp2p/gossipsub'
@@ -49,8 +50,8 @@ export interface Host {
   /** Asks an admitted peer for its protocols: whether it gossips, and relays. */
   identify(connection: Connection): void
   /**
-   * Listens on each address; rejects with `ERR_LISTEN` at the first that cannot be bound. Where any port will do, one of the `earlier`
-   * addresses is tried first.
+   * Listens on each address; rejects with `ERR_LISTEN` at the first that cannot be bound. Where any
+   * port will do, one of the `earlier` addresses is tried first.
    */
   listen(addresses: readonly string[], earlier: readonly string[]): Promise<void>
   /** Asks a connected relay for a reservation and listens through it. */
@@ -86,8 +87,14 @@ export async function startHost(options: HostOptions): Promise<Host> {
       gossip: components => withoutLastHeartbeat(gossip(components)),
       addressUpdateStopper,
       checkYamux,
-      transports: (components: { readonly transportManager: unknown; readonly registrar: unknown }) => {
-        const manager = requiredPart<TransportManager>(requiredParts.transportManager, components.transportManager)
+      transports: (components: {
+        readonly transportManager: unknown
+        readonly registrar: unknown
+      }) => {
+        const manager = requiredPart<TransportManager>(
+          requiredParts.transportManager,
+          components.transportManager
+        )
         guard(requiredPart<Registrar>(requiredParts.registrar, components.registrar), options)
         return { manager, reservations: reservationStore(manager) }
       },
@@ -106,9 +113,13 @@ export async function startHost(options: HostOptions): Promise<Host> {
     reserve: reservation(manager, reservations),
     isReserved: relay => reservations.hasReservation(peerIdFromString(relay)),
     isConnectedDirectly: peer =>
-      libp2p.getConnections(peerIdFromString(peer)).some(connection => connection.direct && connection.status === 'open'),
+      libp2p
+        .getConnections(peerIdFromString(peer))
+        .some(connection => connection.direct && connection.status === 'open'),
     isConnectedByWebRtc: peer =>
-      libp2p.getConnections(peerIdFromString(peer)).some(connection => connection.remoteAddr.getComponents()[0]?.name === 'webrtc')
+      libp2p
+        .getConnections(peerIdFromString(peer))
+        .some(connection => connection.remoteAddr.getComponents()[0]?.name === 'webrtc')
   }
 }
 
@@ -118,8 +129,9 @@ interface Registrar {
 }
 
 /**
- * Blocks all protocols except the hello for peers that are not admitted: identify, gossip, relaying and the signalling of WebRTC wait for
- * the ticket. (libp2p has middleware for this, but it calls a handler once more for each stream that came before.)
+ * Blocks all protocols except the hello for peers that are not admitted: identify, gossip, relaying
+ * and the signalling of WebRTC wait for the ticket. (libp2p has middleware for this, but it calls a
+ * handler once more for each stream that came before.)
  */
 function guard(registrar: Registrar, { admission }: HostOptions): void {
   const handle = registrar.handle.bind(registrar)
@@ -139,9 +151,12 @@ async function settings(options: HostOptions): Promise<Omit<Libp2pOptions, 'serv
     privateKey: await generateKeyPairFromSeed('Ed25519', options.seed),
     addresses: { listen: [], announce: [...options.announce] },
     transports: [...(await transports.load(options))],
-    connectionEncrypters: [joiningNoise(transports.noiseCrypto === undefined ? {} : { crypto: transports.noiseCrypto })],
+    connectionEncrypters: [
+      joiningNoise(transports.noiseCrypto === undefined ? {} : { crypto: transports.noiseCrypto })
+    ],
     streamMuxers: [sturdyYamux()],
-    // The network enforces its own limits: libp2p's would refuse members while strangers hold the slots.
+    // The network enforces its own limits: libp2p's would refuse members while strangers hold the
+    // slots.
     connectionManager: {
       maxConnections: connectionsMax + clientsMax * connectionsOfPeerMax + 2 * strangersMax,
       maxIncomingPendingConnections: Number.MAX_SAFE_INTEGER,
@@ -175,28 +190,39 @@ async function listenOnAll(
     try {
       const parsed = multiaddr(address)
       const isSupported = manager.listenTransportForMultiaddr(parsed) !== undefined
-      if (!isSupported && address.includes('/webrtc')) logger?.warn('not listening: WebRTC is not available here', { address })
-      else if (isSupported) await listenAgain(manager, address, earlier).catch(() => manager.listen([parsed]))
+      if (!isSupported && address.includes('/webrtc'))
+        logger?.warn('not listening: WebRTC is not available here', { address })
+      else if (isSupported)
+        await listenAgain(manager, address, earlier).catch(() => manager.listen([parsed]))
       else throw new StoreError('ERR_LISTEN', 'no transport listens on such an address')
     } catch (error) {
       if (error instanceof StoreError && error.code === 'ERR_CONFIG') throw error
       const shown = shownAddress(address)
-      throw new StoreError('ERR_LISTEN', `Cannot listen on ${shown}: ${reasonOf(error)}.`, { cause: error, details: { address: shown } })
+      throw new StoreError('ERR_LISTEN', `Cannot listen on ${shown}: ${reasonOf(error)}.`, {
+        cause: error,
+        details: { address: shown }
+      })
     }
   }
 }
 
 /**
- * For an address with port 0, reuses the last run's port. Other members know that port, and need it to find each other after a full
- * restart. Rejects if there was none, or it is taken.
+ * For an address with port 0, reuses the last run's port. Other members know that port, and need it
+ * to find each other after a full restart. Rejects if there was none, or it is taken.
  */
-async function listenAgain(manager: TransportManager, address: string, earlier: readonly string[]): Promise<void> {
+async function listenAgain(
+  manager: TransportManager,
+  address: string,
+  earlier: readonly string[]
+): Promise<void> {
   const [, host, webSocket = ''] = /^(.+\/tcp\/)0(\/ws)?$/.exec(address) ?? []
   const ports = earlier.flatMap(known => {
-    const [, port, isWebSocket = ''] = /^\/ip[46]\/[^/]+\/tcp\/(\d+)(\/ws)?(?:\/p2p\/[^/]+)?$/.exec(known) ?? []
+    const [, port, isWebSocket = ''] =
+      /^\/ip[46]\/[^/]+\/tcp\/(\d+)(\/ws)?(?:\/p2p\/[^/]+)?$/.exec(known) ?? []
     return port !== undefined && isWebSocket === webSocket ? [port] : []
   })
-  if (host === undefined || ports[0] === undefined) throw new StoreError('ERR_LISTEN', 'no port is known that this address had before')
+  if (host === undefined || ports[0] === undefined)
+    throw new StoreError('ERR_LISTEN', 'no port is known that this address had before')
   await manager.listen([multiaddr(`${host}${ports[0]}${webSocket}`)])
 }
 
@@ -209,18 +235,27 @@ function reasonOf(error: unknown): string {
   return text.split('\n').find(line => line.trim() !== '') ?? text
 }
 
-/** Listening a second time on the same relay would leave the first listener behind, so a renewal goes to the reservations directly. */
+/**
+ * Listening a second time on the same relay would leave the first listener behind, so a renewal
+ * goes to the reservations directly.
+ */
 function reservation(manager: TransportManager, store: ReservationStore): Host['reserve'] {
   const listened = new Set<PeerId>()
   return async (relay, address) => {
-    if (listened.has(relay)) return void (await store.addRelay(peerIdFromString(relay), 'configured'))
+    if (listened.has(relay))
+      return void (await store.addRelay(peerIdFromString(relay), 'configured'))
     await manager.listen([multiaddr(`${address}/p2p-circuit`)])
     listened.add(relay)
   }
 }
 
 function reservationStore(manager: TransportManager): ReservationStore {
-  const transport = manager.getTransports().find(each => each.listenFilter([multiaddr('/p2p-circuit')]).length > 0)
-  const { reservationStore } = requiredPart<{ readonly reservationStore: unknown }>(requiredParts.relayTransport, transport)
+  const transport = manager
+    .getTransports()
+    .find(each => each.listenFilter([multiaddr('/p2p-circuit')]).length > 0)
+  const { reservationStore } = requiredPart<{ readonly reservationStore: unknown }>(
+    requiredParts.relayTransport,
+    transport
+  )
   return requiredPart<ReservationStore>(requiredParts.reservationStore, reservationStore)
 }

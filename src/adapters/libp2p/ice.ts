@@ -1,4 +1,7 @@
-/** STUN and TURN: their configuration, and what the candidates that they give say about this device's network (RFC 8445). */
+/**
+ * STUN and TURN: their configuration, and what the candidates that they give say about this
+ * device's network (RFC 8445).
+ */
 import type { Connection } from '@libp2p/interface'
 import type { IceServer, Obstacle } from '../../ports/network.ts'
 import { optionalPart, optionalParts } from './private-parts.ts'
@@ -12,7 +15,9 @@ export function rtcConfiguration(servers: readonly IceServer[]): RTCConfiguratio
 }
 
 /** The servers are asked for again for each connection, because the credentials of TURN expire. */
-export function rtcOptions(servers: () => Promise<readonly IceServer[]>): { readonly rtcConfiguration: () => Promise<RTCConfiguration> } {
+export function rtcOptions(servers: () => Promise<readonly IceServer[]>): {
+  readonly rtcConfiguration: () => Promise<RTCConfiguration>
+} {
   return { rtcConfiguration: async () => rtcConfiguration(await servers()) }
 }
 
@@ -23,7 +28,10 @@ export async function iceObstacle(
   signal: AbortSignal
 ): Promise<Obstacle> {
   if (platform === 'nodejs')
-    return { reason: 'no-path', message: 'WebRTC found no path. Give this peer an address that the other can dial.' }
+    return {
+      reason: 'no-path',
+      message: 'WebRTC found no path. Give this peer an address that the other can dial.'
+    }
   try {
     return judgeCandidates(servers, await candidateTypes(servers, signal))
   } catch {
@@ -31,33 +39,55 @@ export async function iceObstacle(
   }
 }
 
-/** `types` are those of the gathered candidates: `srflx` needs an answer over UDP, `relay` an allocation at a TURN server. */
-export function judgeCandidates(servers: readonly IceServer[], types: ReadonlySet<string>): Obstacle {
+/**
+ * `types` are those of the gathered candidates: `srflx` needs an answer over UDP, `relay` an
+ * allocation at a TURN server.
+ */
+export function judgeCandidates(
+  servers: readonly IceServer[],
+  types: ReadonlySet<string>
+): Obstacle {
   if (servers.length === 0)
-    return { reason: 'no-stun', message: 'WebRTC found no path, and no STUN or TURN server is set. Set iceServers.' }
+    return {
+      reason: 'no-stun',
+      message: 'WebRTC found no path, and no STUN or TURN server is set. Set iceServers.'
+    }
   if (types.has('relay'))
-    return { reason: 'no-path', message: "WebRTC found no path, though TURN works here. Check the other peer's network." }
+    return {
+      reason: 'no-path',
+      message: "WebRTC found no path, though TURN works here. Check the other peer's network."
+    }
   if (servers.flatMap(({ urls }) => urls).some(url => url.startsWith('turn')))
     return {
       reason: 'turn-failed',
-      message: 'The TURN server does not answer, or refuses the credentials. Without UDP it needs ?transport=tcp.'
+      message:
+        'The TURN server does not answer, or refuses the credentials. Without UDP it needs ?transport=tcp.'
     }
   return types.has('srflx')
-    ? { reason: 'no-path', message: 'A NAT or firewall allows no direct path, and no TURN server is set. Add one to iceServers.' }
+    ? {
+        reason: 'no-path',
+        message:
+          'A NAT or firewall allows no direct path, and no TURN server is set. Add one to iceServers.'
+      }
     : {
         reason: 'udp-blocked',
-        message: 'UDP is blocked (no STUN server answers), and no TURN server is set. Add one over TCP to iceServers.'
+        message:
+          'UDP is blocked (no STUN server answers), and no TURN server is set. Add one over TCP to iceServers.'
       }
 }
 
-async function candidateTypes(servers: readonly IceServer[], stopped: AbortSignal): Promise<ReadonlySet<string>> {
+async function candidateTypes(
+  servers: readonly IceServer[],
+  stopped: AbortSignal
+): Promise<ReadonlySet<string>> {
   const probe = new RTCPeerConnection(rtcConfiguration(servers))
   const types = new Set<string>()
   const { promise: gathered, resolve } = Promise.withResolvers<void>()
   const end = (): void => resolve()
   const timer = setTimeout(end, gatherTimeoutMs)
   stopped.addEventListener('abort', end)
-  probe.onicecandidate = ({ candidate }) => (candidate === null ? end() : types.add(candidate.type ?? ''))
+  probe.onicecandidate = ({ candidate }) =>
+    candidate === null ? end() : types.add(candidate.type ?? '')
   try {
     probe.createDataChannel('probe')
     await probe.setLocalDescription()
@@ -82,8 +112,14 @@ interface PathStats {
 
 /** True when either end of a WebRTC connection sends through a TURN server. */
 export async function usesTurn(connection: Connection): Promise<boolean> {
-  const carrier = optionalPart<{ readonly maConn: unknown }>(optionalParts.connection, connection)?.maConn
-  const webRtc = optionalPart<{ readonly peerConnection: RTCPeerConnection }>(optionalParts.webRtcConnection, carrier)
+  const carrier = optionalPart<{ readonly maConn: unknown }>(
+    optionalParts.connection,
+    connection
+  )?.maConn
+  const webRtc = optionalPart<{ readonly peerConnection: RTCPeerConnection }>(
+    optionalParts.webRtcConnection,
+    carrier
+  )
   const report = await webRtc?.peerConnection.getStats().catch(() => undefined)
   const stats = new Map<string | undefined, PathStats>(report)
   return [...stats.values()]

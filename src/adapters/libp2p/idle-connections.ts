@@ -1,4 +1,7 @@
-/** Picks the on-demand connections to close: idle ones, and the least recently used when slots run short. */
+/**
+ * Picks the on-demand connections to close: idle ones, and the least recently used when slots run
+ * short.
+ */
 import type { PeerId } from '../../core/identifiers.ts'
 import { distantIdleMs } from '../../core/limits.ts'
 
@@ -12,13 +15,19 @@ export class IdleConnections {
     this.#active.add(peer)
   }
 
-  /** The `distant` peers to disconnect: the idle ones, and more if needed to free `surplus` connections. */
+  /**
+   * The `distant` peers to disconnect: the idle ones, and more if needed to free `surplus`
+   * connections.
+   */
   toClose(nowMs: number, distant: readonly PeerId[], surplus: number): readonly PeerId[] {
     const known = new Set(distant)
     for (const peer of this.#usedMs.keys()) if (!known.has(peer)) this.#usedMs.delete(peer)
-    for (const peer of distant) if (this.#active.has(peer) || !this.#usedMs.has(peer)) this.#usedMs.set(peer, nowMs)
+    for (const peer of distant)
+      if (this.#active.has(peer) || !this.#usedMs.has(peer)) this.#usedMs.set(peer, nowMs)
     this.#active.clear()
     const oldestFirst = [...this.#usedMs].toSorted(([, a], [, b]) => a - b)
-    return oldestFirst.filter(([, usedMs], place) => place < surplus || nowMs - usedMs >= distantIdleMs).map(([peer]) => peer)
+    return oldestFirst
+      .filter(([, usedMs], place) => place < surplus || nowMs - usedMs >= distantIdleMs)
+      .map(([peer]) => peer)
   }
 }

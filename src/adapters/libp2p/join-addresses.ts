@@ -1,10 +1,16 @@
-/** The addresses that were given to join by. One that has never led to a peer is likely a mistake, and is warned of once. */
+/**
+ * The addresses that were given to join by. One that has never led to a peer is likely a mistake,
+ * and is warned of once.
+ */
 import type { Clock } from '../../ports/clock.ts'
 import type { Logger } from '../../ports/logger.ts'
 import { parseAddress, type ParsedAddress } from './addresses.ts'
 import { isUrl } from './join-url.ts'
 
-/** From the first failure to the warning: peers that are started together do not listen at the same moment. */
+/**
+ * From the first failure to the warning: peers that are started together do not listen at the same
+ * moment.
+ */
 const graceMs = 8_000
 
 export class JoinAddresses {
@@ -22,7 +28,9 @@ export class JoinAddresses {
   }
 
   add(addresses: readonly string[]): void {
-    for (const address of addresses.map(text => (isUrl(text) ? { text, peer: undefined } : parseAddress(text)))) {
+    for (const address of addresses.map(text =>
+      isUrl(text) ? { text, peer: undefined } : parseAddress(text)
+    )) {
       if (address === undefined || this.has(address.text)) continue
       this.#texts.add(address.text)
       this.#awaited.add(address.peer ?? address.text)
@@ -41,9 +49,14 @@ export class JoinAddresses {
     if (!this.has(text) || this.#warnings.has(text)) return
     const warn = (): void => {
       if (!this.#awaited.has(peer ?? text)) return
-      const advice = 'Check that the peer runs, that no firewall is in the way, and that host, port and /ws are as it prints them.'
+      const advice =
+        'Check that the peer runs, that no firewall is in the way, and that host, port and /ws are as it prints them.'
       const message = `Cannot join by ${text} so far. ${reasonOf(error)}. ${advice}`
-      this.#logger?.warn('an address to join by leads to no peer', { address: text, code: 'ERR_BOOTSTRAP_ADDR', message })
+      this.#logger?.warn('an address to join by leads to no peer', {
+        address: text,
+        code: 'ERR_BOOTSTRAP_ADDR',
+        message
+      })
     }
     this.#warnings.set(text, this.#clock.schedule(graceMs, warn))
   }

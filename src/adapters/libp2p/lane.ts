@@ -1,12 +1,14 @@
 /**
  * One long-lived stream to one peer, carrying many frames per write.
  *
- * `send` adds a message to the outgoing batch; the batch leaves once per macrotask, or earlier when it is large. A stream per
- * message costs 57 times as much, and a write per message 7 times.
+ * `send` adds a message to the outgoing batch; the batch leaves once per macrotask, or earlier when
+ * it is large. A stream per message costs 57 times as much, and a write per message 7 times.
  *
- * Credit bounds memory on both sides: unacknowledged messages stay below a window (`send-window.ts`). Further messages wait here, up to a
- * bound; past the bound `send` answers false. Frames are never cut at the window (a whole batch may exceed it), and control frames are
- * exempt, so the two directions cannot deadlock. Streams over WebRTC have no backpressure of their own: this is all there is.
+ * Credit bounds memory on both sides: unacknowledged messages stay below a window
+ * (`send-window.ts`). Further messages wait here, up to a bound; past the bound `send` answers
+ * false. Frames are never cut at the window (a whole batch may exceed it), and control frames are
+ * exempt, so the two directions cannot deadlock. Streams over WebRTC have no backpressure of their
+ * own: this is all there is.
  *
  * A large message travels in parts, so small messages, credit and heartbeats can overtake it.
  */
@@ -26,11 +28,16 @@ const earlyFlushBytes = 48 * 1024
 const smallestBatchBytes = 1024
 /** A message with a longer frame travels in parts. */
 const wholeFrameBytesMax = 32 * 1024
-/** A part has a quarter of the window, so it is small on a slow link. The largest still fits into one message of Noise. */
+/**
+ * A part has a quarter of the window, so it is small on a slow link. The largest still fits into
+ * one message of Noise.
+ */
 const partBytesMax = 63 * 1024
 /** Bytes that the receiver consumes before it returns credit. */
 const creditStepBytes = windowBytesMin / 4
-/** Time after which a large message counts as slow, and the interval between its progress reports. */
+/**
+ * Time after which a large message counts as slow, and the interval between its progress reports.
+ */
 const slowMs = 250
 
 /** What arrives: a `Uint8Array`, or a list of them (libp2p's `Uint8ArrayList`). */
@@ -56,9 +63,15 @@ export interface LaneOptions {
   readonly heard: () => void
   /** Runs a function once, after the events of this turn. */
   readonly afterTurn: (run: () => void) => void
-  /** A frame other than credit or a heartbeat arrived. `body` is valid during the call only. Throwing resets the stream. */
+  /**
+   * A frame other than credit or a heartbeat arrived. `body` is valid during the call only.
+   * Throwing resets the stream.
+   */
   readonly frame: (kind: number, body: Uint8Array) => void
-  /** Called once when the stream ends. `error` is set only for a protocol violation by the other peer. */
+  /**
+   * Called once when the stream ends. `error` is set only for a protocol violation by the other
+   * peer.
+   */
   readonly closed: (error: StoreError | undefined) => void
 }
 
@@ -74,7 +87,9 @@ export class Lane {
   readonly #large: Uint8Array[] = []
   #sealedBytes = 0
   readonly #window: SendWindow
-  /** Since when messages have been held up by the window, or have arrived in parts, without a pause. */
+  /**
+   * Since when messages have been held up by the window, or have arrived in parts, without a pause.
+   */
   readonly #busySinceMs = { out: Number.POSITIVE_INFINITY, in: Number.POSITIVE_INFINITY }
   #toldMs = Number.NEGATIVE_INFINITY
   /** Parts of a message whose end has not arrived. */
@@ -112,13 +127,15 @@ export class Lane {
   }
 
   /**
-   * Queues a message; false when the queue is full or the lane has ended. A message that is too large throws `ERR_WIRE_FRAME_TOO_LARGE`.
+   * Queues a message; false when the queue is full or the lane has ended. A message that is too
+   * large throws `ERR_WIRE_FRAME_TOO_LARGE`.
    */
   send(encode: (out: Writer) => void): boolean {
     if (this.#ended || this.queuedBytes >= laneQueueBytesMax) return false
     const frame = borrowWriter()
     writeFrame(frame, FrameKind.message, encode)
-    if (frame.length > wholeFrameBytesMax) this.#queueInParts(frame.view().subarray(frameHeaderBytes))
+    if (frame.length > wholeFrameBytesMax)
+      this.#queueInParts(frame.view().subarray(frameHeaderBytes))
     else this.#batch.raw(frame.view())
     giveBack(frame)
     if (this.#batch.length >= earlyFlushBytes) this.#sealOrFlush()
@@ -131,7 +148,11 @@ export class Lane {
     for (let from = 0; from < body.length; from += partBytes) {
       const part = body.subarray(from, from + partBytes)
       const out = new Writer(part.length + frameHeaderBytes)
-      writeFrame(out, from + part.length < body.length ? FrameKind.part : FrameKind.lastPart, frame => frame.raw(part))
+      writeFrame(
+        out,
+        from + part.length < body.length ? FrameKind.part : FrameKind.lastPart,
+        frame => frame.raw(part)
+      )
       this.#large.push(out.view())
       this.#sealedBytes += out.length
     }
@@ -211,7 +232,10 @@ export class Lane {
     this.#sealed.push(this.#takeBatch())
   }
 
-  /** The batch, and a fresh one about as large as the last: a quiet lane holds little, a busy one does not grow its buffer each time. */
+  /**
+   * The batch, and a fresh one about as large as the last: a quiet lane holds little, a busy one
+   * does not grow its buffer each time.
+   */
   #takeBatch(): Uint8Array {
     if (this.#batch.length < smallestBatchBytes) {
       const bytes = pooledCopy(this.#batch.view())
@@ -219,7 +243,9 @@ export class Lane {
       return bytes
     }
     const size = this.#batch.length + (this.#batch.length >> 1)
-    return this.#batch.take(Math.min(Math.max(size, smallestBatchBytes), earlyFlushBytes + smallestBatchBytes))
+    return this.#batch.take(
+      Math.min(Math.max(size, smallestBatchBytes), earlyFlushBytes + smallestBatchBytes)
+    )
   }
 
   #writeSealed(queue: Uint8Array[]): void {
@@ -278,7 +304,8 @@ export class Lane {
     if (this.#ended) return
     const kind = frame[0] as number
     const body = frame.subarray(1)
-    if (kind === FrameKind.message || kind >= FrameKind.part) this.#takenBytes += frame.length + frameHeaderBytes - 1
+    if (kind === FrameKind.message || kind >= FrameKind.part)
+      this.#takenBytes += frame.length + frameHeaderBytes - 1
     if (kind === FrameKind.part) this.#collect(body)
     else if (kind === FrameKind.lastPart) this.#complete(body)
     else if (kind === FrameKind.credit) this.#credited(readCredit(body))
@@ -296,7 +323,10 @@ export class Lane {
   #collect(part: Uint8Array): Writer {
     const parts = (this.#parts ??= borrowWriter())
     if (parts.length + part.length > this.#decoder.bodyBytesMax)
-      throw new StoreError('ERR_WIRE_FRAME_TOO_LARGE', `A message in parts has more than ${this.#decoder.bodyBytesMax} bytes.`)
+      throw new StoreError(
+        'ERR_WIRE_FRAME_TOO_LARGE',
+        `A message in parts has more than ${this.#decoder.bodyBytesMax} bytes.`
+      )
     parts.raw(part)
     this.#moved('in')
     return parts
@@ -320,11 +350,15 @@ export class Lane {
 
   #credited(bytes: number): void {
     if (bytes > this.#window.underWayBytes)
-      throw new StoreError('ERR_WIRE_UNEXPECTED', 'A peer gave credit for bytes that it was not sent.')
+      throw new StoreError(
+        'ERR_WIRE_UNEXPECTED',
+        'A peer gave credit for bytes that it was not sent.'
+      )
     this.#window.taken(this.#options.nowMs(), bytes)
     if (this.queuedBytes > 0) this.#flushSoon()
     if (this.#busySinceMs.out === Number.POSITIVE_INFINITY) return
-    if (this.queuedBytes + this.#window.underWayBytes < creditStepBytes) this.#busySinceMs.out = Number.POSITIVE_INFINITY
+    if (this.queuedBytes + this.#window.underWayBytes < creditStepBytes)
+      this.#busySinceMs.out = Number.POSITIVE_INFINITY
     else this.#moved('out')
   }
 
@@ -348,11 +382,17 @@ function writeFrame(out: Writer, kind: number, encode: (out: Writer) => void): v
   encode(out)
   const bodyBytes = out.length - start - frameHeaderBytes
   if (bodyBytes > frameBytesMax)
-    throw new StoreError('ERR_WIRE_FRAME_TOO_LARGE', `A message of ${bodyBytes} bytes exceeds the ${frameBytesMax} bytes of a frame.`)
+    throw new StoreError(
+      'ERR_WIRE_FRAME_TOO_LARGE',
+      `A message of ${bodyBytes} bytes exceeds the ${frameBytesMax} bytes of a frame.`
+    )
   out.patchUint32(start, bodyBytes + 1)
 }
 
-/** Wraps an error as a protocol violation. Internal errors count too, because the frame could not be processed. */
+/**
+ * Wraps an error as a protocol violation. Internal errors count too, because the frame could not be
+ * processed.
+ */
 function asFault(error: unknown): StoreError {
   if (error instanceof StoreError) return error
   return new StoreError('ERR_WIRE_MALFORMED', 'A frame could not be used.', { cause: error })

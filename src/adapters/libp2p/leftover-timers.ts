@@ -1,4 +1,7 @@
-/** Two timers that libp2p and gossipsub leave running when they stop. They would keep a Node.js process alive for another second. */
+/**
+ * Two timers that libp2p and gossipsub leave running when they stop. They would keep a Node.js
+ * process alive for another second.
+ */
 import type { GossipSub } from '@libp2p/gossipsub'
 import type { Startable } from '@libp2p/interface'
 import { optionalPart, optionalParts } from './private-parts.ts'
@@ -13,15 +16,28 @@ export function withoutLastHeartbeat(gossip: GossipSub): GossipSub {
   const service = gossip as GossipSub & Startable
   const stop = service.stop.bind(service)
   service.stop = () => {
-    const status = optionalPart<{ readonly status: unknown }>(optionalParts.gossipTimers, gossip)?.status
-    clearTimeout(optionalPart<{ readonly heartbeatTimeout: number }>(optionalParts.gossipStatus, status)?.heartbeatTimeout)
+    const status = optionalPart<{ readonly status: unknown }>(
+      optionalParts.gossipTimers,
+      gossip
+    )?.status
+    clearTimeout(
+      optionalPart<{ readonly heartbeatTimeout: number }>(optionalParts.gossipStatus, status)
+        ?.heartbeatTimeout
+    )
     return stop()
   }
   return gossip
 }
 
-/** A service that ends the debounced update of the host's own addresses. Each closing listener would start it again. */
-export function addressUpdateStopper({ addressManager }: { readonly addressManager: unknown }): Startable {
+/**
+ * A service that ends the debounced update of the host's own addresses. Each closing listener would
+ * start it again.
+ */
+export function addressUpdateStopper({
+  addressManager
+}: {
+  readonly addressManager: unknown
+}): Startable {
   return {
     start: () => {},
     stop: () => {

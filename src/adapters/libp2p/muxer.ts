@@ -1,19 +1,28 @@
 /**
  * libp2p's yamux with four fixes.
  *
- * After the other end disconnects, buffered bytes may still be read. Yamux answers them (pings, windows, resets), and the failed writes
- * throw: that discards what is unread, or ends a Node.js process from a microtask. Here such writes are dropped: they would have been lost
- * anyway, and the close event follows.
+ * After the other end disconnects, buffered bytes may still be read. Yamux answers them (pings,
+ * windows, resets), and the failed writes throw: that discards what is unread, or ends a Node.js
+ * process from a microtask. Here such writes are dropped: they would have been lost anyway, and the
+ * close event follows.
  *
- * Yamux answers each data frame with a window update. Here updates are batched until they add up to a quarter of the window; the sender can
- * use the rest meanwhile.
+ * Yamux answers each data frame with a window update. Here updates are batched until they add up to
+ * a quarter of the window; the sender can use the rest meanwhile.
  *
- * Yamux answers every ping and opens every stream, which costs more than sending them: 240 kB of such frames kept a peer busy for 1.5 s. So
- * only a few frames are accepted before admission.
+ * Yamux answers every ping and opens every stream, which costs more than sending them: 240 kB of
+ * such frames kept a peer busy for 1.5 s. So only a few frames are accepted before admission.
  *
- * Yamux queues those answers without a bound: 24 MB of pings from a peer that did not read took 450 MB. Here that ends the connection.
+ * Yamux queues those answers without a bound: 24 MB of pings from a peer that did not read took 450
+ * MB. Here that ends the connection.
  */
-import type { ComponentLogger, Connection, MessageStream, Stream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
+import type {
+  ComponentLogger,
+  Connection,
+  MessageStream,
+  Stream,
+  StreamMuxer,
+  StreamMuxerFactory
+} from '@libp2p/interface'
 import { yamux, type YamuxMuxerInit } from '@libp2p/yamux'
 import { StoreError } from '../../core/errors.ts'
 import { strangerFramesMax, unreadFramesMax } from '../../core/limits.ts'
@@ -25,8 +34,8 @@ interface FrameTaker {
 }
 
 /**
- * Yamux pings at the start and then at this interval, to measure the round trip by which it widens its windows. Dead connections are found
- * by `heartbeat.ts`.
+ * Yamux pings at the start and then at this interval, to measure the round trip by which it widens
+ * its windows. Dead connections are found by `heartbeat.ts`.
  */
 const roundTripEveryMs = 600_000
 
@@ -38,14 +47,24 @@ export function sturdyYamux(init: YamuxMuxerInit = {}): () => StreamMuxerFactory
     return {
       protocol: factory.protocol,
       createStreamMuxer: connection =>
-        withFrameLimit(factory.createStreamMuxer(withFewerUpdates(withBoundedAnswers(withoutLateWrites(connection)))))
+        withFrameLimit(
+          factory.createStreamMuxer(
+            withFewerUpdates(withBoundedAnswers(withoutLateWrites(connection)))
+          )
+        )
     }
   }
 }
 
-/** Throws `ERR_CONFIG` if this yamux cannot be given the frame limit. Otherwise that would show only when connections fail. */
+/**
+ * Throws `ERR_CONFIG` if this yamux cannot be given the frame limit. Otherwise that would show only
+ * when connections fail.
+ */
 export function checkYamux({ logger }: { readonly logger: ComponentLogger }): object {
-  const unconnected = { log: logger.forComponent('dynamesh'), addEventListener: () => {} } as unknown as MessageStream
+  const unconnected = {
+    log: logger.forComponent('dynamesh'),
+    addEventListener: () => {}
+  } as unknown as MessageStream
   withFrameLimit(yamux({ enableKeepAlive: false })().createStreamMuxer(unconnected))
   return {}
 }
@@ -60,7 +79,8 @@ function withFewerUpdates(connection: MessageStream): MessageStream {
   const waiting = new Map<number, number>()
   const send = connection.send.bind(connection)
   connection.send = data => {
-    if (!(data instanceof Uint8Array) || data.length !== headerBytes || data[1] !== windowUpdate) return send(data)
+    if (!(data instanceof Uint8Array) || data.length !== headerBytes || data[1] !== windowUpdate)
+      return send(data)
     const header = new DataView(data.buffer, data.byteOffset, headerBytes)
     const stream = header.getUint32(4)
     const bytes = header.getUint32(8) + (waiting.get(stream) ?? 0)
@@ -77,7 +97,10 @@ function withFewerUpdates(connection: MessageStream): MessageStream {
   return connection
 }
 
-/** The same connection; it is aborted when too many pings, openings and resets wait for the other end to read them. */
+/**
+ * The same connection; it is aborted when too many pings, openings and resets wait for the other
+ * end to read them.
+ */
 function withBoundedAnswers(connection: MessageStream): MessageStream {
   const send = connection.send.bind(connection)
   let unread = 0
@@ -86,7 +109,9 @@ function withBoundedAnswers(connection: MessageStream): MessageStream {
     const isControl = data instanceof Uint8Array && data.length === headerBytes && data[3] !== 0
     if (hasRoom) unread = 0
     else if (isControl && ++unread > unreadFramesMax)
-      connection.abort(new StoreError('ERR_WIRE_UNEXPECTED', 'The other end keeps asking, and reads no answers.'))
+      connection.abort(
+        new StoreError('ERR_WIRE_UNEXPECTED', 'The other end keeps asking, and reads no answers.')
+      )
     return hasRoom
   }
   return connection
@@ -102,13 +127,17 @@ function withFrameLimit(muxer: StreamMuxer): StreamMuxer {
   let frames = 0
   taker.handleFrame = frame => {
     if (muxer.streams.some(stream => trustedStreams.has(stream))) taker.handleFrame = handleFrame
-    else if (++frames > strangerFramesMax) throw new StoreError('ERR_WIRE_UNEXPECTED', 'The other end sent too much before its hello.')
+    else if (++frames > strangerFramesMax)
+      throw new StoreError('ERR_WIRE_UNEXPECTED', 'The other end sent too much before its hello.')
     handleFrame(frame)
   }
   return muxer
 }
 
-/** Lifts the frame limit once the other end is admitted. The stream that carried the hello is open then. */
+/**
+ * Lifts the frame limit once the other end is admitted. The stream that carried the hello is open
+ * then.
+ */
 export function trustMuxer({ streams }: Pick<Connection, 'streams'>): void {
   for (const stream of streams) trustedStreams.add(stream)
 }

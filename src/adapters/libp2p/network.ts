@@ -5,7 +5,8 @@
  *     session     one connection: hello exchange and lanes          session-table   which session of a peer is used
  *     supervisor  which peers to dial, again and again              relay           being reachable through others
  *
- * It promises what the port promises, which is little: a message may be lost. It never invents, changes or merges one.
+ * It promises what the port promises, which is little: a message may be lost. It never invents,
+ * changes or merges one.
  */
 import type { Connection, IdentifyResult, Stream } from '@libp2p/interface'
 import type { Writer } from '../../core/codec.ts'
@@ -55,18 +56,27 @@ export interface Libp2pNetworkOptions {
   readonly peerId: PeerId
   /** Name of the cluster; it names the gossip topic. */
   readonly cluster: string
-  /** Addresses to listen on; `/p2p-circuit` and `/webrtc` stand for relays and for WebRTC through them. */
+  /**
+   * Addresses to listen on; `/p2p-circuit` and `/webrtc` stand for relays and for WebRTC through
+   * them.
+   */
   readonly listen: readonly string[]
-  /** Addresses of the last run: a port that was chosen then is taken again, if it is free. @default none */
+  /**
+   * Addresses of the last run: a port that was chosen then is taken again, if it is free.
+   * @default none
+   */
   readonly earlier?: readonly string[]
   /** Addresses to publish instead of those that are listened on. */
   readonly announce: readonly string[]
   /** Forward connections for others. */
   readonly relay: boolean
-  /** Addresses to join by, redialled indefinitely. Malformed ones are ignored: see `checkAddress`. */
+  /**
+   * Addresses to join by, redialled indefinitely. Malformed ones are ignored: see `checkAddress`.
+   */
   readonly join: readonly string[]
   /**
-   * The cluster has neither a secret nor is it open: it dials nobody beyond this machine, and turns away proxies and other sites' pages.
+   * The cluster has neither a secret nor is it open: it dials nobody beyond this machine, and turns
+   * away proxies and other sites' pages.
    * @default false
    */
   readonly isLocalOnly?: boolean
@@ -79,7 +89,11 @@ export interface Libp2pNetworkOptions {
   readonly random: Random
   /** @default nowhere */
   readonly logger?: Logger
-  /** Counts `network.dials`, `network.dial-failures`, `network.refused`, `wire.malformed`, `wire.idle`. @default not counted */
+  /**
+   * Counts `network.dials`, `network.dial-failures`, `network.refused`, `wire.malformed`,
+   * `wire.idle`.
+   * @default not counted
+   */
   readonly metrics?: Metrics
   /** Most connections. @default 256 under Node.js, 32 in a browser */
   readonly connectionsMax?: number
@@ -94,8 +108,8 @@ export interface Libp2pNetwork extends Network {
 }
 
 /**
- * A network that is not started. `start` rejects with `ERR_LISTEN` when an address cannot be listened on, and with `ERR_CONFIG` when the
- * installed libp2p lacks a part that a guard needs.
+ * A network that is not started. `start` rejects with `ERR_LISTEN` when an address cannot be
+ * listened on, and with `ERR_CONFIG` when the installed libp2p lacks a part that a guard needs.
  */
 export function libp2pNetwork(options: Libp2pNetworkOptions): Libp2pNetwork {
   return new Libp2pPeerNetwork(options)
@@ -131,7 +145,10 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     this.#options = options
     this.peerId = options.peerId
     this.#jitter = prng(toHex(options.random.bytes(16)))
-    this.#run = { startedMs: Math.max(0, Math.floor(options.clock.wallMs())), session: toHex(options.random.bytes(sessionBytes)) }
+    this.#run = {
+      startedMs: Math.max(0, Math.floor(options.clock.wallMs())),
+      session: toHex(options.random.bytes(sessionBytes))
+    }
     this.#topic = gossipTopic(options.cluster)
     this.#strangers = new Strangers(options.clock)
     this.#table = new SessionTable(this.peerId, options.clock, {
@@ -146,14 +163,20 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   }
 
   async start(handlers: NetworkHandlers): Promise<void> {
-    if (this.#handlers !== undefined) throw new StoreError('ERR_INTERNAL', 'A network is started once.')
+    if (this.#handlers !== undefined)
+      throw new StoreError('ERR_INTERNAL', 'A network is started once.')
     this.#handlers = handlers
     const { seed, relay, transports, logger, iceServers = async () => [] } = this.#options
-    const entrance = new PeerEntrance(this.#options, this.#strangers, peer => handlers.edgeAddresses?.(peer as PeerId) ?? [])
+    const entrance = new PeerEntrance(
+      this.#options,
+      this.#strangers,
+      peer => handlers.edgeAddresses?.(peer as PeerId) ?? []
+    )
     const connectionsMax = this.#connectionsMax
     const isCut = (): boolean => this.#isCut || hasForeignBytes()
     const isAdmitted = (peer: PeerId): boolean => this.#table.current(peer) !== undefined
-    const admission = async ({ id }: Connection): Promise<void> => this.#sessions.get(id)?.ready ?? Promise.reject(notInUse())
+    const admission = async ({ id }: Connection): Promise<void> =>
+      this.#sessions.get(id)?.ready ?? Promise.reject(notInUse())
     const isClient = (peer: PeerId): boolean => handlers.clients?.has(peer) === true
     const judges = { isCut, isClient, isAdmitted, admission, entrance }
     const host = await startHost({
@@ -171,7 +194,8 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     })
     this.#host = host
     try {
-      if (this.#stopping !== undefined) throw new StoreError('ERR_CLOSED', 'The network was stopped while it started.')
+      if (this.#stopping !== undefined)
+        throw new StoreError('ERR_CLOSED', 'The network was stopped while it started.')
       await this.#attach(host)
       await host.listen(this.#options.listen, this.#options.earlier ?? [])
     } catch (error) {
@@ -181,7 +205,10 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     }
     this.#updateAddresses()
     this.#reviewLater()
-    const cancels = [transports.onResume?.(() => this.#resumed()), transports.onOffline?.(() => this.#endAll('This device is offline.'))]
+    const cancels = [
+      transports.onResume?.(() => this.#resumed()),
+      transports.onOffline?.(() => this.#endAll('This device is offline.'))
+    ]
     this.#cancelResume = () => {
       for (const cancel of cancels) cancel?.()
     }
@@ -205,7 +232,9 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     if (this.#host === undefined || this.#isCut || this.#stopping !== undefined) return
     this.#host.gossip
       .publish(this.#topic, bytes)
-      .catch((error: unknown) => this.#options.logger?.debug('gossip was not sent', { reason: String(error) }))
+      .catch((error: unknown) =>
+        this.#options.logger?.debug('gossip was not sent', { reason: String(error) })
+      )
   }
 
   want(peers: readonly WantedPeer[]): void {
@@ -222,7 +251,9 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   obstacle(target: string): Obstacle | undefined {
     const obstacle = this.#dialler.obstacles.get(target)
     const isOffline =
-      this.#isCut || (this.#options.transports.isOffline?.() === true && this.#table.current(target as PeerId) === undefined)
+      this.#isCut ||
+      (this.#options.transports.isOffline?.() === true &&
+        this.#table.current(target as PeerId) === undefined)
     return isOffline ? { reason: 'offline', message: 'This device is offline.' } : obstacle
   }
 
@@ -244,7 +275,10 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     return this.#addresses
   }
 
-  /** Closes all connections: they are dead, and heartbeats would take seconds to show it. Peers that are still reachable are redialled. */
+  /**
+   * Closes all connections: they are dead, and heartbeats would take seconds to show it. Peers that
+   * are still reachable are redialled.
+   */
   #endAll(why: string): void {
     const reason = new StoreError('ERR_CLOSED', why)
     for (const session of [...this.#sessions.values()]) session.abort(reason)
@@ -285,8 +319,16 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     libp2p.addEventListener('peer:identify', event => this.#identified(event.detail))
     libp2p.addEventListener('self:peer:update', () => this.#updateAddresses())
     for (const lane of ['request', 'bulk'] as const) {
-      const options = { runOnLimitedConnection: lane === 'request', maxInboundStreams: 2, maxOutboundStreams: 2 }
-      await libp2p.handle(laneProtocols[lane], (stream, connection) => this.#accept(lane, stream, connection), options)
+      const options = {
+        runOnLimitedConnection: lane === 'request',
+        maxInboundStreams: 2,
+        maxOutboundStreams: 2
+      }
+      await libp2p.handle(
+        laneProtocols[lane],
+        (stream, connection) => this.#accept(lane, stream, connection),
+        options
+      )
     }
     joinGossip(host.gossip, this.#topic, (from, bytes) => this.#gossiped(from, bytes))
   }
@@ -298,12 +340,18 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     const [host, port] = endpointOf(connection.remoteAddr)
     this.#strangers.secured(host, Number(port))
     const { clock, transports } = this.#options
-    const session = new Session(peer, describe(peer, connection), this.#sessionsSeen++, connection, {
-      clock,
-      afterTurn: run => transports.afterTurn(run),
-      events: this.#sessionEvents(connection),
-      isClient: () => this.#handlers?.clients?.has(peer) === true
-    })
+    const session = new Session(
+      peer,
+      describe(peer, connection),
+      this.#sessionsSeen++,
+      connection,
+      {
+        clock,
+        afterTurn: run => transports.afterTurn(run),
+        events: this.#sessionEvents(connection),
+        isClient: () => this.#handlers?.clients?.has(peer) === true
+      }
+    )
     this.#sessions.set(connection.id, session)
   }
 
@@ -325,9 +373,12 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     this.#strangers.admitted(host, Number(port), session.peer)
     trustMuxer(connection)
     this.#table.opened(session)
-    if (this.#table.current(session.peer) === session) void this.#dialler.obstacles.connected(session.peer, connection)
-    // A client neither gossips nor is relayed to, so there is nothing to find out. Gossip begins only with a peer that was identified.
-    const hasClient = this.#handlers?.isClient === true || this.#handlers?.clients?.has(session.peer) === true
+    if (this.#table.current(session.peer) === session)
+      void this.#dialler.obstacles.connected(session.peer, connection)
+    // A client neither gossips nor is relayed to, so there is nothing to find out. Gossip begins
+    // only with a peer that was identified.
+    const hasClient =
+      this.#handlers?.isClient === true || this.#handlers?.clients?.has(session.peer) === true
     if (!hasClient) this.#host?.identify(connection)
   }
 
@@ -364,9 +415,16 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   #judge(session: Session, hello: Hello): Admission {
     const isConnected = this.#table.current(session.peer) !== undefined
     if (!isConnected && this.#connections >= this.#connectionsMax) return noRoom
-    if (isConnected && [...this.#sessions.values()].filter(({ peer }) => peer === session.peer).length > connectionsOfPeerMax) return noRoom
+    if (
+      isConnected &&
+      [...this.#sessions.values()].filter(({ peer }) => peer === session.peer).length >
+        connectionsOfPeerMax
+    )
+      return noRoom
     const run = this.#table.judgeRun(session.peer, hello)
-    return run.admit && this.#handlers !== undefined ? this.#handlers.admit(session.peer, hello.greeting) : run
+    return run.admit && this.#handlers !== undefined
+      ? this.#handlers.admit(session.peer, hello.greeting)
+      : run
   }
 
   #connected(peer: PeerId): void {
@@ -385,14 +443,19 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   #refused(peer: PeerId, refusal: Refusal): void {
     this.#options.metrics?.count('network.refused')
     // No penalty for a timeout or a full peer: both are transient.
-    if (refusal.code !== 'ERR_WIRE_IDLE' && refusal.code !== noRoom.code) this.#supervisor.punish(peer)
+    if (refusal.code !== 'ERR_WIRE_IDLE' && refusal.code !== noRoom.code)
+      this.#supervisor.punish(peer)
     this.#handlers?.refused(peer, refusal)
   }
 
   #faulty(peer: PeerId, error: StoreError): void {
     if (error.code === 'ERR_WIRE_IDLE') return this.#options.metrics?.count('wire.idle')
     this.#options.metrics?.count('wire.malformed')
-    this.#options.logger?.warn('a peer broke the rules of the wire', { peer, code: error.code, message: error.message })
+    this.#options.logger?.warn('a peer broke the rules of the wire', {
+      peer,
+      code: error.code,
+      message: error.message
+    })
     this.#supervisor.punish(peer)
   }
 
@@ -404,8 +467,17 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
 
   #identified(result: IdentifyResult): void {
     const { connection, peerId, protocols } = result
-    if (!this.#options.listen.includes('/p2p-circuit') || !connection.direct || connection.direction === 'inbound') return
-    this.#relays.identified(peerId.toString() as PeerId, connection.remoteAddr.toString(), protocols)
+    if (
+      !this.#options.listen.includes('/p2p-circuit') ||
+      !connection.direct ||
+      connection.direction === 'inbound'
+    )
+      return
+    this.#relays.identified(
+      peerId.toString() as PeerId,
+      connection.remoteAddr.toString(),
+      protocols
+    )
   }
 
   #updateAddresses(): void {
@@ -416,7 +488,10 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     this.#handlers?.addresses(addresses)
   }
 
-  /** Existing connections may be dead: closed while the page was suspended, or made on another network. */
+  /**
+   * Existing connections may be dead: closed while the page was suspended, or made on another
+   * network.
+   */
   #resumed(): void {
     for (const session of this.#table.all()) session.doubt()
     this.#supervisor.hurry()
@@ -436,7 +511,8 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   }
 
   get #connections(): number {
-    return this.#table.all().filter(({ peer }) => this.#handlers?.clients?.has(peer) !== true).length
+    return this.#table.all().filter(({ peer }) => this.#handlers?.clients?.has(peer) !== true)
+      .length
   }
 
   #createSupervisor(): ConnectionSupervisor {
@@ -449,7 +525,8 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       isDialable: () => this.#addresses.length > 0,
       isFull: () => this.#connections >= this.#connectionsMax,
       isDistant: peer => this.#handlers?.distant(peer) !== undefined,
-      dial: (peer, addresses, present, signal, failures) => this.#dialler.dial(peer, addresses, present, signal, failures),
+      dial: (peer, addresses, present, signal, failures) =>
+        this.#dialler.dial(peer, addresses, present, signal, failures),
       isLasting
     })
   }
@@ -472,7 +549,9 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       options: this.#options,
       host: () => this.#host?.libp2p,
       ownAddresses: () => this.#addresses,
-      isBehindBalancer: peer => this.#handlers?.isClient !== true && (this.#handlers?.edgeAddresses?.(peer).length ?? 0) > 0,
+      isBehindBalancer: peer =>
+        this.#handlers?.isClient !== true &&
+        (this.#handlers?.edgeAddresses?.(peer).length ?? 0) > 0,
       isLocal: () => this.#isLocal,
       session: connectionId => this.#sessions.get(connectionId),
       reach: peer => this.#reach(peer),
@@ -486,7 +565,8 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       clock: this.#options.clock,
       logger: this.#options.logger,
       fraction: () => this.#jitter.fraction(),
-      reserve: async (relay, address) => this.#host?.reserve(relay, address).then(() => this.#updateAddresses()),
+      reserve: async (relay, address) =>
+        this.#host?.reserve(relay, address).then(() => this.#updateAddresses()),
       isReserved: peer => this.#host?.isReserved(peer) ?? false,
       isConnected: peer => this.#host?.isConnectedDirectly(peer) ?? false,
       isNameless: peer => this.#host?.isConnectedByWebRtc(peer) ?? false

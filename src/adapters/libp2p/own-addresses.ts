@@ -1,13 +1,25 @@
 /**
- * The addresses that a peer tells others, out of all that libp2p listens on: the best few, each with the peer id.
+ * The addresses that a peer tells others, out of all that libp2p listens on: the best few, each
+ * with the peer id.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { addressBytesMax, memberAddressesMax } from '../../core/limits.ts'
-import { inDialOrder, isLoopbackAddress, isPrivateAddress, parseAddress, type ParsedAddress } from './addresses.ts'
+import {
+  inDialOrder,
+  isLoopbackAddress,
+  isPrivateAddress,
+  parseAddress,
+  type ParsedAddress
+} from './addresses.ts'
 
-/** Addresses of `self` for others to dial, best first; public before private, and one of each kind per relay. */
+/**
+ * Addresses of `self` for others to dial, best first; public before private, and one of each kind
+ * per relay.
+ */
 export function ownAddresses(self: PeerId, texts: readonly string[]): readonly string[] {
-  const parsed = texts.map(text => parseAddress(withPeer(text, self))).filter(address => address !== undefined)
+  const parsed = texts
+    .map(text => parseAddress(withPeer(text, self)))
+    .filter(address => address !== undefined)
   const usable = inDialOrder(parsed.filter(isUsable)).toSorted((a, b) => distance(a) - distance(b))
   const kinds = new Set<string>()
   const chosen = usable.filter(address => {
@@ -19,7 +31,10 @@ export function ownAddresses(self: PeerId, texts: readonly string[]): readonly s
   return chosen.slice(0, memberAddressesMax).map(address => address.text)
 }
 
-/** An address to announce without the peer id at its end, if that is not `self`: a peer on a new disk has a new id. */
+/**
+ * An address to announce without the peer id at its end, if that is not `self`: a peer on a new
+ * disk has a new id.
+ */
 export function withoutOtherPeer(text: string, self: PeerId): string {
   const peer = parseAddress(text)?.peer
   return peer === undefined || peer === self ? text : text.slice(0, text.lastIndexOf('/p2p/'))
@@ -34,7 +49,10 @@ function isUsable(address: ParsedAddress): boolean {
   return address.transport !== 'other' && !leadsNowhere && address.text.length <= addressBytesMax
 }
 
-/** How far away an address can be used: anywhere 0, in this network 1, on this machine 2. A relay reached over WebSockets goes first. */
+/**
+ * How far away an address can be used: anywhere 0, in this network 1, on this machine 2. A relay
+ * reached over WebSockets goes first.
+ */
 function distance(address: ParsedAddress): number {
   const range = isLoopbackAddress(address) ? 2 : isPrivateAddress(address) ? 1 : 0
   const awkward = address.relay !== undefined && !/\/wss?\//.test(address.text) ? 1 : 0

@@ -1,8 +1,10 @@
 /**
- * `dynamesh.json`, in which a web server says where its peers are: `{ "join": ["/dns4/edge.example/tcp/443/wss"] }`.
+ * `dynamesh.json`, in which a web server says where its peers are:
+ * `{ "join": ["/dns4/edge.example/tcp/443/wss"] }`.
  *
- * An entry that is only `/p2p/12D3Koo…` means WebSockets at the host, port and path of the URL. An edge peer names itself like that. So it need
- * not know the name of its proxy, and tells strangers no inner address.
+ * An entry that is only `/p2p/12D3Koo…` means WebSockets at the host, port and path of the URL. An
+ * edge peer names itself like that. So it need not know the name of its proxy, and tells strangers
+ * no inner address.
  */
 import { memberAddressesMax, peerListBytesMax } from '../../core/limits.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -15,9 +17,15 @@ const fetchTimeoutMs = 10_000
 
 export interface PeerList {
   readonly addresses: readonly string[]
-  /** Where the edge peer that served the list takes WebSockets; `undefined` if the list only names other addresses. */
+  /**
+   * Where the edge peer that served the list takes WebSockets; `undefined` if the list only names
+   * other addresses.
+   */
   readonly webSocket: { readonly origin: string; readonly path: string } | undefined
-  /** That peer has lately been asked for a WebSocket without an Upgrade header. A page cannot see why its WebSocket failed. */
+  /**
+   * That peer has lately been asked for a WebSocket without an Upgrade header. A page cannot see
+   * why its WebSocket failed.
+   */
   readonly missesUpgrades: boolean
 }
 
@@ -32,16 +40,34 @@ export class PeerListError extends Error implements Obstacle {
 }
 
 /** What an edge peer serves on its WebSocket port. */
-export function ownPeerList(self: string, announce: readonly string[], missesUpgrades: boolean): string {
-  return JSON.stringify({ join: [...announce, `/p2p/${self}`], ...(missesUpgrades && { missesUpgrades }) })
+export function ownPeerList(
+  self: string,
+  announce: readonly string[],
+  missesUpgrades: boolean
+): string {
+  return JSON.stringify({
+    join: [...announce, `/p2p/${self}`],
+    ...(missesUpgrades && { missesUpgrades })
+  })
 }
 
-/** The list of the server at `site`. Rejects with a {@link PeerListError} if it has no usable address. */
-export async function fetchPeerList(site: string, signal: AbortSignal, clock: Clock): Promise<PeerList> {
-  // Not `AbortSignal.timeout`: inside `AbortSignal.any`, Node.js 22.12 may collect it as garbage, and then it never fires.
+/**
+ * The list of the server at `site`. Rejects with a {@link PeerListError} if it has no usable
+ * address.
+ */
+export async function fetchPeerList(
+  site: string,
+  signal: AbortSignal,
+  clock: Clock
+): Promise<PeerList> {
+  // Not `AbortSignal.timeout`: inside `AbortSignal.any`, Node.js 22.12 may collect it as garbage,
+  // and then it never fires.
   const late = new AbortController()
   const cancelTimeout = clock.schedule(fetchTimeoutMs, () => late.abort())
-  return readPeerList(new URL(site.replace(/\/$/, '') + peerListPath), AbortSignal.any([signal, late.signal])).finally(cancelTimeout)
+  return readPeerList(
+    new URL(site.replace(/\/$/, '') + peerListPath),
+    AbortSignal.any([signal, late.signal])
+  ).finally(cancelTimeout)
 }
 
 async function readPeerList(url: URL, signal: AbortSignal): Promise<PeerList> {
@@ -50,9 +76,13 @@ async function readPeerList(url: URL, signal: AbortSignal): Promise<PeerList> {
   })
   const text = await boundedText(response)
   const answers = `${url.href} answers with status ${response.status}.`
-  const checkPath = 'Check the path, and that the proxy passes it on to the WebSocket port of a peer.'
+  const checkPath =
+    'Check the path, and that the proxy passes it on to the WebSocket port of a peer.'
   if (response.status === 403)
-    throw new PeerListError('no-answer', `${answers} A peer without a secret does that for a request through a proxy.`)
+    throw new PeerListError(
+      'no-answer',
+      `${answers} A peer without a secret does that for a request through a proxy.`
+    )
   if (response.status === 404) throw new PeerListError('wrong-path', `${answers} ${checkPath}`)
   if (!response.ok) throw new PeerListError('no-answer', answers)
   const addresses = addressesIn(text, response.url)
@@ -63,16 +93,33 @@ async function readPeerList(url: URL, signal: AbortSignal): Promise<PeerList> {
     )
   const { origin, pathname } = new URL('.', response.url.replace(/^http/, 'ws'))
   const { entries, missesUpgrades } = contentOf(text)
-  return { addresses, missesUpgrades, webSocket: entries.some(isOwnEntry) ? { origin, path: pathname } : undefined }
+  return {
+    addresses,
+    missesUpgrades,
+    webSocket: entries.some(isOwnEntry) ? { origin, path: pathname } : undefined
+  }
 }
 
 /** Only Node.js tells why a request failed. In a page, the console does. */
 function unanswered(url: URL, cause: unknown): PeerListError {
-  const code = String((cause as { readonly cause?: { readonly code?: unknown } } | undefined)?.cause?.code)
+  const code = String(
+    (cause as { readonly cause?: { readonly code?: unknown } } | undefined)?.cause?.code
+  )
   if (/CERT|UNABLE_TO_VERIFY/.test(code))
-    return new PeerListError('bad-certificate', `The certificate of ${url.host} is not accepted (${code}).`, cause)
-  const inPage = 'document' in globalThis ? " The browser's console tells whether its certificate or the page's CSP is in the way." : ''
-  return new PeerListError('no-answer', `${url.href} does not answer, or may not be read from this origin.${inPage}`, cause)
+    return new PeerListError(
+      'bad-certificate',
+      `The certificate of ${url.host} is not accepted (${code}).`,
+      cause
+    )
+  const inPage =
+    'document' in globalThis
+      ? " The browser's console tells whether its certificate or the page's CSP is in the way."
+      : ''
+  return new PeerListError(
+    'no-answer',
+    `${url.href} does not answer, or may not be read from this origin.${inPage}`,
+    cause
+  )
 }
 
 function isOwnEntry(entry: string): boolean {
@@ -89,7 +136,9 @@ export function addressesIn(text: string, url: string): readonly string[] {
 
 /** The multiaddr for WebSockets to the host and port of a URL. */
 export function webSocketAddress({ protocol, hostname, port }: URL): string {
-  const host = hostname.startsWith('[') ? `ip6/${hostname.slice(1, -1)}` : `${/^[\d.]+$/.test(hostname) ? 'ip4' : 'dns'}/${hostname}`
+  const host = hostname.startsWith('[')
+    ? `ip6/${hostname.slice(1, -1)}`
+    : `${/^[\d.]+$/.test(hostname) ? 'ip4' : 'dns'}/${hostname}`
   return protocol === 'https:' ? `/${host}/tcp/${port || 443}/wss` : `/${host}/tcp/${port || 80}/ws`
 }
 
@@ -108,10 +157,19 @@ async function boundedText({ body }: Response): Promise<string> {
   return ''
 }
 
-function contentOf(text: string): { readonly entries: readonly string[]; readonly missesUpgrades: boolean } {
+function contentOf(text: string): {
+  readonly entries: readonly string[]
+  readonly missesUpgrades: boolean
+} {
   try {
-    const { join, missesUpgrades } = JSON.parse(text) as { readonly join?: unknown; readonly missesUpgrades?: unknown }
-    return { entries: Array.isArray(join) ? join.filter(entry => typeof entry === 'string') : [], missesUpgrades: missesUpgrades === true }
+    const { join, missesUpgrades } = JSON.parse(text) as {
+      readonly join?: unknown
+      readonly missesUpgrades?: unknown
+    }
+    return {
+      entries: Array.isArray(join) ? join.filter(entry => typeof entry === 'string') : [],
+      missesUpgrades: missesUpgrades === true
+    }
   } catch {
     return { entries: [], missesUpgrades: false }
   }

@@ -1,9 +1,11 @@
 /**
  * Every private part of libp2p that the adapter uses, and the only way to reach one.
  *
- * The compiler cannot see these parts, and a release may rename them without notice. So `package.json` pins each package that is named
- * here, a test looks each name up in that package's code, and a peer checks the parts at its start, because an application can override
- * the pins. Without a required part the peer does not start. Without an optional one it is only slower, or explains less.
+ * The compiler cannot see these parts, and a release may rename them without notice. So
+ * `package.json` pins each package that is named here, a test looks each name up in that package's
+ * code, and a peer checks the parts at its start, because an application can override the pins.
+ * Without a required part the peer does not start. Without an optional one it is only slower, or
+ * explains less.
  */
 import { StoreError } from '../../core/errors.ts'
 
@@ -166,7 +168,10 @@ export const optionalParts = {
   }
 } as const satisfies Record<string, Part>
 
-/** Noise has one error name for all failed handshakes. Only these words say that another peer answered than the address names. */
+/**
+ * Noise has one error name for all failed handshakes. Only these words say that another peer
+ * answered than the address names.
+ */
 export const otherPeerWords = 'does not match expected remote identity'
 
 /** `owner` with the type of its private members. Throws `ERR_CONFIG` if one of them is missing. */
@@ -186,5 +191,7 @@ export function optionalPart<Members>(part: Part, owner: unknown): Members | und
 }
 
 function missingMember({ members }: Part, owner: unknown): string | undefined {
-  return members.find(member => (owner as Readonly<Record<string, unknown>> | undefined)?.[member] === undefined)
+  return members.find(
+    member => (owner as Readonly<Record<string, unknown>> | undefined)?.[member] === undefined
+  )
 }

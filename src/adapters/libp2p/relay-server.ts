@@ -1,9 +1,10 @@
 /**
  * The relay of an edge peer. A reservation lasts exactly as long as its peer is connected.
  *
- * libp2p's own reservations go by timers. One is never freed at a disconnect, so past visitors fill all places. A renewal does not cancel
- * the timer of the one before, which ends every relayed connection after four hours. And a device compares the time of expiry with its own
- * clock, so one that is two hours ahead gets no reservation.
+ * libp2p's own reservations go by timers. One is never freed at a disconnect, so past visitors fill
+ * all places. A renewal does not cancel the timer of the one before, which ends every relayed
+ * connection after four hours. And a device compares the time of expiry with its own clock, so one
+ * that is two hours ahead gets no reservation.
  */
 import { circuitRelayServer } from '@libp2p/circuit-relay-v2'
 import type { PeerId } from '@libp2p/interface'
@@ -12,7 +13,10 @@ import { requiredPart, requiredParts } from './private-parts.ts'
 
 /** Connections that one peer may have relayed for it; libp2p's 32 are fewer than a tab may have. */
 const relayedStreamsMax = 256
-/** The time of expiry that devices are told, in seconds: the year 2200, which no wrong clock reaches. */
+/**
+ * The time of expiry that devices are told, in seconds: the year 2200, which no wrong clock
+ * reaches.
+ */
 const neverSeconds = Date.UTC(2200, 0, 1) / 1000
 
 type RelayComponents = Parameters<ReturnType<typeof circuitRelayServer>>[0]
@@ -20,19 +24,28 @@ type RelayComponents = Parameters<ReturnType<typeof circuitRelayServer>>[0]
 /** The part of libp2p's relay that keeps the reservations. */
 interface ReservationStore {
   readonly reservations: Map<PeerId, { readonly addr: unknown; readonly signal: AbortSignal }>
-  reserve(peer: PeerId, addr: unknown): { readonly status: 'OK' | 'RESERVATION_REFUSED'; readonly expire?: number }
+  reserve(
+    peer: PeerId,
+    addr: unknown
+  ): { readonly status: 'OK' | 'RESERVATION_REFUSED'; readonly expire?: number }
 }
 
 export function relayServer(components: RelayComponents): unknown {
   const server = circuitRelayServer({ maxInboundHopStreams: relayedStreamsMax })(components)
-  const { reservationStore } = requiredPart<{ readonly reservationStore: unknown }>(requiredParts.relayServer, server)
+  const { reservationStore } = requiredPart<{ readonly reservationStore: unknown }>(
+    requiredParts.relayServer,
+    server
+  )
   const store = requiredPart<ReservationStore>(requiredParts.relayPlaces, reservationStore)
   const { reservations } = store
   store.reserve = (peer, addr) => {
     for (const [holder] of reservations.size < relayGrantsMax ? [] : [...reservations.entries()])
-      if (components.connectionManager.getConnections(holder).length === 0) reservations.delete(holder)
-    if (reservations.size >= relayGrantsMax && !reservations.has(peer)) return { status: 'RESERVATION_REFUSED' }
-    // Relayed connections end with the connection of either side, so this signal has nothing to tell.
+      if (components.connectionManager.getConnections(holder).length === 0)
+        reservations.delete(holder)
+    if (reservations.size >= relayGrantsMax && !reservations.has(peer))
+      return { status: 'RESERVATION_REFUSED' }
+    // Relayed connections end with the connection of either side, so this signal has nothing to
+    // tell.
     reservations.set(peer, { addr, signal: AbortSignal.any([]) })
     return { status: 'OK', expire: neverSeconds }
   }

@@ -1,9 +1,10 @@
 /**
  * Reservations at relays: how a tab, which nobody can dial, becomes reachable.
  *
- * Every directly connected peer that offers to relay is asked, up to a bound. A reservation lasts as long as the connection.
- * libp2p never asks a relay again that was away, or whose second connection is the one that stays; so what is
- * reserved is reviewed here whenever a connection comes or goes, and from time to time.
+ * Every directly connected peer that offers to relay is asked, up to a bound. A reservation lasts
+ * as long as the connection. libp2p never asks a relay again that was away, or whose second
+ * connection is the one that stays; so what is reserved is reviewed here whenever a connection
+ * comes or goes, and from time to time.
  */
 import { RELAY_V2_HOP_CODEC } from '@libp2p/circuit-relay-v2'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -21,7 +22,10 @@ export interface RelayOptions {
   isReserved(peer: PeerId): boolean
   /** True while there is a direct connection to the peer. */
   isConnected(peer: PeerId): boolean
-  /** True while a connection to the peer has no address that others could use: libp2p would make it part of the reservation, and fail. */
+  /**
+   * True while a connection to the peer has no address that others could use: libp2p would make it
+   * part of the reservation, and fail.
+   */
   isNameless(peer: PeerId): boolean
 }
 
@@ -45,20 +49,26 @@ export class RelayReservations {
   identified(peer: PeerId, address: string, protocols: readonly string[]): void {
     if (!protocols.includes(RELAY_V2_HOP_CODEC)) return
     const via = address.includes('/p2p/') ? address : `${address}/p2p/${peer}`
-    if (!this.#relays.has(peer)) this.#relays.set(peer, { address: via, failures: 0, isBusy: false, cancelRetry: () => {} })
+    if (!this.#relays.has(peer))
+      this.#relays.set(peer, { address: via, failures: 0, isBusy: false, cancelRetry: () => {} })
     this.review()
   }
 
   /** Forgets relays that are gone and asks others while too few have reserved. */
   review(): void {
-    for (const [peer, relay] of this.#relays) if (!this.#options.isConnected(peer)) this.#forget(peer, relay)
-    const engaged = [...this.#relays].filter(([peer, relay]) => relay.isBusy || this.#options.isReserved(peer)).length
+    for (const [peer, relay] of this.#relays)
+      if (!this.#options.isConnected(peer)) this.#forget(peer, relay)
+    const engaged = [...this.#relays].filter(
+      ([peer, relay]) => relay.isBusy || this.#options.isReserved(peer)
+    ).length
     const free = [...this.#relays].filter(
-      ([peer, relay]) => !relay.isBusy && !this.#options.isReserved(peer) && !this.#options.isNameless(peer)
+      ([peer, relay]) =>
+        !relay.isBusy && !this.#options.isReserved(peer) && !this.#options.isNameless(peer)
     )
     // A relay that keeps refusing gives way to the others.
     free.sort(([, a], [, b]) => a.failures - b.failures)
-    for (const [peer, relay] of free.slice(0, Math.max(0, relayReservationsMax - engaged))) void this.#ask(peer, relay)
+    for (const [peer, relay] of free.slice(0, Math.max(0, relayReservationsMax - engaged)))
+      void this.#ask(peer, relay)
   }
 
   stop(): void {
@@ -78,7 +88,10 @@ export class RelayReservations {
       relay.isBusy = false
     } catch (error) {
       relay.failures++
-      this.#options.logger?.debug('a relay gave no reservation', { relay: peer, reason: String(error).slice(0, 500) })
+      this.#options.logger?.debug('a relay gave no reservation', {
+        relay: peer,
+        reason: String(error).slice(0, 500)
+      })
       if (this.#relays.get(peer) === relay) this.#askLater(relay)
     }
   }

@@ -1,9 +1,9 @@
 /**
- * The bytes that a lane may have in flight: what the link carries in a fraction of a second. Bytes in flight sit in FIFO buffers, so on a
- * slow link a larger window would delay everything else.
+ * The bytes that a lane may have in flight: what the link carries in a fraction of a second. Bytes
+ * in flight sit in FIFO buffers, so on a slow link a larger window would delay everything else.
  *
- * The window doubles while it is the bottleneck and its round trip barely grows. It halves when the round trip grows a lot, which means
- * queueing. So it finds the link's capacity at any latency.
+ * The window doubles while it is the bottleneck and its round trip barely grows. It halves when the
+ * round trip grows a lot, which means queueing. So it finds the link's capacity at any latency.
  */
 
 /** Smallest window; a link of 1 Mbit/s carries it in half a second. */
@@ -57,9 +57,11 @@ export class SendWindow {
     if (mark === undefined || this.#takenBytes < mark.atBytes - windowBytesMin / 4) return
     this.#mark = undefined
     const tookMs = nowMs - mark.atMs
-    if (tookMs <= this.#quickest.tookMs || nowMs - this.#quickest.atMs > rememberedMs) this.#quickest = { tookMs, atMs: nowMs }
+    if (tookMs <= this.#quickest.tookMs || nowMs - this.#quickest.atMs > rememberedMs)
+      this.#quickest = { tookMs, atMs: nowMs }
     const longerMs = tookMs - this.#quickest.tookMs
     if (longerMs < queueMs.grow) this.#bytes = Math.min(this.#bytes * 2, this.#bytesMax)
-    else if (longerMs > queueMs.stay) this.#bytes = Math.max(this.#bytes / 2, Math.min(windowBytesMin, this.#bytesMax))
+    else if (longerMs > queueMs.stay)
+      this.#bytes = Math.max(this.#bytes / 2, Math.min(windowBytesMin, this.#bytesMax))
   }
 }

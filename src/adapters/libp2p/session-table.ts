@@ -1,10 +1,12 @@
 /**
  * Which sessions there are with each peer, and which of them is used.
  *
- * Two peers that dial each other at the same time get two connections; so does a pair that was relayed and now reaches each other directly.
- * Both ends choose by the same rule (streams before WebRTC before relayed, then the one dialled by the smaller peer id, then the younger)
- * and send on the chosen one. The smaller peer id closes the others, after a grace period for messages in flight; only one end does,
- * because the two may disagree about which of two connections is younger.
+ * Two peers that dial each other at the same time get two connections; so does a pair that was
+ * relayed and now reaches each other directly. Both ends choose by the same rule (streams before
+ * WebRTC before relayed, then the one dialled by the smaller peer id, then the younger) and send on
+ * the chosen one. The smaller peer id closes the others, after a grace period for messages in
+ * flight; only one end does, because the two may disagree about which of two connections is
+ * younger.
  */
 import type { Admission, Lane } from '../../ports/network.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -15,7 +17,10 @@ import type { Hello } from './hello.ts'
 import { isBetter, reachOf } from './reach.ts'
 import type { Session } from './session.ts'
 
-/** How long a replaced session stays open: to drain messages in flight, and to confirm that its replacement is alive. */
+/**
+ * How long a replaced session stays open: to drain messages in flight, and to confirm that its
+ * replacement is alive.
+ */
 const surplusGraceMs = 5_000
 
 export interface SessionTableEvents {
@@ -59,10 +64,14 @@ export class SessionTable {
     return this.#open.get(peer)?.[0]?.send(lane, encode) ?? false
   }
 
-  /** Checks the run in a hello. A run older than the connected one is a copied identity, or a delayed connection from a dead process. */
+  /**
+   * Checks the run in a hello. A run older than the connected one is a copied identity, or a
+   * delayed connection from a dead process.
+   */
   judgeRun(peer: PeerId, hello: Hello): Admission {
     const others = this.#otherRuns(peer, hello)
-    if (others.every(other => (other.remote?.startedMs ?? 0) <= hello.startedMs)) return { admit: true }
+    if (others.every(other => (other.remote?.startedMs ?? 0) <= hello.startedMs))
+      return { admit: true }
     // After a power loss the peer's clock may be behind, and its previous connection dead.
     for (const other of others) other.doubt()
     const message = `Another process that started later is connected as ${peer}. If both are meant to run, give one an identity of its own.`
@@ -98,7 +107,10 @@ export class SessionTable {
     return (this.#open.get(peer) ?? []).filter(session => session.remote?.session !== hello.session)
   }
 
-  /** Ends sessions with earlier runs of the peer: after a reload they would look alive for many seconds. */
+  /**
+   * Ends sessions with earlier runs of the peer: after a reload they would look alive for many
+   * seconds.
+   */
   #dropOlderRuns(peer: PeerId, hello: Hello): void {
     for (const session of this.#otherRuns(peer, hello)) {
       session.abort(new StoreError('ERR_CLOSED', 'The peer started anew and connected again.'))
@@ -114,7 +126,10 @@ export class SessionTable {
     this.#graces.set(peer, cancel)
   }
 
-  /** Negative when `a` is to be preferred. Both ends agree, except on the last criterion, where the order of arrival may differ. */
+  /**
+   * Negative when `a` is to be preferred. Both ends agree, except on the last criterion, where the
+   * order of arrival may differ.
+   */
   #compare(a: Session, b: Session): number {
     const [reachA, reachB] = [reachOf(a.info), reachOf(b.info)]
     if (reachA !== reachB) return isBetter(reachA, reachB) ? -1 : 1

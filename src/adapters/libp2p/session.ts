@@ -1,19 +1,32 @@
 /**
  * One libp2p connection between two peers: the mutual hello, then its lanes.
  *
- * The dialler opens all streams, so the two ends can never both open one. The dialler says hello first; the other end checks it, and only
- * then says hello itself: a stranger learns nothing from it. Each end answers the other's hello with *admit* or *refuse*. A session is open
- * when this end has admitted and was admitted. Nothing but the hello exchange is accepted until then.
+ * The dialler opens all streams, so the two ends can never both open one. The dialler says hello
+ * first; the other end checks it, and only then says hello itself: a stranger learns nothing from
+ * it. Each end answers the other's hello with *admit* or *refuse*. A session is open when this end
+ * has admitted and was admitted. Nothing but the hello exchange is accepted until then.
  */
 import { StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { bulkCreditBytes, frameBytesMax, helloBytesMax, requestCreditBytes } from '../../core/limits.ts'
+import {
+  bulkCreditBytes,
+  frameBytesMax,
+  helloBytesMax,
+  requestCreditBytes
+} from '../../core/limits.ts'
 import { Reader, type Writer } from '../../core/codec.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Admission, ConnectionInfo, Lane as LaneName, Refusal } from '../../ports/network.ts'
 import { FrameKind, laneProtocols } from './frame.ts'
 import { Heartbeat } from './heartbeat.ts'
-import { readHello, readRefusal, writeHello, writeRefusal, type Hello, type Reason } from './hello.ts'
+import {
+  readHello,
+  readRefusal,
+  writeHello,
+  writeRefusal,
+  type Hello,
+  type Reason
+} from './hello.ts'
 import { Lane, type LaneOptions, type LaneStream } from './lane.ts'
 
 /** Longest time from the connection to the end of the hello exchange. */
@@ -27,9 +40,15 @@ const greetingFrameBytesMax = helloBytesMax + 64
 /** What a session needs of a libp2p connection. */
 export interface SessionConnection {
   readonly direction: 'inbound' | 'outbound'
-  /** Limits set by a third-party relay. Bulk transfer would soon exhaust them and end the connection. */
+  /**
+   * Limits set by a third-party relay. Bulk transfer would soon exhaust them and end the
+   * connection.
+   */
   readonly limits?: unknown
-  newStream(protocol: string, options: { readonly signal: AbortSignal; readonly runOnLimitedConnection: boolean }): Promise<LaneStream>
+  newStream(
+    protocol: string,
+    options: { readonly signal: AbortSignal; readonly runOnLimitedConnection: boolean }
+  ): Promise<LaneStream>
   abort(error: Error): void
 }
 
@@ -55,7 +74,11 @@ export interface SessionOptions {
   readonly clock: Clock
   readonly afterTurn: LaneOptions['afterTurn']
   readonly events: SessionEvents
-  /** True if the other end is a client. Nothing here waits for one, so sending to it is no reason to ping it. @default false */
+  /**
+   * True if the other end is a client. Nothing here waits for one, so sending to it is no reason to
+   * ping it.
+   * @default false
+   */
   readonly isClient?: () => boolean
 }
 
@@ -92,7 +115,13 @@ export class Session {
   /** Set once this end has refused the other's hello. */
   #ownRefusal: StoreError | undefined
 
-  constructor(peer: PeerId, info: ConnectionInfo, order: number, connection: SessionConnection, options: SessionOptions) {
+  constructor(
+    peer: PeerId,
+    info: ConnectionInfo,
+    order: number,
+    connection: SessionConnection,
+    options: SessionOptions
+  ) {
     this.peer = peer
     this.info = info
     this.order = order
@@ -128,7 +157,11 @@ export class Session {
 
   /** Takes a stream that the other end opened. */
   accept(lane: LaneName, stream: LaneStream): void {
-    const isDue = !this.isOpener && this.#lanes[lane] === undefined && this.#earlyBulk === undefined && this.#state !== 'closed'
+    const isDue =
+      !this.isOpener &&
+      this.#lanes[lane] === undefined &&
+      this.#earlyBulk === undefined &&
+      this.#state !== 'closed'
     if (!isDue || (lane === 'bulk' && !this.#bearsBulk)) {
       stream.abort(new StoreError('ERR_WIRE_UNEXPECTED', 'This stream is not due.'))
     } else if (lane === 'request') {
@@ -174,7 +207,8 @@ export class Session {
     this.#heartbeat?.stop()
     this.#cancelTimeout()
     const reason = error ?? new StoreError('ERR_CLOSED', 'The connection was closed.')
-    // When both ends refuse, the other may close first. The dialler must still hear of the refusal, and not of a lost connection.
+    // When both ends refuse, the other may close first. The dialler must still hear of the refusal,
+    // and not of a lost connection.
     this.#settle.reject(this.#ownRefusal ?? reason)
     for (const lane of Object.values(this.#lanes)) lane.abort(undefined)
     this.#connection.abort(reason)
@@ -186,7 +220,9 @@ export class Session {
       this.#startRequestLane(await this.#newStream('request'))
     } catch (error) {
       if (!isUnsupported(error))
-        return this.abort(new StoreError('ERR_NETWORK', 'The request stream could not be opened.', { cause: error }))
+        return this.abort(
+          new StoreError('ERR_NETWORK', 'The request stream could not be opened.', { cause: error })
+        )
       this.#report('self', unsupported)
       this.abort(new StoreError('ERR_WIRE_UNSUPPORTED', unsupported.message))
     }
@@ -204,12 +240,16 @@ export class Session {
   }
 
   #newStream(lane: LaneName): Promise<LaneStream> {
-    const options = { signal: AbortSignal.timeout(helloTimeoutMs), runOnLimitedConnection: lane === 'request' }
+    const options = {
+      signal: AbortSignal.timeout(helloTimeoutMs),
+      runOnLimitedConnection: lane === 'request'
+    }
     return this.#connection.newStream(laneProtocols[lane], options)
   }
 
   #startRequestLane(stream: LaneStream): void {
-    if (this.#state === 'closed') return stream.abort(new StoreError('ERR_CLOSED', 'The connection was closed.'))
+    if (this.#state === 'closed')
+      return stream.abort(new StoreError('ERR_CLOSED', 'The connection was closed.'))
     this.#startLane('request', stream).limitFrames(greetingFrameBytesMax)
     if (this.isOpener) this.#sayHello()
   }
@@ -240,7 +280,8 @@ export class Session {
   }
 
   #receive(lane: LaneName, kind: number, body: Uint8Array): void {
-    if (this.#state === 'open' && kind === FrameKind.message) return this.#options.events.frame(this, lane, body)
+    if (this.#state === 'open' && kind === FrameKind.message)
+      return this.#options.events.frame(this, lane, body)
     if (lane !== 'request') throw unexpected(kind)
     if (kind === FrameKind.goodbye) return this.#goodbye(body)
     if (this.#refusal !== undefined) return
@@ -263,7 +304,9 @@ export class Session {
     this.#report('self', admission)
     this.#cancelTimeout()
     this.#ownRefusal = new StoreError('ERR_NOT_ADMITTED', admission.message)
-    this.#cancelTimeout = this.#options.clock.schedule(refusalTimeoutMs, () => this.abort(this.#ownRefusal))
+    this.#cancelTimeout = this.#options.clock.schedule(refusalTimeoutMs, () =>
+      this.abort(this.#ownRefusal)
+    )
   }
 
   #admitted(body: Uint8Array): void {
@@ -305,7 +348,10 @@ export class Session {
   }
 
   #timedOut(): void {
-    const error = new StoreError('ERR_WIRE_IDLE', `The other end did not say hello within ${helloTimeoutMs / 1000} s.`)
+    const error = new StoreError(
+      'ERR_WIRE_IDLE',
+      `The other end did not say hello within ${helloTimeoutMs / 1000} s.`
+    )
     this.#options.events.faulty(this, error)
     this.#report('self', error)
     this.abort(error)

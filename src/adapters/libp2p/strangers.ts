@@ -1,25 +1,37 @@
 /**
- * Slots for strangers, that is, connections not yet admitted: silent sockets, half-finished handshakes, hellos that never come.
+ * Slots for strangers, that is, connections not yet admitted: silent sockets, half-finished
+ * handshakes, hellos that never come.
  *
- * They are bounded in total and per address, separately from members. At the limit, the oldest connection of the busiest address is closed.
- * An honest newcomer needs only a moment, so hoarding slots locks nobody out. Addresses that members came from, and connections whose
- * handshake has begun, are spared while they hold at most half of the slots. Each stranger may send only a little, because libp2p buffers
- * unread data.
+ * They are bounded in total and per address, separately from members. At the limit, the oldest
+ * connection of the busiest address is closed. An honest newcomer needs only a moment, so hoarding
+ * slots locks nobody out. Addresses that members came from, and connections whose handshake has
+ * begun, are spared while they hold at most half of the slots. Each stranger may send only a
+ * little, because libp2p buffers unread data.
  *
- * Behind a proxy all come from one address. If the operator trusts the proxy, the address that it names counts instead. Otherwise that name
- * only decides who gets a turn and who loses a slot among those of the proxy, so a lie gains nothing. Connections that wait for their turn never push out one
- * whose handshake has begun: somebody who reopens each socket that was closed would otherwise turn over all slots in a moment.
+ * Behind a proxy all come from one address. If the operator trusts the proxy, the address that it
+ * names counts instead. Otherwise that name only decides who gets a turn and who loses a slot among
+ * those of the proxy, so a lie gains nothing. Connections that wait for their turn never push out
+ * one whose handshake has begun: somebody who reopens each socket that was closed would otherwise
+ * turn over all slots in a moment.
  */
 import type { Clock } from '../../ports/clock.ts'
 import { RecentMap } from '../../core/recent-map.ts'
-import { familiarHostsMax, strangerBytesMax, strangersMax, strangersOfHostMax } from '../../core/limits.ts'
+import {
+  familiarHostsMax,
+  strangerBytesMax,
+  strangersMax,
+  strangersOfHostMax
+} from '../../core/limits.ts'
 import { byClient, HandshakeTurns } from './handshake-turns.ts'
 
 /** Longest handshake of a socket: some round trips of a slow link. */
 export const handshakeMs = 20_000
 /** Longest silence within it: one such round trip. */
 const silenceMs = 8_000
-/** Up to this many slots count as one when ranking addresses: a few tabs, or a redial next to an abandoned dial. */
+/**
+ * Up to this many slots count as one when ranking addresses: a few tabs, or a redial next to an
+ * abandoned dial.
+ */
 const fewPlaces = 4
 
 /** A socket, from its first moment until its peer is admitted. */
@@ -58,7 +70,10 @@ interface Place {
 }
 
 export class Strangers {
-  /** The slots of each address, oldest first. One remote address and port may have one for each local port. */
+  /**
+   * The slots of each address, oldest first. One remote address and port may have one for each
+   * local port.
+   */
   readonly #hosts = new Map<string, Set<Place>>()
   readonly #clock: Clock
   readonly #turns: HandshakeTurns
@@ -102,7 +117,10 @@ export class Strangers {
     for (const place of this.#at(address, port)) place.cancelTimeout()
   }
 
-  /** Frees the slot of an admitted peer. Its handshake was no stranger's, so a crowd that comes back after a restart is not rate-limited. */
+  /**
+   * Frees the slot of an admitted peer. Its handshake was no stranger's, so a crowd that comes back
+   * after a restart is not rate-limited.
+   */
   admitted(address: string, port: number, peer?: string): void {
     const places = this.#at(address, port)
     this.#familiar.set(places[0]?.host ?? networkOf(address), true)
@@ -112,7 +130,9 @@ export class Strangers {
 
   #at(address: string, port: number): readonly Place[] {
     const socket = socketOf(address, port)
-    return [...this.#hosts.values()].flatMap(places => [...places].filter(place => place.socket === socket))
+    return [...this.#hosts.values()].flatMap(places =>
+      [...places].filter(place => place.socket === socket)
+    )
   }
 
   #add(place: Place): void {
@@ -129,7 +149,8 @@ export class Strangers {
   }
 
   #speaks(place: Place, listen: () => void, forwarded: Forwarded | undefined): void {
-    if (forwarded?.isTrusted === true && this.#remove(place)) this.#add(Object.assign(place, { host: networkOf(forwarded.address) }))
+    if (forwarded?.isTrusted === true && this.#remove(place))
+      this.#add(Object.assign(place, { host: networkOf(forwarded.address) }))
     else place.client = networkOf(forwarded?.address ?? '')
     const begin = (): void => {
       place.isHeard = true
@@ -144,7 +165,8 @@ export class Strangers {
     if (this.#hosts.get(place.host)?.has(place) !== true) return
     const leftMs = Math.min(place.activeMs + silenceMs, latestMs) - this.#clock.monotonicMs()
     if (leftMs <= 0) this.#end(place)
-    else place.cancelTimeout = this.#clock.schedule(leftMs, () => this.#endWhenLate(place, latestMs))
+    else
+      place.cancelTimeout = this.#clock.schedule(leftMs, () => this.#endWhenLate(place, latestMs))
   }
 
   #sent(place: Place, bytes: number): void {
@@ -180,14 +202,22 @@ export class Strangers {
     const unknown = all.filter(([host]) => this.#familiar.get(host) !== true)
     const unheard = unknown.filter(([, places]) => [...places].some(({ isHeard }) => !isHeard))
     // If nearly all were spared, each newcomer would be evicted at once.
-    const among = [unheard, unknown].find(hosts => hosts.reduce((sum, [, { size }]) => sum + size, 0) > strangersMax / 2) ?? all
+    const among =
+      [unheard, unknown].find(
+        hosts => hosts.reduce((sum, [, { size }]) => sum + size, 0) > strangersMax / 2
+      ) ?? all
     return among
       .map(([, places]) => places)
-      .reduce((busiest, places) => (places.size > Math.max(busiest.size, fewPlaces) ? places : busiest))
+      .reduce((busiest, places) =>
+        places.size > Math.max(busiest.size, fewPlaces) ? places : busiest
+      )
   }
 }
 
-/** The slot to give up: the oldest of the client that has the most, and one that still waits if there is any. */
+/**
+ * The slot to give up: the oldest of the client that has the most, and one that still waits if
+ * there is any.
+ */
 function oldest(places: Iterable<Place>): Place | undefined {
   const [busiest = []] = byClient(places).sort((a, b) => b.length - a.length)
   return busiest.find(({ isHeard }) => !isHeard) ?? busiest[0]
@@ -198,8 +228,8 @@ function socketOf(address: string, port: number): string {
 }
 
 /**
- * Groups IPv6 addresses by their /64 prefix, because one user has the whole network. IPv4 addresses, also IPv4-mapped ones, count
- * individually.
+ * Groups IPv6 addresses by their /64 prefix, because one user has the whole network. IPv4
+ * addresses, also IPv4-mapped ones, count individually.
  */
 function networkOf(address: string): string {
   if (!address.includes(':') || address.startsWith('::')) return address

@@ -1,4 +1,7 @@
-/** What differs between platforms: the transports to use, how many connections they support, and how to wait for the end of a turn. */
+/**
+ * What differs between platforms: the transports to use, how many connections they support, and how
+ * to wait for the end of a turn.
+ */
 import type { TopologyFilter } from '@libp2p/interface'
 import type { ICryptoInterface } from '@libp2p/noise'
 import type { Libp2pOptions } from 'libp2p'
@@ -33,7 +36,10 @@ export interface TransportNeeds {
   readonly listen: readonly string[]
   readonly entrance: Entrance
   readonly iceServers: () => Promise<readonly IceServer[]>
-  /** The path below which a server that was joined by its URL takes WebSockets, by its origin such as `wss://shop.example`. */
+  /**
+   * The path below which a server that was joined by its URL takes WebSockets, by its origin such
+   * as `wss://shop.example`.
+   */
   readonly webSocketPaths: ReadonlyMap<string, string>
   readonly logger: Logger | undefined
 }
@@ -43,11 +49,22 @@ export interface TransportSet {
   readonly platform: 'nodejs' | 'browser'
   /** Loads the transports that work here; one that is missing is logged and left out. */
   load(needs: TransportNeeds): Promise<readonly TransportFactory[]>
-  /** Ciphers for the connections that are not encrypted by the platform. They must not decrypt in place. @default libp2p's own */
+  /**
+   * Ciphers for the connections that are not encrypted by the platform. They must not decrypt in
+   * place.
+   * @default libp2p's own
+   */
   readonly noiseCrypto?: ICryptoInterface
-  /** Why this platform cannot or must not dial an address. `isLocal`: the cluster was joined within this network. */
+  /**
+   * Why this platform cannot or must not dial an address. `isLocal`: the cluster was joined within
+   * this network.
+   */
   barrier(address: ParsedAddress, isLocal: boolean): Obstacle | undefined
-  /** Calls back when this device may be online again after it was not; returns a function that ends that. @default never */
+  /**
+   * Calls back when this device may be online again after it was not; returns a function that ends
+   * that.
+   * @default never
+   */
   onResume?(run: () => void): () => void
   /** Calls back when this device went offline; returns a function that ends that. @default never */
   onOffline?(run: () => void): () => void
@@ -60,10 +77,16 @@ export interface TransportSet {
 }
 
 /**
- * Disables libp2p's relay discovery: it would race with `relay.ts`, and both reservations would fail. The filter reports every peer as
- * already seen.
+ * Disables libp2p's relay discovery: it would race with `relay.ts`, and both reservations would
+ * fail. The filter reports every peer as already seen.
  */
 const noDiscovery: TopologyFilter = { has: () => true, add: () => {}, remove: () => {} }
 
-/** No reservation may wait in libp2p's queue: it empties the queue when one succeeds, and those that waited never settle. */
-export const relayClientOptions = { discoveryFilter: noDiscovery, reservationConcurrency: Number.POSITIVE_INFINITY } as const
+/**
+ * No reservation may wait in libp2p's queue: it empties the queue when one succeeds, and those that
+ * waited never settle.
+ */
+export const relayClientOptions = {
+  discoveryFilter: noDiscovery,
+  reservationConcurrency: Number.POSITIVE_INFINITY
+} as const

@@ -1,5 +1,6 @@
 /**
- * The transports of a browser tab: WebSockets to edge peers, WebRTC to other tabs, relays to find them.
+ * The transports of a browser tab: WebSockets to edge peers, WebRTC to other tabs, relays to find
+ * them.
  */
 import { circuitRelayTransport } from '@libp2p/circuit-relay-v2'
 import { webRTC, webRTCDirect } from '@libp2p/webrtc'
@@ -23,26 +24,35 @@ export const browserTransports: TransportSet = {
   load: async ({ iceServers, webSocketPaths }) => [
     sturdyWebSockets(webSocketPaths),
     circuitRelayTransport(relayClientOptions),
-    ...(typeof RTCPeerConnection === 'undefined' ? [] : [webRTC(rtcOptions(iceServers)), webRTCDirect()])
+    ...(typeof RTCPeerConnection === 'undefined'
+      ? []
+      : [webRTC(rtcOptions(iceServers)), webRTCDirect()])
   ]
 }
 
 /**
- * A page cannot open TCP connections, nor plain WebSockets from https (except to this machine). Addresses of private ranges come from other
- * peers and could make a page probe its user's network: they are dialled only in a cluster that lives there.
+ * A page cannot open TCP connections, nor plain WebSockets from https (except to this machine).
+ * Addresses of private ranges come from other peers and could make a page probe its user's network:
+ * they are dialled only in a cluster that lives there.
  */
 function barrier(address: ParsedAddress, isLocal: boolean): Obstacle | undefined {
-  if (address.transport === 'tcp') return { reason: 'not-dialable', message: 'A page cannot dial TCP: the peer needs a WebSocket address.' }
+  if (address.transport === 'tcp')
+    return {
+      reason: 'not-dialable',
+      message: 'A page cannot dial TCP: the peer needs a WebSocket address.'
+    }
   const isPlain = /\/ws(\/|$)/.test(address.text) && !/\/tls\/|\/wss/.test(address.text)
   if (isPlain && globalThis.location?.protocol === 'https:' && !isLoopbackAddress(address))
     return {
       reason: 'not-https',
-      message: 'This page is https, and the peer is not. Put a proxy with a certificate in front of it, and announce that address.'
+      message:
+        'This page is https, and the peer is not. Put a proxy with a certificate in front of it, and announce that address.'
     }
   if (isLocal || !isPrivateAddress(address)) return undefined
   return {
     reason: 'not-dialable',
-    message: 'Its address is private, and this page did not join by a private one. Announce a public address.'
+    message:
+      'Its address is private, and this page did not join by a private one. Announce a public address.'
   }
 }
 

@@ -1,8 +1,9 @@
 /**
- * Passes a WebSocket on to the edge peer that it is meant for. A balancer hands it to any of them, and a tab that is a member must reach
- * each. It names the peer in the query: `/mesh/?to=12D3Koo…`.
+ * Passes a WebSocket on to the edge peer that it is meant for. A balancer hands it to any of them,
+ * and a tab that is a member must reach each. It names the peer in the query: `/mesh/?to=12D3Koo…`.
  *
- * Only bytes are passed on. The handshake is with the other peer, which also applies the limits for strangers and ends the socket.
+ * Only bytes are passed on. The handshake is with the other peer, which also applies the limits for
+ * strangers and ends the socket.
  */
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
@@ -30,7 +31,8 @@ export class Tunnels {
     outer.on('error', () => outer.destroy()).once('close', () => this.#open.delete(outer))
     if (this.#open.add(outer).size > tunnelsMax) outer.destroy()
     // The query is left out, so the other peer does not pass the request on again.
-    else void pass(outer, places, Buffer.concat([Buffer.from(headOf(path, request), 'latin1'), head]))
+    else
+      void pass(outer, places, Buffer.concat([Buffer.from(headOf(path, request), 'latin1'), head]))
     return true
   }
 
@@ -47,7 +49,8 @@ interface Place {
 /** An address with TLS is that of a proxy, which might lead back here. */
 function placeOf(text: string): readonly Place[] {
   const address = parseAddress(text)
-  if (address === undefined || address.relay !== undefined || !/\/tcp\/\d+\/ws(\/|$)/.test(text)) return []
+  if (address === undefined || address.relay !== undefined || !/\/tcp\/\d+\/ws(\/|$)/.test(text))
+    return []
   const [host, port] = endpointOf(address.multiaddr)
   return [{ host, port: Number(port) }]
 }

@@ -1,9 +1,11 @@
 /**
  * libp2p's WebSockets, patched to close reliably.
  *
- * libp2p aborts a connection with the close code 1006, which no WebSocket accepts: the call fails, and the socket stays open for as long as
- * the other end likes (js-libp2p pull request 3625). It also leaks a socket whose dial is aborted before it opens. Chromium opens one at a
- * time to a host, so one that gets no answer would hold up all others for minutes; under Node.js it keeps the process alive.
+ * libp2p aborts a connection with the close code 1006, which no WebSocket accepts: the call fails,
+ * and the socket stays open for as long as the other end likes (js-libp2p pull request 3625). It
+ * also leaks a socket whose dial is aborted before it opens. Chromium opens one at a time to a
+ * host, so one that gets no answer would hold up all others for minutes; under Node.js it keeps the
+ * process alive.
  */
 import type { Transport } from '@libp2p/interface'
 import { webSockets } from '@libp2p/websockets'
@@ -24,7 +26,10 @@ interface Connecting extends Transport {
 
 const abnormal = 1006
 
-/** `paths` has the path of each origin that was joined by its URL. A multiaddr with a path would not pass libp2p's filters. */
+/**
+ * `paths` has the path of each origin that was joined by its URL. A multiaddr with a path would not
+ * pass libp2p's filters.
+ */
 export function sturdyWebSockets(paths: ReadonlyMap<string, string> = new Map()): TransportFactory {
   const create = webSockets()
   return components => {

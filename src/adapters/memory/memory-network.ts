@@ -1,8 +1,9 @@
 /**
  * A network within one process, for `dynamesh/testing`.
  *
- * It keeps the port's contract, with real asynchrony: nothing is delivered within the call that sends it, hellos are exchanged and checked,
- * queues are bounded, `cut` stops all traffic. It never loses, duplicates or reorders a message of a connection; the simulation does.
+ * It keeps the port's contract, with real asynchrony: nothing is delivered within the call that
+ * sends it, hellos are exchanged and checked, queues are bounded, `cut` stops all traffic. It never
+ * loses, duplicates or reorders a message of a connection; the simulation does.
  */
 import { toHex } from '../../core/bytes.ts'
 import { Writer } from '../../core/codec.ts'
@@ -11,11 +12,20 @@ import { sha256 } from '../../core/hash.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { frameBytesMax, laneQueueBytesMax } from '../../core/limits.ts'
 import { DialOnDemand } from '../dial-on-demand.ts'
-import type { ConnectionInfo, Lane, Network, NetworkHandlers, WantedPeer } from '../../ports/network.ts'
+import type {
+  ConnectionInfo,
+  Lane,
+  Network,
+  NetworkHandlers,
+  WantedPeer
+} from '../../ports/network.ts'
 
 /** Wait before a peer that could not be reached, or was refused, is tried again. */
 const retryMs = 20
-/** Gossip messages that a peer remembers so as not to pass them on twice; the oldest is forgotten first. */
+/**
+ * Gossip messages that a peer remembers so as not to pass them on twice; the oldest is forgotten
+ * first.
+ */
 const seenMax = 4096
 
 export interface MemoryNetworkOptions {
@@ -30,7 +40,10 @@ export interface MemoryNetwork extends Network {
 
 /** What the networks of one process share. */
 export interface MemoryHub {
-  /** A network that is not started. A second one of the same peer takes over from the first when it starts. */
+  /**
+   * A network that is not started. A second one of the same peer takes over from the first when it
+   * starts.
+   */
   network(options: MemoryNetworkOptions): MemoryNetwork
 }
 
@@ -82,7 +95,8 @@ class HubNetwork implements MemoryNetwork {
   }
 
   async start(handlers: NetworkHandlers): Promise<void> {
-    if (this.#handlers !== undefined) throw new StoreError('ERR_INTERNAL', 'A network is started once.')
+    if (this.#handlers !== undefined)
+      throw new StoreError('ERR_INTERNAL', 'A network is started once.')
     await turn()
     await this.#hub.get(this.peerId)?.stop()
     this.#handlers = handlers
@@ -102,13 +116,21 @@ class HubNetwork implements MemoryNetwork {
 
   send(peer: PeerId, lane: Lane, encode: (out: Writer) => void): boolean {
     const link = this.#links.get(peer)
-    if (link === undefined) return this.#isReachable && this.#handlers?.distant(peer) !== undefined && this.#demand.send(peer, lane, encode)
+    if (link === undefined)
+      return (
+        this.#isReachable &&
+        this.#handlers?.distant(peer) !== undefined &&
+        this.#demand.send(peer, lane, encode)
+      )
     const queue = link.queues[lane]
     if (queue.bytes >= laneQueueBytesMax) return false
     const out = new Writer()
     encode(out)
     if (out.length > frameBytesMax) {
-      throw new StoreError('ERR_WIRE_FRAME_TOO_LARGE', `A message of ${out.length} bytes exceeds the ${frameBytesMax} bytes of a frame.`)
+      throw new StoreError(
+        'ERR_WIRE_FRAME_TOO_LARGE',
+        `A message of ${out.length} bytes exceeds the ${frameBytesMax} bytes of a frame.`
+      )
     }
     queue.frames.push(out.finish())
     queue.bytes += out.length
@@ -138,7 +160,12 @@ class HubNetwork implements MemoryNetwork {
   }
 
   connections(): readonly ConnectionInfo[] {
-    return [...this.#links.keys()].map(peer => ({ peer, transport: 'memory', relayed: false, address: memoryAddress(peer) }))
+    return [...this.#links.keys()].map(peer => ({
+      peer,
+      transport: 'memory',
+      relayed: false,
+      address: memoryAddress(peer)
+    }))
   }
 
   addresses(): readonly string[] {
@@ -183,8 +210,10 @@ class HubNetwork implements MemoryNetwork {
   async #reach(peer: PeerId): Promise<void> {
     await turn()
     const other = this.#hub.get(peer)
-    if (!this.#links.has(peer) && this.#isReachable && other !== undefined && other.#isReachable) await this.#greet(other)
-    if (!this.#links.has(peer)) throw new StoreError('ERR_NETWORK', 'The peer could not be dialled.')
+    if (!this.#links.has(peer) && this.#isReachable && other !== undefined && other.#isReachable)
+      await this.#greet(other)
+    if (!this.#links.has(peer))
+      throw new StoreError('ERR_NETWORK', 'The peer could not be dialled.')
   }
 
   #redial(peer: PeerId): void {
@@ -201,11 +230,23 @@ class HubNetwork implements MemoryNetwork {
     if (mine === undefined || other.#handlers === undefined) return
     const verdict = other.#handlers.admit(this.peerId, mine)
     // A refused dialler does not see the listener's hello.
-    const refusal = verdict.admit ? this.#handlers?.admit(other.peerId, other.#handlers.hello().slice()) : verdict
+    const refusal = verdict.admit
+      ? this.#handlers?.admit(other.peerId, other.#handlers.hello().slice())
+      : verdict
     if (refusal?.admit === false) {
       const { code, message } = refusal
-      this.#handlers?.refused(other.peerId, { code, message, by: verdict.admit ? 'self' : 'other', isGuest: false })
-      other.#handlers?.refused(this.peerId, { code, message, by: verdict.admit ? 'other' : 'self', isGuest: true })
+      this.#handlers?.refused(other.peerId, {
+        code,
+        message,
+        by: verdict.admit ? 'self' : 'other',
+        isGuest: false
+      })
+      other.#handlers?.refused(this.peerId, {
+        code,
+        message,
+        by: verdict.admit ? 'other' : 'self',
+        isGuest: true
+      })
       return
     }
     if (this.#links.has(other.peerId) || other.#links.has(this.peerId)) return
@@ -250,7 +291,8 @@ class HubNetwork implements MemoryNetwork {
   }
 
   #spread(message: Uint8Array, except: PeerId | undefined): void {
-    for (const { other } of this.#links.values()) if (other.peerId !== except) void turn().then(() => other.#hear(this.peerId, message))
+    for (const { other } of this.#links.values())
+      if (other.peerId !== except) void turn().then(() => other.#hear(this.peerId, message))
   }
 
   #hear(from: PeerId, message: Uint8Array): void {
@@ -275,5 +317,7 @@ function newLink(other: HubNetwork): Link {
 
 /** Resolves in a later macrotask. */
 function turn(): Promise<void> {
-  return new Promise(resolve => (typeof setImmediate === 'function' ? void setImmediate(resolve) : void setTimeout(resolve)))
+  return new Promise(resolve =>
+    typeof setImmediate === 'function' ? void setImmediate(resolve) : void setTimeout(resolve)
+  )
 }

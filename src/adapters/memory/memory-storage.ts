@@ -1,17 +1,27 @@
 /**
  * A storage that lives in memory: for tests, demonstrations and peers that keep nothing.
  *
- * Contents survive `close()` and `open()` of the same object, as a disk survives a restart, and are gone with it. Keys are kept
- * sorted lazily: a write appends, and the first scan after writes merges what is new.
+ * Contents survive `close()` and `open()` of the same object, as a disk survives a restart, and are
+ * gone with it. Keys are kept sorted lazily: a write appends, and the first scan after writes
+ * merges what is new.
  */
-import type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } from '../../ports/storage.ts'
+import type {
+  ScanRange,
+  Storage,
+  StorageOperation,
+  StorageRow,
+  StorageStatus
+} from '../../ports/storage.ts'
 import { CommitPlan, refuseBeyond } from '../rows/commit-plan.ts'
 import { keyBytes, keyText, scanBounds } from '../rows/key-text.ts'
 import { Lifecycle } from '../rows/lifecycle.ts'
 
 /** Options of {@link memoryStorage}. */
 export interface MemoryStorageOptions {
-  /** Most bytes of keys and values; a growing write past it is refused with `ERR_QUOTA`. @default unlimited */
+  /**
+   * Most bytes of keys and values; a growing write past it is refused with `ERR_QUOTA`.
+   * @default unlimited
+   */
   readonly bytesMax?: number
 }
 
@@ -67,7 +77,12 @@ class MemoryStorage implements Storage {
     if (bounds === undefined) return
     const end = bounds.end === undefined ? undefined : keyText(bounds.end)
     let left = range.limit ?? Infinity
-    for (const text of this.#index.between(keyText(bounds.from), bounds.isBehind, end, range.isBackwards === true)) {
+    for (const text of this.#index.between(
+      keyText(bounds.from),
+      bounds.isBehind,
+      end,
+      range.isBackwards === true
+    )) {
       if (left <= 0) return
       this.#lifecycle.assertOpen()
       const value = this.#rows.get(text)
@@ -78,7 +93,13 @@ class MemoryStorage implements Storage {
   }
 
   status(): StorageStatus {
-    return { location: 'memory', persistent: false, bytes: this.#bytes, bytesMax: this.#bytesMax, recovered: 0 }
+    return {
+      location: 'memory',
+      persistent: false,
+      bytes: this.#bytes,
+      bytesMax: this.#bytesMax,
+      recovered: 0
+    }
   }
 
   #rowBytes(key: Uint8Array, text: string): number {
@@ -95,7 +116,10 @@ class MemoryStorage implements Storage {
   }
 }
 
-/** Up to this many new keys are inserted one by one: to copy the list is far cheaper than to merge it. */
+/**
+ * Up to this many new keys are inserted one by one: to copy the list is far cheaper than to merge
+ * it.
+ */
 const insertedMax = 16
 
 /** Keys, sorted lazily. */
@@ -118,14 +142,20 @@ class SortedKeys {
   }
 
   /** Keys from `from` (exclusive if `isBehind`) to `end`; removed ones may still be among them. */
-  *between(from: string, isBehind: boolean, end: string | undefined, isBackwards: boolean): Generator<string, void, undefined> {
+  *between(
+    from: string,
+    isBehind: boolean,
+    end: string | undefined,
+    isBackwards: boolean
+  ): Generator<string, void, undefined> {
     if (this.#added.length > insertedMax || this.#removed > this.#sorted.length / 2) this.#refresh()
     for (const text of this.#added.splice(0)) this.#insert(text)
     const sorted = this.#sorted
     const start = lowerBound(sorted, from)
     const first = start + Number(isBehind && sorted[start] === from)
     const stop = end === undefined ? sorted.length : lowerBound(sorted, end)
-    for (let step = 0; step < stop - first; step++) yield sorted[isBackwards ? stop - 1 - step : first + step] as string
+    for (let step = 0; step < stop - first; step++)
+      yield sorted[isBackwards ? stop - 1 - step : first + step] as string
   }
 
   /** Into a copy, because scans that are under way hold the list. */

@@ -1,22 +1,30 @@
 /**
- * Tells that a row is absent without asking the engine. A put of a new key would otherwise make two lookups that find nothing.
+ * Tells that a row is absent without asking the engine. A put of a new key would otherwise make two
+ * lookups that find nothing.
  *
- * A filter of all keys is built by a scan in the background, once such lookups have cost about as much as the scan will. The same rule
- * replaces a filter that has filled up. A row that the filter missed would be read as absent, so a scan counts only if the rows that it
- * found add up to the accounted bytes.
+ * A filter of all keys is built by a scan in the background, once such lookups have cost about as
+ * much as the scan will. The same rule replaces a filter that has filled up. A row that the filter
+ * missed would be read as absent, so a scan counts only if the rows that it found add up to the
+ * accounted bytes.
  */
 import { keyFilterBytesMax, keyFilterChangesMax } from '../../core/limits.ts'
 import type { Storage } from '../../ports/storage.ts'
 import { KeyFilter } from './key-filter.ts'
 import { keyText } from './key-text.ts'
 
-/** Fruitless lookups before the first scan, and stored bytes that a scan reads for the price of one more. */
+/**
+ * Fruitless lookups before the first scan, and stored bytes that a scan reads for the price of one
+ * more.
+ */
 const [missesMin, bytesPerMiss] = [64, 256]
 const filterBytesMin = 512 * 1024
 
 interface Scan {
   readonly filter: KeyFilter
-  /** Rows ahead of the scan that have changed since it began. They count with the size that they had. */
+  /**
+   * Rows ahead of the scan that have changed since it began. They count with the size that they
+   * had.
+   */
   readonly changed: Set<string>
   reached: string | undefined
   bytesLeft: number
@@ -42,13 +50,28 @@ export class AbsentRows {
     if (this.#scan !== undefined || this.#misses < missesMin) return undefined
     const { bytes } = this.#storage.status()
     if (this.#misses < bytes / bytesPerMiss) return undefined
-    const filterBytes = Math.min(Math.max(2 ** Math.ceil(Math.log2(bytes / 16)), filterBytesMin), keyFilterBytesMax)
-    this.#scan = { filter: new KeyFilter(filterBytes / 4), changed: new Set(), reached: undefined, bytesLeft: bytes }
+    const filterBytes = Math.min(
+      Math.max(2 ** Math.ceil(Math.log2(bytes / 16)), filterBytesMin),
+      keyFilterBytesMax
+    )
+    this.#scan = {
+      filter: new KeyFilter(filterBytes / 4),
+      changed: new Set(),
+      reached: undefined,
+      bytesLeft: bytes
+    }
     return this.#build(this.#scan)
   }
 
-  /** To be called before a row is written or deleted. Returns its accounted bytes, which `lookUp` gives unless it is known to be absent. */
-  changing(key: Uint8Array, text: string, lookUp: (key: Uint8Array, text: string) => number): number {
+  /**
+   * To be called before a row is written or deleted. Returns its accounted bytes, which `lookUp`
+   * gives unless it is known to be absent.
+   */
+  changing(
+    key: Uint8Array,
+    text: string,
+    lookUp: (key: Uint8Array, text: string) => number
+  ): number {
     const isAbsent = this.has(key)
     const bytes = isAbsent ? 0 : lookUp(key, text)
     if (!isAbsent && bytes === 0) this.#misses += 1

@@ -1,4 +1,7 @@
-/** The limit on the accounted bytes of a storage. A migration lifts it while it holds old and new rows side by side. */
+/**
+ * The limit on the accounted bytes of a storage. A migration lifts it while it holds old and new
+ * rows side by side.
+ */
 import type { StoreError } from '../../core/errors.ts'
 import { refuseBeyond } from './commit-plan.ts'
 

@@ -1,8 +1,10 @@
 /**
- * What one commit will change: which of its batches fit, and how many bytes the storage holds afterwards.
+ * What one commit will change: which of its batches fit, and how many bytes the storage holds
+ * afterwards.
  *
- * Accounting is exact and costs no scan: the total is a row of its own that every commit rewrites in the same atomic step, and
- * the size of a row that is replaced is looked up first. A row counts the bytes of its key and its value.
+ * Accounting is exact and costs no scan: the total is a row of its own that every commit rewrites
+ * in the same atomic step, and the size of a row that is replaced is looked up first. A row counts
+ * the bytes of its key and its value.
  */
 import { StoreError } from '../../core/errors.ts'
 import type { StorageOperation } from '../../ports/storage.ts'
@@ -21,7 +23,10 @@ export interface CommitPlanStart {
 /** Admits batches one after the other, each whole or not at all. */
 export class CommitPlan {
   readonly #start: CommitPlanStart
-  /** The rows that the batches name, by {@link keyText}: their accounted bytes after the commit, 0 when absent. */
+  /**
+   * The rows that the batches name, by {@link keyText}: their accounted bytes after the commit, 0
+   * when absent.
+   */
   readonly changed: Map<string, number> = new Map()
   /** Operations of all admitted batches in order. */
   readonly operations: StorageOperation[] = []
@@ -40,21 +45,26 @@ export class CommitPlan {
     return this.#bytes
   }
 
-  /** Admits `batch`, or says why it does not fit. A batch that does not grow the storage always fits. */
+  /**
+   * Admits `batch`, or says why it does not fit. A batch that does not grow the storage always
+   * fits.
+   */
   admit(batch: readonly StorageOperation[]): StoreError | undefined {
     const [texts, sizes] = [this.#texts, this.#sizes]
     let growth = 0
     for (let index = 0; index < batch.length; index++) {
       const operation = batch[index] as StorageOperation
       const text = (texts[index] = keyText(operation.key))
-      const before = (sizes[index] = this.changed.get(text) ?? this.#start.rowBytes(operation.key, text))
+      const before = (sizes[index] =
+        this.changed.get(text) ?? this.#start.rowBytes(operation.key, text))
       const after = operation.type === 'put' ? operation.key.length + operation.value.length : 0
       this.changed.set(text, after)
       growth += after - before
     }
     const refusal = growth > 0 ? this.#start.refuse(this.#bytes, growth) : undefined
     if (refusal !== undefined) {
-      for (let index = batch.length - 1; index >= 0; index--) this.changed.set(texts[index] as string, sizes[index] as number)
+      for (let index = batch.length - 1; index >= 0; index--)
+        this.changed.set(texts[index] as string, sizes[index] as number)
       return refusal
     }
     for (const operation of batch) this.operations.push(operation)

@@ -1,14 +1,21 @@
 /**
- * Group commit: while one commit is on its way to the disk, everything that arrives waits and shares the next one.
+ * Group commit: while one commit is on its way to the disk, everything that arrives waits and
+ * shares the next one.
  *
- * Making a write durable costs a flush, whether it carries one row or a thousand. With one commit in flight at a time the number of
- * writes per flush grows by itself with the load, and a single writer waits for nobody. (DeWitt et al., SIGMOD 1984.)
+ * Making a write durable costs a flush, whether it carries one row or a thousand. With one commit
+ * in flight at a time the number of writes per flush grows by itself with the load, and a single
+ * writer waits for nobody. (DeWitt et al., SIGMOD 1984.)
  *
- * Sharing a commit must not mean sharing a failure: when a shared commit fails, its batches are tried again one by one, in
- * their order.
+ * Sharing a commit must not mean sharing a failure: when a shared commit fails, its batches are
+ * tried again one by one, in their order.
  */
 import { StoreError } from '../../core/errors.ts'
-import { commitBatchesMax, commitBytesMax, commitQueueBytesMax, commitRetryFailuresMax } from '../../core/limits.ts'
+import {
+  commitBatchesMax,
+  commitBytesMax,
+  commitQueueBytesMax,
+  commitRetryFailuresMax
+} from '../../core/limits.ts'
 import type { StorageOperation } from '../../ports/storage.ts'
 
 /** Operations that are applied whole or not at all. */
@@ -17,11 +24,15 @@ export type Batch = readonly StorageOperation[]
 /** What a {@link GroupCommit} needs of the engine underneath. */
 export interface GroupCommitOptions {
   /**
-   * Applies the batches in order in one atomic, durable step. Returns for each batch why it was left out, or `undefined` where it was
-   * applied. Rejects when the step failed as a whole; then it must be safe to apply the batches again.
+   * Applies the batches in order in one atomic, durable step. Returns for each batch why it was
+   * left out, or `undefined` where it was applied. Rejects when the step failed as a whole; then it
+   * must be safe to apply the batches again.
    */
   readonly commit: (batches: readonly Batch[]) => Promise<readonly (StoreError | undefined)[]>
-  /** Lets callers that were just answered, or are about to write in the same tick, join the next commit. */
+  /**
+   * Lets callers that were just answered, or are about to write in the same tick, join the next
+   * commit.
+   */
   readonly turn: () => Promise<void>
 }
 
@@ -46,7 +57,8 @@ export class GroupCommit {
   /** Resolves once `batch` is durable. */
   write(batch: Batch): Promise<void> {
     const bytes = batchBytes(batch)
-    if (this.#queuedBytes > 0 && this.#queuedBytes + bytes > commitQueueBytesMax) return Promise.reject(overloaded(this.#queuedBytes))
+    if (this.#queuedBytes > 0 && this.#queuedBytes + bytes > commitQueueBytesMax)
+      return Promise.reject(overloaded(this.#queuedBytes))
     return new Promise<void>((resolve, reject) => {
       this.#queue.push({ batch, bytes, resolve, reject })
       this.#queuedBytes += bytes
@@ -121,12 +133,17 @@ function settle(group: readonly Waiting[], refusals: readonly (StoreError | unde
 
 function batchBytes(batch: Batch): number {
   let bytes = 0
-  for (const operation of batch) bytes += operation.key.length + (operation.type === 'put' ? operation.value.length : 0)
+  for (const operation of batch)
+    bytes += operation.key.length + (operation.type === 'put' ? operation.value.length : 0)
   return bytes
 }
 
 function overloaded(queuedBytes: number): StoreError {
-  return new StoreError('ERR_OVERLOADED', `The storage is ${queuedBytes} bytes behind. Wait for earlier writes before sending more.`, {
-    details: { queuedBytes, queuedBytesMax: commitQueueBytesMax }
-  })
+  return new StoreError(
+    'ERR_OVERLOADED',
+    `The storage is ${queuedBytes} bytes behind. Wait for earlier writes before sending more.`,
+    {
+      details: { queuedBytes, queuedBytesMax: commitQueueBytesMax }
+    }
+  )
 }

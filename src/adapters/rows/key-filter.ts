@@ -1,10 +1,16 @@
-/** A Bloom filter of keys (Bloom 1970). All bits of a key are in one word, so that a lookup costs one cache miss. */
+/**
+ * A Bloom filter of keys (Bloom 1970). All bits of a key are in one word, so that a lookup costs
+ * one cache miss.
+ */
 import { mix } from '../../core/ring/token.ts'
 
 export class KeyFilter {
   readonly #words: Int32Array
 
-  /** With three keys for each word, about one absent key in fifty is taken to be there. `words` is a power of two. */
+  /**
+   * With three keys for each word, about one absent key in fifty is taken to be there. `words` is a
+   * power of two.
+   */
   constructor(words: number) {
     this.#words = new Int32Array(words)
   }
@@ -25,7 +31,8 @@ export class KeyFilter {
 /** FNV-1a, mixed once more because its low bits are weak. */
 function hashOf(key: Uint8Array): number {
   let hash = 0x811c9dc5 | 0
-  for (let index = 0; index < key.length; index++) hash = Math.imul(hash ^ (key[index] as number), 0x01000193)
+  for (let index = 0; index < key.length; index++)
+    hash = Math.imul(hash ^ (key[index] as number), 0x01000193)
   return mix(hash) | 0
 }
 

@@ -16,22 +16,31 @@ export function keyBytes(text: string): Uint8Array {
   return bytes
 }
 
-/** The bounds of a scan: `from` (exclusive if `isBehind`) and `end` (exclusive). `undefined` for an empty range. */
+/**
+ * The bounds of a scan: `from` (exclusive if `isBehind`) and `end` (exclusive). `undefined` for an
+ * empty range.
+ */
 export function scanBounds({
   prefix,
   from: first = prefix,
   after,
   before
-}: ScanRange): { readonly from: Uint8Array; readonly isBehind: boolean; readonly end: Uint8Array | undefined } | undefined {
+}: ScanRange):
+  | { readonly from: Uint8Array; readonly isBehind: boolean; readonly end: Uint8Array | undefined }
+  | undefined {
   const start = keyText(first) > keyText(prefix) ? first : prefix
   const isBehind = after !== undefined && keyText(after) >= keyText(start)
   const from = isBehind ? after : start
   const last = prefixEnd(prefix)
-  const end = before === undefined || (last !== undefined && keyText(last) <= keyText(before)) ? last : before
+  const end =
+    before === undefined || (last !== undefined && keyText(last) <= keyText(before)) ? last : before
   return end !== undefined && keyText(from) >= keyText(end) ? undefined : { from, isBehind, end }
 }
 
-/** The first byte string after all that start with `prefix`, or `undefined` when there is none (all bytes 0xff). */
+/**
+ * The first byte string after all that start with `prefix`, or `undefined` when there is none (all
+ * bytes 0xff).
+ */
 export function prefixEnd(prefix: Uint8Array): Uint8Array | undefined {
   let length = prefix.length
   while (length > 0 && prefix[length - 1] === 0xff) length--

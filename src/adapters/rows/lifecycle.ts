@@ -1,8 +1,8 @@
 /**
  * The open and close states that all storages share.
  *
- * Guarantees that a storage object is opened by one caller at a time, that closing waits for what is under way, and that closing
- * twice is fine.
+ * Guarantees that a storage object is opened by one caller at a time, that closing waits for what
+ * is under way, and that closing twice is fine.
  */
 import { StoreError } from '../../core/errors.ts'
 
@@ -19,7 +19,8 @@ export class Lifecycle {
   /** Runs `start` and is open once it succeeded. Rejects with `ERR_STORE_LOCKED` unless closed. */
   async open(start: () => Promise<void>): Promise<void> {
     if (this.#state === 'closing') await this.#settled
-    if (this.#state !== 'closed') throw lockedError(this.#location, 'it is already open through this object')
+    if (this.#state !== 'closed')
+      throw lockedError(this.#location, 'it is already open through this object')
     this.#state = 'opening'
     const starting = start()
     this.#settled = starting.catch(() => undefined)

@@ -1,9 +1,10 @@
 /**
  * A row as it lies on a disk: CRC-32C over key and value in four bytes, then the value.
  *
- * Disks, memory and file systems flip bits, and the engines underneath do not look for it on every read. A CRC finds every
- * single flipped bit and every burst of up to 32 bits, so a damaged row is noticed and fetched again from another replica instead
- * of being handed out. It is no protection against somebody who changes a row on purpose. (CRC-32C: Castagnoli et al. 1993.)
+ * Disks, memory and file systems flip bits, and the engines underneath do not look for it on every
+ * read. A CRC finds every single flipped bit and every burst of up to 32 bits, so a damaged row is
+ * noticed and fetched again from another replica instead of being handed out. It is no protection
+ * against somebody who changes a row on purpose. (CRC-32C: Castagnoli et al. 1993.)
  */
 import { rawCrc } from '../../core/crc32.ts'
 
@@ -15,7 +16,12 @@ export const crc32c: (bytes: Uint8Array, initial: number) => number = rawCrc(0x8
 /** The value of a stored row as a view of it, or `undefined` when the row is damaged. */
 export function decodeRow(key: Uint8Array, row: Uint8Array): Uint8Array | undefined {
   if (row.length < CHECKSUM_BYTES) return undefined
-  const stored = (((row[0] as number) << 24) | ((row[1] as number) << 16) | ((row[2] as number) << 8) | (row[3] as number)) >>> 0
+  const stored =
+    (((row[0] as number) << 24) |
+      ((row[1] as number) << 16) |
+      ((row[2] as number) << 8) |
+      (row[3] as number)) >>>
+    0
   const value = row.subarray(CHECKSUM_BYTES)
   return stored === checksumOf(key, value) ? value : undefined
 }

@@ -1,9 +1,10 @@
 /**
- * Sizes of rows that were lately read or written, so that accounting need not look them up again. The store above reads a record
- * before it writes it, so nearly every write finds its row here.
+ * Sizes of rows that were lately read or written, so that accounting need not look them up again.
+ * The store above reads a record before it writes it, so nearly every write finds its row here.
  *
- * Two generations instead of a queue: when the young one is full it becomes the old one, and what was in the old one is forgotten.
- * Removing the first entry of a large `Map` again and again walks over all the entries removed before it.
+ * Two generations instead of a queue: when the young one is full it becomes the old one, and what
+ * was in the old one is forgotten. Removing the first entry of a large `Map` again and again walks
+ * over all the entries removed before it.
  */
 import { rowSizesMax } from '../../core/limits.ts'
 
@@ -31,7 +32,10 @@ export class RowSizes {
     this.#young = new Map()
   }
 
-  /** A commit has changed these rows. Only those that were looked up are remembered: most new rows are never written again. */
+  /**
+   * A commit has changed these rows. Only those that were looked up are remembered: most new rows
+   * are never written again.
+   */
   committed(sizes: ReadonlyMap<string, number>): void {
     sizes.forEach((bytes, text) => this.get(text) === undefined || this.set(text, bytes))
   }

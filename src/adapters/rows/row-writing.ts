@@ -1,8 +1,15 @@
-/** Makes the rows that `row-checksum.ts` describes. A page only reads them before the engine has loaded. */
+/**
+ * Makes the rows that `row-checksum.ts` describes. A page only reads them before the engine has
+ * loaded.
+ */
 import { CHECKSUM_BYTES, checksumOf } from './row-checksum.ts'
 
 /** The stored form of `value` under `key`, in memory that `allocate` gives. */
-export function encodeRow(key: Uint8Array, value: Uint8Array, allocate = (bytes: number): Uint8Array => new Uint8Array(bytes)): Uint8Array {
+export function encodeRow(
+  key: Uint8Array,
+  value: Uint8Array,
+  allocate = (bytes: number): Uint8Array => new Uint8Array(bytes)
+): Uint8Array {
   const row = allocate(CHECKSUM_BYTES + value.length)
   const checksum = checksumOf(key, value)
   row[0] = checksum >>> 24

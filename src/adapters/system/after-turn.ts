@@ -1,9 +1,15 @@
-/** Runs a function after the current task of a page, so that all work of that task can share a write. */
+/**
+ * Runs a function after the current task of a page, so that all work of that task can share a
+ * write.
+ */
 
 const waiting: (() => void)[] = []
 let channel: MessageChannel | undefined
 
-/** A message to oneself is the one macrotask that browsers neither delay nor throttle in hidden tabs. */
+/**
+ * A message to oneself is the one macrotask that browsers neither delay nor throttle in hidden
+ * tabs.
+ */
 export function afterTurn(run: () => void): void {
   channel ??= openChannel()
   waiting.push(run)

@@ -1,8 +1,9 @@
 /**
  * The machine's own clocks and timers, in Node.js and in browsers.
  *
- * Timers may be late (or a millisecond early, where the platform counts in whole ones). A browser delays those of a hidden page to once a
- * second and later once a minute: a peer in a tab uses `workerClock` instead.
+ * Timers may be late (or a millisecond early, where the platform counts in whole ones). A browser
+ * delays those of a hidden page to once a second and later once a minute: a peer in a tab uses
+ * `workerClock` instead.
  */
 import type { Clock } from '../../ports/clock.ts'
 
@@ -18,7 +19,10 @@ export function systemClock(): Clock {
   }
 }
 
-/** A timer for any delay, as a chain of the platform's timers where it is longer than one of them can be. */
+/**
+ * A timer for any delay, as a chain of the platform's timers where it is longer than one of them
+ * can be.
+ */
 function scheduleInSteps(delayMs: number, wake: () => void): () => void {
   let leftMs = Math.max(0, delayMs)
   let timer: ReturnType<typeof setTimeout>

@@ -1,14 +1,18 @@
 /**
- * A clock for pages: its timers run in a tiny worker, because a browser slows the timers of a hidden page down to one a second, and after
- * five minutes to one a minute, which other peers take for a crash. Timers of workers keep their pace.
+ * A clock for pages: its timers run in a tiny worker, because a browser slows the timers of a
+ * hidden page down to one a second, and after five minutes to one a minute, which other peers take
+ * for a crash. Timers of workers keep their pace.
  *
- * Where no worker is available (a content security policy or Trusted Types forbid it, or there are none), the page's own timers do the
- * work. Until the worker is ready they do it too, so a worker that never starts costs nothing.
+ * Where no worker is available (a content security policy or Trusted Types forbid it, or there are
+ * none), the page's own timers do the work. Until the worker is ready they do it too, so a worker
+ * that never starts costs nothing.
  */
 import type { Clock } from '../../ports/clock.ts'
 import { systemClock, timerDelayMsMax } from './system-clock.ts'
 
-/** The whole worker: `[id, delayMs]` starts a timer, `[id]` cancels it, and the answer is the id. */
+/**
+ * The whole worker: `[id, delayMs]` starts a timer, `[id]` cancels it, and the answer is the id.
+ */
 const WORKER_SOURCE = `
 const timers = new Map()
 onmessage = ({ data: [id, delayMs] }) => {
@@ -33,7 +37,10 @@ interface Timer {
   cancel: (() => void) | undefined
 }
 
-/** A clock whose timers keep their pace in hidden pages. `close` ends the worker and cancels all timers. */
+/**
+ * A clock whose timers keep their pace in hidden pages. `close` ends the worker and cancels all
+ * timers.
+ */
 export function workerClock(): Clock & { close(): void } {
   return new WorkerClock()
 }
@@ -74,7 +81,8 @@ class WorkerClock implements Clock {
 
   #arm(id: number, timer: Timer): void {
     const delayMs = Math.max(0, timer.dueMs - this.monotonicMs())
-    if (this.#isReady && delayMs <= timerDelayMsMax) this.#worker?.postMessage([id, Math.ceil(delayMs)])
+    if (this.#isReady && delayMs <= timerDelayMsMax)
+      this.#worker?.postMessage([id, Math.ceil(delayMs)])
     else timer.cancel = this.#page.schedule(delayMs, () => this.#fire(id))
   }
 
@@ -99,7 +107,8 @@ class WorkerClock implements Clock {
     this.#url = URL.createObjectURL(new Blob([WORKER_SOURCE], { type: 'text/javascript' }))
     try {
       const worker = new Worker(this.#url, { name: 'dynamesh-clock' })
-      worker.onmessage = ({ data }: MessageEvent<number>) => (data === READY ? this.#handOver() : this.#fire(data))
+      worker.onmessage = ({ data }: MessageEvent<number>) =>
+        data === READY ? this.#handOver() : this.#fire(data)
       worker.onerror = event => {
         event.preventDefault()
         this.#takeBack()

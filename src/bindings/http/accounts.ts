@@ -26,7 +26,10 @@ export interface User {
 
 /** One request that was let in. */
 export interface Admission {
-  /** Counts further work of the request. It is never refused, but later requests of the user wait for it. */
+  /**
+   * Counts further work of the request. It is never refused, but later requests of the user wait
+   * for it.
+   */
   charge(requests: number, writtenBytes: number): void
   /**
    * Says how many bytes the request holds now. Throws `ERR_OVERLOADED` if it ceases to be small
@@ -43,7 +46,10 @@ export interface Admission {
 
 export class Accounts {
   readonly #streamsMax: number
-  readonly #rates = new RecentMap<string, { readonly requests: Allowance; readonly bytes: Allowance }>(usersMax)
+  readonly #rates = new RecentMap<
+    string,
+    { readonly requests: Allowance; readonly bytes: Allowance }
+  >(usersMax)
   readonly #requests = new Places('requests under way')
   readonly #streams = new Places('open streams')
   readonly #bytesOfUsers = new Counts<string>()
@@ -53,9 +59,14 @@ export class Accounts {
     this.#streamsMax = streamsMax
   }
 
-  /** Throws `ERR_OVERLOADED`: with 429 if the user is past a limit, and with 503 if the server is. */
+  /**
+   * Throws `ERR_OVERLOADED`: with 429 if the user is past a limit, and with 503 if the server is.
+   */
   admit({ user, limits }: User, kind: 'read' | 'write' | 'stream'): Admission {
-    const { requestsPerSecond = requestsPerSecondDefault, writtenBytesPerSecond = writtenBytesPerSecondDefault } = limits
+    const {
+      requestsPerSecond = requestsPerSecondDefault,
+      writtenBytesPerSecond = writtenBytesPerSecondDefault
+    } = limits
     const rates = this.#rates.get(user) ?? { requests: new Allowance(), bytes: new Allowance() }
     this.#rates.set(user, rates)
     const nowMs = performance.now()
@@ -63,7 +74,8 @@ export class Accounts {
       rates.requests.waitMs(nowMs, requestsPerSecond),
       kind === 'write' ? rates.bytes.waitMs(nowMs, writtenBytesPerSecond) : 0
     )
-    if (waitMs > 0) throw overloaded(429, 'This login is past its rate of requests or of written bytes.', waitMs)
+    if (waitMs > 0)
+      throw overloaded(429, 'This login is past its rate of requests or of written bytes.', waitMs)
     rates.requests.use(1)
     const free =
       kind === 'stream'
@@ -97,8 +109,14 @@ export class Accounts {
 
   #noRoom(user: string): Refusal {
     return this.#isFull(user)
-      ? overloaded(429, `This login has ${heldBytesMax.ofUser} bytes of bodies and answers on their way, and may have no more.`)
-      : overloaded(503, 'The server has as many bytes of bodies and answers on their way as it takes.')
+      ? overloaded(
+          429,
+          `This login has ${heldBytesMax.ofUser} bytes of bodies and answers on their way, and may have no more.`
+        )
+      : overloaded(
+          503,
+          'The server has as many bytes of bodies and answers on their way as it takes.'
+        )
   }
 }
 
@@ -115,7 +133,8 @@ class Places {
   take(user: string, ofUserMax: number, ofAllMax: number): () => void {
     if ((this.#ofUsers.get(user) ?? 0) >= ofUserMax)
       throw overloaded(429, `This login has ${ofUserMax} ${this.#what}, and may have no more.`)
-    if (this.#taken >= ofAllMax) throw overloaded(503, `The server has as many ${this.#what} as it takes.`)
+    if (this.#taken >= ofAllMax)
+      throw overloaded(503, `The server has as many ${this.#what} as it takes.`)
     let isTaken = true
     this.#count(user, 1)
     return () => {
@@ -131,5 +150,7 @@ class Places {
 }
 
 export function overloaded(status: number, why: string, waitMs = 1000): Refusal {
-  return new Refusal(status, 'ERR_OVERLOADED', `${why} Try again later.`, { 'retry-after': String(Math.ceil(waitMs / 1000)) })
+  return new Refusal(status, 'ERR_OVERLOADED', `${why} Try again later.`, {
+    'retry-after': String(Math.ceil(waitMs / 1000))
+  })
 }

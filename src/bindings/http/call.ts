@@ -26,11 +26,16 @@ export interface Call extends Omit<Admission, 'end'> {
   decoding<Result>(weight: number, write: () => Promise<Result>): Promise<Result>
   /** Tells the application of a stored value that cannot be shown, once for each version. */
   reportHidden(item: Pick<RangeEntry, 'key' | 'siblings'>, error: StoreError): void
-  /** What the client may know of an error. The application is told if it is a fault of the server. */
+  /**
+   * What the client may know of an error. The application is told if it is a fault of the server.
+   */
   failure(error: unknown): Failure
 }
 
-/** The context that a write was sent with. An empty header, as from a shell variable that is not set, is none. */
+/**
+ * The context that a write was sent with. An empty header, as from a shell variable that is not
+ * set, is none.
+ */
 export function contextOf({ request }: Call): string | undefined {
   return request.headers.get('dynamesh-context') || undefined
 }

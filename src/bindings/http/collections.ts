@@ -1,7 +1,9 @@
 /**
- * The routes of collections, which deal in plain JSON. Siblings are merged, so a client needs no context.
+ * The routes of collections, which deal in plain JSON. Siblings are merged, so a client needs no
+ * context.
  *
- * A collection with a codec also takes one, to replace only what was read. A data type has no use for it, and refuses it.
+ * A collection with a codec also takes one, to replace only what was read. A data type has no use
+ * for it, and refuses it.
  */
 import { StoreError } from '../../core/errors.ts'
 import type { Collection } from '../../store/api/collections.ts'
@@ -35,7 +37,10 @@ interface OpenedEntry extends Opened {
 export async function getEntry(call: Call): Promise<Reply> {
   const { collection, kind, id, key } = entryOf(call)
   mustGrantKey(call.login, key, 'read')
-  const { siblings, context, from } = await call.peer.get(key, { ...call.target.options, signal: call.request.signal })
+  const { siblings, context, from } = await call.peer.get(key, {
+    ...call.target.options,
+    signal: call.request.signal
+  })
   const { value, error } = shownEntry(call, collection, id, { key, siblings })
   if (value === undefined && error !== undefined) throw error
   if (value === undefined && kind === 'codec') return notFoundReply(call, context)
@@ -68,11 +73,18 @@ export async function patchEntry(call: Call): Promise<Reply> {
   mustGrantKey(call.login, key, 'read')
   mustBeMergePatch(call.request)
   const body = await call.body()
-  const result = await call.decoding(weightOf(body) + (await storedWeightOf(call, key)), async () => {
-    const patch = jsonOf(body)
-    mustNotBeJsonPatch(call.request, patch)
-    return collection.update(id, value => (value === undefined ? undefined : patched(value, patch)), call.target.options)
-  })
+  const result = await call.decoding(
+    weightOf(body) + (await storedWeightOf(call, key)),
+    async () => {
+      const patch = jsonOf(body)
+      mustNotBeJsonPatch(call.request, patch)
+      return collection.update(
+        id,
+        value => (value === undefined ? undefined : patched(value, patch)),
+        call.target.options
+      )
+    }
+  )
   if (result === undefined) throw notFound()
   return writeReply(kind, result)
 }
@@ -96,14 +108,19 @@ export function getEntries(call: Call): Promise<Reply> {
 
 export function followEntries(call: Call): Reply {
   const { collection } = opened(call)
-  return eventsReply(call, { list: partBytes(collection.list), rowOf: item => entryRow(call, collection, item, true) })
+  return eventsReply(call, {
+    list: partBytes(collection.list),
+    rowOf: item => entryRow(call, collection, item, true)
+  })
 }
 
 /** What an update of the entry will decode. Throws if that is too much. */
 function storedWeightOf({ peer, inTurn, target }: Call, key: Uint8Array): Promise<number> {
   return inTurn(async () => {
     // If the entry cannot be read now, the write itself says what that means.
-    const read = await peer.get(key, { r: 1, timeoutMs: target.options.timeoutMs }).catch(() => undefined)
+    const read = await peer
+      .get(key, { r: 1, timeoutMs: target.options.timeoutMs })
+      .catch(() => undefined)
     return decodableWeightOf(read?.siblings ?? [])
   })
 }
@@ -112,9 +129,15 @@ function opened({ peer, request, settings, target }: Call): Opened {
   const name = target.text('collection')
   const options = settings.collections.get(name)
   // A PUT keeps nothing of the stored value, so it may replace a number that would be rounded.
-  const used = options === undefined ? untyped : request.method === 'PUT' ? options : exactly(options)
-  const collection = target.groups().reduce((outer, group) => outer.in(group), peer.collection(name, used))
-  return { collection, kind: options === undefined ? 'untyped' : options.of === undefined ? 'codec' : 'data type' }
+  const used =
+    options === undefined ? untyped : request.method === 'PUT' ? options : exactly(options)
+  const collection = target
+    .groups()
+    .reduce((outer, group) => outer.in(group), peer.collection(name, used))
+  return {
+    collection,
+    kind: options === undefined ? 'untyped' : options.of === undefined ? 'codec' : 'data type'
+  }
 }
 
 function entryOf(call: Call): OpenedEntry {
@@ -123,18 +146,32 @@ function entryOf(call: Call): OpenedEntry {
   return { collection, kind, id, key: keyBytes([collection.list, id]) }
 }
 
-function writableOf(call: Call, takesContext: boolean): OpenedEntry & { readonly context: string | undefined } {
+function writableOf(
+  call: Call,
+  takesContext: boolean
+): OpenedEntry & { readonly context: string | undefined } {
   const [entry, context] = [entryOf(call), contextOf(call)]
   mustGrantKey(call.login, entry.key, 'write')
   if (entry.kind === 'untyped') {
-    const message = 'The server does not know the type of this collection, so it can only be read. Name it in the option collections.'
-    throw new Refusal(405, 'ERR_USAGE', `${message} For dynamesh start, that is --http-collections.`, { allow: 'GET, HEAD, OPTIONS' })
+    const message =
+      'The server does not know the type of this collection, so it can only be read. Name it in the option collections.'
+    throw new Refusal(
+      405,
+      'ERR_USAGE',
+      `${message} For dynamesh start, that is --http-collections.`,
+      { allow: 'GET, HEAD, OPTIONS' }
+    )
   }
   if (context !== undefined && !(takesContext && entry.kind === 'codec'))
-    throw new StoreError('ERR_OPTIONS', 'This write takes no Dynamesh-Context: it is made to the entry as it is now.')
+    throw new StoreError(
+      'ERR_OPTIONS',
+      'This write takes no Dynamesh-Context: it is made to the entry as it is now.'
+    )
   return { ...entry, context }
 }
 
 function writeReply(kind: Opened['kind'], result: PutResult): Reply {
-  return kind === 'codec' ? contextReply(plainWrite(result), result.context) : jsonReply(plainWrite(result))
+  return kind === 'codec'
+    ? contextReply(plainWrite(result), result.context)
+    : jsonReply(plainWrite(result))
 }

@@ -39,23 +39,37 @@ export function shownEntry(
     const { value, error } = collection.decode(id, item.siblings)
     shown = { value: value === undefined ? undefined : valueJson(value), error }
   } catch (error) {
-    shown = { value: undefined, error: isStoreError(error) ? error : notShown('has no form in JSON', error) }
+    shown = {
+      value: undefined,
+      error: isStoreError(error) ? error : notShown('has no form in JSON', error)
+    }
   }
   if (shown.error !== undefined) call.reportHidden(item, shown.error)
   return shown
 }
 
 /** A feed also has rows for deleted entries. An entry that cannot be read is not taken for one. */
-export function entryRow(call: Call, collection: Collection<unknown>, item: RangeEntry, isChange: boolean): Row {
+export function entryRow(
+  call: Call,
+  collection: Collection<unknown>,
+  item: RangeEntry,
+  isChange: boolean
+): Row {
   const id = item.itemText
   if (id === undefined) {
-    if (item.values.length > 0) call.reportHidden(item, new StoreError('ERR_KEY_NOT_UTF8', 'The id of an entry must be UTF-8.'))
+    if (item.values.length > 0)
+      call.reportHidden(
+        item,
+        new StoreError('ERR_KEY_NOT_UTF8', 'The id of an entry must be UTF-8.')
+      )
     return {}
   }
   const { value, error } = shownEntry(call, collection, id, item)
   const hasRow = value !== undefined || (isChange && error === undefined)
   return {
-    shown: hasRow ? jsonObject({ id, value, deleted: isChange ? value === undefined : undefined }) : undefined,
+    shown: hasRow
+      ? jsonObject({ id, value, deleted: isChange ? value === undefined : undefined })
+      : undefined,
     unreadable: error && jsonObject({ id, ...plainError(error) })
   }
 }
@@ -70,16 +84,21 @@ export function plainError(error: StoreError): object {
 function valueJson(value: unknown): Uint8Array {
   const holders: unknown[] = []
   let length = 0
-  const text = JSON.stringify(value, function (this: unknown, name: string, part: unknown): unknown {
-    while (holders.length > 0 && holders.at(-1) !== this) holders.pop()
-    length += (Array.isArray(this) ? 0 : lengthOf(name)) + lengthOf(part)
-    if (length > valueBytesMax) throw tooLargeToShow()
-    if (typeof part === 'object' && part !== null && holders.push(part) > jsonDepthMax)
-      throw notShown(`is nested deeper than ${jsonDepthMax} levels`)
-    if (typeof part === 'number' && !Number.isFinite(part)) throw notShown('has a number that is not finite')
-    if (part instanceof Map || part instanceof Set) throw notShown('has a Map or a Set, which JSON cannot hold')
-    return Object.is(part, -0) ? (JSON as JSON & RawJson).rawJSON('-0') : part
-  })
+  const text = JSON.stringify(
+    value,
+    function (this: unknown, name: string, part: unknown): unknown {
+      while (holders.length > 0 && holders.at(-1) !== this) holders.pop()
+      length += (Array.isArray(this) ? 0 : lengthOf(name)) + lengthOf(part)
+      if (length > valueBytesMax) throw tooLargeToShow()
+      if (typeof part === 'object' && part !== null && holders.push(part) > jsonDepthMax)
+        throw notShown(`is nested deeper than ${jsonDepthMax} levels`)
+      if (typeof part === 'number' && !Number.isFinite(part))
+        throw notShown('has a number that is not finite')
+      if (part instanceof Map || part instanceof Set)
+        throw notShown('has a Map or a Set, which JSON cannot hold')
+      return Object.is(part, -0) ? (JSON as JSON & RawJson).rawJSON('-0') : part
+    }
+  )
   const bytes = utf8(text)
   if (bytes.length > valueBytesMax) throw tooLargeToShow()
   return bytes
@@ -91,7 +110,8 @@ interface RawJson {
 
 /** No more than the characters that the part takes in JSON, without those of its own parts. */
 function lengthOf(part: unknown): number {
-  if (typeof part === 'string') return part.length > valueBytesMax ? part.length : JSON.stringify(part).length
+  if (typeof part === 'string')
+    return part.length > valueBytesMax ? part.length : JSON.stringify(part).length
   // Each byte becomes a field, like `"7":0,`, and their names are all made before the first is
   // seen.
   if (ArrayBuffer.isView(part) && part.byteLength * 6 > valueBytesMax) return Infinity

@@ -15,7 +15,11 @@ import { notShown } from './rows.ts'
 export function exactly(options: CollectionOptions<unknown>): CollectionOptions<unknown> {
   const { codec } = options
   if (codec === undefined) return options
-  return { ...options, codec: 'wrap' in codec && 'inner' in codec ? { ...codec, inner: exact(codec.inner) } : exact(codec) }
+  return {
+    ...options,
+    codec:
+      'wrap' in codec && 'inner' in codec ? { ...codec, inner: exact(codec.inner) } : exact(codec)
+  }
 }
 
 function exact(codec: Codec<unknown>): Codec<unknown> {

@@ -1,12 +1,25 @@
-/** Errors as HTTP answers: the status of each code, and the parts of an error that a client may see. */
-import { isStoreError, StoreError, type ErrorClass, type ErrorCode, type WriteOutcome } from '../../core/errors.ts'
+/**
+ * Errors as HTTP answers: the status of each code, and the parts of an error that a client may see.
+ */
+import {
+  isStoreError,
+  StoreError,
+  type ErrorClass,
+  type ErrorCode,
+  type WriteOutcome
+} from '../../core/errors.ts'
 
 /** An error of the handler itself, for which HTTP has a more exact status than that of its code. */
 export class Refusal extends StoreError {
   readonly status: number
   readonly headers: Readonly<Record<string, string>>
 
-  constructor(status: number, code: ErrorCode, message: string, headers: Readonly<Record<string, string>> = {}) {
+  constructor(
+    status: number,
+    code: ErrorCode,
+    message: string,
+    headers: Readonly<Record<string, string>> = {}
+  ) {
     super(code, message)
     this.status = status
     this.headers = headers
@@ -60,9 +73,12 @@ const BY_CLASS: { readonly [Class in ErrorClass]?: number } = {
 
 /** The peer's own messages for these codes name parts of its JavaScript interface. */
 const MESSAGES: { readonly [Code in ErrorCode]?: string } = {
-  ERR_CONTEXT_REQUIRED: 'A delete needs the header Dynamesh-Context of a read. Or add ?force=true to delete whatever is there now.',
-  ERR_TOO_MANY_SIBLINGS: 'The key has as many concurrent values as it may. Read it, merge them, and write with its Dynamesh-Context.',
-  ERR_READ_QUORUM: 'Too few owners replied in time. Try again, with a smaller r or a longer timeoutMs.'
+  ERR_CONTEXT_REQUIRED:
+    'A delete needs the header Dynamesh-Context of a read. Or add ?force=true to delete whatever is there now.',
+  ERR_TOO_MANY_SIBLINGS:
+    'The key has as many concurrent values as it may. Read it, merge them, and write with its Dynamesh-Context.',
+  ERR_READ_QUORUM:
+    'Too few owners replied in time. Try again, with a smaller r or a longer timeoutMs.'
 }
 
 const messageLengthMax = 2000
@@ -71,7 +87,9 @@ const messageLengthMax = 2000
  * A message may quote what was sent or stored, such as each of 100,000 paths that a schema refuses.
  */
 export function shortMessage({ message }: StoreError): string {
-  return message.length > messageLengthMax ? `${message.slice(0, messageLengthMax - 1).toWellFormed()}…` : message
+  return message.length > messageLengthMax
+    ? `${message.slice(0, messageLengthMax - 1).toWellFormed()}…`
+    : message
 }
 
 function messageOf(error: StoreError): string {
@@ -79,17 +97,30 @@ function messageOf(error: StoreError): string {
 }
 
 /**
- * Of an error's details only the request id is passed on. Others hold stored values, which a client that may only write must not see.
- * `mayHaveWritten` says whether a write had begun when something else than the store threw.
+ * Of an error's details only the request id is passed on. Others hold stored values, which a client
+ * that may only write must not see. `mayHaveWritten` says whether a write had begun when something
+ * else than the store threw.
  */
 export function failureOf(thrown: unknown, mayHaveWritten: boolean): Failure {
-  const error = isStoreError(thrown) ? thrown : new StoreError('ERR_INTERNAL', '', { outcome: mayHaveWritten ? 'indeterminate' : 'none' })
+  const error = isStoreError(thrown)
+    ? thrown
+    : new StoreError('ERR_INTERNAL', '', { outcome: mayHaveWritten ? 'indeterminate' : 'none' })
   const { code, outcome, retryable, details } = error
-  const status = error instanceof Refusal ? error.status : (BY_CODE[code] ?? BY_CLASS[error.class] ?? 500)
+  const status =
+    error instanceof Refusal ? error.status : (BY_CODE[code] ?? BY_CLASS[error.class] ?? 500)
   const message = status === 500 ? 'The server has failed. Its log says why.' : messageOf(error)
   return {
     status,
-    headers: { ...(status === 503 && { 'retry-after': '1' }), ...(error instanceof Refusal && error.headers) },
-    error: { code, message, outcome, retryable, requestId: typeof details['requestId'] === 'string' ? details['requestId'] : undefined }
+    headers: {
+      ...(status === 503 && { 'retry-after': '1' }),
+      ...(error instanceof Refusal && error.headers)
+    },
+    error: {
+      code,
+      message,
+      outcome,
+      retryable,
+      requestId: typeof details['requestId'] === 'string' ? details['requestId'] : undefined
+    }
   }
 }

@@ -56,7 +56,8 @@ export class FeedEvents {
   /** `undefined` at the end. */
   async next(): Promise<Uint8Array | undefined> {
     for (;;) {
-      const outcome = this.#page === undefined ? await this.#firstEvent() : this.#eventOf(this.#page)
+      const outcome =
+        this.#page === undefined ? await this.#firstEvent() : this.#eventOf(this.#page)
       if (outcome !== 'no room') return outcome
       await this.#pages.return?.()
       this.#pages = this.#follow()
@@ -66,7 +67,9 @@ export class FeedEvents {
   }
 
   #follow(): AsyncIterator<ListChanges> {
-    return this.#call.peer.changes(this.#listing.list, { cursor: this.#cursor || undefined, signal: this.#ended })[Symbol.asyncIterator]()
+    return this.#call.peer
+      .changes(this.#listing.list, { cursor: this.#cursor || undefined, signal: this.#ended })
+      [Symbol.asyncIterator]()
   }
 
   /** Reads the next page, and makes its first event. */
@@ -88,7 +91,11 @@ export class FeedEvents {
     if (next.done === true) return undefined
     const { changes, ...rest } = next.value
     // The peer keeps the values too, until the next page is asked for.
-    const bytes = changes.reduce((sum, { values, siblings }) => sum + 2 * bytesIn(values) + objectBytes * (1 + siblings.length), 0)
+    const bytes = changes.reduce(
+      (sum, { values, siblings }) =>
+        sum + 2 * bytesIn(values) + objectBytes * (1 + siblings.length),
+      0
+    )
     return { ...rest, left: [...changes], bytes }
   }
 
@@ -107,7 +114,13 @@ export class FeedEvents {
     if (!isLast) this.#page = { ...page, reset: false }
     this.#isCurrent = isLast && page.isCurrent
     const [cursor, isCurrent] = [this.#cursor, this.#isCurrent]
-    const data = { changes: rows.shown, unreadable: rows.unreadable(this.#listing), cursor, reset: page.reset, isCurrent }
+    const data = {
+      changes: rows.shown,
+      unreadable: rows.unreadable(this.#listing),
+      cursor,
+      reset: page.reset,
+      isCurrent
+    }
     // JSON has no line break in it, so no stored text can begin a field or an event.
     return jsonObject(data, `id: ${cursor}\ndata: `, '\n\n')
   }

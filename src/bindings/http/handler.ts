@@ -1,6 +1,6 @@
 /**
- * The way of a request: is it from our own site, which route is it for, who sends it, and are they within their limits? Then the route
- * checks the grants and answers by the peer's public calls.
+ * The way of a request: is it from our own site, which route is it for, who sends it, and are they
+ * within their limits? Then the route checks the grants and answers by the peer's public calls.
  */
 import type { Peer } from '../../store/api/peer.ts'
 import { Accounts, type Admission } from './accounts.ts'
@@ -32,8 +32,8 @@ const turnMs = 5
 const gateWaitMs = 120_000
 
 /**
- * Returns a function from `Request` to `Response` that serves the peer's keys, collections and feeds. `login` says who sent a request and
- * names their grants. Throws `ERR_OPTIONS`.
+ * Returns a function from `Request` to `Response` that serves the peer's keys, collections and
+ * feeds. `login` says who sent a request and names their grants. Throws `ERR_OPTIONS`.
  *
  * @example const handle = httpHandler(peer, { path: '/data', login: () => ({ user: 'guest', grants: [{ prefix: 'news', read: true }] }) })
  */
@@ -91,18 +91,31 @@ class Exchange {
   }
 
   async #reply(): Promise<Reply> {
-    const [{ peer, settings, accounts, room, heap, hidden }, request] = [this.#server, this.#request]
+    const [{ peer, settings, accounts, room, heap, hidden }, request] = [
+      this.#server,
+      this.#request
+    ]
     mustBeOwnSite(request, settings.origins)
-    if (request.url.length > urlLengthMax) throw new Refusal(414, 'ERR_KEY_TOO_LARGE', `The URL has more than ${urlLengthMax} characters.`)
+    if (request.url.length > urlLengthMax)
+      throw new Refusal(
+        414,
+        'ERR_KEY_TOO_LARGE',
+        `The URL has more than ${urlLengthMax} characters.`
+      )
     const { pathname, search } = new URL(request.url)
     const { operations, segments } = routeOf(pathname, settings.path)
     if (request.method === 'OPTIONS') return preflightReply(request, operations)
     const method = request.method === 'HEAD' ? 'GET' : request.method
     const operation = Object.hasOwn(operations, method) ? operations[method] : undefined
     if (operation === undefined)
-      throw new Refusal(405, 'ERR_USAGE', `This route takes ${methodsOf(operations)}.`, { allow: methodsOf(operations) })
+      throw new Refusal(405, 'ERR_USAGE', `This route takes ${methodsOf(operations)}.`, {
+        allow: methodsOf(operations)
+      })
     const login = await loggedIn(this.#askLogin)
-    const { charge, hold, isSmall, hasRoom } = (this.#admission = accounts.admit(login, operation.kind))
+    const { charge, hold, isSmall, hasRoom } = (this.#admission = accounts.admit(
+      login,
+      operation.kind
+    ))
     const target = new Target(segments, search, operation.parameters)
     if (operation.kind === 'write') mustBePlainWrite(request)
     this.#mayHaveWritten = operation.kind === 'write'
@@ -119,7 +132,10 @@ class Exchange {
       loginAgain: () => loggedIn(this.#askLogin),
       body: async () => {
         const body = await readBody(request, settings.clientTimeoutMs, hold)
-        charge(0, body.length + (segments['key'] ?? segments['item'] ?? segments['id'] ?? '').length)
+        charge(
+          0,
+          body.length + (segments['key'] ?? segments['item'] ?? segments['id'] ?? '').length
+        )
         return body
       },
       adding: (key, write) => room.adding(login.grants, key, () => charge(1, 0), write),
@@ -155,7 +171,10 @@ class Exchange {
   #response(reply: Reply): Response {
     const [{ origins, clientTimeoutMs }, request] = [this.#server.settings, this.#request]
     const headers = { ...reply.headers, ...sharingHeaders(request, origins) }
-    return responseOf({ ...reply, headers }, { request, clientTimeoutMs, end: () => this.#admission?.end() })
+    return responseOf(
+      { ...reply, headers },
+      { request, clientTimeoutMs, end: () => this.#admission?.end() }
+    )
   }
 
   #failure(error: unknown): Failure {

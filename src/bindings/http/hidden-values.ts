@@ -29,7 +29,9 @@ export class HiddenValues {
     const latestTime = siblings.reduce((time, { hybridTime }) => Math.max(time, hybridTime), 0)
     if (this.#reported.get(toMapKey(key)) === latestTime) return
     this.#reported.set(toMapKey(key), latestTime)
-    const shownKey = JSON.stringify((partsOf(key) ?? [key]).map(part => textOf(part) ?? encoded(part)))
+    const shownKey = JSON.stringify(
+      (partsOf(key) ?? [key]).map(part => textOf(part) ?? encoded(part))
+    )
     const message = `A value of the key ${shownKey} cannot be shown over HTTP, and is left out. Replace it or delete it.`
     this.#tell(new HiddenValueError(code, message, { details: { key } }))
   }

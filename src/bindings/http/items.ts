@@ -8,15 +8,27 @@ import { rowBytesMax, rowsBytesMax, tooLargeToShow, type Row } from './rows.ts'
 import { encoded } from './target.ts'
 
 /** The bytes that each byte of a text takes in JSON. */
-const ESCAPED = Uint8Array.from({ length: 256 }, (_, byte) => JSON.stringify(String.fromCharCode(byte)).length - 2)
+const ESCAPED = Uint8Array.from(
+  { length: 256 },
+  (_, byte) => JSON.stringify(String.fromCharCode(byte)).length - 2
+)
 
 /** `deleted` is given for a feed. */
-export function itemRow(call: Pick<Call, 'reportHidden'>, item: RangeEntry, deleted?: boolean): Row {
+export function itemRow(
+  call: Pick<Call, 'reportHidden'>,
+  item: RangeEntry,
+  deleted?: boolean
+): Row {
   const names = { item: item.itemText ?? null, itemEncoded: encoded(item.item) }
   const shown =
     bytesIn(item.values) > rowBytesMax
       ? undefined
-      : jsonObject({ ...names, siblings: siblingsJson(item.siblings), context: toBase64Url(item.context), deleted })
+      : jsonObject({
+          ...names,
+          siblings: siblingsJson(item.siblings),
+          context: toBase64Url(item.context),
+          deleted
+        })
   if (shown !== undefined && shown.length <= rowBytesMax) return { shown }
   const error = tooLargeToShow()
   call.reportHidden(item, error)
@@ -30,14 +42,26 @@ export function itemRow(call: Pick<Call, 'reportHidden'>, item: RangeEntry, dele
  */
 export function siblingsJson(siblings: readonly SiblingInfo[]): readonly Uint8Array[] {
   const usualBytes = siblings.map(({ value }) =>
-    value === undefined ? 0 : textOf(value) === undefined ? base64BytesOf(value) : escapedBytesOf(value)
+    value === undefined
+      ? 0
+      : textOf(value) === undefined
+        ? base64BytesOf(value)
+        : escapedBytesOf(value)
   )
   const fitsAsText = usualBytes.reduce((sum, bytes) => sum + bytes, 0) <= rowsBytesMax
   // The `text` of a sibling is not used, because it would stay on the heap until all are done.
   return siblings.map(({ value, writer, wallTimeMs, expiresAt, requestId }, index) => {
-    const text = value !== undefined && (fitsAsText || (usualBytes[index] ?? 0) <= base64BytesOf(value)) ? textOf(value) : undefined
+    const text =
+      value !== undefined && (fitsAsText || (usualBytes[index] ?? 0) <= base64BytesOf(value))
+        ? textOf(value)
+        : undefined
     // With padding and the usual alphabet, which is what other languages decode by default.
-    const content = value === undefined ? { deleted: true } : text === undefined ? { base64: btoa(toMapKey(value)) } : { text }
+    const content =
+      value === undefined
+        ? { deleted: true }
+        : text === undefined
+          ? { base64: btoa(toMapKey(value)) }
+          : { text }
     return utf8(JSON.stringify({ ...content, writer, wallTimeMs, expiresAt, requestId }))
   })
 }
@@ -48,6 +72,7 @@ function base64BytesOf({ length }: Uint8Array): number {
 
 function escapedBytesOf(text: Uint8Array): number {
   let bytes = 0
-  for (let index = 0; index < text.length; index++) bytes += ESCAPED[text[index] as number] as number
+  for (let index = 0; index < text.length; index++)
+    bytes += ESCAPED[text[index] as number] as number
   return bytes
 }

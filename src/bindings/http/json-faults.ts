@@ -44,12 +44,18 @@ class Scanner {
   }
 
   get isDone(): boolean {
-    return this.#offset === this.#text.length && this.#closers.length === 0 && this.#expected === 'comma'
+    return (
+      this.#offset === this.#text.length && this.#closers.length === 0 && this.#expected === 'comma'
+    )
   }
 
   /** Reads one bracket, comma, colon, text, number or word. */
   step(): JsonFault | undefined {
-    const [character, closer, expected] = [this.#text[this.#offset] ?? '', this.#closers.at(-1), this.#expected]
+    const [character, closer, expected] = [
+      this.#text[this.#offset] ?? '',
+      this.#closers.at(-1),
+      this.#expected
+    ]
     if (this.#mayClose && character === closer) {
       this.#closers.pop()
       return this.#expect('comma')
@@ -57,7 +63,8 @@ class Scanner {
     if (expected === 'value') return this.#value(character)
     if (expected === 'name' && character === '"') return this.#quoted('colon')
     if (expected === 'colon' && character === ':') return this.#expect('value')
-    if (expected === 'comma' && character === ',' && closer !== undefined) return this.#expect(closer === '}' ? 'name' : 'value')
+    if (expected === 'comma' && character === ',' && closer !== undefined)
+      return this.#expect(closer === '}' ? 'name' : 'value')
     return this.#unexpected()
   }
 
@@ -65,7 +72,8 @@ class Scanner {
     const [text, offset] = [this.#text, this.#offset]
     if (character === '"') return this.#quoted('comma')
     if (character === '[' || character === '{') {
-      if (this.#closers.push(character === '[' ? ']' : '}') > jsonDepthMax) return { kind: 'depth', offset }
+      if (this.#closers.push(character === '[' ? ']' : '}') > jsonDepthMax)
+        return { kind: 'depth', offset }
       return this.#expect(character === '[' ? 'value' : 'name', offset + 1, true)
     }
     const numberEnd = endOf(NUMBER, text, offset)
@@ -78,7 +86,9 @@ class Scanner {
 
   #quoted(next: Expected): JsonFault | undefined {
     const end = endOf(TEXT, this.#text, this.#offset)
-    return this.#text[end] === '"' ? this.#expect(next, end + 1) : { kind: 'syntax', offset: end, why: whyNoText(this.#text[end]) }
+    return this.#text[end] === '"'
+      ? this.#expect(next, end + 1)
+      : { kind: 'syntax', offset: end, why: whyNoText(this.#text[end]) }
   }
 
   #expect(next: Expected, offset = this.#offset + 1, mayClose = next === 'comma'): undefined {
@@ -90,7 +100,11 @@ class Scanner {
 
   #unexpected(): JsonFault {
     const found = this.#text.slice(this.#offset, this.#offset + '-Infinity'.length)
-    return { kind: 'syntax', offset: this.#offset, why: whyUnexpected(found, this.#expected, this.#closers.at(-1), this.#mayClose) }
+    return {
+      kind: 'syntax',
+      offset: this.#offset,
+      why: whyUnexpected(found, this.#expected, this.#closers.at(-1), this.#mayClose)
+    }
   }
 }
 
@@ -110,12 +124,16 @@ function isKept(digits: string): boolean {
   if (digits.length <= 15 && !/e/i.test(digits)) return true
   const [number, decimal] = [Number(digits), decimalOf(digits)]
   if (!Number.isFinite(number)) return false
-  return decimal === decimalOf(String(number)) || (/[.e]/i.test(digits) && decimal === decimalOf(number.toPrecision(17)))
+  return (
+    decimal === decimalOf(String(number)) ||
+    (/[.e]/i.test(digits) && decimal === decimalOf(number.toPrecision(17)))
+  )
 }
 
 /** One spelling for each size of a number: `1.50`, `-15e-1` and `0.15e1` are all `15e1`. */
 function decimalOf(digits: string): string {
-  const [, whole = '', fraction = '', exponent = '0'] = /^-?(\d+)\.?(\d*)(?:e(.+))?$/i.exec(digits) ?? []
+  const [, whole = '', fraction = '', exponent = '0'] =
+    /^-?(\d+)\.?(\d*)(?:e(.+))?$/i.exec(digits) ?? []
   const all = whole + fraction
   const first = all.search(/[1-9]/)
   let end = all.length
@@ -142,13 +160,26 @@ function whyNoText(found: string | undefined): string {
     : 'a text has a line break or another control character in it'
 }
 
-function whyUnexpected(found: string, expected: Expected, closer: string | undefined, mayClose: boolean): string {
+function whyUnexpected(
+  found: string,
+  expected: Expected,
+  closer: string | undefined,
+  mayClose: boolean
+): string {
   if (/^(\/[/*]|#)/.test(found)) return 'JSON has no comments'
   if (/^-?(NaN|Infinity)/.test(found)) return 'JSON has no NaN and no Infinity; send null or a text'
   if (expected === 'comma' && closer === undefined) return 'more follows after the end of the value'
   const followsComma = !mayClose && expected === (closer === '}' ? 'name' : 'value')
-  if (followsComma && closer !== undefined && found.startsWith(closer)) return `JSON has no comma before '${closer}'`
-  const wanted = { value: 'a value', name: 'a name in double quotes', colon: "':'", comma: `',' or '${closer}'` }[expected]
+  if (followsComma && closer !== undefined && found.startsWith(closer))
+    return `JSON has no comma before '${closer}'`
+  const wanted = {
+    value: 'a value',
+    name: 'a name in double quotes',
+    colon: "':'",
+    comma: `',' or '${closer}'`
+  }[expected]
   if (found === '') return `expected ${wanted}, and the body ends`
-  return expected === 'value' && /^['\p{L}]/u.test(found) ? `expected ${wanted}; a text needs double quotes` : `expected ${wanted}`
+  return expected === 'value' && /^['\p{L}]/u.test(found)
+    ? `expected ${wanted}; a text needs double quotes`
+    : `expected ${wanted}`
 }

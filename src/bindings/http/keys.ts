@@ -1,6 +1,7 @@
 /**
- * The routes of keys and lists, which deal in bytes. As in Riak, a read gives a context in a header and a write takes it back, and
- * concurrent values are answered with 300. As in Garage's K2V, a client that accepts JSON always gets the list of siblings.
+ * The routes of keys and lists, which deal in bytes. As in Riak, a read gives a context in a header
+ * and a write takes it back, and concurrent values are answered with 300. As in Garage's K2V, a
+ * client that accepts JSON always gets the list of siblings.
  */
 import { toBase64Url } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
@@ -17,10 +18,16 @@ export async function getKey(call: Call): Promise<Reply> {
   const { peer, request, target } = call
   const key = keyOf(call)
   mustGrantKey(call.login, key, 'read')
-  const { values, siblings, context, from } = await peer.get(key, { ...target.options, signal: request.signal })
+  const { values, siblings, context, from } = await peer.get(key, {
+    ...target.options,
+    signal: request.signal
+  })
   if (values.length === 0) return notFoundReply(call, context)
-  const wantsJson = /\bapplication\/json\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))/i.test(request.headers.get('accept') ?? '')
-  if (wantsJson || values.length > 1) return contextReply({ siblings: siblingsJson(siblings), from }, context, wantsJson ? 200 : 300)
+  const wantsJson = /\bapplication\/json\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))/i.test(
+    request.headers.get('accept') ?? ''
+  )
+  if (wantsJson || values.length > 1)
+    return contextReply({ siblings: siblingsJson(siblings), from }, context, wantsJson ? 200 : 300)
   const headers = {
     'content-type': 'application/octet-stream',
     'content-disposition': 'attachment',
@@ -35,14 +42,20 @@ export async function putKey(call: Call): Promise<Reply> {
   mustGrantKey(call.login, key, 'write')
   const value = await call.body()
   // A write gets no signal. If its client leaves, it is better finished than left in doubt.
-  const result = await call.adding(key, () => call.peer.put(key, contextOf(call), value, call.target.options))
+  const result = await call.adding(key, () =>
+    call.peer.put(key, contextOf(call), value, call.target.options)
+  )
   return contextReply(plainWrite(result), result.context)
 }
 
 export async function deleteKey(call: Call): Promise<Reply> {
   const key = keyOf(call)
   mustGrantKey(call.login, key, 'write', 'read')
-  const { existed, durable, context } = await call.peer.delete(key, contextOf(call), call.target.options)
+  const { existed, durable, context } = await call.peer.delete(
+    key,
+    contextOf(call),
+    call.target.options
+  )
   return contextReply({ existed, durable }, context)
 }
 
@@ -54,7 +67,11 @@ export function getList(call: Call): Promise<Reply> {
 
 export function followList(call: Call): Reply {
   const list = partBytes(call.target.name('list'))
-  return eventsReply(call, { list, rowOf: item => itemRow(call, item, item.values.length === 0), omitsEmpty: true })
+  return eventsReply(call, {
+    list,
+    rowOf: item => itemRow(call, item, item.values.length === 0),
+    omitsEmpty: true
+  })
 }
 
 /** It has a context too, with which a write replaces the delete that may be there. */

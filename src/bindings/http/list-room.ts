@@ -1,7 +1,9 @@
 /**
- * Holds writes to the `itemsMax` of a grant. The owners see only this server's peer and not its users, so the items are counted here.
+ * Holds writes to the `itemsMax` of a grant. The owners see only this server's peer and not its
+ * users, so the items are counted here.
  *
- * Writes that add to one list take turns. As with tickets, writers at different servers may pass the bound together.
+ * Writes that add to one list take turns. As with tickets, writers at different servers may pass
+ * the bound together.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
@@ -19,14 +21,26 @@ export class ListRoom {
     this.#peer = peer
   }
 
-  /** Makes a write that may add `key` to its list. It calls `onRead` for each step of the count. Throws `ERR_LIST_FULL`. */
-  async adding<Result>(grants: readonly Grant[], key: Uint8Array, onRead: () => void, write: () => Promise<Result>): Promise<Result> {
+  /**
+   * Makes a write that may add `key` to its list. It calls `onRead` for each step of the count.
+   * Throws `ERR_LIST_FULL`.
+   */
+  async adding<Result>(
+    grants: readonly Grant[],
+    key: Uint8Array,
+    onRead: () => void,
+    write: () => Promise<Result>
+  ): Promise<Result> {
     const [itemsMax, list] = [itemsMaxOf(grants, key), partsOf(key)?.[0]]
     if (itemsMax === undefined || list === undefined || (await this.#exists(key))) return write()
     return this.#inTurn(toMapKey(list), async () => {
       // A write that had its turn meanwhile may have added this very item.
-      if (!(await this.#hasAtLeast(list, itemsMax, onRead)) || (await this.#exists(key))) return write()
-      throw new StoreError('ERR_LIST_FULL', `The list has as many items as this login allows (${itemsMax}). Delete one first.`)
+      if (!(await this.#hasAtLeast(list, itemsMax, onRead)) || (await this.#exists(key)))
+        return write()
+      throw new StoreError(
+        'ERR_LIST_FULL',
+        `The list has as many items as this login allows (${itemsMax}). Delete one first.`
+      )
     })
   }
 
@@ -38,8 +52,16 @@ export class ListRoom {
     let [missing, from]: [number, Uint8Array | undefined] = [items, undefined]
     do {
       onRead()
-      const { entries, next, isWhole } = await this.#peer.range(list, { from, limit: Math.min(missing, stepItems), bytesMax: stepBytes })
-      if (!isWhole) throw new StoreError('ERR_NOT_KNOWN_YET', 'The items of this list cannot be counted while its owners are away.')
+      const { entries, next, isWhole } = await this.#peer.range(list, {
+        from,
+        limit: Math.min(missing, stepItems),
+        bytesMax: stepBytes
+      })
+      if (!isWhole)
+        throw new StoreError(
+          'ERR_NOT_KNOWN_YET',
+          'The items of this list cannot be counted while its owners are away.'
+        )
       missing -= entries.length
       from = next
     } while (missing > 0 && from !== undefined)

@@ -1,4 +1,7 @@
-/** Asks the application who sent a request, and checks its grants with the code that checks those of a ticket. */
+/**
+ * Asks the application who sent a request, and checks its grants with the code that checks those of
+ * a ticket.
+ */
 import { StoreError } from '../../core/errors.ts'
 import { grantsMax } from '../../core/limits.ts'
 import { grantsKey, grantsList, type Grant, type Right } from '../../core/members/grants.ts'
@@ -21,28 +24,46 @@ export async function loggedIn(ask: () => unknown): Promise<Login> {
     login = given ? checked(given) : undefined
   } catch (cause) {
     // Whatever its code, this is no mistake of the client, and no message for it.
-    throw new StoreError('ERR_INTERNAL', 'The login function threw, or its result is not valid. See the cause.', { cause })
+    throw new StoreError(
+      'ERR_INTERNAL',
+      'The login function threw, or its result is not valid. See the cause.',
+      { cause }
+    )
   }
   if (login !== undefined) return login
-  throw new Refusal(401, 'ERR_NOT_ADMITTED', 'The request has no valid login or token.', { 'www-authenticate': 'Bearer' })
+  throw new Refusal(401, 'ERR_NOT_ADMITTED', 'The request has no valid login or token.', {
+    'www-authenticate': 'Bearer'
+  })
 }
 
 /** Throws `ERR_FORBIDDEN` unless the login has each of the rights to the key. */
-export function mustGrantKey({ grants }: Login, key: Uint8Array, ...rights: readonly Right[]): void {
+export function mustGrantKey(
+  { grants }: Login,
+  key: Uint8Array,
+  ...rights: readonly Right[]
+): void {
   const missing = rights.find(right => !grantsKey(grants, right, key))
-  if (missing !== undefined) throw new StoreError('ERR_FORBIDDEN', `This login has no grant to ${missing} this key.`)
+  if (missing !== undefined)
+    throw new StoreError('ERR_FORBIDDEN', `This login has no grant to ${missing} this key.`)
 }
 
 /** Throws `ERR_FORBIDDEN` unless the login may read all items of the list. */
 export function mustGrantList({ grants }: Login, list: Uint8Array): void {
-  if (!grantsList(grants, listPrefix(list))) throw new StoreError('ERR_FORBIDDEN', 'This login has no grant to read this list.')
+  if (!grantsList(grants, listPrefix(list)))
+    throw new StoreError('ERR_FORBIDDEN', 'This login has no grant to read this list.')
 }
 
 function checked(given: unknown): Login {
   const reader = new OptionReader('the result of login', given, ['user', 'grants', 'limits'])
   const [user, grants] = [reader.get('user'), reader.get('grants')]
-  if (typeof user !== 'string' || user === '') reader.problem('ERR_OPTIONS', 'user must be a text that names who asks')
-  if (!Array.isArray(grants) || grants.length > grantsMax) reader.problem('ERR_OPTIONS', `grants must be an array of at most ${grantsMax}`)
+  if (typeof user !== 'string' || user === '')
+    reader.problem('ERR_OPTIONS', 'user must be a text that names who asks')
+  if (!Array.isArray(grants) || grants.length > grantsMax)
+    reader.problem('ERR_OPTIONS', `grants must be an array of at most ${grantsMax}`)
   reader.finish()
-  return { user: user as string, grants: Array.from(grants as unknown[], grantOf), limits: limitsIn(reader.get('limits')) }
+  return {
+    user: user as string,
+    grants: Array.from(grants as unknown[], grantOf),
+    limits: limitsIn(reader.get('limits'))
+  }
 }

@@ -1,4 +1,7 @@
-/** JSON Merge Patch (RFC 7386): an object changes the members that it names, `null` removes one, and anything else replaces the whole. */
+/**
+ * JSON Merge Patch (RFC 7386): an object changes the members that it names, `null` removes one, and
+ * anything else replaces the whole.
+ */
 
 export function patched(value: unknown, patch: unknown): unknown {
   if (!isObject(patch)) return patch
@@ -13,7 +16,11 @@ export function patched(value: unknown, patch: unknown): unknown {
 
 /** True for a JSON Patch (RFC 6902), like `[{ "op": "remove", "path": "/plan" }]`. */
 export function isJsonPatch(patch: unknown): boolean {
-  return Array.isArray(patch) && patch.length > 0 && patch.every(step => isObject(step) && 'op' in step && 'path' in step)
+  return (
+    Array.isArray(patch) &&
+    patch.length > 0 &&
+    patch.every(step => isObject(step) && 'op' in step && 'path' in step)
+  )
 }
 
 function isObject(value: unknown): value is object {

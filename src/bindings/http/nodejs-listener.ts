@@ -1,4 +1,7 @@
-/** Mounts a handler in `node:http`, Express and the like, which have their own objects for a request and its answer. */
+/**
+ * Mounts a handler in `node:http`, Express and the like, which have their own objects for a request
+ * and its answer.
+ */
 /// <reference types="node" preserve="true" />
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { StoreError } from '../../core/errors.ts'
@@ -11,8 +14,9 @@ import { jsonReply, responseOf } from './replies.ts'
 const stalledMs = 60_000
 
 /**
- * Returns a listener for `createServer` of `node:http`, which is also a middleware for Express. The second argument of `login` is then the
- * request of Node.js, with whatever earlier middleware has put on it. Mount it before any body parser.
+ * Returns a listener for `createServer` of `node:http`, which is also a middleware for Express. The
+ * second argument of `login` is then the request of Node.js, with whatever earlier middleware has
+ * put on it. Mount it before any body parser.
  *
  * @example const listener = nodejsListener(httpHandler(peer, { login: () => ({ user: 'guest', grants: [{ prefix: 'news', read: true }] }) }))
  */
@@ -25,26 +29,36 @@ export function nodejsListener<Incoming extends IncomingMessage>(
     // The client may have left while earlier middleware ran.
     if (outgoing.destroyed || incoming.socket.destroyed) return
     const request = requestOf(incoming, left.signal)
-    const response = request === undefined ? malformed() : await (handler as HttpHandler<Incoming>)(request, incoming)
-    // What is left of a refused body is read and dropped. A client that is still sending would otherwise miss the answer.
+    const response =
+      request === undefined
+        ? malformed()
+        : await (handler as HttpHandler<Incoming>)(request, incoming)
+    // What is left of a refused body is read and dropped. A client that is still sending would
+    // otherwise miss the answer.
     incoming.removeAllListeners('data').resume()
     await send(response, outgoing, left.signal)
   }
   return (incoming, outgoing) => void serve(incoming, outgoing).catch(() => outgoing.destroy())
 }
 
-/** `undefined` for a request that cannot be a `Request`, or whose path `URL` would turn into that of another key. */
+/**
+ * `undefined` for a request that cannot be a `Request`, or whose path `URL` would turn into that of
+ * another key.
+ */
 function requestOf(incoming: IncomingMessage, signal: AbortSignal): Request | undefined {
   const { method = 'GET', url = '' } = incoming
-  if (!/^\/[!"$-~]*$/.test(url) || /^[^?]*(\\|\/(\.|%2e){1,2}(\/|\?|$))/i.test(url)) return undefined
+  if (!/^\/[!"$-~]*$/.test(url) || /^[^?]*(\\|\/(\.|%2e){1,2}(\/|\?|$))/i.test(url))
+    return undefined
   try {
-    const headers = Object.entries(incoming.headers).flatMap(([name, value = []]): [string, string][] =>
-      name.startsWith(':') ? [] : [[name, [value].flat().join(', ')]]
+    const headers = Object.entries(incoming.headers).flatMap(
+      ([name, value = []]): [string, string][] =>
+        name.startsWith(':') ? [] : [[name, [value].flat().join(', ')]]
     )
     const { origin } = new URL(
       `${'encrypted' in incoming.socket ? 'https' : 'http'}://${incoming.headers.host ?? String(incoming.headers[':authority'] ?? 'localhost')}`
     )
-    const body = method === 'GET' || method === 'HEAD' ? {} : { body: bodyOf(incoming), duplex: 'half' }
+    const body =
+      method === 'GET' || method === 'HEAD' ? {} : { body: bodyOf(incoming), duplex: 'half' }
     return new Request(origin + url, { method, headers, signal, ...body })
   } catch {
     return undefined
@@ -52,12 +66,22 @@ function requestOf(incoming: IncomingMessage, signal: AbortSignal): Request | un
 }
 
 function malformed(): Response {
-  const advice = 'Percent-encode every name. If it is "." or "..", or has such a part, put it into the query, with a dash in its place.'
-  const { status, error } = failureOf(new StoreError('ERR_USAGE', `The method, the host or the URL is not acceptable. ${advice}`), false)
-  return responseOf(jsonReply({ error }, status), { request: new Request('http://host'), clientTimeoutMs: stalledMs, end: () => {} })
+  const advice =
+    'Percent-encode every name. If it is "." or "..", or has such a part, put it into the query, with a dash in its place.'
+  const { status, error } = failureOf(
+    new StoreError('ERR_USAGE', `The method, the host or the URL is not acceptable. ${advice}`),
+    false
+  )
+  return responseOf(jsonReply({ error }, status), {
+    request: new Request('http://host'),
+    clientTimeoutMs: stalledMs,
+    end: () => {}
+  })
 }
 
-/** `Readable.toWeb` would close the connection when the body is refused, before the answer is out. */
+/**
+ * `Readable.toWeb` would close the connection when the body is refused, before the answer is out.
+ */
 function bodyOf(incoming: IncomingMessage): ReadableStream<Uint8Array> {
   let isCancelled = false
   const take = (controller: ReadableStreamDefaultController<Uint8Array>): void => {
@@ -76,7 +100,11 @@ function bodyOf(incoming: IncomingMessage): ReadableStream<Uint8Array> {
   )
 }
 
-async function send({ status, headers, body }: Response, outgoing: ServerResponse, left: AbortSignal): Promise<void> {
+async function send(
+  { status, headers, body }: Response,
+  outgoing: ServerResponse,
+  left: AbortSignal
+): Promise<void> {
   outgoing.writeHead(status, Object.fromEntries(headers))
   for await (const part of body ?? []) {
     if (left.aborted) return
@@ -85,7 +113,10 @@ async function send({ status, headers, body }: Response, outgoing: ServerRespons
   outgoing.end()
 }
 
-/** Resolves when the client has taken what was written, or has left. One that takes nothing for long is made to leave. */
+/**
+ * Resolves when the client has taken what was written, or has left. One that takes nothing for long
+ * is made to leave.
+ */
 function drained(outgoing: ServerResponse, left: AbortSignal): Promise<void> {
   return new Promise(resolve => {
     // Over HTTP/2 nothing is closed by a timeout alone.

@@ -5,7 +5,10 @@ import type { CollectionOptions } from '../../store/api/collections.ts'
 import { OptionReader } from '../../store/input/option-reader.ts'
 import { HiddenValueError } from './hidden-values.ts'
 
-/** Answers one request, and never rejects. `extra` is passed on to `login`, for whatever your framework knows of the request. */
+/**
+ * Answers one request, and never rejects. `extra` is passed on to `login`, for whatever your
+ * framework knows of the request.
+ */
 export type HttpHandler<Extra = void> = (request: Request, extra: Extra) => Promise<Response>
 
 /** Who sent a request, and what they may do. */
@@ -26,18 +29,41 @@ export interface HttpOptions<Extra = void, Values = Readonly<Record<string, unkn
    * Your own login. Any falsy result answers 401. It must not read the request's body. An open
    * stream calls it again from time to time.
    */
-  readonly login: (request: Request, extra: Extra) => HttpLogin | Nobody | Promise<HttpLogin | Nobody>
-  /** The path below which the handler is mounted, unless your framework takes it off the URL, as Express does. @default '/' */
+  readonly login: (
+    request: Request,
+    extra: Extra
+  ) => HttpLogin | Nobody | Promise<HttpLogin | Nobody>
+  /**
+   * The path below which the handler is mounted, unless your framework takes it off the URL, as
+   * Express does.
+   * @default '/'
+   */
   readonly path?: string | undefined
-  /** The options of each collection by its name, as `peer.collection` takes them. @default none: collections can only be read */
-  readonly collections?: { readonly [Name in keyof Values]: CollectionOptions<Values[Name]> } | undefined
-  /** Other sites whose pages may send requests, with their visitors' cookies, such as `'https://app.example'`. @default none */
+  /**
+   * The options of each collection by its name, as `peer.collection` takes them.
+   * @default none: collections can only be read
+   */
+  readonly collections?:
+    | { readonly [Name in keyof Values]: CollectionOptions<Values[Name]> }
+    | undefined
+  /**
+   * Other sites whose pages may send requests, with their visitors' cookies, such as
+   * `'https://app.example'`.
+   * @default none
+   */
   readonly origins?: readonly string[] | undefined
   /** Streams that all users together may have open. @default 1,024 */
   readonly streamsMax?: number | undefined
-  /** How often an open stream calls `login` again. A quiet stream then also sends a comment, for proxies. @default 15,000 */
+  /**
+   * How often an open stream calls `login` again. A quiet stream then also sends a comment, for
+   * proxies.
+   * @default 15,000
+   */
   readonly loginCheckMs?: number | undefined
-  /** How long a client may take to send its body, or to read the next part of an answer. @default 60,000 */
+  /**
+   * How long a client may take to send its body, or to read the next part of an answer.
+   * @default 60,000
+   */
   readonly clientTimeoutMs?: number | undefined
   /**
    * Gets each error that is answered with 500, of which the client is told only the code. It also
@@ -63,16 +89,42 @@ const originsMax = 1024
 
 /** Throws `ERR_OPTIONS` with all problems. */
 export function settingsOf(options: unknown): Settings {
-  const names = ['login', 'path', 'collections', 'origins', 'streamsMax', 'loginCheckMs', 'clientTimeoutMs', 'onError']
+  const names = [
+    'login',
+    'path',
+    'collections',
+    'origins',
+    'streamsMax',
+    'loginCheckMs',
+    'clientTimeoutMs',
+    'onError'
+  ]
   const reader = new OptionReader('httpHandler options', options, names)
-  const need = (holds: boolean, problem: string): void => (holds ? undefined : reader.problem('ERR_OPTIONS', problem))
-  const { onError = logError, path = '/', collections = {} } = Object.fromEntries(names.map(name => [name, reader.get(name)]))
+  const need = (holds: boolean, problem: string): void =>
+    holds ? undefined : reader.problem('ERR_OPTIONS', problem)
+  const {
+    onError = logError,
+    path = '/',
+    collections = {}
+  } = Object.fromEntries(names.map(name => [name, reader.get(name)]))
   const origins = reader.texts('origins', [], originsMax)
-  need(typeof reader.get('login') === 'function', 'login must be a function that gives { user, grants } for a request')
+  need(
+    typeof reader.get('login') === 'function',
+    'login must be a function that gives { user, grants } for a request'
+  )
   need(typeof onError === 'function', 'onError must be a function')
-  need(typeof path === 'string' && /^(\/[^?#]*)?$/.test(path), "path must begin with a slash, like '/data'")
-  need(typeof collections === 'object' && collections !== null, 'collections must have the options of each collection under its name')
-  need(origins.every(isOrigin), "origins must be whole and have no path, like 'https://app.example'")
+  need(
+    typeof path === 'string' && /^(\/[^?#]*)?$/.test(path),
+    "path must begin with a slash, like '/data'"
+  )
+  need(
+    typeof collections === 'object' && collections !== null,
+    'collections must have the options of each collection under its name'
+  )
+  need(
+    origins.every(isOrigin),
+    "origins must be whole and have no path, like 'https://app.example'"
+  )
   const numbers = {
     streamsMax: reader.integer('streamsMax', 1024, 0, 65_536),
     loginCheckMs: reader.integer('loginCheckMs', 15_000, 1, hourMs),
@@ -90,7 +142,9 @@ export function settingsOf(options: unknown): Settings {
 
 function isOrigin(text: string): boolean {
   // An app on a phone has a scheme of its own, and `URL` knows no origin for that.
-  return /^https?:/.test(text) ? URL.canParse(text) && new URL(text).origin === text : /^[a-z][\w+.-]*:\/\/[^/*]+$/.test(text)
+  return /^https?:/.test(text)
+    ? URL.canParse(text) && new URL(text).origin === text
+    : /^[a-z][\w+.-]*:\/\/[^/*]+$/.test(text)
 }
 
 function logError(error: unknown): void {

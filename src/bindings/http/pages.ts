@@ -1,4 +1,7 @@
-/** One page of a list or a collection. It is read in steps, so that a list of large values cannot fill the server's memory. */
+/**
+ * One page of a list or a collection. It is read in steps, so that a list of large values cannot
+ * fill the server's memory.
+ */
 import { StoreError } from '../../core/errors.ts'
 import type { RangeResult } from '../../store/api/requests.ts'
 import type { Call } from './call.ts'
@@ -22,11 +25,18 @@ interface Step extends Pick<RangeResult, 'next' | 'from' | 'isWhole'> {
 
 export async function pageReply(call: Call, listing: Listing): Promise<Reply> {
   const { limit = limitDefault, ...options } = call.target.options
-  if (limit < 1 || limit > limitMax) throw new StoreError('ERR_OPTIONS', `The parameter limit must be 1 to ${limitMax}.`)
+  if (limit < 1 || limit > limitMax)
+    throw new StoreError('ERR_OPTIONS', `The parameter limit must be 1 to ${limitMax}.`)
   const bound = options.reverse === true ? 'to' : 'from'
   const rows = new Rows()
   const stepFrom = async (start: Uint8Array | undefined, itemsMax: number): Promise<Step> => {
-    const range = { ...options, [bound]: start, limit: itemsMax, bytesMax: stepBytes, signal: call.request.signal }
+    const range = {
+      ...options,
+      [bound]: start,
+      limit: itemsMax,
+      bytesMax: stepBytes,
+      signal: call.request.signal
+    }
     const { entries, next, from, isWhole } = await call.peer.range(listing.list, range)
     const unfit = entries.findIndex(item => !rows.add(listing.rowOf(item)))
     call.hold(rows.bytes)
@@ -45,7 +55,12 @@ export async function pageReply(call: Call, listing: Listing): Promise<Reply> {
     left -= step.bytes >= stepBytes ? step.items : stepItems
     readBytes += step.bytes
     next = step.next
-    goesOn = next !== undefined && left > 0 && !step.isPageFull && readBytes < readBytesMax && call.hasRoom()
+    goesOn =
+      next !== undefined &&
+      left > 0 &&
+      !step.isPageFull &&
+      readBytes < readBytesMax &&
+      call.hasRoom()
   }
   return jsonReply({
     entries: rows.shown,

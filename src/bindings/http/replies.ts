@@ -1,8 +1,9 @@
 /**
  * Turns what a route answers into a `Response`.
  *
- * Anybody who may write can store a page or a script. So every answer has a type that no browser runs, and headers that forbid guessing
- * another. A long answer is made only as fast as the client reads it, and ends if the client stops reading.
+ * Anybody who may write can store a page or a script. So every answer has a type that no browser
+ * runs, and headers that forbid guessing another. A long answer is made only as fast as the client
+ * reads it, and ends if the client stops reading.
  */
 import { toBase64Url } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
@@ -40,20 +41,36 @@ const contextHeaderLengthMax = 8192
 
 /** The fields are those of {@link jsonObject}. */
 export function jsonReply(fields: object, status = 200, headers: Reply['headers'] = {}): Reply {
-  return { status, headers: { ...headers, 'content-type': 'application/json' }, body: jsonObject(fields, '', '\n') }
+  return {
+    status,
+    headers: { ...headers, 'content-type': 'application/json' },
+    body: jsonObject(fields, '', '\n')
+  }
 }
 
 /** The context is in the JSON, and also in a header unless it is very long. */
 export function contextReply(value: object, context: Uint8Array, status = 200): Reply {
   const text = toBase64Url(context)
-  return jsonReply({ ...value, context: text }, status, text.length > contextHeaderLengthMax ? {} : { 'dynamesh-context': text })
+  return jsonReply(
+    { ...value, context: text },
+    status,
+    text.length > contextHeaderLengthMax ? {} : { 'dynamesh-context': text }
+  )
 }
 
 export function responseOf({ status, headers, body }: Reply, delivery: Delivery): Response {
-  const init = { status, headers: { ...ALWAYS, ...headers, ...(body instanceof Uint8Array && { 'content-length': String(body.length) }) } }
+  const init = {
+    status,
+    headers: {
+      ...ALWAYS,
+      ...headers,
+      ...(body instanceof Uint8Array && { 'content-length': String(body.length) })
+    }
+  }
   const sent = delivery.request.method === 'HEAD' ? undefined : body
   if (typeof sent === 'function') return new Response(streamOf(sent, delivery), init)
-  if (sent !== undefined && sent.length > partBytes) return new Response(streamOf(onePart(sent), delivery), init)
+  if (sent !== undefined && sent.length > partBytes)
+    return new Response(streamOf(onePart(sent), delivery), init)
   delivery.end()
   return new Response(sent?.slice(), init)
 }
@@ -63,7 +80,10 @@ function onePart(bytes: Uint8Array): Parts {
   return () => ({ next: async () => left.pop() })
 }
 
-function streamOf(source: Parts, { request, clientTimeoutMs, end }: Delivery): ReadableStream<Uint8Array> {
+function streamOf(
+  source: Parts,
+  { request, clientTimeoutMs, end }: Delivery
+): ReadableStream<Uint8Array> {
   const ended = new AbortController()
   let parts: ReturnType<Parts> | undefined = source(ended.signal)
   /** What is left of a long part. It is sent in pieces, so that a slow reader is seen to read. */
@@ -78,9 +98,12 @@ function streamOf(source: Parts, { request, clientTimeoutMs, end }: Delivery): R
   const awaitReader = (controller: ReadableStreamDefaultController): void => {
     timer = setTimeout(() => {
       finish()
-      controller.error(new StoreError('ERR_ABORTED', `The client has read nothing for ${clientTimeoutMs} ms.`))
+      controller.error(
+        new StoreError('ERR_ABORTED', `The client has read nothing for ${clientTimeoutMs} ms.`)
+      )
     }, clientTimeoutMs)
-    // An answer that nobody reads must not keep a process alive. Not every platform has such timers.
+    // An answer that nobody reads must not keep a process alive. Not every platform has such
+    // timers.
     if (typeof timer === 'object') timer.unref()
   }
   return new ReadableStream<Uint8Array>(

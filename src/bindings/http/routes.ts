@@ -1,6 +1,15 @@
-/** The table of routes. `docs/openapi.json` describes the same routes, and a test compares the two. */
+/**
+ * The table of routes. `docs/openapi.json` describes the same routes, and a test compares the two.
+ */
 import type { Call } from './call.ts'
-import { deleteEntry, followEntries, getEntries, getEntry, patchEntry, putEntry } from './collections.ts'
+import {
+  deleteEntry,
+  followEntries,
+  getEntries,
+  getEntry,
+  patchEntry,
+  putEntry
+} from './collections.ts'
 import { Refusal } from './failures.ts'
 import { deleteKey, followList, getKey, getList, putKey } from './keys.ts'
 import type { Reply } from './replies.ts'
@@ -36,13 +45,19 @@ export const routes: Readonly<Record<string, Operations>> = {
     PATCH: { kind: 'write', parameters: ['group', ...writing, 'expiresAt'], answer: patchEntry },
     DELETE: { kind: 'write', parameters: ['group', ...writing], answer: deleteEntry }
   },
-  '/collections/{collection}/entries': { GET: { kind: 'read', parameters: ['group', ...ranging], answer: getEntries } },
-  '/collections/{collection}/changes': { GET: { kind: 'stream', parameters: ['group', 'cursor'], answer: followEntries } }
+  '/collections/{collection}/entries': {
+    GET: { kind: 'read', parameters: ['group', ...ranging], answer: getEntries }
+  },
+  '/collections/{collection}/changes': {
+    GET: { kind: 'stream', parameters: ['group', 'cursor'], answer: followEntries }
+  }
 }
 
 /** The name at the end of a path takes all the rest, slashes included. */
 const patterns = Object.entries(routes).map(([path, operations]) => ({
-  pattern: new RegExp(`^${path.replace(/\{(\w+)\}$/, '(?<$1>.+)').replaceAll(/\{(\w+)\}/g, '(?<$1>[^/]+)')}$`),
+  pattern: new RegExp(
+    `^${path.replace(/\{(\w+)\}$/, '(?<$1>.+)').replaceAll(/\{(\w+)\}/g, '(?<$1>[^/]+)')}$`
+  ),
   operations
 }))
 
@@ -60,5 +75,9 @@ export function routeOf(path: string, mountedAt: string): Route {
     if (segments !== undefined) return { operations, segments }
   }
   const all = Object.keys(routes).map(route => mountedAt + route)
-  throw new Refusal(404, 'ERR_USAGE', `There is no such route. In the name of a list, write a slash as %2F. The routes: ${all.join(', ')}.`)
+  throw new Refusal(
+    404,
+    'ERR_USAGE',
+    `There is no such route. In the name of a list, write a slash as %2F. The routes: ${all.join(', ')}.`
+  )
 }

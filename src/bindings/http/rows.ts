@@ -38,7 +38,9 @@ export class Rows {
 
   /** False if the row does not fit. The first always does. */
   add({ shown, unreadable }: Row): boolean {
-    const bytes = (shown === undefined ? 0 : shown.length + 1) + (unreadable === undefined ? 0 : unreadable.length + 1)
+    const bytes =
+      (shown === undefined ? 0 : shown.length + 1) +
+      (unreadable === undefined ? 0 : unreadable.length + 1)
     if (this.#bytes > 0 && this.#bytes + bytes > rowsBytesMax) return false
     this.#bytes += bytes
     if (shown !== undefined) this.shown.push(shown)

@@ -1,4 +1,7 @@
-/** How a collection is read whose type the handler was not told. It cannot be written: a wrong type would spoil the entry for its app. */
+/**
+ * How a collection is read whose type the handler was not told. It cannot be written: a wrong type
+ * would spoil the entry for its app.
+ */
 import { StoreError } from '../../core/errors.ts'
 import type { CollectionOptions } from '../../store/api/collections.ts'
 import { readableValues } from '../../store/operations/readable-values.ts'
@@ -9,14 +12,23 @@ export const untyped: CollectionOptions<unknown> = {
   checkMerge: false,
   merge: values => {
     const [only, ...others] = readableValues(values as readonly Uint8Array[])
-    if (only?.kind === 'encrypted') throw new StoreError('ERR_DECRYPTION', 'The entry is encrypted, and the server has no key for it.')
-    if (others.length > 0) throw unreadable('has concurrent values, and the server does not know how to merge them')
-    if (only?.kind !== 'entry' && only?.kind !== 'json') throw unreadable('is not JSON, or has a number that JavaScript would round')
+    if (only?.kind === 'encrypted')
+      throw new StoreError(
+        'ERR_DECRYPTION',
+        'The entry is encrypted, and the server has no key for it.'
+      )
+    if (others.length > 0)
+      throw unreadable('has concurrent values, and the server does not know how to merge them')
+    if (only?.kind !== 'entry' && only?.kind !== 'json')
+      throw unreadable('is not JSON, or has a number that JavaScript would round')
     if (only.kind === 'json') mustBeAsStored(values[0] as Uint8Array, only.value)
     return only.value
   }
 }
 
 function unreadable(why: string): StoreError {
-  return new StoreError('ERR_VALUE_MALFORMED', `The entry ${why}. Read it below /lists, or give the server this collection's options.`)
+  return new StoreError(
+    'ERR_VALUE_MALFORMED',
+    `The entry ${why}. Read it below /lists, or give the server this collection's options.`
+  )
 }

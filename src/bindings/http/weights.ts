@@ -11,14 +11,17 @@ export const weightAtOnceMax: number = 1024 * 1024
 const entryWeightMax = 1.5 * 1024 * 1024
 
 /** The weight of each byte, in eighths. Each of `[{,:` begins a value of its own. */
-const EIGHTHS = Uint8Array.from({ length: 256 }, (_, byte) => ('[{,:'.includes(String.fromCharCode(byte)) ? 9 : 1))
+const EIGHTHS = Uint8Array.from({ length: 256 }, (_, byte) =>
+  '[{,:'.includes(String.fromCharCode(byte)) ? 9 : 1
+)
 
 export function weightOf(bytes: Uint8Array): number {
   // No JSON begins with a control character. An encrypted value does, and may hold the heaviest
   // JSON.
   if ((bytes[0] ?? 0) < 9) return bytes.length >> 1
   let eighths = 0
-  for (let index = 0; index < bytes.length; index++) eighths += EIGHTHS[bytes[index] as number] as number
+  for (let index = 0; index < bytes.length; index++)
+    eighths += EIGHTHS[bytes[index] as number] as number
   return eighths >> 3
 }
 
@@ -36,5 +39,9 @@ export function decodableWeightOf(siblings: readonly SiblingInfo[]): number {
 
 function tooHeavy(): Refusal {
   const advice = 'Delete the entry, or read the values below /lists and write their merge there.'
-  return new Refusal(409, 'ERR_TOO_MANY_SIBLINGS', `The concurrent values of the entry are too large for the server to merge. ${advice}`)
+  return new Refusal(
+    409,
+    'ERR_TOO_MANY_SIBLINGS',
+    `The concurrent values of the entry are too large for the server to merge. ${advice}`
+  )
 }

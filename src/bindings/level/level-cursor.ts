@@ -1,4 +1,7 @@
-/** Level's keys and ranges as items of a list, and a cursor that reads them a page at a time. It has no snapshot. */
+/**
+ * Level's keys and ranges as items of a list, and a cursor that reads them a page at a time. It has
+ * no snapshot.
+ */
 import { compareBytes, concatBytes } from '../../core/bytes.ts'
 import { keyBytesMax } from '../../core/limits.ts'
 import type { RangeEntry, RangeOptions, RangeResult } from '../../store/api/requests.ts'
@@ -36,7 +39,10 @@ export class LevelCursor {
   #entries: RangeEntry[] = []
   #limit = pageItems.min
 
-  constructor(read: (page: RangeOptions) => Promise<RangeResult>, { gt, gte, lt, lte, reverse }: LevelRange) {
+  constructor(
+    read: (page: RangeOptions) => Promise<RangeResult>,
+    { gt, gte, lt, lte, reverse }: LevelRange
+  ) {
     this.#read = read
     this.#from = gte === undefined ? (gt === undefined ? FIRST : after(gt)) : itemOf(gte)
     this.#to = lte === undefined ? (lt === undefined ? END : itemOf(lt)) : after(lte)
@@ -70,7 +76,10 @@ export class LevelCursor {
     // No item is as long as the limit, so cutting a longer bound selects the same items.
     const from = (this.#reverse ? this.#from : start).subarray(0, keyBytesMax)
     const to = (this.#reverse ? start : this.#to).subarray(0, keyBytesMax)
-    const page = compareBytes(from, to) < 0 ? await this.#read({ from, to, reverse: this.#reverse, limit: this.#limit }) : undefined
+    const page =
+      compareBytes(from, to) < 0
+        ? await this.#read({ from, to, reverse: this.#reverse, limit: this.#limit })
+        : undefined
     this.#entries = [...(page?.entries ?? [])]
     this.#next = page?.next
     this.#limit = Math.min(2 * this.#limit, pageItems.max)

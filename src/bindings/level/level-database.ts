@@ -1,4 +1,7 @@
-/** An `abstract-level` database on one list. It has no atomic batches and no snapshots, and of concurrent writes the last one wins. */
+/**
+ * An `abstract-level` database on one list. It has no atomic batches and no snapshots, and of
+ * concurrent writes the last one wins.
+ */
 import { AbstractIterator, AbstractLevel, type AbstractDatabaseOptions } from 'abstract-level'
 import { toMapKey } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
@@ -33,24 +36,38 @@ const manifest = {
 }
 
 /**
- * A Level database whose entries are the items of one list. All peers that open the same list share it. Closing it does not stop the peer.
- * Calls reject with the peer's `StoreError`s. `docs/guides/leveldb.md` says how it differs from LevelDB.
+ * A Level database whose entries are the items of one list. All peers that open the same list share
+ * it. Closing it does not stop the peer. Calls reject with the peer's `StoreError`s.
+ * `docs/guides/leveldb.md` says how it differs from LevelDB.
  *
  * @example
  * const db = new DynameshLevel<string, number>(peer, 'stock', { valueEncoding: 'json' })
  * await db.put('apples', 3)
  * for await (const [name, count] of db.iterator({ gte: 'a' })) console.log(name, count)
  */
-export class DynameshLevel<Key = string, Value = string> extends AbstractLevel<Uint8Array, Key, Value> {
+export class DynameshLevel<Key = string, Value = string> extends AbstractLevel<
+  Uint8Array,
+  Key,
+  Value
+> {
   readonly #peer: Peer
   readonly #list: Uint8Array
   readonly #request: RequestOptions
-  /** The last call of each queue. A key always takes the same queue: its calls keep their order, and a burst cannot overload the peer. */
-  readonly #queues: Promise<unknown>[] = Array.from({ length: callsAtOnceMin }, () => Promise.resolve())
+  /**
+   * The last call of each queue. A key always takes the same queue: its calls keep their order, and
+   * a burst cannot overload the peer.
+   */
+  readonly #queues: Promise<unknown>[] = Array.from({ length: callsAtOnceMin }, () =>
+    Promise.resolve()
+  )
   readonly #clearing = new Set<Promise<void>>()
 
   /** @throws `ERR_KEY_*` for a bad name of the list */
-  constructor(peer: Peer, list: KeyPart, { sloppy = true, timeoutMs, ...options }: DynameshLevelOptions<Key, Value> = {}) {
+  constructor(
+    peer: Peer,
+    list: KeyPart,
+    { sloppy = true, timeoutMs, ...options }: DynameshLevelOptions<Key, Value> = {}
+  ) {
     super(manifest, options)
     this.#peer = peer
     this.#list = partBytes(list)
@@ -91,7 +108,10 @@ export class DynameshLevel<Key = string, Value = string> extends AbstractLevel<U
     await this.#writeAll(operations).catch(partlyWritten)
   }
 
-  /** Throws at once if any operation is bad. Writes only the last one of each key, and begins none after a failure. */
+  /**
+   * Throws at once if any operation is bad. Writes only the last one of each key, and begins none
+   * after a failure.
+   */
   #writeAll(operations: readonly Operation[]): Promise<void> {
     const checked = operations.map(each => ({
       key: this.#keyOf(each.key),
@@ -102,7 +122,8 @@ export class DynameshLevel<Key = string, Value = string> extends AbstractLevel<U
     return Promise.all(
       writes.map(({ key, value }) =>
         this.#queued(key, async () => {
-          if (errors.length === 0) await this.#write(key, value).catch((error: unknown) => errors.push(error))
+          if (errors.length === 0)
+            await this.#write(key, value).catch((error: unknown) => errors.push(error))
         })
       )
     ).then(() => {
@@ -133,9 +154,11 @@ export class DynameshLevel<Key = string, Value = string> extends AbstractLevel<U
   }
 
   async #write(key: Uint8Array, value: Uint8Array | undefined): Promise<unknown> {
-    if (value === undefined) return this.#peer.delete(key, undefined, { ...this.#request, force: true })
+    if (value === undefined)
+      return this.#peer.delete(key, undefined, { ...this.#request, force: true })
     const read = await this.#peer.get(key, this.#request).catch((error: unknown) => {
-      // An offline device takes the write all the same. It becomes a sibling of whatever the owners hold.
+      // An offline device takes the write all the same. It becomes a sibling of whatever the owners
+      // hold.
       if (isStoreError(error) && error.code === 'ERR_NOT_KNOWN_YET') return undefined
       throw error
     })
@@ -155,7 +178,10 @@ export class DynameshLevel<Key = string, Value = string> extends AbstractLevel<U
   }
 
   #cursor(range: LevelRange): LevelCursor {
-    return new LevelCursor(page => this.#peer.range(this.#list, { ...this.#request, ...page }), range)
+    return new LevelCursor(
+      page => this.#peer.range(this.#list, { ...this.#request, ...page }),
+      range
+    )
   }
 }
 

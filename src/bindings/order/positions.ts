@@ -1,16 +1,23 @@
 /**
- * Positions: texts that sort, and between any two of which there is another. A position is a path of keys of `fractional-indexing`.
+ * Positions: texts that sort, and between any two of which there is another. A position is a path
+ * of keys of `fractional-indexing`.
  *
- * - A key alone grows with every few inserts at one place. A path goes one level down instead, where it counts in whole numbers.
- * - The last key of a new position is random, so two people who insert at one place get different positions.
- * - Keys have the digits 1 to 9, and 0 separates them. Digits sort in every locale as they do by code unit, which letters do not.
+ * - A key alone grows with every few inserts at one place. A path goes one level down instead,
+ *   where it counts in whole numbers.
+ * - The last key of a new position is random, so two people who insert at one place get different
+ *   positions.
+ * - Keys have the digits 1 to 9, and 0 separates them. Digits sort in every locale as they do by
+ *   code unit, which letters do not.
  */
 import { generateKeyBetween } from 'fractional-indexing'
 
 type Path = readonly string[]
 
 const digits = '123456789'
-/** The first digit of a key says how long its whole number is. The library needs an even count of these. */
+/**
+ * The first digit of a key says how long its whole number is. The library needs an even count of
+ * these.
+ */
 const heads = '12345678'
 const separator = '0'
 /** The whole number that the library begins with. */
@@ -19,20 +26,31 @@ const zero = '51'
 const lowest = '11112'
 /** A new key that would be longer gives way to another level. */
 const newKeyDigitsMax = 10
-/** Above the longest key of an id. The library recurses for each digit, so a longer key counts as damaged. */
+/**
+ * Above the longest key of an id. The library recurses for each digit, so a longer key counts as
+ * damaged.
+ */
 const keyDigitsMax = 4096
 /** So many characters of a damaged position count for the order. */
 const damagedCharactersMax = 128
 const randomDigits = 7
 
-/** What an item is sorted by: its position, and then its id. So any two items have room between them, whatever their positions are. */
+/**
+ * What an item is sorted by: its position, and then its id. So any two items have room between
+ * them, whatever their positions are.
+ */
 export function rankOf(position: string, id: string): string {
-  const path = position.split(separator).every(isKey) ? [position] : [lowest, keyOfText(position.slice(0, damagedCharactersMax))]
+  const path = position.split(separator).every(isKey)
+    ? [position]
+    : [lowest, keyOfText(position.slice(0, damagedCharactersMax))]
   return [...path, keyOfText(id)].join(separator)
 }
 
 /** A new position between two ranks. `undefined` stands for an end of the list. */
-export function positionBetween(lowerRank: string | undefined, upperRank: string | undefined): string {
+export function positionBetween(
+  lowerRank: string | undefined,
+  upperRank: string | undefined
+): string {
   const [lower, upper] = [lowerRank?.split(separator) ?? [], upperRank?.split(separator) ?? []]
   return [...pathBetween(lower, upper), randomKey()].join(separator)
 }
@@ -42,15 +60,27 @@ function pathBetween(lower: Path, upper: Path): Path {
   while (level < lower.length && lower[level] === upper[level]) level++
   const middle = shortKeyBetween(lower[level], upper[level])
   if (middle !== undefined) return [...lower.slice(0, level), middle]
-  const after = level < lower.length ? branchOf(lower, level, key => shortKeyBetween(key, undefined)) : undefined
+  const after =
+    level < lower.length
+      ? branchOf(lower, level, key => shortKeyBetween(key, undefined))
+      : undefined
   const before = branchOf(upper, level, key => shortKeyBetween(undefined, key))
   if (after === undefined) return before ?? lower
-  // A branch at the level of the upper id would come after that item for an app that sorts by position alone.
-  return before !== undefined && before.length < upper.length && before.join('').length < after.join('').length ? before : after
+  // A branch at the level of the upper id would come after that item for an app that sorts by
+  // position alone.
+  return before !== undefined &&
+    before.length < upper.length &&
+    before.join('').length < after.join('').length
+    ? before
+    : after
 }
 
 /** Follows a path beyond `level`, and leaves it at the first key that has a short neighbour. */
-function branchOf(path: Path, level: number, neighbourOf: (key: string | undefined) => string | undefined): Path | undefined {
+function branchOf(
+  path: Path,
+  level: number,
+  neighbourOf: (key: string | undefined) => string | undefined
+): Path | undefined {
   for (let below = level + 1; below <= path.length; below++) {
     const neighbour = neighbourOf(path[below])
     if (neighbour !== undefined) return [...path.slice(0, below), neighbour]
@@ -77,14 +107,23 @@ function isKey(text: string): boolean {
 
 /** A key may not end with the lowest digit, so this has the digits 2 to 9. */
 function randomKey(): string {
-  return zero + Array.from(crypto.getRandomValues(new Uint8Array(randomDigits)), byte => 2 + (byte % 8)).join('')
+  return (
+    zero +
+    Array.from(crypto.getRandomValues(new Uint8Array(randomDigits)), byte => 2 + (byte % 8)).join(
+      ''
+    )
+  )
 }
 
 /** Each byte as three of the digits 2 to 8. */
-const digitsOfByte = /* @__PURE__ */ Array.from({ length: 256 }, (_, byte) => String(Number(byte.toString(7)) + 222))
+const digitsOfByte = /* @__PURE__ */ Array.from({ length: 256 }, (_, byte) =>
+  String(Number(byte.toString(7)) + 222)
+)
 const encoder = /* @__PURE__ */ new TextEncoder()
 
-/** Keys of texts sort as the UTF-8 bytes of the texts do, which is the order of a collection's ids. */
+/**
+ * Keys of texts sort as the UTF-8 bytes of the texts do, which is the order of a collection's ids.
+ */
 function keyOfText(text: string): string {
   let key = zero
   for (const byte of encoder.encode(text)) key += digitsOfByte[byte]

@@ -10,7 +10,10 @@ import { unknownEntries, unknownEntry } from '../../store/collections/unknown.ts
 import type { Live } from '../../store/runtime/live.ts'
 
 export interface ReadOptions {
-  /** Shows the nearest Suspense fallback until the first read. Without a peer nothing suspends. @default false */
+  /**
+   * Shows the nearest Suspense fallback until the first read. Without a peer nothing suspends.
+   * @default false
+   */
   readonly suspend?: boolean | undefined
 }
 
@@ -20,8 +23,9 @@ export interface Synced {
 }
 
 /**
- * All entries in order, kept up to date. The collection may be made anew in each render: it is known by its peer, name and group.
- * An entry that has not changed stays the same object. With a larger `limit`, what is shown stays while the rest is loaded.
+ * All entries in order, kept up to date. The collection may be made anew in each render: it is
+ * known by its peer, name and group. An entry that has not changed stays the same object. With a
+ * larger `limit`, what is shown stays while the rest is loaded.
  *
  * @example const { entries, isKnown, sync } = useEntries(items?.in('groceries'))
  */
@@ -29,7 +33,8 @@ export function useEntries<Value>(
   collection: CollectionReads<Value> | undefined,
   { suspend, limit, ...range }: ReadOptions & Omit<WatchRangeOptions, 'signal'> = {}
 ): LiveEntries<Value> & Synced {
-  const open = (each: CollectionReads<Value>): Live<LiveEntries<Value>> => each.live({ ...range, limit })
+  const open = (each: CollectionReads<Value>): Live<LiveEntries<Value>> =>
+    each.live({ ...range, limit })
   const state = useRead(collection, { part: range, limit, suspend }, open, unknownEntries)
   return { ...state, sync: useSyncState(collection) }
 }
@@ -44,7 +49,12 @@ export function useEntry<Value>(
   id: string,
   { suspend }: ReadOptions = {}
 ): LiveEntry<Value> & Synced {
-  const state = useRead<Value, LiveEntry<Value>>(collection, { part: id, suspend }, each => each.liveEntry(id), unknownEntry)
+  const state = useRead<Value, LiveEntry<Value>>(
+    collection,
+    { part: id, suspend },
+    each => each.liveEntry(id),
+    unknownEntry
+  )
   return { ...state, sync: useSyncState(collection, id) }
 }
 
@@ -64,21 +74,29 @@ export function usePresence<State = undefined>(
 }
 
 /**
- * Whether the writes of a peer or a collection are on a server: all, or those of the key or entry `id`.
+ * Whether the writes of a peer or a collection are on a server: all, or those of the key or entry
+ * `id`.
  *
  * @example <output>{useSyncState(peer)}</output>
  */
-export function useSyncState(of: Peer | CollectionReads<unknown> | undefined, id?: string): SyncState | undefined {
+export function useSyncState(
+  of: Peer | CollectionReads<unknown> | undefined,
+  id?: string
+): SyncState | undefined {
   const collection = of !== undefined && 'list' in of ? of : undefined
   const sync = useMemo(
-    () => (of !== undefined && 'list' in of ? of.sync(id) : of?.sync(id === undefined ? undefined : { key: id })),
+    () =>
+      of !== undefined && 'list' in of
+        ? of.sync(id)
+        : of?.sync(id === undefined ? undefined : { key: id }),
     [collection?.peer ?? of, collection?.list, id]
   )
   return useLive<SyncState | undefined>(sync, undefined)
 }
 
 /**
- * The writes of this device that were refused for good, oldest first. Each stays until you call its `retry` or `discard`.
+ * The writes of this device that were refused for good, oldest first. Each stays until you call its
+ * `retry` or `discard`.
  *
  * @example const refused = useRefused(peer)
  */
@@ -99,7 +117,11 @@ const none: readonly never[] = []
 const neverChanges = () => (): void => undefined
 
 function useLive<Value>(live: Live<Value> | undefined, absent: Value): Value {
-  return useSyncExternalStore(live?.subscribe ?? neverChanges, live?.snapshot ?? (() => absent), () => absent)
+  return useSyncExternalStore(
+    live?.subscribe ?? neverChanges,
+    live?.snapshot ?? (() => absent),
+    () => absent
+  )
 }
 
 type Read = Pick<LiveEntry<unknown>, 'isKnown' | 'error'>
@@ -114,17 +136,27 @@ interface Opened<Value, State> {
 
 function useRead<Value, State extends Read>(
   collection: CollectionReads<Value> | undefined,
-  { part, limit, suspend = false }: ReadOptions & { readonly part: unknown; readonly limit?: number | undefined },
+  {
+    part,
+    limit,
+    suspend = false
+  }: ReadOptions & { readonly part: unknown; readonly limit?: number | undefined },
   open: (collection: CollectionReads<Value>) => Live<State>,
   unknown: State
 ): State {
   const name = JSON.stringify([collection?.list, part])
-  // This outlasts a change of the limit. A collection remembers what it has decoded, so the first one stays in use.
-  const drawn = useMemo((): { collection?: CollectionReads<Value> | undefined; state?: State } => ({}), [collection?.peer, name])
+  // This outlasts a change of the limit. A collection remembers what it has decoded, so the first
+  // one stays in use.
+  const drawn = useMemo(
+    (): { collection?: CollectionReads<Value> | undefined; state?: State } => ({}),
+    [collection?.peer, name]
+  )
   const opened = useMemo((): Opened<Value, State> | undefined => {
     const used = drawn.collection ?? collection
     if (used === undefined) return undefined
-    return suspend && drawn.state === undefined ? firstRead(used, `${name}${limit}`, open) : { collection: used, live: open(used) }
+    return suspend && drawn.state === undefined
+      ? firstRead(used, `${name}${limit}`, open)
+      : { collection: used, live: open(used) }
   }, [drawn, limit, suspend])
   if (opened?.done !== undefined) use(opened.done)
   const state = useLive(opened?.live, unknown)
@@ -140,9 +172,14 @@ function isRead({ isKnown, error }: Read): boolean {
   return isKnown || error !== undefined
 }
 
-/** React forgets the state of a component that suspends before it mounts. So its watch waits here, by peer and name. */
+/**
+ * React forgets the state of a component that suspends before it mounts. So its watch waits here,
+ * by peer and name.
+ */
 const firstReads = new WeakMap<object, Map<string, unknown>>()
-/** After this time a waiting watch ends. A component that is still suspended then starts another. */
+/**
+ * After this time a waiting watch ends. A component that is still suspended then starts another.
+ */
 const firstReadMs = 30_000
 
 function firstRead<Value, State extends Read>(

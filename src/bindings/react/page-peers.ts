@@ -1,8 +1,9 @@
 /**
  * The peers that the components of this page share, by cluster and storage.
  *
- * A `ticket` function usually goes by the login of the moment. So a peer may call one only while a component uses that peer: after an
- * account switch, the peer of the former user would get the ticket of the next.
+ * A `ticket` function usually goes by the login of the moment. So a peer may call one only while a
+ * component uses that peer: after an account switch, the peer of the former user would get the
+ * ticket of the next.
  */
 import { StoreError } from '../../core/errors.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
@@ -13,10 +14,16 @@ type TicketSource = Exclude<PeerOptions['ticket'], string | undefined>
 
 /** An unused peer runs for at least this long, because the next route may need it. */
 const lingerMs = 1000
-/** After this time it stops although it has unsent writes. They are on its disk, and are sent when it runs again. */
+/**
+ * After this time it stops although it has unsent writes. They are on its disk, and are sent when
+ * it runs again.
+ */
 const sendingMs = 10_000
 
-/** No call has failed for this key, so its sync state says only whether the peer's replica has been given to a server. */
+/**
+ * No call has failed for this key, so its sync state says only whether the peer's replica has been
+ * given to a server.
+ */
 const unwrittenKey = Uint8Array.of(0xff, 0xff, 0xff)
 
 const peers = new Map<string, PagePeer>()
@@ -58,11 +65,19 @@ class PagePeer {
     this.#starting?.then(peer => stopWhenSent(peer, options, unused.signal)).catch(() => undefined)
   }
 
-  async #running(earlier: Promise<Peer> | undefined, options: NamedPeerOptions, isInUse: boolean): Promise<Peer> {
+  async #running(
+    earlier: Promise<Peer> | undefined,
+    options: NamedPeerOptions,
+    isInUse: boolean
+  ): Promise<Peer> {
     const peer = await earlier?.catch(() => undefined)
     const reason = peer?.stopped().snapshot()
     // A dialog that opens after a sign-out must not fetch the user's data again.
-    if (peer !== undefined && (reason === undefined || (isInUse && reason.details['isForgotten'] === true))) return peer
+    if (
+      peer !== undefined &&
+      (reason === undefined || (isInUse && reason.details['isForgotten'] === true))
+    )
+      return peer
     await peer?.stop()
     // Imported here, so that the hooks load no network code on a server.
     const { createPeer } = await import('../../entry/browser-split.ts')
@@ -72,26 +87,41 @@ class PagePeer {
 
   async #ticket(request: Parameters<TicketSource>[0]): Promise<string> {
     const releases = this.#releases
-    const source = [...this.#components.values()].map(({ ticket }) => ticket).findLast(ticket => typeof ticket === 'function')
-    if (source === undefined || request.signal.aborted) throw new StoreError('ERR_ABORTED', 'no component uses this peer any more')
+    const source = [...this.#components.values()]
+      .map(({ ticket }) => ticket)
+      .findLast(ticket => typeof ticket === 'function')
+    if (source === undefined || request.signal.aborted)
+      throw new StoreError('ERR_ABORTED', 'no component uses this peer any more')
     const ticket = await source(request)
     // The login may also have changed while the request was under way.
     return releases === this.#releases ? ticket : this.#ticket(request)
   }
 }
 
-/** A peer without a disk has the only copy of its unsent and refused writes, so it runs until they are sent or discarded. */
-async function stopWhenSent(peer: Peer, { storage, join }: NamedPeerOptions, signal: AbortSignal): Promise<void> {
+/**
+ * A peer without a disk has the only copy of its unsent and refused writes, so it runs until they
+ * are sent or discarded.
+ */
+async function stopWhenSent(
+  peer: Peer,
+  { storage, join }: NamedPeerOptions,
+  signal: AbortSignal
+): Promise<void> {
   for (let unusedMs = lingerMs; ; unusedMs += lingerMs) {
     await new Promise(resolve => setTimeout(resolve, lingerMs))
     if (signal.aborted || peer.status().state === 'stopped') return
     const isAlone = join === undefined && peer.members().length <= 1
-    const mayStop = (storage !== 'memory' && (isAlone || unusedMs >= sendingMs)) || (await hasSentAll(peer).catch(() => false))
+    const mayStop =
+      (storage !== 'memory' && (isAlone || unusedMs >= sendingMs)) ||
+      (await hasSentAll(peer).catch(() => false))
     if (mayStop && !signal.aborted) return peer.stop()
   }
 }
 
-/** The sync state alone does not tell: a failed call leaves it at `'refused'`, whether or not anything is unsent. */
+/**
+ * The sync state alone does not tell: a failed call leaves it at `'refused'`, whether or not
+ * anything is unsent.
+ */
 async function hasSentAll(peer: Peer): Promise<boolean> {
   const unsent = await peer.outbox()
   const state = peer.sync().snapshot()

@@ -1,5 +1,12 @@
 /** React's hook for the peer itself. */
-import { createContext, createElement, useContext, useEffect, useState, type ReactNode } from 'react'
+import {
+  createContext,
+  createElement,
+  useContext,
+  useEffect,
+  useState,
+  type ReactNode
+} from 'react'
 import type { Peer } from '../../store/api/peer.ts'
 import { useStopped } from './live-hooks.ts'
 import { pagePeer, type NamedPeerOptions } from './page-peers.ts'
@@ -7,20 +14,28 @@ import { pagePeer, type NamedPeerOptions } from './page-peers.ts'
 const ProvidedPeer = /* @__PURE__ */ createContext<Peer | undefined>(undefined)
 
 /**
- * Makes every `usePeer` below it return `peer`, and start none. A test uses it to give an unchanged app the device of one user.
- * Whoever started the peer stops it.
+ * Makes every `usePeer` below it return `peer`, and start none. A test uses it to give an unchanged
+ * app the device of one user. Whoever started the peer stops it.
  *
  * @example <PeerProvider peer={peer}><main /></PeerProvider>
  */
-export function PeerProvider({ peer, children }: { readonly peer: Peer; readonly children?: ReactNode }): ReactNode {
+export function PeerProvider({
+  peer,
+  children
+}: {
+  readonly peer: Peer
+  readonly children?: ReactNode
+}): ReactNode {
   return createElement(ProvidedPeer, { value: peer }, children)
 }
 
 /**
- * The page's peer for this cluster and storage; `undefined` until it has started, and on a server. A failed start goes to the error boundary.
+ * The page's peer for this cluster and storage; `undefined` until it has started, and on a server.
+ * A failed start goes to the error boundary.
  *
- * The options of the first call count, but tickets are fetched with the `ticket` function of the latest render. A peer that no component
- * uses any more fetches no ticket, and stops once it has sent its writes.
+ * The options of the first call count, but tickets are fetched with the `ticket` function of the
+ * latest render. A peer that no component uses any more fetches no ticket, and stops once it has
+ * sent its writes.
  *
  * When the peer stops, the component renders again with the stopped peer. After `forget`, no new
  * peer starts until all components that use this one have gone.
@@ -39,7 +54,11 @@ export function usePeer(options: NamedPeerOptions | undefined): Peer | undefined
 function usePagePeer(options: NamedPeerOptions | undefined): Peer | undefined {
   const name = JSON.stringify([options?.cluster, options?.storage])
   const [component] = useState(Symbol)
-  const [started, setStarted] = useState<{ readonly name: string; readonly peer?: Peer; readonly error?: Error }>()
+  const [started, setStarted] = useState<{
+    readonly name: string
+    readonly peer?: Peer
+    readonly error?: Error
+  }>()
   useEffect(() => {
     if (options === undefined) return undefined
     let isMounted = true

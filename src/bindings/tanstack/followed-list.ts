@@ -1,4 +1,7 @@
-/** One live list as a source of rows: it tells what differs between the entries that TanStack DB has and those that the list shows now. */
+/**
+ * One live list as a source of rows: it tells what differs between the entries that TanStack DB has
+ * and those that the list shows now.
+ */
 import type { ChangeMessageOrDeleteKeyMessage } from '@tanstack/db'
 import type { StoreError } from '../../core/errors.ts'
 import type { Entry, LiveEntries } from '../../store/api/collections.ts'
@@ -38,7 +41,10 @@ export class FollowedList {
 
   get errors(): readonly RowError[] {
     const group = this.#group
-    return [...errorsOf(group, this.#given), ...Array.from(this.#misfits, ([id, error]) => ({ group, id, error }))]
+    return [
+      ...errorsOf(group, this.#given),
+      ...Array.from(this.#misfits, ([id, error]) => ({ group, id, error }))
+    ]
   }
 
   follow(live: Live<Shown>, changed: () => void): void {
@@ -55,7 +61,10 @@ export class FollowedList {
     this.#latest = unknownEntries
   }
 
-  /** `undefined` when there is none. States that came while an earlier one was handed out are skipped, so nothing queues up. */
+  /**
+   * `undefined` when there is none. States that came while an earlier one was handed out are
+   * skipped, so nothing queues up.
+   */
   nextChange(): RowChange | undefined {
     while (this.#changes !== undefined || this.#given !== this.#latest) {
       this.#changes ??= this.#changesUpTo(this.#latest)
@@ -66,7 +75,10 @@ export class FollowedList {
     return undefined
   }
 
-  /** Both arrays are in the order of their ids, and an entry that has not changed is the same object in both. */
+  /**
+   * Both arrays are in the order of their ids, and an entry that has not changed is the same object
+   * in both.
+   */
   *#changesUpTo(shown: Shown): Generator<RowChange, undefined> {
     const [before, now] = [this.#given.entries, shown.entries]
     for (let [at, to] = [0, 0]; at < before.length || to < now.length;) {
@@ -96,23 +108,40 @@ export class FollowedList {
     const wasRow = this.#ids.has(id) && !this.#misfits.delete(id)
     this.#ids.add(id)
     const misfit = this.#shape.misfit(entry.value)
-    if (misfit === undefined) return [{ type: wasRow ? 'update' : 'insert', value: this.#shape.rowOf(this.#group, entry) }]
+    if (misfit === undefined)
+      return [{ type: wasRow ? 'update' : 'insert', value: this.#shape.rowOf(this.#group, entry) }]
     this.#misfits.set(id, misfit)
     return wasRow ? [{ type: 'delete', key: this.#shape.key(this.#group, id) }] : []
   }
 
   #delete(id: string): readonly RowChange[] {
     this.#ids.delete(id)
-    return this.#misfits.delete(id) ? [] : [{ type: 'delete', key: this.#shape.key(this.#group, id) }]
+    return this.#misfits.delete(id)
+      ? []
+      : [{ type: 'delete', key: this.#shape.key(this.#group, id) }]
   }
 }
 
-export function errorsOf(group: string | undefined, { error, unreadable }: Shown): readonly RowError[] {
-  return [...(error === undefined ? [] : [{ group, id: undefined, error }]), ...unreadable.map(each => ({ group, ...each }))]
+export function errorsOf(
+  group: string | undefined,
+  { error, unreadable }: Shown
+): readonly RowError[] {
+  return [
+    ...(error === undefined ? [] : [{ group, id: undefined, error }]),
+    ...unreadable.map(each => ({ group, ...each }))
+  ]
 }
 
-/** How many entries are the same objects from these indexes on. A plain loop passes 100,000 of them in a fraction of a millisecond. */
-function sameCount(before: Shown['entries'], at: number, now: Shown['entries'], to: number): number {
+/**
+ * How many entries are the same objects from these indexes on. A plain loop passes 100,000 of them
+ * in a fraction of a millisecond.
+ */
+function sameCount(
+  before: Shown['entries'],
+  at: number,
+  now: Shown['entries'],
+  to: number
+): number {
   let count = 0
   while (at + count < before.length && before[at + count] === now[to + count]) count++
   return count

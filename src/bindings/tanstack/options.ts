@@ -1,4 +1,7 @@
-/** The options that make a TanStack collection of one of ours. They use only the types of TanStack DB, and none of its code. */
+/**
+ * The options that make a TanStack collection of one of ours. They use only the types of TanStack
+ * DB, and none of its code.
+ */
 import { StoreError } from '../../core/errors.ts'
 import type { Collection, CollectionReads } from '../../store/api/collections.ts'
 import { OptionReader } from '../../store/input/option-reader.ts'
@@ -12,8 +15,9 @@ import { Writes, type Mutation } from './writes.ts'
 const notRunning: RowsState = { from: 'kept', isWhole: false, errors: [] }
 
 /**
- * The options for `createCollection` of TanStack DB. Its rows are the entries of `collection`, and follow them change by change.
- * Its `insert`, `update` and `delete` are writes of `collection`, so they work offline, and an update states only what it changes.
+ * The options for `createCollection` of TanStack DB. Its rows are the entries of `collection`, and
+ * follow them change by change. Its `insert`, `update` and `delete` are writes of `collection`, so
+ * they work offline, and an update states only what it changes.
  *
  * @throws StoreError `ERR_OPTIONS`
  * @example const rows = createCollection(dynameshOptions(items, { groups: ['groceries', 'hardware'] }))
@@ -24,7 +28,8 @@ export function dynameshOptions<Value, const Options extends RowOptions = RowOpt
 ): RowsConfig<Row<Value, Options>> {
   const checked = checkOptions(collection, options)
   const source = collection as Collection<unknown>
-  const listOf = (group: Group): Collection<unknown> => (group === undefined ? source : source.in(group))
+  const listOf = (group: Group): Collection<unknown> =>
+    group === undefined ? source : source.in(group)
   const shape = new RowShape(checked.groups !== undefined, checked.field)
   shape.checkFits(source.type)
   const writes = new Writes(shape, listOf)
@@ -44,11 +49,16 @@ export function dynameshOptions<Value, const Options extends RowOptions = RowOpt
     set(state)
   })
 
-  const accept = async ({ transaction }: { readonly transaction: { readonly mutations: readonly Mutation[] } }): Promise<void> => {
+  const accept = async ({
+    transaction
+  }: {
+    readonly transaction: { readonly mutations: readonly Mutation[] }
+  }): Promise<void> => {
     try {
       await writes.make(transaction.mutations)
     } finally {
-      // TanStack DB drops its own picture of the edit next. If it lacked ours then, the row would flicker.
+      // TanStack DB drops its own picture of the edit next. If it lacked ours then, the row would
+      // flicker.
       await Promise.all(Array.from(runs, run => run.caughtUp()))
     }
   }
@@ -56,12 +66,19 @@ export function dynameshOptions<Value, const Options extends RowOptions = RowOpt
     state: { subscribe, snapshot: () => state },
     setGroups: names => {
       if (!Array.isArray(checked.groups))
-        throw new StoreError('ERR_OPTIONS', 'setGroups needs options that were made with an array of groups, such as { groups: [] }.')
+        throw new StoreError(
+          'ERR_OPTIONS',
+          'setGroups needs options that were made with an array of groups, such as { groups: [] }.'
+        )
       groups = checkedGroups(names)
       for (const run of runs) run.follow(groups)
     },
     acceptMutations: ({ mutations }) => {
-      const own = mutations.filter(mutation => (mutation.collection.utils as Partial<RowsUtils>).acceptMutations === utils.acceptMutations)
+      const own = mutations.filter(
+        mutation =>
+          (mutation.collection.utils as Partial<RowsUtils>).acceptMutations ===
+          utils.acceptMutations
+      )
       return accept({ transaction: { mutations: own as readonly object[] as readonly Mutation[] } })
     }
   }
@@ -89,22 +106,41 @@ export function dynameshOptions<Value, const Options extends RowOptions = RowOpt
 }
 
 function isSameState(a: RowsState, b: RowsState): boolean {
-  const isSameError = ({ group, id, error }: RowsState['errors'][number], index: number): boolean => {
+  const isSameError = (
+    { group, id, error }: RowsState['errors'][number],
+    index: number
+  ): boolean => {
     const other = b.errors[index]
-    return other !== undefined && other.group === group && other.id === id && other.error.code === error.code
+    return (
+      other !== undefined &&
+      other.group === group &&
+      other.id === id &&
+      other.error.code === error.code
+    )
   }
-  return a.from === b.from && a.isWhole === b.isWhole && a.errors.length === b.errors.length && a.errors.every(isSameError)
+  return (
+    a.from === b.from &&
+    a.isWhole === b.isWhole &&
+    a.errors.length === b.errors.length &&
+    a.errors.every(isSameError)
+  )
 }
 
 function checkOptions(collection: unknown, options: unknown): RowOptions {
   if (!hasLive(collection))
-    throw new StoreError('ERR_OPTIONS', `dynameshOptions needs a collection from peer.collection(), got ${kindOf(collection)}.`)
+    throw new StoreError(
+      'ERR_OPTIONS',
+      `dynameshOptions needs a collection from peer.collection(), got ${kindOf(collection)}.`
+    )
   const reader = new OptionReader('dynameshOptions', options, ['groups', 'field'])
   const [groups, field] = [reader.get('groups'), reader.get('field')]
   if (field !== undefined && (typeof field !== 'string' || field === 'id' || field === 'group'))
     reader.problem('ERR_OPTIONS', "field must be a string other than 'id' and 'group'")
   reader.finish()
-  return { groups: groups === undefined || hasLive(groups) ? groups : checkedGroups(groups), field: field as string | undefined }
+  return {
+    groups: groups === undefined || hasLive(groups) ? groups : checkedGroups(groups),
+    field: field as string | undefined
+  }
 }
 
 function hasLive(value: unknown): value is Pick<CollectionReads<unknown>, 'live'> {
@@ -113,5 +149,8 @@ function hasLive(value: unknown): value is Pick<CollectionReads<unknown>, 'live'
 
 function checkedGroups(groups: unknown): readonly string[] {
   if (Array.isArray(groups) && groups.every(group => typeof group === 'string')) return [...groups]
-  throw new StoreError('ERR_OPTIONS', 'The groups must be an array of strings, or a collection whose ids are the groups.')
+  throw new StoreError(
+    'ERR_OPTIONS',
+    'The groups must be an array of strings, or a collection whose ids are the groups.'
+  )
 }

@@ -9,7 +9,10 @@ export interface AnyRow {
   readonly [field: string]: unknown
 }
 
-/** TanStack DB adds these to the rows that it hands out, and so they are in a copy of a row that is inserted. */
+/**
+ * TanStack DB adds these to the rows that it hands out, and so they are in a copy of a row that is
+ * inserted.
+ */
 const virtualFields = ['$synced', '$hasPendingWrites', '$origin', '$key', '$collectionId']
 
 export class RowShape {
@@ -36,7 +39,10 @@ export class RowShape {
   keyOf(row: AnyRow): string {
     for (const name of this.#keyFields)
       if (typeof row[name] !== 'string')
-        throw new StoreError('ERR_KEY_TYPE', `The ${name} of a row must be a string, got ${kindOf(row[name])}.`)
+        throw new StoreError(
+          'ERR_KEY_TYPE',
+          `The ${name} of a row must be a string, got ${kindOf(row[name])}.`
+        )
     return this.key(this.groupOf(row), row.id)
   }
 
@@ -46,10 +52,16 @@ export class RowShape {
     const taken = this.#keyFields.find(name => Object.hasOwn(Object(value) as object, name))
     if (kindOf(value) === 'an object' && taken === undefined) return undefined
     const flaw = taken === undefined ? `is ${kindOf(value)}` : `has a field ${taken} of its own`
-    return new StoreError('ERR_VALUE_TYPE', `The value ${flaw}, so it cannot be a row. Give dynameshOptions the option { field: 'value' }.`)
+    return new StoreError(
+      'ERR_VALUE_TYPE',
+      `The value ${flaw}, so it cannot be a row. Give dynameshOptions the option { field: 'value' }.`
+    )
   }
 
-  /** Throws if the default value of a data type shows that its values cannot be rows. A register that begins as `null` shows nothing. */
+  /**
+   * Throws if the default value of a data type shows that its values cannot be rows. A register
+   * that begins as `null` shows nothing.
+   */
   checkFits(type: DataType<unknown> | undefined): void {
     const misfit = this.misfit(type?.read({ values: [], children: new Map() }) ?? {})
     if (misfit !== undefined) throw misfit

@@ -1,4 +1,7 @@
-/** One run of a TanStack collection, from its start to its clean-up: it follows the lists, and hands their changes over. */
+/**
+ * One run of a TanStack collection, from its start to its clean-up: it follows the lists, and hands
+ * their changes over.
+ */
 import type { SyncConfig } from '@tanstack/db'
 import type { StoreError } from '../../core/errors.ts'
 import type { CollectionReads, LiveEntries } from '../../store/api/collections.ts'
@@ -17,7 +20,10 @@ interface RunParts {
   tell(state: RowsState): void
 }
 
-/** TanStack DB runs its queries within a commit. From 512 changes on, it also sorts all its keys again. */
+/**
+ * TanStack DB runs its queries within a commit. From 512 changes on, it also sorts all its keys
+ * again.
+ */
 const commitChangesMax = 250
 /** After this time the page gets a turn to draw and take input. */
 const sliceMs = 10
@@ -41,7 +47,8 @@ export class SyncRun {
   constructor(sink: Sink, parts: RunParts) {
     this.#sink = sink
     this.#parts = parts
-    // A query that was drawn lazily starts its collection first, and listens to its status afterwards. It would stay "not ready" for ever.
+    // A query that was drawn lazily starts its collection first, and listens to its status
+    // afterwards. It would stay "not ready" for ever.
     queueMicrotask(() => {
       this.#isStarting = false
       this.#handOver()
@@ -74,7 +81,8 @@ export class SyncRun {
   #followOnly(groups: readonly Group[]): void {
     const wanted = new Set(groups)
     const wasBusy = this.#isBusy
-    // A list shows its first state while it is subscribed to. The collection must not be ready before the others have been added.
+    // A list shows its first state while it is subscribed to. The collection must not be ready
+    // before the others have been added.
     this.#isBusy = true
     for (const [group, list] of this.#lists) {
       if (wanted.has(group)) continue
@@ -135,15 +143,21 @@ export class SyncRun {
     this.#parts.tell({
       from: all.every(({ from }) => from === 'owners') ? 'owners' : 'kept',
       isWhole: all.every(({ isWhole }) => isWhole),
-      errors: [...(names === undefined ? [] : errorsOf(undefined, names)), ...lists.flatMap(({ errors }) => errors)]
+      errors: [
+        ...(names === undefined ? [] : errorsOf(undefined, names)),
+        ...lists.flatMap(({ errors }) => errors)
+      ]
     })
     if (this.#isStarting) return
-    // One group that cannot be read stops no other, so only the list that all rows depend on can fail the collection.
+    // One group that cannot be read stops no other, so only the list that all rows depend on can
+    // fail the collection.
     const failure = failureOf(names ?? this.#lists.get(undefined)?.given)
     const { status } = this.#sink.collection
-    if (failure !== undefined && status !== 'error') despiteListeners(() => this.#sink.markError(failure))
+    if (failure !== undefined && status !== 'error')
+      despiteListeners(() => this.#sink.markError(failure))
     const isAnswered = all.every(({ isKnown, error }) => isKnown || error !== undefined)
-    if (failure === undefined && isAnswered && status !== 'ready') despiteListeners(() => this.#sink.markReady())
+    if (failure === undefined && isAnswered && status !== 'ready')
+      despiteListeners(() => this.#sink.markReady())
   }
 }
 
@@ -152,13 +166,23 @@ export class SyncRun {
  * render. So a list is no failure if it is unknown because the device is offline, or because the
  * peer has stopped: by a call, or for a tab with a newer version or other options.
  */
-const noFailures: readonly StoreError['code'][] = ['ERR_NOT_KNOWN_YET', 'ERR_CLOSED', 'ERR_STORE_VERSION', 'ERR_STORE_CLUSTER']
+const noFailures: readonly StoreError['code'][] = [
+  'ERR_NOT_KNOWN_YET',
+  'ERR_CLOSED',
+  'ERR_STORE_VERSION',
+  'ERR_STORE_CLUSTER'
+]
 
 function failureOf(shown: LiveEntries<unknown> | undefined): StoreError | undefined {
-  return shown?.error === undefined || shown.isKnown || noFailures.includes(shown.error.code) ? undefined : shown.error
+  return shown?.error === undefined || shown.isKnown || noFailures.includes(shown.error.code)
+    ? undefined
+    : shown.error
 }
 
-/** TanStack DB finishes a step, and then throws what a listener of the app has thrown. The platform reports that, and the rows go on. */
+/**
+ * TanStack DB finishes a step, and then throws what a listener of the app has thrown. The platform
+ * reports that, and the rows go on.
+ */
 function despiteListeners(step: () => unknown): void {
   void (async () => void step())()
 }

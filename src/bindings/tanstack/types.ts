@@ -8,26 +8,30 @@ import type { Live } from '../../store/runtime/live.ts'
 /** Options of {@link dynameshOptions}. */
 export interface RowOptions {
   /**
-   * Makes one table of these groups of the collection. Each row then has the field `group`. Give their names, or a collection whose ids
-   * are their names: the table then follows that collection.
+   * Makes one table of these groups of the collection. Each row then has the field `group`. Give
+   * their names, or a collection whose ids are their names: the table then follows that collection.
    * @default none: the rows are the entries of the collection's own list
    */
   readonly groups?: readonly string[] | Pick<CollectionReads<unknown>, 'live'> | undefined
   /**
-   * The field of a row that holds the entry's whole value. Use it for a map, for a value that is no object, and for one that has a field
-   * `id` or `group` of its own.
+   * The field of a row that holds the entry's whole value. Use it for a map, for a value that is no
+   * object, and for one that has a field `id` or `group` of its own.
    * @default none: the fields of the value are fields of the row
    */
   readonly field?: string | undefined
 }
 
 /** An entry as a row: its `id`, its `group` if there are groups, and its value. */
-export type Row<Value, Options extends RowOptions = RowOptions> = { readonly id: string } & (Options extends {
+export type Row<Value, Options extends RowOptions = RowOptions> = {
+  readonly id: string
+} & (Options extends {
   readonly groups: object
 }
   ? { readonly group: string }
   : unknown) &
-  (Options extends { readonly field: infer Field extends string } ? Readonly<Record<Field, Value>> : Value)
+  (Options extends { readonly field: infer Field extends string }
+    ? Readonly<Record<Field, Value>>
+    : Value)
 
 /** Why a list, or one entry of it, cannot be read. */
 export interface RowError {
@@ -50,23 +54,33 @@ export interface RowsState {
 
 /** The `utils` of the TanStack collection. */
 export interface RowsUtils {
-  /** Says whether the rows are current and whole, and what cannot be read. Subscribing to it does not start the collection. */
+  /**
+   * Says whether the rows are current and whole, and what cannot be read. Subscribing to it does
+   * not start the collection.
+   */
   readonly state: Live<RowsState>
   /**
-   * Replaces the groups of a table that was made with an array of them. The rows of the groups that stay are not touched.
+   * Replaces the groups of a table that was made with an array of them. The rows of the groups that
+   * stay are not touched.
    *
    * @example cardRows.utils.setGroups(['home', 'work'])
    */
   readonly setGroups: (groups: readonly string[]) => void
   /**
-   * Writes the mutations of this collection that a transaction of your own has. Call it in the transaction's `mutationFn`.
+   * Writes the mutations of this collection that a transaction of your own has. Call it in the
+   * transaction's `mutationFn`.
    *
    * @example createTransaction({ mutationFn: ({ transaction }) => cardRows.utils.acceptMutations(transaction) })
    */
-  readonly acceptMutations: (transaction: { readonly mutations: readonly PendingMutation[] }) => Promise<void>
+  readonly acceptMutations: (transaction: {
+    readonly mutations: readonly PendingMutation[]
+  }) => Promise<void>
 }
 
 /** What `createCollection` takes. */
-export type RowsConfig<Item extends object> = Omit<CollectionConfig<Item, string, never, RowsUtils>, 'utils' | 'schema'> & {
+export type RowsConfig<Item extends object> = Omit<
+  CollectionConfig<Item, string, never, RowsUtils>,
+  'utils' | 'schema'
+> & {
   readonly utils: RowsUtils
 }

@@ -1,6 +1,7 @@
 /**
- * After the edits of others, Yjs deletes formats that have become redundant, as when two people have made the same word bold. A `Doc`
- * reports such a *clean-up* like an edit of its user, also if that user may only read.
+ * After the edits of others, Yjs deletes formats that have become redundant, as when two people
+ * have made the same word bold. A `Doc` reports such a *clean-up* like an edit of its user, also if
+ * that user may only read.
  */
 import { ContentFormat, Item, iterateDeletedStructs, type Doc, type Transaction } from 'yjs'
 
@@ -10,7 +11,8 @@ export function cleanUpsOf(doc: Doc, signal: AbortSignal): WeakSet<Transaction> 
   let isAfterRemote = false
   const ended = (transaction: Transaction): void => {
     if (!transaction.local) isAfterRemote = true
-    else if (isAfterRemote && transaction.origin === null && deletesOnlyFormats(transaction)) cleanUps.add(transaction)
+    else if (isAfterRemote && transaction.origin === null && deletesOnlyFormats(transaction))
+      cleanUps.add(transaction)
   }
   const allEnded = (): void => void (isAfterRemote = false)
   doc.on('afterTransaction', ended)

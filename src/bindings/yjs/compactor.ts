@@ -1,8 +1,10 @@
 /**
- * Keeps a log short. It stores a snapshot of some records under a new name, waits until that is safe, and only then deletes exactly those
- * records, with the contexts that it has read. So it needs no lock: a crash, a second compactor or a late save leaves duplicates at worst.
+ * Keeps a log short. It stores a snapshot of some records under a new name, waits until that is
+ * safe, and only then deletes exactly those records, with the contexts that it has read. So it
+ * needs no lock: a crash, a second compactor or a late save leaves duplicates at worst.
  *
- * The snapshot is made of the stored records, and never of the application's `Doc`, which may have edits that the owners have refused.
+ * The snapshot is made of the stored records, and never of the application's `Doc`, which may have
+ * edits that the owners have refused.
  */
 import { compareBytes, equalBytes } from '../../core/bytes.ts'
 import { keyBytes } from '../../store/input/key-input.ts'
@@ -15,11 +17,17 @@ import type { Reader } from './reader.ts'
 import { pause } from './surroundings.ts'
 import { merged, stateAfter } from './updates.ts'
 
-/** A few records are worth a compaction if they have this many bytes beside the largest. They are often copies of the whole document. */
+/**
+ * A few records are worth a compaction if they have this many bytes beside the largest. They are
+ * often copies of the whole document.
+ */
 const dueBytes = 256 * 1024
 /** Records up to this size are always compacted. */
 const smallBytes = 1024
-/** Writers wait for a random part of `longest`, so that mostly one of them compacts. A log that is far too long gets the shortest wait. */
+/**
+ * Writers wait for a random part of `longest`, so that mostly one of them compacts. A log that is
+ * far too long gets the shortest wait.
+ */
 const waitMs = { shortest: 100, longest: 4000, afterFailure: 10_000 } as const
 const deletesAtOnce = 128
 
@@ -40,7 +48,9 @@ export class Compactor {
     this.#madeRoom = madeRoom
   }
 
-  /** This device has written to the log, or was told that it has as many items as the grant allows. */
+  /**
+   * This device has written to the log, or was told that it has as many items as the grant allows.
+   */
   wrote(isLogFull: boolean): void {
     this.#isWriter = true
     this.#isLogFull ||= isLogFull
@@ -48,7 +58,8 @@ export class Compactor {
   }
 
   consider(): void {
-    if (this.#running === undefined && this.#chosen().length > 0) this.#running = this.#run().then(() => this.#ended())
+    if (this.#running === undefined && this.#chosen().length > 0)
+      this.#running = this.#run().then(() => this.#ended())
   }
 
   /** Resolves when no compaction is under way. It never fails. */
@@ -65,14 +76,18 @@ export class Compactor {
     const { surroundings, failures, signal } = this.#parts
     const { records } = this.#reader
     const share =
-      this.#isLogFull || records.length >= 3 * surroundings.recordsPerCompaction ? 0 : (surroundings.randomBytes(1)[0] ?? 0) / 255
-    // A sync that is stopped waits no longer. Otherwise a document that is only ever opened for a moment would grow without end.
+      this.#isLogFull || records.length >= 3 * surroundings.recordsPerCompaction
+        ? 0
+        : (surroundings.randomBytes(1)[0] ?? 0) / 255
+    // A sync that is stopped waits no longer. Otherwise a document that is only ever opened for a
+    // moment would grow without end.
     await pause(surroundings, waitMs.shortest + share * waitMs.longest, signal)
     const chosen = this.#chosen()
     const isOvertaken = generationOf(this.#reader.records) > generationOf(records)
     if (chosen.length === 0 || isOvertaken) return
     try {
-      if (!(await this.#replace(chosen))) return await pause(surroundings, waitMs.afterFailure, signal)
+      if (!(await this.#replace(chosen)))
+        return await pause(surroundings, waitMs.afterFailure, signal)
       failures.passed('compacting')
       if (this.#isLogFull) this.#madeRoom()
       this.#isLogFull = false
@@ -84,19 +99,24 @@ export class Compactor {
   }
 
   /**
-   * The records to compact now, if any. A large one is among them only once the smaller ones together have its size. So the log stays
-   * short, and yet an edit is written again only a few times, however large the document is.
+   * The records to compact now, if any. A large one is among them only once the smaller ones
+   * together have its size. So the log stays short, and yet an edit is written again only a few
+   * times, however large the document is.
    */
   #chosen(): readonly LogRecord[] {
     if (!this.#isWriter || !this.#reader.isCurrent) return []
-    const records = this.#reader.records.filter(({ version }) => !this.#deleted.has(version)).toSorted((a, b) => a.bytes - b.bytes)
+    const records = this.#reader.records
+      .filter(({ version }) => !this.#deleted.has(version))
+      .toSorted((a, b) => a.bytes - b.bytes)
     if (this.#isLogFull) return records.length > 1 ? records : []
     let [count, smallerBytes, sum] = [0, 0, 0]
     for (const [index, { bytes }] of records.entries()) {
       if (bytes <= Math.max(sum, smallBytes)) [count, smallerBytes] = [index + 1, sum]
       sum += bytes
     }
-    return count >= this.#parts.surroundings.recordsPerCompaction || smallerBytes >= dueBytes ? records.slice(0, count) : []
+    return count >= this.#parts.surroundings.recordsPerCompaction || smallerBytes >= dueBytes
+      ? records.slice(0, count)
+      : []
   }
 
   /** False if the snapshot has not become safe. Nothing is deleted then. */
@@ -105,7 +125,10 @@ export class Compactor {
     const { records, keyValues } = this.#reader
     const updates = inLikelyOrder(chosen).flatMap(updatesOf)
     // Only a document that has all earlier edits can tell which content has been deleted.
-    const snapshot = chosen.length === records.length ? stateAfter([...keyValues, ...updates], doc) : merged(updates)
+    const snapshot =
+      chosen.length === records.length
+        ? stateAfter([...keyValues, ...updates], doc)
+        : merged(updates)
     const replaced = await this.#store(items.itemsOf(snapshot, generationOf(records) + 1), chosen)
     if (replaced === undefined) return false
     this.#deleted = new Set(chosen.map(({ version }) => version))
@@ -113,13 +136,20 @@ export class Compactor {
     return true
   }
 
-  /** Returns the entries that may be deleted now, or `undefined` if the snapshot has not become safe. */
-  async #store(snapshot: readonly Item[], chosen: readonly LogRecord[]): Promise<readonly RangeEntry[] | undefined> {
+  /**
+   * Returns the entries that may be deleted now, or `undefined` if the snapshot has not become
+   * safe.
+   */
+  async #store(
+    snapshot: readonly Item[],
+    chosen: readonly LogRecord[]
+  ): Promise<readonly RangeEntry[] | undefined> {
     const { peer, log } = this.#parts
     const entries = chosen.flatMap(record => record.entries)
     const stored: string[] = []
     try {
-      for (const item of snapshot) if (!(await this.#putSafely(item, null, stored))) return undefined
+      for (const item of snapshot)
+        if (!(await this.#putSafely(item, null, stored))) return undefined
       return entries
     } catch (error) {
       const [only] = snapshot
@@ -128,18 +158,35 @@ export class Compactor {
         .flatMap(record => record.entries)
         .toSorted((a, b) => compareBytes(a.item, b.item))
         .at(-1)
-      // A full list takes no new item, so the snapshot takes the place of a record that it contains.
-      if (hasCode(error, 'ERR_LIST_FULL') && snapshot.length === 1 && only !== undefined && last?.itemText !== undefined) {
-        const isSafe = await this.#putSafely({ name: last.itemText, value: only.value }, last.context, stored)
+      // A full list takes no new item, so the snapshot takes the place of a record that it
+      // contains.
+      if (
+        hasCode(error, 'ERR_LIST_FULL') &&
+        snapshot.length === 1 &&
+        only !== undefined &&
+        last?.itemText !== undefined
+      ) {
+        const isSafe = await this.#putSafely(
+          { name: last.itemText, value: only.value },
+          last.context,
+          stored
+        )
         return isSafe ? entries.filter(entry => entry !== last) : undefined
       }
-      // Nobody else can tell the parts of a snapshot that was given up from those of one that is on its way.
-      if (snapshot.length > 1) await Promise.allSettled(stored.map(async name => peer.delete([log, name], null, { force: true })))
+      // Nobody else can tell the parts of a snapshot that was given up from those of one that is on
+      // its way.
+      if (snapshot.length > 1)
+        await Promise.allSettled(
+          stored.map(async name => peer.delete([log, name], null, { force: true }))
+        )
       throw error
     }
   }
 
-  /** A put also resolves when only this device has it. It is safe when it has left the outbox, unless that was because it was discarded. */
+  /**
+   * A put also resolves when only this device has it. It is safe when it has left the outbox,
+   * unless that was because it was discarded.
+   */
   async #putSafely(item: Item, context: ContextInput, stored: string[]): Promise<boolean> {
     const { peer, log, surroundings, signal } = this.#parts
     const key = keyBytes([log, item.name])
@@ -147,8 +194,11 @@ export class Compactor {
     stored.push(item.name)
     if (durable) return true
     for (;;) {
-      const unsent = (await peer.outbox()).find(({ keys }) => keys.some(each => equalBytes(each, key)))
-      if (unsent === undefined) return (await peer.get(key)).siblings.some(sibling => sibling.requestId === requestId)
+      const unsent = (await peer.outbox()).find(({ keys }) =>
+        keys.some(each => equalBytes(each, key))
+      )
+      if (unsent === undefined)
+        return (await peer.get(key)).siblings.some(sibling => sibling.requestId === requestId)
       if (unsent.state === 'refused' || signal.aborted) return false
       await pause(surroundings, retryMs, signal)
     }
@@ -157,7 +207,9 @@ export class Compactor {
   async #delete(entries: readonly RangeEntry[]): Promise<void> {
     const { peer } = this.#parts
     for (let start = 0; start < entries.length; start += deletesAtOnce) {
-      const deletes = entries.slice(start, start + deletesAtOnce).map(async ({ key, context }) => peer.delete(key, context))
+      const deletes = entries
+        .slice(start, start + deletesAtOnce)
+        .map(async ({ key, context }) => peer.delete(key, context))
       await Promise.allSettled(deletes)
       await Promise.all(deletes)
     }

@@ -1,4 +1,7 @@
-/** The sync of one document. It connects the `Doc` to a reader, a saver and a compactor, and says how they are doing. */
+/**
+ * The sync of one document. It connects the `Doc` to a reader, a saver and a compactor, and says
+ * how they are doing.
+ */
 import { encodeStateAsUpdate, type Doc, type Transaction } from 'yjs'
 import { logOf } from '../../core/document-log.ts'
 import type { StoreError } from '../../core/errors.ts'
@@ -30,22 +33,43 @@ export class DocSync implements SyncedDoc {
   readonly #saver: Saver
   readonly #compactor: Compactor
   readonly #cleanUps: WeakSet<Transaction>
-  /** Clean-ups wait here for the first edit, because a mere reader may have no grant to save them. `undefined` after that edit. */
+  /**
+   * Clean-ups wait here for the first edit, because a mere reader may have no grant to save them.
+   * `undefined` after that edit.
+   */
   #heldBack: Uint8Array[] | undefined = []
   /** Resolves when the key has a value. */
   #listed: Promise<void> | undefined
-  /** The document was deleted while it was open. A further edit would build on what is gone, so it is saved with the whole `Doc`. */
+  /**
+   * The document was deleted while it was open. A further edit would build on what is gone, so it
+   * is saved with the whole `Doc`.
+   */
   #isDeleted = false
   #status: DocStatus | undefined
   #show: ((status: DocStatus) => void) | undefined
 
-  constructor(peer: Peer, given: KeyInput, doc: Doc, { onError, awareness }: DocOptions, surroundings: Surroundings) {
+  constructor(
+    peer: Peer,
+    given: KeyInput,
+    doc: Doc,
+    { onError, awareness }: DocOptions,
+    surroundings: Surroundings
+  ) {
     const key = keyBytes(given)
     const stopReason = peer.stopped().snapshot()
     if (stopReason !== undefined) throw stopReason
     const failures = new Failures(onError, this.#changed)
     const items = new ItemMaker(surroundings)
-    const parts = { peer, key, log: logOf(key), doc, items, failures, surroundings, signal: this.#stopped.signal }
+    const parts = {
+      peer,
+      key,
+      log: logOf(key),
+      doc,
+      items,
+      failures,
+      surroundings,
+      signal: this.#stopped.signal
+    }
     const loaded = Promise.withResolvers<void>()
     this.#parts = parts
     this.#cleanUps = cleanUpsOf(doc, parts.signal)
@@ -70,7 +94,10 @@ export class DocSync implements SyncedDoc {
         this.#stopped.abort()
       }
     })
-    this.#saver = new Saver(parts, { state: this.#writes.snapshot, ended: error => this.#saveEnded(error) })
+    this.#saver = new Saver(parts, {
+      state: this.#writes.snapshot,
+      ended: error => this.#saveEnded(error)
+    })
     this.#compactor = new Compactor(parts, this.#reader, () => {
       refusals.madeRoom()
       this.#saver.save()
@@ -108,21 +135,29 @@ export class DocSync implements SyncedDoc {
   readonly #peerStopped = (reason: StoreError | undefined): void => {
     if (reason === undefined) return
     // `stop()` and `leave()` are no failures. The status says it all the same.
-    if (reason.code !== 'ERR_CLOSED' || reason.details['isForgotten'] === true) this.#parts.failures.tell(reason)
+    if (reason.code !== 'ERR_CLOSED' || reason.details['isForgotten'] === true)
+      this.#parts.failures.tell(reason)
     this.#changed()
     this.#stopped.abort()
   }
 
   readonly #destroyed = (): void => void this.stop().catch(() => undefined)
 
-  readonly #edited = (update: Uint8Array, origin: unknown, _doc: Doc, transaction: Transaction): void => {
+  readonly #edited = (
+    update: Uint8Array,
+    origin: unknown,
+    _doc: Doc,
+    transaction: Transaction
+  ): void => {
     if (origin === this.#reader) return
     if (this.#heldBack !== undefined && this.#cleanUps.has(transaction)) this.#heldBack.push(update)
     else this.#save(update)
   }
 
   #save(update: Uint8Array): void {
-    const saved = this.#isDeleted ? encodeStateAsUpdate(this.#parts.doc) : merged([...(this.#heldBack ?? []), update])
+    const saved = this.#isDeleted
+      ? encodeStateAsUpdate(this.#parts.doc)
+      : merged([...(this.#heldBack ?? []), update])
     this.#heldBack = undefined
     this.#isDeleted = false
     this.#saver.add(saved)
@@ -134,18 +169,24 @@ export class DocSync implements SyncedDoc {
     const { failures } = this.#parts
     if (error === undefined) failures.passed('compacting')
     if (error === undefined && failures.of('listing') !== undefined) this.#list()
-    if (error === undefined || hasCode(error, 'ERR_LIST_FULL')) this.#compactor.wrote(error !== undefined)
+    if (error === undefined || hasCode(error, 'ERR_LIST_FULL'))
+      this.#compactor.wrote(error !== undefined)
     this.#changed()
   }
 
-  /** Gives the key of a new document an empty update, so that `range` and `keys` find the document. It has no context, so it replaces nothing. */
+  /**
+   * Gives the key of a new document an empty update, so that `range` and `keys` find the document.
+   * It has no context, so it replaces nothing.
+   */
   #list(): void {
     const { peer, key, failures } = this.#parts
     const list = async (): Promise<void> => {
       if (this.#reader.keyValues.length > 0) return
       const found = await peer
         .get(key)
-        .catch((error: unknown) => (hasCode(error, 'ERR_NOT_KNOWN_YET') ? undefined : Promise.reject(error as Error)))
+        .catch((error: unknown) =>
+          hasCode(error, 'ERR_NOT_KNOWN_YET') ? undefined : Promise.reject(error as Error)
+        )
       if (found === undefined || found.values.length === 0) await peer.put(key, null, emptyUpdate)
     }
     this.#listed ??= list().then(
@@ -176,7 +217,8 @@ export class DocSync implements SyncedDoc {
   #currentStatus(): DocStatus {
     const [{ peer, failures }, { isLoaded }, known] = [this.#parts, this.#reader, this.#status]
     const error = peer.stopped().snapshot() ?? failures.error
-    const sync = error !== undefined ? 'refused' : this.#saver.hasUnsaved ? 'saving' : this.#writes.snapshot()
+    const sync =
+      error !== undefined ? 'refused' : this.#saver.hasUnsaved ? 'saving' : this.#writes.snapshot()
     const isSame = known?.sync === sync && known.error === error && known.isLoaded === isLoaded
     return (this.#status = isSame ? known : { isLoaded, sync, error })
   }

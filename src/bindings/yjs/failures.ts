@@ -1,8 +1,20 @@
-/** What is wrong with the sync of one document at the moment. Each failure is told once, and lasts until its cause has passed. */
+/**
+ * What is wrong with the sync of one document at the moment. Each failure is told once, and lasts
+ * until its cause has passed.
+ */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 
 /** In the order of their importance. */
-const sources = ['saving', 'refusal', 'reading the log', 'reading the key', 'log value', 'key value', 'listing', 'compacting'] as const
+const sources = [
+  'saving',
+  'refusal',
+  'reading the log',
+  'reading the key',
+  'log value',
+  'key value',
+  'listing',
+  'compacting'
+] as const
 
 export type Source = (typeof sources)[number]
 
@@ -25,7 +37,10 @@ export class Failures {
     return this.#lasting.get(source)
   }
 
-  /** One cause, such as a lost grant, makes several parts fail again and again. It is told only the first time. */
+  /**
+   * One cause, such as a lost grant, makes several parts fail again and again. It is told only the
+   * first time.
+   */
   began(source: Source, cause: unknown): StoreError {
     const error = typed(cause)
     if (this.#lasting.get(source)?.code === error.code) return error
@@ -40,7 +55,10 @@ export class Failures {
     if (this.#lasting.delete(source)) this.#changed()
   }
 
-  /** Tells of a failure that does not bear on what is stored. An exception in `onError` goes to the platform, and stops nothing here. */
+  /**
+   * Tells of a failure that does not bear on what is stored. An exception in `onError` goes to the
+   * platform, and stops nothing here.
+   */
   tell(cause: unknown): void {
     queueMicrotask(() => this.#onError?.(typed(cause)))
   }
@@ -48,7 +66,11 @@ export class Failures {
 
 /** The failure that the application's own listener has caused. */
 export function listenerThrew(of: string, cause: unknown): StoreError {
-  return new StoreError('ERR_INTERNAL', `A listener of the ${of} threw. See the cause. What is stored is not affected.`, { cause })
+  return new StoreError(
+    'ERR_INTERNAL',
+    `A listener of the ${of} threw. See the cause. What is stored is not affected.`,
+    { cause }
+  )
 }
 
 export function hasCode(error: unknown, code: StoreError['code']): boolean {
@@ -56,5 +78,9 @@ export function hasCode(error: unknown, code: StoreError['code']): boolean {
 }
 
 function typed(cause: unknown): StoreError {
-  return isStoreError(cause) ? cause : new StoreError('ERR_INTERNAL', 'Yjs threw while a document was synced. See the cause.', { cause })
+  return isStoreError(cause)
+    ? cause
+    : new StoreError('ERR_INTERNAL', 'Yjs threw while a document was synced. See the cause.', {
+        cause
+      })
 }

@@ -1,9 +1,11 @@
 /**
- * How updates lie in the items of a log. A *record* is one update: a save, or a snapshot that stands for other records.
+ * How updates lie in the items of a log. A *record* is one update: a save, or a snapshot that
+ * stands for other records.
  *
- * An item is named `generation.writer.number`. A record that is too large for one is cut into parts, whose names go on with
- * `.part.parts`, and it counts only when all of them are there. A save has the generation 0, and a snapshot one more than all that it
- * replaces. So a reader who pages through the log during a compaction meets the snapshot after the items that it has missed.
+ * An item is named `generation.writer.number`. A record that is too large for one is cut into
+ * parts, whose names go on with `.part.parts`, and it counts only when all of them are there. A
+ * save has the generation 0, and a snapshot one more than all that it replaces. So a reader who
+ * pages through the log during a compaction meets the snapshot after the items that it has missed.
  */
 import { concatBytes, toBase64Url } from '../../core/bytes.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
@@ -61,7 +63,14 @@ export function parsedName(name: string | undefined): ItemName | undefined {
   const found = /^(\d(\d{0,9})\.([\w-]+)\.(\d+))(?:\.(\d+)\.(\d+))?$/.exec(name ?? '')
   if (found === null) return undefined
   const [, record = '', generation, writer = '', number, part = '0', parts = '1'] = found
-  const parsed = { record, generation: Number(generation), writer, number: Number(number), part: Number(part), parts: Number(parts) }
+  const parsed = {
+    record,
+    generation: Number(generation),
+    writer,
+    number: Number(number),
+    part: Number(part),
+    parts: Number(parts)
+  }
   return parsed.part < parsed.parts ? parsed : undefined
 }
 
@@ -86,13 +95,18 @@ export function recordsOf(entries: readonly RangeEntry[]): readonly LogRecord[] 
   return records
 }
 
-/** The siblings of a whole item are updates of their own. Those of a part come from a retry, and are all the same. */
+/**
+ * The siblings of a whole item are updates of their own. Those of a part come from a retry, and are
+ * all the same.
+ */
 export function updatesOf({ entries }: LogRecord): readonly Uint8Array[] {
   if (entries.length === 1) return entries.flatMap(({ values }) => values)
   return [concatBytes(...entries.flatMap(({ values }) => values.slice(0, 1)))]
 }
 
-/** Yjs takes updates in any order, but is much faster if none comes before those that it builds on. */
+/**
+ * Yjs takes updates in any order, but is much faster if none comes before those that it builds on.
+ */
 export function inLikelyOrder(records: readonly LogRecord[]): readonly LogRecord[] {
   const snapshotBytes = ({ name, bytes }: LogRecord): number => (name?.generation === 0 ? 0 : bytes)
   const time = ({ entries }: LogRecord): number => entries[0]?.siblings[0]?.hybridTime ?? 0
@@ -114,7 +128,9 @@ function joined(name: ItemName, parts: readonly LogRecord[]): LogRecord {
   return {
     version: name.record,
     name,
-    entries: parts.toSorted((a, b) => (a.name?.part ?? 0) - (b.name?.part ?? 0)).flatMap(({ entries }) => entries),
+    entries: parts
+      .toSorted((a, b) => (a.name?.part ?? 0) - (b.name?.part ?? 0))
+      .flatMap(({ entries }) => entries),
     bytes: parts.reduce((sum, { bytes }) => sum + bytes, 0)
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Applies what is stored of a document to its `Doc`: the records of the log, and the values of the key itself, where 817c4ac saves the
- * whole document. Both are watched, so they come from the disk while the device is offline, and have its unsent edits.
+ * Applies what is stored of a document to its `Doc`: the records of the log, and the values of the
+ * key itself, where 817c4ac saves the whole document. Both are watched, so they come from the disk
+ * while the device is offline, and have its unsent edits.
  */
 import { applyUpdate, transact } from 'yjs'
 import { isStoreError, StoreError } from '../../core/errors.ts'
@@ -50,7 +51,8 @@ export class Reader {
     this.#parts = parts
     this.#events = events
     const ofKey = (): AsyncIterable<WatchChange> => peer.watch(key, { signal })
-    const ofLog = (): AsyncIterable<RangeChange> => peer.watchRange(log, { limit: Infinity, signal })
+    const ofLog = (): AsyncIterable<RangeChange> =>
+      peer.watchRange(log, { limit: Infinity, signal })
     void Promise.all([
       this.#follow('reading the key', ofKey, change => this.#takeKey(change)),
       this.#follow('reading the log', ofLog, change => this.#takeLog(change))
@@ -59,7 +61,9 @@ export class Reader {
 
   /** True while the records are those that the owners have. */
   get isCurrent(): boolean {
-    return this.#shown.log?.from === 'owners' && this.#parts.failures.of('reading the log') === undefined
+    return (
+      this.#shown.log?.from === 'owners' && this.#parts.failures.of('reading the log') === undefined
+    )
   }
 
   /** True if the `Doc` may have the edits of this record. */
@@ -104,7 +108,10 @@ export class Reader {
     const records = recordsOf(entries)
     const verdicts = new Map(records.map(({ version }) => [version, this.#verdicts.get(version)]))
     const fresh = inLikelyOrder(records.filter(({ version }) => !this.#verdicts.has(version)))
-    if (fresh.length > 0) this.#applying(() => fresh.map(record => verdicts.set(record.version, this.#applyRecord(record))))
+    if (fresh.length > 0)
+      this.#applying(() =>
+        fresh.map(record => verdicts.set(record.version, this.#applyRecord(record)))
+      )
     this.#verdicts = verdicts
     this.records = records.filter(({ version }) => verdicts.get(version) === undefined)
     this.#show('log', { from, isWhole, isEmpty: entries.length === 0 })
@@ -116,7 +123,10 @@ export class Reader {
     this.#shown[which] = shown
   }
 
-  /** Observers run when the transaction ends. So an exception that comes out of it is theirs, and says nothing about the values. */
+  /**
+   * Observers run when the transaction ends. So an exception that comes out of it is theirs, and
+   * says nothing about the values.
+   */
   #applying<Result>(apply: () => readonly Result[]): readonly Result[] {
     let results: readonly Result[] = []
     try {
@@ -129,7 +139,11 @@ export class Reader {
 
   #applyRecord(record: LogRecord): StoreError | undefined {
     const { name, entries } = record
-    if (name === undefined) return unreadable(entries[0]?.key, new RangeError('The name of the item is not that of a record.'))
+    if (name === undefined)
+      return unreadable(
+        entries[0]?.key,
+        new RangeError('The name of the item is not that of a record.')
+      )
     if (!this.hasMet(name)) this.#reached.set(name.writer, name.number)
     return this.#apply(entries[0]?.key, updatesOf(record))
   }
@@ -158,16 +172,21 @@ export class Reader {
     if (this.isLoaded) return
     const { key, log } = this.#shown
     if (key?.isWhole === true && log?.isWhole === true) this.#setLoaded()
-    else if (!this.#isAsking && [key, log].some(shown => shown?.from === 'kept' && !shown.isEmpty)) void this.#settleForKept()
+    else if (!this.#isAsking && [key, log].some(shown => shown?.from === 'kept' && !shown.isEmpty))
+      void this.#settleForKept()
   }
 
   /**
-   * A device may know only the key, because 817c4ac has read it, or only a part of the log, because the document was made offline. A watch
-   * of what it does not know waits in silence. So reads find out whether more can come, and if not, the document is what the device has.
+   * A device may know only the key, because 817c4ac has read it, or only a part of the log, because
+   * the document was made offline. A watch of what it does not know waits in silence. So reads find
+   * out whether more can come, and if not, the document is what the device has.
    */
   async #settleForKept(): Promise<void> {
     const { peer, key, log, surroundings, signal } = this.#parts
-    const hasAllThereIs = async (which: 'key' | 'log', read: () => Promise<{ readonly from: Source }>): Promise<boolean> => {
+    const hasAllThereIs = async (
+      which: 'key' | 'log',
+      read: () => Promise<{ readonly from: Source }>
+    ): Promise<boolean> => {
       if (this.#shown[which]?.isWhole === true) return true
       return read().then(
         ({ from }) => from === 'kept' && this.#shown[which] !== undefined,
@@ -175,7 +194,11 @@ export class Reader {
       )
     }
     this.#isAsking = true
-    for (let waitMs = 50; !this.isLoaded && !signal.aborted && peer.status().state !== 'stopped'; waitMs = Math.min(2 * waitMs, retryMs)) {
+    for (
+      let waitMs = 50;
+      !this.isLoaded && !signal.aborted && peer.status().state !== 'stopped';
+      waitMs = Math.min(2 * waitMs, retryMs)
+    ) {
       const answers = await Promise.all([
         hasAllThereIs('key', async () => peer.get(key, { signal })),
         hasAllThereIs('log', async () => peer.range(log, { limit: 1, signal }))
@@ -197,6 +220,7 @@ function isOver(signal: AbortSignal): boolean {
 }
 
 function unreadable(key: Uint8Array | undefined, cause: unknown): StoreError {
-  const message = 'A value of this document is no Yjs update. It stays stored under details.key, and the rest of the document works.'
+  const message =
+    'A value of this document is no Yjs update. It stays stored under details.key, and the rest of the document works.'
   return new StoreError('ERR_VALUE_MALFORMED', message, { cause, details: { key } })
 }

@@ -1,8 +1,10 @@
 /**
- * Follows the writes to a log that the owners refused after their saves had resolved, as can happen to edits that were made offline.
+ * Follows the writes to a log that the owners refused after their saves had resolved, as can happen
+ * to edits that were made offline.
  *
- * A `Doc` cannot take an edit back, and its later edits build on it. If the application discards such a write, those would be stored and
- * yet never be shown to anybody. So when a refusal has ended in whatever way, a `Doc` that has the edit is saved whole.
+ * A `Doc` cannot take an edit back, and its later edits build on it. If the application discards
+ * such a write, those would be stored and yet never be shown to anybody. So when a refusal has
+ * ended in whatever way, a `Doc` that has the edit is saved whole.
  */
 import { equalBytes } from '../../core/bytes.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
@@ -22,10 +24,15 @@ export class Refusals {
   #isWholeDue = false
 
   constructor({ peer, log, items, failures, signal }: DocParts, events: RefusalEvents) {
-    const isOfLog = ({ keys }: RefusedWrite): boolean => keys.some(key => equalBytes(partsOf(key)?.[0] ?? new Uint8Array(), log))
+    const isOfLog = ({ keys }: RefusedWrite): boolean =>
+      keys.some(key => equalBytes(partsOf(key)?.[0] ?? new Uint8Array(), log))
     const isInDoc = ({ item, values }: RefusedWrite): boolean => {
       const name = parsedName(item)
-      return values[0] !== undefined && name?.generation === 0 && (name.writer === items.writer || events.hasMet(name))
+      return (
+        values[0] !== undefined &&
+        name?.generation === 0 &&
+        (name.writer === items.writer || events.hasMet(name))
+      )
     }
     const unsubscribe = peer.refused().subscribe(all => {
       this.#writes = all.filter(isOfLog)
@@ -40,7 +47,10 @@ export class Refusals {
     signal.addEventListener('abort', unsubscribe)
   }
 
-  /** Sends again what was refused only because the log had too many items. If that fails, it stays listed. */
+  /**
+   * Sends again what was refused only because the log had too many items. If that fails, it stays
+   * listed.
+   */
   madeRoom(): void {
     for (const write of this.#ofFullLog()) write.retry().catch(() => undefined)
   }

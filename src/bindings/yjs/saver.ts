@@ -1,4 +1,7 @@
-/** Stores the edits of a document. One save is under way at a time, and the edits that are made meanwhile go into the next one together. */
+/**
+ * Stores the edits of a document. One save is under way at a time, and the edits that are made
+ * meanwhile go into the next one together.
+ */
 import { isStoreError } from '../../core/errors.ts'
 import type { Context } from '../../store/api/keys.ts'
 import type { SyncState } from '../../store/api/sync.ts'
@@ -11,7 +14,10 @@ import { merged } from './updates.ts'
 const growingBytesMax = 4096
 const retryMsMax = 16_000
 
-/** A put of an item. After a failure it is made again with the same bytes and id, so that it counts once. */
+/**
+ * A put of an item. After a failure it is made again with the same bytes and id, so that it counts
+ * once.
+ */
 interface Put extends Item {
   readonly context?: Context
   requestId?: string | undefined
@@ -82,7 +88,8 @@ export class Saver {
       (cause: unknown) => {
         this.#running = undefined
         // Also a refusal can pass: the user may sign in again.
-        if (!signal.aborted && !hasCode(cause, 'ERR_CLOSED')) this.#cancelRetry = surroundings.schedule(this.#retryMs, () => this.save())
+        if (!signal.aborted && !hasCode(cause, 'ERR_CLOSED'))
+          this.#cancelRetry = surroundings.schedule(this.#retryMs, () => this.save())
         this.#retryMs = Math.min(2 * this.#retryMs, retryMsMax)
         const error = failures.began('saving', cause)
         this.#events.ended(error)
@@ -102,13 +109,18 @@ export class Saver {
   }
 
   /**
-   * A save is a new item, because owners remember the writes that a value has replaced. But an outbox folds the unsent writes of one key
-   * into one. So a day of typing offline is a few hundred items, and not one for each keystroke.
+   * A save is a new item, because owners remember the writes that a value has replaced. But an
+   * outbox folds the unsent writes of one key into one. So a day of typing offline is a few hundred
+   * items, and not one for each keystroke.
    */
   #putsOf(update: Uint8Array): readonly Put[] {
     const last = this.#last
     this.#last = undefined
-    if (last !== undefined && last.value.length + update.length <= growingBytesMax && this.#events.state() === 'waiting for the network')
+    if (
+      last !== undefined &&
+      last.value.length + update.length <= growingBytesMax &&
+      this.#events.state() === 'waiting for the network'
+    )
       return [{ ...last, value: merged([last.value, update]) }]
     return this.#parts.items.itemsOf(update, 0)
   }
@@ -123,11 +135,17 @@ export class Saver {
     const { peer, log } = this.#parts
     const { name, value, requestId } = put
     try {
-      const { context, durable } = await peer.put([log, name], put.context, value, requestId === undefined ? undefined : { requestId })
+      const { context, durable } = await peer.put(
+        [log, name],
+        put.context,
+        value,
+        requestId === undefined ? undefined : { requestId }
+      )
       this.#unstored.delete(put)
       if (!durable && parsedName(name)?.parts === 1) this.#last = { name, value, context }
     } catch (error) {
-      if (isStoreError(error) && error.outcome !== 'none') put.requestId ??= error.details['requestId'] as string | undefined
+      if (isStoreError(error) && error.outcome !== 'none')
+        put.requestId ??= error.details['requestId'] as string | undefined
       throw error
     }
   }

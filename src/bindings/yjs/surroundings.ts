@@ -1,4 +1,7 @@
-/** Time, chance and sizes, as the sync of a document uses them. Tests bring their own, so that a seed decides a run and short runs compact. */
+/**
+ * Time, chance and sizes, as the sync of a document uses them. Tests bring their own, so that a
+ * seed decides a run and short runs compact.
+ */
 
 export interface Surroundings {
   /** Calls `act` after a delay. Returns a function that cancels it. */
@@ -21,7 +24,11 @@ export const realSurroundings: Surroundings = {
 }
 
 /** Resolves after a delay, or as soon as the signal has aborted. */
-export function pause(surroundings: Surroundings, delayMs: number, signal: AbortSignal): Promise<void> {
+export function pause(
+  surroundings: Surroundings,
+  delayMs: number,
+  signal: AbortSignal
+): Promise<void> {
   if (signal.aborted) return Promise.resolve()
   return new Promise(resolve => {
     const end = (): void => {

@@ -1,4 +1,6 @@
-/** The public calls for Yjs documents. `docs/guides/shared-text.md` says how a document is stored. */
+/**
+ * The public calls for Yjs documents. `docs/guides/shared-text.md` says how a document is stored.
+ */
 import type { Doc } from 'yjs'
 import { logOf } from '../../core/document-log.ts'
 import { StoreError, type WriteOutcome } from '../../core/errors.ts'
@@ -13,21 +15,28 @@ import { realSurroundings } from './surroundings.ts'
 import type { DocOptions, SyncedDoc } from './synced-doc.ts'
 
 /**
- * Keeps `doc` and the document at a key in sync, in both directions. A save costs about the size of its edits, however large the document is.
+ * Keeps `doc` and the document at a key in sync, in both directions. A save costs about the size of
+ * its edits, however large the document is.
  *
  * @example const note = syncDoc(peer, ['notes', 'today'], doc)
  */
 export function syncDoc(peer: Peer, key: KeyInput, doc: Doc, options: DocOptions = {}): SyncedDoc {
-  const has = (object: unknown, method: string): boolean => typeof Reflect.get(Object(object), method) === 'function'
-  if (!has(doc, 'transact')) throw new StoreError('ERR_OPTIONS', 'syncDoc needs a Doc of Yjs as its third argument.')
+  const has = (object: unknown, method: string): boolean =>
+    typeof Reflect.get(Object(object), method) === 'function'
+  if (!has(doc, 'transact'))
+    throw new StoreError('ERR_OPTIONS', 'syncDoc needs a Doc of Yjs as its third argument.')
   if (options.awareness !== undefined && !has(options.awareness, 'getLocalState'))
-    throw new StoreError('ERR_OPTIONS', 'awareness must be an Awareness of y-protocols: new Awareness(doc).')
+    throw new StoreError(
+      'ERR_OPTIONS',
+      'awareness must be an Awareness of y-protocols: new Awareness(doc).'
+    )
   return new DocSync(peer, key, doc, options, realSurroundings)
 }
 
 /**
- * Deletes a document: the list of its edits, and then its key. Whoever still has it open and edits it saves all of it again. Offline it
- * fails with `ERR_NOT_KNOWN_YET`, and otherwise like `Peer.deleteList`. After an error the document is still listed, so call it again.
+ * Deletes a document: the list of its edits, and then its key. Whoever still has it open and edits
+ * it saves all of it again. Offline it fails with `ERR_NOT_KNOWN_YET`, and otherwise like
+ * `Peer.deleteList`. After an error the document is still listed, so call it again.
  *
  * @example await deleteDoc(peer, ['notes', 'today'])
  */
@@ -40,12 +49,19 @@ export async function deleteDoc(peer: Peer, key: KeyInput, options?: ClearOption
   if (values.length > 0) await peer.delete(bytes, context, options)
 }
 
-/** A device's own copy may lack edits, or a snapshot of the whole text. They would stay on the servers, under a key that nothing lists. */
-async function fromOwners<Result extends { readonly from: Source }>(call: Promise<Result>, outcome: WriteOutcome): Promise<Result> {
+/**
+ * A device's own copy may lack edits, or a snapshot of the whole text. They would stay on the
+ * servers, under a key that nothing lists.
+ */
+async function fromOwners<Result extends { readonly from: Source }>(
+  call: Promise<Result>,
+  outcome: WriteOutcome
+): Promise<Result> {
   const result = await call.catch((error: unknown) => {
     if (!hasCode(error, 'ERR_NOT_KNOWN_YET')) throw error
   })
   if (result?.from === 'owners') return result
-  const message = 'Only the servers know all edits of a document, and they do not answer. Call deleteDoc again when this device is online.'
+  const message =
+    'Only the servers know all edits of a document, and they do not answer. Call deleteDoc again when this device is online.'
   throw new StoreError('ERR_NOT_KNOWN_YET', message, { outcome })
 }

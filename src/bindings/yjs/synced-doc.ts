@@ -6,12 +6,15 @@ import type { DocAwareness } from './awareness.ts'
 
 export interface DocOptions {
   /**
-   * Called when a save or a read fails, a stored value is no Yjs update, cursors cannot be shared, or an observer throws. A failure that
-   * lasts is told once. Saves and reads are tried again by themselves. It is also called after
-   * `forget`: take the document off the screen then.
+   * Called when a save or a read fails, a stored value is no Yjs update, cursors cannot be shared,
+   * or an observer throws. A failure that lasts is told once. Saves and reads are tried again by
+   * themselves. It is also called after `forget`: take the document off the screen then.
    */
   readonly onError?: ((error: StoreError) => void) | undefined
-  /** An `Awareness` of `y-protocols`, whose states are shared with all who have the document open. Editors show cursors with it. */
+  /**
+   * An `Awareness` of `y-protocols`, whose states are shared with all who have the document open.
+   * Editors show cursors with it.
+   */
   readonly awareness?: DocAwareness | undefined
 }
 
@@ -29,14 +32,16 @@ export interface DocStatus {
 
 export interface SyncedDoc {
   /**
-   * Resolves when the stored document has been applied, or the sync has ended. Offline that is what this device has of it, and it waits if
-   * the device has nothing. Rejects with `ERR_FORBIDDEN` if the ticket has no grant to read the key.
+   * Resolves when the stored document has been applied, or the sync has ended. Offline that is what
+   * this device has of it, and it waits if the device has nothing. Rejects with `ERR_FORBIDDEN` if
+   * the ticket has no grant to read the key.
    */
   readonly loaded: Promise<void>
   /** A live value that says whether the document is loaded, and whether its edits are safe. */
   readonly status: Live<DocStatus>
   /**
-   * Resolves when all edits so far are stored. Fails like `Peer.put`, and while `Peer.refused` lists an edit of the document.
+   * Resolves when all edits so far are stored. Fails like `Peer.put`, and while `Peer.refused`
+   * lists an edit of the document.
    *
    * @example await note.saved()
    */

@@ -13,7 +13,9 @@ import { syncDoc } from './sync-doc.ts'
 import type { DocOptions, SyncedDoc } from './synced-doc.ts'
 
 export interface UseDocOptions extends Pick<DocOptions, 'onError'> {
-  /** Becomes the field `user` of the awareness. Editors show its `name` and `color` at the cursor. */
+  /**
+   * Becomes the field `user` of the awareness. Editors show its `name` and `color` at the cursor.
+   */
   readonly user?: Readonly<Record<string, unknown>> | undefined
 }
 
@@ -52,12 +54,17 @@ const closed = { isLoaded: false, sync: undefined, error: undefined }
 const neverChanges = () => (): void => undefined
 
 /**
- * The document at a key, with the cursors of all who have it open. It is synced while the component is mounted, and then saved and destroyed.
- * Edits do not render the component again: give `doc` to an editor, or observe it.
+ * The document at a key, with the cursors of all who have it open. It is synced while the component
+ * is mounted, and then saved and destroyed. Edits do not render the component again: give `doc` to
+ * an editor, or observe it.
  *
  * @example const { doc, awareness, isLoaded, sync } = useDoc(peer, ['notes', 'today'], { user: { name: 'Ada', color: '#30bced' } })
  */
-export function useDoc(peer: Peer | undefined, key: KeyInput | undefined, { user, onError }: UseDocOptions = {}): OpenDoc {
+export function useDoc(
+  peer: Peer | undefined,
+  key: KeyInput | undefined,
+  { user, onError }: UseDocOptions = {}
+): OpenDoc {
   const name = key === undefined ? undefined : toMapKey(keyBytes(key))
   const [last, setLast] = useState<Opened>()
   const stopReason = useStopped(peer)
@@ -71,7 +78,13 @@ export function useDoc(peer: Peer | undefined, key: KeyInput | undefined, { user
     const doc = new Doc()
     const awareness = new Awareness(doc)
     try {
-      setLast({ peer, name, doc, awareness, synced: syncDoc(peer, key, doc, { awareness, onError: error => latest.current?.(error) }) })
+      setLast({
+        peer,
+        name,
+        doc,
+        awareness,
+        synced: syncDoc(peer, key, doc, { awareness, onError: error => latest.current?.(error) })
+      })
     } catch (error) {
       doc.destroy()
       throw error
@@ -83,9 +96,15 @@ export function useDoc(peer: Peer | undefined, key: KeyInput | undefined, { user
     }
   }, [peer, name, isForgotten])
   // The render that brings another key must not show the document of the former one.
-  const opened = last !== undefined && last.peer === peer && last.name === name && !isForgotten ? last : undefined
+  const opened =
+    last !== undefined && last.peer === peer && last.name === name && !isForgotten
+      ? last
+      : undefined
   // Without a `user` the field is left alone, because Tiptap fills it by itself.
-  useEffect(() => user && opened?.awareness.setLocalStateField('user', user), [opened, JSON.stringify(user)])
+  useEffect(
+    () => user && opened?.awareness.setLocalStateField('user', user),
+    [opened, JSON.stringify(user)]
+  )
   const { status } = opened?.synced ?? {}
   const shown = useSyncExternalStore<Omit<OpenDoc, 'doc' | 'awareness'>>(
     status?.subscribe ?? neverChanges,

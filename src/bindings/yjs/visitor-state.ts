@@ -7,7 +7,9 @@ import { XmlFragment, type Doc } from 'yjs'
 
 type Fields = Readonly<Record<string, unknown>>
 
-/** `#30bced`, `teal`, `hsl(200 80% 50%)` or `var(--ada)`. None can end a declaration or name a URL. */
+/**
+ * `#30bced`, `teal`, `hsl(200 80% 50%)` or `var(--ada)`. None can end a declaration or name a URL.
+ */
 const colour = /^(#[\da-f]+|[a-z]+|(rgba?|hsla?|hwb|(ok)?l(ab|ch)|color|var)\([\w .,%/+-]*\))$/i
 /** Yjs adds a type to the `Doc` for each unknown name in a position, and never removes it. */
 const rootTypesMax = 256
@@ -16,26 +18,32 @@ export function checkedState(said: object, doc: Doc): object {
   if (!isFields(said)) return said
   const state = { ...said }
   if (isFields(said['user'])) state['user'] = checkedUser(said['user'])
-  for (const field of ['cursor', 'selection']) if (hasBothEnds(said[field])) state[field] = checkedRange(said[field], doc)
+  for (const field of ['cursor', 'selection'])
+    if (hasBothEnds(said[field])) state[field] = checkedRange(said[field], doc)
   const { cursor, user } = state
   if (isAbsent(cursor) || (hasBothEnds(cursor) && (isAbsent(user) || isFields(user)))) return state
   // A whiteboard may have the cursor `{ x, y }`, on which only ProseMirror throws. That editor is
   // known by its XmlFragment, and may be made after the state has arrived.
-  const hasProseMirror = (): boolean => [...doc.share.values()].some(type => type instanceof XmlFragment)
+  const hasProseMirror = (): boolean =>
+    [...doc.share.values()].some(type => type instanceof XmlFragment)
   return Object.defineProperty(state, 'cursor', { get: () => (hasProseMirror() ? null : cursor) })
 }
 
 /** An editor has its own colour and name for a user who names none. */
 function checkedUser(user: Fields): Fields {
   const isKept = ([field, value]: readonly [string, unknown]): boolean => {
-    if (field === 'color' || field === 'colorLight') return typeof value === 'string' && colour.test(value)
+    if (field === 'color' || field === 'colorLight')
+      return typeof value === 'string' && colour.test(value)
     return field !== 'name' || typeof value !== 'object' || value === null
   }
   return Object.fromEntries(Object.entries(user).filter(isKept))
 }
 
 function checkedRange(range: Fields, doc: Doc): Fields | null {
-  const [anchor, head] = [checkedPosition(range['anchor'], doc), checkedPosition(range['head'], doc)]
+  const [anchor, head] = [
+    checkedPosition(range['anchor'], doc),
+    checkedPosition(range['head'], doc)
+  ]
   return anchor === undefined || head === undefined ? null : { ...range, anchor, head }
 }
 
@@ -43,9 +51,15 @@ function checkedRange(range: Fields, doc: Doc): Fields | null {
 function checkedPosition(position: unknown, doc: Doc): Fields | undefined {
   if (!isFields(position)) return undefined
   const { type = null, tname = null, item = null, assoc = 0 } = position
-  const isName = typeof tname === 'string' && (doc.share.has(tname) || doc.share.size < rootTypesMax)
-  const areValid = [type, item].every(id => id === null || isId(id)) && (tname === null || isName) && typeof assoc === 'number'
-  return areValid && (type ?? tname ?? item) !== null ? { ...position, type, tname, item } : undefined
+  const isName =
+    typeof tname === 'string' && (doc.share.has(tname) || doc.share.size < rootTypesMax)
+  const areValid =
+    [type, item].every(id => id === null || isId(id)) &&
+    (tname === null || isName) &&
+    typeof assoc === 'number'
+  return areValid && (type ?? tname ?? item) !== null
+    ? { ...position, type, tname, item }
+    : undefined
 }
 
 function isId(id: unknown): boolean {

@@ -1,6 +1,6 @@
 /**
- * How a command reaches the ring: through the control socket of a peer that runs on this machine, or as a client peer of its own
- * that stores nothing. Both look the same to the command.
+ * How a command reaches the ring: through the control socket of a peer that runs on this machine,
+ * or as a client peer of its own that stores nothing. Both look the same to the command.
  */
 import type { ExpireTicketsResult, RevokeResult } from '../../entry/public.ts'
 import type { ChangesOptions, ListChanges } from '../../store/api/changes.ts'
@@ -17,7 +17,13 @@ import type {
 } from '../../store/api/requests.ts'
 import type { KeyInfo, KeyPlacement, PeerStatus, RingInfo } from '../../store/api/status.ts'
 import type { ImportOptions, ImportResult } from '../../entry/public.ts'
-import type { ChangePlan, EvictOptions, EvictResult, MemberInfo, MembershipChange } from '../../store/api/members.ts'
+import type {
+  ChangePlan,
+  EvictOptions,
+  EvictResult,
+  MemberInfo,
+  MembershipChange
+} from '../../store/api/members.ts'
 import type { RingTools } from './ring-tools.ts'
 
 /** Which keys to list. */
@@ -41,8 +47,17 @@ export interface ItemRange extends RangeOptions {
 /** A peer from a command's point of view; see the methods of the same names in `Peer`. */
 export interface Access extends RingTools {
   get(key: Uint8Array, options: GetOptions): Promise<GetResult>
-  put(key: Uint8Array, context: Uint8Array | undefined, value: Uint8Array, options: PutOptions): Promise<PutResult>
-  delete(key: Uint8Array, context: Uint8Array | undefined, options: DeleteOptions): Promise<DeleteResult>
+  put(
+    key: Uint8Array,
+    context: Uint8Array | undefined,
+    value: Uint8Array,
+    options: PutOptions
+  ): Promise<PutResult>
+  delete(
+    key: Uint8Array,
+    context: Uint8Array | undefined,
+    options: DeleteOptions
+  ): Promise<DeleteResult>
   keys(range: KeyRange): AsyncIterable<KeyInfo>
   range(list: Uint8Array, range: ItemRange): AsyncIterable<RangePage>
   changes(list: Uint8Array, options: ChangesOptions): AsyncIterable<ChangesPage>

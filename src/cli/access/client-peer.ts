@@ -1,6 +1,7 @@
 /**
- * A peer that a command makes for itself: a member of weight 0 that stores nothing, listens nowhere, and is gone when the command ends.
- * Used with `--join`, when no peer runs on this machine.
+ * A peer that a command makes for itself: a member of weight 0 that stores nothing, listens
+ * nowhere, and is gone when the command ends. Used with `--join`, when no peer runs on this
+ * machine.
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { asContext, createPeer } from '../../entry/nodejs.ts'
@@ -24,12 +25,26 @@ const requestTimeoutMsDefault = 5000
 /** How long a client tries to tell the others that it is gone. */
 const leaveTimeoutMs = 2000
 
-export async function clientPeer(invocation: Invocation, terminal: Terminal, cluster: string): Promise<Access> {
-  return peerAccess(await joinedPeer(invocation, terminal, cluster), Math.min(2, invocation.number('replicas') ?? 2))
+export async function clientPeer(
+  invocation: Invocation,
+  terminal: Terminal,
+  cluster: string
+): Promise<Access> {
+  return peerAccess(
+    await joinedPeer(invocation, terminal, cluster),
+    Math.min(2, invocation.number('replicas') ?? 2)
+  )
 }
 
-/** Joins `cluster` by the addresses of --join. Rejects with `ERR_NETWORK` when nobody answers, with the refusal when one refuses. */
-export async function joinedPeer(invocation: Invocation, terminal: Terminal, cluster: string): Promise<Peer> {
+/**
+ * Joins `cluster` by the addresses of --join. Rejects with `ERR_NETWORK` when nobody answers, with
+ * the refusal when one refuses.
+ */
+export async function joinedPeer(
+  invocation: Invocation,
+  terminal: Terminal,
+  cluster: string
+): Promise<Peer> {
   const partitions = invocation.number('partitions')
   const replicas = invocation.number('replicas')
   let hasJoined = false
@@ -42,8 +57,14 @@ export async function joinedPeer(invocation: Invocation, terminal: Terminal, clu
     relay: false,
     listen: [],
     logger: terminalLogger(terminal, invocation.switch('verbose'), (text, _message, { code }) => {
-      // Skip these warnings: the command either fails with the same message, or joined by another address.
-      if (code !== 'ERR_NOT_ADMITTED' && code !== 'ERR_REVOKED' && (code !== 'ERR_BOOTSTRAP_ADDR' || !hasJoined)) terminal.note(text)
+      // Skip these warnings: the command either fails with the same message, or joined by another
+      // address.
+      if (
+        code !== 'ERR_NOT_ADMITTED' &&
+        code !== 'ERR_REVOKED' &&
+        (code !== 'ERR_BOOTSTRAP_ADDR' || !hasJoined)
+      )
+        terminal.note(text)
     }),
     ...(partitions === undefined ? {} : { partitions }),
     ...(replicas === undefined ? {} : { replicas })
@@ -59,17 +80,20 @@ export async function joinedPeer(invocation: Invocation, terminal: Terminal, clu
 }
 
 /**
- * A peer of this process as an {@link Access}. It is gone with the command, so W is always explicit: fewer acknowledgements are a failure.
+ * A peer of this process as an {@link Access}. It is gone with the command, so W is always
+ * explicit: fewer acknowledgements are a failure.
  */
 function peerAccess(peer: Peer, w: number): Access {
   const range = (list: KeyPart, options: RangeOptions = {}): Promise<RangeResult> =>
     readOnceMet(peer, options, timeoutMs => peer.range(list, { ...options, timeoutMs }))
   return {
     ...ringTools(peer),
-    get: (key, options) => readOnceMet(peer, options, timeoutMs => peer.get(key, { ...options, timeoutMs })),
+    get: (key, options) =>
+      readOnceMet(peer, options, timeoutMs => peer.get(key, { ...options, timeoutMs })),
     range: (list, options) => rangePages({ range }, list, options),
     changes: (list, options) => changesPages(peer, list, options),
-    put: (key, context, value, options) => peer.put(key, asContext(context), value, { w, ...options }),
+    put: (key, context, value, options) =>
+      peer.put(key, asContext(context), value, { w, ...options }),
     delete: (key, context, options) => peer.delete(key, asContext(context), { w, ...options }),
     keys: range => peer.keys(range),
     members: async () => peer.members(),
@@ -85,8 +109,8 @@ function peerAccess(peer: Peer, w: number): Access {
 }
 
 /**
- * A new client may not be connected to enough owners yet. While it has not met all members, a read that misses its quorum is retried after
- * each new connection.
+ * A new client may not be connected to enough owners yet. While it has not met all members, a read
+ * that misses its quorum is retried after each new connection.
  */
 async function readOnceMet<Result extends Pick<GetResult, 'from'>>(
   peer: Peer,
@@ -102,7 +126,9 @@ async function readOnceMet<Result extends Pick<GetResult, 'from'>>(
       const result = await read(Math.max(Math.ceil(endsAt - performance.now()), 1))
       if (result.from === 'owners' || !(await mayImprove())) return result
     } catch (error) {
-      const isShort = isStoreError(error) && (error.code === 'ERR_READ_QUORUM' || error.code === 'ERR_NOT_KNOWN_YET')
+      const isShort =
+        isStoreError(error) &&
+        (error.code === 'ERR_READ_QUORUM' || error.code === 'ERR_NOT_KNOWN_YET')
       if (!isShort || !(await mayImprove())) throw error
     } finally {
       attempt.abort()
@@ -110,7 +136,9 @@ async function readOnceMet<Result extends Pick<GetResult, 'from'>>(
   }
 }
 
-/** Resolves with true when a further member can be reached, with false when there is no time left. */
+/**
+ * Resolves with true when a further member can be reached, with false when there is no time left.
+ */
 function nextMet(peer: Peer, withinMs: number, signal: AbortSignal): Promise<boolean> {
   return new Promise(resolve => {
     const timer = setTimeout(() => resolve(false), withinMs)
@@ -120,23 +148,41 @@ function nextMet(peer: Peer, withinMs: number, signal: AbortSignal): Promise<boo
 }
 
 function isUnmet(member: MemberInfo): boolean {
-  return !member.self && member.status === 'up' && member.weight > 0 && member.reachability === 'unknown'
+  return (
+    !member.self && member.status === 'up' && member.weight > 0 && member.reachability === 'unknown'
+  )
 }
 
-/** Says goodbye for good: a client never comes back under its identity, so the others need not wait for it. */
+/**
+ * Says goodbye for good: a client never comes back under its identity, so the others need not wait
+ * for it.
+ */
 export async function leave(peer: Peer): Promise<void> {
   await peer.leave({ signal: AbortSignal.timeout(leaveTimeoutMs) }).catch(() => peer.stop())
 }
 
-/** Joins, and waits for a reachable member and its view. A refusal ends the wait, because a retry would be refused too. */
-async function joined(peer: Peer, join: readonly string[], terminal: Terminal, timeoutMs: number): Promise<void> {
+/**
+ * Joins, and waits for a reachable member and its view. A refusal ends the wait, because a retry
+ * would be refused too.
+ */
+async function joined(
+  peer: Peer,
+  join: readonly string[],
+  terminal: Terminal,
+  timeoutMs: number
+): Promise<void> {
   const over = new AbortController()
   const options = { signal: over.signal }
   const timer = setTimeout(() => over.abort(nobody(join, timeoutMs)), timerDelay(timeoutMs))
-  const refuse = (): void => over.abort(new StoreError('ERR_ABORTED', 'Interrupted before the cluster was joined.'))
+  const refuse = (): void =>
+    over.abort(new StoreError('ERR_ABORTED', 'Interrupted before the cluster was joined.'))
   if (terminal.interrupted.aborted) refuse()
   terminal.interrupted.addEventListener('abort', refuse, options)
-  peer.addEventListener('join:refused', ({ detail }) => over.abort(new StoreError(detail.code, detail.message)), options)
+  peer.addEventListener(
+    'join:refused',
+    ({ detail }) => over.abort(new StoreError(detail.code, detail.message)),
+    options
+  )
   try {
     await new Promise<void>((resolve, reject) => {
       let knowsMembers = false
@@ -148,9 +194,16 @@ async function joined(peer: Peer, join: readonly string[], terminal: Terminal, t
         check()
       }
       peer.addEventListener('members:known', known, options)
-      for (const name of ['member:up', 'member:reachable', 'connection:opened', 'ring:changed'] as const)
+      for (const name of [
+        'member:up',
+        'member:reachable',
+        'connection:opened',
+        'ring:changed'
+      ] as const)
         peer.addEventListener(name, check, options)
-      over.signal.addEventListener('abort', () => reject(over.signal.reason as Error), { once: true })
+      over.signal.addEventListener('abort', () => reject(over.signal.reason as Error), {
+        once: true
+      })
       if (over.signal.aborted) reject(over.signal.reason as Error)
       // Join only after the listeners are attached, so that no refusal is missed.
       else peer.join(join)
@@ -162,13 +215,22 @@ async function joined(peer: Peer, join: readonly string[], terminal: Terminal, t
 }
 
 function isUsable(member: MemberInfo): boolean {
-  return !member.self && member.status === 'up' && member.weight > 0 && member.reachability === 'reachable'
+  return (
+    !member.self &&
+    member.status === 'up' &&
+    member.weight > 0 &&
+    member.reachability === 'reachable'
+  )
 }
 
 function nobody(join: readonly string[], timeoutMs: number): StoreError {
-  return new StoreError('ERR_NETWORK', `No peer answered within ${timeoutMs} ms at ${join.join(', ')}. Is one running there?`, {
-    details: { join, timeoutMs }
-  })
+  return new StoreError(
+    'ERR_NETWORK',
+    `No peer answered within ${timeoutMs} ms at ${join.join(', ')}. Is one running there?`,
+    {
+      details: { join, timeoutMs }
+    }
+  )
 }
 
 /** Commands without requests, like `members`, have no --timeout. */

@@ -1,4 +1,7 @@
-/** A list, or its feed, as pages for a command. Large values come a few at a time, so a list of any length can be printed. */
+/**
+ * A list, or its feed, as pages for a command. Large values come a few at a time, so a list of any
+ * length can be printed.
+ */
 import type { Peer } from '../../store/api/peer.ts'
 import type { ChangesOptions } from '../../store/api/changes.ts'
 import type { RangeOptions } from '../../store/api/requests.ts'
@@ -7,11 +10,19 @@ import type { ChangesPage, RangePage } from './access.ts'
 const pageItems = 64
 
 /** Without a `limit`, it reads the whole range. */
-export async function* rangePages(peer: Pick<Peer, 'range'>, list: Uint8Array, options: RangeOptions): AsyncIterable<RangePage> {
+export async function* rangePages(
+  peer: Pick<Peer, 'range'>,
+  list: Uint8Array,
+  options: RangeOptions
+): AsyncIterable<RangePage> {
   const bound = options.reverse === true ? 'to' : 'from'
   let [left, next] = [options.limit ?? Infinity, options[bound]]
   do {
-    const page = await peer.range(list, { ...options, [bound]: next, limit: Math.min(left, pageItems) })
+    const page = await peer.range(list, {
+      ...options,
+      [bound]: next,
+      limit: Math.min(left, pageItems)
+    })
     yield { items: page.entries, from: page.from, isWhole: page.isWhole }
     left -= page.entries.length
     next = page.next
@@ -19,7 +30,11 @@ export async function* rangePages(peer: Pick<Peer, 'range'>, list: Uint8Array, o
 }
 
 /** Throws at once for a list or a cursor that is not acceptable. */
-export function changesPages(peer: Pick<Peer, 'changes'>, list: Uint8Array, options: ChangesOptions): AsyncIterable<ChangesPage> {
+export function changesPages(
+  peer: Pick<Peer, 'changes'>,
+  list: Uint8Array,
+  options: ChangesOptions
+): AsyncIterable<ChangesPage> {
   const pages = peer.changes(list, options)
   return (async function* () {
     for await (const { changes, ...rest } of pages) yield { ...rest, items: changes }

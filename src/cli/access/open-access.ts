@@ -1,4 +1,7 @@
-/** Connects a command to the ring as its flags specify: the control socket of a peer on this machine, or a client peer over the network. */
+/**
+ * Connects a command to the ring as its flags specify: the control socket of a peer on this
+ * machine, or a client peer over the network.
+ */
 import type { Access, LocalAccess } from './access.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Invocation } from '../invocation/command.ts'
@@ -29,14 +32,22 @@ export function localAccess(invocation: Invocation, terminal: Terminal): Promise
 
 async function openAccess(invocation: Invocation, terminal: Terminal): Promise<Access> {
   if (!invocation.has('join')) {
-    const stray = ['cluster', 'partitions', 'replicas', 'secret-file', 'key-file', 'open'].find(name => invocation.has(name))
+    const stray = ['cluster', 'partitions', 'replicas', 'secret-file', 'key-file', 'open'].find(
+      name => invocation.has(name)
+    )
     if (stray !== undefined)
-      throw usageError(`--${stray} is for a client over the network; add --join ADDR, or leave it out to ask the peer of --data.`)
+      throw usageError(
+        `--${stray} is for a client over the network; add --join ADDR, or leave it out to ask the peer of --data.`
+      )
     return localAccess(invocation, terminal)
   }
   const cluster = invocation.text('cluster')
-  if (invocation.has('data')) throw usageError('--data asks a peer on this machine and --join asks one over the network; give one of them.')
-  if (cluster === undefined) throw usageError('--join needs --cluster NAME, the name of the cluster to join.')
+  if (invocation.has('data'))
+    throw usageError(
+      '--data asks a peer on this machine and --join asks one over the network; give one of them.'
+    )
+  if (cluster === undefined)
+    throw usageError('--join needs --cluster NAME, the name of the cluster to join.')
   const { clientPeer } = await import('./client-peer.ts')
   return clientPeer(invocation, terminal, cluster)
 }

@@ -1,22 +1,40 @@
-/** `top` and `repair` through a peer of this process. Their results are JSON, so they pass the control socket as they are. */
+/**
+ * `top` and `repair` through a peer of this process. Their results are JSON, so they pass the
+ * control socket as they are.
+ */
 import { decodeUtf8 } from '../../core/codec.ts'
 import { concatBytes } from '../../core/bytes.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
-import { repairRange, type PartitionRange, type RepairProgress } from '../../store/operations/range-repair.ts'
+import {
+  repairRange,
+  type PartitionRange,
+  type RepairProgress
+} from '../../store/operations/range-repair.ts'
 import { topKeys, type TopKeys, type TopOptions } from '../../store/operations/top-keys.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { keyText, printableJson } from '../terminal/escape.ts'
 
-export interface TopReport extends Omit<TopKeys, 'hottest' | 'largest' | 'conflicting' | 'clients'> {
+export interface TopReport extends Omit<
+  TopKeys,
+  'hottest' | 'largest' | 'conflicting' | 'clients'
+> {
   readonly clients: readonly {
     readonly peerId: string
     readonly requestsPerMinute: number
     readonly writtenBytesPerMinute: number
     readonly refusedPerMinute: number
   }[]
-  readonly hottest: readonly { readonly key: string; readonly readsPerMinute: number; readonly writesPerMinute: number }[]
+  readonly hottest: readonly {
+    readonly key: string
+    readonly readsPerMinute: number
+    readonly writesPerMinute: number
+  }[]
   readonly largest: readonly { readonly key: string; readonly bytes: number }[]
-  readonly conflicting: readonly { readonly key: string; readonly siblings: number; readonly conflictsPerMinute: number }[]
+  readonly conflicting: readonly {
+    readonly key: string
+    readonly siblings: number
+    readonly conflictsPerMinute: number
+  }[]
 }
 
 export interface RingTools {
@@ -27,9 +45,17 @@ export interface RingTools {
 export function ringTools(peer: Peer): RingTools {
   return {
     top: async (options, signal) => {
-      const { hottest, largest, conflicting, clients, ...coverage } = await topKeys(peer, options, signal)
+      const { hottest, largest, conflicting, clients, ...coverage } = await topKeys(
+        peer,
+        options,
+        signal
+      )
       return {
-        hottest: hottest.map(({ key, reads, writes }) => ({ key: keyOrListText(key), readsPerMinute: reads, writesPerMinute: writes })),
+        hottest: hottest.map(({ key, reads, writes }) => ({
+          key: keyOrListText(key),
+          readsPerMinute: reads,
+          writesPerMinute: writes
+        })),
         largest: largest.map(({ key, bytes }) => ({ key: keyText(key), bytes })),
         // A key whose conflicts were merged may not be among the scanned leaders.
         conflicting: conflicting.map(({ key, siblings, conflicts }) => ({

@@ -1,4 +1,7 @@
-/** The secrets in the text of a file or a variable: one a line, between comments. An error names the line, and never quotes it. */
+/**
+ * The secrets in the text of a file or a variable: one a line, between comments. An error names the
+ * line, and never quotes it.
+ */
 import { StoreError } from '../../core/errors.ts'
 import { exactMark, isCommentLine, trimmedLines } from '../../core/pasted-text.ts'
 import { isCreatedSecret, secretDoubt } from '../../store/input/doubts.ts'
@@ -12,42 +15,69 @@ const MARK = /^(#+|\/\/|;)/
 
 const orExact = `or, if the line is a secret as it is, write ${exactMark} directly before it`
 
-/** The secrets as the option `secret` takes them. `source` names the file or the variable. Throws `ERR_SECRET_WEAK`. */
+/**
+ * The secrets as the option `secret` takes them. `source` names the file or the variable. Throws
+ * `ERR_SECRET_WEAK`.
+ */
 export function secretsIn(text: string, source: string): readonly string[] {
   const lines = trimmedLines(text)
     .map((line, index) => ({ line, number: index + 1 }))
     .filter(({ line }) => line !== '' && !isComment(line))
   const secrets = lines.map(({ line }) => line)
   if (secrets.length === 0 && text.trim() !== '')
-    throw new StoreError('ERR_SECRET_WEAK', `${source} has only comments. Add the secret on a line of its own, ${orExact}.`)
-  // The pieces of a secret that we made are too short to be secrets themselves, so there is no other meaning.
+    throw new StoreError(
+      'ERR_SECRET_WEAK',
+      `${source} has only comments. Add the secret on a line of its own, ${orExact}.`
+    )
+  // The pieces of a secret that we made are too short to be secrets themselves, so there is no
+  // other meaning.
   if (isCreatedSecret(secrets.join(''))) return [secrets.join('')]
   for (const [index, { line, number }] of lines.entries()) {
     const problem = lineProblem(line, secrets[index + 1], secrets.length > 1)
-    if (problem !== undefined) throw new StoreError('ERR_SECRET_WEAK', `Line ${number} of ${source}: ${problem}.`)
+    if (problem !== undefined)
+      throw new StoreError('ERR_SECRET_WEAK', `Line ${number} of ${source}: ${problem}.`)
   }
   return secrets
 }
 
-/** A generated password may begin with `#` too. It has no spaces, is strong, and is no secret of ours that was commented out. */
+/**
+ * A generated password may begin with `#` too. It has no spaces, is strong, and is no secret of
+ * ours that was commented out.
+ */
 function isComment(line: string): boolean {
   if (!MARK.test(line)) return isCommentLine(line)
-  return /\s/.test(line) || secretProblem(line) !== undefined || isCreatedSecret(line.replace(MARK, ''))
+  return (
+    /\s/.test(line) || secretProblem(line) !== undefined || isCreatedSecret(line.replace(MARK, ''))
+  )
 }
 
-function lineProblem(line: string, next: string | undefined, hasOthers: boolean): string | undefined {
-  if (MARK.test(line)) return `it may be a comment or a secret. Put a space after the mark of a comment (# …), ${orExact}`
+function lineProblem(
+  line: string,
+  next: string | undefined,
+  hasOthers: boolean
+): string | undefined {
+  if (MARK.test(line))
+    return `it may be a comment or a secret. Put a space after the mark of a comment (# …), ${orExact}`
   if (next !== undefined && isWrapped(line, next))
     return `it may be a secret that was wrapped and goes on in the next line. Join the lines, ${orExact}`
   const refusal = secretDoubt(line) ?? secretRefusal(line)
   if (!hasOthers) return refusal
-  if (refusal !== undefined) return `${refusal}. Each line is a secret of its own: join a wrapped one, and begin a comment with "# "`
+  if (refusal !== undefined)
+    return `${refusal}. Each line is a secret of its own: join a wrapped one, and begin a comment with "# "`
   const isProse = /\s/.test(line) && !line.startsWith(exactMark)
-  return isProse ? `it has spaces, so it may be a remark and not a secret. Begin a comment with "# ", ${orExact}` : undefined
+  return isProse
+    ? `it has spaces, so it may be a remark and not a secret. Begin a comment with "# ", ${orExact}`
+    : undefined
 }
 
 function isWrapped(line: string, next: string): boolean {
   // Two hexadecimal secrets of one length are a new and an old one from the same tool.
   const areTwins = line.length === next.length && /^[\da-f]+$/i.test(line + next)
-  return FULL_LINE.test(line) && ENCODED.test(next) && next.length <= line.length && !areTwins && !isCreatedSecret(next)
+  return (
+    FULL_LINE.test(line) &&
+    ENCODED.test(next) &&
+    next.length <= line.length &&
+    !areTwins &&
+    !isCreatedSecret(next)
+  )
 }

@@ -1,6 +1,6 @@
 /**
- * Secrets, keys and tickets for the command line: from a file or the environment, never from an argument, which other users of this
- * machine can read.
+ * Secrets, keys and tickets for the command line: from a file or the environment, never from an
+ * argument, which other users of this machine can read.
  */
 import { usageError } from '../invocation/arguments.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
@@ -18,18 +18,35 @@ const fileBytesMax = 256 * 1024
 
 type EntryOptions = Pick<PeerOptions, 'secret' | 'open' | 'authority' | 'ticket'>
 
-/** How a peer that a command starts gets in. Of several lines in the file the first is the new secret. */
-export async function entryOptions(invocation: Invocation, terminal: Terminal): Promise<EntryOptions> {
+/**
+ * How a peer that a command starts gets in. Of several lines in the file the first is the new
+ * secret.
+ */
+export async function entryOptions(
+  invocation: Invocation,
+  terminal: Terminal
+): Promise<EntryOptions> {
   const secret = await secrets(invocation, terminal)
-  const plain = { ...(secret.length === 0 ? {} : { secret }), ...(invocation.switch('open') ? { open: true } : {}) }
-  if (secret.length === 0 && !invocation.switch('open')) return authorityOptions(invocation, terminal)
+  const plain = {
+    ...(secret.length === 0 ? {} : { secret }),
+    ...(invocation.switch('open') ? { open: true } : {})
+  }
+  if (secret.length === 0 && !invocation.switch('open'))
+    return authorityOptions(invocation, terminal)
   // A template for a container leaves a variable empty where it is not used.
   if (!invocation.has('key-file') && terminal.environment[keyVariable]?.trim() === '')
     return { ...plain, ...ticketOptions(invocation, terminal) }
   const others = await authorityOptions(invocation, terminal)
   if (others.authority === undefined) return plain
-  const one = secret.length === 0 ? '--open' : invocation.has('secret-file') ? '--secret-file' : `the variable ${secretVariable}`
-  const other = ['ticket-file', 'key-file'].filter(flag => invocation.has(flag)).map(flag => `--${flag}`)[0]
+  const one =
+    secret.length === 0
+      ? '--open'
+      : invocation.has('secret-file')
+        ? '--secret-file'
+        : `the variable ${secretVariable}`
+  const other = ['ticket-file', 'key-file']
+    .filter(flag => invocation.has(flag))
+    .map(flag => `--${flag}`)[0]
   throw new StoreError(
     'ERR_OPTIONS',
     `Both ${one} and ${other ?? `the variable ${keyVariable}`} are given, but a cluster with an authority has no secret and is not open. Take one of them away.`
@@ -38,14 +55,22 @@ export async function entryOptions(invocation: Invocation, terminal: Terminal): 
 
 async function secrets(invocation: Invocation, terminal: Terminal): Promise<readonly string[]> {
   const file = invocation.text('secret-file')
-  if (file === undefined) return secretsIn(terminal.environment[secretVariable] ?? '', `the variable ${secretVariable}`)
+  if (file === undefined)
+    return secretsIn(terminal.environment[secretVariable] ?? '', `the variable ${secretVariable}`)
   const found = secretsIn(await readPrivateFile(terminal, file, 'secret'), file)
-  if (found.length === 0) throw new StoreError('ERR_SECRET_WEAK', `${file} is empty: "dynamesh secret > ${file}" puts a secret there.`)
+  if (found.length === 0)
+    throw new StoreError(
+      'ERR_SECRET_WEAK',
+      `${file} is empty: "dynamesh secret > ${file}" puts a secret there.`
+    )
   return found
 }
 
 /** The key from --key-file or the environment, and the authority that belongs to it. */
-export async function clusterKey(invocation: Invocation, terminal: Terminal): Promise<ClusterKey | undefined> {
+export async function clusterKey(
+  invocation: Invocation,
+  terminal: Terminal
+): Promise<ClusterKey | undefined> {
   const file = invocation.text('key-file')
   if (file !== undefined) return readKeyFile(terminal, file)
   const key = terminal.environment[keyVariable]
@@ -62,7 +87,11 @@ export async function readKeyFile(terminal: Terminal, file: string): Promise<Clu
 }
 
 async function checkedKey(key: string, source: string): Promise<ClusterKey> {
-  if (key.trim() === '') throw new StoreError('ERR_OPTIONS', `${source} is empty. It takes the key that "dynamesh key" made.`)
+  if (key.trim() === '')
+    throw new StoreError(
+      'ERR_OPTIONS',
+      `${source} is empty. It takes the key that "dynamesh key" made.`
+    )
   const { authorityOf } = await import('../../platforms/nodejs/authority.ts')
   try {
     return { key, authority: authorityOf(key) }
@@ -87,27 +116,46 @@ async function authorityOptions(invocation: Invocation, terminal: Terminal): Pro
 function ticketOptions(invocation: Invocation, terminal: Terminal): EntryOptions {
   const authority = namedAuthorities(invocation)
   const file = invocation.has('ticket-file') ? invocation.text('ticket-file') : undefined
-  if (file !== undefined && authority.length > 0) return { authority, ticket: () => readPrivateFile(terminal, file, 'ticket') }
-  if (file !== undefined || authority.length > 0) throw usageError('--authority and --ticket-file go together.')
+  if (file !== undefined && authority.length > 0)
+    return { authority, ticket: () => readPrivateFile(terminal, file, 'ticket') }
+  if (file !== undefined || authority.length > 0)
+    throw usageError('--authority and --ticket-file go together.')
   return {}
 }
 
-/** Only `start` has --authority and --ticket-file: the peer of any other command has a new id each time. */
+/**
+ * Only `start` has --authority and --ticket-file: the peer of any other command has a new id each
+ * time.
+ */
 function namedAuthorities(invocation: Invocation): readonly string[] {
   return invocation.has('authority') ? invocation.list('authority') : []
 }
 
 /** The text of the file that the flag `--<what>-file` names. */
-export async function readPrivateFile(terminal: Terminal, file: string, what: 'secret' | 'key' | 'ticket' | 'http-token'): Promise<string> {
-  const { text, isGuessed } = await readTextFile(terminal, file, fileBytesMax, 'ERR_SECRET_WEAK').catch((error: unknown) => {
+export async function readPrivateFile(
+  terminal: Terminal,
+  file: string,
+  what: 'secret' | 'key' | 'ticket' | 'http-token'
+): Promise<string> {
+  const { text, isGuessed } = await readTextFile(
+    terminal,
+    file,
+    fileBytesMax,
+    'ERR_SECRET_WEAK'
+  ).catch((error: unknown) => {
     throw isStoreError(error) && error.code === 'ERR_IO' ? unread(terminal, error, what) : error
   })
   if (isGuessed && what === 'secret')
-    terminal.note(`warning: ${file} is read as UTF-16. Earlier versions read another secret from such a file. Save it as UTF-8.`)
+    terminal.note(
+      `warning: ${file} is read as UTF-16. Earlier versions read another secret from such a file. Save it as UTF-8.`
+    )
   return text
 }
 
-/** Quotes neither the file name nor the system error that contains it: the user may have passed the secret itself. */
+/**
+ * Quotes neither the file name nor the system error that contains it: the user may have passed the
+ * secret itself.
+ */
 function unread({ folder }: Terminal, { cause }: StoreError, what: string): StoreError {
   return new StoreError(
     'ERR_IO',

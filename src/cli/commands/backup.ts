@@ -31,12 +31,18 @@ export const backupCommand: Command = {
     const name = invocation.argument('FILE') ?? ''
     const isPiped = name === '-'
     if (isPiped && terminal.stdoutIsTerminal)
-      throw usageError('A backup is not text. Pipe it into a program, or name a file in place of -.')
+      throw usageError(
+        'A backup is not text. Pipe it into a program, or name a file in place of -.'
+      )
     const file = isPiped ? name : namedPath(terminal, name)
     const access = await localAccess(invocation, terminal)
     const copy: Copy = write => checkBackup(written(access.export(), write), terminal, 'saving')
-    const summary = await (isPiped ? copy(chunk => terminal.printBytes(chunk).catch(unread)) : save(file, copy))
-    const report = invocation.switch('json') ? printableJson({ file, ...summary }) : summaryText('saved', file, summary)
+    const summary = await (isPiped
+      ? copy(chunk => terminal.printBytes(chunk).catch(unread))
+      : save(file, copy))
+    const report = invocation.switch('json')
+      ? printableJson({ file, ...summary })
+      : summaryText('saved', file, summary)
     if (isPiped) terminal.note(report)
     else await terminal.print(report)
     return exitCode.ok
@@ -51,7 +57,9 @@ async function save(file: string, copy: Copy): Promise<BackupSummary> {
   const partial = `${file}.${randomUUID()}.partial`
   try {
     await using handle = await open(partial, 'wx', 0o600)
-    const summary = await copy(chunk => handle.appendFile(chunk).catch((error: unknown) => failed(file, error)))
+    const summary = await copy(chunk =>
+      handle.appendFile(chunk).catch((error: unknown) => failed(file, error))
+    )
     await syncFile(handle)
     await handle.close()
     await rename(partial, file)
@@ -64,18 +72,30 @@ async function save(file: string, copy: Copy): Promise<BackupSummary> {
   }
 }
 
-async function* written(chunks: AsyncIterable<Uint8Array>, write: Write): AsyncGenerator<Uint8Array> {
+async function* written(
+  chunks: AsyncIterable<Uint8Array>,
+  write: Write
+): AsyncGenerator<Uint8Array> {
   for await (const chunk of chunks) {
     await write(chunk)
     yield chunk
   }
 }
 
-/** Other commands end quietly when their reader has had enough. A part of a backup is of no use, so this one must fail. */
+/**
+ * Other commands end quietly when their reader has had enough. A part of a backup is of no use, so
+ * this one must fail.
+ */
 function unread(error: unknown): never {
-  throw isStoreError(error) ? error : new StoreError('ERR_IO', 'The backup is incomplete: standard output was closed.', { cause: error })
+  throw isStoreError(error)
+    ? error
+    : new StoreError('ERR_IO', 'The backup is incomplete: standard output was closed.', {
+        cause: error
+      })
 }
 
 function failed(file: string, error: unknown): never {
-  throw isStoreError(error) ? error : new StoreError('ERR_IO', `${file} cannot be written: ${reason(error)}.`, { cause: error })
+  throw isStoreError(error)
+    ? error
+    : new StoreError('ERR_IO', `${file} cannot be written: ${reason(error)}.`, { cause: error })
 }

@@ -23,19 +23,32 @@ export const browseCommand: Command = {
   arguments: [],
   flags: {
     ...clusterFlags,
-    port: { kind: 'integer', value: 'PORT', min: 0, max: 65_535, help: 'Port of the page. Default: a free one.' },
+    port: {
+      kind: 'integer',
+      value: 'PORT',
+      min: 0,
+      max: 65_535,
+      help: 'Port of the page. Default: a free one.'
+    },
     ...commonFlags
   },
   examples: [
-    ['dynamesh browse --cluster shop --join ADDR --secret-file shop.secret', 'a cluster with a secret'],
-    ['dynamesh browse --cluster shop --join https://shop.example --key-file shop.key', 'one with an authority']
+    [
+      'dynamesh browse --cluster shop --join ADDR --secret-file shop.secret',
+      'a cluster with a secret'
+    ],
+    [
+      'dynamesh browse --cluster shop --join https://shop.example --key-file shop.key',
+      'one with an authority'
+    ]
   ],
   run: async (invocation, terminal) => {
     const cluster = invocation.text('cluster')
     if (cluster === undefined || !invocation.has('join'))
       throw usageError('Name the cluster to browse with --cluster NAME and --join ADDR.')
     const folder = await pageFolder()
-    if (folder === undefined) throw new StoreError('ERR_IO', 'The page is not built. `npm run build` builds it.')
+    if (folder === undefined)
+      throw new StoreError('ERR_IO', 'The page is not built. `npm run build` builds it.')
     const entry = await pageEntry(invocation, terminal, cluster)
     const peer = await joinedPeer(invocation, terminal, cluster)
     try {
@@ -48,25 +61,44 @@ export const browseCommand: Command = {
 }
 
 /** How the page gets in. */
-async function pageEntry(invocation: Invocation, terminal: Terminal, cluster: string): Promise<Pick<Browsed, 'entry' | 'ticketFor'>> {
+async function pageEntry(
+  invocation: Invocation,
+  terminal: Terminal,
+  cluster: string
+): Promise<Pick<Browsed, 'entry' | 'ticketFor'>> {
   const { secret, open, authority } = await entryOptions(invocation, terminal)
   const held = authority === undefined ? undefined : await clusterKey(invocation, terminal)
   const grants = [{ prefix: [], read: true, write: true }]
-  return { entry: { secret, open, authority }, ticketFor: held && (peerId => issueTicket(held.key, { cluster, peerId, grants })) }
+  return {
+    entry: { secret, open, authority },
+    ticketFor: held && (peerId => issueTicket(held.key, { cluster, peerId, grants }))
+  }
 }
 
-async function serve(folder: string, browsed: Browsed, invocation: Invocation, terminal: Terminal): Promise<void> {
+async function serve(
+  folder: string,
+  browsed: Browsed,
+  invocation: Invocation,
+  terminal: Terminal
+): Promise<void> {
   if (pageAddresses(browsed).length === 0)
     throw new StoreError(
       'ERR_NETWORK',
       'No server of this cluster has a WebSocket address, and a page needs one. Start one with --ws-port.'
     )
   const pass = createPass()
-  // By default the port is new each time, so that no service worker of another app on localhost can answer for the page.
-  const server = await openPageServer(folder, invocation.number('port') ?? 0, 0, { routes: browseRoutes(browsed, pass) })
+  // By default the port is new each time, so that no service worker of another app on localhost can
+  // answer for the page.
+  const server = await openPageServer(folder, invocation.number('port') ?? 0, 0, {
+    routes: browseRoutes(browsed, pass)
+  })
   try {
     const url = `http://localhost:${server.port}/?browse#pass=${pass}`
-    await terminal.print(invocation.switch('json') ? printableJson({ event: 'ready', url }) : `Open ${url}\nCtrl-C stops it.`)
+    await terminal.print(
+      invocation.switch('json')
+        ? printableJson({ event: 'ready', url })
+        : `Open ${url}\nCtrl-C stops it.`
+    )
     await untilInterrupted(terminal)
   } finally {
     await server.close()

@@ -1,4 +1,7 @@
-/** `dynamesh delete`: deletes what a key has now, by a write of a tombstone. See `write-context.ts` for what it supersedes. */
+/**
+ * `dynamesh delete`: deletes what a key has now, by a write of a tombstone. See `write-context.ts`
+ * for what it supersedes.
+ */
 import { toBase64Url } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { DeleteResult } from '../../store/api/requests.ts'
@@ -36,14 +39,27 @@ export const deleteCommand: Command = {
   ],
   run: async (invocation, terminal) => {
     const key = keyArgument(invocation)
-    if (invocation.switch('resolve') && (invocation.has('context') || invocation.has('context-file'))) {
+    if (
+      invocation.switch('resolve') &&
+      (invocation.has('context') || invocation.has('context-file'))
+    ) {
       throw usageError('--resolve and --context both say what is deleted; give one of them.')
     }
-    const result = await withAccess(invocation, terminal, access => remove(invocation, terminal, access, key))
+    const result = await withAccess(invocation, terminal, access =>
+      remove(invocation, terminal, access, key)
+    )
     if (!result.existed) throw new StoreError('ERR_NOT_FOUND', `${keyText(key)}: not found`)
     if (invocation.switch('json'))
       await terminal.print(
-        printableJson({ key: keyText(key), existed: true, durable: result.durable, context: toBase64Url(result.context) }, 2)
+        printableJson(
+          {
+            key: keyText(key),
+            existed: true,
+            durable: result.durable,
+            context: toBase64Url(result.context)
+          },
+          2
+        )
       )
     else {
       terminal.note(`deleted ${keyText(key)}`)
@@ -53,9 +69,16 @@ export const deleteCommand: Command = {
   }
 }
 
-async function remove(invocation: Invocation, terminal: Terminal, access: Access, key: Uint8Array): Promise<DeleteResult> {
+async function remove(
+  invocation: Invocation,
+  terminal: Terminal,
+  access: Access,
+  key: Uint8Array
+): Promise<DeleteResult> {
   const { context, read } = await writeContext(invocation, terminal, access, key)
-  if (read !== undefined && read.values.length === 0) return { existed: false, durable: true, context: read.context }
-  if (terminal.interrupted.aborted) throw new StoreError('ERR_ABORTED', 'Interrupted before anything was deleted.')
+  if (read !== undefined && read.values.length === 0)
+    return { existed: false, durable: true, context: read.context }
+  if (terminal.interrupted.aborted)
+    throw new StoreError('ERR_ABORTED', 'Interrupted before anything was deleted.')
   return access.delete(key, context, putOptions(invocation, terminal))
 }

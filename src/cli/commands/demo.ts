@@ -25,8 +25,18 @@ export const demoCommand: Command = {
   ],
   arguments: [],
   flags: {
-    peers: { kind: 'integer', value: 'COUNT', min: 1, max: peersMax, help: 'Edge peers. Default: 3.' },
-    data: { kind: 'text', value: 'FOLDER', help: `Folder for the data of all of them. Default: ${demoFolderDefault}.` },
+    peers: {
+      kind: 'integer',
+      value: 'COUNT',
+      min: 1,
+      max: peersMax,
+      help: 'Edge peers. Default: 3.'
+    },
+    data: {
+      kind: 'text',
+      value: 'FOLDER',
+      help: `Folder for the data of all of them. Default: ${demoFolderDefault}.`
+    },
     cluster: { kind: 'text', value: 'NAME', help: 'Name of the cluster. Default: demo.' },
     port: {
       kind: 'integer',
@@ -60,14 +70,22 @@ export const demoCommand: Command = {
       if (!invocation.switch('json')) terminal.note('stopping…')
       await demo.stop()
     }
-    if (!invocation.switch('json')) terminal.note(`stopped; the data is kept in ${typedPath(terminal.folder, folder)}`)
+    if (!invocation.switch('json'))
+      terminal.note(`stopped; the data is kept in ${typedPath(terminal.folder, folder)}`)
     return exitCode.ok
   }
 }
 
-async function announce(demo: Demo, folder: string, invocation: Invocation, terminal: Terminal): Promise<void> {
+async function announce(
+  demo: Demo,
+  folder: string,
+  invocation: Invocation,
+  terminal: Terminal
+): Promise<void> {
   const cluster = invocation.text('cluster') ?? 'demo'
-  const text = invocation.switch('json') ? readyJson(demo, folder, cluster) : readyText(demo, folder, cluster, terminal)
+  const text = invocation.switch('json')
+    ? readyJson(demo, folder, cluster)
+    : readyText(demo, folder, cluster, terminal)
   await terminal.print(text).catch(() => {})
   if (!invocation.switch('open') || demo.url === undefined) return
   const isOpen = await openBrowser(demo.url)
@@ -75,14 +93,22 @@ async function announce(demo: Demo, folder: string, invocation: Invocation, term
 }
 
 function readyJson(demo: Demo, folder: string, cluster: string): string {
-  const peers = demo.edges.map(({ plan, pid, addresses }) => ({ name: plan.name, peerId: plan.peerId, data: plan.data, pid, addresses }))
+  const peers = demo.edges.map(({ plan, pid, addresses }) => ({
+    name: plan.name,
+    peerId: plan.peerId,
+    data: plan.data,
+    pid,
+    addresses
+  }))
   return printableJson({ event: 'ready', url: demo.url ?? null, data: folder, cluster, peers })
 }
 
 function readyText(demo: Demo, folder: string, cluster: string, terminal: Terminal): string {
   const call = invocationText(terminal.environment, process.argv[1] ?? 'dynamesh', terminal.folder)
   const dataOf = (index: number): string =>
-    shellQuoted(typedPath(terminal.folder, demo.edges[index % demo.edges.length]?.plan.data ?? folder))
+    shellQuoted(
+      typedPath(terminal.folder, demo.edges[index % demo.edges.length]?.plan.data ?? folder)
+    )
   const columns = [
     { title: 'PEER' },
     { title: 'ID' },

@@ -20,21 +20,32 @@ export const evictCommand: Command = {
   ],
   arguments: [{ name: 'PEER', required: true }],
   flags: {
-    force: { kind: 'switch', help: 'Evict the peer even if it is reachable. A live peer rejoins at once.' },
+    force: {
+      kind: 'switch',
+      help: 'Evict the peer even if it is reachable. A live peer rejoins at once.'
+    },
     ...accessFlags,
     ...commonFlags
   },
   examples: [
     ['dynamesh evict 3dkYq8tBvW', 'by the end of its id, which members shows'],
-    ['dynamesh evict 12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA --json', 'by its full id, for programs']
+    [
+      'dynamesh evict 12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA --json',
+      'by its full id, for programs'
+    ]
   ],
   run: async (invocation, terminal) => {
     const name = invocation.argument('PEER') ?? ''
     const [result, plan] = await withAccess(invocation, terminal, access =>
       evict(access, name, invocation.switch('force'), terminal.interrupted)
     )
-    if (!invocation.switch('json')) for (const warning of plan?.warnings ?? []) terminal.note(`warning: ${warning}`)
-    await terminal.print(invocation.switch('json') ? evictionJson(result, plan) : evictionText(result, plan, watchWords(invocation)))
+    if (!invocation.switch('json'))
+      for (const warning of plan?.warnings ?? []) terminal.note(`warning: ${warning}`)
+    await terminal.print(
+      invocation.switch('json')
+        ? evictionJson(result, plan)
+        : evictionText(result, plan, watchWords(invocation))
+    )
     return exitCode.ok
   }
 }
@@ -54,7 +65,9 @@ async function evict(
 function watchWords(invocation: Invocation): string | undefined {
   if (invocation.has('join')) return undefined
   const data = invocation.text('data')
-  return data === undefined ? 'dynamesh status --watch' : `dynamesh status --watch --data ${shellQuoted(data)}`
+  return data === undefined
+    ? 'dynamesh status --watch'
+    : `dynamesh status --watch --data ${shellQuoted(data)}`
 }
 
 function evictionJson({ peerId, changed }: EvictResult, plan: ChangePlan | undefined): string {
@@ -63,7 +76,11 @@ function evictionJson({ peerId, changed }: EvictResult, plan: ChangePlan | undef
 }
 
 /** `watch` is the command that shows what moves. */
-function evictionText({ peerId, changed }: EvictResult, plan: ChangePlan | undefined, watch: string | undefined): string {
+function evictionText(
+  { peerId, changed }: EvictResult,
+  plan: ChangePlan | undefined,
+  watch: string | undefined
+): string {
   if (!changed) return `${peerId} was gone already; nothing was done`
   return pairs([
     ['evicted', peerId],

@@ -1,6 +1,6 @@
 /**
- * `dynamesh get`: writes a value's bytes. With several concurrent values it writes none unless told which, because concatenating them would
- * give garbage.
+ * `dynamesh get`: writes a value's bytes. With several concurrent values it writes none unless told
+ * which, because concatenating them would give garbage.
  */
 import { counted } from '../../core/counted.ts'
 import { writeFile } from 'node:fs/promises'
@@ -32,11 +32,24 @@ export const getCommand: Command = {
   ],
   arguments: [{ name: 'KEY', required: true }],
   flags: {
-    sibling: { kind: 'integer', value: 'K', min: 1, max: siblingsMax * 16, help: 'Write sibling number K of the list.' },
+    sibling: {
+      kind: 'integer',
+      value: 'K',
+      min: 1,
+      max: siblingsMax * 16,
+      help: 'Write sibling number K of the list.'
+    },
     all: { kind: 'switch', help: 'Write all siblings, each as <bytes>:<value>, and a line end.' },
     raw: { kind: 'switch', help: 'Write the bytes as they are, onto a terminal too.' },
-    readable: { kind: 'switch', help: "Write what a terminal is shown, into a pipe or file too: a collection's entry as JSON." },
-    'context-file': { kind: 'text', value: 'FILE', help: 'Write the context to FILE, for put --context-file.' },
+    readable: {
+      kind: 'switch',
+      help: "Write what a terminal is shown, into a pipe or file too: a collection's entry as JSON."
+    },
+    'context-file': {
+      kind: 'text',
+      value: 'FILE',
+      help: 'Write the context to FILE, for put --context-file.'
+    },
     ...keyFlags,
     ...readFlags,
     ...accessFlags,
@@ -49,7 +62,10 @@ export const getCommand: Command = {
     [`dynamesh get '["todos","milk"]' --readable | jq .title`, "a field of a collection's entry"],
     ['dynamesh get cart:42 --json', 'all siblings, who wrote each, and the context'],
     ['dynamesh get cart:42 --sibling 2', 'one of several concurrent values'],
-    ['dynamesh get hello --cluster shop --join /ip4/127.0.0.1/tcp/4301/p2p/12D3Koo…', 'without a peer on this machine']
+    [
+      'dynamesh get hello --cluster shop --join /ip4/127.0.0.1/tcp/4301/p2p/12D3Koo…',
+      'without a peer on this machine'
+    ]
   ],
   run: async (invocation, terminal) => {
     const key = keyArgument(invocation)
@@ -59,19 +75,32 @@ export const getCommand: Command = {
     const other = ['raw', 'json'].find(name => invocation.switch(name))
     if (other !== undefined && invocation.switch('readable'))
       throw usageError(`--readable and --${other} are two forms of output; give one of them.`)
-    const result = await withAccess(invocation, terminal, access => access.get(key, getOptions(invocation, terminal)))
+    const result = await withAccess(invocation, terminal, access =>
+      access.get(key, getOptions(invocation, terminal))
+    )
     await saveContext(invocation, terminal, result)
     if (result.from === 'kept')
-      terminal.note('(the owners of this key cannot be reached: this is what the peer keeps; others may have written since)')
+      terminal.note(
+        '(the owners of this key cannot be reached: this is what the peer keeps; others may have written since)'
+      )
     return output(invocation, terminal, key, result)
   }
 }
 
-async function output(invocation: Invocation, terminal: Terminal, key: Uint8Array, result: GetResult): Promise<number> {
+async function output(
+  invocation: Invocation,
+  terminal: Terminal,
+  key: Uint8Array,
+  result: GetResult
+): Promise<number> {
   const isAll = invocation.switch('all')
   if (invocation.switch('json')) {
     await terminal.print(printableJson(getJson(key, result), 2))
-    return result.values.length === 0 ? exitCode.notFound : result.values.length > 1 && !isAll ? exitCode.siblings : exitCode.ok
+    return result.values.length === 0
+      ? exitCode.notFound
+      : result.values.length > 1 && !isAll
+        ? exitCode.siblings
+        : exitCode.ok
   }
   if (result.values.length === 0) throw notFound(key)
   const chosen = invocation.number('sibling')
@@ -79,11 +108,14 @@ async function output(invocation: Invocation, terminal: Terminal, key: Uint8Arra
   if (isAll) return writeAll(invocation, terminal, result)
   const isReadable = wantsReadable(invocation, terminal)
   if (result.values.length > 1 && isReadable && (await writeEntry(terminal, result.values))) {
-    terminal.note(`(merged from ${result.values.length} concurrent values, as the app would; --all lists them)`)
+    terminal.note(
+      `(merged from ${result.values.length} concurrent values, as the app would; --all lists them)`
+    )
     return exitCode.ok
   }
   if (result.values.length > 1) return listSiblings(terminal, key, result, isReadable)
-  if (result.siblings.length > 1) terminal.note(`(a delete is concurrent with this value; the next put settles it)`)
+  if (result.siblings.length > 1)
+    terminal.note(`(a delete is concurrent with this value; the next put settles it)`)
   await writeValue(terminal, result.values[0] ?? new Uint8Array(), isReadable)
   return exitCode.ok
 }
@@ -92,35 +124,63 @@ function wantsReadable(invocation: Invocation, terminal: Terminal): boolean {
   return invocation.switch('readable') || (terminal.stdoutIsTerminal && !invocation.switch('raw'))
 }
 
-async function writeSibling(invocation: Invocation, terminal: Terminal, { siblings }: GetResult, chosen: number): Promise<number> {
+async function writeSibling(
+  invocation: Invocation,
+  terminal: Terminal,
+  { siblings }: GetResult,
+  chosen: number
+): Promise<number> {
   const sibling = siblings[chosen - 1]
-  if (sibling === undefined) throw usageError(`--sibling ${chosen}: the key has ${counted(siblings.length, 'sibling')}, counted from 1.`)
-  if (sibling.value === undefined) throw new StoreError('ERR_NOT_FOUND', `Sibling ${chosen} is a delete; it has no value.`)
+  if (sibling === undefined)
+    throw usageError(
+      `--sibling ${chosen}: the key has ${counted(siblings.length, 'sibling')}, counted from 1.`
+    )
+  if (sibling.value === undefined)
+    throw new StoreError('ERR_NOT_FOUND', `Sibling ${chosen} is a delete; it has no value.`)
   await writeValue(terminal, sibling.value, wantsReadable(invocation, terminal))
   return exitCode.ok
 }
 
-async function writeAll(invocation: Invocation, terminal: Terminal, { siblings }: GetResult): Promise<number> {
+async function writeAll(
+  invocation: Invocation,
+  terminal: Terminal,
+  { siblings }: GetResult
+): Promise<number> {
   if (terminal.stdoutIsTerminal || invocation.switch('readable'))
     await terminal.print(siblingTable(siblings, wantsReadable(invocation, terminal)))
   else await writeFrames(terminal, siblings)
   return exitCode.ok
 }
 
-function listSiblings(terminal: Terminal, key: Uint8Array, { siblings }: GetResult, isReadable: boolean): number {
-  terminal.note(`${keyText(key)} has ${siblings.length} concurrent values; none is written to standard output.`)
+function listSiblings(
+  terminal: Terminal,
+  key: Uint8Array,
+  { siblings }: GetResult,
+  isReadable: boolean
+): number {
+  terminal.note(
+    `${keyText(key)} has ${siblings.length} concurrent values; none is written to standard output.`
+  )
   terminal.note(siblingTable(siblings, isReadable))
-  terminal.note('Choose one with --sibling K, or take all with --all or --json; make one of them with `dynamesh put --resolve`.')
+  terminal.note(
+    'Choose one with --sibling K, or take all with --all or --json; make one of them with `dynamesh put --resolve`.'
+  )
   return exitCode.siblings
 }
 
-async function saveContext(invocation: Invocation, terminal: Terminal, { context }: GetResult): Promise<void> {
+async function saveContext(
+  invocation: Invocation,
+  terminal: Terminal,
+  { context }: GetResult
+): Promise<void> {
   const file = invocation.text('context-file')
   if (file === undefined) return
   try {
     await writeFile(resolve(terminal.folder, file), toBase64Url(context) + '\n')
   } catch (error) {
-    throw new StoreError('ERR_IO', `The context cannot be written to ${file}: ${reason(error)}.`, { cause: error })
+    throw new StoreError('ERR_IO', `The context cannot be written to ${file}: ${reason(error)}.`, {
+      cause: error
+    })
   }
 }
 

@@ -1,4 +1,7 @@
-/** `dynamesh id`: prints the id of the peer of a data folder, so that its ticket can be issued before its first start. */
+/**
+ * `dynamesh id`: prints the id of the peer of a data folder, so that its ticket can be issued
+ * before its first start.
+ */
 import process from 'node:process'
 import { controlClient } from '../access/control/client.ts'
 import type { Command } from '../invocation/command.ts'
@@ -16,7 +19,11 @@ export const idCommand: Command = {
   ],
   arguments: [],
   flags: {
-    data: { kind: 'text', value: 'FOLDER', help: `The data folder; made if it is not there. Default: ${dataFolderDefault}.` },
+    data: {
+      kind: 'text',
+      value: 'FOLDER',
+      help: `The data folder; made if it is not there. Default: ${dataFolderDefault}.`
+    },
     ...commonFlags
   },
   examples: [

@@ -27,17 +27,23 @@ export const keyCommand: Command = {
   ],
   run: async (invocation, terminal) => {
     const file = invocation.argument('FILE') ?? ''
-    if (bareToken(file).startsWith('dynamesh-key-')) throw usageError("key takes a file's name, not the key itself.")
+    if (bareToken(file).startsWith('dynamesh-key-'))
+      throw usageError("key takes a file's name, not the key itself.")
     const path = namedPath(terminal, file)
     let created = true
-    await writeFile(path, `${createKey()}\n`, { flag: 'wx', mode: 0o600, flush: true }).catch((error: unknown) => {
-      if (!(error instanceof Error && 'code' in error && error.code === 'EEXIST')) throw error
-      created = false
-    })
-    // Once the authority is printed, peers may be set up with it, so a power cut must not take the file's name away.
+    await writeFile(path, `${createKey()}\n`, { flag: 'wx', mode: 0o600, flush: true }).catch(
+      (error: unknown) => {
+        if (!(error instanceof Error && 'code' in error && error.code === 'EEXIST')) throw error
+        created = false
+      }
+    )
+    // Once the authority is printed, peers may be set up with it, so a power cut must not take the
+    // file's name away.
     await syncFolder(dirname(path))
     const { authority } = await readKeyFile(terminal, file)
-    await terminal.print(invocation.switch('json') ? printableJson({ authority, created }) : authority)
+    await terminal.print(
+      invocation.switch('json') ? printableJson({ authority, created }) : authority
+    )
     return exitCode.ok
   }
 }

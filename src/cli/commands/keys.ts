@@ -1,4 +1,7 @@
-/** `dynamesh keys`: the keys that one peer stores. Dynamo has no list of all keys of a cluster: no peer has it. */
+/**
+ * `dynamesh keys`: the keys that one peer stores. Dynamo has no list of all keys of a cluster: no
+ * peer has it.
+ */
 import type { KeyInfo } from '../../store/api/status.ts'
 import type { KeyRange } from '../access/access.ts'
 import type { Command, Invocation } from '../invocation/command.ts'
@@ -17,10 +20,18 @@ export const keysCommand: Command = {
   ],
   arguments: [],
   flags: {
-    prefix: { kind: 'text', value: 'TEXT', help: `Only keys that begin with TEXT; those of a list: '["list",""]'.` },
+    prefix: {
+      kind: 'text',
+      value: 'TEXT',
+      help: `Only keys that begin with TEXT; those of a list: '["list",""]'.`
+    },
     after: { kind: 'text', value: 'KEY', help: 'Only keys after KEY, to continue a list.' },
     limit: { kind: 'integer', value: 'COUNT', min: 1, help: 'At most so many keys. Default: all.' },
-    long: { kind: 'switch', short: 'l', help: 'Also siblings, bytes, and whether the peer owns the key.' },
+    long: {
+      kind: 'switch',
+      short: 'l',
+      help: 'Also siblings, bytes, and whether the peer owns the key.'
+    },
     deleted: { kind: 'switch', help: 'Include deleted keys whose tombstone is still stored.' },
     ...keyFlags,
     ...localFlags,
@@ -41,7 +52,9 @@ export const keysCommand: Command = {
       for await (const info of access.keys(range(invocation))) {
         if (terminal.interrupted.aborted) return interruptedCode(terminal.interrupted)
         if (info.deleted && !invocation.switch('deleted')) continue
-        await terminal.print(isJson ? printableJson(plain(info)) : isLong ? longLine(info) : keyText(info.key))
+        await terminal.print(
+          isJson ? printableJson(plain(info)) : isLong ? longLine(info) : keyText(info.key)
+        )
         if (--left <= 0) break
       }
       return exitCode.ok
@@ -49,7 +62,10 @@ export const keysCommand: Command = {
   }
 }
 
-/** Deleted keys are filtered out here, so the limit is passed to the peer only when they are included. */
+/**
+ * Deleted keys are filtered out here, so the limit is passed to the peer only when they are
+ * included.
+ */
 function range(invocation: Invocation): KeyRange {
   const prefix = bytes(invocation, 'prefix')
   const after = bytes(invocation, 'after')
@@ -73,5 +89,9 @@ function longLine(info: KeyInfo): string {
 }
 
 function plain({ key, text, ...rest }: KeyInfo): object {
-  return { key: keyText(key), ...(text === undefined ? { hex: Buffer.from(key).toString('hex') } : { text }), ...rest }
+  return {
+    key: keyText(key),
+    ...(text === undefined ? { hex: Buffer.from(key).toString('hex') } : { text }),
+    ...rest
+  }
 }

@@ -26,7 +26,10 @@ export const leaveCommand: Command = {
   flags: { ...localFlags, ...commonFlags },
   examples: [
     ['dynamesh leave', 'the peer on ./dynamesh-data'],
-    ['dynamesh leave --data /var/lib/dynamesh --json', 'another one, for programs: one JSON object per line']
+    [
+      'dynamesh leave --data /var/lib/dynamesh --json',
+      'another one, for programs: one JSON object per line'
+    ]
   ],
   run: async (invocation, terminal) => {
     const isJson = invocation.switch('json')
@@ -35,21 +38,41 @@ export const leaveCommand: Command = {
     const { peerId, state } = before
     if (state !== 'leaving') await announce(access, peerId, invocation, terminal)
     const { moves, keys } = await untilLeft(access, before, isJson, terminal)
-    await terminal.print(isJson ? printableJson({ event: 'left', peerId, moves, keys }) : leftText(peerId, { moves, keys }))
+    await terminal.print(
+      isJson
+        ? printableJson({ event: 'left', peerId, moves, keys })
+        : leftText(peerId, { moves, keys })
+    )
     return exitCode.ok
   }
 }
 
 /** Prints what is about to happen. */
-async function announce(access: LocalAccess, peerId: string, invocation: Invocation, terminal: Terminal): Promise<void> {
+async function announce(
+  access: LocalAccess,
+  peerId: string,
+  invocation: Invocation,
+  terminal: Terminal
+): Promise<void> {
   const plan = await access.planChange({ leave: [peerId] })
   if (invocation.switch('json'))
-    return terminal.print(printableJson({ event: 'leaving', peerId, copies: plan.copies, size: plan.size, warnings: plan.warnings }))
+    return terminal.print(
+      printableJson({
+        event: 'leaving',
+        peerId,
+        copies: plan.copies,
+        size: plan.size,
+        warnings: plan.warnings
+      })
+    )
   for (const warning of plan.warnings) terminal.note(`warning: ${warning}`)
   if (plan.after.members > 0) terminal.note(`leaving; ${movedText(plan)} to give`)
   const away = (await access.members()).filter(
     ({ durable, reachability, status, weight }) =>
-      durable && weight > 0 && (reachability === 'suspect' || reachability === 'unknown') && (status === 'up' || status === 'joining')
+      durable &&
+      weight > 0 &&
+      (reachability === 'suspect' || reachability === 'unknown') &&
+      (status === 'up' || status === 'joining')
   )
   const data = invocation.text('data')
   const where = data === undefined ? '' : ` --data ${shellQuoted(data)}`
@@ -63,20 +86,27 @@ async function announce(access: LocalAccess, peerId: string, invocation: Invocat
 }
 
 /** Shows progress, and returns the last state. */
-async function untilLeft(access: LocalAccess, before: LeaveProgress, isJson: boolean, terminal: Terminal): Promise<LeaveProgress> {
+async function untilLeft(
+  access: LocalAccess,
+  before: LeaveProgress,
+  isJson: boolean,
+  terminal: Terminal
+): Promise<LeaveProgress> {
   const lines = new MoveLines(terminal)
   let last = before
   const tell = (progress: LeaveProgress): void => {
     const isNews = JSON.stringify(progress) !== JSON.stringify(last)
     last = progress
     if (!isJson) lines.show(progress.moves)
-    else if (isNews) terminal.print(printableJson({ event: 'progress', ...progress })).catch(() => {})
+    else if (isNews)
+      terminal.print(printableJson({ event: 'progress', ...progress })).catch(() => {})
   }
   try {
     await access.leave(tell, terminal.interrupted)
   } catch (error) {
     if (!terminal.interrupted.aborted) throw error
-    const message = 'The wait was interrupted; the peer goes on leaving while it runs. Another `dynamesh leave` resumes waiting.'
+    const message =
+      'The wait was interrupted; the peer goes on leaving while it runs. Another `dynamesh leave` resumes waiting.'
     throw new StoreError('ERR_ABORTED', message, { cause: error })
   } finally {
     lines.end()
@@ -85,6 +115,13 @@ async function untilLeft(access: LocalAccess, before: LeaveProgress, isJson: boo
 }
 
 function leftText(peerId: string, { moves, keys }: LeaveProgress): string {
-  const kept = keys === 0 ? [] : [['kept', `${counted(keys, 'key')} in its folder, which nobody took`] as const]
-  return pairs([['left', peerId], ['gave', hasMoves(moves) ? gaveText(moves.give) : 'nothing'], ...kept])
+  const kept =
+    keys === 0
+      ? []
+      : [['kept', `${counted(keys, 'key')} in its folder, which nobody took`] as const]
+  return pairs([
+    ['left', peerId],
+    ['gave', hasMoves(moves) ? gaveText(moves.give) : 'nothing'],
+    ...kept
+  ])
 }

@@ -18,7 +18,12 @@ export const listCommand: Command = {
   flags: {
     from: { kind: 'text', value: 'ITEM', help: 'Only ITEM and those after it.' },
     to: { kind: 'text', value: 'ITEM', help: 'Only those before ITEM.' },
-    limit: { kind: 'integer', value: 'COUNT', min: 1, help: 'At most so many items. Default: all.' },
+    limit: {
+      kind: 'integer',
+      value: 'COUNT',
+      min: 1,
+      help: 'At most so many items. Default: all.'
+    },
     reverse: { kind: 'switch', help: 'Begin with the last item.' },
     ...readFlags,
     ...accessFlags,
@@ -31,7 +36,9 @@ export const listCommand: Command = {
   ],
   run: async (invocation, terminal) => {
     const list = listArgument(invocation)
-    const [from, to] = ['from', 'to'].map(flag => (invocation.has(flag) ? typedKey(invocation.text(flag) ?? '', `--${flag}`) : undefined))
+    const [from, to] = ['from', 'to'].map(flag =>
+      invocation.has(flag) ? typedKey(invocation.text(flag) ?? '', `--${flag}`) : undefined
+    )
     const options = {
       ...getOptions(invocation, terminal),
       from,
@@ -42,14 +49,19 @@ export const listCommand: Command = {
     let [isEmpty, isKept, isWhole] = [true, false, true]
     await withAccess(invocation, terminal, async access => {
       for await (const page of access.range(list, options)) {
-        for (const item of page.items) await terminal.print(invocation.switch('json') ? printableJson(itemJson(item)) : itemLines(item))
+        for (const item of page.items)
+          await terminal.print(
+            invocation.switch('json') ? printableJson(itemJson(item)) : itemLines(item)
+          )
         isEmpty &&= page.items.length === 0
         isKept ||= page.from === 'kept'
         isWhole &&= page.isWhole
       }
     })
     if (isKept)
-      terminal.note(`(the owners cannot be reached: this is what the peer keeps${isWhole ? '' : ', and only a part of the list'})`)
+      terminal.note(
+        `(the owners cannot be reached: this is what the peer keeps${isWhole ? '' : ', and only a part of the list'})`
+      )
     else if (isEmpty && terminal.stdoutIsTerminal) terminal.note('(no items)')
     return exitCode.ok
   }

@@ -44,7 +44,12 @@ export const membersCommand: Command = {
     const known = await withAccess(invocation, terminal, access => access.members())
     const members = known.filter(member => invocation.switch('all') || !GONE.has(member.status))
     if (invocation.switch('json')) await terminal.print(printableJson(members, 2))
-    else await terminal.print(invocation.switch('long') ? members.map(longText).join('\n\n') : table(COLUMNS, members.map(row)))
+    else
+      await terminal.print(
+        invocation.switch('long')
+          ? members.map(longText).join('\n\n')
+          : table(COLUMNS, members.map(row))
+      )
     return exitCode.ok
   }
 }

@@ -21,8 +21,19 @@ export const planCommand: Command = {
   ],
   arguments: [{ name: 'CHANGE', required: true, repeated: true }],
   flags: {
-    weight: { kind: 'integer', value: 'WEIGHT', min: 0, max: weightMax, help: 'Weight of the new peers. Default: 4.' },
-    zone: { kind: 'list', isName: true, value: 'NAME', help: 'Zone of the new peers; given more than once, they take turns.' },
+    weight: {
+      kind: 'integer',
+      value: 'WEIGHT',
+      min: 0,
+      max: weightMax,
+      help: 'Weight of the new peers. Default: 4.'
+    },
+    zone: {
+      kind: 'list',
+      isName: true,
+      value: 'NAME',
+      help: 'Zone of the new peers; given more than once, they take turns.'
+    },
     'not-durable': { kind: 'switch', help: 'The new peers are not durable, as tabs are.' },
     ...accessFlags,
     ...commonFlags
@@ -37,7 +48,9 @@ export const planCommand: Command = {
     const words = parseChange(invocation.words('CHANGE'))
     const join = newMembers(words.join, invocation)
     const plan = await withAccess(invocation, terminal, async access => {
-      const leave = await Promise.all(words.leave.map(async name => name ?? (await access.status()).peerId))
+      const leave = await Promise.all(
+        words.leave.map(async name => name ?? (await access.status()).peerId)
+      )
       return access.planChange({ join, leave, evict: words.evict })
     })
     await terminal.print(invocation.switch('json') ? printableJson(plan, 2) : planText(plan))
@@ -60,7 +73,8 @@ function parseChange(words: readonly string[]): ChangeWords {
     else if (names.length > 0) change.evict.push(...names)
     else throw usageError('plan evict needs PEER: the peer that is gone for good.')
   }
-  if (change.join > membersMax) throw usageError(`A cluster has at most ${membersMax} members, and ${change.join} would join.`)
+  if (change.join > membersMax)
+    throw usageError(`A cluster has at most ${membersMax} members, and ${change.join} would join.`)
   return change
 }
 
@@ -78,7 +92,8 @@ function clausesOf(words: readonly string[]): readonly (readonly string[])[] {
 function countOf(names: readonly string[]): number {
   const [count = '1', extra] = names
   if (extra !== undefined) throw usageError(`plan join takes one COUNT, and '${extra}' follows.`)
-  if (!/^[1-9]\d{0,3}$/.test(count)) throw usageError(`plan join takes how many peers would join, and '${count}' is no such number.`)
+  if (!/^[1-9]\d{0,3}$/.test(count))
+    throw usageError(`plan join takes how many peers would join, and '${count}' is no such number.`)
   return Number(count)
 }
 
@@ -86,7 +101,8 @@ function newMembers(count: number, invocation: Invocation): readonly NewMember[]
   const zones = invocation.list('zone')
   const weight = invocation.number('weight')
   const flag = ['weight', 'zone', 'not-durable'].find(name => invocation.has(name))
-  if (count === 0 && flag !== undefined) throw usageError(`--${flag} is about new peers, and none would join.`)
+  if (count === 0 && flag !== undefined)
+    throw usageError(`--${flag} is about new peers, and none would join.`)
   return Array.from({ length: count }, (_, index) => {
     const zone = zones[index % Math.max(zones.length, 1)]
     return {

@@ -34,7 +34,10 @@ export const putCommand: Command = {
   flags: {
     value: { kind: 'text', value: 'TEXT', help: 'The value as text (UTF-8), instead of a file.' },
     resolve: { kind: 'switch', help: 'Supersede all siblings that the key has now.' },
-    'add-sibling': { kind: 'switch', help: 'Supersede nothing: the value stands beside those that the key has.' },
+    'add-sibling': {
+      kind: 'switch',
+      help: 'Supersede nothing: the value stands beside those that the key has.'
+    },
     ...keyFlags,
     ...writeFlags,
     ...accessFlags,
@@ -45,25 +48,38 @@ export const putCommand: Command = {
     ['dynamesh put photo photo.jpg', 'a file, byte for byte'],
     ['tar c notes | dynamesh put notes', 'standard input'],
     ['dynamesh put cart:42 merged.json --resolve', 'one value instead of several siblings'],
-    ['dynamesh put cart:42 cart.json --context-file cart.ctx', 'supersede what `dynamesh get cart:42 --context-file cart.ctx` had read']
+    [
+      'dynamesh put cart:42 cart.json --context-file cart.ctx',
+      'supersede what `dynamesh get cart:42 --context-file cart.ctx` had read'
+    ]
   ],
   run: async (invocation, terminal) => {
     const key = keyArgument(invocation)
     checkModes(invocation)
     const value = await readValue(invocation, terminal)
-    const result = await withAccess(invocation, terminal, access => write(invocation, terminal, access, key, value))
+    const result = await withAccess(invocation, terminal, access =>
+      write(invocation, terminal, access, key, value)
+    )
     await report(invocation, terminal, key, value, result)
     return exitCode.ok
   }
 }
 
-async function write(invocation: Invocation, terminal: Terminal, access: Access, key: Uint8Array, value: Uint8Array): Promise<PutResult> {
+async function write(
+  invocation: Invocation,
+  terminal: Terminal,
+  access: Access,
+  key: Uint8Array,
+  value: Uint8Array
+): Promise<PutResult> {
   const isSibling = invocation.switch('add-sibling')
   const known = isSibling ? undefined : await writeContext(invocation, terminal, access, key)
-  if (terminal.interrupted.aborted) throw new StoreError('ERR_ABORTED', 'Interrupted before anything was written.')
+  if (terminal.interrupted.aborted)
+    throw new StoreError('ERR_ABORTED', 'Interrupted before anything was written.')
   const result = await access.put(key, known?.context, value, putOptions(invocation, terminal))
   const [replaced] = readableValues(known?.read?.values ?? [])
-  if (replaced?.kind === 'entry' && readableValues([value])[0]?.kind !== 'entry') terminal.note(noEntryNote(replaced.value))
+  if (replaced?.kind === 'entry' && readableValues([value])[0]?.kind !== 'entry')
+    terminal.note(noEntryNote(replaced.value))
   return result
 }
 
@@ -74,17 +90,37 @@ function noEntryNote(replaced: unknown): string {
 }
 
 function checkModes(invocation: Invocation): void {
-  const modes = ['resolve', 'add-sibling', 'context', 'context-file'].filter(name => invocation.has(name))
-  if (modes.length > 1) throw usageError(`--${modes[0]} and --${modes[1]} both say what is superseded; give one of them.`)
+  const modes = ['resolve', 'add-sibling', 'context', 'context-file'].filter(name =>
+    invocation.has(name)
+  )
+  if (modes.length > 1)
+    throw usageError(
+      `--${modes[0]} and --${modes[1]} both say what is superseded; give one of them.`
+    )
 }
 
-async function report(invocation: Invocation, terminal: Terminal, key: Uint8Array, value: Uint8Array, result: PutResult): Promise<void> {
+async function report(
+  invocation: Invocation,
+  terminal: Terminal,
+  key: Uint8Array,
+  value: Uint8Array,
+  result: PutResult
+): Promise<void> {
   if (invocation.switch('json')) {
-    await terminal.print(printableJson({ key: keyText(key), bytes: value.length, ...result, context: toBase64Url(result.context) }, 2))
+    await terminal.print(
+      printableJson(
+        { key: keyText(key), bytes: value.length, ...result, context: toBase64Url(result.context) },
+        2
+      )
+    )
     return
   }
-  const hinted = result.hinted.length === 0 ? '' : `, ${result.hinted.length} of them for an owner that is away`
-  terminal.note(`stored ${keyText(key)}: ${counted(value.length, 'byte')} on ${counted(result.acknowledged.length, 'peer')}${hinted}`)
+  const hinted =
+    result.hinted.length === 0 ? '' : `, ${result.hinted.length} of them for an owner that is away`
+  terminal.note(
+    `stored ${keyText(key)}: ${counted(value.length, 'byte')} on ${counted(result.acknowledged.length, 'peer')}${hinted}`
+  )
   if (!result.durable) terminal.note(notDurable)
-  if (result.siblings > 1) terminal.note(`it has ${result.siblings} concurrent values now; see them with \`dynamesh get\``)
+  if (result.siblings > 1)
+    terminal.note(`it has ${result.siblings} concurrent values now; see them with \`dynamesh get\``)
 }

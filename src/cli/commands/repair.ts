@@ -27,8 +27,16 @@ export const repairCommand: Command = {
   ],
   arguments: [],
   flags: {
-    range: { kind: 'text', value: 'FIRST..LAST', help: 'Partition numbers, like 0..255 or 7. Default: the whole ring.' },
-    key: { kind: 'text', value: 'KEY', help: `The partition of this key, or of a list: '["list",""]'.` },
+    range: {
+      kind: 'text',
+      value: 'FIRST..LAST',
+      help: 'Partition numbers, like 0..255 or 7. Default: the whole ring.'
+    },
+    key: {
+      kind: 'text',
+      value: 'KEY',
+      help: `The partition of this key, or of a list: '["list",""]'.`
+    },
     ...accessFlags,
     ...commonFlags
   },
@@ -41,10 +49,16 @@ export const repairCommand: Command = {
     const typed = typedRange(invocation)
     return withAccess(invocation, terminal, async access => {
       const range = typed ?? (await rangeOf(access, invocation.text('key')))
-      const result = await follow(access.repair(range, terminal.interrupted), terminal, invocation.switch('json'))
+      const result = await follow(
+        access.repair(range, terminal.interrupted),
+        terminal,
+        invocation.switch('json')
+      )
       if (result?.incomplete === 0) return exitCode.ok
       const message = `${counted(result?.incomplete ?? 0, 'partition')} could not be repaired on all servers. See \`dynamesh members\`, then repeat.`
-      throw new StoreError('ERR_READ_QUORUM', message, { details: { unfinished: result?.unfinished } })
+      throw new StoreError('ERR_READ_QUORUM', message, {
+        details: { unfinished: result?.unfinished }
+      })
     })
   }
 }
@@ -52,9 +66,11 @@ export const repairCommand: Command = {
 function typedRange(invocation: Invocation): PartitionRange | undefined {
   const text = invocation.text('range')
   if (text === undefined) return undefined
-  if (invocation.has('key')) throw usageError('--range and --key both choose what to repair; give one of them.')
+  if (invocation.has('key'))
+    throw usageError('--range and --key both choose what to repair; give one of them.')
   const [, first, last = first] = /^(\d{1,9})(?:\.\.(\d{1,9}))?$/.exec(text) ?? []
-  if (first === undefined) throw usageError(`--range takes partition numbers like 0..255 or 7, and '${text}' is not that.`)
+  if (first === undefined)
+    throw usageError(`--range takes partition numbers like 0..255 or 7, and '${text}' is not that.`)
   return { first: Number(first), last: Number(last) }
 }
 
@@ -62,17 +78,24 @@ async function rangeOf(access: Access, key: string | undefined): Promise<Partiti
   if (key === undefined) return { first: 0, last: (await access.ring()).partitions - 1 }
   const bytes = typedKey(key, '--key', true)
   // Any item of a list is in the list's partition.
-  const { partition } = await access.place(/^\[.*""\s*\]\s*$/s.test(key) ? concatBytes(bytes, Uint8Array.of(0)) : bytes)
+  const { partition } = await access.place(
+    /^\[.*""\s*\]\s*$/s.test(key) ? concatBytes(bytes, Uint8Array.of(0)) : bytes
+  )
   return { first: partition, last: partition }
 }
 
-async function follow(steps: AsyncIterable<RepairProgress>, terminal: Terminal, isJson: boolean): Promise<RepairProgress | undefined> {
+async function follow(
+  steps: AsyncIterable<RepairProgress>,
+  terminal: Terminal,
+  isJson: boolean
+): Promise<RepairProgress | undefined> {
   let last: RepairProgress | undefined
   let notedMs = performance.now()
   try {
     for await (last of steps) {
       if (isJson) await terminal.print(printableJson(last))
-      else if (terminal.stderrIsTerminal) terminal.redraw(`${bar(last.compared / last.partitions, 20)}  ${progressText(last)}`)
+      else if (terminal.stderrIsTerminal)
+        terminal.redraw(`${bar(last.compared / last.partitions, 20)}  ${progressText(last)}`)
       else if (performance.now() - notedMs >= noteEveryMs) {
         notedMs = performance.now()
         terminal.note(progressText(last))
@@ -83,7 +106,10 @@ async function follow(steps: AsyncIterable<RepairProgress>, terminal: Terminal, 
   }
   if (isJson || last === undefined) return last
   await terminal.print(progressText(last))
-  if (last.unfinished.length > 0) await terminal.print(`not reached or not up to date: ${last.unfinished.map(shortPeer).join(', ')}`)
+  if (last.unfinished.length > 0)
+    await terminal.print(
+      `not reached or not up to date: ${last.unfinished.map(shortPeer).join(', ')}`
+    )
   return last
 }
 

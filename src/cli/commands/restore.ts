@@ -25,7 +25,11 @@ export const restoreCommand: Command = {
   ],
   arguments: [{ name: 'FILE', required: true }],
   flags: {
-    stale: { kind: 'text', value: 'WHAT', help: 'For an old backup: "restore" takes all of it, "skip" only its undelivered writes.' },
+    stale: {
+      kind: 'text',
+      value: 'WHAT',
+      help: 'For an old backup: "restore" takes all of it, "skip" only its undelivered writes.'
+    },
     check: { kind: 'switch', help: 'Only check the file; needs no peer.' },
     ...localFlags,
     ...commonFlags
@@ -36,26 +40,37 @@ export const restoreCommand: Command = {
   ],
   run: async (invocation, terminal) => {
     const name = invocation.argument('FILE') ?? ''
-    if (name === '-') throw usageError('restore reads a backup twice, first to check it, so it takes a file and not standard input.')
+    if (name === '-')
+      throw usageError(
+        'restore reads a backup twice, first to check it, so it takes a file and not standard input.'
+      )
     const file = namedPath(terminal, name)
     const [stale, isJson] = [invocation.text('stale'), invocation.switch('json')]
-    if (stale !== undefined && stale !== 'restore' && stale !== 'skip') throw usageError('--stale must be "restore" or "skip".')
+    if (stale !== undefined && stale !== 'restore' && stale !== 'skip')
+      throw usageError('--stale must be "restore" or "skip".')
     let [bytes, bytesDone] = [0, 0]
     const checking = read(file, length => (bytes += length))
     const summary = await checkBackup(checking, terminal, 'checking')
     if (invocation.switch('check')) {
-      await terminal.print(isJson ? printableJson({ file, ...summary }) : summaryText('intact', file, summary))
+      await terminal.print(
+        isJson ? printableJson({ file, ...summary }) : summaryText('intact', file, summary)
+      )
       return exitCode.ok
     }
     const access = await localAccess(invocation, terminal)
-    const chunks = read(file, length => terminal.redraw(`restoring: ${bytesText((bytesDone += length))} of ${bytesText(bytes)}`))
+    const chunks = read(file, length =>
+      terminal.redraw(`restoring: ${bytesText((bytesDone += length))} of ${bytesText(bytes)}`)
+    )
     const merged = await access
       .import(chunks, stale)
       .catch(inFlags)
       .finally(() => terminal.redraw(''))
     const result = { ...summary, ...merged }
-    if (result.skipped > 0 && !isJson) terminal.note(`stale copies left out: ${result.skipped}; --stale restore takes them too`)
-    await terminal.print(isJson ? printableJson({ file, ...result }) : summaryText('restored', file, result))
+    if (result.skipped > 0 && !isJson)
+      terminal.note(`stale copies left out: ${result.skipped}; --stale restore takes them too`)
+    await terminal.print(
+      isJson ? printableJson({ file, ...result }) : summaryText('restored', file, result)
+    )
     return exitCode.ok
   }
 }
@@ -67,7 +82,9 @@ async function* read(file: string, tell: (bytes: number) => void): AsyncGenerato
   const stream = handle.createReadStream({ autoClose: false })
   stream.unshift(start)
   // A failure of the pipeline reaches the loop below, which reads its last stream.
-  const chunks = start.equals(gzipStart) ? pipeline(stream, createGunzip(), () => undefined) : stream
+  const chunks = start.equals(gzipStart)
+    ? pipeline(stream, createGunzip(), () => undefined)
+    : stream
   for await (const chunk of chunks as AsyncIterable<Uint8Array>) {
     tell(chunk.length)
     yield chunk
@@ -76,5 +93,7 @@ async function* read(file: string, tell: (bytes: number) => void): AsyncGenerato
 
 function inFlags(error: unknown): never {
   if (!isStoreError(error) || error.code !== 'ERR_BACKUP_STALE') throw error
-  throw new StoreError(error.code, error.message.replaceAll(/stale: '(\w+)'/g, '--stale $1'), { details: error.details })
+  throw new StoreError(error.code, error.message.replaceAll(/stale: '(\w+)'/g, '--stale $1'), {
+    details: error.details
+  })
 }

@@ -16,26 +16,40 @@ export const revokeCommand: Command = {
   ],
   arguments: [{ name: 'PEER', required: true }],
   flags: {
-    tickets: { kind: 'switch', help: 'End only the present tickets of a client, after its grants have changed.' },
+    tickets: {
+      kind: 'switch',
+      help: 'End only the present tickets of a client, after its grants have changed.'
+    },
     ...accessFlags,
     ...commonFlags
   },
   examples: [
     ['dynamesh revoke 3dkYq8tBvW', 'through the peer on this machine'],
-    ['dynamesh revoke 12D3Koo… --cluster shop --key-file shop.key --join /ip4/127.0.0.1/tcp/4301', 'as the holder of the key']
+    [
+      'dynamesh revoke 12D3Koo… --cluster shop --key-file shop.key --join /ip4/127.0.0.1/tcp/4301',
+      'as the holder of the key'
+    ]
   ],
   run: async (invocation, terminal) => {
     const peer = invocation.argument('PEER') ?? ''
     const { outcome, ...result } = await withAccess(invocation, terminal, async access => {
       if (invocation.switch('tickets'))
-        return { ...(await access.expireTickets(peer, terminal.interrupted)), outcome: 'needs a new ticket' }
+        return {
+          ...(await access.expireTickets(peer, terminal.interrupted)),
+          outcome: 'needs a new ticket'
+        }
       const revoked = await access.revoke(peer, terminal.interrupted)
       return { ...revoked, outcome: revoked.changed ? 'is revoked' : 'was revoked already' }
     })
     if (!result.confirmed)
-      throw new StoreError('ERR_NETWORK', 'No other member confirmed the revocation. Try again.', { outcome: 'indeterminate' })
-    if (!invocation.switch('json')) for (const warning of result.warnings) terminal.note(`warning: ${warning}`)
-    await terminal.print(invocation.switch('json') ? printableJson(result, 2) : `${result.peerId} ${outcome}`)
+      throw new StoreError('ERR_NETWORK', 'No other member confirmed the revocation. Try again.', {
+        outcome: 'indeterminate'
+      })
+    if (!invocation.switch('json'))
+      for (const warning of result.warnings) terminal.note(`warning: ${warning}`)
+    await terminal.print(
+      invocation.switch('json') ? printableJson(result, 2) : `${result.peerId} ${outcome}`
+    )
     return exitCode.ok
   }
 }

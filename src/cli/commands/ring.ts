@@ -31,7 +31,11 @@ export const ringCommand: Command = {
     await withAccess(invocation, terminal, async access => {
       if (invocation.argument('KEY') !== undefined) {
         const placement = await access.place(keyArgument(invocation))
-        return terminal.print(isJson ? printableJson({ ...placement, key: keyText(placement.key) }, 2) : placementText(placement))
+        return terminal.print(
+          isJson
+            ? printableJson({ ...placement, key: keyText(placement.key) }, 2)
+            : placementText(placement)
+        )
       }
       const [ring, members] = await Promise.all([access.ring(), access.members()])
       return terminal.print(isJson ? printableJson(ringJson(ring), 2) : ringText(ring, members))
@@ -43,12 +47,19 @@ export const ringCommand: Command = {
 /** Partitions by owner, most first. */
 function shares(ring: RingInfo): readonly (readonly [peerId: string, partitions: number])[] {
   const counts = new Map<string, number>()
-  for (const owners of ring.owners) for (const owner of owners) counts.set(owner, (counts.get(owner) ?? 0) + 1)
-  return [...counts].toSorted(([idA, countA], [idB, countB]) => countB - countA || (idA < idB ? -1 : 1))
+  for (const owners of ring.owners)
+    for (const owner of owners) counts.set(owner, (counts.get(owner) ?? 0) + 1)
+  return [...counts].toSorted(
+    ([idA, countA], [idB, countB]) => countB - countA || (idA < idB ? -1 : 1)
+  )
 }
 
 function ringJson(ring: RingInfo): object {
-  const members = shares(ring).map(([peerId, partitionsOwned]) => ({ peerId, partitionsOwned, share: partitionsOwned / ring.partitions }))
+  const members = shares(ring).map(([peerId, partitionsOwned]) => ({
+    peerId,
+    partitionsOwned,
+    share: partitionsOwned / ring.partitions
+  }))
   const { digest, partitions, replicas, warnings, owners } = ring
   return { digest, partitions, replicas, warnings, members, owners }
 }
@@ -64,7 +75,13 @@ function ringText(ring: RingInfo, members: readonly MemberInfo[]): string {
   ] as const
   const rows = shares(ring).map(([peerId, count]) => {
     const share = count / ring.partitions
-    return [shortPeer(peerId), String(count), `${(share * 100).toFixed(1)} %`, bar(share, BAR_WIDTH), peerId === self ? 'this peer' : '']
+    return [
+      shortPeer(peerId),
+      String(count),
+      `${(share * 100).toFixed(1)} %`,
+      bar(share, BAR_WIDTH),
+      peerId === self ? 'this peer' : ''
+    ]
   })
   const head = pairs([
     ['ring', ring.digest],

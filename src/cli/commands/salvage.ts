@@ -1,4 +1,6 @@
-/** `dynamesh salvage`: tells what can be saved of a damaged data folder, and does it when asked to. */
+/**
+ * `dynamesh salvage`: tells what can be saved of a damaged data folder, and does it when asked to.
+ */
 import type { DataRepair } from '../../platforms/nodejs/nodejs-repair.ts'
 import { counted } from '../../core/counted.ts'
 import type { Command } from '../invocation/command.ts'
@@ -20,7 +22,11 @@ export const salvageCommand: Command = {
   ],
   arguments: [],
   flags: {
-    data: { kind: 'text', value: 'FOLDER', help: `The data folder; its peer must not run. Default: ${dataFolderDefault}.` },
+    data: {
+      kind: 'text',
+      value: 'FOLDER',
+      help: `The data folder; its peer must not run. Default: ${dataFolderDefault}.`
+    },
     apply: { kind: 'switch', help: 'Do it.' },
     ...commonFlags
   },
@@ -35,9 +41,17 @@ export const salvageCommand: Command = {
     try {
       const isNeeded = repair.problems.length > 0 || !repair.isWhole
       const kept = isNeeded && invocation.switch('apply') ? await repair.apply() : undefined
-      const call = invocationText(terminal.environment, process.argv[1] ?? 'dynamesh', terminal.folder)
+      const call = invocationText(
+        terminal.environment,
+        process.argv[1] ?? 'dynamesh',
+        terminal.folder
+      )
       const next = `${call} salvage --data ${shellQuoted(data)} --apply`
-      await terminal.print(invocation.switch('json') ? repairJson(repair, kept) : repairText(repair, kept, isNeeded, next))
+      await terminal.print(
+        invocation.switch('json')
+          ? repairJson(repair, kept)
+          : repairText(repair, kept, isNeeded, next)
+      )
     } finally {
       await repair.end()
     }
@@ -45,23 +59,54 @@ export const salvageCommand: Command = {
   }
 }
 
-function repairJson({ problems, isWhole, keys, hints, bytes, bytesBefore, peerId, cluster }: DataRepair, kept: string | undefined): string {
-  return printableJson({ applied: kept !== undefined, problems, isWhole, keys, hints, bytes, bytesBefore, peerId, cluster, kept }, 2)
+function repairJson(
+  { problems, isWhole, keys, hints, bytes, bytesBefore, peerId, cluster }: DataRepair,
+  kept: string | undefined
+): string {
+  return printableJson(
+    {
+      applied: kept !== undefined,
+      problems,
+      isWhole,
+      keys,
+      hints,
+      bytes,
+      bytesBefore,
+      peerId,
+      cluster,
+      kept
+    },
+    2
+  )
 }
 
-/** `kept` is the folder of the old files once the repair is done; `next` the command that does it. */
-function repairText(repair: DataRepair, kept: string | undefined, isNeeded: boolean, next: string): string {
+/**
+ * `kept` is the folder of the old files once the repair is done; `next` the command that does it.
+ */
+function repairText(
+  repair: DataRepair,
+  kept: string | undefined,
+  isNeeded: boolean,
+  next: string
+): string {
   const { problems, isWhole, keys, hints, bytes, bytesBefore, peerId, cluster } = repair
-  if (!isNeeded) return `nothing is wrong: ${counted(keys, 'key')}, ${bytesText(bytes)}; nothing was changed`
+  if (!isNeeded)
+    return `nothing is wrong: ${counted(keys, 'key')}, ${bytesText(bytes)}; nothing was changed`
   const before = isWhole
     ? ', which is all'
     : bytesBefore === undefined
       ? '; how much is missing is not known'
       : ` of at least ${bytesText(bytesBefore)}`
-  const owner = peerId === undefined ? 'its key pair is lost: a start makes a new peer, and the old one is to be evicted' : peerId
+  const owner =
+    peerId === undefined
+      ? 'its key pair is lost: a start makes a new peer, and the old one is to be evicted'
+      : peerId
   return pairs([
     ['damage', ...(problems.length === 0 ? ['rows that cannot be read'] : problems)],
-    [kept === undefined ? 'can save' : 'saved', `${counted(keys, 'key')}, ${counted(hints, 'hint')}, ${bytesText(bytes)}${before}`],
+    [
+      kept === undefined ? 'can save' : 'saved',
+      `${counted(keys, 'key')}, ${counted(hints, 'hint')}, ${bytesText(bytes)}${before}`
+    ],
     ['peer', owner],
     ...(cluster === undefined ? [] : [['cluster', cluster] as const]),
     kept === undefined ? ['to do it', next] : ['old files', kept]

@@ -1,4 +1,7 @@
-/** `dynamesh simulate`: whole clusters under virtual time, with faults decided by a seed and everything checked. */
+/**
+ * `dynamesh simulate`: whole clusters under virtual time, with faults decided by a seed and
+ * everything checked.
+ */
 import { availableParallelism } from 'node:os'
 import process from 'node:process'
 import { StoreError } from '../../core/errors.ts'
@@ -35,13 +38,28 @@ export const simulateCommand: Command = {
       value: 'A..B',
       help: `Run all from A to B, on all cores. Default: ${seedsDefault.first}..${seedsDefault.last}.`
     },
-    hours: { kind: 'text', value: 'HOURS', help: 'Run seed after seed for this time, like 1 or 0.25; from the A of --seeds on.' },
+    hours: {
+      kind: 'text',
+      value: 'HOURS',
+      help: 'Run seed after seed for this time, like 1 or 0.25; from the A of --seeds on.'
+    },
     devices: {
       kind: 'switch',
       help: `Run an app on users' devices, and check what their screens show. These runs have further faults: ${deviceFaultKinds.join(', ')}.`
     },
-    peers: { kind: 'integer', value: 'COUNT', min: 1, max: 50, help: 'Peers at the start. Default: drawn from the seed, 1 to 7.' },
-    ops: { kind: 'integer', value: 'COUNT', min: 0, help: `Calls of clients in each run. Default: ${operationsDefault}.` },
+    peers: {
+      kind: 'integer',
+      value: 'COUNT',
+      min: 1,
+      max: 50,
+      help: 'Peers at the start. Default: drawn from the seed, 1 to 7.'
+    },
+    ops: {
+      kind: 'integer',
+      value: 'COUNT',
+      min: 0,
+      help: `Calls of clients in each run. Default: ${operationsDefault}.`
+    },
     faults: {
       kind: 'text',
       value: 'KINDS',
@@ -54,21 +72,34 @@ export const simulateCommand: Command = {
     },
     trace: { kind: 'switch', help: 'Print what happens, line by line. With --seed.' },
     'no-shrink': { kind: 'switch', help: 'Do not shrink failing runs.' },
-    workers: { kind: 'integer', value: 'COUNT', min: 1, max: 256, help: 'Threads. Default: one for each core.' },
+    workers: {
+      kind: 'integer',
+      value: 'COUNT',
+      min: 1,
+      max: 256,
+      help: 'Threads. Default: one for each core.'
+    },
     ...commonFlags
   },
   examples: [
     ['dynamesh simulate --seeds 1..3000', 'many clusters, on all cores'],
     ['dynamesh simulate --seed 42 --peers 7 --ops 300 --trace', 'one of them, line by line'],
-    ['dynamesh simulate --devices --seeds 1..500', 'apps on devices that reload, go offline and lose their logins'],
+    [
+      'dynamesh simulate --devices --seeds 1..500',
+      'apps on devices that reload, go offline and lose their logins'
+    ],
     ['dynamesh simulate --hours 1 --seeds 10000..', 'as many as an hour allows'],
-    ['dynamesh simulate --seeds 1..500 --faults crash,partition-halves,disk-loss', 'some kinds of faults only']
+    [
+      'dynamesh simulate --seeds 1..500 --faults crash,partition-halves,disk-loss',
+      'some kinds of faults only'
+    ]
   ],
   run: async (invocation, terminal) => {
     const plan = planOf(invocation)
     if (terminal.interrupted.aborted) throw interruptedEarly()
     const pool = new WorkerPool(
-      invocation.number('workers') ?? Math.min(availableParallelism(), Math.max(1, plan.range.last - plan.range.first + 1))
+      invocation.number('workers') ??
+        Math.min(availableParallelism(), Math.max(1, plan.range.last - plan.range.first + 1))
     )
     const interrupt = (): void => void pool.close()
     terminal.interrupted.addEventListener('abort', interrupt, { once: true })
@@ -85,7 +116,12 @@ function interruptedEarly(): StoreError {
   return new StoreError('ERR_ABORTED', 'Interrupted before the first seeds had ended.')
 }
 
-async function runPlan(plan: Plan, pool: WorkerPool, invocation: Invocation, terminal: Terminal): Promise<number> {
+async function runPlan(
+  plan: Plan,
+  pool: WorkerPool,
+  invocation: Invocation,
+  terminal: Terminal
+): Promise<number> {
   const startedAtMs = performance.now()
   const elapsedMs = (): number => performance.now() - startedAtMs
   const isJson = invocation.switch('json')
@@ -124,7 +160,13 @@ async function shownFailures(
   invocation: Invocation,
   terminal: Terminal
 ): Promise<readonly ReportedRun[]> {
-  if (failures.length === 0 || invocation.switch('trace') || invocation.switch('no-shrink') || terminal.interrupted.aborted) return failures
+  if (
+    failures.length === 0 ||
+    invocation.switch('trace') ||
+    invocation.switch('no-shrink') ||
+    terminal.interrupted.aborted
+  )
+    return failures
   terminal.note(`making ${failures.length} failing runs small…`)
   const small = failures.map(async failure => {
     const shrunk = pool.run({ type: 'shrink', options: failure.options, runsMax: shrinkRunsMax })

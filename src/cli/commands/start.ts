@@ -1,4 +1,7 @@
-/** `dynamesh start`: runs an edge peer until it is told to stop. The same peer as in a browser tab, with other defaults. */
+/**
+ * `dynamesh start`: runs an edge peer until it is told to stop. The same peer as in a browser tab,
+ * with other defaults.
+ */
 import process from 'node:process'
 import { StoreError } from '../../core/errors.ts'
 import { replicasMax, weightMax } from '../../core/limits.ts'
@@ -16,7 +19,13 @@ import type { HttpPort, OpenHttpPort } from '../start/http-port.ts'
 import { checkPort, defaultPorts, hostAddress, listenAddresses } from '../start/listen.ts'
 import { clusterFlags, commonFlags, dataFolderDefault } from '../invocation/shared-flags.ts'
 import { checkMetricsPort, operate } from '../start/operate.ts'
-import { reportEvents, reportJoined, reportMoves, reportReady, startLogger } from '../start/start-report.ts'
+import {
+  reportEvents,
+  reportJoined,
+  reportMoves,
+  reportReady,
+  startLogger
+} from '../start/start-report.ts'
 import { namedPath } from '../terminal/named-file.ts'
 import { untilInterrupted, type Terminal } from '../terminal/terminal.ts'
 
@@ -24,7 +33,11 @@ const portFlag = { kind: 'integer', value: 'PORT', min: 0, max: 65_535 } as cons
 
 /** Flags that are fields of the configuration file too. */
 const configFlags: Flags = {
-  data: { kind: 'text', value: 'FOLDER', help: `Folder for the data; made if it is not there. Default: ${dataFolderDefault}.` },
+  data: {
+    kind: 'text',
+    value: 'FOLDER',
+    help: `Folder for the data; made if it is not there. Default: ${dataFolderDefault}.`
+  },
   ...clusterFlags,
   authority: {
     kind: 'list',
@@ -37,32 +50,73 @@ const configFlags: Flags = {
     help: 'With --authority: file with the output of `dynamesh ticket`. It is read again before the ticket expires.'
   },
   port: { ...portFlag, help: `TCP port; 0 for any free one. Default: ${defaultPorts.tcp}.` },
-  'ws-port': { ...portFlag, help: `WebSocket port, for browsers; 0 for any free one. Default: ${defaultPorts.webSocket}.` },
-  host: { kind: 'text', value: 'IP', help: 'Address to listen on. Default: 127.0.0.1, this machine only; 0.0.0.0 is all of its networks.' },
-  announce: { kind: 'list', value: 'ADDR', help: 'Address to publish instead of those listened on, e.g. behind a proxy; may be repeated.' },
-  proxy: { kind: 'list', value: 'IP', help: 'Address or network of a reverse proxy whose X-Forwarded-For is believed; may be repeated.' },
-  'metrics-port': { ...portFlag, help: 'HTTP port for /metrics (Prometheus), /health and /ready; 0 for any free one. Default: none.' },
-  'metrics-host': { kind: 'text', value: 'IP', help: 'Address of that port, which has no login. Default: 127.0.0.1, whatever --host is.' },
-  'http-port': { ...portFlag, help: 'Port for keys, collections and feeds over HTTP; 0 for any free one. Default: none.' },
+  'ws-port': {
+    ...portFlag,
+    help: `WebSocket port, for browsers; 0 for any free one. Default: ${defaultPorts.webSocket}.`
+  },
+  host: {
+    kind: 'text',
+    value: 'IP',
+    help: 'Address to listen on. Default: 127.0.0.1, this machine only; 0.0.0.0 is all of its networks.'
+  },
+  announce: {
+    kind: 'list',
+    value: 'ADDR',
+    help: 'Address to publish instead of those listened on, e.g. behind a proxy; may be repeated.'
+  },
+  proxy: {
+    kind: 'list',
+    value: 'IP',
+    help: 'Address or network of a reverse proxy whose X-Forwarded-For is believed; may be repeated.'
+  },
+  'metrics-port': {
+    ...portFlag,
+    help: 'HTTP port for /metrics (Prometheus), /health and /ready; 0 for any free one. Default: none.'
+  },
+  'metrics-host': {
+    kind: 'text',
+    value: 'IP',
+    help: 'Address of that port, which has no login. Default: 127.0.0.1, whatever --host is.'
+  },
+  'http-port': {
+    ...portFlag,
+    help: 'Port for keys, collections and feeds over HTTP; 0 for any free one. Default: none.'
+  },
   'http-token-file': {
     kind: 'text',
     value: 'FILE',
     help: 'File with the token for that port, which `dynamesh secret` makes. The token may read and write every key.'
   },
-  'http-host': { kind: 'text', value: 'IP', help: 'Address of that port, which has no TLS. Default: 127.0.0.1, whatever --host is.' },
+  'http-host': {
+    kind: 'text',
+    value: 'IP',
+    help: 'Address of that port, which has no TLS. Default: 127.0.0.1, whatever --host is.'
+  },
   'http-collections': {
     kind: 'text',
     value: 'FILE',
     help: 'JavaScript module that exports `collections`, the options of each by its name. Without it, HTTP can only read collections.'
   },
-  weight: { kind: 'integer', value: 'WEIGHT', min: 0, max: weightMax, help: 'Share of the ring relative to other peers. Default: 4.' },
+  weight: {
+    kind: 'integer',
+    value: 'WEIGHT',
+    min: 0,
+    max: weightMax,
+    help: 'Share of the ring relative to other peers. Default: 4.'
+  },
   zone: {
     kind: 'text',
     isName: true,
     value: 'NAME',
     help: 'Failure zone; the owners of a key are in different zones while there are enough.'
   },
-  r: { kind: 'integer', value: 'R', min: 1, max: replicasMax, help: 'Replies that a get waits for by default. Default: 2.' },
+  r: {
+    kind: 'integer',
+    value: 'R',
+    min: 1,
+    max: replicasMax,
+    help: 'Replies that a get waits for by default. Default: 2.'
+  },
   w: {
     kind: 'integer',
     value: 'W',
@@ -87,7 +141,11 @@ export const startCommand: Command = {
       value: 'FILE',
       help: 'JSON file with these flags as fields, --ws-port as "wsPort"; // begins a comment. Flags outrank it.'
     },
-    quiet: { kind: 'switch', short: 'q', help: 'Say nothing on standard error but warnings and errors.' },
+    quiet: {
+      kind: 'switch',
+      short: 'q',
+      help: 'Say nothing on standard error but warnings and errors.'
+    },
     ...commonFlags
   },
   examples: [
@@ -96,13 +154,25 @@ export const startCommand: Command = {
       'dynamesh start --cluster shop --data ./second --port 0 --ws-port 0 --join /ip4/127.0.0.1/tcp/4301/p2p/12D3Koo…',
       'another one on the same machine'
     ],
-    ['dynamesh start --cluster shop --host 0.0.0.0 --secret-file shop.secret', 'one that other machines can reach'],
-    ['dynamesh start --cluster shop --http-port 4304 --http-token-file http.token', 'one that curl and Python can use'],
-    ['dynamesh start --config /etc/dynamesh.json', 'with a file like {"cluster": "shop", "join": ["…"], "wsPort": 443}']
+    [
+      'dynamesh start --cluster shop --host 0.0.0.0 --secret-file shop.secret',
+      'one that other machines can reach'
+    ],
+    [
+      'dynamesh start --cluster shop --http-port 4304 --http-token-file http.token',
+      'one that curl and Python can use'
+    ],
+    [
+      'dynamesh start --config /etc/dynamesh.json',
+      'with a file like {"cluster": "shop", "join": ["…"], "wsPort": 443}'
+    ]
   ],
   run: async (given, terminal) => {
     const config = given.text('config')
-    const invocation = config === undefined ? given : given.withDefaults(await readConfigFile(terminal, config, configFlags))
+    const invocation =
+      config === undefined
+        ? given
+        : given.withDefaults(await readConfigFile(terminal, config, configFlags))
     const data = namedPath(terminal, invocation.text('data') ?? dataFolderDefault)
     await refuseSecond(data)
     await checkMetricsPort(invocation)
@@ -118,7 +188,10 @@ export const startCommand: Command = {
   }
 }
 
-/** A peer already running on the folder also holds the ports. Report that peer, not the port conflict. */
+/**
+ * A peer already running on the folder also holds the ports. Report that peer, not the port
+ * conflict.
+ */
 async function refuseSecond(data: string): Promise<void> {
   const isRunning = await controlClient(data, { silenceMs: 1000 })
     .then(running => running.status())
@@ -126,25 +199,46 @@ async function refuseSecond(data: string): Promise<void> {
       () => true,
       () => false
     )
-  if (isRunning) throw new StoreError('ERR_STORE_LOCKED', `A peer runs on ${data} already.`, { details: { location: data } })
+  if (isRunning)
+    throw new StoreError('ERR_STORE_LOCKED', `A peer runs on ${data} already.`, {
+      details: { location: data }
+    })
 }
 
-async function checkedHttpPort(invocation: Invocation, terminal: Terminal, options: PeerOptions): Promise<HttpPort | undefined> {
+async function checkedHttpPort(
+  invocation: Invocation,
+  terminal: Terminal,
+  options: PeerOptions
+): Promise<HttpPort | undefined> {
   const port = invocation.number('http-port')
   if (port === undefined) {
-    const stray = ['http-token-file', 'http-host', 'http-collections'].find(flag => invocation.has(flag))
+    const stray = ['http-token-file', 'http-host', 'http-collections'].find(flag =>
+      invocation.has(flag)
+    )
     if (stray !== undefined) throw usageError(`--${stray} needs --http-port PORT.`)
     return undefined
   }
   if (!invocation.has('http-token-file'))
-    throw usageError('--http-port needs --http-token-file FILE. "dynamesh secret > http.token" makes such a file.')
+    throw usageError(
+      '--http-port needs --http-token-file FILE. "dynamesh secret > http.token" makes such a file.'
+    )
   const others = { port: defaultPorts.tcp, 'ws-port': defaultPorts.webSocket, 'metrics-port': 0 }
-  const [same] = Object.entries(others).find(([flag, usual]) => port !== 0 && port === (invocation.number(flag) ?? usual)) ?? []
-  if (same !== undefined) throw usageError(`--${same} and --http-port are both ${port}; each needs a port of its own.`)
+  const [same] =
+    Object.entries(others).find(
+      ([flag, usual]) => port !== 0 && port === (invocation.number(flag) ?? usual)
+    ) ?? []
+  if (same !== undefined)
+    throw usageError(`--${same} and --http-port are both ${port}; each needs a port of its own.`)
   return (await import('../start/http-port.ts')).httpPort(invocation, terminal, options)
 }
 
-async function serve(peer: Peer, data: string, http: HttpPort | undefined, invocation: Invocation, terminal: Terminal): Promise<void> {
+async function serve(
+  peer: Peer,
+  data: string,
+  http: HttpPort | undefined,
+  invocation: Invocation,
+  terminal: Terminal
+): Promise<void> {
   const isJson = invocation.switch('json')
   const over = new AbortController()
   let hasLeft = false
@@ -176,13 +270,17 @@ async function serve(peer: Peer, data: string, http: HttpPort | undefined, invoc
   try {
     openHttp = await http?.open(peer)
     await reportReady(peer, data, terminal, isJson)
-    if (invocation.list('join').length > 0 && tellsNews(invocation)) reportJoined(peer, terminal, over.signal)
+    if (invocation.list('join').length > 0 && tellsNews(invocation))
+      reportJoined(peer, terminal, over.signal)
     await Promise.race([untilInterrupted(terminal), left])
   } finally {
     over.abort()
     await control.then(server => server.close(stop), stop)
   }
-  if (tellsNews(invocation)) terminal.note(hasLeft ? 'left the cluster for good' : 'stopped; the data and the place in the ring are kept')
+  if (tellsNews(invocation))
+    terminal.note(
+      hasLeft ? 'left the cluster for good' : 'stopped; the data and the place in the ring are kept'
+    )
 }
 
 /** True unless --json or --quiet is given. */
@@ -190,10 +288,15 @@ function tellsNews(invocation: Invocation): boolean {
   return !invocation.switch('json') && !invocation.switch('quiet')
 }
 
-async function peerOptions(invocation: Invocation, terminal: Terminal, data: string): Promise<PeerOptions> {
+async function peerOptions(
+  invocation: Invocation,
+  terminal: Terminal,
+  data: string
+): Promise<PeerOptions> {
   const cluster = invocation.text('cluster')
   const zone = invocation.text('zone')
-  if (cluster === undefined) throw usageError('start needs --cluster NAME: peers of the same name find each other.')
+  if (cluster === undefined)
+    throw usageError('start needs --cluster NAME: peers of the same name find each other.')
   return {
     cluster,
     ...(await entryOptions(invocation, terminal)),
@@ -213,7 +316,8 @@ async function listen(invocation: Invocation): Promise<readonly string[]> {
   const host = hostAddress(invocation.text('host') ?? '127.0.0.1')
   const port = invocation.number('port') ?? defaultPorts.tcp
   const webSocketPort = invocation.number('ws-port') ?? defaultPorts.webSocket
-  if (port !== 0 && port === webSocketPort) throw usageError(`--port and --ws-port are both ${port}; each needs a port of its own.`)
+  if (port !== 0 && port === webSocketPort)
+    throw usageError(`--port and --ws-port are both ${port}; each needs a port of its own.`)
   await checkPort(host, port, '--port')
   await checkPort(host, webSocketPort, '--ws-port')
   return listenAddresses(host, port, webSocketPort)

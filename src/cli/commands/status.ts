@@ -21,16 +21,24 @@ const watchEveryMs = 250
 export const statusCommand: Command = {
   name: 'status',
   summary: 'Show how a peer is doing.',
-  description: ['State, addresses, connections, what is stored, and hints: writes that wait here for an owner that was away.'],
+  description: [
+    'State, addresses, connections, what is stored, and hints: writes that wait here for an owner that was away.'
+  ],
   arguments: [],
   flags: {
-    watch: { kind: 'switch', help: 'Follow what moves because the ring changed, until all of it is where it belongs.' },
+    watch: {
+      kind: 'switch',
+      help: 'Follow what moves because the ring changed, until all of it is where it belongs.'
+    },
     ...accessFlags,
     ...commonFlags
   },
   examples: [
     ['dynamesh status', 'the peer on ./dynamesh-data'],
-    ['dynamesh status --watch', 'how far a join, a leave or an eviction has come, rate and time left'],
+    [
+      'dynamesh status --watch',
+      'how far a join, a leave or an eviction has come, rate and time left'
+    ],
     ['dynamesh status --data /var/lib/dynamesh --json', 'another one, for programs']
   ],
   run: async (invocation, terminal) => {
@@ -65,8 +73,11 @@ async function watch(access: Access, isJson: boolean, terminal: Terminal): Promi
 function statusText(status: PeerStatus): string {
   const { storage } = status
   const limit = storage.bytesMax === undefined ? '' : ` of at most ${bytesText(storage.bytesMax)}`
-  const recovered = storage.recovered === 0 ? '' : `; ${storage.recovered} damaged rows were set aside`
-  const hints = status.hints.map(hint => `${hint.count} for ${shortPeer(hint.target)}, ${bytesText(hint.bytes)}`)
+  const recovered =
+    storage.recovered === 0 ? '' : `; ${storage.recovered} damaged rows were set aside`
+  const hints = status.hints.map(
+    hint => `${hint.count} for ${shortPeer(hint.target)}, ${bytesText(hint.bytes)}`
+  )
   return pairs([
     ['peer', status.peerId],
     ['cluster', status.cluster],
@@ -75,7 +86,10 @@ function statusText(status: PeerStatus): string {
     ['members', String(status.members)],
     ['ring', status.ringDigest],
     ['moves', movesText(status.moves)],
-    ['background', `at most ${Math.round(status.backgroundRecordsPerSecond)} records/s of handoff, moves and repair`],
+    [
+      'background',
+      `at most ${Math.round(status.backgroundRecordsPerSecond)} records/s of handoff, moves and repair`
+    ],
     ...status.warnings.map(warning => ['warning', warning] as const),
     ...status.misconduct.map(report => ['misconduct', ...misconductLines(report)] as const),
     ['addresses', ...orDash(status.addresses)],
@@ -88,10 +102,23 @@ function statusText(status: PeerStatus): string {
   ])
 }
 
-function misconductLines({ kind, culprit, via, key, evidence, atMs, count }: PeerStatus['misconduct'][number]): readonly string[] {
-  const who = culprit === undefined ? `through ${via}, which may only have passed it on` : `by ${culprit}`
+function misconductLines({
+  kind,
+  culprit,
+  via,
+  key,
+  evidence,
+  atMs,
+  count
+}: PeerStatus['misconduct'][number]): readonly string[] {
+  const who =
+    culprit === undefined ? `through ${via}, which may only have passed it on` : `by ${culprit}`
   const where = key === undefined ? '' : `, key ${printableJson(key)}`
-  return [`${kind} ${who}`, `${counted(count, 'time')}, first at ${new Date(atMs).toISOString()}${where}`, evidence]
+  return [
+    `${kind} ${who}`,
+    `${counted(count, 'time')}, first at ${new Date(atMs).toISOString()}${where}`,
+    evidence
+  ]
 }
 
 function orDash(lines: readonly string[]): readonly string[] {

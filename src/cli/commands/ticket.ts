@@ -18,13 +18,33 @@ export const ticketCommand: Command = {
   arguments: [{ name: 'PEER', required: true }],
   flags: {
     cluster: { kind: 'text', isName: true, value: 'NAME', help: 'Name of the cluster.' },
-    'key-file': { kind: 'text', value: 'FILE', help: 'File that `dynamesh key` made. Default: the variable DYNAMESH_KEY.' },
+    'key-file': {
+      kind: 'text',
+      value: 'FILE',
+      help: 'File that `dynamesh key` made. Default: the variable DYNAMESH_KEY.'
+    },
     role: { kind: 'text', value: 'ROLE', help: 'client, replica or operator. Default: client.' },
     read: { kind: 'list', value: 'PREFIX', help: 'Keys that a client may read; may be repeated.' },
-    write: { kind: 'list', value: 'PREFIX', help: 'Keys that a client may write; may be repeated.' },
+    write: {
+      kind: 'list',
+      value: 'PREFIX',
+      help: 'Keys that a client may write; may be repeated.'
+    },
     exact: { kind: 'switch', help: 'Each PREFIX covers only the key of that name.' },
-    'items-max': { kind: 'integer', value: 'COUNT', min: 1, max: 2 ** 32, help: 'Items of each list that a client may write.' },
-    requests: { kind: 'integer', value: 'COUNT', min: 1, max: 2 ** 32, help: 'Requests of a client in a second. Default: 20000.' },
+    'items-max': {
+      kind: 'integer',
+      value: 'COUNT',
+      min: 1,
+      max: 2 ** 32,
+      help: 'Items of each list that a client may write.'
+    },
+    requests: {
+      kind: 'integer',
+      value: 'COUNT',
+      min: 1,
+      max: 2 ** 32,
+      help: 'Requests of a client in a second. Default: 20000.'
+    },
     'written-bytes': {
       kind: 'integer',
       value: 'COUNT',
@@ -47,12 +67,19 @@ export const ticketCommand: Command = {
     ...commonFlags
   },
   examples: [
-    ['dynamesh ticket 12D3Koo… --cluster shop --key-file shop.key --role replica', 'for an edge peer'],
-    ['dynamesh ticket 12D3Koo… --cluster shop --key-file shop.key --read user:42 --write user:42', 'for one user']
+    [
+      'dynamesh ticket 12D3Koo… --cluster shop --key-file shop.key --role replica',
+      'for an edge peer'
+    ],
+    [
+      'dynamesh ticket 12D3Koo… --cluster shop --key-file shop.key --read user:42 --write user:42',
+      'for one user'
+    ]
   ],
   run: async (invocation, terminal) => {
     const [cluster, held] = [invocation.text('cluster'), await clusterKey(invocation, terminal)]
-    if (cluster === undefined || held === undefined) throw usageError('ticket needs --cluster NAME and --key-file FILE.')
+    if (cluster === undefined || held === undefined)
+      throw usageError('ticket needs --cluster NAME and --key-file FILE.')
     const [read, write] = [invocation.list('read'), invocation.list('write')]
     const grants = [...new Set([...read, ...write])].map(prefix => ({
       prefix,

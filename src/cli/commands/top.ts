@@ -20,8 +20,18 @@ export const topCommand: Command = {
   ],
   arguments: [],
   flags: {
-    limit: { kind: 'integer', value: 'COUNT', min: 1, max: topKeysMax, help: 'Rows in each table. Default: 10.' },
-    timeout: { kind: 'duration', value: 'TIME', help: 'How long the servers may read their keys. Default: 30s.' },
+    limit: {
+      kind: 'integer',
+      value: 'COUNT',
+      min: 1,
+      max: topKeysMax,
+      help: 'Rows in each table. Default: 10.'
+    },
+    timeout: {
+      kind: 'duration',
+      value: 'TIME',
+      help: 'How long the servers may read their keys. Default: 30s.'
+    },
     ...accessFlags,
     ...commonFlags
   },
@@ -31,9 +41,14 @@ export const topCommand: Command = {
   ],
   run: (invocation, terminal) =>
     withAccess(invocation, terminal, async access => {
-      const options = { limit: invocation.number('limit') ?? 10, timeoutMs: invocation.number('timeout') ?? 30_000 }
+      const options = {
+        limit: invocation.number('limit') ?? 10,
+        timeoutMs: invocation.number('timeout') ?? 30_000
+      }
       terminal.redraw('asking all servers…')
-      const report = await access.top(options, terminal.interrupted).finally(() => terminal.redraw(''))
+      const report = await access
+        .top(options, terminal.interrupted)
+        .finally(() => terminal.redraw(''))
       await terminal.print(invocation.switch('json') ? printableJson(report, 2) : topText(report))
       return report.partitionsCovered === report.partitions ? exitCode.ok : exitCode.temporary
     })
@@ -42,14 +57,26 @@ export const topCommand: Command = {
 /** A running peer of release 0.1.0 reports no clients. */
 type Shown = Omit<TopReport, 'clients'> & Partial<Pick<TopReport, 'clients'>>
 
-function topText({ hottest, largest, conflicting, clients = [], copies, partitions, partitionsCovered, unfinished }: Shown): string {
+function topText({
+  hottest,
+  largest,
+  conflicting,
+  clients = [],
+  copies,
+  partitions,
+  partitionsCovered,
+  unfinished
+}: Shown): string {
   const clientRows = clients.map(each => [
     each.requestsPerMinute,
     bytesText(each.writtenBytesPerMinute),
     each.refusedPerMinute,
     each.peerId
   ])
-  const missing = unfinished.length === 0 ? '' : `; no answer, or not finished within --timeout: ${unfinished.map(shortPeer).join(', ')}`
+  const missing =
+    unfinished.length === 0
+      ? ''
+      : `; no answer, or not finished within --timeout: ${unfinished.map(shortPeer).join(', ')}`
   return [
     ranking(
       'hottest',
@@ -66,12 +93,26 @@ function topText({ hottest, largest, conflicting, clients = [], copies, partitio
       ['SIBLINGS', 'CONFLICTS/MIN'],
       conflicting.map(each => [each.siblings, each.conflictsPerMinute, each.key])
     ),
-    ...(clients.length === 0 ? [] : [ranking('heaviest clients', ['REQUESTS/MIN', 'WRITTEN/MIN', 'REFUSED/MIN'], clientRows, 'CLIENT')]),
+    ...(clients.length === 0
+      ? []
+      : [
+          ranking(
+            'heaviest clients',
+            ['REQUESTS/MIN', 'WRITTEN/MIN', 'REFUSED/MIN'],
+            clientRows,
+            'CLIENT'
+          )
+        ]),
     `${partitionsCovered} of ${partitions} partitions covered, copies read: ${copies}${missing}`
   ].join('\n\n')
 }
 
-function ranking(name: string, titles: readonly string[], rows: readonly (readonly (string | number)[])[], subject = 'KEY'): string {
+function ranking(
+  name: string,
+  titles: readonly string[],
+  rows: readonly (readonly (string | number)[])[],
+  subject = 'KEY'
+): string {
   const columns = [...titles.map(title => ({ title, align: 'right' as const })), { title: subject }]
   const cells = rows.map(row => row.map(String))
   return rows.length === 0 ? `${name}: none` : `${name}\n${table(columns, cells)}`

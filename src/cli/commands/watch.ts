@@ -20,7 +20,11 @@ export const watchCommand: Command = {
   ],
   arguments: [{ name: 'LIST', required: true }],
   flags: {
-    cursor: { kind: 'text', value: 'CURSOR', help: 'Only the changes after the page that had this cursor; `now` for those from now on.' },
+    cursor: {
+      kind: 'text',
+      value: 'CURSOR',
+      help: 'Only the changes after the page that had this cursor; `now` for those from now on.'
+    },
     once: { kind: 'switch', help: 'End when all changes so far are printed.' },
     ...accessFlags,
     ...commonFlags
@@ -32,10 +36,15 @@ export const watchCommand: Command = {
   ],
   run: async (invocation, terminal) => {
     const list = listArgument(invocation)
-    const print = invocation.switch('json') ? jsonPrinter(terminal) : linePrinter(terminal, invocation.has('cursor'))
+    const print = invocation.switch('json')
+      ? jsonPrinter(terminal)
+      : linePrinter(terminal, invocation.has('cursor'))
     return withAccess(invocation, terminal, async access => {
       try {
-        for await (const page of access.changes(list, { cursor: invocation.text('cursor'), signal: terminal.interrupted })) {
+        for await (const page of access.changes(list, {
+          cursor: invocation.text('cursor'),
+          signal: terminal.interrupted
+        })) {
           await print(page)
           if (page.isCurrent && invocation.switch('once')) return exitCode.ok
         }
@@ -44,7 +53,10 @@ export const watchCommand: Command = {
         if (!terminal.interrupted.aborted) throw error
       }
       if (terminal.interrupted.aborted) return interruptedCode(terminal.interrupted)
-      throw new StoreError('ERR_CLOSED', 'The peer has stopped, so there are no more changes. Start it, and watch again.')
+      throw new StoreError(
+        'ERR_CLOSED',
+        'The peer has stopped, so there are no more changes. Start it, and watch again.'
+      )
     })
   }
 }
@@ -52,17 +64,23 @@ export const watchCommand: Command = {
 type Printer = (page: ChangesPage) => Promise<void>
 
 function jsonPrinter(terminal: Terminal): Printer {
-  return ({ items, ...rest }) => terminal.print(printableJson({ changes: items.map(itemJson), ...rest }))
+  return ({ items, ...rest }) =>
+    terminal.print(printableJson({ changes: items.map(itemJson), ...rest }))
 }
 
-/** `goesOn` is true if the reader has seen the list before, so that a reset is news even at the start. */
+/**
+ * `goesOn` is true if the reader has seen the list before, so that a reset is news even at the
+ * start.
+ */
 function linePrinter(terminal: Terminal, goesOn: boolean): Printer {
   let [hasBegun, wasCurrent] = [goesOn, false]
   return async ({ items, reset, isCurrent }) => {
-    if (reset && hasBegun) terminal.note('(the whole list follows; an item that is not in it was deleted)')
+    if (reset && hasBegun)
+      terminal.note('(the whole list follows; an item that is not in it was deleted)')
     for (const item of items) await terminal.print(changeLines(item))
     if (isCurrent && !wasCurrent) terminal.note('(up to date)')
-    if (wasCurrent && !isCurrent && items.length === 0 && !reset) terminal.note('(waiting for an owner of the list)')
+    if (wasCurrent && !isCurrent && items.length === 0 && !reset)
+      terminal.note('(waiting for an owner of the list)')
     hasBegun ||= reset
     // A burst of changes is no reason to say either again.
     if (isCurrent || items.length === 0) wasCurrent = isCurrent
@@ -70,5 +88,7 @@ function linePrinter(terminal: Terminal, goesOn: boolean): Printer {
 }
 
 function changeLines(item: ListItem): string {
-  return item.siblings.some(({ value }) => value !== undefined) ? itemLines(item, '+ ') : `- ${keyText(item.item)}`
+  return item.siblings.some(({ value }) => value !== undefined)
+    ? itemLines(item, '+ ')
+    : `- ${keyText(item.item)}`
 }

@@ -1,12 +1,19 @@
 /**
- * A whole cluster on one machine: edge peers as processes of their own, and the server of the page. Everything a demo owns is here,
- * so that stopping it leaves nothing behind but the data.
+ * A whole cluster on one machine: edge peers as processes of their own, and the server of the page.
+ * Everything a demo owns is here, so that stopping it leaves nothing behind but the data.
  */
 import { join } from 'node:path'
 import { StoreError } from '../../core/errors.ts'
 import { controlClient } from '../access/control/client.ts'
 import { EdgeProcess } from './edge-process.ts'
-import { demoHost, demoSecret, layoutSaver, planEdges, saveLayout, type EdgePlan } from './layout.ts'
+import {
+  demoHost,
+  demoSecret,
+  layoutSaver,
+  planEdges,
+  saveLayout,
+  type EdgePlan
+} from './layout.ts'
 import { pageFolder } from './page-folder.ts'
 import { defaultPagePort, openPageServer } from './page-port.ts'
 import type { PageConfig, PageServer } from './page-server.ts'
@@ -55,7 +62,11 @@ export class Demo {
       await demo.#startEdges()
     } catch (error) {
       await demo.stop()
-      throw options.signal.aborted ? new StoreError('ERR_ABORTED', 'Interrupted while the demo was starting.', { cause: error }) : error
+      throw options.signal.aborted
+        ? new StoreError('ERR_ABORTED', 'Interrupted while the demo was starting.', {
+            cause: error
+          })
+        : error
     } finally {
       options.signal.removeEventListener('abort', giveUp)
     }
@@ -79,17 +90,28 @@ export class Demo {
 
   async #startPage(): Promise<void> {
     const folder = await pageFolder()
-    if (folder === undefined) this.#options.note('the page is not built (`npm run build` builds it); the peers run without it')
-    else this.#page = await openPageServer(folder, this.#options.port, defaultPagePort, () => this.#pageConfig())
+    if (folder === undefined)
+      this.#options.note(
+        'the page is not built (`npm run build` builds it); the peers run without it'
+      )
+    else
+      this.#page = await openPageServer(folder, this.#options.port, defaultPagePort, () =>
+        this.#pageConfig()
+      )
   }
 
-  /** The first peer of a new demo starts alone, for the others to join by; with identities known from before, all start at once. */
+  /**
+   * The first peer of a new demo starts alone, for the others to join by; with identities known
+   * from before, all start at once.
+   */
   async #startEdges(): Promise<void> {
     const [first, ...others] = this.edges
     if (first === undefined) return
     const isNew = first.plan.peerId === undefined
     if (isNew) await first.start()
-    const results = await Promise.allSettled((isNew ? others : this.edges).map(edge => edge.start()))
+    const results = await Promise.allSettled(
+      (isNew ? others : this.edges).map(edge => edge.start())
+    )
     const failed = results.find(result => result.status === 'rejected')
     if (failed !== undefined) throw failed.reason
   }
@@ -98,7 +120,9 @@ export class Demo {
     return {
       cluster: this.#options.cluster,
       secret: this.#secret,
-      join: this.edges.flatMap(edge => edge.addresses.filter(address => /\/ws(\/|$)/.test(address))),
+      join: this.edges.flatMap(edge =>
+        edge.addresses.filter(address => /\/ws(\/|$)/.test(address))
+      ),
       peers: this.edges.map(({ plan: { name, peerId } }) => ({ name, peerId }))
     }
   }

@@ -1,6 +1,7 @@
 /**
- * One edge peer of the demo as a process of its own: started, watched, started again when it dies, stopped. It stops by itself when the
- * demo dies, because it notices that the channel to its parent is closed.
+ * One edge peer of the demo as a process of its own: started, watched, started again when it dies,
+ * stopped. It stops by itself when the demo dies, because it notices that the channel to its parent
+ * is closed.
  */
 import { fork, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
@@ -16,7 +17,10 @@ import { choosePorts, demoHost, type EdgePlan } from './layout.ts'
 const reminderMs = 30_000
 /** Longest wait for a clean end before it is forced. */
 const stopWaitMs = 10_000
-/** Exponential backoff for restarting a dead peer. It resets once the peer has run for longer than `last`. */
+/**
+ * Exponential backoff for restarting a dead peer. It resets once the peer has run for longer than
+ * `last`.
+ */
 const restartWaitMs = { first: 500, last: 30_000 } as const
 /** Attempts with new ports when a peer finds its port taken at startup. */
 const portAttempts = 3
@@ -96,9 +100,13 @@ export class EdgeProcess {
   }
 
   async #launch(): Promise<void> {
-    if (this.#isStopping) throw new StoreError('ERR_ABORTED', `${this.plan.name} was stopped before it had started.`)
+    if (this.#isStopping)
+      throw new StoreError('ERR_ABORTED', `${this.plan.name} was stopped before it had started.`)
     const env = { ...process.env, [secretVariable]: this.#surroundings.secret }
-    const child = fork(programFile(), this.#words(), { stdio: ['ignore', 'ignore', 'pipe', 'ipc'], env })
+    const child = fork(programFile(), this.#words(), {
+      stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+      env
+    })
     this.#child = child
     this.#relayNotes(child)
     child.once('exit', () => {
@@ -115,7 +123,16 @@ export class EdgeProcess {
     const { data, port, webSocketPort } = this.plan
     const join = this.#surroundings.joinOf(this.plan).flatMap(address => ['--join', address])
     const ports = ['--host', demoHost, '--port', String(port), '--ws-port', String(webSocketPort)]
-    return ['start', '--quiet', '--data', data, '--cluster', this.#surroundings.cluster, ...ports, ...join]
+    return [
+      'start',
+      '--quiet',
+      '--data',
+      data,
+      '--cluster',
+      this.#surroundings.cluster,
+      ...ports,
+      ...join
+    ]
   }
 
   #relayNotes(child: ChildProcess): void {
@@ -129,7 +146,9 @@ export class EdgeProcess {
     if (this.#isStopping) return
     if (Date.now() - this.#readyAtMs > restartWaitMs.last) this.#deaths = 0
     const waitMs = Math.min(restartWaitMs.last, restartWaitMs.first * 2 ** this.#deaths++)
-    this.#surroundings.note(`${this.plan.name} died (${how}); it starts again in ${waitMs / 1000} s`)
+    this.#surroundings.note(
+      `${this.plan.name} died (${how}); it starts again in ${waitMs / 1000} s`
+    )
     this.#restart = setTimeout(() => void this.#startAgain(), waitMs)
   }
 
@@ -141,10 +160,12 @@ export class EdgeProcess {
       return
     }
     const runs = `${this.plan.name} runs again, as process ${this.pid ?? '-'}`
-    // Whatever fails from here on, the peer itself runs: a second process on its data must not start.
+    // Whatever fails from here on, the peer itself runs: a second process on its data must not
+    // start.
     await this.#surroundings.ready(this.plan).then(
       () => this.#surroundings.note(runs),
-      (error: unknown) => this.#surroundings.note(`${runs}, but that could not be saved: ${messageOf(error)}`)
+      (error: unknown) =>
+        this.#surroundings.note(`${runs}, but that could not be saved: ${messageOf(error)}`)
     )
   }
 }
@@ -155,14 +176,20 @@ function messageOf(error: unknown): string {
 
 /** The program that this process runs, compiled or not. */
 function programFile(): string {
-  return fileURLToPath(new URL(import.meta.url.endsWith('.ts') ? '../main.ts' : '../main.js', import.meta.url))
+  return fileURLToPath(
+    new URL(import.meta.url.endsWith('.ts') ? '../main.ts' : '../main.js', import.meta.url)
+  )
 }
 
 /**
  * Waits for as long as the process lives. No deadline could tell a busy machine from a process that
  * hangs, so the user is told, and decides.
  */
-async function firstMessage(child: ChildProcess, name: string, note: EdgeSurroundings['note']): Promise<ReadyMessage> {
+async function firstMessage(
+  child: ChildProcess,
+  name: string,
+  note: EdgeSurroundings['note']
+): Promise<ReadyMessage> {
   const slow = `${name} is still starting, as process ${child.pid ?? '-'}. A busy machine can take minutes. Ctrl-C stops the demo.`
   const reminder = setInterval(() => note(slow), reminderMs)
   try {
@@ -180,7 +207,15 @@ async function firstMessage(child: ChildProcess, name: string, note: EdgeSurroun
 }
 
 function endedEarly(name: string, code: number | null, signal: NodeJS.Signals | null): StoreError {
-  if (signal === null) return new StoreError('ERR_INTERNAL', `${name} ended before it was ready, with exit code ${code}.`)
-  const advice = 'A machine that is short of memory does that. Start the demo again, with fewer --peers if it happens again.'
-  return new StoreError('ERR_CLOSED', `${name} was ended by ${signal} before it was ready. ${advice}`)
+  if (signal === null)
+    return new StoreError(
+      'ERR_INTERNAL',
+      `${name} ended before it was ready, with exit code ${code}.`
+    )
+  const advice =
+    'A machine that is short of memory does that. Start the demo again, with fewer --peers if it happens again.'
+  return new StoreError(
+    'ERR_CLOSED',
+    `${name} was ended by ${signal} before it was ready. ${advice}`
+  )
 }

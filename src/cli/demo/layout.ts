@@ -1,6 +1,7 @@
 /**
- * What a demo keeps between runs: the names, ports and identities of its peers, in one file of its folder. Ports stay the same so
- * that a page which was open, and the peers themselves, find each other again.
+ * What a demo keeps between runs: the names, ports and identities of its peers, in one file of its
+ * folder. Ports stay the same so that a page which was open, and the peers themselves, find each
+ * other again.
  */
 import { readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -33,7 +34,11 @@ export async function demoSecret(folder: string): Promise<string> {
 }
 
 function unwritable(folder: string, error: unknown): StoreError {
-  return new StoreError('ERR_IO', `The folder ${folder} cannot be written: ${reason(error)}. Choose another with --data.`, { cause: error })
+  return new StoreError(
+    'ERR_IO',
+    `The folder ${folder} cannot be written: ${reason(error)}. Choose another with --data.`,
+    { cause: error }
+  )
 }
 
 /** One peer of the demo. */
@@ -46,7 +51,10 @@ export interface EdgePlan {
   peerId: string | undefined
 }
 
-/** Plans `count` peers in `folder`: those of the last run as they were, unless a port was taken meanwhile. */
+/**
+ * Plans `count` peers in `folder`: those of the last run as they were, unless a port was taken
+ * meanwhile.
+ */
 export async function planEdges(folder: string, count: number): Promise<readonly EdgePlan[]> {
   const known = await readLayout(folder)
   const plans: EdgePlan[] = []
@@ -61,7 +69,10 @@ export async function planEdges(folder: string, count: number): Promise<readonly
       peerId: before?.peerId
     }
     plans.push(plan)
-    const isUsable = plan.port > 0 && (await isPortFree(demoHost, plan.port)) && (await isPortFree(demoHost, plan.webSocketPort))
+    const isUsable =
+      plan.port > 0 &&
+      (await isPortFree(demoHost, plan.port)) &&
+      (await isPortFree(demoHost, plan.webSocketPort))
     if (!isUsable) await choosePorts(plan)
   }
   return plans
@@ -87,7 +98,12 @@ export function layoutSaver(folder: string, plans: readonly EdgePlan[]): () => P
 /** Remembers the peers; a crash leaves either the old file or the new one. */
 export async function saveLayout(folder: string, plans: readonly EdgePlan[]): Promise<void> {
   const file = join(folder, LAYOUT_FILE)
-  const peers = plans.map(({ name, port, webSocketPort, peerId }) => ({ name, port, webSocketPort, peerId }))
+  const peers = plans.map(({ name, port, webSocketPort, peerId }) => ({
+    name,
+    port,
+    webSocketPort,
+    peerId
+  }))
   try {
     await makeFolder(folder)
     await writeFile(`${file}.draft`, JSON.stringify({ peers }, undefined, 2) + '\n')
@@ -97,14 +113,23 @@ export async function saveLayout(folder: string, plans: readonly EdgePlan[]): Pr
   }
 }
 
-/** Peers of the last run by name; none when there was no run or its file cannot be read. Everything in that file can be rebuilt. */
+/**
+ * Peers of the last run by name; none when there was no run or its file cannot be read. Everything
+ * in that file can be rebuilt.
+ */
 async function readLayout(folder: string): Promise<ReadonlyMap<string, EdgePlan>> {
   const plans = new Map<string, EdgePlan>()
   try {
     const layout: unknown = JSON.parse(await readFile(join(folder, LAYOUT_FILE), 'utf8'))
     const peers =
-      typeof layout === 'object' && layout !== null && 'peers' in layout && Array.isArray(layout.peers) ? (layout.peers as unknown[]) : []
-    for (const peer of peers) if (isSavedPeer(peer)) plans.set(peer.name, { ...peer, data: join(folder, peer.name) })
+      typeof layout === 'object' &&
+      layout !== null &&
+      'peers' in layout &&
+      Array.isArray(layout.peers)
+        ? (layout.peers as unknown[])
+        : []
+    for (const peer of peers)
+      if (isSavedPeer(peer)) plans.set(peer.name, { ...peer, data: join(folder, peer.name) })
   } catch {
     return plans
   }

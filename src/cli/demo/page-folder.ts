@@ -1,4 +1,6 @@
-/** The folder of the built page: beside the compiled program, or in `dist` when the sources are run. */
+/**
+ * The folder of the built page: beside the compiled program, or in `dist` when the sources are run.
+ */
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'

@@ -7,8 +7,16 @@ export const defaultPagePort = 8080
 /** Ports tried from the default on. */
 const portsTried = 100
 
-/** Serves the page on `port`, or on the next free port from `first` on when none is given. Rejects with `ERR_LISTEN`. */
-export async function openPageServer(folder: string, port: number | undefined, first: number, source: PageSource): Promise<PageServer> {
+/**
+ * Serves the page on `port`, or on the next free port from `first` on when none is given. Rejects
+ * with `ERR_LISTEN`.
+ */
+export async function openPageServer(
+  folder: string,
+  port: number | undefined,
+  first: number,
+  source: PageSource
+): Promise<PageServer> {
   const last = port ?? first + portsTried
   for (let candidate = port ?? first; ; candidate++) {
     try {

@@ -1,6 +1,7 @@
 /**
- * Serves the built page and one small JSON file that tells it which peers to join. Static files only, from one folder, to this machine
- * only, under a content security policy that lets the page run its own code and connect to peers, and nothing else.
+ * Serves the built page and one small JSON file that tells it which peers to join. Static files
+ * only, from one folder, to this machine only, under a content security policy that lets the page
+ * run its own code and connect to peers, and nothing else.
  */
 import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'
@@ -50,7 +51,9 @@ export interface PageConfig {
 /** Answers requests below `/browse/`. They have passed the checks of all other requests. */
 export type PageRoutes = (request: IncomingMessage, response: ServerResponse) => Promise<void>
 
-/** What is served beside the files: the demo's configuration, or the routes of `dynamesh browse`. */
+/**
+ * What is served beside the files: the demo's configuration, or the routes of `dynamesh browse`.
+ */
 export type PageSource = (() => PageConfig) | { readonly routes: PageRoutes }
 
 /** A running page server. */
@@ -59,12 +62,21 @@ export interface PageServer {
   close(): Promise<void>
 }
 
-/** Serves `folder` on `port` of this machine. Rejects with the system's error when the port is taken. */
-export async function pageServer(folder: string, port: number, source: PageSource): Promise<PageServer> {
-  const listener = (request: IncomingMessage, response: ServerResponse): void => void respond(folder, source, request, response)
+/**
+ * Serves `folder` on `port` of this machine. Rejects with the system's error when the port is
+ * taken.
+ */
+export async function pageServer(
+  folder: string,
+  port: number,
+  source: PageSource
+): Promise<PageServer> {
+  const listener = (request: IncomingMessage, response: ServerResponse): void =>
+    void respond(folder, source, request, response)
   const servers = [createServer(listener)]
   const first = await listen(servers[0] as Server, '127.0.0.1', port)
-  // Browsers may try the IPv6 address of localhost first; another program there would be mistaken for the demo.
+  // Browsers may try the IPv6 address of localhost first; another program there would be mistaken
+  // for the demo.
   const second = createServer(listener)
   try {
     await listen(second, '::1', first)
@@ -96,30 +108,44 @@ async function closeAll(servers: readonly Server[]): Promise<void> {
   )
 }
 
-async function respond(folder: string, source: PageSource, request: IncomingMessage, response: ServerResponse): Promise<void> {
+async function respond(
+  folder: string,
+  source: PageSource,
+  request: IncomingMessage,
+  response: ServerResponse
+): Promise<void> {
   response.setHeader('content-security-policy', POLICY)
   response.setHeader('x-content-type-options', 'nosniff')
   response.setHeader('referrer-policy', 'no-referrer')
   response.setHeader('cross-origin-opener-policy', 'same-origin')
   response.setHeader('cross-origin-resource-policy', 'same-origin')
-  if (!isOwnPage(request)) return refuse(response, 403, 'This server answers its own page only, at localhost.')
+  if (!isOwnPage(request))
+    return refuse(response, 403, 'This server answers its own page only, at localhost.')
   const path = pathOf(request.url ?? '/')
   const isHead = request.method === 'HEAD'
-  if (request.method !== 'GET' && !isHead) return refuse(response, 405, 'This server takes GET and HEAD.')
-  if (typeof source === 'function' && path === '/dynamesh.json') return sendConfig(response, source(), isHead)
-  if (typeof source === 'object' && path?.startsWith('/browse/') === true) return source.routes(request, response)
+  if (request.method !== 'GET' && !isHead)
+    return refuse(response, 405, 'This server takes GET and HEAD.')
+  if (typeof source === 'function' && path === '/dynamesh.json')
+    return sendConfig(response, source(), isHead)
+  if (typeof source === 'object' && path?.startsWith('/browse/') === true)
+    return source.routes(request, response)
   if (path === undefined) return refuse(response, 400, 'The path is not acceptable.')
   await sendFile(response, folder, path === '/' ? '/index.html' : path, isHead)
 }
 
-/** False for cross-origin requests, DNS rebinding and proxies. Each could bring the cluster's secret to somebody elsewhere. */
+/**
+ * False for cross-origin requests, DNS rebinding and proxies. Each could bring the cluster's secret
+ * to somebody elsewhere.
+ */
 function isOwnPage({ headers, socket }: IncomingMessage): boolean {
   if (proxyHeaderAmong(Object.keys(headers)) !== undefined) return false
   const names = ['localhost', '127.0.0.1', '[::1]']
-  const hosts = socket.localPort === 80 ? names : names.map(name => `${name}:${socket.localPort ?? 0}`)
+  const hosts =
+    socket.localPort === 80 ? names : names.map(name => `${name}:${socket.localPort ?? 0}`)
   const { host = '', origin } = headers
   // Another site may link here, but must not read the response.
-  const isReader = headers['sec-fetch-site'] === 'cross-site' && headers['sec-fetch-mode'] !== 'navigate'
+  const isReader =
+    headers['sec-fetch-site'] === 'cross-site' && headers['sec-fetch-mode'] !== 'navigate'
   return hosts.includes(host) && (origin === undefined || origin === `http://${host}`) && !isReader
 }
 
@@ -128,7 +154,10 @@ function pathOf(url: string): string | undefined {
   try {
     const path = decodeURIComponent(url.split(/[?#]/, 1)[0] ?? '/')
     const isSafe =
-      path.startsWith('/') && !path.includes('\0') && !path.includes('\\') && !path.split('/').some(part => part.startsWith('.'))
+      path.startsWith('/') &&
+      !path.includes('\0') &&
+      !path.includes('\\') &&
+      !path.split('/').some(part => part.startsWith('.'))
     return isSafe ? path : undefined
   } catch {
     return undefined
@@ -140,14 +169,26 @@ function sendConfig(response: ServerResponse, config: PageConfig, isHead: boolea
   response.end(isHead ? undefined : JSON.stringify(config))
 }
 
-async function sendFile(response: ServerResponse, folder: string, path: string, isHead: boolean): Promise<void> {
+async function sendFile(
+  response: ServerResponse,
+  folder: string,
+  path: string,
+  isHead: boolean
+): Promise<void> {
   const file = normalize(join(folder, path))
   const type = TYPES[extname(file).toLowerCase()]
-  const found = file.startsWith(normalize(folder + sep)) && type !== undefined ? await stat(file).catch(() => undefined) : undefined
+  const found =
+    file.startsWith(normalize(folder + sep)) && type !== undefined
+      ? await stat(file).catch(() => undefined)
+      : undefined
   if (found === undefined || !found.isFile()) return refuse(response, 404, 'There is no such file.')
   // Files under assets/ have a hash of their contents in their name.
   const cache = path.startsWith('/assets/') ? 'public, max-age=31536000, immutable' : 'no-cache'
-  response.writeHead(200, { 'content-type': type, 'content-length': found.size, 'cache-control': cache })
+  response.writeHead(200, {
+    'content-type': type,
+    'content-length': found.size,
+    'cache-control': cache
+  })
   if (isHead) response.end()
   else await pipeline(createReadStream(file), response).catch(() => response.destroy())
 }

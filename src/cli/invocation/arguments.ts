@@ -1,6 +1,6 @@
 /**
- * From words on the command line to an {@link Invocation}. `node:util` splits the words; this file interprets them. Each error names the
- * flag and the value that was typed.
+ * From words on the command line to an {@link Invocation}. `node:util` splits the words; this file
+ * interprets them. Each error names the flag and the value that was typed.
  */
 import { parseArgs } from 'node:util'
 import { suggestion } from '../../core/did-you-mean.ts'
@@ -9,7 +9,13 @@ import { withoutExactMark } from '../../core/pasted-text.ts'
 import { nameDoubt } from '../../core/stray-text.ts'
 import { Invocation, type Command, type Flag, type Flags, type FlagValue } from './command.ts'
 
-const DURATION_UNITS_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }
+const DURATION_UNITS_MS: Readonly<Record<string, number>> = {
+  ms: 1,
+  s: 1000,
+  m: 60_000,
+  h: 3_600_000,
+  d: 86_400_000
+}
 
 /** The time that `node:util` takes grows with the square of the number of words. */
 const wordsMax = 4096
@@ -30,7 +36,9 @@ export function parseInvocation(command: Command, words: readonly string[]): Inv
   // `-abc` counts as three.
   const count = words.reduce((sum, word) => sum + (/^-[^-]/.test(word) ? word.length - 1 : 1), 0)
   if (count > wordsMax)
-    throw usageError(`The command line has more than ${wordsMax} flags and arguments. Write a value that begins with a dash as --value=-x.`)
+    throw usageError(
+      `The command line has more than ${wordsMax} flags and arguments. Write a value that begins with a dash as --value=-x.`
+    )
   const tokens = tokenize(command.flags, words)
   const values = new Map<string, FlagValue>()
   const positionals: string[] = []
@@ -42,7 +50,9 @@ export function parseInvocation(command: Command, words: readonly string[]): Inv
   return new Invocation(command, values, positionals)
 }
 
-/** The value of a flag from its text; `where` is how the flag was written, for the error message. */
+/**
+ * The value of a flag from its text; `where` is how the flag was written, for the error message.
+ */
 export function parseFlagText(flag: Flag, where: string, text: string): FlagValue {
   if (flag.kind === 'integer') return parseInteger(flag, where, text)
   if (flag.kind === 'duration') return parseDuration(flag, where, text)
@@ -76,7 +86,13 @@ function parseTokens(
   words: readonly string[],
   options: Record<string, { type: 'string' | 'boolean'; multiple: true; short?: string }>
 ): readonly Token[] {
-  return parseArgs({ args: [...words], options, strict: false, allowPositionals: true, tokens: true }).tokens
+  return parseArgs({
+    args: [...words],
+    options,
+    strict: false,
+    allowPositionals: true,
+    tokens: true
+  }).tokens
 }
 
 function addOption(values: Map<string, FlagValue>, flags: Flags, token: OptionToken): void {
@@ -88,7 +104,8 @@ function addOption(values: Map<string, FlagValue>, flags: Flags, token: OptionTo
     values.set(token.name, [...(typeof before === 'object' ? before : []), String(value)])
     return
   }
-  if (flag.kind !== 'switch' && values.has(token.name)) throw usageError(`${token.rawName} is given more than once; it takes one value.`)
+  if (flag.kind !== 'switch' && values.has(token.name))
+    throw usageError(`${token.rawName} is given more than once; it takes one value.`)
   values.set(token.name, value)
 }
 
@@ -98,7 +115,8 @@ function optionValue(flag: Flag, token: OptionToken): FlagValue {
     throw usageError(`${token.rawName} takes no value, but '${token.value}' was given.`)
   }
   const placeholder = flag.value ?? 'VALUE'
-  if (token.value === undefined) throw usageError(`${token.rawName} needs a value: ${token.rawName} ${placeholder}.`)
+  if (token.value === undefined)
+    throw usageError(`${token.rawName} needs a value: ${token.rawName} ${placeholder}.`)
   if (token.inlineValue !== true && token.value.startsWith('--')) {
     throw usageError(
       `${token.rawName} needs a value, but '${token.value}' follows; if that is the value, write ${token.rawName}=${token.value}.`
@@ -117,12 +135,21 @@ function parseInteger(flag: Flag, where: string, text: string): number {
 function parseDuration({ max = Infinity }: Flag, where: string, text: string): number {
   const [, digits, unit = ''] = /^(\d{1,9}(?:\.\d{1,3})?)(ms|s|m|h|d)$/.exec(text) ?? []
   const valueMs = Math.round(Number(digits) * (DURATION_UNITS_MS[unit] ?? Number.NaN))
-  if (valueMs > max) throw new StoreError('ERR_TIMEOUT_RANGE', `${where} takes at most ${max / 60_000}m, and '${text}' is longer.`)
+  if (valueMs > max)
+    throw new StoreError(
+      'ERR_TIMEOUT_RANGE',
+      `${where} takes at most ${max / 60_000}m, and '${text}' is longer.`
+    )
   if (Number.isSafeInteger(valueMs)) return valueMs
-  throw usageError(`${where} takes a time with its unit, like 500ms, 5s or 1m, and '${text}' is not one.`)
+  throw usageError(
+    `${where} takes a time with its unit, like 500ms, 5s or 1m, and '${text}' is not one.`
+  )
 }
 
-/** A long word that is not a path or an address may be a misplaced secret. It is not echoed, because a service's output is logged. */
+/**
+ * A long word that is not a path or an address may be a misplaced secret. It is not echoed, because
+ * a service's output is logged.
+ */
 function shown(word: string): string {
   if (word.length >= 16 && !/[/.:]/.test(word)) return `a word of ${word.length} characters`
   return word.startsWith('-') ? word : `'${word}'`
@@ -131,15 +158,22 @@ function shown(word: string): string {
 function unknownFlag(flags: Flags, token: OptionToken): StoreError {
   const names = Object.keys(flags)
   const help = 'Add --help to see the flags of this command.'
-  return usageError(`There is no flag ${shown(token.rawName)}.${suggestion(token.name, names, '--') || ` ${help}`}`)
+  return usageError(
+    `There is no flag ${shown(token.rawName)}.${suggestion(token.name, names, '--') || ` ${help}`}`
+  )
 }
 
 function checkPositionals(command: Command, positionals: readonly string[]): void {
-  const missing = command.arguments.find((argument, index) => argument.required && positionals[index] === undefined)
-  if (missing !== undefined) throw usageError(`${command.name} needs ${missing.name}: ${usageLine(command)}`)
+  const missing = command.arguments.find(
+    (argument, index) => argument.required && positionals[index] === undefined
+  )
+  if (missing !== undefined)
+    throw usageError(`${command.name} needs ${missing.name}: ${usageLine(command)}`)
   const extra = positionals[command.arguments.length]
   if (extra !== undefined && command.arguments.at(-1)?.repeated !== true)
-    throw usageError(`There is one argument too many: ${shown(extra)}. Usage: ${usageLine(command)}`)
+    throw usageError(
+      `There is one argument too many: ${shown(extra)}. Usage: ${usageLine(command)}`
+    )
 }
 
 /** `dynamesh name ARGUMENTS [flags]`. */

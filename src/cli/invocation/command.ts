@@ -1,6 +1,6 @@
 /**
- * What a command is: its flags and arguments as data, from which the parser, `--help` and the configuration file are made, and a
- * function that does the work.
+ * What a command is: its flags and arguments as data, from which the parser, `--help` and the
+ * configuration file are made, and a function that does the work.
  */
 import { assert } from '../../core/errors.ts'
 import type { Terminal } from '../terminal/terminal.ts'
@@ -14,7 +14,10 @@ export interface Flag {
   /** Range of an integer; the longest duration in milliseconds. */
   readonly min?: number
   readonly max?: number
-  /** True for the name of a cluster or a zone, which is refused if it seems to have picked up quotes or spaces. */
+  /**
+   * True for the name of a cluster or a zone, which is refused if it seems to have picked up quotes
+   * or spaces.
+   */
   readonly isName?: boolean
   /** One-letter form. */
   readonly short?: string
@@ -53,7 +56,11 @@ export class Invocation {
   readonly #flags: ReadonlyMap<string, FlagValue>
   readonly #arguments: readonly string[]
 
-  constructor(command: Command, flags: ReadonlyMap<string, FlagValue>, positionals: readonly string[]) {
+  constructor(
+    command: Command,
+    flags: ReadonlyMap<string, FlagValue>,
+    positionals: readonly string[]
+  ) {
     this.command = command
     this.#flags = flags
     this.#arguments = positionals
@@ -77,7 +84,9 @@ export class Invocation {
 
   /** All words of the last argument, which is {@link Argument.repeated}. */
   words(name: string): readonly string[] {
-    const index = this.command.arguments.findIndex(argument => argument.name === name && argument.repeated === true)
+    const index = this.command.arguments.findIndex(
+      argument => argument.name === name && argument.repeated === true
+    )
     assert(index >= 0, `command ${this.command.name} declares its repeated argument ${name}`)
     return this.#arguments.slice(index)
   }
@@ -104,7 +113,10 @@ export class Invocation {
 
   #value(name: string, ...kinds: readonly Flag['kind'][]): FlagValue | undefined {
     const flag = this.command.flags[name]
-    assert(flag !== undefined && kinds.includes(flag.kind), `command ${this.command.name} declares its flag ${name}`)
+    assert(
+      flag !== undefined && kinds.includes(flag.kind),
+      `command ${this.command.name} declares its flag ${name}`
+    )
     return this.#flags.get(name)
   }
 }

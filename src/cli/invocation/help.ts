@@ -1,4 +1,7 @@
-/** The text of `--help`, made from the same data that the parser uses, so that it cannot be out of date. At most 80 columns. */
+/**
+ * The text of `--help`, made from the same data that the parser uses, so that it cannot be out of
+ * date. At most 80 columns.
+ */
 import { usageLine } from './arguments.ts'
 import type { Command, Flag } from './command.ts'
 import { exitCodeHelp } from '../outcome/exit-code.ts'
@@ -7,18 +10,29 @@ const COLUMNS = 80
 
 /** Help of one command. */
 export function commandHelp(command: Command): string {
-  const sections = [`Usage: ${usageLine(command)}`, ...command.description.map(paragraph => wrap(paragraph, '', COLUMNS))]
+  const sections = [
+    `Usage: ${usageLine(command)}`,
+    ...command.description.map(paragraph => wrap(paragraph, '', COLUMNS))
+  ]
   sections.push(`Flags:\n${flagsHelp(command)}`)
-  sections.push(`Examples:\n${command.examples.map(([line, what]) => `  # ${what}\n  ${line}`).join('\n')}`)
+  sections.push(
+    `Examples:\n${command.examples.map(([line, what]) => `  # ${what}\n  ${line}`).join('\n')}`
+  )
   sections.push('Exit codes: see dynamesh --help')
   return sections.join('\n\n')
 }
 
 /** Help of the program. */
 export function programHelp(commands: readonly Command[], version: string): string {
-  const codes = exitCodeHelp.map(([code, meaning]) => row(String(code).padStart(5), meaning, 7)).join('\n')
+  const codes = exitCodeHelp
+    .map(([code, meaning]) => row(String(code).padStart(5), meaning, 7))
+    .join('\n')
   return [
-    wrap(`dynamesh ${version}: Amazon's Dynamo as a peer-to-peer store for browsers and edge servers.`, '', COLUMNS),
+    wrap(
+      `dynamesh ${version}: Amazon's Dynamo as a peer-to-peer store for browsers and edge servers.`,
+      '',
+      COLUMNS
+    ),
     'Usage: dynamesh COMMAND [arguments] [flags]\n       dynamesh --version',
     `Commands:\n${commands.map(command => row(`  ${command.name}`, command.summary, 12)).join('\n')}`,
     `Every command:\n${[

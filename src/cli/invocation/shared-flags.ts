@@ -14,8 +14,17 @@ export const commonFlags: Flags = {
 
 /** Flags that say which cluster a peer belongs to. */
 export const clusterFlags: Flags = {
-  cluster: { kind: 'text', isName: true, value: 'NAME', help: 'Name of the cluster. Peers of another name refuse each other.' },
-  join: { kind: 'list', value: 'ADDR', help: 'Address or URL of a peer to join by; may be repeated.' },
+  cluster: {
+    kind: 'text',
+    isName: true,
+    value: 'NAME',
+    help: 'Name of the cluster. Peers of another name refuse each other.'
+  },
+  join: {
+    kind: 'list',
+    value: 'ADDR',
+    help: 'Address or URL of a peer to join by; may be repeated.'
+  },
   'secret-file': {
     kind: 'text',
     value: 'FILE',
@@ -26,18 +35,31 @@ export const clusterFlags: Flags = {
     value: 'FILE',
     help: 'In place of a secret: the file that `dynamesh key` made. This peer is then an operator. Default: the variable DYNAMESH_KEY.'
   },
-  open: { kind: 'switch', help: 'The cluster has no secret, and whoever reaches a peer may read and write everything.' },
+  open: {
+    kind: 'switch',
+    help: 'The cluster has no secret, and whoever reaches a peer may read and write everything.'
+  },
   partitions: {
     kind: 'integer',
     value: 'Q',
     help: 'Partitions of the ring, a power of two; the same on all peers, for ever. Default: 1024.'
   },
-  replicas: { kind: 'integer', value: 'N', min: 1, max: replicasMax, help: 'Owners of each partition; the same on all peers. Default: 3.' }
+  replicas: {
+    kind: 'integer',
+    value: 'N',
+    min: 1,
+    max: replicasMax,
+    help: 'Owners of each partition; the same on all peers. Default: 3.'
+  }
 }
 
 /** Flags of a command that asks a peer of this machine. */
 export const localFlags: Flags = {
-  data: { kind: 'text', value: 'FOLDER', help: `Data folder of the running peer to ask. Default: ${dataFolderDefault}.` }
+  data: {
+    kind: 'text',
+    value: 'FOLDER',
+    help: `Data folder of the running peer to ask. Default: ${dataFolderDefault}.`
+  }
 }
 
 /** Flags of a command that asks a peer of this machine or of the network. */
@@ -63,7 +85,13 @@ const timeoutFlag: Flags = {
 
 /** Flags of a read. */
 export const readFlags: Flags = {
-  r: { kind: 'integer', value: 'R', min: 1, max: replicasMax, help: 'Replies to wait for. Default: what the peer was started with, or 2.' },
+  r: {
+    kind: 'integer',
+    value: 'R',
+    min: 1,
+    max: replicasMax,
+    help: 'Replies to wait for. Default: what the peer was started with, or 2.'
+  },
   ...timeoutFlag
 }
 
@@ -82,8 +110,16 @@ export const writeFlags: Flags = {
     value: 'TOKEN',
     help: 'Supersede exactly what the get that printed this context had read; nothing is read first.'
   },
-  'context-file': { kind: 'text', value: 'FILE', help: 'The same, with the context from a file that get --context-file wrote.' },
-  'request-id': { kind: 'text', value: 'ID', help: 'Retry a write whose outcome is unknown; it cannot count twice.' }
+  'context-file': {
+    kind: 'text',
+    value: 'FILE',
+    help: 'The same, with the context from a file that get --context-file wrote.'
+  },
+  'request-id': {
+    kind: 'text',
+    value: 'ID',
+    help: 'Retry a write whose outcome is unknown; it cannot count twice.'
+  }
 }
 
 /** How keys are typed, for `--help`. */

@@ -1,4 +1,7 @@
-/** Rewrites the store's messages for the command line: option names become flags and commands. The rest of a message is unchanged. */
+/**
+ * Rewrites the store's messages for the command line: option names become flags and commands. The
+ * rest of a message is unchanged.
+ */
 
 /** Options of a peer or a request that have a flag of another name. */
 const FLAGS: Readonly<Record<string, string>> = {
@@ -9,7 +12,8 @@ const FLAGS: Readonly<Record<string, string>> = {
   secret: 'secret-file'
 }
 
-const NAMED = 'cluster|partitions|replicas|r|w|weight|zone|announce|join|timeoutMs|requestId|listen|storage'
+const NAMED =
+  'cluster|partitions|replicas|r|w|weight|zone|announce|join|timeoutMs|requestId|listen|storage'
 
 const PHRASES: readonly (readonly [ofPrograms: RegExp, ofCommands: string])[] = [
   [/^(\w+ options|join): /, ''],
@@ -51,7 +55,10 @@ const PHRASES: readonly (readonly [ofPrograms: RegExp, ofCommands: string])[] = 
 
 /** Rewrites `message` in terms of flags and commands. */
 export function commandWords(message: string): string {
-  const told = PHRASES.reduce((text, [ofPrograms, ofCommands]) => text.replace(ofPrograms, ofCommands), message)
+  const told = PHRASES.reduce(
+    (text, [ofPrograms, ofCommands]) => text.replace(ofPrograms, ofCommands),
+    message
+  )
   // Problems of options begin with the option's name.
   return told.replace(
     new RegExp(`(^|; )(${NAMED})(?= (must|has no)\\b)`, 'g'),

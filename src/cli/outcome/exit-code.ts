@@ -1,6 +1,7 @@
 /**
- * Exit codes. Numbers from 64 on are those of BSD's sysexits.h, so that scripts and service managers can tell "you typed it wrong" from
- * "try again later". They are part of the public interface and printed by `--help`.
+ * Exit codes. Numbers from 64 on are those of BSD's sysexits.h, so that scripts and service
+ * managers can tell "you typed it wrong" from "try again later". They are part of the public
+ * interface and printed by `--help`.
  */
 import { isStoreError, type ErrorClass, type ErrorCode } from '../../core/errors.ts'
 
@@ -23,7 +24,10 @@ export const exitCode = {
 export const exitCodeHelp: readonly (readonly [code: number, meaning: string])[] = [
   [exitCode.ok, 'done'],
   [exitCode.notFound, 'the key has no value; of start: the cluster does not let this peer in'],
-  [exitCode.siblings, 'the key has several concurrent values and the command needs to know what to do with them'],
+  [
+    exitCode.siblings,
+    'the key has several concurrent values and the command needs to know what to do with them'
+  ],
   [exitCode.usage, 'wrong command, flag or argument; key, value or context not acceptable'],
   [exitCode.unavailable, 'no peer reachable, port or data folder in use'],
   [exitCode.internal, 'a mistake of dynamesh itself'],
@@ -71,9 +75,13 @@ export function interruptedCode(interrupted: AbortSignal): number {
   return interrupted.reason === 'SIGINT' ? exitCode.interrupted : exitCode.terminated
 }
 
-/** The exit code that `error` ends the process with. 1 means a refusal only for `start`; for `get` it means that there is no value. */
+/**
+ * The exit code that `error` ends the process with. 1 means a refusal only for `start`; for `get`
+ * it means that there is no value.
+ */
 export function exitCodeOf(error: unknown, command: string): number {
-  if (isStoreError(error) && error.code === 'ERR_NOT_ADMITTED' && command === 'dynamesh start') return exitCode.notFound
+  if (isStoreError(error) && error.code === 'ERR_NOT_ADMITTED' && command === 'dynamesh start')
+    return exitCode.notFound
   if (isStoreError(error)) return BY_CODE[error.code] ?? BY_CLASS[error.class]
   return exitCode.internal
 }

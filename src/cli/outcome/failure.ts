@@ -1,5 +1,6 @@
 /**
- * Formats an error for the user: what happened, what is known about a write, and what to do next. A stack trace is for `--verbose` only.
+ * Formats an error for the user: what happened, what is known about a write, and what to do next. A
+ * stack trace is for `--verbose` only.
  */
 import { toBase64Url } from '../../core/bytes.ts'
 import { isStoreError, StoreError, type ErrorCode, type WriteOutcome } from '../../core/errors.ts'
@@ -14,7 +15,8 @@ const OUTCOMES: { readonly [Outcome in WriteOutcome]: string | undefined } = {
 }
 
 const ADVICE: { readonly [Code in ErrorCode]?: string } = {
-  ERR_WRITE_QUORUM: 'try again, wait longer with --timeout, or ask for fewer acknowledgements with --w',
+  ERR_WRITE_QUORUM:
+    'try again, wait longer with --timeout, or ask for fewer acknowledgements with --w',
   ERR_READ_QUORUM: 'try again, wait longer with --timeout, or ask for fewer replies with --r',
   ERR_NOT_KNOWN_YET: 'try again when the owners of the key can be reached',
   ERR_OVERLOADED: 'try again in a moment',
@@ -30,7 +32,8 @@ const ADVICE: { readonly [Code in ErrorCode]?: string } = {
 export function toStoreError(error: unknown): StoreError {
   if (isStoreError(error)) return error
   const message = error instanceof Error ? error.message : String(error)
-  if (error instanceof Error && 'syscall' in error) return new StoreError('ERR_IO', message, { cause: error })
+  if (error instanceof Error && 'syscall' in error)
+    return new StoreError('ERR_IO', message, { cause: error })
   return new StoreError('ERR_INTERNAL', `Unexpected: ${message}`, { cause: error })
 }
 
@@ -56,7 +59,11 @@ export function failureText(command: string, error: StoreError, isVerbose: boole
 /** An error's details as JSON can hold them: bytes as base64url. */
 export function plainDetails({ details }: StoreError): Readonly<Record<string, unknown>> {
   const plain = (value: unknown): unknown =>
-    value instanceof Uint8Array ? toBase64Url(value) : Array.isArray(value) ? value.map(plain) : value
+    value instanceof Uint8Array
+      ? toBase64Url(value)
+      : Array.isArray(value)
+        ? value.map(plain)
+        : value
   return Object.fromEntries(Object.entries(details).map(([name, value]) => [name, plain(value)]))
 }
 
@@ -64,7 +71,16 @@ export function plainDetails({ details }: StoreError): Readonly<Record<string, u
 export function failureJson(command: string, error: StoreError): object {
   const { code, message, outcome, retryable } = error
   const details = plainDetails(error)
-  return { error: { code, message: commandWords(message), outcome, retryable, details, exitCode: exitCodeOf(error, command) } }
+  return {
+    error: {
+      code,
+      message: commandWords(message),
+      outcome,
+      retryable,
+      details,
+      exitCode: exitCodeOf(error, command)
+    }
+  }
 }
 
 function stackLines(error: Error): string[] {

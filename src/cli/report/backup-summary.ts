@@ -11,12 +11,21 @@ export interface BackupSummary {
 }
 
 /** Reads a backup to its end, and shows the progress. */
-export async function checkBackup(chunks: AsyncIterable<Uint8Array>, terminal: Terminal, doing: string): Promise<BackupSummary> {
+export async function checkBackup(
+  chunks: AsyncIterable<Uint8Array>,
+  terminal: Terminal,
+  doing: string
+): Promise<BackupSummary> {
   let summary: BackupSummary = { cluster: '', takenAt: '', copies: 0 }
   try {
     for await (const { head, entries } of readBackup(chunks)) {
-      if (terminal.interrupted.aborted) throw new StoreError('ERR_ABORTED', 'Interrupted; nothing was changed.')
-      summary = { cluster: head.cluster, takenAt: new Date(head.wallMs).toISOString(), copies: summary.copies + copiesIn(entries) }
+      if (terminal.interrupted.aborted)
+        throw new StoreError('ERR_ABORTED', 'Interrupted; nothing was changed.')
+      summary = {
+        cluster: head.cluster,
+        takenAt: new Date(head.wallMs).toISOString(),
+        copies: summary.copies + copiesIn(entries)
+      }
       terminal.redraw(`${doing}: ${summary.copies} of about ${head.copies} copies`)
     }
   } finally {
@@ -25,7 +34,11 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>, terminal: T
   return summary
 }
 
-export function summaryText(done: string, file: string, { cluster, takenAt, copies }: BackupSummary): string {
+export function summaryText(
+  done: string,
+  file: string,
+  { cluster, takenAt, copies }: BackupSummary
+): string {
   return pairs([
     [done, file],
     ['cluster', cluster],

@@ -6,20 +6,31 @@ import { readableValues, type ReadableValue } from '../../store/operations/reada
 import type { ListItem } from '../access/access.ts'
 import { decodeUtf8, keyText, printable } from '../terminal/escape.ts'
 
-/** One line for each value, each beginning with `mark`. Stored text cannot begin a line of its own. */
+/**
+ * One line for each value, each beginning with `mark`. Stored text cannot begin a line of its own.
+ */
 export function itemLines({ item, siblings }: ListItem, mark = ''): string {
   const values = readableIn(siblings)
-  const note = (index: number): string => (values.length > 1 ? `(sibling ${index + 1} of ${values.length}) ` : '')
-  return values.map((value, index) => `${mark}${keyText(item)}  ${note(index)}${printable(valueText(value))}`).join('\n')
+  const note = (index: number): string =>
+    values.length > 1 ? `(sibling ${index + 1} of ${values.length}) ` : ''
+  return values
+    .map((value, index) => `${mark}${keyText(item)}  ${note(index)}${printable(valueText(value))}`)
+    .join('\n')
 }
 
 /** An item as plain data for `--json`. One that was deleted has no values. */
 export function itemJson({ item, siblings, context }: ListItem): object {
   const text = decodeUtf8(item)
   const values = readableIn(siblings).map(({ value, ...rest }) =>
-    value instanceof Uint8Array ? { ...rest, base64: Buffer.from(value).toString('base64') } : { ...rest, value }
+    value instanceof Uint8Array
+      ? { ...rest, base64: Buffer.from(value).toString('base64') }
+      : { ...rest, value }
   )
-  return { ...(text === undefined ? { hex: toHex(item) } : { item: text }), values, context: toBase64Url(context) }
+  return {
+    ...(text === undefined ? { hex: toHex(item) } : { item: text }),
+    values,
+    context: toBase64Url(context)
+  }
 }
 
 export function readableIn(siblings: readonly SiblingInfo[]): readonly ReadableValue[] {

@@ -7,10 +7,15 @@ export function linkLines({
   links,
   joinFailures
 }: Pick<PeerStatus, 'connections' | 'links' | 'joinFailures'>): readonly string[] {
-  const reasons = new Map(links.map(({ peer, obstacle }) => [peer, obstacle === undefined ? '' : `. ${obstacle.message}`]))
-  const line = (peer: string, how: string): string => `${shortPeer(peer)} ${how}${reasons.get(peer) ?? ''}`
+  const reasons = new Map(
+    links.map(({ peer, obstacle }) => [peer, obstacle === undefined ? '' : `. ${obstacle.message}`])
+  )
+  const line = (peer: string, how: string): string =>
+    `${shortPeer(peer)} ${how}${reasons.get(peer) ?? ''}`
   return [
-    ...connections.map(({ peer, transport, relayed }) => line(peer, `by ${transport}${relayed ? ', relayed' : ''}`)),
+    ...connections.map(({ peer, transport, relayed }) =>
+      line(peer, `by ${transport}${relayed ? ', relayed' : ''}`)
+    ),
     ...links.filter(({ way }) => way === 'on-demand').map(({ peer }) => line(peer, 'on demand')),
     ...links.filter(({ way }) => way === 'none').map(({ peer }) => line(peer, 'not connected')),
     ...joinFailures.map(({ address, message }) => `${address} not joined. ${message}`)

@@ -1,4 +1,7 @@
-/** Shows the progress of a ring change: a progress bar on a terminal, or occasional lines in a file or log. */
+/**
+ * Shows the progress of a ring change: a progress bar on a terminal, or occasional lines in a file
+ * or log.
+ */
 import { counted } from '../../core/counted.ts'
 import type { MoveCount, MoveProgress } from '../../entry/public.ts'
 import { bytesText } from './bytes-text.ts'
@@ -31,7 +34,10 @@ export function gaveText({ partitionsDone, bytesDone }: MoveCount): string {
   return `${counted(partitionsDone, 'partition')}, ${bytesText(bytesDone)}`
 }
 
-function countText(word: string, { partitions, partitionsDone, bytes, bytesDone }: MoveCount): string {
+function countText(
+  word: string,
+  { partitions, partitionsDone, bytes, bytesDone }: MoveCount
+): string {
   if (partitions === 0) return ''
   const size = bytes === 0 ? '' : `, ${bytesText(bytesDone)} of ${bytesText(bytes)}`
   return `${word} ${partitionsDone} of ${counted(partitions, 'partition')}${size}`
@@ -62,7 +68,9 @@ export class MoveLines {
     if (this.#terminal.stderrIsTerminal) {
       const share = total.partitions === 0 ? 1 : total.partitionsDone / total.partitions
       const text = [...rate, movesText(moves)].join('; ')
-      this.#terminal.redraw(`[${bar(share, BAR_WIDTH)}] ${String(Math.floor(share * 100)).padStart(3)} %  ${text}`)
+      this.#terminal.redraw(
+        `[${bar(share, BAR_WIDTH)}] ${String(Math.floor(share * 100)).padStart(3)} %  ${text}`
+      )
     } else if (now - this.#linedMs >= lineEveryMs && movesText(moves) !== this.#last) {
       this.#linedMs = now
       this.#last = movesText(moves)
@@ -79,7 +87,10 @@ export class MoveLines {
     this.#last = ''
   }
 
-  /** Time left and rate, if known. They come first in a bar, because a narrow terminal cuts its end off. */
+  /**
+   * Time left and rate, if known. They come first in a bar, because a narrow terminal cuts its end
+   * off.
+   */
   #rateText(total: MoveCount): readonly string[] {
     const byBytes = total.bytes > total.bytesDone
     const rate = this.#bytes.perSecond

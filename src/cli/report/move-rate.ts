@@ -1,6 +1,6 @@
 /**
- * Estimates rate and time left from a sliding window, so that a slow start is soon forgotten. It is shown as an estimate, because the
- * remaining work may grow.
+ * Estimates rate and time left from a sliding window, so that a slow start is soon forgotten. It is
+ * shown as an estimate, because the remaining work may grow.
  */
 
 /** What was done at a time. */
@@ -21,17 +21,21 @@ export class MoveRate {
   saw(atMs: number, done: number): void {
     if (done < (this.#samples.at(-1)?.done ?? 0)) this.#samples = []
     this.#samples.push({ atMs, done })
-    while (this.#samples.length > 2 && (this.#samples[1]?.atMs ?? atMs) <= atMs - windowMs) this.#samples.shift()
+    while (this.#samples.length > 2 && (this.#samples[1]?.atMs ?? atMs) <= atMs - windowMs)
+      this.#samples.shift()
   }
 
   /** Recent rate per second; `undefined` while unknown. */
   get perSecond(): number | undefined {
     const [first, last] = [this.#samples[0], this.#samples.at(-1)]
-    if (first === undefined || last === undefined || last.atMs - first.atMs < shortestMs) return undefined
+    if (first === undefined || last === undefined || last.atMs - first.atMs < shortestMs)
+      return undefined
     return ((last.done - first.done) * 1000) / (last.atMs - first.atMs)
   }
 
-  /** Milliseconds that `left` will take at this rate; `undefined` when the rate is zero or unknown. */
+  /**
+   * Milliseconds that `left` will take at this rate; `undefined` when the rate is zero or unknown.
+   */
   leftMs(left: number): number | undefined {
     const { perSecond } = this
     if (left <= 0) return 0

@@ -1,10 +1,16 @@
-/** A planned change of the members, for people: what moves, and how the ring is before and after. */
+/**
+ * A planned change of the members, for people: what moves, and how the ring is before and after.
+ */
 import { counted } from '../../core/counted.ts'
 import type { ChangePlan } from '../../store/api/members.ts'
 import { bytesText } from './bytes-text.ts'
 import { pairs, table, type Column } from '../terminal/table.ts'
 
-const COLUMNS: readonly Column[] = [{ title: '' }, { title: 'NOW', align: 'right' }, { title: 'THEN', align: 'right' }]
+const COLUMNS: readonly Column[] = [
+  { title: '' },
+  { title: 'NOW', align: 'right' },
+  { title: 'THEN', align: 'right' }
+]
 
 type Health = ChangePlan['before']
 type Spread = Health['owners']
@@ -14,7 +20,10 @@ export function planText(plan: ChangePlan): string {
     ...whoText(plan),
     ['moves', movedText(plan)],
     ['at least', `${plan.copiesMin} would move in any ring${ratioText(plan)}`],
-    ['quorums', `most owners change at once in ${counted(plan.quorumsReplaced, 'partition', 'partitions')}`],
+    [
+      'quorums',
+      `most owners change at once in ${counted(plan.quorumsReplaced, 'partition', 'partitions')}`
+    ],
     ...plan.warnings.map(warning => ['warning', warning] as const)
   ])
   return `${head}\n\n${table(COLUMNS, healthRows(plan))}`
@@ -43,7 +52,11 @@ function ratioText({ copies, copiesMin }: ChangePlan): string {
 }
 
 function healthRows({ before, after }: ChangePlan): readonly (readonly string[])[] {
-  const row = (name: string, text: (health: Health) => string): readonly string[] => [name, text(before), text(after)]
+  const row = (name: string, text: (health: Health) => string): readonly string[] => [
+    name,
+    text(before),
+    text(after)
+  ]
   return [
     row('members that store data', health => String(health.members)),
     row('owners, least and mean', health => spreadText(health.owners)),

@@ -1,4 +1,7 @@
-/** Siblings for people and programs: who wrote each, when, and how large it is; never the raw value unless it was asked for. */
+/**
+ * Siblings for people and programs: who wrote each, when, and how large it is; never the raw value
+ * unless it was asked for.
+ */
 import { toBase64Url } from '../../core/bytes.ts'
 import type { GetResult, SiblingInfo } from '../../store/api/requests.ts'
 import { readableIn } from './item-lines.ts'
@@ -9,7 +12,10 @@ import { shortPeer } from './short-peer.ts'
 /** Characters of a value shown in a list. */
 const previewLength = 24
 
-/** A table of siblings, numbered as `get --sibling` counts them. With `isReadable`, a collection's entry begins with its value. */
+/**
+ * A table of siblings, numbered as `get --sibling` counts them. With `isReadable`, a collection's
+ * entry begins with its value.
+ */
 export function siblingTable(siblings: readonly SiblingInfo[], isReadable = false): string {
   const columns = [
     { title: '#', align: 'right' },
@@ -33,7 +39,10 @@ export function getJson(key: Uint8Array, result: GetResult): object {
   return {
     key: keyText(key),
     found: result.values.length > 0,
-    siblings: result.siblings.map((sibling, index) => ({ index: index + 1, ...siblingJson(sibling) })),
+    siblings: result.siblings.map((sibling, index) => ({
+      index: index + 1,
+      ...siblingJson(sibling)
+    })),
     context: toBase64Url(result.context),
     from: result.from,
     r: result.r,
@@ -46,7 +55,10 @@ function siblingJson({ value, text, writer, writerReplica, dot, ...rest }: Sibli
   const content =
     value === undefined
       ? { deleted: true }
-      : { bytes: value.length, ...(text === undefined ? { base64: Buffer.from(value).toString('base64') } : { text }) }
+      : {
+          bytes: value.length,
+          ...(text === undefined ? { base64: Buffer.from(value).toString('base64') } : { text })
+        }
   return { ...content, writer: writer ?? null, writerReplica, writtenAt: wallTime(rest), dot }
 }
 
@@ -64,5 +76,7 @@ function preview({ value, text }: SiblingInfo): string {
   if (value === undefined) return ''
   if (text === undefined) return '(not text)'
   const shown = printable(text.slice(0, previewLength))
-  return text.length > previewLength || shown.length > previewLength ? `${shown.slice(0, previewLength)}…` : shown
+  return text.length > previewLength || shown.length > previewLength
+    ? `${shown.slice(0, previewLength)}…`
+    : shown
 }

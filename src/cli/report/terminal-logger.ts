@@ -1,6 +1,6 @@
 /**
- * Diagnostics of a peer on standard error: warnings, each once and not at every new attempt; the rest with --verbose. Standard output stays
- * for results.
+ * Diagnostics of a peer on standard error: warnings, each once and not at every new attempt; the
+ * rest with --verbose. Standard output stays for results.
  */
 import { commandWords } from '../outcome/command-words.ts'
 import { printable, printableJson } from '../terminal/escape.ts'
@@ -19,15 +19,24 @@ export interface TerminalLogger {
 /** Where warnings go; the default is a line on standard error. */
 export type TellWarning = (text: string, message: string, details: Details) => void
 
-/** Different warnings that are remembered; past it the oldest is forgotten, and may be printed again. */
+/**
+ * Different warnings that are remembered; past it the oldest is forgotten, and may be printed
+ * again.
+ */
 const warningsMax = 256
 
-export function terminalLogger(terminal: Terminal, isVerbose: boolean, tell: TellWarning = text => terminal.note(text)): TerminalLogger {
+export function terminalLogger(
+  terminal: Terminal,
+  isVerbose: boolean,
+  tell: TellWarning = text => terminal.note(text)
+): TerminalLogger {
   if (isVerbose) {
     const write =
       (level: string) =>
       (message: string, details?: Details): void =>
-        terminal.note(`${level}: ${printable(message)}${details === undefined ? '' : ` ${printableJson(details)}`}`)
+        terminal.note(
+          `${level}: ${printable(message)}${details === undefined ? '' : ` ${printableJson(details)}`}`
+        )
     return { debug: write('debug'), info: write('info'), warn: write('warning') }
   }
   const told = new Set<string>()
@@ -50,7 +59,11 @@ function warningText(message: string, { peer, code, ...details }: Details): stri
     return `warning: ${printable(commandWords(details['message']))}${typeof code === 'string' ? ` [${code}]` : ''}${printable(from)}`
   const rest = Object.entries(details)
     .filter(([, value]) => value !== undefined)
-    .map(([name, value]) => (typeof value === 'string' ? value : `${name} ${JSON.stringify(value)}`))
-  const parts = [message, code, rest.join(', ')].filter(part => typeof part === 'string' && part !== '')
+    .map(([name, value]) =>
+      typeof value === 'string' ? value : `${name} ${JSON.stringify(value)}`
+    )
+  const parts = [message, code, rest.join(', ')].filter(
+    part => typeof part === 'string' && part !== ''
+  )
   return `warning: ${printable(parts.join(': '))}${printable(from)}`
 }

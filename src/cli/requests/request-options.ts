@@ -18,7 +18,10 @@ const encoder = new TextEncoder()
 
 /** The flag of commands that take keys. */
 export const keyFlags: Flags = {
-  'key-hex': { kind: 'switch', help: 'Deprecated: write hex:00ff instead. Keys are given in hexadecimal digits.' }
+  'key-hex': {
+    kind: 'switch',
+    help: 'Deprecated: write hex:00ff instead. Keys are given in hexadecimal digits.'
+  }
 }
 
 /** The bytes of the argument KEY. */
@@ -26,26 +29,38 @@ export function keyArgument(invocation: Invocation): Uint8Array {
   return givenKey(invocation, invocation.argument('KEY') ?? '', 'KEY')
 }
 
-/** The bytes of the argument LIST. It may also be typed as `dynamesh top` prints it, `["list",""]`. */
+/**
+ * The bytes of the argument LIST. It may also be typed as `dynamesh top` prints it, `["list",""]`.
+ */
 export function listArgument(invocation: Invocation): Uint8Array {
   const typed = typedKey(invocation.argument('LIST') ?? '', 'LIST', true)
   const [list = typed, item] = partsOf(concatBytes(typed, Uint8Array.of(0))) ?? []
-  if (item !== undefined && item.length > 1) throw usageError('LIST is the name of a list, without an item. `dynamesh get` reads one item.')
+  if (item !== undefined && item.length > 1)
+    throw usageError('LIST is the name of a list, without an item. `dynamesh get` reads one item.')
   return list
 }
 
 /** The bytes of a key in an argument or a flag: see {@link typedKey}, unless --key-hex is given. */
-export function givenKey(invocation: Invocation, text: string, what: string, isPrefix = false): Uint8Array {
-  if (!invocation.has('key-hex') || !invocation.switch('key-hex')) return typedKey(text, what, isPrefix)
+export function givenKey(
+  invocation: Invocation,
+  text: string,
+  what: string,
+  isPrefix = false
+): Uint8Array {
+  if (!invocation.has('key-hex') || !invocation.switch('key-hex'))
+    return typedKey(text, what, isPrefix)
   const bytes = fromHex(text)
   if (bytes === undefined)
-    throw usageError(`${what} '${text}' is not hexadecimal: --key-hex takes an even number of the digits 0-9 and a-f.`)
+    throw usageError(
+      `${what} '${text}' is not hexadecimal: --key-hex takes an even number of the digits 0-9 and a-f.`
+    )
   return bytes
 }
 
 /**
- * The bytes of a key that was typed as `keyText` prints it. `["list",""]` stands for a list's key prefix, and only as a prefix. Text that
- * merely begins like one of those forms, as `[draft]` does, is the key itself.
+ * The bytes of a key that was typed as `keyText` prints it. `["list",""]` stands for a list's key
+ * prefix, and only as a prefix. Text that merely begins like one of those forms, as `[draft]` does,
+ * is the key itself.
  */
 export function typedKey(text: string, what: string, isPrefix = false): Uint8Array {
   const typed = typedBytes(text, what, 'write it as hex: and hexadecimal digits')
@@ -54,7 +69,12 @@ export function typedKey(text: string, what: string, isPrefix = false): Uint8Arr
   const parsed = parseJson(text)
   if (typeof parsed === 'string' && parsed.isWellFormed()) return encoder.encode(parsed)
   const [list, item, ...rest] = Array.isArray(parsed) ? (parsed as readonly unknown[]) : []
-  const isItem = typeof list === 'string' && typeof item === 'string' && rest.length === 0 && list !== '' && (item !== '' || isPrefix)
+  const isItem =
+    typeof list === 'string' &&
+    typeof item === 'string' &&
+    rest.length === 0 &&
+    list !== '' &&
+    (item !== '' || isPrefix)
   return isItem ? itemKey(encoder.encode(list), encoder.encode(item)) : typed
 }
 
@@ -67,12 +87,14 @@ function parseJson(text: string): unknown {
 }
 
 /**
- * The bytes of a text as it was typed. Node.js decodes invalid UTF-8 in arguments to replacement characters, so different inputs would
- * collide.
+ * The bytes of a text as it was typed. Node.js decodes invalid UTF-8 in arguments to replacement
+ * characters, so different inputs would collide.
  */
 export function typedBytes(text: string, what: string, advice: string): Uint8Array {
   if (!/[\uFFFD\p{Cs}]/u.test(text)) return encoder.encode(text)
-  throw usageError(`${what} has characters that cannot be told apart from bytes that are not UTF-8; ${advice}.`)
+  throw usageError(
+    `${what} has characters that cannot be told apart from bytes that are not UTF-8; ${advice}.`
+  )
 }
 
 export function getOptions(invocation: Invocation, terminal: Terminal): GetOptions {
@@ -83,7 +105,11 @@ export function getOptions(invocation: Invocation, terminal: Terminal): GetOptio
 export function putOptions(invocation: Invocation, terminal: Terminal): PutOptions {
   const w = invocation.number('w')
   const requestId = invocation.text('request-id')
-  return { ...requestOptions(invocation, terminal), ...(w === undefined ? {} : { w }), ...(requestId === undefined ? {} : { requestId }) }
+  return {
+    ...requestOptions(invocation, terminal),
+    ...(w === undefined ? {} : { w }),
+    ...(requestId === undefined ? {} : { requestId })
+  }
 }
 
 function requestOptions(invocation: Invocation, terminal: Terminal): GetOptions {
@@ -96,10 +122,14 @@ function requestOptions(invocation: Invocation, terminal: Terminal): GetOptions 
 }
 
 /** The context given by --context or --context-file, or `undefined` when neither is. */
-export async function givenContext(invocation: Invocation, terminal: Terminal): Promise<Uint8Array | undefined> {
+export async function givenContext(
+  invocation: Invocation,
+  terminal: Terminal
+): Promise<Uint8Array | undefined> {
   const text = invocation.text('context')
   const file = invocation.text('context-file')
-  if (text !== undefined && file !== undefined) throw usageError('--context and --context-file say the same thing; give one of them.')
+  if (text !== undefined && file !== undefined)
+    throw usageError('--context and --context-file say the same thing; give one of them.')
   if (text !== undefined) return parseContext(text, '--context')
   if (file === undefined) return undefined
   const saved = await readTextFile(terminal, file, contextTextBytesMax, 'ERR_CONTEXT_MALFORMED')

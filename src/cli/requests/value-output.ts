@@ -1,6 +1,6 @@
 /**
- * Writes a value to standard output. A file or pipe gets the exact bytes. A person gets a collection's entry as JSON, escaped text, or the
- * beginning of a binary value.
+ * Writes a value to standard output. A file or pipe gets the exact bytes. A person gets a
+ * collection's entry as JSON, escaped text, or the beginning of a binary value.
  */
 import { counted } from '../../core/counted.ts'
 import { concatBytes, toHex } from '../../core/bytes.ts'
@@ -14,28 +14,49 @@ const hexBytesShown = 256
 const hexBytesPerLine = 16
 
 /** Writes one value. */
-export async function writeValue(terminal: Terminal, value: Uint8Array, isReadable: boolean): Promise<void> {
+export async function writeValue(
+  terminal: Terminal,
+  value: Uint8Array,
+  isReadable: boolean
+): Promise<void> {
   if (!isReadable) return terminal.printBytes(value)
   if (await writeEntry(terminal, [value])) return
   const text = decodeUtf8(value)
   if (text !== undefined) return terminal.print(printableLines(text))
   await terminal.print(hexDump(value.subarray(0, hexBytesShown)))
-  terminal.note(`(${counted(value.length, 'byte')} that are not text; redirect to a file to get them, or use --raw)`)
+  terminal.note(
+    `(${counted(value.length, 'byte')} that are not text; redirect to a file to get them, or use --raw)`
+  )
 }
 
-/** Writes the value of a collection's entry, of which these are the siblings. False, with nothing written, if they are anything else. */
-export async function writeEntry(terminal: Terminal, values: readonly Uint8Array[]): Promise<boolean> {
+/**
+ * Writes the value of a collection's entry, of which these are the siblings. False, with nothing
+ * written, if they are anything else.
+ */
+export async function writeEntry(
+  terminal: Terminal,
+  values: readonly Uint8Array[]
+): Promise<boolean> {
   const [only, ...others] = readableValues(values)
   if (only?.kind !== 'entry' || others.length > 0) return false
   await terminal.print(printableJson(only.value, 2))
   return true
 }
 
-/** Writes every value as a netstring, `<bytes>:<value>,` and a line end, so that a program can take them apart again. */
-export async function writeFrames(terminal: Terminal, siblings: readonly SiblingInfo[]): Promise<void> {
+/**
+ * Writes every value as a netstring, `<bytes>:<value>,` and a line end, so that a program can take
+ * them apart again.
+ */
+export async function writeFrames(
+  terminal: Terminal,
+  siblings: readonly SiblingInfo[]
+): Promise<void> {
   const encoder = new TextEncoder()
   for (const { value } of siblings) {
-    if (value !== undefined) await terminal.printBytes(concatBytes(encoder.encode(`${value.length}:`), value, encoder.encode(',\n')))
+    if (value !== undefined)
+      await terminal.printBytes(
+        concatBytes(encoder.encode(`${value.length}:`), value, encoder.encode(',\n'))
+      )
   }
 }
 

@@ -30,10 +30,14 @@ export function planOf(invocation: Invocation): Plan {
   const hours = invocation.text('hours')
   if (seed !== undefined && (seeds !== undefined || hours !== undefined))
     throw usageError('--seed runs one seed: leave --seeds and --hours out.')
-  if (invocation.switch('trace') && seed === undefined) throw usageError('--trace shows one run: name it with --seed.')
+  if (invocation.switch('trace') && seed === undefined)
+    throw usageError('--trace shows one run: name it with --seed.')
   const drawn =
-    seeds === undefined ? { ...seedsDefault, ...(hours === undefined ? {} : { last: Number.POSITIVE_INFINITY }) } : parseRange(seeds)
-  if (drawn.last === Number.POSITIVE_INFINITY && hours === undefined) throw usageError('--seeds without an end needs --hours.')
+    seeds === undefined
+      ? { ...seedsDefault, ...(hours === undefined ? {} : { last: Number.POSITIVE_INFINITY }) }
+      : parseRange(seeds)
+  if (drawn.last === Number.POSITIVE_INFINITY && hours === undefined)
+    throw usageError('--seeds without an end needs --hours.')
   return {
     range: seed === undefined ? drawn : { first: seed, last: seed },
     common: commonOf(invocation),
@@ -57,7 +61,10 @@ function commonOf(invocation: Invocation): Omit<SimulationOptions, 'seed'> {
 
 function parseRange(text: string): SeedRange {
   const [, first, last] = /^(\d{1,15})\.\.(\d{0,15})$/.exec(text) ?? []
-  const range = { first: Number(first), last: last === '' ? Number.POSITIVE_INFINITY : Number(last) }
+  const range = {
+    first: Number(first),
+    last: last === '' ? Number.POSITIVE_INFINITY : Number(last)
+  }
   if (range.last >= range.first) return range
   throw usageError(`--seeds takes a range like 1..3000, and '${text}' is not one.`)
 }
@@ -74,7 +81,9 @@ function parseFaults(text: string): readonly FaultKind[] {
     if (name === 'lies') return lieKinds
     const kind = kinds.find(each => each === name)
     if (kind !== undefined) return kind
-    throw usageError(`--faults: there is no kind of fault '${name}'.${suggestion(name, kinds, '') || ` There are: ${kinds.join(', ')}.`}`)
+    throw usageError(
+      `--faults: there is no kind of fault '${name}'.${suggestion(name, kinds, '') || ` There are: ${kinds.join(', ')}.`}`
+    )
   })
 }
 
@@ -83,7 +92,9 @@ function parseOnly(text: string): FaultSelection {
     const fault = messageFaults.find(each => each === item)
     if (fault !== undefined) return fault
     if (/^\d{1,9}$/.test(item)) return Number(item)
-    throw usageError(`--only takes numbers and ${messageFaults.join(', ')}, with commas, or none; '${item}' is neither.`)
+    throw usageError(
+      `--only takes numbers and ${messageFaults.join(', ')}, with commas, or none; '${item}' is neither.`
+    )
   })
 }
 

@@ -1,5 +1,9 @@
 /** Simulation reports: totals, tables of faults and outcomes, and details of each failure. */
-import { replayFlags, type SimulationResult, type SimulationTotals } from '../../entry/simulation.ts'
+import {
+  replayFlags,
+  type SimulationResult,
+  type SimulationTotals
+} from '../../entry/simulation.ts'
 import { pairs, table } from '../terminal/table.ts'
 import type { ReportedRun } from './worker.ts'
 
@@ -9,7 +13,11 @@ const traceLinesMax = 80
 const ROUTINE = / (?:ping|pong|view-summary|compare|compared)$/
 
 /** One line while seeds run. */
-export function progressText(totals: SimulationTotals, failures: number, elapsedMs: number): string {
+export function progressText(
+  totals: SimulationTotals,
+  failures: number,
+  elapsedMs: number
+): string {
   return `${totals.seeds} seeds, ${failures} failed, ${speed(totals, elapsedMs)}`
 }
 
@@ -35,13 +43,25 @@ export function reportJson(
   traced: readonly ReportedRun[],
   elapsedMs: number
 ): object {
-  const traces = traced.map(({ options, result }) => ({ seed: options.seed, fingerprint: result.fingerprint, lines: result.trace }))
+  const traces = traced.map(({ options, result }) => ({
+    seed: options.seed,
+    fingerprint: result.fingerprint,
+    lines: result.trace
+  }))
   return { ...totals, elapsedMs, failures: failures.map(failureJson), traces }
 }
 
 function failureJson({ options, result }: ReportedRun): object {
   const { problems, schedule, selection, peers, operations } = result
-  return { seed: options.seed, peers, operations, problems, schedule, only: selection, replay: replayCommand(options, 'dynamesh simulate') }
+  return {
+    seed: options.seed,
+    peers,
+    operations,
+    problems,
+    schedule,
+    only: selection,
+    replay: replayCommand(options, 'dynamesh simulate')
+  }
 }
 
 /** Everything about many runs. */
@@ -50,8 +70,14 @@ export function totalsText(totals: SimulationTotals, failures: number, elapsedMs
   const head = pairs([
     ['seeds', `${seeds}, of which ${failures} failed`],
     ['speed', speed(totals, elapsedMs)],
-    ['simulated', `${hours(virtualMs)} in ${(elapsedMs / 1000).toFixed(1)} s; ${messages} messages, ${events} events`],
-    ['shown twice', `${totals.repeatedShown} values beside a newer one, because their request was coordinated twice`]
+    [
+      'simulated',
+      `${hours(virtualMs)} in ${(elapsedMs / 1000).toFixed(1)} s; ${messages} messages, ${events} events`
+    ],
+    [
+      'shown twice',
+      `${totals.repeatedShown} values beside a newer one, because their request was coordinated twice`
+    ]
   ])
   const counts = (title: string, of: Readonly<Record<string, number>>): string => {
     const rows = Object.entries(of).filter(([, count]) => seeds > 1 || count > 0)
@@ -60,14 +86,29 @@ export function totalsText(totals: SimulationTotals, failures: number, elapsedMs
       rows.map(([name, count]) => [name, String(count)])
     )
   }
-  const outcomes = Object.fromEntries(Object.entries(totals.outcomes).sort(([a], [b]) => (a < b ? -1 : 1)))
+  const outcomes = Object.fromEntries(
+    Object.entries(totals.outcomes).sort(([a], [b]) => (a < b ? -1 : 1))
+  )
   return `${head}\n\n${counts('FAULT', totals.faults)}\n\n${counts('CALLS OF CLIENTS', outcomes)}`
 }
 
 /** What went wrong in a run, and how to see it again. */
 export function failureStory({ options, result }: ReportedRun, command: string): string {
-  const schedule = result.schedule.map(({ number, kind, atMs, what }) => [String(number), (atMs / 1000).toFixed(3), kind, what])
-  const faults = table([{ title: 'NO.', align: 'right' }, { title: 'AT (S)', align: 'right' }, { title: 'FAULT' }, { title: '' }], schedule)
+  const schedule = result.schedule.map(({ number, kind, atMs, what }) => [
+    String(number),
+    (atMs / 1000).toFixed(3),
+    kind,
+    what
+  ])
+  const faults = table(
+    [
+      { title: 'NO.', align: 'right' },
+      { title: 'AT (S)', align: 'right' },
+      { title: 'FAULT' },
+      { title: '' }
+    ],
+    schedule
+  )
   const ofMessages = result.selection.filter(entry => typeof entry === 'string')
   return [
     `seed ${options.seed} failed with ${result.peers} peers, ${result.operations} calls and ${result.schedule.length} faults:`,
@@ -92,7 +133,11 @@ function traceText({ trace }: SimulationResult): readonly string[] {
   if (trace.length === 0) return []
   const telling = trace.filter(line => !ROUTINE.test(line))
   const shown = telling.slice(-traceLinesMax)
-  return [`The last ${shown.length} of ${trace.length} lines of the trace, without routine messages:`, ...shown, '']
+  return [
+    `The last ${shown.length} of ${trace.length} lines of the trace, without routine messages:`,
+    ...shown,
+    ''
+  ]
 }
 
 function speed({ seeds, virtualMs }: SimulationTotals, elapsedMs: number): string {

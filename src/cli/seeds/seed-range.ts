@@ -1,5 +1,13 @@
-/** Runs many seeds on all threads of a pool, until the range, the time, or the failure limit is used up. */
-import { addTotals, noTotals, type SimulationOptions, type SimulationTotals } from '../../entry/simulation.ts'
+/**
+ * Runs many seeds on all threads of a pool, until the range, the time, or the failure limit is used
+ * up.
+ */
+import {
+  addTotals,
+  noTotals,
+  type SimulationOptions,
+  type SimulationTotals
+} from '../../entry/simulation.ts'
 import type { ReportedRun } from './worker.ts'
 import type { WorkerPool } from './worker-pool.ts'
 
@@ -39,12 +47,19 @@ export async function runSeeds(options: SeedRangeOptions): Promise<SeedRangeResu
   const failures: ReportedRun[] = []
   const traced: ReportedRun[] = []
   let next = range.first
-  const goesOn = (): boolean => next <= range.last && failures.length < failuresMax && performance.now() < untilMs && !signal.aborted
+  const goesOn = (): boolean =>
+    next <= range.last &&
+    failures.length < failuresMax &&
+    performance.now() < untilMs &&
+    !signal.aborted
   const loop = async (): Promise<void> => {
     while (goesOn()) {
       const first = next
       next = Math.min(first + seedsPerJob, range.last + 1)
-      const runs = Array.from({ length: next - first }, (_, index) => ({ ...common, seed: first + index }))
+      const runs = Array.from({ length: next - first }, (_, index) => ({
+        ...common,
+        seed: first + index
+      }))
       const result = await pool.run({ type: 'run', runs })
       totals = addTotals(totals, result.totals)
       failures.push(...result.reported.filter(run => !run.result.ok))
@@ -53,5 +68,9 @@ export async function runSeeds(options: SeedRangeOptions): Promise<SeedRangeResu
     }
   }
   await Promise.all(Array.from({ length: pool.size }, loop))
-  return { totals, failures: failures.sort((a, b) => Number(a.options.seed) - Number(b.options.seed)), traced }
+  return {
+    totals,
+    failures: failures.sort((a, b) => Number(a.options.seed) - Number(b.options.seed)),
+    traced
+  }
 }

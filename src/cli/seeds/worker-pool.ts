@@ -11,7 +11,10 @@ export class WorkerPool {
   #isClosed = false
 
   constructor(size: number) {
-    this.#workers = Array.from({ length: size }, () => new Worker(workerFile(), { stdout: false, stderr: false }))
+    this.#workers = Array.from(
+      { length: size },
+      () => new Worker(workerFile(), { stdout: false, stderr: false })
+    )
     this.#idle = [...this.#workers]
   }
 
@@ -19,9 +22,12 @@ export class WorkerPool {
     return this.#workers.length
   }
 
-  /** Does a job as soon as a thread is free; rejects when the thread breaks, or the pool is closed. */
+  /**
+   * Does a job as soon as a thread is free; rejects when the thread breaks, or the pool is closed.
+   */
   async run(job: Job): Promise<JobResult> {
-    const worker = this.#idle.pop() ?? (await new Promise<Worker>(resolve => this.#waiting.push(resolve)))
+    const worker =
+      this.#idle.pop() ?? (await new Promise<Worker>(resolve => this.#waiting.push(resolve)))
     try {
       return await this.#work(worker, job)
     } finally {

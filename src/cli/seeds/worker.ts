@@ -1,4 +1,7 @@
-/** A thread that runs simulations for `worker-pool.ts`: ranges of seeds, and the shrinking of one that failed. */
+/**
+ * A thread that runs simulations for `worker-pool.ts`: ranges of seeds, and the shrinking of one
+ * that failed.
+ */
 import { parentPort } from 'node:worker_threads'
 import {
   addTotals,
@@ -46,7 +49,13 @@ async function runAll(runs: readonly SimulationOptions[]): Promise<JobResult> {
 
 async function shrinkOne(options: SimulationOptions, runsMax: number): Promise<JobResult> {
   const small = (await shrink(options, await simulate(options), { runsMax })).options
-  return { totals: noTotals, reported: [{ options: small, result: await simulate({ ...small, trace: true }) }] }
+  return {
+    totals: noTotals,
+    reported: [{ options: small, result: await simulate({ ...small, trace: true }) }]
+  }
 }
 
-parentPort?.on('message', (job: Job) => void work(job).then(result => parentPort?.postMessage(result)))
+parentPort?.on(
+  'message',
+  (job: Job) => void work(job).then(result => parentPort?.postMessage(result))
+)

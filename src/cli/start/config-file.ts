@@ -1,6 +1,7 @@
 /**
- * `dynamesh start --config FILE`: the flags of the command as fields of a JSON object, `--ws-port` as `wsPort`. All that is wrong
- * with the fields is reported at once, each with file, line, column and field.
+ * `dynamesh start --config FILE`: the flags of the command as fields of a JSON object, `--ws-port`
+ * as `wsPort`. All that is wrong with the fields is reported at once, each with file, line, column
+ * and field.
  */
 import type { Node } from 'jsonc-parser'
 import { suggestion } from '../../core/did-you-mean.ts'
@@ -17,17 +18,27 @@ const configBytesMax: number = 1024 * 1024
 const problemsMax = 32
 
 /** Reads `file`; returns values by the names of `flags`. Throws `ERR_CONFIG` with all problems. */
-export async function readConfigFile(terminal: Terminal, file: string, flags: Flags): Promise<ReadonlyMap<string, FlagValue>> {
+export async function readConfigFile(
+  terminal: Terminal,
+  file: string,
+  flags: Flags
+): Promise<ReadonlyMap<string, FlagValue>> {
   const { text } = await readTextFile(terminal, file, configBytesMax, 'ERR_CONFIG')
   return configValues(file, text, flags)
 }
 
 /** The values in the configuration `text`. */
-export function configValues(file: string, text: string, flags: Flags): ReadonlyMap<string, FlagValue> {
+export function configValues(
+  file: string,
+  text: string,
+  flags: Flags
+): ReadonlyMap<string, FlagValue> {
   const root = parseJsonSource(text)
   if ('message' in root) throw configError(file, text, [root])
   if (root.type !== 'object')
-    throw configError(file, text, [{ offset: root.offset, message: `expected an object { … }, found ${describe(root)}` }])
+    throw configError(file, text, [
+      { offset: root.offset, message: `expected an object { … }, found ${describe(root)}` }
+    ])
   const problems: Problem[] = []
   const values = new Map<string, FlagValue>()
   const fields = new Set<string>()
@@ -49,10 +60,15 @@ function fieldValue(field: string, offset: number, node: Node, flags: Flags): Fl
   const name = flagName(field)
   const flag = Object.hasOwn(flags, name) && fieldName(name) === field ? flags[name] : undefined
   if (flag === undefined)
-    return { offset, message: `there is no field ${JSON.stringify(field)}.${suggestion(field, Object.keys(flags).map(fieldName))}` }
+    return {
+      offset,
+      message: `there is no field ${JSON.stringify(field)}.${suggestion(field, Object.keys(flags).map(fieldName))}`
+    }
   if (flag.kind === 'list') return listValue(field, node)
-  if (flag.kind === 'switch') return node.type === 'boolean' ? node.value === true : wrongType(field, node, 'true or false')
-  if (flag.kind === 'integer') return node.type === 'number' ? parsed(field, node, flag) : wrongType(field, node, 'a number')
+  if (flag.kind === 'switch')
+    return node.type === 'boolean' ? node.value === true : wrongType(field, node, 'true or false')
+  if (flag.kind === 'integer')
+    return node.type === 'number' ? parsed(field, node, flag) : wrongType(field, node, 'a number')
   return node.type === 'string' ? parsed(field, node, flag) : wrongType(field, node, 'a text')
 }
 
@@ -75,7 +91,10 @@ function listValue(field: string, node: Node): FlagValue | Problem {
 }
 
 function wrongType(field: string, node: Node, expected: string): Problem {
-  return { offset: node.offset, message: `field ${field} takes ${expected}, found ${describe(node)}` }
+  return {
+    offset: node.offset,
+    message: `field ${field} takes ${expected}, found ${describe(node)}`
+  }
 }
 
 function describe(node: Node): string {

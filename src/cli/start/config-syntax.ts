@@ -1,4 +1,7 @@
-/** JSON with comments, read by `jsonc-parser`. This file adds a bound on nesting, and words for what people get wrong. */
+/**
+ * JSON with comments, read by `jsonc-parser`. This file adds a bound on nesting, and words for what
+ * people get wrong.
+ */
 import { parseTree, printParseErrorCode, visit, type Node } from 'jsonc-parser'
 
 /** What is wrong with a text, and at which of its characters. */
@@ -23,7 +26,8 @@ const MISTAKES: Readonly<Partial<Record<ReturnType<typeof printParseErrorCode>, 
   UnexpectedEndOfString: 'a text in double quotes does not end on its line',
   UnexpectedEndOfNumber: 'a number is cut short',
   InvalidUnicode: 'a text has a backslash that JSON does not allow; write \\\\ or / in a path',
-  InvalidEscapeCharacter: 'a text has a backslash that JSON does not allow; write \\\\ or / in a path',
+  InvalidEscapeCharacter:
+    'a text has a backslash that JSON does not allow; write \\\\ or / in a path',
   InvalidCharacter: 'a text has a tab or another control character in it'
 }
 
@@ -35,14 +39,24 @@ export function parseJsonSource(text: string): Node | Problem {
     problem = { offset, message }
     throw new SyntaxError(message)
   }
-  const enter = (offset: number): void => (++depth > depthMax ? stop(offset, `values are nested more than ${depthMax} deep`) : undefined)
+  const enter = (offset: number): void =>
+    ++depth > depthMax ? stop(offset, `values are nested more than ${depthMax} deep`) : undefined
   const leave = (): void => void depth--
-  const onError = (code: Parameters<typeof printParseErrorCode>[0], offset: number, length: number): void => {
-    const mistake = MISTAKES[printParseErrorCode(code)] ?? strayWord(text.slice(offset, offset + length))
+  const onError = (
+    code: Parameters<typeof printParseErrorCode>[0],
+    offset: number,
+    length: number
+  ): void => {
+    const mistake =
+      MISTAKES[printParseErrorCode(code)] ?? strayWord(text.slice(offset, offset + length))
     stop(offset, offset < text.length ? mistake : `${mistake}, found the end of the file`)
   }
   try {
-    visit(text, { onObjectBegin: enter, onArrayBegin: enter, onObjectEnd: leave, onArrayEnd: leave, onError }, options)
+    visit(
+      text,
+      { onObjectBegin: enter, onArrayBegin: enter, onObjectEnd: leave, onArrayEnd: leave, onError },
+      options
+    )
   } catch (error) {
     if (problem === undefined) throw error
   }
@@ -52,9 +66,13 @@ export function parseJsonSource(text: string): Node | Problem {
 /** The word is not quoted: the file may be that of the secret, named by mistake. */
 function strayWord(word: string): string {
   if (/^[#;]/.test(word)) return 'a comment begins with // in this file'
-  if (word.startsWith('```')) return 'this is the fence of a block of code in Markdown; take its lines away'
-  if (/^['`“”„‘’]/.test(word)) return 'names and texts are in straight double quotes ("), and this is another kind of quote'
-  if (/^[\p{Z}\p{C}]/u.test(word)) return 'there is an invisible character here, such as a no-break space; type a plain space'
-  if (/^\w+=|^export$/.test(word)) return 'this file takes JSON, like {"cluster": "shop"}, and no NAME=value lines'
+  if (word.startsWith('```'))
+    return 'this is the fence of a block of code in Markdown; take its lines away'
+  if (/^['`“”„‘’]/.test(word))
+    return 'names and texts are in straight double quotes ("), and this is another kind of quote'
+  if (/^[\p{Z}\p{C}]/u.test(word))
+    return 'there is an invisible character here, such as a no-break space; type a plain space'
+  if (/^\w+=|^export$/.test(word))
+    return 'this file takes JSON, like {"cluster": "shop"}, and no NAME=value lines'
   return 'this is not a JSON value; names and texts are in double quotes'
 }

@@ -1,4 +1,7 @@
-/** `--http-port`: the routes of `dynamesh/http` for programs that have a token. A token may read and write every key. */
+/**
+ * `--http-port`: the routes of `dynamesh/http` for programs that have a token. A token may read and
+ * write every key.
+ */
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -34,43 +37,81 @@ export interface OpenHttpPort {
   close(settle: () => Promise<void>): Promise<void>
 }
 
-/** Checks the port and reads its files. To be called before the peer joins: a start that fails afterwards leaves a member behind. */
-export async function httpPort(invocation: Invocation, terminal: Terminal, { secret = [] }: PeerOptions): Promise<HttpPort> {
-  const [host, port] = [hostAddress(invocation.text('http-host') ?? '127.0.0.1', '--http-host'), invocation.number('http-port') ?? 0]
+/**
+ * Checks the port and reads its files. To be called before the peer joins: a start that fails
+ * afterwards leaves a member behind.
+ */
+export async function httpPort(
+  invocation: Invocation,
+  terminal: Terminal,
+  { secret = [] }: PeerOptions
+): Promise<HttpPort> {
+  const [host, port] = [
+    hostAddress(invocation.text('http-host') ?? '127.0.0.1', '--http-host'),
+    invocation.number('http-port') ?? 0
+  ]
   await checkPort(host, port, '--http-port')
-  const isToken = tokenCheck(await readTokens(terminal, invocation.text('http-token-file') ?? '', [secret].flat()))
-  const holder = { user: 'token', grants: [{ prefix: [], read: true, write: true }], limits: { watches: streamsMax } }
+  const isToken = tokenCheck(
+    await readTokens(terminal, invocation.text('http-token-file') ?? '', [secret].flat())
+  )
+  const holder = {
+    user: 'token',
+    grants: [{ prefix: [], read: true, write: true }],
+    limits: { watches: streamsMax }
+  }
   const options: HttpOptions = {
     login: ({ headers }) => (isToken(headers.get('authorization')) ? holder : undefined),
     collections: await collectionsIn(terminal, invocation.text('http-collections')),
     streamsMax,
-    onError: error => terminal.note(failureText('dynamesh start', toStoreError(error), invocation.switch('verbose')))
+    onError: error =>
+      terminal.note(
+        failureText('dynamesh start', toStoreError(error), invocation.switch('verbose'))
+      )
   }
   return {
     open: async peer => {
       const server = await listening(nodejsListener(httpHandler(peer, options)), host, port)
       const url = `http://${host.includes(':') ? `[${host}]` : host}:${(server.address() as AddressInfo).port}`
-      if (invocation.switch('json')) await terminal.print(printableJson({ event: 'http', url })).catch(() => {})
+      if (invocation.switch('json'))
+        await terminal.print(printableJson({ event: 'http', url })).catch(() => {})
       else if (!invocation.switch('quiet')) terminal.note(`HTTP at ${url}`)
       if (!/^(127\.|::1$)/.test(host) && !invocation.switch('json'))
-        terminal.note('warning: the HTTP port has no TLS, so its token and all values cross the network readably. Put a proxy before it.')
+        terminal.note(
+          'warning: the HTTP port has no TLS, so its token and all values cross the network readably. Put a proxy before it.'
+        )
       return { close: settle => close(server, settle) }
     }
   }
 }
 
-async function collectionsIn(terminal: Terminal, file: string | undefined): Promise<HttpOptions['collections']> {
+async function collectionsIn(
+  terminal: Terminal,
+  file: string | undefined
+): Promise<HttpOptions['collections']> {
   if (file === undefined) return undefined
   const url = pathToFileURL(namedPath(terminal, file)).href
   const { collections } = (await import(url).catch((cause: unknown) => {
-    throw new StoreError('ERR_CONFIG', `The module ${file} cannot be loaded: ${reason(cause)}.`, { cause })
+    throw new StoreError('ERR_CONFIG', `The module ${file} cannot be loaded: ${reason(cause)}.`, {
+      cause
+    })
   })) as Pick<HttpOptions, 'collections'>
   if (typeof collections === 'object' && collections !== null) return collections
-  throw new StoreError('ERR_CONFIG', `${file} must export the options of its collections: export const collections = { todos: { of: … } }.`)
+  throw new StoreError(
+    'ERR_CONFIG',
+    `${file} must export the options of its collections: export const collections = { todos: { of: … } }.`
+  )
 }
 
-async function listening(listener: ReturnType<typeof nodejsListener>, host: string, port: number): Promise<Server> {
-  const limits = { headersTimeout: headersTimeoutMs, requestTimeout: requestTimeoutMs, connectionsCheckingInterval: headersTimeoutMs }
+async function listening(
+  listener: ReturnType<typeof nodejsListener>,
+  host: string,
+  port: number
+): Promise<Server> {
+  const limits = {
+    headersTimeout: headersTimeoutMs,
+    requestTimeout: requestTimeoutMs,
+    connectionsCheckingInterval: headersTimeoutMs
+  }
   // The longest context must fit into a header.
   const server = createServer({ ...limits, maxHeaderSize: 2 * contextTokenBytesMax }, listener)
   server.maxConnections = connectionsMax

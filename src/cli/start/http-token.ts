@@ -1,4 +1,7 @@
-/** The tokens of `--http-token-file`. The file is read like that of a secret: one token a line, between comments. */
+/**
+ * The tokens of `--http-token-file`. The file is read like that of a secret: one token a line,
+ * between comments.
+ */
 import { createHash, timingSafeEqual } from 'node:crypto'
 import { StoreError } from '../../core/errors.ts'
 import { meantSecret } from '../../store/input/secret.ts'
@@ -6,21 +9,35 @@ import { secretsIn } from '../access/secret-lines.ts'
 import { readPrivateFile } from '../access/secrets.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 
-/** What follows `Bearer` in a header. Clients do not agree on how to send other characters than these. */
+/**
+ * What follows `Bearer` in a header. Clients do not agree on how to send other characters than
+ * these.
+ */
 const SENDABLE = /^[!-~]+$/
 
 /** Throws `ERR_IO` and `ERR_SECRET_WEAK`. No error quotes a token. */
-export async function readTokens(terminal: Terminal, file: string, clusterSecrets: readonly string[]): Promise<readonly string[]> {
-  const tokens = secretsIn(await readPrivateFile(terminal, file, 'http-token'), file).map(meantSecret)
-  const refuse = (why: string): StoreError => new StoreError('ERR_SECRET_WEAK', `${file} ${why}. "dynamesh secret" makes a token.`)
+export async function readTokens(
+  terminal: Terminal,
+  file: string,
+  clusterSecrets: readonly string[]
+): Promise<readonly string[]> {
+  const tokens = secretsIn(await readPrivateFile(terminal, file, 'http-token'), file).map(
+    meantSecret
+  )
+  const refuse = (why: string): StoreError =>
+    new StoreError('ERR_SECRET_WEAK', `${file} ${why}. "dynamesh secret" makes a token.`)
   if (tokens.length === 0) throw refuse('is empty')
-  if (!tokens.every(token => SENDABLE.test(token))) throw refuse('has a token with a space in it, or with a character that is not ASCII')
+  if (!tokens.every(token => SENDABLE.test(token)))
+    throw refuse('has a token with a space in it, or with a character that is not ASCII')
   if (clusterSecrets.some(secret => tokens.includes(meantSecret(secret))))
     throw refuse("has the cluster's secret, which would be sent with every request")
   return tokens
 }
 
-/** Returns a check of the header `Authorization`. It compares hashes, so its time tells nothing of a token. */
+/**
+ * Returns a check of the header `Authorization`. It compares hashes, so its time tells nothing of a
+ * token.
+ */
 export function tokenCheck(tokens: readonly string[]): (header: string | null) => boolean {
   const hashOf = (text: string): Buffer => createHash('sha256').update(text).digest()
   const hashes = tokens.map(hashOf)

@@ -1,6 +1,6 @@
 /**
- * Where a peer listens. Ports are tried before the peer is made: a peer starts with whatever addresses it can get, while a person who
- * named a port wants to know at once that it is taken.
+ * Where a peer listens. Ports are tried before the peer is made: a peer starts with whatever
+ * addresses it can get, while a person who named a port wants to know at once that it is taken.
  */
 import { once } from 'node:events'
 import { createServer, isIP } from 'node:net'
@@ -8,23 +8,35 @@ import { StoreError } from '../../core/errors.ts'
 import { usageError } from '../invocation/arguments.ts'
 
 /** Ports of the command line's defaults. */
-export const defaultPorts: { readonly tcp: number; readonly webSocket: number } = { tcp: 4301, webSocket: 4302 }
+export const defaultPorts: { readonly tcp: number; readonly webSocket: number } = {
+  tcp: 4301,
+  webSocket: 4302
+}
 
 /** The IP address of `--host`. */
 export function hostAddress(given: string, flag = '--host'): string {
   const host = given.trim()
   if (host === 'localhost') return '127.0.0.1'
   if (isIP(host) !== 0) return host
-  throw usageError(`${flag} takes an IP address to listen on, like 127.0.0.1 or 0.0.0.0, and '${host}' is not one.`)
+  throw usageError(
+    `${flag} takes an IP address to listen on, like 127.0.0.1 or 0.0.0.0, and '${host}' is not one.`
+  )
 }
 
 /** Multiaddrs for TCP and WebSocket on `host`; port 0 is any free one. */
-export function listenAddresses(host: string, port: number, webSocketPort: number): readonly string[] {
+export function listenAddresses(
+  host: string,
+  port: number,
+  webSocketPort: number
+): readonly string[] {
   const base = `/${isIP(host) === 6 ? 'ip6' : 'ip4'}/${host}/tcp`
   return [`${base}/${port}`, `${base}/${webSocketPort}/ws`]
 }
 
-/** Refuses with `ERR_LISTEN` when `port` of `host` cannot be listened on; `flag` is named in the error. */
+/**
+ * Refuses with `ERR_LISTEN` when `port` of `host` cannot be listened on; `flag` is named in the
+ * error.
+ */
 export async function checkPort(host: string, port: number, flag: string): Promise<void> {
   if (port === 0) return
   try {
@@ -45,7 +57,10 @@ export async function isPortFree(host: string, port: number): Promise<boolean> {
 /** A range below the ephemeral ports of all operating systems. */
 const lastingPorts = { first: 20_000, count: 12_000 } as const
 
-/** `count` different ports of `host` that are free, and will be as long as no other program listens there. */
+/**
+ * `count` different ports of `host` that are free, and will be as long as no other program listens
+ * there.
+ */
 export async function freePorts(host: string, count: number): Promise<readonly number[]> {
   const ports: number[] = []
   const start = Math.floor(Math.random() * lastingPorts.count)
@@ -73,14 +88,26 @@ export function listenError(host: string, port: number, flag: string, error: unk
     return new StoreError('ERR_LISTEN', message, { details, cause: error })
   }
   if (code === 'EACCES')
-    return new StoreError('ERR_LISTEN', `Port ${port} may not be used by this user. Choose one above 1023 with ${flag}.`, {
-      details,
-      cause: error
-    })
+    return new StoreError(
+      'ERR_LISTEN',
+      `Port ${port} may not be used by this user. Choose one above 1023 with ${flag}.`,
+      {
+        details,
+        cause: error
+      }
+    )
   if (code === 'EADDRNOTAVAIL')
-    return new StoreError('ERR_LISTEN', `${host} is not an address of this machine. Choose another with ${hostFlag}.`, {
-      details,
-      cause: error
-    })
-  return new StoreError('ERR_LISTEN', `Port ${port} on ${host} cannot be listened on: ${String(error)}.`, { details, cause: error })
+    return new StoreError(
+      'ERR_LISTEN',
+      `${host} is not an address of this machine. Choose another with ${hostFlag}.`,
+      {
+        details,
+        cause: error
+      }
+    )
+  return new StoreError(
+    'ERR_LISTEN',
+    `Port ${port} on ${host} cannot be listened on: ${String(error)}.`,
+    { details, cause: error }
+  )
 }

@@ -1,4 +1,7 @@
-/** `--metrics-port`: `/metrics` for Prometheus, and the checks `/health` and `/ready`. It only reads, and has no login. */
+/**
+ * `--metrics-port`: `/metrics` for Prometheus, and the checks `/health` and `/ready`. It only
+ * reads, and has no login.
+ */
 import { once } from 'node:events'
 import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -23,25 +26,45 @@ export interface MetricsServer {
 type Answer = readonly [status: number, body: string, type?: string]
 
 /** Throws `ERR_LISTEN`. */
-export async function metricsServer(peer: Peer, data: string, host: string, port: number): Promise<MetricsServer> {
+export async function metricsServer(
+  peer: Peer,
+  data: string,
+  host: string,
+  port: number
+): Promise<MetricsServer> {
   const monitor = new Monitor(peer)
   const name = host.includes(':') ? `[${host}]` : host
   const answer = async ({ method, url = '', headers }: IncomingMessage): Promise<Answer> => {
     const [path] = url.split('?')
     // A web page could reach a loopback port under a name of its own (DNS rebinding).
-    if (LOOPBACK.test(name) && !LOOPBACK.test(headers.host ?? name)) return [403, 'Ask for localhost, or start with --metrics-host.\n']
+    if (LOOPBACK.test(name) && !LOOPBACK.test(headers.host ?? name))
+      return [403, 'Ask for localhost, or start with --metrics-host.\n']
     if (method !== 'GET' && method !== 'HEAD') return [405, 'Only GET is served.\n']
-    if (path === '/metrics') return [200, monitor.text() + (await machineMetrics(data)), 'text/plain; version=0.0.4; charset=utf-8']
-    if (path !== '/health' && path !== '/ready') return [404, 'There are /metrics, /health and /ready.\n']
+    if (path === '/metrics')
+      return [
+        200,
+        monitor.text() + (await machineMetrics(data)),
+        'text/plain; version=0.0.4; charset=utf-8'
+      ]
+    if (path !== '/health' && path !== '/ready')
+      return [404, 'There are /metrics, /health and /ready.\n']
     const health = monitor.health()
-    return [(path === '/ready' ? health.ready : health.healthy) ? 200 : 503, `${JSON.stringify(health)}\n`, 'application/json']
+    return [
+      (path === '/ready' ? health.ready : health.healthy) ? 200 : 503,
+      `${JSON.stringify(health)}\n`,
+      'application/json'
+    ]
   }
-  const server = createServer({ requestTimeout: requestTimeoutMs, connectionsCheckingInterval: requestTimeoutMs }, (request, response) => {
-    answer(request).then(
-      ([status, body, type = 'text/plain']) => response.writeHead(status, { 'content-type': type, connection: 'close' }).end(body),
-      () => response.writeHead(500).end()
-    )
-  })
+  const server = createServer(
+    { requestTimeout: requestTimeoutMs, connectionsCheckingInterval: requestTimeoutMs },
+    (request, response) => {
+      answer(request).then(
+        ([status, body, type = 'text/plain']) =>
+          response.writeHead(status, { 'content-type': type, connection: 'close' }).end(body),
+        () => response.writeHead(500).end()
+      )
+    }
+  )
   server.maxConnections = connectionsMax
   // Pipelined requests would each cost a scrape.
   server.maxRequestsPerSocket = 1
@@ -52,7 +75,11 @@ export async function metricsServer(peer: Peer, data: string, host: string, port
   // A failed accept must not crash the peer.
   server.on('error', () => {})
   const { requests } = monitor
-  const plain = { get: peer.get.bind(peer), put: peer.put.bind(peer), delete: peer.delete.bind(peer) }
+  const plain = {
+    get: peer.get.bind(peer),
+    put: peer.put.bind(peer),
+    delete: peer.delete.bind(peer)
+  }
   return {
     url: `http://${name}:${(server.address() as AddressInfo).port}/metrics`,
     calls: {
@@ -68,8 +95,18 @@ async function machineMetrics(data: string): Promise<string> {
   const disk = await diskSpace(data).catch(() => undefined)
   const { user, system } = process.cpuUsage()
   return [
-    metric('disk_free_bytes', 'gauge', 'Free space on the filesystem of the data folder.', disk?.freeBytes ?? []),
-    metric('disk_size_bytes', 'gauge', 'Size of the filesystem of the data folder.', disk?.sizeBytes ?? []),
+    metric(
+      'disk_free_bytes',
+      'gauge',
+      'Free space on the filesystem of the data folder.',
+      disk?.freeBytes ?? []
+    ),
+    metric(
+      'disk_size_bytes',
+      'gauge',
+      'Size of the filesystem of the data folder.',
+      disk?.sizeBytes ?? []
+    ),
     metric('memory_bytes', 'gauge', 'Resident memory of the process.', process.memoryUsage.rss()),
     metric('cpu_seconds_total', 'counter', 'Processor time of the process.', (user + system) / 1e6)
   ].join('')

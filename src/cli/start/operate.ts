@@ -1,4 +1,7 @@
-/** What `dynamesh start` adds to its peer for operators: the metrics port, and the calls of the control socket. */
+/**
+ * What `dynamesh start` adds to its peer for operators: the metrics port, and the calls of the
+ * control socket.
+ */
 import type { Peer } from '../../store/api/peer.ts'
 import type { ControlledPeer } from '../access/control/server.ts'
 import { usageError } from '../invocation/arguments.ts'
@@ -11,7 +14,8 @@ import { checkPort, hostAddress } from './listen.ts'
 export async function checkMetricsPort(invocation: Invocation): Promise<void> {
   const port = invocation.number('metrics-port')
   if (port !== undefined) await checkPort(metricsHost(invocation), port, '--metrics-port')
-  else if (invocation.has('metrics-host')) throw usageError('--metrics-host needs --metrics-port PORT.')
+  else if (invocation.has('metrics-host'))
+    throw usageError('--metrics-host needs --metrics-port PORT.')
 }
 
 /** Serves metrics until `signal` aborts, if they were asked for. */
@@ -23,12 +27,17 @@ export async function operate(
   signal: AbortSignal
 ): Promise<ControlledPeer> {
   // Imported late, so that printing the help does not load the store.
-  const [{ ringTools }, { metricsServer }] = await Promise.all([import('../access/ring-tools.ts'), import('./metrics-server.ts')])
+  const [{ ringTools }, { metricsServer }] = await Promise.all([
+    import('../access/ring-tools.ts'),
+    import('./metrics-server.ts')
+  ])
   const port = invocation.number('metrics-port')
-  const metrics = port === undefined ? undefined : await metricsServer(peer, data, metricsHost(invocation), port)
+  const metrics =
+    port === undefined ? undefined : await metricsServer(peer, data, metricsHost(invocation), port)
   if (metrics !== undefined) {
     signal.addEventListener('abort', () => metrics.close())
-    if (invocation.switch('json')) await terminal.print(printableJson({ event: 'metrics', url: metrics.url })).catch(() => {})
+    if (invocation.switch('json'))
+      await terminal.print(printableJson({ event: 'metrics', url: metrics.url })).catch(() => {})
     else if (!invocation.switch('quiet')) terminal.note(`metrics at ${metrics.url}`)
   }
   return Object.assign(peer, ringTools(peer), metrics?.calls)

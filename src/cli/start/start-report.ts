@@ -1,4 +1,7 @@
-/** Output of a running peer: first who it is and how to reach it, then what changes around it. As JSON, one object per line. */
+/**
+ * Output of a running peer: first who it is and how to reach it, then what changes around it. As
+ * JSON, one object per line.
+ */
 import process from 'node:process'
 import type { Peer } from '../../store/api/peer.ts'
 import type { PeerStatus } from '../../store/api/status.ts'
@@ -12,9 +15,16 @@ import type { Terminal } from '../terminal/terminal.ts'
 import { terminalLogger, type TerminalLogger } from '../report/terminal-logger.ts'
 
 /** Tells that the peer is running. */
-export async function reportReady(peer: Peer, data: string, terminal: Terminal, isJson: boolean): Promise<void> {
+export async function reportReady(
+  peer: Peer,
+  data: string,
+  terminal: Terminal,
+  isJson: boolean
+): Promise<void> {
   const { addresses } = peer.status()
-  const text = isJson ? readyJson(peer, addresses, data) : readyText(peer, addresses, data, terminal)
+  const text = isJson
+    ? readyJson(peer, addresses, data)
+    : readyText(peer, addresses, data, terminal)
   await terminal.print(text).catch(() => {})
   terminal.tellParent({ type: 'ready', peerId: peer.peerId, addresses, data })
 }
@@ -22,7 +32,8 @@ export async function reportReady(peer: Peer, data: string, terminal: Terminal, 
 /** Reports the progress and completion of a join, until `signal` aborts. */
 export function reportJoined(peer: Peer, terminal: Terminal, signal: AbortSignal): void {
   const over = new AbortController()
-  const others = (): number => peer.members().filter(member => !member.self && member.status === 'up').length
+  const others = (): number =>
+    peer.members().filter(member => !member.self && member.status === 'up').length
   const look = (): void => {
     if (peer.status().state !== 'up' || others() === 0) return
     over.abort()
@@ -41,29 +52,52 @@ export function reportJoined(peer: Peer, terminal: Terminal, signal: AbortSignal
 }
 
 /** Tells what happens around the peer until `signal` aborts. */
-export function reportEvents(peer: Peer, terminal: Terminal, isJson: boolean, signal: AbortSignal): void {
+export function reportEvents(
+  peer: Peer,
+  terminal: Terminal,
+  isJson: boolean,
+  signal: AbortSignal
+): void {
   const tell = (event: string, detail: object, text: string): void => {
     if (isJson) terminal.print(printableJson({ event, ...detail })).catch(() => {})
     else terminal.note(text)
   }
-  for (const name of ['member:up', 'member:leaving', 'member:left', 'member:evicted', 'member:suspect', 'member:reachable'] as const) {
+  for (const name of [
+    'member:up',
+    'member:leaving',
+    'member:left',
+    'member:evicted',
+    'member:suspect',
+    'member:reachable'
+  ] as const) {
     peer.addEventListener(
       name,
-      ({ detail }) => tell(name, { peerId: detail.peerId }, `${shortPeer(detail.peerId)} ${MEMBER_WORDS[name]}`),
+      ({ detail }) =>
+        tell(name, { peerId: detail.peerId }, `${shortPeer(detail.peerId)} ${MEMBER_WORDS[name]}`),
       { signal }
     )
   }
   // The peer itself has already logged the loss as a warning.
-  peer.addEventListener('storage:reopened', ({ detail }) => tell('storage:reopened', detail, 'the data folder can be used again'), {
-    signal
-  })
+  peer.addEventListener(
+    'storage:reopened',
+    ({ detail }) => tell('storage:reopened', detail, 'the data folder can be used again'),
+    {
+      signal
+    }
+  )
 }
 
 /** Reports the progress of ring changes and new ring warnings, until `signal` aborts. */
-export function reportMoves(peer: Peer, terminal: Terminal, isJson: boolean, signal: AbortSignal): void {
+export function reportMoves(
+  peer: Peer,
+  terminal: Terminal,
+  isJson: boolean,
+  signal: AbortSignal
+): void {
   const lines = new MoveLines(terminal)
   const tell = (moves: PeerStatus['moves']): void => {
-    if (isJson) return void terminal.print(printableJson({ event: 'moves:progress', moves })).catch(() => {})
+    if (isJson)
+      return void terminal.print(printableJson({ event: 'moves:progress', moves })).catch(() => {})
     if (hasMoves(moves) && !isMoved(moves)) return lines.show(moves)
     lines.end()
     if (hasMoves(moves)) terminal.note(`moved: ${movesText(moves)}`)
@@ -74,7 +108,8 @@ export function reportMoves(peer: Peer, terminal: Terminal, isJson: boolean, sig
     const isOver = warnings.length === 0 && warned.length > 0
     warned = warnings
     if (isJson) {
-      if (news.length > 0 || isOver) terminal.print(printableJson({ event: 'ring:warning', warnings })).catch(() => {})
+      if (news.length > 0 || isOver)
+        terminal.print(printableJson({ event: 'ring:warning', warnings })).catch(() => {})
       return
     }
     for (const warning of news) terminal.note(`warning: ${warning}`)
@@ -87,8 +122,15 @@ export function reportMoves(peer: Peer, terminal: Terminal, isJson: boolean, sig
   warn(peer.ring().warnings)
 }
 
-/** Warnings of the peer, from its first moment on: refusals, addresses that cannot be used, failures of the storage. */
-export function startLogger(terminal: Terminal, isVerbose: boolean, isJson: boolean): TerminalLogger {
+/**
+ * Warnings of the peer, from its first moment on: refusals, addresses that cannot be used, failures
+ * of the storage.
+ */
+export function startLogger(
+  terminal: Terminal,
+  isVerbose: boolean,
+  isJson: boolean
+): TerminalLogger {
   if (!isJson) return terminalLogger(terminal, isVerbose)
   return terminalLogger(terminal, isVerbose, (_text, what, details) => {
     terminal.print(printableJson({ event: 'warning', what, ...details })).catch(() => {})
@@ -118,10 +160,16 @@ function readyJson(peer: Peer, addresses: readonly string[], data: string): stri
   })
 }
 
-function readyText(peer: Peer, addresses: readonly string[], data: string, terminal: Terminal): string {
+function readyText(
+  peer: Peer,
+  addresses: readonly string[],
+  data: string,
+  terminal: Terminal
+): string {
   const call = invocationText(terminal.environment, process.argv[1] ?? 'dynamesh', terminal.folder)
   const folder = typedPath(terminal.folder, data)
-  const where = folder === typedPath(terminal.folder, dataFolderDefault) ? '' : ` --data ${shellQuoted(folder)}`
+  const where =
+    folder === typedPath(terminal.folder, dataFolderDefault) ? '' : ` --data ${shellQuoted(folder)}`
   return `${pairs([
     ['peer', peer.peerId],
     ['cluster', peer.cluster],

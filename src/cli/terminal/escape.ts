@@ -1,12 +1,16 @@
 /**
- * Text that cannot harm a terminal. Keys, values, names and messages come from other peers; a control character in one of
- * them could move the cursor, change the window title, or (a right-to-left override) make a key look like another. All that
- * is printed passes through {@link printable}; only raw values that were asked for as bytes do not.
+ * Text that cannot harm a terminal. Keys, values, names and messages come from other peers; a
+ * control character in one of them could move the cursor, change the window title, or (a
+ * right-to-left override) make a key look like another. All that is printed passes through
+ * {@link printable}; only raw values that were asked for as bytes do not.
  */
 import { toHex } from '../../core/bytes.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 
-/** Control, format (bidirectional overrides, zero width), lone surrogate, and line or paragraph separator characters. */
+/**
+ * Control, format (bidirectional overrides, zero width), lone surrogate, and line or paragraph
+ * separator characters.
+ */
 const UNSAFE = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu
 const UNSAFE_BUT_NEWLINE = /(?!\n)[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu
 const NEEDS_QUOTES = /^$|^["[\s]|^hex:|\s$|[\uFFFD\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/u
@@ -23,8 +27,8 @@ export function printableLines(text: string): string {
 }
 
 /**
- * A key as people read and type it: plain text as it is, other text as a JSON string, an item of a list as `["list","item"]`, binary keys
- * as `hex:…`. `typedKey` is the inverse.
+ * A key as people read and type it: plain text as it is, other text as a JSON string, an item of a
+ * list as `["list","item"]`, binary keys as `hex:…`. `typedKey` is the inverse.
  */
 export function keyText(key: Uint8Array): string {
   const text = decodeUtf8(key)
@@ -57,6 +61,7 @@ function escapeCharacter(character: string): string {
   if (character === '\t') return '\\t'
   if (character === '\r') return '\\r'
   let escaped = ''
-  for (let unit = 0; unit < character.length; unit++) escaped += `\\u${character.charCodeAt(unit).toString(16).padStart(4, '0')}`
+  for (let unit = 0; unit < character.length; unit++)
+    escaped += `\\u${character.charCodeAt(unit).toString(16).padStart(4, '0')}`
   return escaped
 }

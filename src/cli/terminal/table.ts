@@ -1,4 +1,7 @@
-/** Tables of plain text: columns aligned by the width that characters take on a terminal, numbers to the right. */
+/**
+ * Tables of plain text: columns aligned by the width that characters take on a terminal, numbers to
+ * the right.
+ */
 import { printable } from './escape.ts'
 
 export interface Column {
@@ -9,15 +12,25 @@ export interface Column {
 /** Lines of a table with a header; cells are made printable here. */
 export function table(columns: readonly Column[], rows: readonly (readonly string[])[]): string {
   const cells = [columns.map(column => column.title), ...rows.map(row => row.map(printable))]
-  const widths = columns.map((_, index) => Math.max(...cells.map(row => textWidth(row[index] ?? ''))))
+  const widths = columns.map((_, index) =>
+    Math.max(...cells.map(row => textWidth(row[index] ?? '')))
+  )
   return cells.map(row => line(columns, widths, row)).join('\n')
 }
 
-/** Lines of `name  value` pairs, the values aligned. A value of several lines continues below its start. */
-export function pairs(entries: readonly (readonly [name: string, ...values: readonly string[]])[], indent = ''): string {
+/**
+ * Lines of `name value` pairs, the values aligned. A value of several lines continues below its
+ * start.
+ */
+export function pairs(
+  entries: readonly (readonly [name: string, ...values: readonly string[]])[],
+  indent = ''
+): string {
   const width = Math.max(...entries.map(([name]) => name.length)) + 2
   const lines = entries.flatMap(([name, ...values]) =>
-    values.map((value, index) => indent + (index === 0 ? name : '').padEnd(width) + printable(value))
+    values.map(
+      (value, index) => indent + (index === 0 ? name : '').padEnd(width) + printable(value)
+    )
   )
   return lines.join('\n')
 }
@@ -28,7 +41,11 @@ export function bar(share: number, width: number): string {
   return '#'.repeat(filled) + '.'.repeat(width - filled)
 }
 
-function line(columns: readonly Column[], widths: readonly number[], row: readonly string[]): string {
+function line(
+  columns: readonly Column[],
+  widths: readonly number[],
+  row: readonly string[]
+): string {
   const padded = columns.map((column, index) => {
     const cell = row[index] ?? ''
     const padding = ' '.repeat(Math.max(0, (widths[index] ?? 0) - textWidth(cell)))
@@ -37,16 +54,20 @@ function line(columns: readonly Column[], widths: readonly number[], row: readon
   return padded.join('  ').trimEnd()
 }
 
-/** Columns that `text` takes: two for wide East Asian characters and emoji, none for combining marks. */
+/**
+ * Columns that `text` takes: two for wide East Asian characters and emoji, none for combining
+ * marks.
+ */
 function textWidth(text: string): number {
   let width = 0
   for (const character of text) {
     if (/\p{M}/u.test(character)) continue
-    width += /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6]|\p{Emoji_Presentation}/u.test(
-      character
-    )
-      ? 2
-      : 1
+    width +=
+      /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6]|\p{Emoji_Presentation}/u.test(
+        character
+      )
+        ? 2
+        : 1
   }
   return width
 }

@@ -1,6 +1,6 @@
 /**
- * The outside of the program as its commands see it: three streams, the working folder, and the stop signal. A test passes its own;
- * `program.ts` passes the process.
+ * The outside of the program as its commands see it: three streams, the working folder, and the
+ * stop signal. A test passes its own; `program.ts` passes the process.
  */
 import process from 'node:process'
 import { StoreError } from '../../core/errors.ts'
@@ -14,15 +14,23 @@ export interface Terminal {
   /** Folder that relative paths start from. */
   readonly folder: string
   readonly environment: Readonly<Record<string, string | undefined>>
-  /** Aborts with the name of the signal, `SIGINT` or `SIGTERM`, when the program is asked to stop. */
+  /**
+   * Aborts with the name of the signal, `SIGINT` or `SIGTERM`, when the program is asked to stop.
+   */
   readonly interrupted: AbortSignal
-  /** Writes lines of text, made printable, to standard output. Rejects with {@link BrokenPipe} when nobody reads it any more. */
+  /**
+   * Writes lines of text, made printable, to standard output. Rejects with {@link BrokenPipe} when
+   * nobody reads it any more.
+   */
   print(text: string): Promise<void>
   /** Writes bytes as they are to standard output. */
   printBytes(bytes: Uint8Array): Promise<void>
   /** Writes lines of text, made printable, to standard error. */
   note(text: string): void
-  /** Redraws the status line on standard error; an empty line clears it. Does nothing if standard error is not a terminal. */
+  /**
+   * Redraws the status line on standard error; an empty line clears it. Does nothing if standard
+   * error is not a terminal.
+   */
   redraw(line: string): void
   /** Tells the process that started this one, when it asked to be told (`child_process.fork`). */
   tellParent(message: ParentMessage): void
@@ -30,7 +38,12 @@ export interface Terminal {
 
 /** What a program tells the process that forked it. */
 export type ParentMessage =
-  | { readonly type: 'ready'; readonly peerId: string; readonly addresses: readonly string[]; readonly data: string }
+  | {
+      readonly type: 'ready'
+      readonly peerId: string
+      readonly addresses: readonly string[]
+      readonly data: string
+    }
   | { readonly type: 'failed'; readonly code: string; readonly message: string }
 
 /** What a parent sends to stop a program that it forked; losing the parent means the same. */
@@ -39,10 +52,14 @@ export const stopMessage = 'stop'
 /** Resolves when the program is asked to stop. */
 export function untilInterrupted({ interrupted }: Terminal): Promise<void> {
   if (interrupted.aborted) return Promise.resolve()
-  return new Promise(resolve => interrupted.addEventListener('abort', () => resolve(), { once: true }))
+  return new Promise(resolve =>
+    interrupted.addEventListener('abort', () => resolve(), { once: true })
+  )
 }
 
-/** Standard output was closed by its reader, as `head` does: a reason to stop quietly, not an error. */
+/**
+ * Standard output was closed by its reader, as `head` does: a reason to stop quietly, not an error.
+ */
 export class BrokenPipe extends Error {
   override readonly name = 'BrokenPipe'
 }
@@ -71,7 +88,9 @@ export function processTerminal(): Terminal {
   }
 }
 
-/** Stop requests, from signals or from a parent process. A second signal ends the process at once. */
+/**
+ * Stop requests, from signals or from a parent process. A second signal ends the process at once.
+ */
 function interruptions(): AbortSignal {
   const controller = new AbortController()
   let signals = 0
@@ -94,8 +113,8 @@ function interruptions(): AbortSignal {
 const parentPollMs = 200
 
 /**
- * `npx` and `npm run` pass SIGTERM to a shell, which may end without passing it on. This process then gets another parent. A script that
- * puts the program in the background is left alone.
+ * `npx` and `npm run` pass SIGTERM to a shell, which may end without passing it on. This process
+ * then gets another parent. A script that puts the program in the background is left alone.
  */
 function onNpmEnded(stop: () => void): void {
   if (!/^["']?dynamesh\b[^&]*$/.test(process.env['npm_lifecycle_script'] ?? '')) return
@@ -104,13 +123,17 @@ function onNpmEnded(stop: () => void): void {
 }
 
 /** The line at the end of standard error that is drawn over and over; other lines go above it. */
-function drawnLine(): { readonly redraw: (line: string) => void; readonly above: (text: string) => void } {
+function drawnLine(): {
+  readonly redraw: (line: string) => void
+  readonly above: (text: string) => void
+} {
   const erase = '\r\u001b[K'
   let drawn = ''
   return {
     redraw: line => {
       if (!process.stderr.isTTY) return
-      // One column is left free: a full line would wrap and could not be erased. A terminal that does not know its width says 0.
+      // One column is left free: a full line would wrap and could not be erased. A terminal that
+      // does not know its width says 0.
       const fits = line.slice(0, (process.stderr.columns || 80) - 1)
       if (fits !== drawn) process.stderr.write(erase + fits)
       drawn = fits
@@ -130,6 +153,9 @@ function write(data: string | Uint8Array): Promise<void> {
 
 function outputError(error: Error): Error {
   const code = 'code' in error ? error.code : undefined
-  if (code === 'EPIPE' || code === 'ERR_STREAM_DESTROYED') return new BrokenPipe('standard output is closed', { cause: error })
-  return new StoreError('ERR_IO', `Standard output cannot be written: ${error.message}.`, { cause: error })
+  if (code === 'EPIPE' || code === 'ERR_STREAM_DESTROYED')
+    return new BrokenPipe('standard output is closed', { cause: error })
+  return new StoreError('ERR_IO', `Standard output cannot be written: ${error.message}.`, {
+    cause: error
+  })
 }

@@ -1,8 +1,9 @@
 /**
  * Which keys a client may read and write.
  *
- * A grant names a prefix of paths. The path of a plain key is the key, and that of `[list, item]` is `list/item`. A prefix ends only at a
- * separator, `/` or `:`, so `user:4` covers `user:4/cart` and `['user:4', 'cart']`, and nothing of `user:42`.
+ * A grant names a prefix of paths. The path of a plain key is the key, and that of `[list, item]`
+ * is `list/item`. A prefix ends only at a separator, `/` or `:`, so `user:4` covers `user:4/cart`
+ * and `['user:4', 'cart']`, and nothing of `user:42`.
  *
  * Two kinds of grant cover less. An exact grant covers one key. A grant for rooms, such as
  * `:presence:hall`, covers no key and no list.
@@ -18,7 +19,9 @@ export interface Grant {
   readonly write: boolean
   /** Items that each list under the prefix may have. */
   readonly itemsMax?: number
-  /** Then `prefix` is a whole key and no path, because `a/b` and `['a', 'b']` have the same path. */
+  /**
+   * Then `prefix` is a whole key and no path, because `a/b` and `['a', 'b']` have the same path.
+   */
   readonly exact?: true
 }
 
@@ -44,17 +47,26 @@ export function grantsRoom(grants: readonly Grant[], right: Right, room: Uint8Ar
  */
 export function grantsRoomKey(grants: readonly Grant[], right: Right, key: Uint8Array): boolean {
   if (!isRoomKey(key)) return false
-  const opens = ({ prefix }: Grant): boolean => [key.length, allRooms.length].includes(prefix.length) || prefix.at(-1) === SLASH
-  return [...grantsOver(grants, key), ...exactGrantsOf(grants, key)].some(grant => isForRooms(grant) && opens(grant) && grant[right])
+  const opens = ({ prefix }: Grant): boolean =>
+    [key.length, allRooms.length].includes(prefix.length) || prefix.at(-1) === SLASH
+  return [...grantsOver(grants, key), ...exactGrantsOf(grants, key)].some(
+    grant => isForRooms(grant) && opens(grant) && grant[right]
+  )
 }
 
-/** The bound on the list that this key is an item of, if any. Of the grants that name one, that with the longest prefix counts. */
+/**
+ * The bound on the list that this key is an item of, if any. Of the grants that name one, that with
+ * the longest prefix counts.
+ */
 export function itemsMaxOf(grants: readonly Grant[], key: Uint8Array): number | undefined {
   if (!indexOf(grants).boundsLists || partsOf(key) === undefined) return undefined
   return grantsOverKey(grants, key).findLast(({ itemsMax }) => itemsMax !== undefined)?.itemsMax
 }
 
-/** True if all items of a list may be read. `prefix` must be a whole `listPrefix`: a part of one would select other lists. */
+/**
+ * True if all items of a list may be read. `prefix` must be a whole `listPrefix`: a part of one
+ * would select other lists.
+ */
 export function grantsList(grants: readonly Grant[], prefix: Uint8Array): boolean {
   const parts = partsOf(concatBytes(prefix, Uint8Array.of(SLASH)))
   return parts?.[1].length === 1 && readsAllUnder(grants, concatBytes(...parts))
@@ -64,7 +76,9 @@ export function grantsList(grants: readonly Grant[], prefix: Uint8Array): boolea
 export function keepsReading(before: readonly Grant[], after: readonly Grant[]): boolean {
   return before
     .filter(grant => grant.read && !isForRooms(grant))
-    .every(({ exact, prefix }) => (exact ? grantsKey(after, 'read', prefix) : readsAllUnder(after, prefix)))
+    .every(({ exact, prefix }) =>
+      exact ? grantsKey(after, 'read', prefix) : readsAllUnder(after, prefix)
+    )
 }
 
 export function isForRooms({ prefix }: Grant): boolean {
@@ -82,7 +96,9 @@ function readsAllUnder(grants: readonly Grant[], path: Uint8Array): boolean {
 
 /** The grants that cover a key, the narrowest last. */
 function grantsOverKey(grants: readonly Grant[], key: Uint8Array): readonly Grant[] {
-  return [...grantsOver(grants, pathOf(key)), ...exactGrantsOf(grants, key)].filter(grant => !isForRooms(grant))
+  return [...grantsOver(grants, pathOf(key)), ...exactGrantsOf(grants, key)].filter(
+    grant => !isForRooms(grant)
+  )
 }
 
 function exactGrantsOf(grants: readonly Grant[], key: Uint8Array): readonly Grant[] {
@@ -90,13 +106,19 @@ function exactGrantsOf(grants: readonly Grant[], key: Uint8Array): readonly Gran
   return byKey.size === 0 ? [] : (byKey.get(toMapKey(key)) ?? [])
 }
 
-/** The grants whose prefix begins a path. It looks up each place where a prefix may end, so it costs the same however many grants there are. */
+/**
+ * The grants whose prefix begins a path. It looks up each place where a prefix may end, so it costs
+ * the same however many grants there are.
+ */
 function grantsOver(grants: readonly Grant[], path: Uint8Array): readonly Grant[] {
   const { byPrefix, lengths } = indexOf(grants)
   const name = toMapKey(path)
   const found: Grant[] = []
   for (let length = 0; length <= path.length; length++) {
-    const [last, next] = [length === 0 ? SLASH : path[length - 1], length === path.length ? SLASH : path[length]]
+    const [last, next] = [
+      length === 0 ? SLASH : path[length - 1],
+      length === path.length ? SLASH : path[length]
+    ]
     if ((last === SLASH || next === SLASH || next === COLON) && lengths.has(length))
       found.push(...(byPrefix.get(name.slice(0, length)) ?? []))
   }
@@ -107,7 +129,9 @@ interface Index {
   readonly byPrefix: ReadonlyMap<string, readonly Grant[]>
   /** The exact grants, which are not in `byPrefix`. */
   readonly byKey: ReadonlyMap<string, readonly Grant[]>
-  /** The lengths of the prefixes. A key that is full of separators must not cost a lookup for each. */
+  /**
+   * The lengths of the prefixes. A key that is full of separators must not cost a lookup for each.
+   */
   readonly lengths: ReadonlySet<number>
   readonly boundsLists: boolean
 }
@@ -117,7 +141,10 @@ const indexes = new WeakMap<readonly Grant[], Index>()
 function indexOf(grants: readonly Grant[]): Index {
   const known = indexes.get(grants)
   if (known !== undefined) return known
-  const [byPrefix, byKey] = [new Map<string, readonly Grant[]>(), new Map<string, readonly Grant[]>()]
+  const [byPrefix, byKey] = [
+    new Map<string, readonly Grant[]>(),
+    new Map<string, readonly Grant[]>()
+  ]
   for (const grant of grants) {
     const [map, name] = [grant.exact ? byKey : byPrefix, toMapKey(grant.prefix)]
     map.set(name, [...(map.get(name) ?? []), grant])

@@ -1,6 +1,6 @@
 /**
- * Resolves a member name typed by a user. Peer ids are long and all begin alike, so tables show their ends. A command takes the full id, or
- * a unique prefix or suffix.
+ * Resolves a member name typed by a user. Peer ids are long and all begin alike, so tables show
+ * their ends. A command takes the full id, or a unique prefix or suffix.
  *
  * Current members take precedence: one that left long ago cannot make a name ambiguous.
  */
@@ -21,11 +21,17 @@ const candidatesMax = 8
  *
  * @throws `ERR_MEMBER_UNKNOWN` when there is none, `ERR_MEMBER_AMBIGUOUS` when there are several
  */
-export function memberNamed<Member extends Named>(members: readonly Member[], name: string): Member {
+export function memberNamed<Member extends Named>(
+  members: readonly Member[],
+  name: string
+): Member {
   const exact = members.find(({ peerId }) => peerId === name)
   if (exact !== undefined) return exact
   const part = bareToken(name).replace(/^(…|\.{3})/, '')
-  const meant = part.length < memberNameMin ? [] : members.filter(({ peerId }) => peerId.startsWith(part) || peerId.endsWith(part))
+  const meant =
+    part.length < memberNameMin
+      ? []
+      : members.filter(({ peerId }) => peerId.startsWith(part) || peerId.endsWith(part))
   const present = meant.filter(({ status }) => !isGone(status))
   const [found, another] = present.length > 0 ? present : meant
   if (found === undefined) throw unknown(name)
@@ -34,7 +40,10 @@ export function memberNamed<Member extends Named>(members: readonly Member[], na
 }
 
 function unknown(name: string): StoreError {
-  const hint = name.length < memberNameMin ? `A part of a peer id needs at least ${memberNameMin} characters.` : 'See the list of members.'
+  const hint =
+    name.length < memberNameMin
+      ? `A part of a peer id needs at least ${memberNameMin} characters.`
+      : 'See the list of members.'
   return new StoreError(
     'ERR_MEMBER_UNKNOWN',
     `No member has the peer id ${JSON.stringify(name)}, nor one that begins or ends like this. ${hint}`,

@@ -1,14 +1,18 @@
 /**
- * A peer's description of itself, signed with its own key. It is self-certifying, so any peer can forward it.
+ * A peer's description of itself, signed with its own key. It is self-certifying, so any peer can
+ * forward it.
  *
- * The newest record of a peer wins: highest incarnation, then highest sequence. A peer raises the sequence at every start and change. It
- * raises the incarnation when it was declared gone, or finds that it has lost its own earlier records. So the records of an evicted peer
- * are ignored until it learns of its eviction.
+ * The newest record of a peer wins: highest incarnation, then highest sequence. A peer raises the
+ * sequence at every start and change. It raises the incarnation when it was declared gone, or finds
+ * that it has lost its own earlier records. So the records of an evicted peer are ignored until it
+ * learns of its eviction.
  *
- * A peer signs only its own records, with one exception: any peer may publish that another is *evicted*. That record has the highest
- * possible sequence and so ends the incarnation. The evicted peer refutes it with its next incarnation.
+ * A peer signs only its own records, with one exception: any peer may publish that another is
+ * *evicted*. That record has the highest possible sequence and so ends the incarnation. The evicted
+ * peer refutes it with its next incarnation.
  *
- * A record need not be true: a peer may claim any weight within the limits and any address. (The paper, section 4.8.1.)
+ * A record need not be true: a peer may claim any weight within the limits and any address. (The
+ * paper, section 4.8.1.)
  */
 import { compareBytes, equalBytes } from '../bytes.ts'
 import { decodeUtf8, encodeUtf8, Reader, Writer } from '../codec.ts'
@@ -37,8 +41,8 @@ export interface UnsignedMember {
   /** Multiaddr texts by which it can be dialled, best first. */
   readonly addresses: readonly string[]
   /**
-   * For `left` and `evicted`: the departure's number, one above the highest that its issuer knew. Otherwise 0. Decides the order in which
-   * departed members are forgotten.
+   * For `left` and `evicted`: the departure's number, one above the highest that its issuer knew.
+   * Otherwise 0. Decides the order in which departed members are forgotten.
    */
   readonly ending: number
   /** Who signed: the peer itself, or for `evicted` possibly another. */
@@ -49,7 +53,8 @@ export interface UnsignedMember {
 export interface MemberRecord extends UnsignedMember {
   readonly signature: Uint8Array
   /**
-   * The issuer's admission ticket; see `ticket.ts`. The signature does not cover it, so it can be replaced when the cluster's key changes.
+   * The issuer's admission ticket; see `ticket.ts`. The signature does not cover it, so it can be
+   * replaced when the cluster's key changes.
    */
   readonly ticket: Uint8Array | undefined
 }
@@ -78,7 +83,10 @@ const ADDRESS = /^\/[\x21-\x7e]+$/
 
 /** Sequence of every eviction, above all that the peer itself can say in the same incarnation. */
 export const evictedSequence: number = Number.MAX_SAFE_INTEGER
-/** Sequence numbers reserved for one run. The next run starts at a multiple of this, above all that the last run used. */
+/**
+ * Sequence numbers reserved for one run. The next run starts at a multiple of this, above all that
+ * the last run used.
+ */
 const sequencesPerRun = 0x10_0000
 
 /** Longest signature in bytes. */
@@ -98,37 +106,64 @@ export function memberSigningBytes(member: UnsignedMember, cluster: string): Uin
  *
  * @throws `ERR_MEMBER_RECORD_INVALID` when others would refuse it
  */
-export function signMember(member: Omit<UnsignedMember, 'issuer'>, cluster: string, identity: MemberSigner): MemberRecord {
+export function signMember(
+  member: Omit<UnsignedMember, 'issuer'>,
+  cluster: string,
+  identity: MemberSigner
+): MemberRecord {
   const unsigned = { ...member, issuer: identity.peerId }
   checkFields(unsigned)
-  return { ...unsigned, signature: identity.sign(memberSigningBytes(unsigned, cluster)), ticket: identity.ticket }
+  return {
+    ...unsigned,
+    signature: identity.sign(memberSigningBytes(unsigned, cluster)),
+    ticket: identity.ticket
+  }
 }
 
-/** The first version of the run after the one that published `last`. Without `last`, a peer's very first version. */
-export function nextRun(last: UnsignedMember | undefined): Pick<UnsignedMember, 'incarnation' | 'sequence'> {
+/**
+ * The first version of the run after the one that published `last`. Without `last`, a peer's very
+ * first version.
+ */
+export function nextRun(
+  last: UnsignedMember | undefined
+): Pick<UnsignedMember, 'incarnation' | 'sequence'> {
   if (last === undefined) return { incarnation: 1, sequence: 0 }
   const { incarnation, sequence } = last
   if (sequence === evictedSequence) return { incarnation: incarnation + 1, sequence: 0 }
   return { incarnation, sequence: (Math.floor(sequence / sequencesPerRun) + 1) * sequencesPerRun }
 }
 
-/** Identifies the run that published a record: equal for all records of that run, and for no other. */
-export function runOf({ incarnation, sequence }: Pick<UnsignedMember, 'incarnation' | 'sequence'>): string {
+/**
+ * Identifies the run that published a record: equal for all records of that run, and for no other.
+ */
+export function runOf({
+  incarnation,
+  sequence
+}: Pick<UnsignedMember, 'incarnation' | 'sequence'>): string {
   return `${incarnation}.${Math.floor(sequence / sequencesPerRun)}`
 }
 
 /** True for a record from the first run of a storage, by a peer that had not been declared gone. */
-export function isFirstRun({ incarnation, sequence }: Pick<UnsignedMember, 'incarnation' | 'sequence'>): boolean {
+export function isFirstRun({
+  incarnation,
+  sequence
+}: Pick<UnsignedMember, 'incarnation' | 'sequence'>): boolean {
   return incarnation <= 1 && sequence < sequencesPerRun
 }
 
 /**
- * True for a transient client: it stores nothing, is not durable, and is in the first run of its storage. It has no earlier records and
- * nothing depends on it, so other peers leave it out of their views. With incarnation 0 that holds for later runs too.
+ * True for a transient client: it stores nothing, is not durable, and is in the first run of its
+ * storage. It has no earlier records and nothing depends on it, so other peers leave it out of
+ * their views. With incarnation 0 that holds for later runs too.
  */
 export function isPassing(member: UnsignedMember): boolean {
   const { weight, durable, status } = member
-  return weight === 0 && !durable && status !== 'evicted' && (member.incarnation === 0 || isFirstRun(member))
+  return (
+    weight === 0 &&
+    !durable &&
+    status !== 'evicted' &&
+    (member.incarnation === 0 || isFirstRun(member))
+  )
 }
 
 /** The departure number after `last`. */
@@ -154,27 +189,55 @@ export function evictionOf(member: MemberRecord, ending: number): Omit<UnsignedM
 }
 
 /**
- * Refuses a record that has a bad signature, that its issuer may not publish, or whose issuer has no ticket of this cluster.
+ * Refuses a record that has a bad signature, that its issuer may not publish, or whose issuer has
+ * no ticket of this cluster.
  *
  * @param known the peer's last verified record: its ticket need not be checked again
  * @throws `ERR_MEMBER_RECORD_INVALID`, `ERR_NOT_ADMITTED`
  */
-export function checkMember(record: MemberRecord, admittance: Admittance, verifier: MemberVerifier, known?: MemberRecord): void {
+export function checkMember(
+  record: MemberRecord,
+  admittance: Admittance,
+  verifier: MemberVerifier,
+  known?: MemberRecord
+): void {
   checkFields(record)
   if (record.signature.length > signatureBytesMax) throw invalid('its signature is too long')
-  if (!verifier.verify(record.issuer, memberSigningBytes(record, admittance.cluster), record.signature))
+  if (
+    !verifier.verify(
+      record.issuer,
+      memberSigningBytes(record, admittance.cluster),
+      record.signature
+    )
+  )
     throw invalid('its signature is not of its issuer')
-  if (!hasSameTicket(record, known) && checkTicket(record.ticket, record.issuer, admittance, verifier).role === 'client')
+  if (
+    !hasSameTicket(record, known) &&
+    checkTicket(record.ticket, record.issuer, admittance, verifier).role === 'client'
+  )
     throw invalid('its issuer is a client')
 }
 
 function hasSameTicket({ issuer, ticket }: MemberRecord, known: MemberRecord | undefined): boolean {
-  return known?.ticket !== undefined && ticket !== undefined && known.issuer === issuer && equalBytes(known.ticket, ticket)
+  return (
+    known?.ticket !== undefined &&
+    ticket !== undefined &&
+    known.issuer === issuer &&
+    equalBytes(known.ticket, ticket)
+  )
 }
 
-/** The addresses of `candidates` that a record of `peerId` may carry: valid ones, each once, the first 16. */
-export function publishableAddresses(peerId: PeerId, candidates: readonly string[]): readonly string[] {
-  return [...new Set(candidates)].filter(address => isAddressOf(peerId, address)).slice(0, memberAddressesMax)
+/**
+ * The addresses of `candidates` that a record of `peerId` may carry: valid ones, each once, the
+ * first 16.
+ */
+export function publishableAddresses(
+  peerId: PeerId,
+  candidates: readonly string[]
+): readonly string[] {
+  return [...new Set(candidates)]
+    .filter(address => isAddressOf(peerId, address))
+    .slice(0, memberAddressesMax)
 }
 
 /** Orders records of one peer: positive when `a` is newer. Zero means the same record. */
@@ -183,7 +246,8 @@ export function compareMembers(a: MemberRecord, b: MemberRecord): number {
   return (
     a.incarnation - b.incarnation ||
     a.sequence - b.sequence ||
-    // Versions tie only if a peer lost its state, or two peers evicted the same member. Any fixed order will do.
+    // Versions tie only if a peer lost its state, or two peers evicted the same member. Any fixed
+    // order will do.
     STATUSES.indexOf(a.status) - STATUSES.indexOf(b.status) ||
     compareBytes(encodeMember(a), encodeMember(b))
   )
@@ -192,7 +256,8 @@ export function compareMembers(a: MemberRecord, b: MemberRecord): number {
 /**
  * Reads a record to the end of its message; {@link checkMember} must still validate it.
  *
- * @throws `ERR_WIRE_*` when it is not the canonical form of a record, `ERR_MEMBER_RECORD_INVALID` when it has too many addresses
+ * @throws `ERR_WIRE_*` when it is not the canonical form of a record, `ERR_MEMBER_RECORD_INVALID`
+ * when it has too many addresses
  */
 export function readMember(reader: Reader): MemberRecord {
   const read = {
@@ -227,8 +292,10 @@ export function readMember(reader: Reader): MemberRecord {
     else reader.unknown(field)
   }
   const status = STATUSES[read.status - 1]
-  if (status === undefined || read.replica === '') throw malformed('a member record lacks its status or its replica')
-  if (read.issuer === read.peerId) throw malformed('a member record names its own peer as its issuer')
+  if (status === undefined || read.replica === '')
+    throw malformed('a member record lacks its status or its replica')
+  if (read.issuer === read.peerId)
+    throw malformed('a member record names its own peer as its issuer')
   return {
     peerId: asPeerId(read.peerId),
     incarnation: read.incarnation,
@@ -268,7 +335,9 @@ function writeUnsigned(out: Writer, member: UnsignedMember): void {
   out.uint(11, member.ending)
 }
 
-/** The cached encoding of a record, used to store, send and compare it. Callers must not modify it. */
+/**
+ * The cached encoding of a record, used to store, send and compare it. Callers must not modify it.
+ */
 export function encodeMember(record: MemberRecord): Uint8Array {
   const known = encoded.get(record)
   if (known !== undefined) return known
@@ -293,11 +362,16 @@ function emptied(): Writer {
 
 function checkFields(member: UnsignedMember): void {
   if (!isPeerId(member.peerId) || !isPeerId(member.issuer)) throw invalid('it names no peer')
-  if (!isCount(member.incarnation) || !isCount(member.sequence)) throw invalid('its version is no pair of whole numbers')
-  if (!isCount(member.weight) || member.weight > weightMax) throw invalid(`its weight is not within 0..${weightMax}`)
-  if (member.zone !== undefined && !isName(member.zone)) throw invalid(`its zone is not a text of 1..${nameBytesMax} bytes`)
-  if (member.addresses.length > memberAddressesMax) throw invalid(`it has more than ${memberAddressesMax} addresses`)
-  if (!member.addresses.every(address => isAddressOf(member.peerId, address))) throw invalid('an address is no multiaddr of its peer')
+  if (!isCount(member.incarnation) || !isCount(member.sequence))
+    throw invalid('its version is no pair of whole numbers')
+  if (!isCount(member.weight) || member.weight > weightMax)
+    throw invalid(`its weight is not within 0..${weightMax}`)
+  if (member.zone !== undefined && !isName(member.zone))
+    throw invalid(`its zone is not a text of 1..${nameBytesMax} bytes`)
+  if (member.addresses.length > memberAddressesMax)
+    throw invalid(`it has more than ${memberAddressesMax} addresses`)
+  if (!member.addresses.every(address => isAddressOf(member.peerId, address)))
+    throw invalid('an address is no multiaddr of its peer')
   checkAuthority(member)
 }
 
@@ -307,7 +381,8 @@ function checkAuthority(member: UnsignedMember): void {
   const isEnding = isCount(member.ending) && member.ending >= 1 && member.ending <= endingMax
   if (isGone(member.status) ? !isEnding : member.ending !== 0)
     throw invalid('a departure number is required for left and evicted, and only for them')
-  if (isEviction !== (member.sequence === evictedSequence)) throw invalid('an eviction, and nothing else, has the highest sequence')
+  if (isEviction !== (member.sequence === evictedSequence))
+    throw invalid('an eviction, and nothing else, has the highest sequence')
   const isBare = member.weight === 0 && member.zone === undefined && member.addresses.length === 0
   if (isEviction && !isBare) throw invalid('an eviction says more than that the peer is gone')
 }
@@ -334,7 +409,8 @@ function isAddressOf(peerId: PeerId, address: string): boolean {
 }
 
 function appendAddress(addresses: string[], reader: Reader): void {
-  if (addresses.length === memberAddressesMax) throw invalid(`it has more than ${memberAddressesMax} addresses`)
+  if (addresses.length === memberAddressesMax)
+    throw invalid(`it has more than ${memberAddressesMax} addresses`)
   addresses.push(reader.string(TEXT_BYTES_MAX))
 }
 

@@ -1,13 +1,16 @@
 /**
- * Who is in the cluster, as one peer knows it: the newest member record of every peer it has heard of.
+ * Who is in the cluster, as one peer knows it: the newest member record of every peer it has heard
+ * of.
  *
- * A view only grows, record by record, and the newest record of a peer wins wherever it came from. That makes views a join semilattice:
- * peers that have merged the same records, in any order and any number of times, hold the same view and name it by the same digest. Views
- * never change in place; a merge gives the next view.
+ * A view only grows, record by record, and the newest record of a peer wins wherever it came from.
+ * That makes views a join semilattice: peers that have merged the same records, in any order and
+ * any number of times, hold the same view and name it by the same digest. Views never change in
+ * place; a merge gives the next view.
  *
- * A view remembers the last {@link goneMembersMax} departures. Each is numbered one above the highest that its issuer knew, so peers that
- * have compared views forget the same ones. A peer that was cut off for that long can reintroduce a forgotten member, which then counts
- * until it is evicted again.
+ * A view remembers the last {@link goneMembersMax} departures. Each is numbered one above the
+ * highest that its issuer knew, so peers that have compared views forget the same ones. A peer that
+ * was cut off for that long can reintroduce a forgotten member, which then counts until it is
+ * evicted again.
  *
  * A view does not say who can be reached: that is local and belongs to the failure detector.
  */
@@ -24,8 +27,8 @@ import { branchOf, isBranchIn, ViewSums } from './view-branches.ts'
 /**
  * The members that one peer knows of. Made from {@link emptyView} by {@link mergeMember}.
  *
- * Every change at any of a thousand peers creates a new view. So records are kept in one sorted list that is cheap to copy, and derived
- * data is updated incrementally.
+ * Every change at any of a thousand peers creates a new view. So records are kept in one sorted
+ * list that is cheap to copy, and derived data is updated incrementally.
  */
 export class MembershipView {
   readonly #sorted: readonly MemberRecord[]
@@ -40,7 +43,10 @@ export class MembershipView {
   #branches: Uint8Array | undefined
 
   /** @param sorted in ascending order of peer ids */
-  constructor(sorted: readonly MemberRecord[], sums: ViewSums = new ViewSums().changed(lasting(sorted))) {
+  constructor(
+    sorted: readonly MemberRecord[],
+    sums: ViewSums = new ViewSums().changed(lasting(sorted))
+  ) {
     this.#sorted = sorted
     this.#sums = sums
   }
@@ -67,7 +73,10 @@ export class MembershipView {
     return this.#replicas.get(replica)
   }
 
-  /** Hash of the view: 64 bits as 16 hexadecimal digits, equal for views with the same content. Transient clients are left out. */
+  /**
+   * Hash of the view: 64 bits as 16 hexadecimal digits, equal for views with the same content.
+   * Transient clients are left out.
+   */
   get digest(): string {
     this.#digest ??= this.#sums.digest()
     return this.#digest
@@ -81,12 +90,19 @@ export class MembershipView {
   /** The records of the branches among `count` whose bits are set. */
   inBranches(bits: Uint8Array, count: number): readonly MemberRecord[] {
     const branches = (this.#branches ??= Uint8Array.from(this.#sorted, branchOf))
-    return this.#sorted.filter((_, place) => isBranchIn(bits, (branches[place] as number) & (count - 1)))
+    return this.#sorted.filter((_, place) =>
+      isBranchIn(bits, (branches[place] as number) & (count - 1))
+    )
   }
 
-  /** Members that have not departed, in ascending order. Returns the same array until a member joins or departs. */
+  /**
+   * Members that have not departed, in ascending order. Returns the same array until a member joins
+   * or departs.
+   */
   get present(): readonly PeerId[] {
-    this.#present ??= this.#sorted.filter(({ status }) => !isGone(status)).map(({ peerId }) => peerId)
+    this.#present ??= this.#sorted
+      .filter(({ status }) => !isGone(status))
+      .map(({ peerId }) => peerId)
     return this.#present
   }
 
@@ -99,7 +115,8 @@ export class MembershipView {
   get firstEnding(): MemberRecord | undefined {
     let first: MemberRecord | undefined
     for (const record of this.#sorted)
-      if (isGone(record.status) && (first === undefined || isForgottenBefore(record, first))) first = record
+      if (isGone(record.status) && (first === undefined || isForgottenBefore(record, first)))
+        first = record
     return first
   }
 
@@ -120,7 +137,10 @@ export class MembershipView {
     const before = this.get(record.peerId)
     const sorted = this.#sorted.slice()
     sorted.splice(place, before === undefined ? 0 : 1, record)
-    const view = new MembershipView(sorted, this.#sums.changed(lasting([record]), lasting(before === undefined ? [] : [before])))
+    const view = new MembershipView(
+      sorted,
+      this.#sums.changed(lasting([record]), lasting(before === undefined ? [] : [before]))
+    )
     view.#staying = this.#stayingWith(before, record)
     view.#present = this.#presentWith(before, record)
     if (before !== undefined) view.#branches = this.#branches
@@ -132,7 +152,10 @@ export class MembershipView {
     const place = placeOf(this.#sorted, peer)
     const record = this.get(peer)
     if (record === undefined) return this
-    return new MembershipView(this.#sorted.toSpliced(place, 1), this.#sums.changed([], lasting([record])))
+    return new MembershipView(
+      this.#sorted.toSpliced(place, 1),
+      this.#sums.changed([], lasting([record]))
+    )
   }
 
   /** The view without a member that has gone. */
@@ -144,14 +167,24 @@ export class MembershipView {
     return view
   }
 
-  #stayingWith(before: MemberRecord | undefined, after: MemberRecord): readonly RingMember[] | undefined {
+  #stayingWith(
+    before: MemberRecord | undefined,
+    after: MemberRecord
+  ): readonly RingMember[] | undefined {
     const known = this.#staying
     if (known === undefined || isSameInRing(before, after)) return known
     const isIn = before !== undefined && isInRing(before)
-    return known.toSpliced(placeOf(known, after.peerId), isIn ? 1 : 0, ...(isInRing(after) ? [ringMemberOf(after)] : []))
+    return known.toSpliced(
+      placeOf(known, after.peerId),
+      isIn ? 1 : 0,
+      ...(isInRing(after) ? [ringMemberOf(after)] : [])
+    )
   }
 
-  #presentWith(before: MemberRecord | undefined, { peerId, status }: MemberRecord): readonly PeerId[] | undefined {
+  #presentWith(
+    before: MemberRecord | undefined,
+    { peerId, status }: MemberRecord
+  ): readonly PeerId[] | undefined {
     const known = this.#present
     const isIn = before !== undefined && !isGone(before.status)
     if (known === undefined || isIn === !isGone(status)) return known
@@ -185,9 +218,11 @@ export interface MergedView {
 export function mergeMember(view: MembershipView, record: MemberRecord): MergedView {
   if (!hasRoomFor(view, record)) throw full()
   const known = view.get(record.peerId)
-  if (known !== undefined && compareMembers(record, known) <= 0) return { view, changed: false, forgotten: undefined }
+  if (known !== undefined && compareMembers(record, known) <= 0)
+    return { view, changed: false, forgotten: undefined }
   const after = view.with(record)
-  const first = after.size > membersMax || after.goneCount > goneMembersMax ? after.firstEnding : undefined
+  const first =
+    after.size > membersMax || after.goneCount > goneMembersMax ? after.firstEnding : undefined
   if (first === undefined) return { view: after, changed: true, forgotten: undefined }
   if (first === record && known === undefined) return { view, changed: false, forgotten: undefined }
   return { view: after.forgetting(first), changed: true, forgotten: first.peerId }
@@ -199,7 +234,8 @@ export function hasRoomFor(view: MembershipView, record: MemberRecord): boolean 
 }
 
 /**
- * All peers use the same order. Durable members are forgotten last: if a stale peer reintroduces one, only an operator can evict it again.
+ * All peers use the same order. Durable members are forgotten last: if a stale peer reintroduces
+ * one, only an operator can evict it again.
  */
 function isForgottenBefore(a: MemberRecord, b: MemberRecord): boolean {
   if (a.durable !== b.durable) return b.durable
@@ -209,14 +245,16 @@ function isForgottenBefore(a: MemberRecord, b: MemberRecord): boolean {
 const IN_RING: ReadonlySet<MemberStatus> = new Set(['joining', 'up'])
 
 /**
- * The members that the ring is made of, in ascending order of peer ids: those that are `joining` or `up` and have a weight. The same list
- * as before while no change of the view concerns the ring.
+ * The members that the ring is made of, in ascending order of peer ids: those that are `joining` or
+ * `up` and have a weight. The same list as before while no change of the view concerns the ring.
  *
- * A joining peer is in, because it must receive the writes of its future partitions. A leaving one is out, so that its partitions get their
- * new owners; it keeps serving what it holds until they have it. `left`, `evicted` and weight 0 own nothing.
+ * A joining peer is in, because it must receive the writes of its future partitions. A leaving one
+ * is out, so that its partitions get their new owners; it keeps serving what it holds until they
+ * have it. `left`, `evicted` and weight 0 own nothing.
  *
- * If all members are leaving, one of them forms the ring: the others hand off to it, and it leaves last. Otherwise each would wait for ever
- * for somebody to take its copies, and nobody could take a write.
+ * If all members are leaving, one of them forms the ring: the others hand off to it, and it leaves
+ * last. Otherwise each would wait for ever for somebody to take its copies, and nobody could take a
+ * write.
  */
 export function ringMembers(view: MembershipView): readonly RingMember[] {
   return view.ringMembers
@@ -226,17 +264,23 @@ function isInRing({ status, weight }: MemberRecord): boolean {
   return weight > 0 && IN_RING.has(status)
 }
 
-/** The leaving member that most peers would hand off to: durable first, then by weight, then by id. */
+/**
+ * The leaving member that most peers would hand off to: durable first, then by weight, then by id.
+ */
 function lastToLeave(sorted: readonly MemberRecord[]): readonly RingMember[] {
   const leaving = sorted.filter(({ status, weight }) => status === 'leaving' && weight > 0)
-  const [last] = leaving.toSorted((a, b) => Number(b.durable) - Number(a.durable) || b.weight - a.weight)
+  const [last] = leaving.toSorted(
+    (a, b) => Number(b.durable) - Number(a.durable) || b.weight - a.weight
+  )
   return last === undefined ? [] : [ringMemberOf(last)]
 }
 
 function isSameInRing(before: MemberRecord | undefined, after: MemberRecord): boolean {
   const was = before !== undefined && isInRing(before)
   if (!was || !isInRing(after)) return was === isInRing(after)
-  return before.weight === after.weight && before.durable === after.durable && before.zone === after.zone
+  return (
+    before.weight === after.weight && before.durable === after.durable && before.zone === after.zone
+  )
 }
 
 /** Leaves out transient clients, whose records other peers do not keep. */
@@ -256,7 +300,10 @@ const inRing = new WeakMap<MemberRecord, RingMember>()
 
 /** Where the entry of `peer` is in a list in ascending order of peer ids, or would be. */
 function placeOf(sorted: readonly { readonly peerId: PeerId }[], peer: PeerId): number {
-  return firstPlace(sorted.length, index => (sorted[index] as { readonly peerId: PeerId }).peerId < peer)
+  return firstPlace(
+    sorted.length,
+    index => (sorted[index] as { readonly peerId: PeerId }).peerId < peer
+  )
 }
 
 /** Binary search for the first index at which `isBefore` is false. */
@@ -271,5 +318,8 @@ function firstPlace(length: number, isBefore: (place: number) => boolean): numbe
 }
 
 function full(): StoreError {
-  return new StoreError('ERR_MEMBERS_FULL', `The cluster already has ${membersMax} members, the most that a view can hold.`)
+  return new StoreError(
+    'ERR_MEMBERS_FULL',
+    `The cluster already has ${membersMax} members, the most that a view can hold.`
+  )
 }

@@ -1,11 +1,15 @@
 /**
- * A ticket admits a peer. It is a statement, signed by the cluster's key, that this peer id may take part.
+ * A ticket admits a peer. It is a statement, signed by the cluster's key, that this peer id may
+ * take part.
  *
- * There is one format for both ways of issuing. With a *secret*, everybody who knows it derives the cluster's key and signs a ticket for
- * their own peer. With an *authority*, only an operator holds the key, and hands tickets out. A ticket is worth nothing to anybody but the
- * peer that it names, which has to prove its own key on each connection: so it is no secret, and travels in the peer's member record.
+ * There is one format for both ways of issuing. With a *secret*, everybody who knows it derives the
+ * cluster's key and signs a ticket for their own peer. With an *authority*, only an operator holds
+ * the key, and hands tickets out. A ticket is worth nothing to anybody but the peer that it names,
+ * which has to prove its own key on each connection: so it is no secret, and travels in the peer's
+ * member record.
  *
- * During a key rotation a ticket is signed with each key. A peer accepts it if it trusts any of them.
+ * During a key rotation a ticket is signed with each key. A peer accepts it if it trusts any of
+ * them.
  */
 import { Reader, Writer } from '../codec.ts'
 import { StoreError } from '../errors.ts'
@@ -20,7 +24,10 @@ import {
 } from '../limits.ts'
 import type { Grant } from './grants.ts'
 
-/** What a peer may do: a *replica* keeps others' data, a *client* only makes requests, an *operator* may also evict, revoke and issue. */
+/**
+ * What a peer may do: a *replica* keeps others' data, a *client* only makes requests, an *operator*
+ * may also evict, revoke and issue.
+ */
 export type Role = 'replica' | 'client' | 'operator'
 
 /** The content of a ticket, apart from its holder. */
@@ -51,7 +58,10 @@ export function limitsOf({ limits }: TicketTerms): Limits {
   return limits === undefined ? defaultLimits : { ...defaultLimits, ...limits }
 }
 
-/** The admission policy: the cluster's name, and the keys whose tickets count. Without keys it is open to everybody who can reach it. */
+/**
+ * The admission policy: the cluster's name, and the keys whose tickets count. Without keys it is
+ * open to everybody who can reach it.
+ */
 export interface Admittance {
   readonly cluster: string
   /** Public keys, spelled as peer ids. @default none */
@@ -81,25 +91,42 @@ const signatureBytesMax = 512
 /** The terms of a ticket that a peer issues to itself from the secret. */
 export const memberTerms: TicketTerms = { role: 'replica', grants: [], expiresMs: 0, issuedMs: 0 }
 
-/** Longest ticket of a client. A grant takes its prefix and 8 bytes, so a thousand fit if their prefixes have 90 bytes. */
+/**
+ * Longest ticket of a client. A grant takes its prefix and 8 bytes, so a thousand fit if their
+ * prefixes have 90 bytes.
+ */
 export const ticketBytesMax: number = 96 * 1024
-/** Longest ticket of a replica or an operator, which travels to all members. It needs about 80 bytes. */
+/**
+ * Longest ticket of a replica or an operator, which travels to all members. It needs about 80
+ * bytes.
+ */
 export const memberTicketBytesMax: number = 16 * 1024
 
-/** A ticket for `peer`, signed by each of the keys. The same keys and terms always give the same bytes. */
-export function issueTicket(cluster: string, peer: PeerId, issuers: readonly Issuer[], terms: TicketTerms = memberTerms): Uint8Array {
+/**
+ * A ticket for `peer`, signed by each of the keys. The same keys and terms always give the same
+ * bytes.
+ */
+export function issueTicket(
+  cluster: string,
+  peer: PeerId,
+  issuers: readonly Issuer[],
+  terms: TicketTerms = memberTerms
+): Uint8Array {
   const signed = signingBytes(cluster, peer, terms)
   const out = new Writer(128)
   writeTerms(out, terms)
-  for (const issuer of issuers.slice(0, clusterKeysMax)) out.bytes(SIGNATURES, issuer.sign(signed), true)
+  for (const issuer of issuers.slice(0, clusterKeysMax))
+    out.bytes(SIGNATURES, issuer.sign(signed), true)
   writeLimits(out, terms)
   return out.finish()
 }
 
 /**
- * The terms of a ticket that is valid for `peer` in this cluster. Its dates are compared with `nowMs`, unless that is 0.
+ * The terms of a ticket that is valid for `peer` in this cluster. Its dates are compared with
+ * `nowMs`, unless that is 0.
  *
- * @throws `ERR_NOT_ADMITTED` when it is missing, for another peer or cluster, signed by another key, or expired
+ * @throws `ERR_NOT_ADMITTED` when it is missing, for another peer or cluster, signed by another
+ * key, or expired
  */
 export function checkTicket(
   ticket: Uint8Array | undefined,
@@ -110,7 +137,9 @@ export function checkTicket(
 ): TicketTerms {
   if (keys.length === 0) return memberTerms
   if (ticket === undefined)
-    throw refused(`the peer shows no ticket${hasAuthority ? '' : ': this cluster has a secret, and that peer was given none'}`)
+    throw refused(
+      `the peer shows no ticket${hasAuthority ? '' : ': this cluster has a secret, and that peer was given none'}`
+    )
   const { terms, signatures } = readTicket(ticket)
   const signed = signingBytes(cluster, peer, terms)
   if (!signatures.some(signature => keys.some(key => verifier.verify(key, signed, signature))))
@@ -121,7 +150,9 @@ export function checkTicket(
     )
   if (hasExpired(terms, nowMs)) throw refused('the ticket of the peer has expired')
   if (nowMs > 0 && terms.issuedMs > nowMs + clockSkewMsMax)
-    throw refused('the ticket of the peer is dated in the future: the clock of its issuer is ahead, or that of the refusing peer is behind')
+    throw refused(
+      'the ticket of the peer is dated in the future: the clock of its issuer is ahead, or that of the refusing peer is behind'
+    )
   return terms
 }
 
@@ -150,7 +181,8 @@ function signingBytes(cluster: string, peer: PeerId, terms: TicketTerms): Uint8A
 }
 
 function writeLimits(out: Writer, { limits }: TicketTerms): void {
-  for (const [index, name] of limitNames.entries()) out.uint(FIRST_LIMIT + index, limits?.[name] ?? 0)
+  for (const [index, name] of limitNames.entries())
+    out.uint(FIRST_LIMIT + index, limits?.[name] ?? 0)
 }
 
 function writeTerms(out: Writer, { role, grants, expiresMs, issuedMs }: TicketTerms): void {
@@ -168,7 +200,10 @@ function writeTerms(out: Writer, { role, grants, expiresMs, issuedMs }: TicketTe
   out.uint(4, issuedMs)
 }
 
-export function readTicket(bytes: Uint8Array): { readonly terms: TicketTerms; readonly signatures: readonly Uint8Array[] } {
+export function readTicket(bytes: Uint8Array): {
+  readonly terms: TicketTerms
+  readonly signatures: readonly Uint8Array[]
+} {
   const reader = new Reader(bytes)
   let role = 0
   let expiresMs = 0
@@ -176,13 +211,19 @@ export function readTicket(bytes: Uint8Array): { readonly terms: TicketTerms; re
   const limits: Partial<Record<keyof Limits, number>> = {}
   const grants: Grant[] = []
   const signatures: Uint8Array[] = []
-  for (let field = reader.field([GRANTS, SIGNATURES]); field !== 0; field = reader.field([GRANTS, SIGNATURES])) {
+  for (
+    let field = reader.field([GRANTS, SIGNATURES]);
+    field !== 0;
+    field = reader.field([GRANTS, SIGNATURES])
+  ) {
     const limit = limitNames[field - FIRST_LIMIT]
     if (field === 1) role = reader.uint(roles.length)
-    else if (field === GRANTS) append(grants, readGrant(reader.message(keyBytesMax + 16)), grantsMax)
+    else if (field === GRANTS)
+      append(grants, readGrant(reader.message(keyBytesMax + 16)), grantsMax)
     else if (field === 3) expiresMs = reader.uint()
     else if (field === 4) issuedMs = reader.uint()
-    else if (field === SIGNATURES) append(signatures, reader.bytes(signatureBytesMax), clusterKeysMax)
+    else if (field === SIGNATURES)
+      append(signatures, reader.bytes(signatureBytesMax), clusterKeysMax)
     else if (limit !== undefined) limits[limit] = reader.uint()
     else reader.unknown(field)
   }
@@ -190,7 +231,16 @@ export function readTicket(bytes: Uint8Array): { readonly terms: TicketTerms; re
   if (named === undefined) throw new StoreError('ERR_WIRE_MALFORMED', 'A ticket names no role.')
   if (named !== 'client' && bytes.length > memberTicketBytesMax)
     throw new StoreError('ERR_WIRE_MALFORMED', 'The ticket of a member is too long.')
-  return { terms: { role: named, grants, expiresMs, issuedMs, ...(Object.keys(limits).length > 0 && { limits }) }, signatures }
+  return {
+    terms: {
+      role: named,
+      grants,
+      expiresMs,
+      issuedMs,
+      ...(Object.keys(limits).length > 0 && { limits })
+    },
+    signatures
+  }
 }
 
 function readGrant(reader: Reader): Grant {
@@ -209,7 +259,11 @@ function readGrant(reader: Reader): Grant {
 }
 
 function append<Item>(items: Item[], item: Item, most: number): void {
-  if (items.length === most) throw new StoreError('ERR_WIRE_MALFORMED', `A ticket has more than ${most} grants or signatures.`)
+  if (items.length === most)
+    throw new StoreError(
+      'ERR_WIRE_MALFORMED',
+      `A ticket has more than ${most} grants or signatures.`
+    )
   items.push(item)
 }
 

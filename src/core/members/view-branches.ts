@@ -1,8 +1,9 @@
 /**
- * Hash sums over a view. One sum identifies the whole view. Members are also grouped into branches by a hash of their ids; the branch sums
- * tell two peers with large views which members to compare.
+ * Hash sums over a view. One sum identifies the whole view. Members are also grouped into branches
+ * by a hash of their ids; the branch sums tell two peers with large views which members to compare.
  *
- * Sums are incremental (`trie-sum.ts`), so the cost of an update does not grow with the number of members.
+ * Sums are incremental (`trie-sum.ts`), so the cost of an update does not grow with the number of
+ * members.
  */
 import { encodeUtf8 } from '../codec.ts'
 import { sha256 } from '../hash.ts'
@@ -36,8 +37,8 @@ interface Derivation {
 const DERIVATIONS_MAX = 64
 
 /**
- * Immutable sums over member records. The total is updated eagerly. Branch sums are lazy, because most views are replaced before they are
- * needed.
+ * Immutable sums over member records. The total is updated eagerly. Branch sums are lazy, because
+ * most views are replaced before they are needed.
  */
 export class ViewSums {
   readonly #total: Readonly<SumWords>
@@ -56,7 +57,12 @@ export class ViewSums {
     const total = { ...this.#total }
     for (const { high, low } of added.map(summandOf)) addWords(total, high, low)
     for (const { high, low } of removed.map(summandOf)) subtractWords(total, high, low)
-    return new ViewSums(total, { before: this, added, removed, length: 1 + (this.#derivation?.length ?? 0) })
+    return new ViewSums(total, {
+      before: this,
+      added,
+      removed,
+      length: 1 + (this.#derivation?.length ?? 0)
+    })
   }
 
   /** Hash of all records together: 64 bits as 16 hexadecimal digits. */
@@ -71,7 +77,8 @@ export class ViewSums {
     const sums = new Uint32Array(count * 2)
     for (let branch = 0; branch < viewBranchesMax; branch++) {
       const [high = 0, low = 0] = [words[branch * 2], words[branch * 2 + 1]]
-      if (high !== 0 || low !== 0) change(sums, { branch: branch & (count - 1), high, low }, addWords)
+      if (high !== 0 || low !== 0)
+        change(sums, { branch: branch & (count - 1), high, low }, addWords)
     }
     const digests = new Uint8Array(count * branchDigestBytes)
     const out = new DataView(digests.buffer)
@@ -105,12 +112,17 @@ export function branchCount(members: number): number {
   return count
 }
 
-/** A member's branch at the maximum branch count. For a smaller power of two, take the remainder. */
+/**
+ * A member's branch at the maximum branch count. For a smaller power of two, take the remainder.
+ */
 export function branchOf(record: MemberRecord): number {
   return summandOf(record).branch
 }
 
-/** A bitmap of the branches whose digests differ, lowest first. Both inputs have the same number of branches. */
+/**
+ * A bitmap of the branches whose digests differ, lowest first. Both inputs have the same number of
+ * branches.
+ */
 export function differingBranches(a: Uint8Array, b: Uint8Array): Uint8Array {
   const count = Math.min(a.length, b.length) / branchDigestBytes
   const differing = new Uint8Array(Math.ceil(count / 8))

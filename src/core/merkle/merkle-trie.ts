@@ -1,22 +1,36 @@
 /**
- * A Merkle trie over ring positions (the paper, section 4.7): tells where two replicas differ without looking at what they share.
+ * A Merkle trie over ring positions (the paper, section 4.7): tells where two replicas differ
+ * without looking at what they share.
  *
- * It maps the first 64 bits of a key's position to the hash of its record. Below each partition the next 4 bits choose one of 16 children,
- * and so on; a node with few entries is a leaf. A node's sum is the sum modulo 2^64 of its entries' hashes, so that a write adds a
- * difference along one path and looks at no sibling, and so that the trie depends on its entries alone: equal sets have equal sums, in
- * whatever order they were written and deleted.
+ * It maps the first 64 bits of a key's position to the hash of its record. Below each partition the
+ * next 4 bits choose one of 16 children, and so on; a node with few entries is a leaf. A node's sum
+ * is the sum modulo 2^64 of its entries' hashes, so that a write adds a difference along one path
+ * and looks at no sibling, and so that the trie depends on its entries alone: equal sets have equal
+ * sums, in whatever order they were written and deleted.
  *
- * Because sums add up, a partition may be known by its sum alone: a write changes it by the key's old and new hash, and the entries are
- * loaded only when a comparison descends into the partition. So a large store neither reads nor keeps what no exchange asks for.
+ * Because sums add up, a partition may be known by its sum alone: a write changes it by the key's
+ * old and new hash, and the entries are loaded only when a comparison descends into the partition.
+ * So a large store neither reads nor keeps what no exchange asks for.
  *
- * Sums resist accidental collisions, not an adversary. A member can choose its dots so that two sets of records have the same sum. That
- * hides missing records from comparisons until one of them changes or is read. But such a member could also simply not replicate them. Two
- * keys whose positions agree in 64 bits (an attack on MD5; by chance, 1 in 10^7 stores of a million keys) share one entry, and are
- * exchanged in every round. No other key is affected.
+ * Sums resist accidental collisions, not an adversary. A member can choose its dots so that two
+ * sets of records have the same sum. That hides missing records from comparisons until one of them
+ * changes or is read. But such a member could also simply not replicate them. Two keys whose
+ * positions agree in 64 bits (an attack on MD5; by chance, 1 in 10^7 stores of a million keys)
+ * share one entry, and are exchanged in every round. No other key is affected.
  */
 import { assert, StoreError } from '../errors.ts'
 import { isPartitionCount } from '../ring/position.ts'
-import { addDifference, change, holds, leaf, sumBelow, visitBelow, wordAt, type TrieNode, type TrieVisitor } from './trie-node.ts'
+import {
+  addDifference,
+  change,
+  holds,
+  leaf,
+  sumBelow,
+  visitBelow,
+  wordAt,
+  type TrieNode,
+  type TrieVisitor
+} from './trie-node.ts'
 import { noSum, type TrieSum } from './trie-sum.ts'
 
 /** What is known of a partition: all its entries, their sum alone, or nothing. */
@@ -27,14 +41,17 @@ export class MerkleTrie {
   readonly partitionBits: number
   readonly #roots: (TrieNode | undefined)[]
   readonly #knowledge: Knowledge[]
-  /** Partitions whose entries are being loaded: what was loaded so far, and what changed meanwhile. */
+  /**
+   * Partitions whose entries are being loaded: what was loaded so far, and what changed meanwhile.
+   */
   readonly #loading = new Map<number, TrieNode>()
   #size = 0
   #entriesHeld = 0
 
   /** @throws `ERR_OPTIONS` when `partitions` is not a power of two up to 65,536 */
   constructor(partitions: number) {
-    if (!isPartitionCount(partitions)) throw new StoreError('ERR_OPTIONS', `partitions must be a power of two, got ${partitions}`)
+    if (!isPartitionCount(partitions))
+      throw new StoreError('ERR_OPTIONS', `partitions must be a power of two, got ${partitions}`)
     this.partitionBits = 31 - Math.clz32(partitions)
     this.#roots = Array.from({ length: partitions }, () => undefined)
     this.#knowledge = Array.from({ length: partitions }, () => 'entries')
@@ -54,27 +71,47 @@ export class MerkleTrie {
     return this.#entriesHeld
   }
 
-  /** Sets the hash (8 bytes) of the entry at `position` (its first 8 bytes count), in a partition whose entries are in memory. */
+  /**
+   * Sets the hash (8 bytes) of the entry at `position` (its first 8 bytes count), in a partition
+   * whose entries are in memory.
+   */
   set(position: Uint8Array, hash: Uint8Array): void {
-    assert(this.isHeld(this.partitionOf(position)), 'an entry was set in a partition that is known by its sum')
+    assert(
+      this.isHeld(this.partitionOf(position)),
+      'an entry was set in a partition that is known by its sum'
+    )
     this.replace(position, undefined, hash)
   }
 
-  /** Removes the entry at `position`, if there is one, from a partition whose entries are in memory. */
+  /**
+   * Removes the entry at `position`, if there is one, from a partition whose entries are in memory.
+   */
   delete(position: Uint8Array): void {
-    assert(this.isHeld(this.partitionOf(position)), 'an entry was deleted in a partition that is known by its sum')
+    assert(
+      this.isHeld(this.partitionOf(position)),
+      'an entry was deleted in a partition that is known by its sum'
+    )
     this.replace(position, undefined, undefined)
   }
 
-  /** Changes the hash at `position` from `before` to `after`. If only the partition's sum is in memory, `before` cannot be verified. */
-  replace(position: Uint8Array, before: Uint8Array | undefined, after: Uint8Array | undefined): void {
+  /**
+   * Changes the hash at `position` from `before` to `after`. If only the partition's sum is in
+   * memory, `before` cannot be verified.
+   */
+  replace(
+    position: Uint8Array,
+    before: Uint8Array | undefined,
+    after: Uint8Array | undefined
+  ): void {
     const partition = this.partitionOf(position)
     const staged = this.#loading.get(partition)
     if (staged !== undefined) change(staged, this.partitionBits, position, after)
     if (this.#knowledge[partition] === 'nothing') return
     const root = (this.#roots[partition] ??= leaf())
     const isHeld = this.#knowledge[partition] === 'entries'
-    const grown = isHeld ? change(root, this.partitionBits, position, after) : addDifference(root, position, before, after)
+    const grown = isHeld
+      ? change(root, this.partitionBits, position, after)
+      : addDifference(root, position, before, after)
     this.#size += grown
     if (isHeld) this.#entriesHeld += grown
     if (isHeld && root.count === 0) this.#roots[partition] = undefined
@@ -89,7 +126,10 @@ export class MerkleTrie {
     return this.#knowledge[partition] === 'entries'
   }
 
-  /** True if the entry at `position` has this hash (is absent, for `undefined`). The partition's entries must be in memory. */
+  /**
+   * True if the entry at `position` has this hash (is absent, for `undefined`). The partition's
+   * entries must be in memory.
+   */
   has(position: Uint8Array, hash: Uint8Array | undefined): boolean {
     const partition = this.partitionOf(position)
     assert(this.isHeld(partition), 'an entry was asked for in a partition that is known by its sum')
@@ -103,7 +143,11 @@ export class MerkleTrie {
 
   /** Sets a partition's sum without loading its entries. An empty partition is then fully known. */
   know(partition: number, { high, low, count }: TrieSum): void {
-    this.#put(partition, count === 0 ? 'entries' : 'sum', count === 0 ? undefined : { ...leaf(), high, low, count })
+    this.#put(
+      partition,
+      count === 0 ? 'entries' : 'sum',
+      count === 0 ? undefined : { ...leaf(), high, low, count }
+    )
   }
 
   /** Nothing is known of the partition until it is loaded. */
@@ -116,7 +160,10 @@ export class MerkleTrie {
     if (this.isHeld(partition)) this.know(partition, this.#roots[partition] ?? noSum)
   }
 
-  /** The entries of a partition are about to be given to {@link MerkleTrie.load}. Changes meanwhile are taken into account. */
+  /**
+   * The entries of a partition are about to be given to {@link MerkleTrie.load}. Changes meanwhile
+   * are taken into account.
+   */
   beginLoad(partition: number): void {
     this.#loading.set(partition, leaf())
   }
@@ -140,8 +187,8 @@ export class MerkleTrie {
   }
 
   /**
-   * Sum over the entries whose positions begin with the `depth` bits of `prefix`. `depth` is the partition depth, or 4, 8, ... more; going
-   * deeper needs the partition's entries in memory.
+   * Sum over the entries whose positions begin with the `depth` bits of `prefix`. `depth` is the
+   * partition depth, or 4, 8, ... more; going deeper needs the partition's entries in memory.
    */
   sum(depth: number, prefix: number): TrieSum {
     const { node, depth: reached } = this.#descend(depth, prefix)
@@ -150,20 +197,32 @@ export class MerkleTrie {
   }
 
   /**
-   * Visits the entries whose positions begin with the `depth` bits of `prefix`. The prefix must lie within one partition whose entries are
-   * in memory. False when the visitor stopped it.
+   * Visits the entries whose positions begin with the `depth` bits of `prefix`. The prefix must lie
+   * within one partition whose entries are in memory. False when the visitor stopped it.
    */
   visit(depth: number, prefix: number, visitor: TrieVisitor): boolean {
     const { node, depth: reached, partition } = this.#descend(depth, prefix)
-    assert(this.isHeld(partition), 'the entries of a partition were asked for that is known by its sum')
-    return node === undefined || visitBelow(node, reached === depth ? undefined : { depth, prefix }, visitor)
+    assert(
+      this.isHeld(partition),
+      'the entries of a partition were asked for that is known by its sum'
+    )
+    return (
+      node === undefined ||
+      visitBelow(node, reached === depth ? undefined : { depth, prefix }, visitor)
+    )
   }
 
   /** The deepest node that covers a prefix, and its depth. */
-  #descend(depth: number, prefix: number): { readonly node: TrieNode | undefined; readonly depth: number; readonly partition: number } {
+  #descend(
+    depth: number,
+    prefix: number
+  ): { readonly node: TrieNode | undefined; readonly depth: number; readonly partition: number } {
     let reached = this.partitionBits
     const partition = Math.floor(prefix / 2 ** (depth - reached))
-    assert(depth === reached || this.isHeld(partition), 'sums below a partition were asked for that is known by its sum')
+    assert(
+      depth === reached || this.isHeld(partition),
+      'sums below a partition were asked for that is known by its sum'
+    )
     let node = this.#roots[partition]
     while (node?.children !== undefined && reached + 4 <= depth) {
       reached += 4
@@ -176,7 +235,8 @@ export class MerkleTrie {
     const before = this.#roots[partition]?.count ?? 0
     const count = root?.count ?? 0
     this.#size += count - before
-    this.#entriesHeld += (knowledge === 'entries' ? count : 0) - (this.isHeld(partition) ? before : 0)
+    this.#entriesHeld +=
+      (knowledge === 'entries' ? count : 0) - (this.isHeld(partition) ? before : 0)
     this.#roots[partition] = root
     this.#knowledge[partition] = knowledge
   }

@@ -1,11 +1,20 @@
 /**
- * A node of a Merkle trie (`merkle-trie.ts`) and the operations on its subtree. A node with few entries is a leaf, which holds them side by
- * side in one array, in no order; one with more has 16 children. Each node knows the sum and the number of the entries below it.
+ * A node of a Merkle trie (`merkle-trie.ts`) and the operations on its subtree. A node with few
+ * entries is a leaf, which holds them side by side in one array, in no order; one with more has 16
+ * children. Each node knows the sum and the number of the entries below it.
  */
 import { addEntry, addWords, subtractEntry, subtractWords, type TrieSum } from './trie-sum.ts'
 
-/** Takes an entry: the first 64 bits of its position and its hash, as 32-bit halves. Returns false to stop. */
-export type TrieVisitor = (positionHigh: number, positionLow: number, hashHigh: number, hashLow: number) => boolean
+/**
+ * Takes an entry: the first 64 bits of its position and its hash, as 32-bit halves. Returns false
+ * to stop.
+ */
+export type TrieVisitor = (
+  positionHigh: number,
+  positionLow: number,
+  hashHigh: number,
+  hashLow: number
+) => boolean
 
 /** Most entries of a leaf; a node with more has children. */
 const leafEntriesMax = 128
@@ -29,25 +38,49 @@ export function leaf(): TrieNode {
   return { high: 0, low: 0, count: 0, children: undefined, entries: NO_ENTRIES }
 }
 
-/** Sets or, without `hash`, removes the entry at a position below `root`; returns the change in the entry count. */
-export function change(root: TrieNode, rootDepth: number, position: Uint8Array, hash: Uint8Array | undefined): number {
+/**
+ * Sets or, without `hash`, removes the entry at a position below `root`; returns the change in the
+ * entry count.
+ */
+export function change(
+  root: TrieNode,
+  rootDepth: number,
+  position: Uint8Array,
+  hash: Uint8Array | undefined
+): number {
   const [high, low] = [wordAt(position, 0), wordAt(position, 4)]
   if (hash === undefined) return remove(root, rootDepth, high, low) ? -1 : 0
   return put(root, rootDepth, high, low, wordAt(hash, 0), wordAt(hash, 4))
 }
 
-/** True when the entry at a position below `root` has this hash; without `hash`, when there is none. */
-export function holds(root: TrieNode | undefined, rootDepth: number, position: Uint8Array, hash: Uint8Array | undefined): boolean {
+/**
+ * True when the entry at a position below `root` has this hash; without `hash`, when there is none.
+ */
+export function holds(
+  root: TrieNode | undefined,
+  rootDepth: number,
+  position: Uint8Array,
+  hash: Uint8Array | undefined
+): boolean {
   const [high, low] = [wordAt(position, 0), wordAt(position, 4)]
   let node = root
-  for (let depth = rootDepth; node?.children !== undefined; depth += 4) node = node.children[digitOf(high, low, depth)]
+  for (let depth = rootDepth; node?.children !== undefined; depth += 4)
+    node = node.children[digitOf(high, low, depth)]
   const at = node === undefined ? -1 : find(node, high, low)
   if (node === undefined || at < 0 || hash === undefined) return at < 0 && hash === undefined
   return node.entries[at + 2] === wordAt(hash, 0) && node.entries[at + 3] === wordAt(hash, 4)
 }
 
-/** Changes the sum of a partition whose entries are not in memory; returns the change in the entry count. */
-export function addDifference(root: TrieNode, position: Uint8Array, before: Uint8Array | undefined, after: Uint8Array | undefined): number {
+/**
+ * Changes the sum of a partition whose entries are not in memory; returns the change in the entry
+ * count.
+ */
+export function addDifference(
+  root: TrieNode,
+  position: Uint8Array,
+  before: Uint8Array | undefined,
+  after: Uint8Array | undefined
+): number {
   const [high, low] = [wordAt(position, 0), wordAt(position, 4)]
   if (before !== undefined) subtractEntry(root, high, low, wordAt(before, 0), wordAt(before, 4))
   if (after !== undefined) addEntry(root, high, low, wordAt(after, 0), wordAt(after, 4))
@@ -59,8 +92,18 @@ export function addDifference(root: TrieNode, position: Uint8Array, before: Uint
 /** Scratch space for the path from a root to a leaf. */
 const path: TrieNode[] = []
 
-/** Adds or replaces an entry below `root`; returns the change in the entry count. Allocates nothing but what the trie keeps. */
-function put(root: TrieNode, rootDepth: number, high: number, low: number, hashHigh: number, hashLow: number): number {
+/**
+ * Adds or replaces an entry below `root`; returns the change in the entry count. Allocates nothing
+ * but what the trie keeps.
+ */
+function put(
+  root: TrieNode,
+  rootDepth: number,
+  high: number,
+  low: number,
+  hashHigh: number,
+  hashLow: number
+): number {
   let node = root
   let depth = rootDepth
   let length = 0
@@ -81,7 +124,13 @@ function put(root: TrieNode, rootDepth: number, high: number, low: number, hashH
   return grown
 }
 
-function putIntoLeaf(node: TrieNode, high: number, low: number, hashHigh: number, hashLow: number): number {
+function putIntoLeaf(
+  node: TrieNode,
+  high: number,
+  low: number,
+  hashHigh: number,
+  hashLow: number
+): number {
   let at = find(node, high, low)
   const grown = at < 0 ? 1 : 0
   if (at < 0) {
@@ -98,7 +147,10 @@ function putIntoLeaf(node: TrieNode, high: number, low: number, hashHigh: number
   return grown
 }
 
-/** Removes an entry below `node`; false when there is none. A node with few entries left becomes a leaf again. */
+/**
+ * Removes an entry below `node`; false when there is none. A node with few entries left becomes a
+ * leaf again.
+ */
 function remove(node: TrieNode, depth: number, high: number, low: number): boolean {
   if (node.children === undefined) return removeFromLeaf(node, high, low)
   const digit = digitOf(high, low, depth)
@@ -130,7 +182,14 @@ function split(node: TrieNode, depth: number): void {
     const high = entries[at] as number
     const low = entries[at + 1] as number
     const digit = digitOf(high, low, depth)
-    put((children[digit] ??= leaf()), depth + 4, high, low, entries[at + 2] as number, entries[at + 3] as number)
+    put(
+      (children[digit] ??= leaf()),
+      depth + 4,
+      high,
+      low,
+      entries[at + 2] as number,
+      entries[at + 3] as number
+    )
   }
   node.children = children
   node.entries = NO_ENTRIES
@@ -150,20 +209,35 @@ function collapse(node: TrieNode): void {
 
 function visitAll(node: TrieNode, visitor: TrieVisitor): boolean {
   const { children, entries, count } = node
-  if (children !== undefined) return children.every(child => child === undefined || visitAll(child, visitor))
+  if (children !== undefined)
+    return children.every(child => child === undefined || visitAll(child, visitor))
   for (let at = 0; at < count * wordsPerEntry; at += wordsPerEntry) {
-    if (!visitor(entries[at] as number, entries[at + 1] as number, entries[at + 2] as number, entries[at + 3] as number)) return false
+    if (
+      !visitor(
+        entries[at] as number,
+        entries[at + 1] as number,
+        entries[at + 2] as number,
+        entries[at + 3] as number
+      )
+    )
+      return false
   }
   return true
 }
 
-/** Visits the entries below a node: all, or those below a prefix that is deeper than the node. False when the visitor stopped it. */
+/**
+ * Visits the entries below a node: all, or those below a prefix that is deeper than the node. False
+ * when the visitor stopped it.
+ */
 export function visitBelow(
   node: TrieNode,
   below: { readonly depth: number; readonly prefix: number } | undefined,
   visitor: TrieVisitor
 ): boolean {
-  return visitAll(node, below === undefined ? visitor : filtered(below.depth, below.prefix, visitor))
+  return visitAll(
+    node,
+    below === undefined ? visitor : filtered(below.depth, below.prefix, visitor)
+  )
 }
 
 /** Sum over those entries of a leaf that are below a prefix. */
@@ -179,12 +253,14 @@ export function sumBelow({ entries, count }: TrieNode, depth: number, prefix: nu
 }
 
 function filtered(depth: number, prefix: number, visitor: TrieVisitor): TrieVisitor {
-  return (high, low, hashHigh, hashLow) => prefixOf(high, low, depth) !== prefix || visitor(high, low, hashHigh, hashLow)
+  return (high, low, hashHigh, hashLow) =>
+    prefixOf(high, low, depth) !== prefix || visitor(high, low, hashHigh, hashLow)
 }
 
 function find(node: TrieNode, high: number, low: number): number {
   const { entries } = node
-  for (let at = 0; at < node.count * wordsPerEntry; at += wordsPerEntry) if (entries[at] === high && entries[at + 1] === low) return at
+  for (let at = 0; at < node.count * wordsPerEntry; at += wordsPerEntry)
+    if (entries[at] === high && entries[at + 1] === low) return at
   return -1
 }
 
@@ -198,19 +274,31 @@ function reserve(node: TrieNode, words: number): void {
 
 function subtractAt(node: TrieNode, at: number): void {
   const { entries } = node
-  subtractEntry(node, entries[at] as number, entries[at + 1] as number, entries[at + 2] as number, entries[at + 3] as number)
+  subtractEntry(
+    node,
+    entries[at] as number,
+    entries[at + 1] as number,
+    entries[at + 2] as number,
+    entries[at + 3] as number
+  )
 }
 
 /** The four bits of a position after its first `depth` bits. */
 function digitOf(high: number, low: number, depth: number): number {
   if (depth <= 28) return (high >>> (28 - depth)) & 15
-  return depth >= 32 ? (low >>> (60 - depth)) & 15 : ((high << (depth - 28)) | (low >>> (60 - depth))) & 15
+  return depth >= 32
+    ? (low >>> (60 - depth)) & 15
+    : ((high << (depth - 28)) | (low >>> (60 - depth))) & 15
 }
 
 /** 32 bits of a byte string. */
 export function wordAt(bytes: Uint8Array, at: number): number {
   return (
-    (((bytes[at] as number) << 24) | ((bytes[at + 1] as number) << 16) | ((bytes[at + 2] as number) << 8) | (bytes[at + 3] as number)) >>> 0
+    (((bytes[at] as number) << 24) |
+      ((bytes[at + 1] as number) << 16) |
+      ((bytes[at + 2] as number) << 8) |
+      (bytes[at + 3] as number)) >>>
+    0
   )
 }
 

@@ -1,6 +1,7 @@
 /**
- * The 64-bit sum of a {@link MerkleTrie} node. Entries are added and removed without reading the others (an incremental multiset hash:
- * Bellare & Micciancio 1997). See `merkle-trie.ts` for its limits against an adversary.
+ * The 64-bit sum of a {@link MerkleTrie} node. Entries are added and removed without reading the
+ * others (an incremental multiset hash: Bellare & Micciancio 1997). See `merkle-trie.ts` for its
+ * limits against an adversary.
  */
 
 /** Sum over a set of entries. */
@@ -52,7 +53,10 @@ export function equalSums(a: TrieSum, b: TrieSum): boolean {
 let mixedHigh = 0
 let mixedLow = 0
 
-/** Leaves its answer in `mixedHigh` and `mixedLow`: this runs for each entry of a trie, and allocates nothing. */
+/**
+ * Leaves its answer in `mixedHigh` and `mixedLow`: this runs for each entry of a trie, and
+ * allocates nothing.
+ */
 function mix(a: number, b: number, c: number, d: number): void {
   let high = scramble(a ^ 0x9e3779b9)
   let low = scramble(b ^ 0x7f4a7c15 ^ high)

@@ -1,4 +1,7 @@
-/** Assigns owners to every partition. The priorities are: distinct owners, then durable ones, then capacities, then zones. */
+/**
+ * Assigns owners to every partition. The priorities are: distinct owners, then durable ones, then
+ * capacities, then zones.
+ */
 import { completeByPaths } from './augmenting-path.ts'
 import { capacities, capacityBounds, type CapacityBounds } from './capacity.ts'
 import { deferAcceptance, type Round } from './deferred-acceptance.ts'
@@ -15,7 +18,10 @@ export interface Assignment {
   readonly walk: Walk
 }
 
-/** Places the owners of all partitions among `members`, which are sorted, distinct and of positive weight. */
+/**
+ * Places the owners of all partitions among `members`, which are sorted, distinct and of positive
+ * weight.
+ */
 export function assignOwners(
   members: readonly RingMember[],
   options: Required<RingOptions>,
@@ -25,7 +31,11 @@ export function assignOwners(
   const walk = new Walk(
     members.map(member => tokenSeeds(options.cluster, member.peerId, member.weight)),
     options.partitions,
-    headStarts({ ...placement.peers, zones: placement.peers.zones.of, weights: members.map(({ weight }) => weight) })
+    headStarts({
+      ...placement.peers,
+      zones: placement.peers.zones.of,
+      weights: members.map(({ weight }) => weight)
+    })
   )
   const { owners, durableOwners, durable, zones } = placement.peers
   if (durableOwners > 0 && durable.includes(false)) fill(placement, walk, durableOwners, durable)
@@ -42,19 +52,36 @@ export function assignOwners(
   return { placement, walk }
 }
 
-function placeable(members: readonly RingMember[], options: Required<RingOptions>, bounds: CapacityBounds): Placeable {
+function placeable(
+  members: readonly RingMember[],
+  options: Required<RingOptions>,
+  bounds: CapacityBounds
+): Placeable {
   const owners = Math.min(options.replicas, members.length)
   const durable = members.map(member => member.durable)
   const durableOwners = Math.min(options.durableOwners, owners, durable.filter(Boolean).length)
   const zones = zonesOf(members, owners)
-  const question = { partitions: options.partitions, owners, durableOwners, weights: members.map(member => member.weight), durable, zones }
+  const question = {
+    partitions: options.partitions,
+    owners,
+    durableOwners,
+    weights: members.map(member => member.weight),
+    durable,
+    zones
+  }
   return { ...question, capacities: capacities(question, bounds) }
 }
 
 /**
- * Brings every partition to `owners` owners: one in each zone, then a second in each, and so on; exceeds a capacity only as a last resort.
+ * Brings every partition to `owners` owners: one in each zone, then a second in each, and so on;
+ * exceeds a capacity only as a last resort.
  */
-function fill(placement: Placement, walk: Walk, owners: number, takesPart: readonly boolean[]): void {
+function fill(
+  placement: Placement,
+  walk: Walk,
+  owners: number,
+  takesPart: readonly boolean[]
+): void {
   const zones = new Set(placement.peers.zones.of.filter((_, peer) => takesPart[peer])).size
   for (let perZone = 1; perZone <= owners; perZone++) {
     placeRound(placement, walk, { owners, perZone, zones, takesPart })
@@ -63,7 +90,8 @@ function fill(placement: Placement, walk: Walk, owners: number, takesPart: reado
   for (let partition = 0; partition < placement.peers.partitions; partition++) {
     for (const peer of walk.order(partition)) {
       if (placement.count(partition) >= owners) break
-      if (takesPart[peer] === true && placement.fits(peer, partition, owners)) placement.add(peer, partition)
+      if (takesPart[peer] === true && placement.fits(peer, partition, owners))
+        placement.add(peer, partition)
     }
   }
 }
@@ -74,6 +102,7 @@ function placeRound(placement: Placement, walk: Walk, round: Round): void {
 }
 
 function isFilled(placement: Placement, owners: number): boolean {
-  for (let partition = 0; partition < placement.peers.partitions; partition++) if (placement.count(partition) < owners) return false
+  for (let partition = 0; partition < placement.peers.partitions; partition++)
+    if (placement.count(partition) < owners) return false
   return true
 }

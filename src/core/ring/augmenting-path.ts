@@ -1,9 +1,11 @@
 /**
- * When no peer with room suits a partition, finds it an owner by moving other partitions (augmenting paths, as in bipartite matching).
+ * When no peer with room suits a partition, finds it an owner by moving other partitions
+ * (augmenting paths, as in bipartite matching).
  *
- * In tiny rings, or with few zones, a partition may have been rejected by every peer that it could still use. Then some peer y that it can
- * use hands one of its partitions to a peer x with room, perhaps over several such steps, and takes the starved partition instead. The
- * search is breadth first in a fixed order, so the shortest chain is found and every peer finds the same one.
+ * In tiny rings, or with few zones, a partition may have been rejected by every peer that it could
+ * still use. Then some peer y that it can use hands one of its partitions to a peer x with room,
+ * perhaps over several such steps, and takes the starved partition instead. The search is breadth
+ * first in a fixed order, so the shortest chain is found and every peer finds the same one.
  */
 import type { Placement, Places } from './placement.ts'
 import type { Walk } from './preference-list.ts'
@@ -45,9 +47,18 @@ class Search {
 
   /** Gives the partition one more owner; false when no chain was found. */
   complete(partition: number): boolean {
-    if (!this.#completion.takesPart.some((_, peer) => this.#isCandidate(peer, partition, this.#exhausted))) return false
+    if (
+      !this.#completion.takesPart.some((_, peer) =>
+        this.#isCandidate(peer, partition, this.#exhausted)
+      )
+    )
+      return false
     const seen = new Set(this.#exhausted)
-    const queue: Step[] = this.#candidates(partition, seen).map(peer => ({ previous: undefined, peer, partition }))
+    const queue: Step[] = this.#candidates(partition, seen).map(peer => ({
+      previous: undefined,
+      peer,
+      partition
+    }))
     const direct = queue.find(step => this.#hasRoom(step))
     if (direct !== undefined) return this.#apply(direct)
     for (const step of queue) {
@@ -66,14 +77,18 @@ class Search {
 
   /** Peers that the partition could use, in walk order; marks them as seen. */
   #candidates(partition: number, seen: Set<number>): number[] {
-    const usable = [...this.#walk.order(partition)].filter(peer => this.#isCandidate(peer, partition, seen))
+    const usable = [...this.#walk.order(partition)].filter(peer =>
+      this.#isCandidate(peer, partition, seen)
+    )
     for (const peer of usable) seen.add(peer)
     return usable
   }
 
   #isCandidate(peer: number, partition: number, seen: ReadonlySet<number>): boolean {
     const { takesPart, perZone } = this.#completion
-    return takesPart[peer] === true && !seen.has(peer) && this.#placement.fits(peer, partition, perZone)
+    return (
+      takesPart[peer] === true && !seen.has(peer) && this.#placement.fits(peer, partition, perZone)
+    )
   }
 
   /** Peers that could take a partition over from `step.peer`, each with that partition. */
@@ -88,19 +103,33 @@ class Search {
     }
   }
 
-  /** Whether the partition may have `taker` in place of `giver`. Except as a last resort, its owners stay spread over as many zones. */
+  /**
+   * Whether the partition may have `taker` in place of `giver`. Except as a last resort, its owners
+   * stay spread over as many zones.
+   */
   #canTakeOver(partition: number, giver: number, taker: number): boolean {
     const { durable, durableOwners } = this.#placement.peers
     if (this.#placement.owns(taker, partition)) return false
-    if (durable[giver] === true && durable[taker] !== true && this.#placement.countDurable(partition) <= durableOwners) return false
-    return this.#completion.perZone === this.#completion.owners || this.#staysSpread(partition, giver, taker)
+    if (
+      durable[giver] === true &&
+      durable[taker] !== true &&
+      this.#placement.countDurable(partition) <= durableOwners
+    )
+      return false
+    return (
+      this.#completion.perZone === this.#completion.owners ||
+      this.#staysSpread(partition, giver, taker)
+    )
   }
 
   #staysSpread(partition: number, giver: number, taker: number): boolean {
     const { of, complete } = this.#placement.peers.zones
     const [from, to] = [of[giver], of[taker]] as [number, number]
     if (from === to) return true
-    const [left, there] = [this.#placement.countInZone(partition, from) - 1, this.#placement.countInZone(partition, to)]
+    const [left, there] = [
+      this.#placement.countInZone(partition, from) - 1,
+      this.#placement.countInZone(partition, to)
+    ]
     return there <= left && (left > 0 || !complete.has(from) || complete.has(to))
   }
 

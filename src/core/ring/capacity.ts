@@ -1,13 +1,15 @@
 /**
  * How many partitions each peer may own: its share of all replicas, plus some slack.
  *
- * A peer's share is in proportion to its weight; nobody can own more than every partition, so what a heavy peer cannot take goes to the
- * others. Two goals adjust the shares. Durable peers must have room for the durable copies of all partitions. Zones that should hold every
- * partition must have room for that, but no zone gets room that it could only use by holding a partition twice. The zone adjustment gives
- * no peer more than 1.67 times its share.
+ * A peer's share is in proportion to its weight; nobody can own more than every partition, so what
+ * a heavy peer cannot take goes to the others. Two goals adjust the shares. Durable peers must have
+ * room for the durable copies of all partitions. Zones that should hold every partition must have
+ * room for that, but no zone gets room that it could only use by holding a partition twice. The
+ * zone adjustment gives no peer more than 1.67 times its share.
  *
- * The slack makes changes cheap. At exact shares any change pushes replicas around among peers that have nothing to do with it; with some
- * room nearly all moves of a change go to or from the peer that came or went.
+ * The slack makes changes cheap. At exact shares any change pushes replicas around among peers that
+ * have nothing to do with it; with some room nearly all moves of a change go to or from the peer
+ * that came or went.
  */
 
 import { proportionalShares } from './proportional-shares.ts'
@@ -18,24 +20,34 @@ const UNIT = 16
 /** However small the share, a peer has room for this many replicas more. */
 const SLACK_LEAST = 3
 
-/** How far a peer's capacity may exceed its share, in thousandths. `npm run bench -- claim` shows what other choices would cost. */
+/**
+ * How far a peer's capacity may exceed its share, in thousandths. `npm run bench -- claim` shows
+ * what other choices would cost.
+ */
 export interface CapacityBounds {
   /** Room above the share. With 48 or more replicas a peer stays within 1.07 times its share. */
   readonly slackPerMille: number
   /**
-   * Slack when there are more zones than a partition needs and zones are large. Which peer is nearest then depends on the sizes of all
-   * zones; a stricter balance works against that order, and a newcomer in one of four zones would move up to 1.5 times the minimum instead
-   * of 1.1.
+   * Slack when there are more zones than a partition needs and zones are large. Which peer is
+   * nearest then depends on the sizes of all zones; a stricter balance works against that order,
+   * and a newcomer in one of four zones would move up to 1.5 times the minimum instead of 1.1.
    */
   readonly zoneSlackPerMille: number
-  /** Slack when there are fewer zones than owners, so that a peer alone in its zone does not get every partition. */
+  /**
+   * Slack when there are fewer zones than owners, so that a peer alone in its zone does not get
+   * every partition.
+   */
   readonly fewZonesSlackPerMille: number
   /**
-   * Slack of durable peers in a ring that also has non-durable ones. They have to take the durable copies of everything; with less room
-   * each tab that joins would push copies around among them, and move up to 1.6 times the minimum.
+   * Slack of durable peers in a ring that also has non-durable ones. They have to take the durable
+   * copies of everything; with less room each tab that joins would push copies around among them,
+   * and move up to 1.6 times the minimum.
    */
   readonly durableSlackPerMille: number
-  /** Most that a peer may own, in thousandths of its share, so that its zone has a copy of everything. */
+  /**
+   * Most that a peer may own, in thousandths of its share, so that its zone has a copy of
+   * everything.
+   */
   readonly stretchPerMille: number
 }
 
@@ -53,7 +65,10 @@ export interface CapacityQuestion {
   readonly partitions: number
   /** Owners that each partition gets: N, or all peers where they are fewer. */
   readonly owners: number
-  /** Durable owners that each partition gets: as configured, or all durable peers where they are fewer. */
+  /**
+   * Durable owners that each partition gets: as configured, or all durable peers where they are
+   * fewer.
+   */
   readonly durableOwners: number
   readonly weights: readonly number[]
   readonly durable: readonly boolean[]
@@ -61,7 +76,10 @@ export interface CapacityQuestion {
 }
 
 /** The most partitions that each peer may own; in sum enough for every partition's owners. */
-export function capacities(question: CapacityQuestion, bounds: CapacityBounds = capacityBounds): number[] {
+export function capacities(
+  question: CapacityQuestion,
+  bounds: CapacityBounds = capacityBounds
+): number[] {
   const { partitions, owners, weights, zones } = question
   const everything = partitions * UNIT
   const fair = proportionalShares(
@@ -70,7 +88,9 @@ export function capacities(question: CapacityQuestion, bounds: CapacityBounds = 
     weights.map(() => everything)
   )
   const lasting = durableShares(question)
-  const most = fair.map((share, peer) => mostOf(Math.max(share, at(lasting, peer)), everything, bounds))
+  const most = fair.map((share, peer) =>
+    mostOf(Math.max(share, at(lasting, peer)), everything, bounds)
+  )
   const reserved = reservedShares(question, lasting, most)
   const shares = proportionalShares(
     owners * everything,
@@ -87,8 +107,16 @@ export function capacities(question: CapacityQuestion, bounds: CapacityBounds = 
   })
 }
 
-/** The shares that durable peers need to give every partition its durable owners; none if all peers are durable. */
-function durableShares({ partitions, durableOwners, weights, durable }: CapacityQuestion): number[] {
+/**
+ * The shares that durable peers need to give every partition its durable owners; none if all peers
+ * are durable.
+ */
+function durableShares({
+  partitions,
+  durableOwners,
+  weights,
+  durable
+}: CapacityQuestion): number[] {
   const everything = partitions * UNIT
   const needed = durable.includes(false) ? durableOwners * everything : 0
   return proportionalShares(
@@ -118,19 +146,29 @@ function reservedShares(
 /** The most that a peer may own, however small its zone is. */
 function mostOf(share: number, everything: number, { stretchPerMille }: CapacityBounds): number {
   const roundedUp = share + 1
-  return Math.min(Math.max(Math.floor((roundedUp * stretchPerMille) / 1000), share + SLACK_LEAST * UNIT), everything)
+  return Math.min(
+    Math.max(Math.floor((roundedUp * stretchPerMille) / 1000), share + SLACK_LEAST * UNIT),
+    everything
+  )
 }
 
 /**
- * Grows from the usual slack to the one for zones while the largest shared zone grows from a quarter to three quarters of all partitions.
+ * Grows from the usual slack to the one for zones while the largest shared zone grows from a
+ * quarter to three quarters of all partitions.
  */
-function slackPerMille({ zones, partitions, owners }: CapacityQuestion, shares: readonly number[], bounds: CapacityBounds): number {
+function slackPerMille(
+  { zones, partitions, owners }: CapacityQuestion,
+  shares: readonly number[],
+  bounds: CapacityBounds
+): number {
   const sizes = zoneSizes(zones)
   const copies = Math.ceil(owners / sizes.length)
   if (sizes.length * copies <= owners) return bounds.slackPerMille
   const largest = Math.max(0, ...zoneTotals(zones, shares).filter((_, zone) => at(sizes, zone) > 1))
   const usable = copies * partitions * UNIT
-  const most = (sizes.length < owners ? bounds.fewZonesSlackPerMille : bounds.zoneSlackPerMille) - bounds.slackPerMille
+  const most =
+    (sizes.length < owners ? bounds.fewZonesSlackPerMille : bounds.zoneSlackPerMille) -
+    bounds.slackPerMille
   const extra = Math.floor((most * (4 * largest - usable)) / (2 * usable))
   return bounds.slackPerMille + Math.min(most, Math.max(0, extra))
 }
@@ -148,35 +186,44 @@ interface ZonedQuestion {
 }
 
 /**
- * Shares in which a zone has a copy of everything if it should, and no zone has a second copy that others could take. Any part that would
- * push a peer past its maximum stays with the other zones.
+ * Shares in which a zone has a copy of everything if it should, and no zone has a second copy that
+ * others could take. Any part that would push a peer past its maximum stays with the other zones.
  */
 function zonedShares(question: ZonedQuestion): number[] {
   const { zones, everything, owners, shares, most, least } = question
-  const [wanted, possible, reserved] = [shares, most, least].map(numbers => zoneTotals(zones, numbers)) as [number[], number[], number[]]
+  const [wanted, possible, reserved] = [shares, most, least].map(numbers =>
+    zoneTotals(zones, numbers)
+  ) as [number[], number[], number[]]
   const copies = Math.ceil(owners / Math.max(1, wanted.filter(total => total > 0).length))
-  const due = possible.map((total, zone) => (zones.complete.has(zone) ? Math.min(total, everything) : 0))
+  const due = possible.map((total, zone) =>
+    zones.complete.has(zone) ? Math.min(total, everything) : 0
+  )
   const usable = possible.map(total => Math.min(total, copies * everything))
-  const [lowest, highest] = [due, usable].map(totals => totals.map((total, zone) => Math.max(total, at(reserved, zone)))) as [
-    number[],
-    number[]
-  ]
+  const [lowest, highest] = [due, usable].map(totals =>
+    totals.map((total, zone) => Math.max(total, at(reserved, zone)))
+  ) as [number[], number[]]
   const apart = proportionalShares(sum(shares), wanted, highest, lowest)
   return dividedInZones(question, proportionalShares(sum(shares), wanted, possible, apart))
 }
 
 /** Divides the total of each zone among its peers. */
-function dividedInZones({ zones, shares, most, least }: ZonedQuestion, totals: readonly number[]): number[] {
+function dividedInZones(
+  { zones, shares, most, least }: ZonedQuestion,
+  totals: readonly number[]
+): number[] {
   const peersOf = totals.map((): number[] => [])
   for (const [peer, zone] of zones.of.entries()) (peersOf[zone] as number[]).push(peer)
   const divided = [...shares]
   for (const [zone, peers] of peersOf.entries()) {
-    const [weights, maxima, minima] = [shares, most, least].map(numbers => peers.map(peer => at(numbers, peer))) as [
-      number[],
-      number[],
-      number[]
-    ]
-    for (const [index, share] of proportionalShares(at(totals, zone), weights, maxima, minima).entries()) {
+    const [weights, maxima, minima] = [shares, most, least].map(numbers =>
+      peers.map(peer => at(numbers, peer))
+    ) as [number[], number[], number[]]
+    for (const [index, share] of proportionalShares(
+      at(totals, zone),
+      weights,
+      maxima,
+      minima
+    ).entries()) {
       divided[peers[index] as number] = Math.max(share, at(minima, index))
     }
   }
@@ -192,7 +239,8 @@ function zoneSizes(zones: Zones): number[] {
 
 function zoneTotals(zones: Zones, shares: readonly number[]): number[] {
   const totals: number[] = []
-  for (const [peer, zone] of zones.of.entries()) totals[zone] = (totals[zone] ?? 0) + at(shares, peer)
+  for (const [peer, zone] of zones.of.entries())
+    totals[zone] = (totals[zone] ?? 0) + at(shares, peer)
   return totals
 }
 

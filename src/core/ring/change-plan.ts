@@ -1,9 +1,10 @@
 /**
- * Predicts the effect of a membership change on a ring: which copies move, the minimum that must move, and how safe and even the ring is
- * before and after.
+ * Predicts the effect of a membership change on a ring: which copies move, the minimum that must
+ * move, and how safe and even the ring is before and after.
  *
- * The ring is a pure function of its members, so this is exact for the members given. It knows nothing of sizes, of who can be reached, or
- * of what happens meanwhile. (The paper, sections 4.9 and 6.2.)
+ * The ring is a pure function of its members, so this is exact for the members given. It knows
+ * nothing of sizes, of who can be reached, or of what happens meanwhile. (The paper, sections 4.9
+ * and 6.2.)
  */
 import type { PeerId } from '../identifiers.ts'
 import type { Ring } from './ring.ts'
@@ -33,7 +34,10 @@ export interface RingHealth {
   readonly owners: Spread
   /** Durable owners of a partition. */
   readonly durableOwners: Spread
-  /** Partitions with two owners in one zone, or where N is enough for all zones, without an owner in one of them. */
+  /**
+   * Partitions with two owners in one zone, or where N is enough for all zones, without an owner in
+   * one of them.
+   */
   readonly zoneViolations: number
   /** Largest load of a member for its weight, divided by the mean: 1 is perfectly even. */
   readonly loadMaxToMean: number
@@ -47,7 +51,10 @@ export interface RingChange {
   readonly moves: readonly PartitionMove[]
   /** Copies of partitions that move: one for each new owner. */
   readonly copies: number
-  /** Fewest copies that any ring with these members would have to move: those of newcomers, and those of departed members. */
+  /**
+   * Fewest copies that any ring with these members would have to move: those of newcomers, and
+   * those of departed members.
+   */
   readonly copiesMin: number
   /** Partitions of which most owners are new at once. */
   readonly quorumsReplaced: number
@@ -58,54 +65,75 @@ export interface RingChange {
 }
 
 /**
- * The change from one ring to another. Peers in `lost` are gone for good; other departing peers hand off their data first. While an earlier
- * change is unfinished, the owners in `serving` still have their copies.
+ * The change from one ring to another. Peers in `lost` are gone for good; other departing peers
+ * hand off their data first. While an earlier change is unfinished, the owners in `serving` still
+ * have their copies.
  */
-export function ringChange(before: Ring, after: Ring, lost: ReadonlySet<PeerId>, serving: Ring = before): RingChange {
+export function ringChange(
+  before: Ring,
+  after: Ring,
+  lost: ReadonlySet<PeerId>,
+  serving: Ring = before
+): RingChange {
   const moves = movesBetween(before, after, lost)
   return {
     moves,
     copies: moves.reduce((copies, { to }) => copies + to.length, 0),
     copiesMin: fewestCopies(before, after),
-    quorumsReplaced: moves.filter(({ partition, to }) => to.length * 2 > after.owners(partition).length).length,
+    quorumsReplaced: moves.filter(
+      ({ partition, to }) => to.length * 2 > after.owners(partition).length
+    ).length,
     orphans: orphansOf([before, serving], lost),
     before: healthOf(before),
     after: healthOf(after)
   }
 }
 
-function movesBetween(before: Ring, after: Ring, lost: ReadonlySet<PeerId>): readonly PartitionMove[] {
+function movesBetween(
+  before: Ring,
+  after: Ring,
+  lost: ReadonlySet<PeerId>
+): readonly PartitionMove[] {
   const moves: PartitionMove[] = []
   for (let partition = 0; partition < after.partitions; partition++) {
     const to = after.owners(partition).filter(peer => !before.isOwner(peer, partition))
-    if (to.length > 0) moves.push({ partition, to, from: before.owners(partition).filter(peer => !lost.has(peer)) })
+    if (to.length > 0)
+      moves.push({ partition, to, from: before.owners(partition).filter(peer => !lost.has(peer)) })
   }
   return moves
 }
 
 function orphansOf(rings: readonly [Ring, Ring], lost: ReadonlySet<PeerId>): number {
   if (rings.every(({ members }) => members.length === 0)) return 0
-  return Array.from({ length: rings[0].partitions }, (_, partition) => rings.flatMap(ring => ring.owners(partition))).filter(owners =>
-    owners.every(peer => lost.has(peer))
-  ).length
+  return Array.from({ length: rings[0].partitions }, (_, partition) =>
+    rings.flatMap(ring => ring.owners(partition))
+  ).filter(owners => owners.every(peer => lost.has(peer))).length
 }
 
 /** Any ring must create all copies of newcomers, and all copies that the remaining members lack. */
 function fewestCopies(before: Ring, after: Ring): number {
-  const loadIn = (ring: Ring, of: Ring): number => of.members.reduce((load, { peerId }) => load + ring.partitionsOf(peerId).length, 0)
+  const loadIn = (ring: Ring, of: Ring): number =>
+    of.members.reduce((load, { peerId }) => load + ring.partitionsOf(peerId).length, 0)
   const newcomers = after.members.filter(({ peerId }) => before.partitionsOf(peerId).length === 0)
-  const ofNewcomers = newcomers.reduce((load, { peerId }) => load + after.partitionsOf(peerId).length, 0)
+  const ofNewcomers = newcomers.reduce(
+    (load, { peerId }) => load + after.partitionsOf(peerId).length,
+    0
+  )
   return Math.max(ofNewcomers, loadIn(after, after) - loadIn(before, after), 0)
 }
 
 function healthOf(ring: Ring): RingHealth {
   const members = new Map(ring.members.map(member => [member.peerId, member]))
-  const partitions = Array.from({ length: ring.partitions }, (_, partition) => ring.owners(partition))
+  const partitions = Array.from({ length: ring.partitions }, (_, partition) =>
+    ring.owners(partition)
+  )
   return {
     digest: ring.digest,
     members: ring.members.length,
     owners: spreadOf(partitions.map(owners => owners.length)),
-    durableOwners: spreadOf(partitions.map(owners => owners.filter(owner => members.get(owner)?.durable === true).length)),
+    durableOwners: spreadOf(
+      partitions.map(owners => owners.filter(owner => members.get(owner)?.durable === true).length)
+    ),
     zoneViolations: zoneViolations(ring, partitions),
     loadMaxToMean: loadMaxToMean(ring),
     warnings: ring.warnings
@@ -114,7 +142,9 @@ function healthOf(ring: Ring): RingHealth {
 
 function zoneViolations(ring: Ring, partitions: readonly (readonly PeerId[])[]): number {
   const zones = zonesOf(ring.members, Math.min(ring.replicas, ring.members.length))
-  const zoneOf = new Map(ring.members.map(({ peerId }, index) => [peerId, zones.of[index] as number]))
+  const zoneOf = new Map(
+    ring.members.map(({ peerId }, index) => [peerId, zones.of[index] as number])
+  )
   return partitions.filter(
     owners =>
       !isSpread(
@@ -125,12 +155,18 @@ function zoneViolations(ring: Ring, partitions: readonly (readonly PeerId[])[]):
 }
 
 function loadMaxToMean(ring: Ring): number {
-  const loads = ring.members.map(({ peerId, weight }) => ({ load: ring.partitionsOf(peerId).length, weight }))
+  const loads = ring.members.map(({ peerId, weight }) => ({
+    load: ring.partitionsOf(peerId).length,
+    weight
+  }))
   const load = loads.reduce((sum, each) => sum + each.load, 0)
   const weight = loads.reduce((sum, each) => sum + each.weight, 0)
   return load === 0 ? 1 : Math.max(...loads.map(each => each.load / each.weight)) / (load / weight)
 }
 
 function spreadOf(numbers: readonly number[]): Spread {
-  return { least: Math.min(...numbers), mean: numbers.reduce((sum, number) => sum + number, 0) / numbers.length }
+  return {
+    least: Math.min(...numbers),
+    mean: numbers.reduce((sum, number) => sum + number, 0) / numbers.length
+  }
 }

@@ -1,12 +1,15 @@
 /**
  * Deferred acceptance (Gale and Shapley 1962): how partitions and peers agree on who owns what.
  *
- * Each partition proposes to the peers of its walk, nearest first, until it has enough owners. A peer that has more proposals than
- * capacity keeps the nearest partitions and rejects the farthest, which then propose further along their walk. In the end no partition
- * and peer would both rather have each other: a stable matching. It is the same matching in whatever order the proposals are
- * made, which is why the ring is a function of the member set, and why a small change of the members is a small change of the ring.
+ * Each partition proposes to the peers of its walk, nearest first, until it has enough owners. A
+ * peer that has more proposals than capacity keeps the nearest partitions and rejects the farthest,
+ * which then propose further along their walk. In the end no partition and peer would both rather
+ * have each other: a stable matching. It is the same matching in whatever order the proposals are
+ * made, which is why the ring is a function of the member set, and why a small change of the
+ * members is a small change of the ring.
  *
- * It does not promise that every partition finds enough owners; `augmenting-path.ts` places the few that do not.
+ * It does not promise that every partition finds enough owners; `augmenting-path.ts` places the few
+ * that do not.
  */
 import type { Placement, Places } from './placement.ts'
 import type { Walk } from './preference-list.ts'
@@ -25,11 +28,16 @@ export function deferAcceptance(placement: Placement, walk: Walk, round: Round):
   for (let partition = waiting.pop(); partition !== undefined; partition = waiting.pop()) {
     const proposer = partition
     const isWilling = (peer: number): boolean =>
-      round.takesPart[peer] === true && !rejections.has(peer, proposer) && placement.fits(peer, proposer, round.perZone)
+      round.takesPart[peer] === true &&
+      !rejections.has(peer, proposer) &&
+      placement.fits(peer, proposer, round.perZone)
     while (placement.lacks(partition, round)) {
       const peer = walk.nearest(partition, isWilling)
       if (peer === undefined) break
-      const rejected = (books[peer] as ProposalBook).propose(partition, walk.distance(partition, peer))
+      const rejected = (books[peer] as ProposalBook).propose(
+        partition,
+        walk.distance(partition, peer)
+      )
       if (rejected !== undefined) rejections.add(peer, rejected)
       if (rejected === partition) continue
       placement.add(peer, partition)
@@ -51,7 +59,9 @@ class Rejections {
   }
 
   has(peer: number, partition: number): boolean {
-    return (((this.#bits[partition * this.#words + (peer >>> 5)] as number) >>> (peer & 31)) & 1) === 1
+    return (
+      (((this.#bits[partition * this.#words + (peer >>> 5)] as number) >>> (peer & 31)) & 1) === 1
+    )
   }
 
   add(peer: number, partition: number): void {
@@ -70,7 +80,10 @@ class ProposalBook {
     this.#room = room
   }
 
-  /** Holds a proposal. Returns the partition that is rejected for it, possibly the one proposing, or `undefined`. */
+  /**
+   * Holds a proposal. Returns the partition that is rejected for it, possibly the one proposing, or
+   * `undefined`.
+   */
   propose(partition: number, distance: number): number | undefined {
     if (this.#partitions.length < this.#room) {
       this.#raise(this.#partitions.length, partition, distance)
@@ -106,7 +119,11 @@ class ProposalBook {
       if (child >= this.#partitions.length) break
       if (
         child + 1 < this.#partitions.length &&
-        this.#isNearer(child, this.#partitions[child + 1] as number, this.#distances[child + 1] as number)
+        this.#isNearer(
+          child,
+          this.#partitions[child + 1] as number,
+          this.#distances[child + 1] as number
+        )
       )
         child++
       if (this.#isNearer(child, partition, distance)) break

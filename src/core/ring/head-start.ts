@@ -1,13 +1,14 @@
 /**
  * Shortens the distances of heavy peers, so that their load follows their weight.
  *
- * A peer of weight 4 has four tokens, so it is the nearest four times as often as a peer of weight 1. But a partition needs N distinct
- * peers, and the first cannot be chosen again. Among twelve peers of weight 1 it would be one of three owners only three times as often.
- * For all places but the first, this is the coupon collector's problem: getting m of Q partitions takes Q/Q + Q/(Q-1) + ... + Q/(Q-m+1)
- * draws. The head start compensates for the extra draws.
+ * A peer of weight 4 has four tokens, so it is the nearest four times as often as a peer of
+ * weight 1. But a partition needs N distinct peers, and the first cannot be chosen again. Among
+ * twelve peers of weight 1 it would be one of three owners only three times as often. For all
+ * places but the first, this is the coupon collector's problem: getting m of Q partitions takes
+ * Q/Q + Q/(Q-1) + ... + Q/(Q-m+1) draws. The head start compensates for the extra draws.
  *
- * The lightest peers get none, so rings of equal peers are unaffected. Nor does a peer that shares its zone: it competes within the zone
- * for one place, where tokens alone are fair.
+ * The lightest peers get none, so rings of equal peers are unaffected. Nor does a peer that shares
+ * its zone: it competes within the zone for one place, where tokens alone are fair.
  */
 import { proportionalShares } from './proportional-shares.ts'
 
@@ -21,11 +22,16 @@ export interface HeadStartQuestion {
   readonly zones: readonly number[]
 }
 
-/** Fixed-point scale of head starts and draws. At this precision all products stay exact integers. */
+/**
+ * Fixed-point scale of head starts and draws. At this precision all products stay exact integers.
+ */
 const PARTS = 2 ** 12
 const PRECISION = 2 ** 26
 
-/** What each peer's distances are multiplied by: 1, or less for a heavy peer; a whole number of 4,096ths. */
+/**
+ * What each peer's distances are multiplied by: 1, or less for a heavy peer; a whole number of
+ * 4,096ths.
+ */
 export function headStarts({ partitions, owners, weights, zones }: HeadStartQuestion): number[] {
   const lightest = Math.min(...weights)
   if (weights.every(weight => weight === lightest)) return weights.map(() => 1)
@@ -36,14 +42,21 @@ export function headStarts({ partitions, owners, weights, zones }: HeadStartQues
   const isAlone = aloneInZone(zones)
   return weights.map((weight, peer) => {
     if (weight === lightest || !isAlone(peer)) return 1
-    return Math.min(PARTS, Math.floor((PARTS * weight * usual) / (lightest * (needs[peer] as number)))) / PARTS
+    return (
+      Math.min(PARTS, Math.floor((PARTS * weight * usual) / (lightest * (needs[peer] as number)))) /
+      PARTS
+    )
   })
 }
 
-/** Relative number of draws needed for `share` partitions: one for each first place, and increasingly more for the other places. */
+/**
+ * Relative number of draws needed for `share` partitions: one for each first place, and
+ * increasingly more for the other places.
+ */
 function draws(share: number, partitions: number, owners: number): number {
   let others = 0
-  for (let left = partitions; left > partitions - share; left--) others += Math.floor(PRECISION / left)
+  for (let left = partitions; left > partitions - share; left--)
+    others += Math.floor(PRECISION / left)
   return share * (PRECISION / partitions) + (owners - 1) * others
 }
 

@@ -8,7 +8,8 @@ export function packPartitions(partitions: ReadonlySet<number>): Uint8Array {
   let last = -1
   for (const partition of partitions) last = Math.max(last, partition)
   const bits = new Uint8Array(Math.floor(last / 8) + 1)
-  for (const partition of partitions) bits[partition >> 3] = (bits[partition >> 3] ?? 0) | (1 << (partition & 7))
+  for (const partition of partitions)
+    bits[partition >> 3] = (bits[partition >> 3] ?? 0) | (1 << (partition & 7))
   return bits
 }
 

@@ -1,6 +1,6 @@
 /**
- * The owner table while the ring is being computed, and the three placement rules: the owners of a partition are distinct, no zone has too
- * many of them, and no peer owns more than its capacity.
+ * The owner table while the ring is being computed, and the three placement rules: the owners of a
+ * partition are distinct, no zone has too many of them, and no peer owns more than its capacity.
  */
 
 import { isSpread, type Zones } from './zones.ts'
@@ -60,7 +60,8 @@ export class Placement {
 
   owns(peer: number, partition: number): boolean {
     const start = partition * this.peers.owners
-    for (let place = start + this.count(partition) - 1; place >= start; place--) if (this.#table[place] === peer) return true
+    for (let place = start + this.count(partition) - 1; place >= start; place--)
+      if (this.#table[place] === peer) return true
     return false
   }
 
@@ -84,7 +85,8 @@ export class Placement {
   /** Owners beyond `perZone` in their zones. */
   #surplus(partition: number, perZone: number): number {
     const start = partition * this.peers.owners
-    const zoneAt = (place: number): number => this.peers.zones.of[this.#table[place] as number] as number
+    const zoneAt = (place: number): number =>
+      this.peers.zones.of[this.#table[place] as number] as number
     let surplus = 0
     for (let place = start; place < start + this.count(partition); place++) {
       let before = 0
@@ -96,14 +98,18 @@ export class Placement {
 
   /** Durable owners that the partition has. */
   countDurable(partition: number): number {
-    return this.ownersOf(partition).reduce((count, owner) => count + (this.peers.durable[owner] === true ? 1 : 0), 0)
+    return this.ownersOf(partition).reduce(
+      (count, owner) => count + (this.peers.durable[owner] === true ? 1 : 0),
+      0
+    )
   }
 
   /** True when `peer` would be one more owner with at most `perZone` owners in its zone. */
   fits(peer: number, partition: number, perZone: number): boolean {
     return (
       !this.owns(peer, partition) &&
-      (perZone >= this.peers.owners || this.countInZone(partition, this.peers.zones.of[peer] as number) < perZone)
+      (perZone >= this.peers.owners ||
+        this.countInZone(partition, this.peers.zones.of[peer] as number) < perZone)
     )
   }
 
@@ -125,7 +131,8 @@ export class Placement {
   /** Partitions that `peer` owns, ascending. */
   partitionsOf(peer: number): number[] {
     const owned: number[] = []
-    for (let partition = 0; partition < this.peers.partitions; partition++) if (this.owns(peer, partition)) owned.push(partition)
+    for (let partition = 0; partition < this.peers.partitions; partition++)
+      if (this.owns(peer, partition)) owned.push(partition)
     return owned
   }
 
@@ -148,7 +155,8 @@ export class Placement {
 
   #countWhere(holds: (partition: number) => boolean): number {
     let count = 0
-    for (let partition = 0; partition < this.peers.partitions; partition++) if (holds(partition)) count++
+    for (let partition = 0; partition < this.peers.partitions; partition++)
+      if (holds(partition)) count++
     return count
   }
 }

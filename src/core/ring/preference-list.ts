@@ -1,11 +1,14 @@
 /**
- * The walk: a partition's order of preference among the peers (the paper, section 4.3): nearest token first.
+ * The walk: a partition's order of preference among the peers (the paper, section 4.3): nearest
+ * token first.
  *
- * The ring takes its owners from the front of this walk, within the peers' capacities; the preference list of a partition is its owners
- * followed by everybody else in walk order. A request that cannot reach an owner goes to the next in the list, so that all coordinators
- * with the same view pick the same fallback.
+ * The ring takes its owners from the front of this walk, within the peers' capacities; the
+ * preference list of a partition is its owners followed by everybody else in walk order. A request
+ * that cannot reach an owner goes to the next in the list, so that all coordinators with the same
+ * view pick the same fallback.
  *
- * The first few places of every walk are kept, the rest is computed when asked for: a ring of 1,000 peers looks at about N places of each.
+ * The first few places of every walk are kept, the rest is computed when asked for: a ring of 1,000
+ * peers looks at about N places of each.
  */
 import { membersMax, walksCachedMax } from '../limits.ts'
 import { tokenDistance, type TokenSeeds } from './token.ts'
@@ -40,13 +43,15 @@ export class Walk {
     }
     if (this.#kept === this.#seeds.length) return undefined
     let nearest = Number.MAX_SAFE_INTEGER
-    for (let peer = 0; peer < this.#seeds.length; peer++) if (suits(peer)) nearest = Math.min(nearest, this.distance(partition, peer))
+    for (let peer = 0; peer < this.#seeds.length; peer++)
+      if (suits(peer)) nearest = Math.min(nearest, this.distance(partition, peer))
     return nearest === Number.MAX_SAFE_INTEGER ? undefined : nearest % membersMax
   }
 
   /** Distance of `peer` from `partition`; equal distances are told apart by the peer's index. */
   distance(partition: number, peer: number): number {
-    const distance = tokenDistance(partition, this.#seeds[peer] as TokenSeeds) * (this.#headStarts[peer] as number)
+    const distance =
+      tokenDistance(partition, this.#seeds[peer] as TokenSeeds) * (this.#headStarts[peer] as number)
     return Math.floor(distance) * membersMax + peer
   }
 
@@ -62,11 +67,15 @@ export class Walk {
 
   #sort(partition: number): Uint16Array {
     const distances = this.#distances
-    for (let peer = 0; peer < distances.length; peer++) distances[peer] = this.distance(partition, peer)
+    for (let peer = 0; peer < distances.length; peer++)
+      distances[peer] = this.distance(partition, peer)
     return Uint16Array.from(distances.sort(), distance => distance % membersMax)
   }
 
-  /** Keeps the nearest peers of one partition, sorted by insertion: most peers are farther than all kept ones. */
+  /**
+   * Keeps the nearest peers of one partition, sorted by insertion: most peers are farther than all
+   * kept ones.
+   */
   #keepFront(partition: number, nearest: Float64Array): void {
     nearest.fill(Number.MAX_SAFE_INTEGER)
     const last = nearest.length - 1
@@ -74,9 +83,11 @@ export class Walk {
       const distance = this.distance(partition, peer)
       if (distance >= (nearest[last] as number)) continue
       let place = last
-      for (; place > 0 && (nearest[place - 1] as number) > distance; place--) nearest[place] = nearest[place - 1] as number
+      for (; place > 0 && (nearest[place - 1] as number) > distance; place--)
+        nearest[place] = nearest[place - 1] as number
       nearest[place] = distance
     }
-    for (let place = 0; place <= last; place++) this.#front[partition * this.#kept + place] = (nearest[place] as number) % membersMax
+    for (let place = 0; place <= last; place++)
+      this.#front[partition * this.#kept + place] = (nearest[place] as number) % membersMax
   }
 }

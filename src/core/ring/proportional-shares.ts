@@ -1,8 +1,12 @@
-/** Proportional division with a minimum and a maximum per share. Integers only, so that all peers get the same result. */
+/**
+ * Proportional division with a minimum and a maximum per share. Integers only, so that all peers
+ * get the same result.
+ */
 
 /**
- * Divides `total` in proportion to `weights`, rounded down. Shares outside their bounds are clamped, and the others divide the rest. As in
- * CSS flexbox, the side with the larger total violation is clamped first, so that minima and maxima do not work against each other.
+ * Divides `total` in proportion to `weights`, rounded down. Shares outside their bounds are
+ * clamped, and the others divide the rest. As in CSS flexbox, the side with the larger total
+ * violation is clamped first, so that minima and maxima do not work against each other.
  */
 export function proportionalShares(
   total: number,
@@ -13,7 +17,10 @@ export function proportionalShares(
   const fixed = weights.map(() => -1)
   let rest = total
   for (;;) {
-    const open = weights.reduce((sum, weight, taker) => (at(fixed, taker) < 0 ? sum + weight : sum), 0)
+    const open = weights.reduce(
+      (sum, weight, taker) => (at(fixed, taker) < 0 ? sum + weight : sum),
+      0
+    )
     if (open === 0) return fixed.map((share, taker) => (share < 0 ? at(minima, taker) : share))
     const takers = fixed.map((_, taker) => taker).filter(taker => at(fixed, taker) < 0)
     const over = (taker: number): number => at(weights, taker) * rest - at(maxima, taker) * open
@@ -21,8 +28,13 @@ export function proportionalShares(
     const excess = takers.reduce((sum, taker) => sum + Math.max(0, over(taker)), 0)
     const want = takers.reduce((sum, taker) => sum + Math.max(0, under(taker)), 0)
     const [bounds, bounded] =
-      want > excess ? [minima, takers.filter(taker => under(taker) > 0)] : [maxima, takers.filter(taker => over(taker) >= 0)]
-    if (bounded.length === 0) return fixed.map((share, taker) => (share < 0 ? Math.floor((at(weights, taker) * rest) / open) : share))
+      want > excess
+        ? [minima, takers.filter(taker => under(taker) > 0)]
+        : [maxima, takers.filter(taker => over(taker) >= 0)]
+    if (bounded.length === 0)
+      return fixed.map((share, taker) =>
+        share < 0 ? Math.floor((at(weights, taker) * rest) / open) : share
+      )
     for (const taker of bounded) {
       fixed[taker] = at(bounds, taker)
       rest = Math.max(0, rest - at(bounds, taker))

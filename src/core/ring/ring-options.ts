@@ -1,8 +1,18 @@
-/** Validates the inputs of a ring: the members' self-published data, and the cluster's fixed parameters. */
+/**
+ * Validates the inputs of a ring: the members' self-published data, and the cluster's fixed
+ * parameters.
+ */
 import { encodeUtf8 } from '../codec.ts'
 import { StoreError } from '../errors.ts'
 import { peerIdBytesMax, type PeerId } from '../identifiers.ts'
-import { membersMax, nameBytesMax, partitionsMax, partitionsMin, replicasMax, weightMax } from '../limits.ts'
+import {
+  membersMax,
+  nameBytesMax,
+  partitionsMax,
+  partitionsMin,
+  replicasMax,
+  weightMax
+} from '../limits.ts'
 import { isPartitionCount } from './position.ts'
 
 /** A peer as the ring sees it. */
@@ -20,26 +30,39 @@ export interface RingMember {
 export interface RingOptions {
   /** Name of the cluster; it seeds the peers' tokens. */
   readonly cluster: string
-  /** Number of partitions (Q), a power of two in `8 .. 65536`; with 40 or more for each peer the load is even and changes are cheap. */
+  /**
+   * Number of partitions (Q), a power of two in `8 .. 65536`; with 40 or more for each peer the
+   * load is even and changes are cheap.
+   */
   readonly partitions: number
   /** Owners of each partition (N), `1 .. 16`. */
   readonly replicas: number
-  /** Durable owners of each partition while there are as many durable peers, `0 .. replicas`. @default 2, or 1 where `replicas` is 1 */
+  /**
+   * Durable owners of each partition while there are as many durable peers, `0 .. replicas`.
+   * @default 2, or 1 where `replicas` is 1
+   */
   readonly durableOwners?: number
 }
 
 /**
  * The members that store something, sorted by peer id.
  *
- * @throws `ERR_OPTIONS` for a weight that is not an integer in range, a malformed peer id or zone, or a peer given twice;
- * `ERR_MEMBERS_FULL` for more than 4,096 members.
+ * @throws `ERR_OPTIONS` for a weight that is not an integer in range, a malformed peer id or zone,
+ * or a peer given twice; `ERR_MEMBERS_FULL` for more than 4,096 members.
  */
 export function checkedMembers(members: Iterable<RingMember>): readonly RingMember[] {
-  const sorted = [...members].sort((a, b) => (a.peerId < b.peerId ? -1 : a.peerId > b.peerId ? 1 : 0))
-  if (sorted.length > membersMax) throw new StoreError('ERR_MEMBERS_FULL', `a ring has at most ${membersMax} members, got ${sorted.length}`)
+  const sorted = [...members].sort((a, b) =>
+    a.peerId < b.peerId ? -1 : a.peerId > b.peerId ? 1 : 0
+  )
+  if (sorted.length > membersMax)
+    throw new StoreError(
+      'ERR_MEMBERS_FULL',
+      `a ring has at most ${membersMax} members, got ${sorted.length}`
+    )
   for (const [index, member] of sorted.entries()) {
     checkMember(member)
-    if (sorted[index - 1]?.peerId === member.peerId) throw refused(`peer ${member.peerId} is given twice`)
+    if (sorted[index - 1]?.peerId === member.peerId)
+      throw refused(`peer ${member.peerId} is given twice`)
   }
   return sorted.filter(member => member.weight > 0)
 }
@@ -54,11 +77,16 @@ export function checkedOptions(options: RingOptions): Required<RingOptions> {
   const durableOwners = options.durableOwners ?? Math.min(2, replicas)
   if (!isName(cluster)) throw refused(`cluster must be a text of 1..${nameBytesMax} bytes of UTF-8`)
   if (!isPartitionCount(partitions) || partitions < partitionsMin) {
-    throw refused(`partitions must be a power of two in ${partitionsMin}..${partitionsMax}, got ${partitions}`)
+    throw refused(
+      `partitions must be a power of two in ${partitionsMin}..${partitionsMax}, got ${partitions}`
+    )
   }
-  if (!isWithin(replicas, 1, replicasMax)) throw refused(`replicas must be an integer in 1..${replicasMax}, got ${replicas}`)
+  if (!isWithin(replicas, 1, replicasMax))
+    throw refused(`replicas must be an integer in 1..${replicasMax}, got ${replicas}`)
   if (!isWithin(durableOwners, 0, replicas))
-    throw refused(`durableOwners must be an integer in 0..replicas (${replicas}), got ${durableOwners}`)
+    throw refused(
+      `durableOwners must be an integer in 0..replicas (${replicas}), got ${durableOwners}`
+    )
   return { cluster, partitions, replicas, durableOwners }
 }
 
@@ -66,8 +94,10 @@ function checkMember(member: RingMember): void {
   const { peerId, weight, zone } = member
   if (typeof peerId !== 'string' || peerId.length === 0 || peerId.length > peerIdBytesMax)
     throw refused(`a peer id must be a text of 1..${peerIdBytesMax} characters`)
-  if (!isWithin(weight, 0, weightMax)) throw refused(`the weight of ${peerId} must be an integer in 0..${weightMax}, got ${weight}`)
-  if (zone !== undefined && !isName(zone)) throw refused(`the zone of ${peerId} must be a text of 1..${nameBytesMax} bytes of UTF-8`)
+  if (!isWithin(weight, 0, weightMax))
+    throw refused(`the weight of ${peerId} must be an integer in 0..${weightMax}, got ${weight}`)
+  if (zone !== undefined && !isName(zone))
+    throw refused(`the zone of ${peerId} must be a text of 1..${nameBytesMax} bytes of UTF-8`)
 }
 
 function isName(text: string): boolean {

@@ -1,15 +1,32 @@
-/** Warnings about guarantees that a ring cannot meet with its members. They are never errors: a single tab is a valid cluster. */
+/**
+ * Warnings about guarantees that a ring cannot meet with its members. They are never errors: a
+ * single tab is a valid cluster.
+ */
 import { counted } from '../counted.ts'
 import type { Placement } from './placement.ts'
 import type { RingMember, RingOptions } from './ring-options.ts'
 
-/** The warnings about a computed ring, the gravest first; none for a ring that keeps all its promises. */
-export function ringWarnings(members: readonly RingMember[], options: Required<RingOptions>, placement: Placement): readonly string[] {
-  return Object.freeze([...memberWarnings(members, options), ...durableWarnings(members, options), ...zoneWarnings(members, placement)])
+/**
+ * The warnings about a computed ring, the gravest first; none for a ring that keeps all its
+ * promises.
+ */
+export function ringWarnings(
+  members: readonly RingMember[],
+  options: Required<RingOptions>,
+  placement: Placement
+): readonly string[] {
+  return Object.freeze([
+    ...memberWarnings(members, options),
+    ...durableWarnings(members, options),
+    ...zoneWarnings(members, placement)
+  ])
 }
 
 function memberWarnings(members: readonly RingMember[], options: Required<RingOptions>): string[] {
-  if (members.length === 0) return ['No member stores data (all weights are 0 or there are no members), so no partition has an owner.']
+  if (members.length === 0)
+    return [
+      'No member stores data (all weights are 0 or there are no members), so no partition has an owner.'
+    ]
   if (members.length >= options.replicas) return []
   return [
     `Only ${counted(members.length, 'member stores', 'members store')} data, so partitions have ${counted(members.length, 'owner', 'owners')} instead of ${options.replicas}.`
@@ -19,7 +36,8 @@ function memberWarnings(members: readonly RingMember[], options: Required<RingOp
 function durableWarnings(members: readonly RingMember[], options: Required<RingOptions>): string[] {
   const durable = members.filter(member => member.durable).length
   if (durable >= Math.min(options.durableOwners, members.length)) return []
-  if (durable === 0) return ['No member is durable: when all tabs are closed, nobody keeps the data.']
+  if (durable === 0)
+    return ['No member is durable: when all tabs are closed, nobody keeps the data.']
   return [
     `Only ${counted(durable, 'member is', 'members are')} durable, so partitions have ${counted(durable, 'durable owner', 'durable owners')} instead of ${options.durableOwners}.`
   ]
@@ -30,7 +48,10 @@ function zoneWarnings(members: readonly RingMember[], placement: Placement): str
   if (members.every(member => member.zone === undefined)) return []
   const [count, perZone] = [zones.complete.size, Math.ceil(owners / zones.complete.size)]
   const few = `Only ${counted(count, 'zone', 'zones')} for ${owners} owners, so a partition may have ${perZone} owners in one zone.`
-  const warnings = [...(count > 0 && count < owners ? [few] : []), ...lackingWarnings(members, placement)]
+  const warnings = [
+    ...(count > 0 && count < owners ? [few] : []),
+    ...lackingWarnings(members, placement)
+  ]
   const crowded = placement.crowded()
   if (warnings.length > 0 || crowded === 0) return warnings
   return [
@@ -55,7 +76,10 @@ function lackingWarnings(members: readonly RingMember[], placement: Placement): 
 /** The named zone with the least weight. */
 function smallestZone(members: readonly RingMember[]): string {
   const weights = new Map<string, number>()
-  for (const { zone, weight } of members) if (zone !== undefined) weights.set(zone, (weights.get(zone) ?? 0) + weight)
-  const [smallest] = [...weights].sort(([nameA, a], [nameB, b]) => a - b || (nameA < nameB ? -1 : 1))
+  for (const { zone, weight } of members)
+    if (zone !== undefined) weights.set(zone, (weights.get(zone) ?? 0) + weight)
+  const [smallest] = [...weights].sort(
+    ([nameA, a], [nameB, b]) => a - b || (nameA < nameB ? -1 : 1)
+  )
   return `zone ${JSON.stringify(smallest?.[0])}`
 }

@@ -1,17 +1,21 @@
 /**
  * The ring: which peers own which partition (the paper, sections 4.2, 4.3 and 6.2).
  *
- * It is a pure function of the member set. Peers that know the same members have the same ring without coordination; peers whose views
- * differ by one member differ in few partitions. Nobody claims, assigns or remembers anything.
+ * It is a pure function of the member set. Peers that know the same members have the same ring
+ * without coordination; peers whose views differ by one member differ in few partitions. Nobody
+ * claims, assigns or remembers anything.
  *
- * How: each partition has the peers in a walk order of its own (`token.ts`, `head-start.ts`), each peer has a capacity (`capacity.ts`), and
- * deferred acceptance makes the match (`deferred-acceptance.ts`). First the durable owners are placed, then one owner in each zone that
- * should have one (`zones.ts`), then the others. A partition that finds none looks for a swap (`augmenting-path.ts`).
+ * How: each partition has the peers in a walk order of its own (`token.ts`, `head-start.ts`), each
+ * peer has a capacity (`capacity.ts`), and deferred acceptance makes the match
+ * (`deferred-acceptance.ts`). First the durable owners are placed, then one owner in each zone that
+ * should have one (`zones.ts`), then the others. A partition that finds none looks for a swap
+ * (`augmenting-path.ts`).
  *
- * Priorities when goals conflict: N distinct owners, then durable ones, then that no peer owns more than 1.67 times its share, then zones.
- * An unmet goal becomes a warning.
+ * Priorities when goals conflict: N distinct owners, then durable ones, then that no peer owns more
+ * than 1.67 times its share, then zones. An unmet goal becomes a warning.
  *
- * What it does not know: whether a peer is alive, and how large partitions are. It balances partitions, not bytes.
+ * What it does not know: whether a peer is alive, and how large partitions are. It balances
+ * partitions, not bytes.
  */
 import { assignOwners, type Assignment } from './assignment.ts'
 import { toHex } from '../bytes.ts'
@@ -20,18 +24,29 @@ import { StoreError } from '../errors.ts'
 import { sha256 } from '../hash.ts'
 import type { PeerId } from '../identifiers.ts'
 import { walksCachedMax } from '../limits.ts'
-import { checkedMembers, checkedOptions, type RingMember, type RingOptions } from './ring-options.ts'
+import {
+  checkedMembers,
+  checkedOptions,
+  type RingMember,
+  type RingOptions
+} from './ring-options.ts'
 import { ringWarnings } from './ring-warnings.ts'
 
 export type { RingMember, RingOptions } from './ring-options.ts'
 
-/** Version of the ring function. Raise it with every change, so that rings of different versions never have the same digest. */
+/**
+ * Version of the ring function. Raise it with every change, so that rings of different versions
+ * never have the same digest.
+ */
 const RING_FUNCTION = 4
 const DIGEST_BYTES = 8
 
 /** Who owns what among a set of members. */
 export interface Ring {
-  /** Identifies the ring: 64 bits of a SHA-256 over configuration, members and owners, as 16 hexadecimal digits. */
+  /**
+   * Identifies the ring: 64 bits of a SHA-256 over configuration, members and owners, as 16
+   * hexadecimal digits.
+   */
   readonly digest: string
   /** Number of partitions (Q). */
   readonly partitions: number
@@ -39,7 +54,10 @@ export interface Ring {
   readonly replicas: number
   /** Members that own something, sorted by peer id; those of weight 0 are left out. */
   readonly members: readonly RingMember[]
-  /** What the ring cannot do with these members, in plain sentences: too few members, zones or durable peers. */
+  /**
+   * What the ring cannot do with these members, in plain sentences: too few members, zones or
+   * durable peers.
+   */
   readonly warnings: readonly string[]
   /** Whether `peer` is one of {@link Ring.members}; costs the same however many they are. */
   isMember(peer: PeerId): boolean
@@ -56,8 +74,9 @@ export interface Ring {
 /**
  * The ring of `members`, in whatever order they are given.
  *
- * @throws `ERR_OPTIONS` for options or members out of range or a peer given twice, `ERR_MEMBERS_FULL` for too many members. The
- * methods throw `ERR_OPTIONS` for a partition that does not exist.
+ * @throws `ERR_OPTIONS` for options or members out of range or a peer given twice,
+ * `ERR_MEMBERS_FULL` for too many members. The methods throw `ERR_OPTIONS` for a partition that
+ * does not exist.
  */
 export function createRing(members: Iterable<RingMember>, options: RingOptions): Ring {
   return new ComputedRing(checkedMembers(members), checkedOptions(options))
@@ -94,7 +113,10 @@ class ComputedRing implements Ring {
   owners(partition: number): readonly PeerId[] {
     const owners = this.#owners[partition]
     if (owners === undefined)
-      throw new StoreError('ERR_OPTIONS', `partition must be an integer in 0..${this.partitions - 1}, got ${partition}`)
+      throw new StoreError(
+        'ERR_OPTIONS',
+        `partition must be an integer in 0..${this.partitions - 1}, got ${partition}`
+      )
     return owners
   }
 
@@ -106,7 +128,9 @@ class ComputedRing implements Ring {
     const known = this.#lists.get(partition)
     if (known !== undefined) return known
     const owners = this.owners(partition)
-    const others = Array.from(this.#assignment.walk.order(partition), index => this.#peer(index)).filter(peer => !owners.includes(peer))
+    const others = Array.from(this.#assignment.walk.order(partition), index =>
+      this.#peer(index)
+    ).filter(peer => !owners.includes(peer))
     const list = Object.freeze([...owners, ...others])
     if (this.#lists.size >= walksCachedMax) this.#lists.clear()
     this.#lists.set(partition, list)
@@ -125,7 +149,9 @@ class ComputedRing implements Ring {
 
 function ownersInWalkOrder({ placement, walk }: Assignment): number[][] {
   return Array.from({ length: placement.peers.partitions }, (_, partition) =>
-    [...placement.ownersOf(partition)].sort((a, b) => walk.distance(partition, a) - walk.distance(partition, b))
+    [...placement.ownersOf(partition)].sort(
+      (a, b) => walk.distance(partition, a) - walk.distance(partition, b)
+    )
   )
 }
 
@@ -141,11 +167,21 @@ function partitionsByPeer(owners: readonly (readonly PeerId[])[]): Map<PeerId, n
   return owned
 }
 
-function digestOf(members: readonly RingMember[], options: Required<RingOptions>, owners: readonly (readonly number[])[]): string {
+function digestOf(
+  members: readonly RingMember[],
+  options: Required<RingOptions>,
+  owners: readonly (readonly number[])[]
+): string {
   const out = new Writer(options.partitions * options.replicas * 2 + 4096)
   out.varint(RING_FUNCTION)
   out.string(1, options.cluster)
-  for (const number of [options.partitions, options.replicas, options.durableOwners, members.length]) out.varint(number)
+  for (const number of [
+    options.partitions,
+    options.replicas,
+    options.durableOwners,
+    members.length
+  ])
+    out.varint(number)
   for (const member of members) {
     out.string(2, member.peerId)
     out.varint(member.weight * 2 + (member.durable ? 1 : 0))

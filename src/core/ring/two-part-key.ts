@@ -1,9 +1,11 @@
 /**
- * Keys of two parts, `[list, item]`: the first decides the partition, the second orders the items within it, so that a list is read with
- * one quorum.
+ * Keys of two parts, `[list, item]`: the first decides the partition, the second orders the items
+ * within it, so that a list is read with one quorum.
  *
- * Such a key is one byte string like any other: `0xff · length of the list's name (2 bytes, big-endian) · the name · the item`. No text
- * begins with 0xff, and so the items of a list lie side by side, in their own byte order, in every storage.
+ * Such a key is one byte string like any other:
+ * `0xff · length of the list's name (2 bytes, big-endian) · the name · the item`. No text begins
+ * with 0xff, and so the items of a list lie side by side, in their own byte order, in every
+ * storage.
  */
 import { concatBytes } from '../bytes.ts'
 
@@ -21,8 +23,12 @@ export function itemKey(list: Uint8Array, item: Uint8Array): Uint8Array {
 }
 
 /** The two parts of such a key; `undefined` for any other. */
-export function partsOf(key: Uint8Array): readonly [list: Uint8Array, item: Uint8Array] | undefined {
+export function partsOf(
+  key: Uint8Array
+): readonly [list: Uint8Array, item: Uint8Array] | undefined {
   if (key[0] !== MARK || key.length <= headBytes) return undefined
   const end = headBytes + ((key[1] as number) << 8) + (key[2] as number)
-  return end === headBytes || end >= key.length ? undefined : [key.subarray(headBytes, end), key.subarray(end)]
+  return end === headBytes || end >= key.length
+    ? undefined
+    : [key.subarray(headBytes, end), key.subarray(end)]
 }

@@ -1,9 +1,10 @@
 /**
- * Zones are failure domains. The owners of a partition are in different zones while there are enough, and where N is enough for all zones,
- * every partition has an owner in every zone.
+ * Zones are failure domains. The owners of a partition are in different zones while there are
+ * enough, and where N is enough for all zones, every partition has an owner in every zone.
  *
- * A peer without a zone counts as a zone of its own. But if all durable peers have a zone, only named zones count. The other peers are then
- * visitors in unknown places, and a new tab must not take copies away from a zone.
+ * A peer without a zone counts as a zone of its own. But if all durable peers have a zone, only
+ * named zones count. The other peers are then visitors in unknown places, and a new tab must not
+ * take copies away from a zone.
  */
 import type { RingMember } from './ring-options.ts'
 
@@ -17,16 +18,23 @@ export interface Zones {
 /** The zones of `members`, for a ring with `owners` owners per partition. */
 export function zonesOf(members: readonly RingMember[], owners: number): Zones {
   const indices = new Map<string | RingMember, number>()
-  for (const member of members) if (!indices.has(member.zone ?? member)) indices.set(member.zone ?? member, indices.size)
+  for (const member of members)
+    if (!indices.has(member.zone ?? member)) indices.set(member.zone ?? member, indices.size)
   const of = members.map(member => indices.get(member.zone ?? member) as number)
   const named = new Set(of.filter((_, peer) => members[peer]?.zone !== undefined))
-  const areVisitors = named.size > 0 && members.every(({ zone, durable }) => zone !== undefined || !durable)
+  const areVisitors =
+    named.size > 0 && members.every(({ zone, durable }) => zone !== undefined || !durable)
   const zones = areVisitors ? named : new Set(of)
   return { of, complete: zones.size <= owners ? zones : new Set() }
 }
 
-/** Whether owners in these zones are spread as they should be: over all zones that should have one, or else all in different zones. */
+/**
+ * Whether owners in these zones are spread as they should be: over all zones that should have one,
+ * or else all in different zones.
+ */
 export function isSpread(owners: readonly number[], { complete }: Zones): boolean {
   const held = new Set(owners)
-  return complete.size === 0 ? held.size === owners.length : [...complete].every(zone => held.has(zone))
+  return complete.size === 0
+    ? held.size === owners.length
+    : [...complete].every(zone => held.has(zone))
 }

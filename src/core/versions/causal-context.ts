@@ -1,15 +1,17 @@
 /**
  * A causal context: the set of write events that someone has seen, kept small.
  *
- * Nearly always it is a version vector. A caller who wrote without having read everything has seen one event without the events before it;
- * such events are *loose dots*. They are folded into the vector as soon as the gap closes, so a set has exactly one form.
+ * Nearly always it is a version vector. A caller who wrote without having read everything has seen
+ * one event without the events before it; such events are *loose dots*. They are folded into the
+ * vector as soon as the gap closes, so a set has exactly one form.
  *
  * A context does not say which value an event carried; that is what a record is for (`record.ts`).
  *
- * **What is forgotten.** A key may be written by any number of actors, so a context keeps only the most recently active ({@link truncated};
- * the paper truncates by wall time, section 4.4). Forgetting an event that no current sibling stands for turns "seen" into "not seen":
- * nothing is lost, and a replica that still holds the value may bring it back as a sibling. A dot must never be reused, so no counter is
- * ever taken from a context.
+ * **What is forgotten.** A key may be written by any number of actors, so a context keeps only the
+ * most recently active ({@link truncated}; the paper truncates by wall time, section 4.4).
+ * Forgetting an event that no current sibling stands for turns "seen" into "not seen": nothing is
+ * lost, and a replica that still holds the value may bring it back as a sibling. A dot must never
+ * be reused, so no counter is ever taken from a context.
  */
 import type { Dot } from './dot.ts'
 import { compareDots } from './dot.ts'
@@ -20,9 +22,15 @@ import { emptyVector, joinVectors, vectorOf } from './version-vector.ts'
 
 /** A set of write events in its canonical form. */
 export interface CausalContext {
-  /** Every actor's events from 1 up to a counter, in ascending order of actors. Each actor of a loose dot is in it, too. */
+  /**
+   * Every actor's events from 1 up to a counter, in ascending order of actors. Each actor of a
+   * loose dot is in it, too.
+   */
   readonly vector: VersionVector
-  /** Events after a gap, in ascending order: each is at least two past its actor's entry in `vector`. */
+  /**
+   * Events after a gap, in ascending order: each is at least two past its actor's entry in
+   * `vector`.
+   */
   readonly loose: readonly Dot[]
 }
 
@@ -37,14 +45,20 @@ export function counterOf(context: CausalContext, actor: Actor): number {
   return context.vector.get(actor)?.counter ?? 0
 }
 
-/** The stamp of an actor: the higher, the more recently it was active. 0 for one that the context does not know. */
+/**
+ * The stamp of an actor: the higher, the more recently it was active. 0 for one that the context
+ * does not know.
+ */
 export function stampOf(context: CausalContext, actor: Actor): number {
   return context.vector.get(actor)?.stamp ?? 0
 }
 
 /** True when the event is in the context. */
 export function covers(context: CausalContext, dot: Dot): boolean {
-  return counterOf(context, dot.actor) >= dot.counter || (context.loose.length > 0 && hasDot(context.loose, dot))
+  return (
+    counterOf(context, dot.actor) >= dot.counter ||
+    (context.loose.length > 0 && hasDot(context.loose, dot))
+  )
 }
 
 /** True when both are the same: the same events, and the same stamps. */
@@ -63,12 +77,17 @@ export function equalContexts(a: CausalContext, b: CausalContext): boolean {
 export function joinContexts(a: CausalContext, b: CausalContext): CausalContext {
   const vector = joinVectors(a.vector, b.vector)
   const isLoose = a.loose.length > 0 || b.loose.length > 0
-  const joined = isLoose ? normalised(vector, [...a.loose, ...b.loose].sort(compareDots)) : { vector, loose: NO_DOTS }
+  const joined = isLoose
+    ? normalised(vector, [...a.loose, ...b.loose].sort(compareDots))
+    : { vector, loose: NO_DOTS }
   if (equalContexts(joined, a)) return a
   return equalContexts(joined, b) ? b : joined
 }
 
-/** The stamp for a write that follows these contexts. It saturates at the end of the range, which only a forged stamp can reach. */
+/**
+ * The stamp for a write that follows these contexts. It saturates at the end of the range, which
+ * only a forged stamp can reach.
+ */
 export function nextStamp(...contexts: readonly CausalContext[]): number {
   let highest = 0
   for (const context of contexts) highest = Math.max(highest, highestStamp(context))
@@ -86,21 +105,34 @@ export function highestStamp({ vector }: CausalContext): number {
  *
  * @param stamp by default, the stamp of the next write
  */
-export function withDots(context: CausalContext, dots: readonly Dot[], stamp: number = nextStamp(context)): CausalContext {
+export function withDots(
+  context: CausalContext,
+  dots: readonly Dot[],
+  stamp: number = nextStamp(context)
+): CausalContext {
   const first = dots[0]
   // The first write of a key.
   if (context === emptyContext && dots.length === 1 && first?.counter === 1)
-    return { vector: new Map<Actor, VectorEntry>().set(first.actor, { counter: 1, stamp }), loose: NO_DOTS }
+    return {
+      vector: new Map<Actor, VectorEntry>().set(first.actor, { counter: 1, stamp }),
+      loose: NO_DOTS
+    }
   const older = dots.filter(({ actor }) => stampOf(context, actor) < stamp)
   const news = dots.filter(dot => !covers(context, dot))
   if (older.length === 0 && news.length === 0) return context
-  const vector = joinVectors(context.vector, vectorOf(older.map(({ actor }) => [actor, { counter: 0, stamp }])))
-  return normalised(vector, news.length === 0 ? context.loose : [...context.loose, ...news].sort(compareDots))
+  const vector = joinVectors(
+    context.vector,
+    vectorOf(older.map(({ actor }) => [actor, { counter: 0, stamp }]))
+  )
+  return normalised(
+    vector,
+    news.length === 0 ? context.loose : [...context.loose, ...news].sort(compareDots)
+  )
 }
 
 /**
- * Truncates `context` to the `actorsMax` actors with the highest stamps and to `dotsMax` loose dots. Events in `current` always stay,
- * because a record's context must cover its siblings.
+ * Truncates `context` to the `actorsMax` actors with the highest stamps and to `dotsMax` loose
+ * dots. Events in `current` always stay, because a record's context must cover its siblings.
  *
  * The result does not depend on the order of joins and truncations, so replicas converge.
  */
@@ -113,11 +145,17 @@ export function truncated(
   const { vector, loose } = context
   if (vector.size <= actorsMax && loose.length <= dotsMax) return context
   const kept = new Map(vector)
-  if (vector.size > actorsMax) for (const [actor] of [...vector].sort(byStamp).slice(actorsMax)) kept.delete(actor)
+  if (vector.size > actorsMax)
+    for (const [actor] of [...vector].sort(byStamp).slice(actorsMax)) kept.delete(actor)
   const seen = loose.filter(({ actor }) => kept.has(actor)).sort((a, b) => b.counter - a.counter)
   const others = current.filter(({ actor }) => !kept.has(actor))
-  const outlines = vectorOf(others.map(({ actor }) => [actor, { counter: 0, stamp: stampOf(context, actor) }]))
-  return normalised(joinVectors(kept, outlines), [...seen.slice(0, dotsMax), ...current].sort(compareDots))
+  const outlines = vectorOf(
+    others.map(({ actor }) => [actor, { counter: 0, stamp: stampOf(context, actor) }])
+  )
+  return normalised(
+    joinVectors(kept, outlines),
+    [...seen.slice(0, dotsMax), ...current].sort(compareDots)
+  )
 }
 
 /** Highest stamp first; all peers break ties the same way. */
@@ -125,13 +163,17 @@ function byStamp(a: readonly [Actor, VectorEntry], b: readonly [Actor, VectorEnt
   return b[1].stamp - a[1].stamp || (a[0] < b[0] ? 1 : -1)
 }
 
-/** Folds loose dots (sorted, duplicates allowed) into the vector where they close a gap. The vector must contain all their actors. */
+/**
+ * Folds loose dots (sorted, duplicates allowed) into the vector where they close a gap. The vector
+ * must contain all their actors.
+ */
 function normalised(vector: VersionVector, sorted: readonly Dot[]): CausalContext {
   let folded: Map<Actor, VectorEntry> | undefined
   const loose: Dot[] = []
   for (const dot of sorted) {
     const { counter, stamp } = (folded ?? vector).get(dot.actor) ?? NOTHING
-    if (dot.counter === counter + 1) folded = (folded ?? new Map(vector)).set(dot.actor, { counter: dot.counter, stamp })
+    if (dot.counter === counter + 1)
+      folded = (folded ?? new Map(vector)).set(dot.actor, { counter: dot.counter, stamp })
     else if (dot.counter > counter + 1 && !isLast(loose, dot)) loose.push(dot)
   }
   return { vector: folded ?? vector, loose: loose.length === 0 ? NO_DOTS : loose }

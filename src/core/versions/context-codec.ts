@@ -32,8 +32,8 @@ export function readDot(reader: Reader): Dot {
 }
 
 /**
- * Writes the fields of a context into the current message: its vector as three lists of equal length, which takes a third less than a list
- * of entries.
+ * Writes the fields of a context into the current message: its vector as three lists of equal
+ * length, which takes a third less than a list of entries.
  */
 export function writeContext(out: Writer, { vector, loose }: CausalContext): void {
   if (vector.size === 0) return
@@ -74,13 +74,15 @@ function atList(reader: Reader, field: number): Reader {
 }
 
 function readVector(actors: Uint8Array, counters: Reader, stamps: Reader): VersionVector {
-  if (actors.length === 0 || actors.length % identifierBytes.actor !== 0) throw malformed('an actor is cut short')
+  if (actors.length === 0 || actors.length % identifierBytes.actor !== 0)
+    throw malformed('an actor is cut short')
   const vector = new Map<Actor, VectorEntry>()
   let last: Actor | undefined
   for (let start = 0; start < actors.length; start += identifierBytes.actor) {
     const actor = partAsHex(actors, start, start + identifierBytes.actor) as Actor
     if (last !== undefined && actor <= last) throw malformed('actors are out of order')
-    if (counters.remaining === 0 || stamps.remaining === 0) throw malformed('its lists do not match')
+    if (counters.remaining === 0 || stamps.remaining === 0)
+      throw malformed('its lists do not match')
     vector.set(actor, { counter: counters.varint(), stamp: stamps.varint() })
     last = actor
   }
@@ -93,7 +95,8 @@ function checkLoose(context: CausalContext): void {
   for (const dot of context.loose) {
     if (last !== undefined && compareDots(last, dot) >= 0) throw malformed('dots are out of order')
     if (!context.vector.has(dot.actor)) throw malformed('a loose dot has an unknown actor')
-    if (dot.counter <= counterOf(context, dot.actor) + 1) throw malformed('a loose dot belongs into the version vector')
+    if (dot.counter <= counterOf(context, dot.actor) + 1)
+      throw malformed('a loose dot belongs into the version vector')
     last = dot
   }
 }

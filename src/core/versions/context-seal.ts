@@ -1,4 +1,7 @@
-/** Makes the tokens that `context-token.ts` describes and opens. A page loads this file before the engine. */
+/**
+ * Makes the tokens that `context-token.ts` describes and opens. A page loads this file before the
+ * engine.
+ */
 import { concatBytes } from '../bytes.ts'
 import { truncated } from './causal-context.ts'
 import { Writer } from '../codec.ts'
@@ -28,13 +31,23 @@ export function sealWithKey(cluster: string, tag: number, key: Uint8Array): Cont
   return { cluster, tag, key, mac: hmacSha256With(key) }
 }
 
-/** Seals what a caller has seen of `key`. An oversized context is truncated to its most recent actors. */
-export function sealContext(seal: ContextSeal, key: Uint8Array, { context, writes }: Seen): Uint8Array {
+/**
+ * Seals what a caller has seen of `key`. An oversized context is truncated to its most recent
+ * actors.
+ */
+export function sealContext(
+  seal: ContextSeal,
+  key: Uint8Array,
+  { context, writes }: Seen
+): Uint8Array {
   const out = new Writer(128)
   out.raw(VERSION_BYTES)
   out.uint32(seal.tag)
   out.uint32(crc32(key))
-  writeSeen(out, { context: truncated(context, [], contextTokenActorsMax, contextTokenActorsMax), writes })
+  writeSeen(out, {
+    context: truncated(context, [], contextTokenActorsMax, contextTokenActorsMax),
+    writes
+  })
   out.raw(macOf(seal, key, out.view()))
   out.uint32(crc32(out.view()))
   return out.finish()
@@ -42,7 +55,9 @@ export function sealContext(seal: ContextSeal, key: Uint8Array, { context, write
 
 const VERSION_BYTES: Uint8Array = Uint8Array.of(VERSION)
 
-/** The key comes first, length-prefixed, so that no other split of the same bytes has the same MAC. */
+/**
+ * The key comes first, length-prefixed, so that no other split of the same bytes has the same MAC.
+ */
 export function macOf(seal: ContextSeal, key: Uint8Array, sealed: Uint8Array): Uint8Array {
   const length = Uint8Array.of(key.length >>> 24, key.length >>> 16, key.length >>> 8, key.length)
   return seal.mac(concatBytes(length, key, sealed)).subarray(0, MAC_BYTES)

@@ -1,16 +1,20 @@
 /**
- * The context as callers hold it: an opaque token, bound to one key of one cluster. Any token that `get` or `put` did not return is
- * rejected, because a wrong context would silently erase unread values.
+ * The context as callers hold it: an opaque token, bound to one key of one cluster. Any token that
+ * `get` or `put` did not return is rejected, because a wrong context would silently erase unread
+ * values.
  *
  *     version (1) | cluster tag (4) | key tag (4) | context and latest writes | MAC (16) | CRC-32 of all before (4)
  *
- * The first byte and the last four are the same in every version. The CRC separates accident from error: bytes that were cut or altered are
- * *malformed*; intact bytes that belong to another version, cluster or key are *foreign*. The MAC is what protects: an HMAC-SHA-256 over
- * key and token under a key derived from the cluster's secret. In an open cluster that key follows from the cluster's name, and the MAC is
- * only a longer checksum: anyone can forge a context there. Tokens are not encrypted.
+ * The first byte and the last four are the same in every version. The CRC separates accident from
+ * error: bytes that were cut or altered are *malformed*; intact bytes that belong to another
+ * version, cluster or key are *foreign*. The MAC is what protects: an HMAC-SHA-256 over key and
+ * token under a key derived from the cluster's secret. In an open cluster that key follows from the
+ * cluster's name, and the MAC is only a longer checksum: anyone can forge a context there. Tokens
+ * are not encrypted.
  *
- * Tokens of the first format have the same version byte, and differ in their context (`first-format.ts`). One that was read from a
- * collection's entry is bound to the plain key that the entry had then, and holds for both keys.
+ * Tokens of the first format have the same version byte, and differ in their context
+ * (`first-format.ts`). One that was read from a collection's entry is bound to the plain key that
+ * the entry had then, and holds for both keys.
  */
 import { equalBytes } from '../bytes.ts'
 import { fromBase64Url } from '../from-base64.ts'
@@ -35,27 +39,41 @@ const READ_AGAIN = 'Read again to get a fresh context.'
  * @param secret the cluster's secret, shared by all its peers. @default none: an open cluster
  */
 export function contextSeal(cluster: string, secret?: Uint8Array): ContextSeal {
-  const label = encodeUtf8(`dynamesh context of ${secret === undefined ? 'open' : 'secret'} cluster ${cluster}`)
+  const label = encodeUtf8(
+    `dynamesh context of ${secret === undefined ? 'open' : 'secret'} cluster ${cluster}`
+  )
   const key = hmacSha256(secret ?? label, label)
   return sealWithKey(cluster, crc32(hmacSha256(key, label)), key)
 }
 
 /**
- * The context in a token (bytes or their base64url text); `undefined` and `null` mean "I have read nothing".
+ * The context in a token (bytes or their base64url text); `undefined` and `null` mean "I have read
+ * nothing".
  *
- * @throws `ERR_CONTEXT_MALFORMED` when it was cut, altered or made up; `ERR_CONTEXT_FOREIGN` when it is of another key, cluster or format
- *   version; `ERR_CONTEXT_TOO_LARGE` when it exceeds the limits
+ * @throws `ERR_CONTEXT_MALFORMED` when it was cut, altered or made up; `ERR_CONTEXT_FOREIGN` when
+ * it is of another key, cluster or format version; `ERR_CONTEXT_TOO_LARGE` when it exceeds the
+ * limits
  */
-export function openContext(seal: ContextSeal, key: Uint8Array, token: Uint8Array | string | undefined | null): Seen {
+export function openContext(
+  seal: ContextSeal,
+  key: Uint8Array,
+  token: Uint8Array | string | undefined | null
+): Seen {
   if (token === undefined || token === null) return nothingSeen
   const body = intactBody(tokenBytes(token))
   if (body[0] !== VERSION) throw foreign(`format version ${body[0]} instead of ${VERSION}`)
   const sealer = [seal, ...(seal.others ?? [])].find(({ tag }) => uint32At(body, 1) === tag)
-  // Anybody can make the token of a cluster without a secret, so it does not count once there is one.
+  // Anybody can make the token of a cluster without a secret, so it does not count once there is
+  // one.
   if (sealer === undefined)
-    throw foreign(uint32At(body, 1) === contextSeal(seal.cluster).tag ? 'this cluster without its secret' : 'another cluster')
+    throw foreign(
+      uint32At(body, 1) === contextSeal(seal.cluster).tag
+        ? 'this cluster without its secret'
+        : 'another cluster'
+    )
   const sealedKey = uint32At(body, 5) === crc32(key) ? key : plainKeyOf(key)
-  if (sealedKey === undefined || uint32At(body, 5) !== crc32(sealedKey)) throw foreign('another key')
+  if (sealedKey === undefined || uint32At(body, 5) !== crc32(sealedKey))
+    throw foreign('another key')
   const sealed = body.subarray(0, -MAC_BYTES)
   if (!equalBytes(body.subarray(-MAC_BYTES), macOf(sealer, sealedKey, sealed))) throw malformed()
   if (sealedKey === key) return parsedContext(sealed)
@@ -80,7 +98,10 @@ function intactBody(bytes: Uint8Array): Uint8Array {
   return body
 }
 
-/** The MAC is valid, so a parse error means that an implementation with other limits sealed the token. */
+/**
+ * The MAC is valid, so a parse error means that an implementation with other limits sealed the
+ * token.
+ */
 function parsedContext(sealed: Uint8Array): Seen {
   try {
     return readSeen(new Reader(sealed, HEAD_BYTES))
@@ -121,7 +142,11 @@ function foreign(what: string): StoreError {
 }
 
 function tooLarge(cause?: unknown): StoreError {
-  return new StoreError('ERR_CONTEXT_TOO_LARGE', `The context is larger than the limits allow. ${READ_AGAIN}`, {
-    cause
-  })
+  return new StoreError(
+    'ERR_CONTEXT_TOO_LARGE',
+    `The context is larger than the limits allow. ${READ_AGAIN}`,
+    {
+      cause
+    }
+  )
 }

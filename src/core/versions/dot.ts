@@ -1,9 +1,9 @@
 /**
  * A dot names one write event: the `counter`-th write of an actor (Preguiça et al. 2012).
  *
- * Because an actor is one incarnation of one replica's copy of one key (`identifiers.ts`), nobody else can mint the same dot, and a replica
- * that forgot what it had written cannot mint it twice. A dot says nothing about what its writer had seen: that is what a causal context is
- * for.
+ * Because an actor is one incarnation of one replica's copy of one key (`identifiers.ts`), nobody
+ * else can mint the same dot, and a replica that forgot what it had written cannot mint it twice. A
+ * dot says nothing about what its writer had seen: that is what a causal context is for.
  */
 import type { Actor } from '../identifiers.ts'
 
@@ -14,7 +14,10 @@ export interface Dot {
   readonly counter: number
 }
 
-/** Orders dots by actor, then by counter; negative, zero or positive like a sort callback. The order means nothing causally. */
+/**
+ * Orders dots by actor, then by counter; negative, zero or positive like a sort callback. The order
+ * means nothing causally.
+ */
 export function compareDots(a: Dot, b: Dot): number {
   if (a.actor === b.actor) return a.counter - b.counter
   return a.actor < b.actor ? -1 : 1

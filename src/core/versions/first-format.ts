@@ -1,6 +1,7 @@
 /**
- * What outlives the first stored format, and so cannot be left to its migration: the contexts in tokens that applications have kept, and
- * the two keys of a collection's entry. That was the plain key `cart:42` then, and is `['cart', '42']` now.
+ * What outlives the first stored format, and so cannot be left to its migration: the contexts in
+ * tokens that applications have kept, and the two keys of a collection's entry. That was the plain
+ * key `cart:42` then, and is `['cart', '42']` now.
  */
 import { concatBytes } from '../bytes.ts'
 import { decodeUtf8, type Reader } from '../codec.ts'
@@ -17,8 +18,9 @@ const STAMP = 1
 const COLON = 0x3a
 
 /**
- * Reads `message Context { repeated Dot vector = 1; repeated Dot loose = 2; }` to its end. It has no stamps. All actors get the same one,
- * so replicas that hold the same events still have equal contexts.
+ * Reads `message Context { repeated Dot vector = 1; repeated Dot loose = 2; }` to its end. It has
+ * no stamps. All actors get the same one, so replicas that hold the same events still have equal
+ * contexts.
  *
  * @throws `ERR_WIRE_*` when the bytes are not such a context
  */
@@ -34,12 +36,14 @@ export function readFirstContext(reader: Reader): CausalContext {
 }
 
 /**
- * The key that a collection has now for the entry that `plainKey` may have been. Names of collections had no colon. `undefined` if it was
- * no entry, or if the entry keeps its plain key: that is so for the id `''`, and where the key of two parts would be too long.
+ * The key that a collection has now for the entry that `plainKey` may have been. Names of
+ * collections had no colon. `undefined` if it was no entry, or if the entry keeps its plain key:
+ * that is so for the id `''`, and where the key of two parts would be too long.
  */
 export function entryKeyOf(plainKey: Uint8Array): Uint8Array | undefined {
   const colon = plainKey.indexOf(COLON)
-  if (colon < 1 || colon === plainKey.length - 1 || decodeUtf8(plainKey) === undefined) return undefined
+  if (colon < 1 || colon === plainKey.length - 1 || decodeUtf8(plainKey) === undefined)
+    return undefined
   const key = itemKey(plainKey.subarray(0, colon), plainKey.subarray(colon + 1))
   return key.length > keyBytesMax ? undefined : key
 }
@@ -47,15 +51,26 @@ export function entryKeyOf(plainKey: Uint8Array): Uint8Array | undefined {
 /** The reverse of {@link entryKeyOf}. */
 export function plainKeyOf(entryKey: Uint8Array): Uint8Array | undefined {
   const parts = partsOf(entryKey)
-  return parts === undefined || parts[0].includes(COLON) ? undefined : concatBytes(parts[0], Uint8Array.of(COLON), parts[1])
+  return parts === undefined || parts[0].includes(COLON)
+    ? undefined
+    : concatBytes(parts[0], Uint8Array.of(COLON), parts[1])
 }
 
-/** The context for the copy of an entry under its new key. Its stamps are 0, which no write gives, so any replica can tell such a copy. */
+/**
+ * The context for the copy of an entry under its new key. Its stamps are 0, which no write gives,
+ * so any replica can tell such a copy.
+ */
 export function asCopiedEntry({ vector, loose }: CausalContext): CausalContext {
-  return { vector: new Map([...vector].map(([actor, { counter }]) => [actor, { counter, stamp: 0 }])), loose }
+  return {
+    vector: new Map([...vector].map(([actor, { counter }]) => [actor, { counter, stamp: 0 }])),
+    loose
+  }
 }
 
-/** True for the context of an entry that a migration has copied from its plain key, and that nobody has written since. */
+/**
+ * True for the context of an entry that a migration has copied from its plain key, and that nobody
+ * has written since.
+ */
 export function isCopiedEntry(context: CausalContext): boolean {
   return context.vector.size > 0 && highestStamp(context) === 0
 }

@@ -1,12 +1,14 @@
 /**
  * The timestamp of a write, for last-write-wins and for display. It never decides causality.
  *
- * It is the coordinator's wall clock, raised if necessary to just past every remaining sibling. So a write wins over all that its
- * coordinator held, whatever the clocks say. No other state is kept, so correcting a clock takes effect at once. (A hybrid logical clock
- * per key, not per peer: Kulkarni et al. 2014.)
+ * It is the coordinator's wall clock, raised if necessary to just past every remaining sibling. So
+ * a write wins over all that its coordinator held, whatever the clocks say. No other state is kept,
+ * so correcting a clock takes effect at once. (A hybrid logical clock per key, not per peer:
+ * Kulkarni et al. 2014.)
  *
- * With a wrong clock, either of two concurrent writes at different coordinators may win. After a clock is set back, a reader that does not
- * yet know that a write was superseded may take it for the latest.
+ * With a wrong clock, either of two concurrent writes at different coordinators may win. After a
+ * clock is set back, a reader that does not yet know that a write was superseded may take it for
+ * the latest.
  *
  * A time is one number: milliseconds since 1970 times 1024, plus a count within the millisecond.
  */

@@ -1,19 +1,35 @@
-/** Which of two contexts or records has seen more, and whether a record has seen a request. A page does not need this before its engine has loaded. */
+/**
+ * Which of two contexts or records has seen more, and whether a record has seen a request. A page
+ * does not need this before its engine has loaded.
+ */
 import type { RequestId } from '../identifiers.ts'
 import { counterOf, covers, type CausalContext } from './causal-context.ts'
 import type { Dot } from './dot.ts'
-import { equalRecords, mergeRecords, type Sibling, type StoredRecord, type ValueSize } from './record.ts'
+import {
+  equalRecords,
+  mergeRecords,
+  type Sibling,
+  type StoredRecord,
+  type ValueSize
+} from './record.ts'
 
 /** True when `a` covers everything that `b` covers. */
 export function descends(a: CausalContext, b: CausalContext): boolean {
   if (a === b) return true
-  // Comparing vectors is enough: a higher counter in `b` includes the first event that `a` lacks, which no loose dot can cover.
+  // Comparing vectors is enough: a higher counter in `b` includes the first event that `a` lacks,
+  // which no loose dot can cover.
   for (const [actor, { counter }] of b.vector) if (counterOf(a, actor) < counter) return false
   return b.loose.every(dot => covers(a, dot))
 }
 
-/** How the knowledge in `a` relates to that in `b`; `newer` means that merging `b` into `a` changes nothing. */
-export function compareRecords(a: StoredRecord, b: StoredRecord): 'equal' | 'newer' | 'older' | 'concurrent' {
+/**
+ * How the knowledge in `a` relates to that in `b`; `newer` means that merging `b` into `a` changes
+ * nothing.
+ */
+export function compareRecords(
+  a: StoredRecord,
+  b: StoredRecord
+): 'equal' | 'newer' | 'older' | 'concurrent' {
   if (equalRecords(a, b)) return 'equal'
   const merged = mergeRecords(a, b)
   return merged === a ? 'newer' : merged === b ? 'older' : 'concurrent'
@@ -26,8 +42,14 @@ export interface EarlierWrite<Value extends ValueSize = ValueSize> {
   readonly current: Sibling<Value> | undefined
 }
 
-/** The write that `request` made in this record, even if since superseded. Keeps a retry from being written again. */
-export function writeOf<Value extends ValueSize>(record: StoredRecord<Value>, request: RequestId): EarlierWrite<Value> | undefined {
+/**
+ * The write that `request` made in this record, even if since superseded. Keeps a retry from being
+ * written again.
+ */
+export function writeOf<Value extends ValueSize>(
+  record: StoredRecord<Value>,
+  request: RequestId
+): EarlierWrite<Value> | undefined {
   const own = record.siblings.find(sibling => sibling.request === request)
   if (own !== undefined) return { dot: own.dot, current: own }
   for (const current of record.siblings) {

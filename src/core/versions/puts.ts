@@ -1,27 +1,55 @@
-/** What a put makes of a record (`record.ts`) and of its caller's context. A page does not need this before its engine has loaded. */
+/**
+ * What a put makes of a record (`record.ts`) and of its caller's context. A page does not need this
+ * before its engine has loaded.
+ */
 import { assert } from '../errors.ts'
 import { contextActorsMax, seenWritesMax } from '../limits.ts'
 import { appended, filtered, mapped } from '../short-list.ts'
 import { beginningFirst } from './beginning.ts'
-import { counterOf, covers, highestStamp, nextStamp, truncated, withDots, type CausalContext } from './causal-context.ts'
+import {
+  counterOf,
+  covers,
+  highestStamp,
+  nextStamp,
+  truncated,
+  withDots,
+  type CausalContext
+} from './causal-context.ts'
 import type { Dot } from './dot.ts'
-import { byRequest, expiring, mergeRecords, namesOf, nothingSuperseded, requestsUpTo } from './record.ts'
+import {
+  byRequest,
+  expiring,
+  mergeRecords,
+  namesOf,
+  nothingSuperseded,
+  requestsUpTo
+} from './record.ts'
 import type { NewWrite, Seen, Sibling, StoredRecord, SupersededWrite, ValueSize } from './record.ts'
 import { candidatesMax, remembered } from './remembered-writes.ts'
 
-/** The record after a write by someone who had seen `context`: that of {@link deltaOf}, merged in. */
+/**
+ * The record after a write by someone who had seen `context`: that of {@link deltaOf}, merged in.
+ */
 export function putSibling<Value extends ValueSize>(
   record: StoredRecord<Value>,
   context: CausalContext,
   write: Omit<NewWrite<Value>, 'clusterMs'> & { readonly clusterMs?: number }
 ): StoredRecord<Value> {
-  return mergeRecords(record, deltaOf(record, { context, writes: nothingSuperseded }, { ...write, clusterMs: write.clusterMs ?? 0 }))
+  return mergeRecords(
+    record,
+    deltaOf(
+      record,
+      { context, writes: nothingSuperseded },
+      { ...write, clusterMs: write.clusterMs ?? 0 }
+    )
+  )
 }
 
 /**
- * One write as a delta record: the new sibling, and the part of `record` that its writer had seen. Merged into any copy of the key, it
- * drops the siblings that the context covers, and other dots of the same requests and their predecessors. The new sibling lists the dropped
- * writes and those that its writer saw elsewhere. Its dot must be new to the record and to the context.
+ * One write as a delta record: the new sibling, and the part of `record` that its writer had seen.
+ * Merged into any copy of the key, it drops the siblings that the context covers, and other dots of
+ * the same requests and their predecessors. The new sibling lists the dropped writes and those that
+ * its writer saw elsewhere. Its dot must be new to the record and to the context.
  */
 export function deltaOf<Value extends ValueSize>(
   record: StoredRecord,
@@ -35,9 +63,14 @@ export function deltaOf<Value extends ValueSize>(
     mapped(dropped, held => held.dot),
     dot
   )
-  const superseded = remembered(filtered(namesOf(dropped, writes, candidatesMax), earlier => earlier.request !== request))
+  const superseded = remembered(
+    filtered(namesOf(dropped, writes, candidatesMax), earlier => earlier.request !== request)
+  )
   const sibling = { dot, request, wallTime, clusterMs, value, superseded, ...expiring(expiresAtMs) }
-  return { context: withDots(context, seen, nextStamp(record.context, context)), siblings: [sibling] }
+  return {
+    context: withDots(context, seen, nextStamp(record.context, context)),
+    siblings: [sibling]
+  }
 }
 
 function supersededBy<Value extends ValueSize>(
@@ -45,36 +78,66 @@ function supersededBy<Value extends ValueSize>(
   context: CausalContext,
   writes: readonly SupersededWrite[]
 ): readonly Sibling<Value>[] {
-  const seen = filtered(siblings, held => covers(context, held.dot) || writes.some(({ request }) => request === held.request))
+  const seen = filtered(
+    siblings,
+    held => covers(context, held.dot) || writes.some(({ request }) => request === held.request)
+  )
   if (seen.length === 0 || seen.length === siblings.length) return seen
   const requests = requestsUpTo(seen, byRequest(siblings))
   return siblings.filter(held => requests.has(held.request))
 }
 
 /** Adds a caller's own write to what it had seen. */
-export function seenAfterPut({ context, writes }: Seen, { request, dot }: SupersededWrite, stamp: number): Seen {
+export function seenAfterPut(
+  { context, writes }: Seen,
+  { request, dot }: SupersededWrite,
+  stamp: number
+): Seen {
   const others = writes.filter(write => write.request !== request)
-  return { context: afterPut(context, dot, stamp), writes: beginningFirst([{ request, dot }, ...others]).slice(0, seenWritesMax) }
+  return {
+    context: afterPut(context, dot, stamp),
+    writes: beginningFirst([{ request, dot }, ...others]).slice(0, seenWritesMax)
+  }
 }
 
-/** A caller's context after its own put. `stamp` comes from the coordinator: one derived from `context` alone would count as old. */
-export function afterPut(context: CausalContext, dot: Dot, stamp: number, actorsMax: number = contextActorsMax): CausalContext {
+/**
+ * A caller's context after its own put. `stamp` comes from the coordinator: one derived from
+ * `context` alone would count as old.
+ */
+export function afterPut(
+  context: CausalContext,
+  dot: Dot,
+  stamp: number,
+  actorsMax: number = contextActorsMax
+): CausalContext {
   return truncated(withDots(context, [dot], stamp), [dot], actorsMax)
 }
 
 /**
- * True if `dot` can be its actor's next event, given the copy's context `held` and the writer's context `seen`. The copy's entry must match
- * exactly what the actor has written. If the entry was truncated or forged, another actor must write.
+ * True if `dot` can be its actor's next event, given the copy's context `held` and the writer's
+ * context `seen`. The copy's entry must match exactly what the actor has written. If the entry was
+ * truncated or forged, another actor must write.
  */
 export function mayFollow(dot: Dot, held: CausalContext, seen: CausalContext): boolean {
   return counterOf(held, dot.actor) === dot.counter - 1 && !covers(seen, dot)
 }
 
-/** Actors with a forged stamp, one above `ceiling`, become the least recent. Otherwise they would outrank honest actors for ever. */
-export function withStampsUpTo<Holder extends { readonly context: CausalContext }>(holder: Holder, ceiling: number): Holder {
+/**
+ * Actors with a forged stamp, one above `ceiling`, become the least recent. Otherwise they would
+ * outrank honest actors for ever.
+ */
+export function withStampsUpTo<Holder extends { readonly context: CausalContext }>(
+  holder: Holder,
+  ceiling: number
+): Holder {
   const { context } = holder
   if (highestStamp(context) <= ceiling) return holder
-  const vector = new Map([...context.vector].map(([actor, entry]) => [actor, entry.stamp > ceiling ? { ...entry, stamp: 1 } : entry]))
+  const vector = new Map(
+    [...context.vector].map(([actor, entry]) => [
+      actor,
+      entry.stamp > ceiling ? { ...entry, stamp: 1 } : entry
+    ])
+  )
   return { ...holder, context: { vector, loose: context.loose } }
 }
 

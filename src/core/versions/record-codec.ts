@@ -1,5 +1,6 @@
 /**
- * Records and contexts as bytes: protobuf messages in their canonical form, on the wire and on disk alike. Equal records are equal bytes.
+ * Records and contexts as bytes: protobuf messages in their canonical form, on the wire and on disk
+ * alike. Equal records are equal bytes.
  *
  *     message Dot     { bytes actor = 1; uint64 counter = 2; }
  *     message Context { bytes actors = 1; repeated uint64 counters = 2; repeated uint64 stamps = 3; repeated Dot loose = 4; }
@@ -8,8 +9,9 @@
  *     message SupersededWrite { bytes request = 1; Dot dot = 2; }
  *     message Record  { Context context = 1 (always there); repeated Sibling siblings = 2; }
  *
- * An absent value is a tombstone, an empty one is a value of no bytes. A value that is elsewhere is given by its size. Values are read as
- * views of the input: copy a record to keep it longer than its frame.
+ * An absent value is a tombstone, an empty one is a value of no bytes. A value that is elsewhere is
+ * given by its size. Values are read as views of the input: copy a record to keep it longer than
+ * its frame.
  */
 import type { CausalContext } from './causal-context.ts'
 import { covers } from './causal-context.ts'
@@ -49,7 +51,11 @@ export function readWholeRecord(reader: Reader): WholeRecord {
 export function readRecord(reader: Reader): StoredRecord {
   let context: CausalContext | undefined
   const siblings: Sibling[] = []
-  for (let field = reader.field(REPEATED_SIBLINGS); field !== 0; field = reader.field(REPEATED_SIBLINGS)) {
+  for (
+    let field = reader.field(REPEATED_SIBLINGS);
+    field !== 0;
+    field = reader.field(REPEATED_SIBLINGS)
+  ) {
     if (field === 1) context = readContext(reader.message(frameBytesMax))
     else if (field === 2) siblings.push(readSibling(reader.message(SIBLING_BYTES_MAX)))
     else reader.unknown(field)
@@ -70,7 +76,10 @@ export function writeSeen(out: Writer, { context, writes }: Seen): void {
   for (const write of writes) out.message(2, nested => writeSuperseded(nested, write))
 }
 
-export function namedWrites(writes: readonly SupersededWrite[], most: number): readonly SupersededWrite[] {
+export function namedWrites(
+  writes: readonly SupersededWrite[],
+  most: number
+): readonly SupersededWrite[] {
   if (writes.length > most) throw malformed(`more than ${most} superseded writes are named`)
   return writes.length === 0 ? nothingSuperseded : writes
 }
@@ -90,7 +99,8 @@ export function readSuperseded(outer: Reader): SupersededWrite {
     else if (field === 2) dot = readDot(reader.message(dotBytesMax))
     else reader.unknown(field)
   }
-  if (dot === undefined || request === undefined) throw malformed('a superseded write lacks its dot or its request')
+  if (dot === undefined || request === undefined)
+    throw malformed('a superseded write lacks its dot or its request')
   return { request, dot }
 }
 
@@ -102,7 +112,11 @@ function readSibling(reader: Reader): Sibling {
   let expiresAtMs = 0
   let value: ValueSize | undefined
   const superseded: SupersededWrite[] = []
-  for (let field = reader.field(REPEATED_SUPERSEDED); field !== 0; field = reader.field(REPEATED_SUPERSEDED)) {
+  for (
+    let field = reader.field(REPEATED_SUPERSEDED);
+    field !== 0;
+    field = reader.field(REPEATED_SUPERSEDED)
+  ) {
     if (field === 1) dot = readDot(reader.message(dotBytesMax))
     else if (field === 2) request = reader.hex(identifierBytes.request) as RequestId
     else if (field === 3) wallTime = reader.uint()
@@ -113,14 +127,24 @@ function readSibling(reader: Reader): Sibling {
     else if (field === 8) expiresAtMs = reader.uint()
     else reader.unknown(field)
   }
-  if (dot === undefined || request === undefined) throw malformed('a sibling lacks its dot or its request')
-  return { dot, request, wallTime, clusterMs, value, superseded: namedWrites(superseded, supersededWritesMax), ...expiring(expiresAtMs) }
+  if (dot === undefined || request === undefined)
+    throw malformed('a sibling lacks its dot or its request')
+  return {
+    dot,
+    request,
+    wallTime,
+    clusterMs,
+    value,
+    superseded: namedWrites(superseded, supersededWritesMax),
+    ...expiring(expiresAtMs)
+  }
 }
 
 function checkSiblings(context: CausalContext, siblings: readonly Sibling[]): void {
   let last: Dot | undefined
   for (const { dot } of siblings) {
-    if (last !== undefined && compareDots(last, dot) >= 0) throw malformed('siblings are out of order')
+    if (last !== undefined && compareDots(last, dot) >= 0)
+      throw malformed('siblings are out of order')
     if (!covers(context, dot)) throw malformed('a sibling is not in the context of its record')
     last = dot
   }

@@ -1,9 +1,10 @@
 /**
- * The hash of a record: 64 bits over its context, and the dot, size and CRC-32 of each sibling. Replicas are compared by it. It reads no
- * value: the CRC is the end of the request id.
+ * The hash of a record: 64 bits over its context, and the dot, size and CRC-32 of each sibling.
+ * Replicas are compared by it. It reads no value: the CRC is the end of the request id.
  *
- * Like the sums of a Merkle trie (`merkle-trie.ts`), it resists accidents and not a member that chooses its dots. Every replica computes
- * it for every write, so it is made without encoding the record. `docs/design/threat-model.md` says what a collision can do.
+ * Like the sums of a Merkle trie (`merkle-trie.ts`), it resists accidents and not a member that
+ * chooses its dots. Every replica computes it for every write, so it is made without encoding the
+ * record. `docs/design/threat-model.md` says what a collision can do.
  */
 import { mix } from '../ring/token.ts'
 import type { CausalContext } from './causal-context.ts'
@@ -14,7 +15,11 @@ import { toHex } from '../bytes.ts'
 
 interface Hashed {
   readonly context: CausalContext
-  readonly siblings: readonly { readonly dot: Dot; readonly request: string; readonly value: { readonly length: number } | undefined }[]
+  readonly siblings: readonly {
+    readonly dot: Dot
+    readonly request: string
+    readonly value: { readonly length: number } | undefined
+  }[]
 }
 
 const state = new Int32Array(2)
@@ -31,7 +36,8 @@ export function recordHashBytes({ context: { vector, loose }, siblings }: Hashed
     addWords(wordOf(request, 24), wordOf(request, 28) ^ (value?.length ?? -1))
   }
   const bytes = new Uint8Array(8)
-  for (let index = 0; index < 8; index++) bytes[index] = (state[index >> 2] as number) >> (8 * index)
+  for (let index = 0; index < 8; index++)
+    bytes[index] = (state[index >> 2] as number) >> (8 * index)
   return bytes
 }
 
@@ -46,10 +52,17 @@ function addDot(actor: string, counter: number): void {
 }
 
 function wordOf(text: string, at: number): number {
-  return (text.charCodeAt(at) << 24) | (text.charCodeAt(at + 1) << 16) | (text.charCodeAt(at + 2) << 8) | text.charCodeAt(at + 3)
+  return (
+    (text.charCodeAt(at) << 24) |
+    (text.charCodeAt(at + 1) << 16) |
+    (text.charCodeAt(at + 2) << 8) |
+    text.charCodeAt(at + 3)
+  )
 }
 
-/** Each round is a permutation of the 64 bits, so records that differ in one number never collide. */
+/**
+ * Each round is a permutation of the 64 bits, so records that differ in one number never collide.
+ */
 function addWords(first: number, second: number): void {
   const high = mix((state[0] as number) ^ first)
   const low = mix((((state[1] as number) ^ second) + high) | 0)

@@ -1,9 +1,10 @@
 /**
  * Splits large records into parts: first the siblings, then the whole record without values.
  *
- * Each sibling part is a valid record ({@link siblingsAlone}) that adds siblings when merged, so parts may be reordered, lost or
- * duplicated. The last part tells which siblings were superseded. A replica accepts it only if it holds all their successors
- * ({@link mergeHeld}); otherwise it could drop a value whose successor never arrives. So there is no reassembly, and the message size does
+ * Each sibling part is a valid record ({@link siblingsAlone}) that adds siblings when merged, so
+ * parts may be reordered, lost or duplicated. The last part tells which siblings were superseded. A
+ * replica accepts it only if it holds all their successors ({@link mergeHeld}); otherwise it could
+ * drop a value whose successor never arrives. So there is no reassembly, and the message size does
  * not limit the record size.
  */
 import { covers } from './causal-context.ts'
@@ -12,7 +13,10 @@ import { rivalsOf } from './rivals.ts'
 import { isAtHand, isWhole, siblingsAlone, withValues } from './record-values.ts'
 import { sizesOnly } from './record-excerpts.ts'
 
-/** Upper bound on a sibling's encoded overhead, charged again for each superseded write that it lists. */
+/**
+ * Upper bound on a sibling's encoded overhead, charged again for each superseded write that it
+ * lists.
+ */
 const siblingBytes = 64
 
 export interface RecordPart {
@@ -22,8 +26,9 @@ export interface RecordPart {
 }
 
 /**
- * The parts to send to a peer that knows `known`: none, the whole record if it fits in `bytesMax`, or parts of about `bytesMax` each. Parts
- * with values stop at about `allBytesMax` in total, but there is at least one. The last part is included only if nothing else is missing.
+ * The parts to send to a peer that knows `known`: none, the whole record if it fits in `bytesMax`,
+ * or parts of about `bytesMax` each. Parts with values stop at about `allBytesMax` in total, but
+ * there is at least one. The last part is included only if nothing else is missing.
  */
 export function missingParts(
   record: StoredRecord,
@@ -33,8 +38,14 @@ export function missingParts(
 ): readonly RecordPart[] {
   if (mergeRecords(known, record) === known) return []
   if (sizeOf(record.siblings) <= bytesMax) return [{ record, hasValues: true }]
-  const winners = new Set(rivalsOf(record, known).flatMap(([mine, theirs]) => (compareValues(mine, theirs) > 0 ? [mine.dot] : [])))
-  const missing = record.siblings.filter(({ dot }) => !covers(known.context, dot) || winners.has(dot))
+  const winners = new Set(
+    rivalsOf(record, known).flatMap(([mine, theirs]) =>
+      compareValues(mine, theirs) > 0 ? [mine.dot] : []
+    )
+  )
+  const missing = record.siblings.filter(
+    ({ dot }) => !covers(known.context, dot) || winners.has(dot)
+  )
   const parts: RecordPart[] = []
   let allBytes = 0
   for (const siblings of groupsOf(missing, bytesMax)) {
@@ -45,13 +56,17 @@ export function missingParts(
   return [...parts, { record: sizesOnly(record), hasValues: false }]
 }
 
-/** Merges `record` into `copy`; `undefined` if the result has a sibling whose value neither holds. */
+/**
+ * Merges `record` into `copy`; `undefined` if the result has a sibling whose value neither holds.
+ */
 export function mergeHeld(copy: StoredRecord, record: StoredRecord): StoredRecord | undefined {
   const merged = mergeRecords(copy, record)
   if (merged === copy || isWhole(merged)) return merged
   const filled = withValues(merged, copy.siblings)
   const held = new Set(copy.siblings.filter(other => !isAtHand(other)).map(nameOf))
-  return filled.siblings.every(other => isAtHand(other) || held.has(nameOf(other))) ? filled : undefined
+  return filled.siblings.every(other => isAtHand(other) || held.has(nameOf(other)))
+    ? filled
+    : undefined
 }
 
 function groupsOf(siblings: readonly Sibling[], bytesMax: number): readonly (readonly Sibling[])[] {
@@ -71,7 +86,11 @@ function groupsOf(siblings: readonly Sibling[], bytesMax: number): readonly (rea
 
 /** Upper bound on the encoded size of siblings. */
 function sizeOf(siblings: readonly Sibling[]): number {
-  return siblings.reduce((bytes, { value, superseded }) => bytes + siblingBytes * (1 + superseded.length) + (value?.length ?? 0), 0)
+  return siblings.reduce(
+    (bytes, { value, superseded }) =>
+      bytes + siblingBytes * (1 + superseded.length) + (value?.length ?? 0),
+    0
+  )
 }
 
 function nameOf({ dot, request, value }: Sibling): string {

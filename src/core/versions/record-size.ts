@@ -10,5 +10,8 @@ export function valueBytes(record: StoredRecord): number {
 
 /** Bytes of the values in memory. */
 export function bytesAtHand({ siblings }: StoredRecord): number {
-  return siblings.reduce((bytes, { value }) => bytes + (value instanceof Uint8Array ? value.length : 0), 0)
+  return siblings.reduce(
+    (bytes, { value }) => bytes + (value instanceof Uint8Array ? value.length : 0),
+    0
+  )
 }

@@ -1,10 +1,17 @@
 /**
- * Records whose values are only partly in memory. Large values have their own rows on disk and are sent a few at a time; merging and
- * comparing need only dots. So memory use and messages stay small, however large the siblings are.
+ * Records whose values are only partly in memory. Large values have their own rows on disk and are
+ * sent a few at a time; merging and comparing need only dots. So memory use and messages stay
+ * small, however large the siblings are.
  */
 import { emptyContext, withDots } from './causal-context.ts'
 import { compareDots, type Dot } from './dot.ts'
-import { type Sibling, type StoredRecord, type ValueSize, type WholeRecord, isSameWrite } from './record.ts'
+import {
+  type Sibling,
+  type StoredRecord,
+  type ValueSize,
+  type WholeRecord,
+  isSameWrite
+} from './record.ts'
 
 /** True for a delete, and for a sibling whose value is in memory. */
 export function isAtHand(sibling: Sibling): sibling is Sibling<Uint8Array> {
@@ -16,11 +23,18 @@ export function isWhole(record: StoredRecord): record is WholeRecord {
   return record.siblings.every(isAtHand)
 }
 
-/** The siblings from `from` on whose values have together at most `bytesMax`; at least one, if any. */
-export function siblingsFrom(record: StoredRecord, from: Dot | undefined, bytesMax: number): readonly Sibling[] {
+/**
+ * The siblings from `from` on whose values have together at most `bytesMax`; at least one, if any.
+ */
+export function siblingsFrom(
+  record: StoredRecord,
+  from: Dot | undefined,
+  bytesMax: number
+): readonly Sibling[] {
   const { siblings } = record
   if (from === undefined && siblings.length < 2) return siblings
-  const start = from === undefined ? 0 : siblings.findIndex(({ dot }) => compareDots(dot, from) >= 0)
+  const start =
+    from === undefined ? 0 : siblings.findIndex(({ dot }) => compareDots(dot, from) >= 0)
   if (start < 0) return []
   let bytes = 0
   const end = siblings.findIndex(({ value }, index) => {
@@ -31,15 +45,28 @@ export function siblingsFrom(record: StoredRecord, from: Dot | undefined, bytesM
   return siblings.slice(start, end < 0 ? siblings.length : end)
 }
 
-/** Fills in the values of `record` from `siblings`. Other missing values stay as sizes. Returns the same record if nothing was added. */
+/**
+ * Fills in the values of `record` from `siblings`. Other missing values stay as sizes. Returns the
+ * same record if nothing was added.
+ */
 export function withValues(record: StoredRecord, siblings: readonly Sibling[]): StoredRecord {
   if (isWhole(record)) return record
   let index = 0
   let isChanged = false
   const filled = record.siblings.map(sibling => {
-    while (index < siblings.length && compareDots((siblings[index] as Sibling).dot, sibling.dot) < 0) index += 1
+    while (
+      index < siblings.length &&
+      compareDots((siblings[index] as Sibling).dot, sibling.dot) < 0
+    )
+      index += 1
     const other = siblings[index]
-    if (isAtHand(sibling) || other === undefined || !isAtHand(other) || !isSameWrite(other, sibling)) return sibling
+    if (
+      isAtHand(sibling) ||
+      other === undefined ||
+      !isAtHand(other) ||
+      !isSameWrite(other, sibling)
+    )
+      return sibling
     isChanged = true
     // Only the value: the other copy may come from a feed, which leaves out the superseded writes.
     return { ...sibling, value: other.value }
@@ -48,8 +75,13 @@ export function withValues(record: StoredRecord, siblings: readonly Sibling[]): 
 }
 
 /** A record that covers only these sorted siblings and the superseded writes that they list. */
-export function siblingsAlone<Value extends ValueSize>(siblings: readonly Sibling<Value>[]): StoredRecord<Value> {
-  const seen = siblings.flatMap(({ dot, superseded }) => [dot, ...superseded.map(write => write.dot)])
+export function siblingsAlone<Value extends ValueSize>(
+  siblings: readonly Sibling<Value>[]
+): StoredRecord<Value> {
+  const seen = siblings.flatMap(({ dot, superseded }) => [
+    dot,
+    ...superseded.map(write => write.dot)
+  ])
   return { context: withDots(emptyContext, seen), siblings }
 }
 

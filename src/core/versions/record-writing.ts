@@ -1,4 +1,7 @@
-/** Writes records in the form that `record-codec.ts` describes and reads. A page does not need this before its engine has loaded. */
+/**
+ * Writes records in the form that `record-codec.ts` describes and reads. A page does not need this
+ * before its engine has loaded.
+ */
 import { Writer } from '../codec.ts'
 import { writeContext, writeDot } from './context-codec.ts'
 import { StoreError } from '../errors.ts'
@@ -18,7 +21,10 @@ export function writeRecord(out: Writer, record: StoredRecord): void {
   const { context, siblings } = record
   out.message(1, nested => writeContext(nested, context))
   for (const sibling of siblings) {
-    const start = out.begin(2, 48 + (sibling.value instanceof Uint8Array ? sibling.value.length : 0))
+    const start = out.begin(
+      2,
+      48 + (sibling.value instanceof Uint8Array ? sibling.value.length : 0)
+    )
     writeSibling(out, sibling)
     out.end(start)
   }
@@ -52,11 +58,15 @@ function writeSibling(out: Writer, sibling: Sibling): void {
 function sizeGuess(record: StoredRecord): number {
   const dots = record.context.vector.size + record.context.loose.length
   return record.siblings.reduce(
-    (bytes, { value, superseded }) => bytes + (value?.length ?? 0) + superseded.length * 48 + RECORD_BYTES_MIN,
+    (bytes, { value, superseded }) =>
+      bytes + (value?.length ?? 0) + superseded.length * 48 + RECORD_BYTES_MIN,
     RECORD_BYTES_MIN + dots * 26
   )
 }
 
 function valueTooLarge(bytes: number): StoreError {
-  return new StoreError('ERR_VALUE_TOO_LARGE', `A value of ${bytes} bytes exceeds ${valueBytesMax}.`)
+  return new StoreError(
+    'ERR_VALUE_TOO_LARGE',
+    `A value of ${bytes} bytes exceeds ${valueBytesMax}.`
+  )
 }

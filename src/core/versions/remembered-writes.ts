@@ -1,19 +1,26 @@
 /**
- * Which of its past writes a key remembers. A write that turns up again is recognised only by its name among the superseded writes of a
- * sibling (`record.ts`), and that list is bounded. So it keeps the names that may still be needed, and not merely the latest.
+ * Which of its past writes a key remembers. A write that turns up again is recognised only by its
+ * name among the superseded writes of a sibling (`record.ts`), and that list is bounded. So it
+ * keeps the names that may still be needed, and not merely the latest.
  *
- * A caller retries soon, so the latest names stay. A device that has missed an acknowledgement may return after weeks. But it has one write
- * of a key under way at a time, so only its last write can be in doubt, or the one before if it crashed before storing that answer.
- * So the last names of each writer stay too, and those of offline series (`series.ts`), which a copy of a device's folder may bring again.
+ * A caller retries soon, so the latest names stay. A device that has missed an acknowledgement may
+ * return after weeks. But it has one write of a key under way at a time, so only its last write can
+ * be in doubt, or the one before if it crashed before storing that answer. So the last names of
+ * each writer stay too, and those of offline series (`series.ts`), which a copy of a device's
+ * folder may bring again.
  *
- * Only a coordinator makes such a list, and it never changes. So peers that choose other names still agree on all records.
+ * Only a coordinator makes such a list, and it never changes. So peers that choose other names
+ * still agree on all records.
  */
 import { writerOf } from '../identifiers.ts'
 import { latestWritesMin, seriesMax, supersededWritesMax } from '../limits.ts'
 import type { SupersededWrite } from './record.ts'
 import { isSeries } from './series.ts'
 
-/** The names that are worth looking at. The bound keeps a write quick that supersedes very many siblings. */
+/**
+ * The names that are worth looking at. The bound keeps a write quick that supersedes very many
+ * siblings.
+ */
 export const candidatesMax: number = 4 * supersededWritesMax
 
 type IsSpare = (write: SupersededWrite, at: number, writes: readonly SupersededWrite[]) => boolean
@@ -25,7 +32,8 @@ const spareKinds: readonly IsSpare[] = [followedBy(2), followedBy(1), hasEnoughL
 export function remembered(writes: readonly SupersededWrite[]): readonly SupersededWrite[] {
   if (writes.length <= supersededWritesMax) return writes
   const kept = writes.slice(0, candidatesMax)
-  // Request ids that callers choose look like so many writers. Searching the list for each of them would cost ten times the write.
+  // Request ids that callers choose look like so many writers. Searching the list for each of them
+  // would cost ten times the write.
   if (areUnrelated(kept)) return kept.slice(0, supersededWritesMax)
   for (const isSpare of spareKinds) {
     for (let at = kept.length - 1; at >= latestWritesMin && kept.length > supersededWritesMax; at--)
@@ -37,23 +45,37 @@ export function remembered(writes: readonly SupersededWrite[]): readonly Superse
 /** True if no name is a series, and no two have the same writer. */
 function areUnrelated(writes: readonly SupersededWrite[]): boolean {
   const writers = new Set<string>()
-  return writes.every(({ request }, at) => !isSeries(request) && writers.add(writerOf(request)).size > at)
+  return writes.every(
+    ({ request }, at) => !isSeries(request) && writers.add(writerOf(request)).size > at
+  )
 }
 
-/** The names whose writer is known to have made so many later writes. The order of a merged list is only a guess, so dots decide. */
+/**
+ * The names whose writer is known to have made so many later writes. The order of a merged list is
+ * only a guess, so dots decide.
+ */
 function followedBy(count: number): IsSpare {
   return ({ request, dot }, at, writes) => {
     const writer = writerOf(request)
     let left = count
     return writes.some((other, otherAt) => {
-      const isLater = other.dot.counter > dot.counter || (other.dot.counter === dot.counter && otherAt < at)
-      return isLater && other.dot.actor === dot.actor && other.request.startsWith(writer) && --left === 0
+      const isLater =
+        other.dot.counter > dot.counter || (other.dot.counter === dot.counter && otherAt < at)
+      return (
+        isLater && other.dot.actor === dot.actor && other.request.startsWith(writer) && --left === 0
+      )
     })
   }
 }
 
-/** One writer, or the series of one that is often offline, must not take the places of all others. */
-function hasEnoughLikeIt({ request }: SupersededWrite, at: number, writes: readonly SupersededWrite[]): boolean {
+/**
+ * One writer, or the series of one that is often offline, must not take the places of all others.
+ */
+function hasEnoughLikeIt(
+  { request }: SupersededWrite,
+  at: number,
+  writes: readonly SupersededWrite[]
+): boolean {
   const later = writes.slice(0, at)
   if (isSeries(request)) return later.filter(other => isSeries(other.request)).length >= seriesMax
   return later.some(other => writerOf(other.request) === writerOf(request))

@@ -3,7 +3,10 @@ import { compareDots } from './dot.ts'
 import { compareValues, type Sibling, type StoredRecord } from './record.ts'
 
 /** The siblings of `a` and `b` that have the same dot and different values. */
-export function rivalsOf(a: StoredRecord, b: StoredRecord): readonly (readonly [Sibling, Sibling])[] {
+export function rivalsOf(
+  a: StoredRecord,
+  b: StoredRecord
+): readonly (readonly [Sibling, Sibling])[] {
   const rivals: [Sibling, Sibling][] = []
   for (let left = 0, right = 0; left < a.siblings.length && right < b.siblings.length;) {
     const mine = a.siblings[left] as Sibling

@@ -1,4 +1,7 @@
-/** Reads what a caller has seen, as `record-codec.ts` writes it. A page does not need this before its engine has loaded. */
+/**
+ * Reads what a caller has seen, as `record-codec.ts` writes it. A page does not need this before
+ * its engine has loaded.
+ */
 import type { Reader } from '../codec.ts'
 import { frameBytesMax, seenWritesMax } from '../limits.ts'
 import type { CausalContext } from './causal-context.ts'
@@ -12,7 +15,11 @@ const REPEATED_WRITES = [2] as const
 export function readSeen(reader: Reader): Seen {
   let context: CausalContext | undefined
   const writes: SupersededWrite[] = []
-  for (let field = reader.field(REPEATED_WRITES); field !== 0; field = reader.field(REPEATED_WRITES)) {
+  for (
+    let field = reader.field(REPEATED_WRITES);
+    field !== 0;
+    field = reader.field(REPEATED_WRITES)
+  ) {
     if (field === 1) context = readContext(reader.message(frameBytesMax))
     else if (field === 2) writes.push(readSuperseded(reader))
     else reader.unknown(field)

@@ -1,10 +1,12 @@
 /**
- * A *series* is the offline edits of one key that replace each other in the outbox, in one run of a device. Only the last one is sent, but
- * a copy of the device's folder may hold any of them as unsent. Their request ids are too many to remember, so one name stands for them all.
+ * A *series* is the offline edits of one key that replace each other in the outbox, in one run of a
+ * device. Only the last one is sent, but a copy of the device's folder may hold any of them as
+ * unsent. Their request ids are too many to remember, so one name stands for them all.
  *
- * That name has the form of a request id: 16 digits for the series, 8 for a place in it, and a mark. It travels among the superseded
- * writes, which peers of every release store and pass on. A write has arrived if a record names its series at the same or a later place.
- * A series ends when it is sent, so no other writer can name a place that is yet to come.
+ * That name has the form of a request id: 16 digits for the series, 8 for a place in it, and a
+ * mark. It travels among the superseded writes, which peers of every release store and pass on. A
+ * write has arrived if a record names its series at the same or a later place. A series ends when
+ * it is sent, so no other writer can name a place that is yet to come.
  */
 import { toHex, wordAsHex } from '../bytes.ts'
 import { encodeUtf8 } from '../codec.ts'
@@ -27,8 +29,9 @@ export function seriesOf(request: RequestId): RequestId {
 }
 
 /**
- * The name of the edit that follows after `laterMs`, or `undefined` if the series has no place left. Places count time and not edits, so a
- * machine that resumes from a snapshot of its memory does not take the places that it has used in its other life.
+ * The name of the edit that follows after `laterMs`, or `undefined` if the series has no place
+ * left. Places count time and not edits, so a machine that resumes from a snapshot of its memory
+ * does not take the places that it has used in its other life.
  */
 export function nextInSeries(name: RequestId, laterMs: number): RequestId | undefined {
   const place = Number.parseInt(name.slice(16, 24), 16) + Math.max(laterMs, 1)
@@ -38,13 +41,26 @@ export function nextInSeries(name: RequestId, laterMs: number): RequestId | unde
 /** What a coordinator takes for seen by a write that stands for these series. */
 export function withSeries(seen: Seen, series: readonly RequestId[]): Seen {
   if (series.length === 0) return seen
-  return { context: seen.context, writes: [...seen.writes, ...series.filter(isSeries).map(request => ({ request, dot: unknownDot }))] }
+  return {
+    context: seen.context,
+    writes: [
+      ...seen.writes,
+      ...series.filter(isSeries).map(request => ({ request, dot: unknownDot }))
+    ]
+  }
 }
 
-/** The sibling that has superseded the edit at the end of the first of these series, or a later edit of that series. */
-export function afterSeries({ siblings }: StoredRecord, [edit]: readonly RequestId[]): Sibling | undefined {
+/**
+ * The sibling that has superseded the edit at the end of the first of these series, or a later edit
+ * of that series.
+ */
+export function afterSeries(
+  { siblings }: StoredRecord,
+  [edit]: readonly RequestId[]
+): Sibling | undefined {
   if (edit === undefined) return undefined
-  const reaches = ({ request }: SupersededWrite): boolean => request >= edit && isSeries(request) && request.startsWith(writerOf(edit))
+  const reaches = ({ request }: SupersededWrite): boolean =>
+    request >= edit && isSeries(request) && request.startsWith(writerOf(edit))
   return siblings.find(({ superseded }) => superseded.some(reaches))
 }
 

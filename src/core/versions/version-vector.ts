@@ -1,8 +1,10 @@
 /**
- * A version vector: for every actor, how many of its writes are known, none left out (the paper, section 4.4, calls it a vector clock).
+ * A version vector: for every actor, how many of its writes are known, none left out (the paper,
+ * section 4.4, calls it a vector clock).
  *
- * `{ a: 3 }` stands for the write events a:1, a:2 and a:3. A set with holes needs loose dots besides: see `causal-context.ts`.
- * Vectors are never changed in place, and their actors are kept in ascending order, so that equal sets look equal.
+ * `{ a: 3 }` stands for the write events a:1, a:2 and a:3. A set with holes needs loose dots
+ * besides: see `causal-context.ts`. Vectors are never changed in place, and their actors are kept
+ * in ascending order, so that equal sets look equal.
  */
 import type { Actor } from '../identifiers.ts'
 
@@ -11,8 +13,9 @@ export interface VectorEntry {
   /** Its writes from 1 up to this one are known; 0 where only later ones are. */
   readonly counter: number
   /**
-   * When the actor was last active: it wrote, or one of its values was superseded. A logical clock per key: each write is stamped one above
-   * the highest stamp that its coordinator knows. Only decides which entries are truncated first.
+   * When the actor was last active: it wrote, or one of its values was superseded. A logical clock
+   * per key: each write is stamped one above the highest stamp that its coordinator knows. Only
+   * decides which entries are truncated first.
    */
   readonly stamp: number
 }
@@ -22,7 +25,9 @@ export type VersionVector = ReadonlyMap<Actor, VectorEntry>
 
 export const emptyVector: VersionVector = new Map()
 
-/** The vector of all that `a` or `b` knows: `a` or `b` itself when one of them already knows it all. */
+/**
+ * The vector of all that `a` or `b` knows: `a` or `b` itself when one of them already knows it all.
+ */
 export function joinVectors(a: VersionVector, b: VersionVector): VersionVector {
   if (includes(a, b)) return a
   if (includes(b, a)) return b
@@ -41,7 +46,9 @@ export function joinVectors(a: VersionVector, b: VersionVector): VersionVector {
 
 /** A vector of entries that come in any order. */
 export function vectorOf(entries: readonly (readonly [Actor, VectorEntry])[]): VersionVector {
-  return new Map(entries.length < 2 ? entries : entries.toSorted(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0)))
+  return new Map(
+    entries.length < 2 ? entries : entries.toSorted(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0))
+  )
 }
 
 /** True when `a` has every entry of `b`, or a later one. */

@@ -1,9 +1,14 @@
 /** The defaults of a peer in a browser. */
-import { browserStorageBytesMaxDefault, neighboursMaxBrowser, settleMsBrowser } from '../../core/limits.ts'
+import {
+  browserStorageBytesMaxDefault,
+  neighboursMaxBrowser,
+  settleMsBrowser
+} from '../../core/limits.ts'
 import type { PlatformDefaults } from '../../store/runtime/platform.ts'
 
 /** Workers have no WebRTC. Other tabs reach them through a relay. */
-const listen = typeof RTCPeerConnection === 'undefined' ? ['/p2p-circuit'] : ['/p2p-circuit', '/webrtc']
+const listen =
+  typeof RTCPeerConnection === 'undefined' ? ['/p2p-circuit'] : ['/p2p-circuit', '/webrtc']
 
 export const browserDefaults: PlatformDefaults = {
   weight: 1,

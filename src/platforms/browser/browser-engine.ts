@@ -1,4 +1,7 @@
-/** The part of `dynamesh` in a browser that is loaded on demand: the protocol, the storage and libp2p. */
+/**
+ * The part of `dynamesh` in a browser that is loaded on demand: the protocol, the storage and
+ * libp2p.
+ */
 import { clusterKey } from '../../adapters/identity/cluster-key.ts'
 import { ed25519Identity, ed25519Verifier } from '../../adapters/identity/ed25519-identity.ts'
 import { checkAddress, isLocal, parseAddress } from '../../adapters/libp2p/addresses.ts'
@@ -27,11 +30,13 @@ export function engineParts({ clock, random }: PageParts): EngineParts {
   return {
     verifier: ed25519Verifier,
     identity: ed25519Identity,
-    network: settings => libp2pNetwork({ ...settings, transports: browserTransports, clock, random }),
+    network: settings =>
+      libp2pNetwork({ ...settings, transports: browserTransports, clock, random }),
     clusterKey,
     isLocal,
     checkAddress: address =>
-      checkAddress(address) ?? (isTcp(address) ? 'a page cannot dial TCP; take the address that has /ws in it' : undefined)
+      checkAddress(address) ??
+      (isTcp(address) ? 'a page cannot dial TCP; take the address that has /ws in it' : undefined)
   }
 }
 
@@ -40,7 +45,10 @@ function isTcp(address: string): boolean {
   return parsed?.transport === 'tcp' && !parsed.relayed
 }
 
-/** Gets ready to run the peer that all tabs share, on the database `location`. The slow key derivation is done now, not in a takeover. */
+/**
+ * Gets ready to run the peer that all tabs share, on the database `location`. The slow key
+ * derivation is done now, not in a takeover.
+ */
 export function prepareToLead(
   location: string,
   clock: ReturnType<typeof workerClock>,
@@ -51,19 +59,30 @@ export function prepareToLead(
   const platform: Platform = {
     ...browserPlatform(clock),
     clusterKey: secret => keys.get(secret) ?? clusterKey(secret, cluster),
-    // In the first release each further tab had a database of its own, which may still hold writes. The shared one has the number 1.
+    // In the first release each further tab had a database of its own, which may still hold writes.
+    // The shared one has the number 1.
     otherTabs: otherTabs(options, 2)
   }
-  return term => lead({ ...platform, storage: (_name, bytesMax) => leasedStorage(location, bytesMax, term) }, options, term)
+  return term =>
+    lead(
+      { ...platform, storage: (_name, bytesMax) => leasedStorage(location, bytesMax, term) },
+      options,
+      term
+    )
 }
 
 /** Runs a peer for this tab alone. */
 export async function ownPeer(options: PeerOptions): Promise<Peer> {
-  return new PublicPeer(await startPeer({ ...browserPlatform(), otherTabs: otherTabs(options, 1) }, options))
+  return new PublicPeer(
+    await startPeer({ ...browserPlatform(), otherTabs: otherTabs(options, 1) }, options)
+  )
 }
 
 /** The databases of tabs, from the one with the number `first` on. */
-function otherTabs({ storage, storageBytesMax }: PeerOptions, first: number): OtherTabs | undefined {
+function otherTabs(
+  { storage, storageBytesMax }: PeerOptions,
+  first: number
+): OtherTabs | undefined {
   if (typeof storage !== 'string' || storage === 'memory') return undefined
   const limits = storageBytesMax === undefined ? {} : { bytesMax: storageBytesMax }
   return {

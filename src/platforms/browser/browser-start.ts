@@ -29,7 +29,11 @@ export async function startInBrowser(
   const checked = checkPeerOptions({ defaults: browserDefaults }, given)
   const options = { ...given }
   const engine = (): Promise<typeof Engine> => importEngine().catch(notLoaded)
-  if (typeof checked.storage !== 'string' || checked.storage === 'memory' || options.tabs === 'each')
+  if (
+    typeof checked.storage !== 'string' ||
+    checked.storage === 'memory' ||
+    options.tabs === 'each'
+  )
     return (await engine()).ownPeer(options)
   if (globalThis.navigator?.locks === undefined)
     throw new StoreError(
@@ -38,7 +42,8 @@ export async function startInBrowser(
     )
   const name = `dynamesh:${checked.storage}`
   const clock = workerClock()
-  const load: TabPlatform['load'] = async () => (await engine()).prepareToLead(name, clock, options, checked)
+  const load: TabPlatform['load'] = async () =>
+    (await engine()).prepareToLead(name, clock, options, checked)
   const platform: TabPlatform = {
     name,
     version: libraryVersion,
@@ -52,13 +57,22 @@ export async function startInBrowser(
       const ended = new AbortController()
       globalThis.addEventListener('beforeunload', leaving, { signal: ended.signal })
       // A phone fires no `beforeunload`. It hides the page, and may end it at any time after that.
-      globalThis.addEventListener('visibilitychange', () => (document.hidden ? leaving() : undefined), { signal: ended.signal })
+      globalThis.addEventListener(
+        'visibilitychange',
+        () => (document.hidden ? leaving() : undefined),
+        { signal: ended.signal }
+      )
       return () => ended.abort()
     },
     onLifecycle: (away, back) => {
       const ended = new AbortController()
       // `freeze` and `resume` are fired at the document and do not bubble.
-      for (const [event, listener] of Object.entries({ pagehide: away, freeze: away, pageshow: back, resume: back }))
+      for (const [event, listener] of Object.entries({
+        pagehide: away,
+        freeze: away,
+        pageshow: back,
+        resume: back
+      }))
         globalThis.addEventListener(event, listener, { capture: true, signal: ended.signal })
       return () => {
         ended.abort()
@@ -72,5 +86,9 @@ export async function startInBrowser(
 }
 
 function notLoaded(cause: unknown): never {
-  throw new StoreError('ERR_NETWORK', 'A script of this site could not be loaded. Check the connection and reload the page.', { cause })
+  throw new StoreError(
+    'ERR_NETWORK',
+    'A script of this site could not be loaded. Check the connection and reload the page.',
+    { cause }
+  )
 }

@@ -1,4 +1,7 @@
-/** The parts of a browser's platform that need neither libp2p nor signatures, so that a page has them before the engine is loaded. */
+/**
+ * The parts of a browser's platform that need neither libp2p nor signatures, so that a page has
+ * them before the engine is loaded.
+ */
 import { tabStorage } from '../../adapters/indexeddb/tab-storage.ts'
 import { memoryStorage } from '../../adapters/memory/memory-storage.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
@@ -29,8 +32,13 @@ export function pageParts(clock: ReturnType<typeof workerClock> = workerClock())
   }
 }
 
-/** A whole platform, whose other parts come from an engine that may still be loading. `engine` answers it once it is there. */
-export function platformBefore(engine: () => { engineParts(page: PageParts): EngineParts } | undefined): Platform {
+/**
+ * A whole platform, whose other parts come from an engine that may still be loading. `engine`
+ * answers it once it is there.
+ */
+export function platformBefore(
+  engine: () => { engineParts(page: PageParts): EngineParts } | undefined
+): Platform {
   const page = pageParts()
   const parts = (): EngineParts => engine()?.engineParts(page) ?? notLoadedYet()
   return {

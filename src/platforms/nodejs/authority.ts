@@ -1,4 +1,7 @@
-/** The cluster's key, and the tickets that it signs. For servers: the key must never reach a browser. */
+/**
+ * The cluster's key, and the tickets that it signs. For servers: the key must never reach a
+ * browser.
+ */
 import { ed25519Identity } from '../../adapters/identity/ed25519-identity.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
 import { toBase64Url } from '../../core/bytes.ts'
@@ -45,6 +48,11 @@ function identityOf(key: unknown): Identity {
   const text = typeof key === 'string' ? bareToken(key) : ''
   const seed = text.startsWith(keyPrefix) ? fromBase64Url(text.slice(keyPrefix.length)) : undefined
   if (seed?.length === 32) return ed25519Identity(seed)
-  const flaw = text.includes(keyPrefix) ? 'it is cut short, changed, or has other text around it' : `it does not begin with ${keyPrefix}`
-  throw new StoreError('ERR_OPTIONS', `This is not the key of a cluster: ${flaw}. createKey() and "dynamesh key" make one.`)
+  const flaw = text.includes(keyPrefix)
+    ? 'it is cut short, changed, or has other text around it'
+    : `it does not begin with ${keyPrefix}`
+  throw new StoreError(
+    'ERR_OPTIONS',
+    `This is not the key of a cluster: ${flaw}. createKey() and "dynamesh key" make one.`
+  )
 }

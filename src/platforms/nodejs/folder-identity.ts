@@ -4,7 +4,10 @@ import { nodejsIdentity } from '../../adapters/identity/ed25519-identity.nodejs.
 import { systemRandom } from '../../adapters/system/system-random.ts'
 import { ensureSeed } from '../../store/disk/storage-state.ts'
 
-/** A folder without a key pair gets one, and belongs to no cluster yet. Throws what opening a storage throws. */
+/**
+ * A folder without a key pair gets one, and belongs to no cluster yet. Throws what opening a
+ * storage throws.
+ */
 export async function peerIdOfFolder(folder: string): Promise<string> {
   const storage = filesystemStorage(folder)
   await storage.open()

@@ -1,4 +1,7 @@
-/** Repairs the data folder of a stopped peer, for the command line. A separate entry, so that the others need not load this code. */
+/**
+ * Repairs the data folder of a stopped peer, for the command line. A separate entry, so that the
+ * others need not load this code.
+ */
 import { ed25519Identity } from '../../adapters/identity/ed25519-identity.ts'
 import { repairFolder } from '../../adapters/filesystem/salvage/repair-folder.ts'
 import { describeStorage } from '../../store/disk/storage-state.ts'

@@ -37,7 +37,8 @@ export function nodejsPlatform(): Platform {
       const limits = bytesMax === undefined ? {} : { bytesMax }
       return name === 'memory' ? memoryStorage(limits) : filesystemStorage(name, limits)
     },
-    network: settings => libp2pNetwork({ ...settings, transports: nodejsTransports, clock, random }),
+    network: settings =>
+      libp2pNetwork({ ...settings, transports: nodejsTransports, clock, random }),
     clusterKey: nodejsClusterKey,
     inspector: ringPeer => new Inspector(ringPeer),
     isLocal,

@@ -1,6 +1,7 @@
 /**
- * A cluster for the tests of an app. Its peers are the real ones, with tickets and signatures, but their storage and their network are in
- * memory. So it needs neither sockets nor libp2p, which do not work among the globals of jsdom.
+ * A cluster for the tests of an app. Its peers are the real ones, with tickets and signatures, but
+ * their storage and their network are in memory. So it needs neither sockets nor libp2p, which do
+ * not work among the globals of jsdom.
  */
 import { clusterKey } from '../../adapters/identity/cluster-key.ts'
 import { ed25519Identity, ed25519Verifier } from '../../adapters/identity/ed25519-identity.ts'
@@ -30,13 +31,15 @@ export interface TestCluster {
   /** The one durable peer. Use it to put what a test begins with, and to see what has arrived. */
   readonly server: Peer
   /**
-   * Starts the peer of a device, which has an outbox and kept copies like a page with a ticket. `cutNetwork(true)` takes it offline.
+   * Starts the peer of a device, which has an outbox and kept copies like a page with a ticket.
+   * `cutNetwork(true)` takes it offline.
    *
    * @example const ada = await testing.device({ grants: [{ prefix: 'notes', read: true, write: true }] })
    */
   device(options?: TestDeviceOptions): Promise<Peer>
   /**
-   * Gives a device a new ticket with these grants, as your login route would after a change of the user's rights. It also works offline.
+   * Gives a device a new ticket with these grants, as your login route would after a change of the
+   * user's rights. It also works offline.
    *
    * @example await testing.setGrants(peer, [{ prefix: 'notes', read: true }])
    */
@@ -50,31 +53,45 @@ export interface TestCluster {
 }
 
 const cluster = 'test'
-/** Few partitions make a quick start. A message is never lost here, so a timeout could only come from a busy machine. */
+/**
+ * Few partitions make a quick start. A message is never lost here, so a timeout could only come
+ * from a busy machine.
+ */
 const peerOptions = { storage: 'memory', partitions: 64, timeoutMs: 60_000 } as const
 const everything: readonly TicketGrant[] = [{ prefix: [], read: true, write: true }]
 
 /**
- * Starts a cluster inside this process, for one test. It works under Node.js, in jsdom and in a browser.
+ * Starts a cluster inside this process, for one test. It works under Node.js, in jsdom and in a
+ * browser.
  *
  * @example const { server } = await testCluster()
  */
 export async function testCluster(): Promise<TestCluster> {
   const platform = memoryPlatform()
   const authority = ed25519Identity(platform.random.bytes(32))
-  const ticketOf = (terms: Omit<TicketOptions, 'cluster'>): string => issuedTicket(authority, { cluster, ...terms }, Date.now(), isKeyId)
+  const ticketOf = (terms: Omit<TicketOptions, 'cluster'>): string =>
+    issuedTicket(authority, { cluster, ...terms }, Date.now(), isKeyId)
   const starts: Promise<Peer>[] = []
   let isStopped = false
   const start = async (options: Partial<PeerOptions>): Promise<Peer> => {
-    if (isStopped) throw new StoreError('ERR_CLOSED', 'This test cluster has been stopped. Start one for each test.')
+    if (isStopped)
+      throw new StoreError(
+        'ERR_CLOSED',
+        'This test cluster has been stopped. Start one for each test.'
+      )
     const all = { cluster, authority: authority.peerId, ...peerOptions, ...options }
     const starting = startPeer(platform, all).then(link => new PublicPeer(link))
     starts.push(starting)
     return starting
   }
-  const server = await start({ weight: 4, durable: true, ticket: ({ peerId }) => ticketOf({ peerId, role: 'operator' }) })
+  const server = await start({
+    weight: 4,
+    durable: true,
+    ticket: ({ peerId }) => ticketOf({ peerId, role: 'operator' })
+  })
   const logins = new Map<Peer, { grants: readonly TicketGrant[] }>()
-  // A peer takes a ticket route that throws for one that is down, and tries again. Trying the grants here makes a mistake fail the call.
+  // A peer takes a ticket route that throws for one that is down, and tries again. Trying the
+  // grants here makes a mistake fail the call.
   const checked = (grants: readonly TicketGrant[]): readonly TicketGrant[] => {
     ticketOf({ peerId: server.peerId, grants })
     return structuredClone(grants)
@@ -84,20 +101,29 @@ export async function testCluster(): Promise<TestCluster> {
     device: async options => {
       new OptionReader('device options', options, ['grants']).finish()
       const login = { grants: checked(options?.grants ?? everything) }
-      const device = await start({ join: memoryAddress(server.peerId as PeerId), ticket: ({ peerId }) => ticketOf({ peerId, ...login }) })
+      const device = await start({
+        join: memoryAddress(server.peerId as PeerId),
+        ticket: ({ peerId }) => ticketOf({ peerId, ...login })
+      })
       logins.set(device, login)
       return device
     },
     setGrants: async (device, grants) => {
       const login = logins.get(device)
-      if (login === undefined) throw new StoreError('ERR_OPTIONS', 'setGrants needs a peer that device() of this test cluster has started.')
+      if (login === undefined)
+        throw new StoreError(
+          'ERR_OPTIONS',
+          'setGrants needs a peer that device() of this test cluster has started.'
+        )
       login.grants = checked(grants)
       await device.renewTicket()
     },
     stop: async () => {
       isStopped = true
-      // The devices go first, so that none of them sees its server fail. One that did not start has told its caller.
-      for (const starting of starts.toReversed()) await (await starting.catch(() => undefined))?.stop()
+      // The devices go first, so that none of them sees its server fail. One that did not start has
+      // told its caller.
+      for (const starting of starts.toReversed())
+        await (await starting.catch(() => undefined))?.stop()
     }
   }
 }
@@ -105,7 +131,14 @@ export async function testCluster(): Promise<TestCluster> {
 function memoryPlatform(): Platform {
   const hub = memoryHub()
   return {
-    defaults: { weight: 0, durable: false, relay: false, listen: [], listenLocally: [], storageBytesMax: undefined },
+    defaults: {
+      weight: 0,
+      durable: false,
+      relay: false,
+      listen: [],
+      listenLocally: [],
+      storageBytesMax: undefined
+    },
     clock: systemClock(),
     random: systemRandom(),
     verifier: ed25519Verifier,

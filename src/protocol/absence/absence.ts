@@ -1,9 +1,10 @@
 /**
  * Notices that this peer was away for so long that tombstones may have been reaped without it.
  *
- * A peer that was out of the ring meanwhile still holds the deleted values. Owners refuse them, but the peer must not show them either.
- * So each peer notes up to which cluster time it knows all deletes. Every hello tells the cluster time. If that is later by nearly the
- * grace period, the peer rejoins (`rejoin.ts`).
+ * A peer that was out of the ring meanwhile still holds the deleted values. Owners refuse them, but
+ * the peer must not show them either. So each peer notes up to which cluster time it knows all
+ * deletes. Every hello tells the cluster time. If that is later by nearly the grace period, the
+ * peer rejoins (`rejoin.ts`).
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { BatchOperation } from '../machine/effect.ts'
@@ -17,7 +18,10 @@ import { Rejoin, type RejoinParts } from './rejoin.ts'
 import { Vouchers } from './vouchers.ts'
 import { ceilingAt } from '../../core/ceiling.ts'
 
-/** How often the note is looked at, the most time in contact that a crash can lose, and the time for a put's hints to become durable. */
+/**
+ * How often the note is looked at, the most time in contact that a crash can lose, and the time for
+ * a put's hints to become durable.
+ */
 const absenceMs = { look: 5000, note: 300_000, margin: 2000 } as const
 
 export interface AbsenceParts extends RejoinParts {
@@ -28,7 +32,10 @@ export class Absence extends Machine<AbsenceParts> {
   readonly vouchers: Vouchers
   /** Set while this peer doubts its copies. */
   rejoin: Rejoin | undefined
-  /** Long absences in this run. Anything remembered from before one may have been deleted and reaped since. */
+  /**
+   * Long absences in this run. Anything remembered from before one may have been deleted and reaped
+   * since.
+   */
   count = 0
   /** See {@link ContactNote}. */
   confirmedMs: number
@@ -62,12 +69,18 @@ export class Absence extends Machine<AbsenceParts> {
     }
   }
 
-  /** Another owner holds all that is here of these partitions. That is written at once, because a tab may be closed a moment later. */
+  /**
+   * Another owner holds all that is here of these partitions. That is written at once, because a
+   * tab may be closed a moment later.
+   */
   heldBy(peer: PeerId, partitions: readonly number[]): void {
     if (this.rejoin === undefined && this.vouchers.add(peer, partitions)) this.#writeNote()
   }
 
-  /** Called first for every message and every new connection. `helloMs` is the cluster time of a hello. */
+  /**
+   * Called first for every message and every new connection. `helloMs` is the cluster time of a
+   * hello.
+   */
   met(from: PeerId, helloMs?: number): void {
     if (this.parts.membership.status === 'left') return
     if (this.rejoin === undefined) this.#heard(from, helloMs !== undefined)
@@ -82,7 +95,15 @@ export class Absence extends Machine<AbsenceParts> {
     const seen = missed.filter(peer => detector.isConnected(peer))
     const nowMs = time.at(this.io.now)
     const gravesMs = Math.max(nowMs - graves.sinceMs, 0)
-    this.io.send(from, { type: 'pong', id, timeMs: nowMs, mayVouch, seen, gaps: gaps.unfilled, gravesMs })
+    this.io.send(from, {
+      type: 'pong',
+      id,
+      timeMs: nowMs,
+      mayVouch,
+      seen,
+      gaps: gaps.unfilled,
+      gravesMs
+    })
   }
 
   ponged(from: PeerId, pong: MessageOf<'pong'>): void {
@@ -94,7 +115,10 @@ export class Absence extends Machine<AbsenceParts> {
     return timeMs - this.#knownMs > this.#limitMs
   }
 
-  /** The doubt has ended. The time that was told may be old by now, so no write is dated by it before a member tells its time again. */
+  /**
+   * The doubt has ended. The time that was told may be old by now, so no write is dated by it
+   * before a member tells its time again.
+   */
   decided(): void {
     this.rejoin = undefined
     this.#wasInDoubt = false
@@ -112,7 +136,10 @@ export class Absence extends Machine<AbsenceParts> {
     return routing.ring().members.length === (routing.ring().isMember(routing.self) ? 1 : 0)
   }
 
-  /** A peer that is the whole cluster is never away from it. Its writes have no hints, so it must not discard them later. */
+  /**
+   * A peer that is the whole cluster is never away from it. Its writes have no hints, so it must
+   * not discard them later.
+   */
   #noteAlone(): void {
     if (this.#isAlone) this.#knowAll()
   }
@@ -157,18 +184,23 @@ export class Absence extends Machine<AbsenceParts> {
     this.rejoin.begin()
   }
 
-  /** Writes the note if it is stale, and compares the cluster time with the member that was heard last. */
+  /**
+   * Writes the note if it is stale, and compares the cluster time with the member that was heard
+   * last.
+   */
   #look(): void {
     const { time, coordinator, transfer } = this.parts
     this.#noteAlone()
     if (!transfer.isRunning) this.vouchers.prune()
     const before = this.#noted
     const timeMs = time.at(this.io.now)
-    const isStale = before === undefined || timeMs - before.timeMs >= Math.min(this.#settleMs, absenceMs.note)
+    const isStale =
+      before === undefined || timeMs - before.timeMs >= Math.min(this.#settleMs, absenceMs.note)
     if ((isStale || !time.isShared) && this.#heardFrom !== undefined)
       this.io.send(this.#heardFrom, { type: 'ping', id: this.io.nextId(), timeMs, missed: [] })
     if (!isStale && (coordinator.lastMs < before.confirmedMs || !this.#hasSettled)) return
-    if (this.#hasSettled) this.confirmedMs = Math.max(coordinator.openSinceMs - absenceMs.margin, this.confirmedMs)
+    if (this.#hasSettled)
+      this.confirmedMs = Math.max(coordinator.openSinceMs - absenceMs.margin, this.confirmedMs)
     this.#writeNote()
   }
 
@@ -183,6 +215,10 @@ export class Absence extends Machine<AbsenceParts> {
     this.#noted = { ...times, isInDoubt: this.rejoin !== undefined, vouchers: this.vouchers.all }
     const note: BatchOperation = { type: 'put', key: contactKey, value: encodeNote(this.#noted) }
     // After a rollback, an earlier release must not take up a discard of long ago.
-    this.io.emit({ kind: 'write', batch: [note, { type: 'delete', key: discardKey }], fail: () => this.noteAgain() })
+    this.io.emit({
+      kind: 'write',
+      batch: [note, { type: 'delete', key: discardKey }],
+      fail: () => this.noteAgain()
+    })
   }
 }

@@ -1,10 +1,12 @@
 /**
- * A peer that leaves for good. It serves until all reachable members know the ring without it, and every copy is with its new owners,
- * the *heirs*. Then it announces that it has left. Members that miss this would wait for it for ever, so it stays until one heir has its
- * whole view on disk, or for {@link partingMs}. Then it drops its copies.
+ * A peer that leaves for good. It serves until all reachable members know the ring without it, and
+ * every copy is with its new owners, the *heirs*. Then it announces that it has left. Members that
+ * miss this would wait for it for ever, so it stays until one heir has its whole view on disk, or
+ * for {@link partingMs}. Then it drops its copies.
  *
- * The last member keeps its copies. If all leave at once, the ring is left with one of them, which goes after the others. A peer that
- * became the last because an heir was evicted stays, since that heir may come back.
+ * The last member keeps its copies. If all leave at once, the ring is left with one of them, which
+ * goes after the others. A peer that became the last because an heir was evicted stays, since that
+ * heir may come back.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { isPassing } from '../../core/members/member-record.ts'
@@ -57,13 +59,16 @@ export class Departure extends Machine<AbsenceParts> {
     yield* this.#awaitHeirs()
     yield* this.#until(() => this.#hasHandedOver())
     this.isUnderWay = false
-    const hasHeirs = otherMembers(routing).length > 0 && !(membership.record !== undefined && isPassing(membership.record))
+    const hasHeirs =
+      otherMembers(routing).length > 0 &&
+      !(membership.record !== undefined && isPassing(membership.record))
     const untilMs = this.nowMs + partingMs
     if (hasHeirs) transfer.hold()
     yield* wait(announced => membership.setStatus('left', announced))
     if (!hasHeirs) return this.io.report({ type: 'left', isHeard: false })
     while (!this.#isHeard && this.nowMs < untilMs && otherMembers(routing).length > 0) {
-      for (const heir of otherMembers(routing)) if (detector.isConnected(heir)) membership.compare(heir)
+      for (const heir of otherMembers(routing))
+        if (detector.isConnected(heir)) membership.compare(heir)
       const againAtMs = Math.min(this.nowMs + askEveryMs, untilMs)
       this.io.at(againAtMs, () => this.check())
       yield* this.#until(() => this.#isHeard || this.nowMs >= againAtMs)
@@ -75,9 +80,12 @@ export class Departure extends Machine<AbsenceParts> {
 
   *#awaitHeirs(): Task {
     const { routing, detector, membership } = this.parts
-    const maySettle = (peer: PeerId): boolean => !routing.isDurable(peer) && (membership.view.get(peer)?.weight ?? 0) === 0
-    const isAwaited = (): boolean => routing.ring().isMember(routing.self) && detector.connectedPeers().some(maySettle)
-    for (const untilMs = this.nowMs + heirsMs; this.nowMs < untilMs && isAwaited();) yield* this.io.sleep(askEveryMs)
+    const maySettle = (peer: PeerId): boolean =>
+      !routing.isDurable(peer) && (membership.view.get(peer)?.weight ?? 0) === 0
+    const isAwaited = (): boolean =>
+      routing.ring().isMember(routing.self) && detector.connectedPeers().some(maySettle)
+    for (const untilMs = this.nowMs + heirsMs; this.nowMs < untilMs && isAwaited();)
+      yield* this.io.sleep(askEveryMs)
   }
 
   *#until(isSo: () => boolean): Task {
@@ -91,7 +99,10 @@ export class Departure extends Machine<AbsenceParts> {
     const knowsOthers = keepers(membership.view, routing.self).length > 0
     if (knowsOthers && (!this.isDismissed || coordinator.open.size > 0)) return false
     if (otherMembers(routing).length > 0)
-      return hints.waiting().length === 0 && !otherMembers(routing).some(heir => graveExchange.owes(heir))
+      return (
+        hints.waiting().length === 0 &&
+        !otherMembers(routing).some(heir => graveExchange.owes(heir))
+      )
     // The last member waits for others that are still handing their copies to it.
     if (knowsOthers && routing.ring().members.length > 0) return false
     return index.keys === 0 || this.#heirs.size === 0
@@ -99,6 +110,7 @@ export class Departure extends Machine<AbsenceParts> {
 
   #noteHeirs(): void {
     for (const heir of otherMembers(this.parts.routing)) this.#heirs.add(heir)
-    for (const heir of this.#heirs) if (this.parts.membership.view.get(heir)?.status === 'left') this.#heirs.delete(heir)
+    for (const heir of this.#heirs)
+      if (this.parts.membership.view.get(heir)?.status === 'left') this.#heirs.delete(heir)
   }
 }

@@ -1,9 +1,11 @@
 /**
- * The last resort of a peer that returns, for deletes that have no graves: those that an earlier release has reaped, and those whose graves
- * were forgotten. The peer drops its old copies of the partitions that another owner vouches for (`vouchers.ts`), and is then refilled.
+ * The last resort of a peer that returns, for deletes that have no graves: those that an earlier
+ * release has reaped, and those whose graves were forgotten. The peer drops its old copies of the
+ * partitions that another owner vouches for (`vouchers.ts`), and is then refilled.
  *
- * Copies with a hint are kept. So are writes that were coordinated here just before the absence, and may have no hints yet; they get them
- * now. So no acknowledged write goes before its owners have it.
+ * Copies with a hint are kept. So are writes that were coordinated here just before the absence,
+ * and may have no hints yet; they get them now. So no acknowledged write goes before its owners
+ * have it.
  */
 import { epochOf } from '../../core/identifiers.ts'
 import type { CompletionParts } from '../handoff/completion.ts'
@@ -27,18 +29,36 @@ interface Extent {
 }
 
 export function* discard(parts: CompletionParts, extent: Extent): Task {
-  const keysOf = (rows: readonly ScannedRow[]): readonly Uint8Array[] => rows.map(({ key }) => keyOfRow(key))
-  yield* updateAll(parts, { prefix: prefixes.row }, keysOf, (key, row) => discardCopy(parts, extent, key, row))
+  const keysOf = (rows: readonly ScannedRow[]): readonly Uint8Array[] =>
+    rows.map(({ key }) => keyOfRow(key))
+  yield* updateAll(parts, { prefix: prefixes.row }, keysOf, (key, row) =>
+    discardCopy(parts, extent, key, row)
+  )
   for (const partition of extent.partitions) parts.gaps.lost(partition)
 }
 
-function discardCopy({ hints, routing }: CompletionParts, extent: Extent, key: Uint8Array, row: LocalRow | undefined): RowChange {
+function discardCopy(
+  { hints, routing }: CompletionParts,
+  extent: Extent,
+  key: Uint8Array,
+  row: LocalRow | undefined
+): RowChange {
   if (row === undefined || row.epoch >= extent.keptFrom || hints.holds(key)) return { row }
   const { epoch, record } = row
   const kept: Effect = { kind: 'report', event: { type: 'key-kept', key } }
   if (!extent.partitions.has(partitionOfKey(routing.ring(), key))) return { row, then: [kept] }
-  const mayBeOnlyHere = record.siblings.some(({ dot, clusterMs }) => epochOf(dot.actor) === epoch && clusterMs >= extent.confirmedMs)
-  if (!mayBeOnlyHere) return { row: undefined, then: [{ kind: 'report', event: { type: 'key-discarded', key, record } }] }
+  const mayBeOnlyHere = record.siblings.some(
+    ({ dot, clusterMs }) => epochOf(dot.actor) === epoch && clusterMs >= extent.confirmedMs
+  )
+  if (!mayBeOnlyHere)
+    return {
+      row: undefined,
+      then: [{ kind: 'report', event: { type: 'key-discarded', key, record } }]
+    }
   const owners = ownersOf(routing, key).filter(owner => owner !== routing.self)
-  return { row, operations: hints.store(owners, key, record), then: [kept, ...hintsStored(owners, key)] }
+  return {
+    row,
+    operations: hints.store(owners, key, record),
+    then: [kept, ...hintsStored(owners, key)]
+  }
 }

@@ -1,14 +1,21 @@
 /**
- * Graves (`replica/graves.ts`) follow their partition. Owners dig the same graves when they reap, so they differ only after the ring has
- * changed, a disk was lost, or groups of peers were cut apart.
+ * Graves (`replica/graves.ts`) follow their partition. Owners dig the same graves when they reap,
+ * so they differ only after the ring has changed, a disk was lost, or groups of peers were cut
+ * apart.
  *
- * A peer tells each owner the sums of its graves, until that owner has confirmed them. The owner fetches what it lacks, and drops the
- * writes that these graves bury. A peer that no longer owns a partition drops its graves once all owners have confirmed them.
+ * A peer tells each owner the sums of its graves, until that owner has confirmed them. The owner
+ * fetches what it lacks, and drops the writes that these graves bury. A peer that no longer owns a
+ * partition drops its graves once all owners have confirmed them.
  */
 import { compareBytes, concatBytes, toMapKey } from '../../core/bytes.ts'
 import { ceilingAt } from '../../core/ceiling.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { graveBatchMax, handoffBytesMax, messageEntriesMax, partitionsMax } from '../../core/limits.ts'
+import {
+  graveBatchMax,
+  handoffBytesMax,
+  messageEntriesMax,
+  partitionsMax
+} from '../../core/limits.ts'
 import type { MemberRecord } from '../../core/members/member-record.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import { highestStamp } from '../../core/versions/causal-context.ts'
@@ -28,7 +35,10 @@ import type { Graves } from '../replica/graves.ts'
 import type { Grave, GraveSum, MessageOf } from '../wire/messages.ts'
 import type { WireVersions } from '../wire/versions.ts'
 
-/** Pauses before sums are told: in the background, and at first while the other peer waits for graves. Then the time for a reply. */
+/**
+ * Pauses before sums are told: in the background, and at first while the other peer waits for
+ * graves. Then the time for a reply.
+ */
 const exchangeMs = { look: 5000, soon: 50, reply: 2000 } as const
 /** Partitions that are fetched side by side. */
 const fetchesMax = 8
@@ -43,7 +53,10 @@ export interface GraveExchangeParts extends CompletionParts {
   gravesConfirmed(): void
 }
 
-/** The sums that an owner has confirmed. They are void once it has another record, because it may have lost its disk. */
+/**
+ * The sums that an owner has confirmed. They are void once it has another record, because it may
+ * have lost its disk.
+ */
 interface Confirmed {
   readonly member: MemberRecord | undefined
   readonly sums: Map<number, number>
@@ -61,7 +74,10 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
   #fetched = new RecentMap<string, true>(partitionsMax)
   #isDropping = false
 
-  /** The graves here have changed. The other owners are about to dig the same, so they are told a little later. */
+  /**
+   * The graves here have changed. The other owners are about to dig the same, so they are told a
+   * little later.
+   */
   gravesChanged(): void {
     if (this.parts.graves.sums.size > 0) this.#timer.by(this.nowMs + exchangeMs.look)
   }
@@ -80,12 +96,17 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
     return isOwed
   }
 
-  /** Fetches the graves of all partitions that have copies here. Owners that do not give them now tell their sums later. */
+  /**
+   * Fetches the graves of all partitions that have copies here. Owners that do not give them now
+   * tell their sums later.
+   */
   *catchUp(): Task {
     const { routing, index } = this.parts
     const asked = new Map<PeerId, number[]>()
     for (let partition = 0; partition < routing.ring().partitions; partition++)
-      for (const owner of index.isSurelyEmpty(partition) ? [] : ownersInBoth(routing.rings(), partition))
+      for (const owner of index.isSurelyEmpty(partition)
+        ? []
+        : ownersInBoth(routing.rings(), partition))
         if (asked.get(owner)?.push(partition) === undefined) asked.set(owner, [partition])
     yield* all([...asked], ([owner, partitions]) => this.#catchUpWith(owner, partitions))
   }
@@ -101,7 +122,11 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
       return own === undefined || own === sum ? [] : [{ partition, sum: own }]
     })
     const partitions = new Set(lacking.map(({ partition }) => partition))
-    this.io.send(from, { type: 'compared-graves', id, lacking: partitions, sums: different }, 'bulk')
+    this.io.send(
+      from,
+      { type: 'compared-graves', id, lacking: partitions, sums: different },
+      'bulk'
+    )
     if (this.#fetchingFrom.has(from) || !graves.isCounted) return
     this.#fetchingFrom.add(from)
     spawn(this.#fetchAll(from, lacking.filter(isMine)), () => this.#fetchingFrom.delete(from))
@@ -113,7 +138,9 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
     const asked = yield* this.#page(partition, after, until)
     if (asked === undefined) return
     const theirs = new Set(
-      Array.from({ length: known.length / markBytes }, (_, at) => toMapKey(known.subarray(at * markBytes, (at + 1) * markBytes)))
+      Array.from({ length: known.length / markBytes }, (_, at) =>
+        toMapKey(known.subarray(at * markBytes, (at + 1) * markBytes))
+      )
     )
     const given: ScannedRow[] = []
     let [bytes, last] = [0, asked.length === graveBatchMax ? asked.at(-1)?.key : until]
@@ -124,16 +151,25 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
       last = row.key
       break
     }
-    this.io.send(to, { type: 'fetched-graves', id, graves: gravesIn(given), last: last ?? noBytes }, 'bulk')
+    this.io.send(
+      to,
+      { type: 'fetched-graves', id, graves: gravesIn(given), last: last ?? noBytes },
+      'bulk'
+    )
   }
 
-  /** Takes graves from another peer or from a backup, and drops the writes that they bury. False if the storage failed. */
+  /**
+   * Takes graves from another peer or from a backup, and drops the writes that they bury. False if
+   * the storage failed.
+   */
   *take(graves: readonly Grave[]): Task<boolean> {
     const { time } = this.parts
     const sound = graves
       .filter(({ record }) => highestStamp(record.context) <= ceilingAt(this.io.now.wallMs))
       .map(grave => ({ ...grave, dugMs: Math.min(grave.dugMs, time.at(this.io.now)) }))
-    return sound.length === 0 || (yield* this.parts.graves.receive(sound, this.#dropAllBuried(sound)))
+    return (
+      sound.length === 0 || (yield* this.parts.graves.receive(sound, this.#dropAllBuried(sound)))
+    )
   }
 
   /** The tombstones in the graves of a key, as the first owner that answers has them. */
@@ -142,10 +178,22 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
     const owners = ownersOf(routing, key)
     const after = concatBytes(prefixes.grave, positionOf(key))
     if (owners.includes(routing.self))
-      return gravesIn((yield* this.io.scan({ prefix: after, limit: graveBatchMax })) ?? []).map(({ record }) => record)
-    const asked = { partition: partitionOfKey(routing.ring(), key), after, until: concatBytes(after, highestHash), known: noBytes }
+      return gravesIn((yield* this.io.scan({ prefix: after, limit: graveBatchMax })) ?? []).map(
+        ({ record }) => record
+      )
+    const asked = {
+      partition: partitionOfKey(routing.ring(), key),
+      after,
+      until: concatBytes(after, highestHash),
+      known: noBytes
+    }
     for (const owner of owners.filter(each => this.#keepsGraves(each))) {
-      const reply = yield* rpc.call(owner, id => ({ type: 'fetch-graves', id, ...asked }), 'fetched-graves', exchangeMs.reply)
+      const reply = yield* rpc.call(
+        owner,
+        id => ({ type: 'fetch-graves', id, ...asked }),
+        'fetched-graves',
+        exchangeMs.reply
+      )
       if (typeof reply !== 'string') return reply.graves.map(({ record }) => record)
     }
     return []
@@ -153,27 +201,48 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
 
   *#catchUpWith(owner: PeerId, partitions: readonly number[]): Task {
     for (let attempt = 0; attempt < catchUpAttemptsMax && this.#keepsGraves(owner); attempt++) {
-      const sums = partitions.map(partition => ({ partition, sum: this.parts.graves.sums.get(partition) ?? 0 }))
+      const sums = partitions.map(partition => ({
+        partition,
+        sum: this.parts.graves.sums.get(partition) ?? 0
+      }))
       const reply = yield* this.#compare(owner, sums)
       if (reply !== undefined && (yield* this.#fetchAll(owner, reply.sums))) return
     }
   }
 
-  /** The index tells the key at a position, except while the key's first row is on its way to the disk. */
+  /**
+   * The index tells the key at a position, except while the key's first row is on its way to the
+   * disk.
+   */
   *#dropAllBuried(graves: readonly Grave[]): Task<boolean> {
-    const underWay = new Map(this.parts.replica.keysUnderWay().map(key => [toMapKey(positionOf(key)), key]))
-    return (yield* all(graves, grave => this.#dropBuried(grave, underWay.get(toMapKey(grave.place))))).every(Boolean)
+    const underWay = new Map(
+      this.parts.replica.keysUnderWay().map(key => [toMapKey(positionOf(key)), key])
+    )
+    return (yield* all(graves, grave =>
+      this.#dropBuried(grave, underWay.get(toMapKey(grave.place)))
+    )).every(Boolean)
   }
 
   *#dropBuried({ place, record: tombstone }: Grave, known: Uint8Array | undefined): Task<boolean> {
-    const rows = known === undefined ? yield* this.io.scan({ prefix: concatBytes(prefixes.index, place), limit: 1 }) : []
+    const rows =
+      known === undefined
+        ? yield* this.io.scan({ prefix: concatBytes(prefixes.index, place), limit: 1 })
+        : []
     const [key = known] = indexedKeys(rows ?? [])
     if (key === undefined) return rows !== undefined
     return yield* this.parts.replica.update(key, row => {
       const record = row && withoutBuried(row.record, [tombstone])
       if (row === undefined || record === undefined || record === row.record) return { row }
       if (record.siblings.length > 0) return { row: { ...row, record } }
-      return { row: undefined, then: [{ kind: 'report', event: { type: 'key-discarded', key, record: row.record, isBuried: true } }] }
+      return {
+        row: undefined,
+        then: [
+          {
+            kind: 'report',
+            event: { type: 'key-discarded', key, record: row.record, isBuried: true }
+          }
+        ]
+      }
     })
   }
 
@@ -181,8 +250,11 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
     const { routing, graves, detector, wireVersions } = this.parts
     this.gravesChanged()
     if (!graves.isCounted) return
-    for (const owner of new Set([...graves.sums.keys()].flatMap(partition => ownersOwed(routing, partition)))) {
-      if (owner === routing.self || !routing.isReachable(owner) || this.#owedTo(owner).length === 0) continue
+    for (const owner of new Set(
+      [...graves.sums.keys()].flatMap(partition => ownersOwed(routing, partition))
+    )) {
+      if (owner === routing.self || !routing.isReachable(owner) || this.#owedTo(owner).length === 0)
+        continue
       // Only a connection tells which version a distant member speaks.
       if (!wireVersions.has(owner)) detector.ping(owner)
       else if (this.#keepsGraves(owner)) this.#tell(owner)
@@ -200,24 +272,39 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
   }
 
   *#tellUntilConfirmed(owner: PeerId): Task {
-    for (let pauseMs: number = exchangeMs.soon; this.#keepsGraves(owner); pauseMs = Math.min(2 * pauseMs, exchangeMs.look)) {
+    for (
+      let pauseMs: number = exchangeMs.soon;
+      this.#keepsGraves(owner);
+      pauseMs = Math.min(2 * pauseMs, exchangeMs.look)
+    ) {
       const [confirmed, sums] = [this.#confirmedBy(owner), this.#owedTo(owner)]
       const reply = yield* this.#compare(owner, sums)
-      for (const { partition, sum } of sums) if (reply?.lacking.has(partition) === false) confirmed.set(partition, sum)
+      for (const { partition, sum } of sums)
+        if (reply?.lacking.has(partition) === false) confirmed.set(partition, sum)
       if (this.#owedTo(owner).length === 0) return
       yield* this.io.sleep(pauseMs)
     }
   }
 
   /** `undefined` without a reply. */
-  *#compare(owner: PeerId, told: readonly GraveSum[]): Task<Pick<MessageOf<'compared-graves'>, 'lacking' | 'sums'> | undefined> {
+  *#compare(
+    owner: PeerId,
+    told: readonly GraveSum[]
+  ): Task<Pick<MessageOf<'compared-graves'>, 'lacking' | 'sums'> | undefined> {
     const [lacking, different] = [new Set<number>(), [] as GraveSum[]]
     for (let at = 0; at < told.length; at += messageEntriesMax) {
       const sums = told.slice(at, at + messageEntriesMax)
-      const reply = yield* this.parts.rpc.call(owner, id => ({ type: 'compare-graves', id, sums }), 'compared-graves', exchangeMs.reply)
+      const reply = yield* this.parts.rpc.call(
+        owner,
+        id => ({ type: 'compare-graves', id, sums }),
+        'compared-graves',
+        exchangeMs.reply
+      )
       if (typeof reply === 'string') return undefined
       for (const partition of reply.lacking) lacking.add(partition)
-      different.push(...reply.sums.filter(({ partition }) => partition < this.parts.routing.ring().partitions))
+      different.push(
+        ...reply.sums.filter(({ partition }) => partition < this.parts.routing.ring().partitions)
+      )
     }
     return { lacking, sums: different }
   }
@@ -230,9 +317,13 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
     return !giver.hasFailed
   }
 
-  /** After one failure the rest is not tried, so a silent peer holds up the others for one timeout only. */
+  /**
+   * After one failure the rest is not tried, so a silent peer holds up the others for one timeout
+   * only.
+   */
   *#fetchIfLacking(giver: { readonly from: PeerId; hasFailed: boolean }, told: GraveSum): Task {
-    if (!giver.hasFailed && !this.#hasAll(told) && !(yield* this.#fetch(giver.from, told))) giver.hasFailed = true
+    if (!giver.hasFailed && !this.#hasAll(told) && !(yield* this.#fetch(giver.from, told)))
+      giver.hasFailed = true
   }
 
   /** Walks a partition, and names the graves that are here already. */
@@ -247,7 +338,12 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
         until: page[graveBatchMax - 1]?.key ?? noBytes,
         known: concatBytes(...page.map(({ key }) => markOf(key)))
       }
-      const reply = yield* this.parts.rpc.call(from, id => ({ type: 'fetch-graves', id, ...asked }), 'fetched-graves', exchangeMs.reply)
+      const reply = yield* this.parts.rpc.call(
+        from,
+        id => ({ type: 'fetch-graves', id, ...asked }),
+        'fetched-graves',
+        exchangeMs.reply
+      )
       if (typeof reply === 'string' || !(yield* this.take(reply.graves))) return false
       if (reply.last.length === 0) break
       if (compareBytes(reply.last, after) <= 0) return false
@@ -257,11 +353,23 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
     return true
   }
 
-  /** The first rows of a partition that lie after `after`, up to and including `until`. An empty bound is none. */
-  #page(partition: number, after: Uint8Array, until = noBytes): Task<readonly ScannedRow[] | undefined> {
+  /**
+   * The first rows of a partition that lie after `after`, up to and including `until`. An empty
+   * bound is none.
+   */
+  #page(
+    partition: number,
+    after: Uint8Array,
+    until = noBytes
+  ): Task<readonly ScannedRow[] | undefined> {
     const range = graveRange(partition, this.parts.routing.ring().partitions)
     const before = until.length === 0 ? range.before : concatBytes(until, Uint8Array.of(0))
-    return this.io.scan({ ...range, after: compareBytes(after, range.after) > 0 ? after : range.after, before, limit: graveBatchMax })
+    return this.io.scan({
+      ...range,
+      after: compareBytes(after, range.after) > 0 ? after : range.after,
+      before,
+      limit: graveBatchMax
+    })
   }
 
   *#dropHandedOver(): Task {
@@ -278,7 +386,11 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
   }
 
   #hasAll({ partition, sum }: GraveSum): boolean {
-    return sum === 0 || this.parts.graves.sums.get(partition) === sum || this.#fetched.get(`${partition}/${sum}`) === true
+    return (
+      sum === 0 ||
+      this.parts.graves.sums.get(partition) === sum ||
+      this.#fetched.get(`${partition}/${sum}`) === true
+    )
   }
 
   #owedTo(owner: PeerId): readonly GraveSum[] {
@@ -297,7 +409,10 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
   #confirmedBy(owner: PeerId): Map<number, number> {
     const member = this.parts.membership.view.get(owner)
     const known = this.#confirmed.get(owner)
-    const confirmed = known !== undefined && known.member === member ? known : { member, sums: new Map<number, number>() }
+    const confirmed =
+      known !== undefined && known.member === member
+        ? known
+        : { member, sums: new Map<number, number>() }
     this.#confirmed.set(owner, confirmed)
     return confirmed.sums
   }

@@ -1,12 +1,14 @@
 /**
- * One return from a long absence. The peer *doubts* its copies, because some may have been deleted meanwhile. It learns the members, and
- * fetches the graves of its partitions, which drop exactly the deleted writes (`grave-exchange.ts`). Then it joins again.
+ * One return from a long absence. The peer *doubts* its copies, because some may have been deleted
+ * meanwhile. It learns the members, and fetches the graves of its partitions, which drop exactly
+ * the deleted writes (`grave-exchange.ts`). Then it joins again.
  *
- * A member whose graves do not reach back to the beginning of the absence cannot name all deletes. Only for that case is there a discard
- * (`discard.ts`).
+ * A member whose graves do not reach back to the beginning of the absence cannot name all deletes.
+ * Only for that case is there a discard (`discard.ts`).
  *
- * While a peer doubts, it is *closed*: it serves no request for its copies, and counts as joining. Its hints are still delivered. Its
- * callers' writes go to other coordinators, or are kept here with a hint for every owner.
+ * While a peer doubts, it is *closed*: it serves no request for its copies, and counts as joining.
+ * Its hints are still delivered. Its callers' writes go to other coordinators, or are kept here
+ * with a hint for every owner.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Completion } from '../handoff/completion.ts'
@@ -20,7 +22,10 @@ import { discard } from './discard.ts'
 import type { GraveExchange, GraveExchangeParts } from './grave-exchange.ts'
 import type { Vouchers } from './vouchers.ts'
 
-/** First and longest pause before members are asked again, and the wait for the others after the first reply. */
+/**
+ * First and longest pause before members are asked again, and the wait for the others after the
+ * first reply.
+ */
 const rejoinMs = { ask: 500, askMax: 8000, others: 10_000 } as const
 
 export interface RejoinParts extends GraveExchangeParts {
@@ -46,13 +51,19 @@ export class Rejoin extends Machine<RejoinParts> {
   readonly #keptFrom = this.parts.lease.next
   readonly #membersBefore: string
   readonly #answered = new Set<PeerId>()
-  /** Members that have reaped tombstones without this peer and have no graves of them, with their gaps. */
+  /**
+   * Members that have reaped tombstones without this peer and have no graves of them, with their
+   * gaps.
+   */
   readonly #graveless = new Map<PeerId, ReadonlySet<number>>()
   #decideAtMs = Number.POSITIVE_INFINITY
   #isDecided = false
   #pauseMs: number = rejoinMs.ask
 
-  /** `isResumed`: the last run ended in doubt, so the stored view is no longer the one from before the absence. */
+  /**
+   * `isResumed`: the last run ended in doubt, so the stored view is no longer the one from before
+   * the absence.
+   */
   constructor(parts: RejoinParts, toldMs: number, isResumed: boolean) {
     super(parts)
     this.toldMs = toldMs
@@ -90,11 +101,20 @@ export class Rejoin extends Machine<RejoinParts> {
     this.#judge()
   }
 
-  /** Decides when all members have answered, or the time is over. Joining members are not waited for. */
+  /**
+   * Decides when all members have answered, or the time is over. Joining members are not waited
+   * for.
+   */
   #judge(): void {
     const { routing } = this.parts
-    const haveAll = otherMembers(routing).every(peer => this.#answered.has(peer) || routing.isJoining(peer))
-    if (this.#isDecided || (!(haveAll && (this.knowsMembers || routing.isLeaving())) && this.nowMs < this.#decideAtMs)) return
+    const haveAll = otherMembers(routing).every(
+      peer => this.#answered.has(peer) || routing.isJoining(peer)
+    )
+    if (
+      this.#isDecided ||
+      (!(haveAll && (this.knowsMembers || routing.isLeaving())) && this.nowMs < this.#decideAtMs)
+    )
+      return
     this.#isDecided = true
     spawn(this.#dropDeleted())
   }
@@ -105,7 +125,12 @@ export class Rejoin extends Machine<RejoinParts> {
     const partitions = this.#partitionsToDiscard()
     time.follow(this.toldMs)
     this.io.count(partitions.size === 0 ? 'absence.kept' : 'absence.discarded')
-    if (partitions.size > 0) yield* discard(this.parts, { keptFrom: this.#keptFrom, partitions, confirmedMs: absence.confirmedMs })
+    if (partitions.size > 0)
+      yield* discard(this.parts, {
+        keptFrom: this.#keptFrom,
+        partitions,
+        confirmedMs: absence.confirmedMs
+      })
     yield* graveExchange.catchUp()
     absence.decided()
     transfer.release()
@@ -114,15 +139,20 @@ export class Rejoin extends Machine<RejoinParts> {
 
   #partitionsToDiscard(): ReadonlySet<number> {
     const { routing, absence } = this.parts
-    // Reaping needs all owners. So if the ring never changed, nothing that this peer owns was reaped.
+    // Reaping needs all owners. So if the ring never changed, nothing that this peer owns was
+    // reaped.
     if (this.knowsMembers && this.#membersBefore === this.#members()) return new Set()
     // A member that is away again could not refill this peer.
     return absence.vouchers.partitionsOf(
-      (owner, partition) => routing.isReachable(owner) && this.#graveless.get(owner)?.has(partition) === false
+      (owner, partition) =>
+        routing.isReachable(owner) && this.#graveless.get(owner)?.has(partition) === false
     )
   }
 
-  /** Changes with the ring, and also when a member left or was evicted and the ring is the same again. */
+  /**
+   * Changes with the ring, and also when a member left or was evicted and the ring is the same
+   * again.
+   */
   #members(): string {
     const { view, record } = this.parts.membership
     return `${this.parts.routing.ring().digest} ${view.lastEnding} ${record?.incarnation ?? 0}`

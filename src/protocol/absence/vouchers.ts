@@ -1,9 +1,11 @@
 /**
- * A *voucher* is another owner that holds all of this peer's copies of a partition: it sent them, or anti-entropy found them there. If this
- * peer is away while tombstones are reaped, a copy that the voucher no longer holds was deleted. That matters only for deletes without
- * graves (`discard.ts`).
+ * A *voucher* is another owner that holds all of this peer's copies of a partition: it sent them,
+ * or anti-entropy found them there. If this peer is away while tombstones are reaped, a copy that
+ * the voucher no longer holds was deleted. That matters only for deletes without graves
+ * (`discard.ts`).
  *
- * Being an owner is not enough. An owner that was met a moment ago may never have received the writes that were made here.
+ * Being an owner is not enough. An owner that was met a moment ago may never have received the
+ * writes that were made here.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Routing } from '../partition/routing.ts'
@@ -30,12 +32,19 @@ export class Vouchers {
     return true
   }
 
-  /** Forgets vouchers that are no longer co-owners. Call it only after all unowned partitions were handed over. */
+  /**
+   * Forgets vouchers that are no longer co-owners. Call it only after all unowned partitions were
+   * handed over.
+   */
   prune(): void {
     const ring = this.#routing.ring()
     const { self } = this.#routing
     for (const [peer, partitions] of this.#partitions) {
-      const left = new Set([...partitions].filter(partition => ring.isOwner(self, partition) && ring.isOwner(peer, partition)))
+      const left = new Set(
+        [...partitions].filter(
+          partition => ring.isOwner(self, partition) && ring.isOwner(peer, partition)
+        )
+      )
       if (left.size === 0) this.#partitions.delete(peer)
       else if (left.size < partitions.size) this.#partitions.set(peer, left)
     }

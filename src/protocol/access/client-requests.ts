@@ -1,13 +1,31 @@
-/** What a client's ticket must grant for each request. The compiler demands a case for every message that the table opens to clients. */
+/**
+ * What a client's ticket must grant for each request. The compiler demands a case for every message
+ * that the table opens to clients.
+ */
 import { equalBytes } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { contextActorsMax, heartbeatsBytesMax, hintBatchMax, siblingsMax } from '../../core/limits.ts'
-import { grantsKey, grantsList, grantsRoom, grantsRoomKey, type Grant, type Right } from '../../core/members/grants.ts'
+import {
+  contextActorsMax,
+  heartbeatsBytesMax,
+  hintBatchMax,
+  siblingsMax
+} from '../../core/limits.ts'
+import {
+  grantsKey,
+  grantsList,
+  grantsRoom,
+  grantsRoomKey,
+  type Grant,
+  type Right
+} from '../../core/members/grants.ts'
 import { valueBytes } from '../../core/versions/record-size.ts'
 import { isForAnyone, type ClientMessage, type KeyCopy, type Message } from '../wire/messages.ts'
 import { isMintedBy } from './client-writes.ts'
 
-/** What a client sends to keep its connections and its view. It takes no grant, and no part of a quota. */
+/**
+ * What a client sends to keep its connections and its view. It takes no grant, and no part of a
+ * quota.
+ */
 const upkeep = ['ping', 'view-summary', 'view-records', 'tickets', 'recognise', 'clock'] as const
 
 export type ClientRequest = Exclude<ClientMessage, { readonly type: (typeof upkeep)[number] }>
@@ -27,8 +45,16 @@ export interface Rights {
  * Wire version 1 has no rooms, and its visitors write heartbeats into the room's key. So beside
  * such a peer, a grant for a room covers that one key, for a write of a few `bytes`.
  */
-export function allowsKey({ grants, isBesideFirstVersion }: Rights, right: Right, key: Uint8Array, bytes = 0): boolean {
-  return grantsKey(grants, right, key) || (bytes <= heartbeatsBytesMax && grantsRoomKey(grants, right, key) && isBesideFirstVersion())
+export function allowsKey(
+  { grants, isBesideFirstVersion }: Rights,
+  right: Right,
+  key: Uint8Array,
+  bytes = 0
+): boolean {
+  return (
+    grantsKey(grants, right, key) ||
+    (bytes <= heartbeatsBytesMax && grantsRoomKey(grants, right, key) && isBesideFirstVersion())
+  )
 }
 
 export function isGranted(rights: Rights, request: ClientRequest): boolean {
@@ -37,10 +63,15 @@ export function isGranted(rights: Rights, request: ClientRequest): boolean {
     case 'forward-put':
       return allowsKey(rights, 'write', request.key, request.value?.length)
     case 'fetch':
-      return request.isList && request.waitMs > 0 ? grantsList(grants, request.key) : allowsKey(rights, 'read', request.key)
+      return request.isList && request.waitMs > 0
+        ? grantsList(grants, request.key)
+        : allowsKey(rights, 'read', request.key)
     case 'fetch-range': {
       const { list, from = list, before = list } = request
-      return grantsList(grants, list) && [from, before].every(bound => equalBytes(bound.subarray(0, list.length), list))
+      return (
+        grantsList(grants, list) &&
+        [from, before].every(bound => equalBytes(bound.subarray(0, list.length), list))
+      )
     }
     case 'follow-list':
       return grantsList(grants, request.list)
@@ -55,6 +86,10 @@ export function isGranted(rights: Rights, request: ClientRequest): boolean {
 /** True for an entry of a handoff that holds the client's own writes, under its grants. */
 export function isOwnWrite(client: PeerId, rights: Rights, { key, record }: KeyCopy): boolean {
   const { siblings, context } = record
-  if (siblings.length > 2 * siblingsMax || context.vector.size > contextActorsMax + siblings.length) return false
-  return allowsKey(rights, 'write', key, valueBytes(record)) && siblings.every(({ dot }) => isMintedBy(client, dot.actor))
+  if (siblings.length > 2 * siblingsMax || context.vector.size > contextActorsMax + siblings.length)
+    return false
+  return (
+    allowsKey(rights, 'write', key, valueBytes(record)) &&
+    siblings.every(({ dot }) => isMintedBy(client, dot.actor))
+  )
 }

@@ -1,23 +1,33 @@
 /**
  * What an owner believes of a client's write.
  *
- * A client's word counts only for its own dots. Of all others it may supersede those that the owner's copy knows. So a forged context
- * cannot cover a write that has yet to be made. If an honest client has read a write that this copy still lacks, the new sibling names that
- * write's request, which hides it (`record.ts`).
+ * A client's word counts only for its own dots. Of all others it may supersede those that the
+ * owner's copy knows. So a forged context cannot cover a write that has yet to be made. If an
+ * honest client has read a write that this copy still lacks, the new sibling names that write's
+ * request, which hides it (`record.ts`).
  */
 import { toHex } from '../../core/bytes.ts'
 import { encodeUtf8 } from '../../core/codec.ts'
 import { sha256 } from '../../core/hash.ts'
 import { replicaOf, type Actor, type PeerId, type ReplicaId } from '../../core/identifiers.ts'
 import { unconfirmedDot } from '../../core/versions/beginning.ts'
-import { counterOf, covers, nextStamp, withDots, type CausalContext } from '../../core/versions/causal-context.ts'
+import {
+  counterOf,
+  covers,
+  nextStamp,
+  withDots,
+  type CausalContext
+} from '../../core/versions/causal-context.ts'
 import { compareDots, type Dot } from '../../core/versions/dot.ts'
 import type { Seen, StoredRecord, SupersededWrite } from '../../core/versions/record.ts'
 import { unknownDot } from '../../core/versions/unknown-dot.ts'
 import type { VectorEntry } from '../../core/versions/version-vector.ts'
 import type { Task } from '../machine/task.ts'
 
-/** A place in a list whose size a grant bounds, to be released when the write has ended. Or why there is none. */
+/**
+ * A place in a list whose size a grant bounds, to be released when the write has ended. Or why
+ * there is none.
+ */
 export type ListPlace = { release(): void } | 'list-full' | 'overloaded'
 
 export interface ListPlaces {
@@ -27,10 +37,14 @@ export interface ListPlaces {
 /** In the year 2109. Later writes need room above it. */
 const wallTimeMax = 2 ** 52
 
-/** A minting id that owners can tell to be this client's: 3 bytes of `random`, and 5 of a hash over them and the peer id. */
+/**
+ * A minting id that owners can tell to be this client's: 3 bytes of `random`, and 5 of a hash over
+ * them and the peer id.
+ */
 export function clientMintingId(client: PeerId, random: ReplicaId): ReplicaId {
   const salt = random.slice(0, 6)
-  return (salt + toHex(sha256(encodeUtf8(`dynamesh minting id ${salt} ${client}`)).subarray(0, 5))) as ReplicaId
+  return (salt +
+    toHex(sha256(encodeUtf8(`dynamesh minting id ${salt} ${client}`)).subarray(0, 5))) as ReplicaId
 }
 
 export function isMintedBy(client: PeerId, actor: Actor): boolean {
@@ -43,42 +57,68 @@ export function confirmedSeen(client: PeerId, { context, writes }: Seen, copy: S
   return { context: confirmed, writes: confirmedWrites(writes, confirmed, copy.context) }
 }
 
-/** The record to merge for one that a client hands off. The gate has checked that all its siblings are the client's. */
-export function confirmedRecord(client: PeerId, record: StoredRecord, copy: StoredRecord): StoredRecord {
+/**
+ * The record to merge for one that a client hands off. The gate has checked that all its siblings
+ * are the client's.
+ */
+export function confirmedRecord(
+  client: PeerId,
+  record: StoredRecord,
+  copy: StoredRecord
+): StoredRecord {
   const context = confirmedContext(client, record.context, copy.context)
   const siblings = record.siblings.flatMap(sibling => {
     // A dot keeps the value that it came with first.
-    if (covers(copy.context, sibling.dot)) return copy.siblings.filter(held => compareDots(held.dot, sibling.dot) === 0)
+    if (covers(copy.context, sibling.dot))
+      return copy.siblings.filter(held => compareDots(held.dot, sibling.dot) === 0)
     const superseded = confirmedWrites(sibling.superseded, context, copy.context)
-    return [{ ...sibling, superseded, clusterMs: 0, wallTime: Math.min(sibling.wallTime, wallTimeMax) }]
+    return [
+      { ...sibling, superseded, clusterMs: 0, wallTime: Math.min(sibling.wallTime, wallTimeMax) }
+    ]
   })
   // A context without a write would delete values and leave no tombstone.
   return siblings.length === 0 ? copy : { context, siblings }
 }
 
-function confirmedContext(client: PeerId, claimed: CausalContext, held: CausalContext): CausalContext {
+function confirmedContext(
+  client: PeerId,
+  claimed: CausalContext,
+  held: CausalContext
+): CausalContext {
   const own = new Set([...claimed.vector.keys()].filter(actor => isMintedBy(client, actor)))
-  const loose = [...claimed.loose.filter(dot => own.has(dot.actor) || covers(held, dot)), ...held.loose.filter(dot => covers(claimed, dot))]
+  const loose = [
+    ...claimed.loose.filter(dot => own.has(dot.actor) || covers(held, dot)),
+    ...held.loose.filter(dot => covers(claimed, dot))
+  ]
   const withLoose = new Set(loose.map(({ actor }) => actor))
   const stampMax = nextStamp(held)
   const vector = new Map<Actor, VectorEntry>()
   for (const [actor, entry] of claimed.vector) {
     const counter = own.has(actor) ? entry.counter : Math.min(entry.counter, counterOf(held, actor))
-    if (counter > 0 || withLoose.has(actor)) vector.set(actor, { counter, stamp: Math.min(entry.stamp, stampMax) })
+    if (counter > 0 || withLoose.has(actor))
+      vector.set(actor, { counter, stamp: Math.min(entry.stamp, stampMax) })
   }
   return withDots({ vector, loose: [] }, loose, 0)
 }
 
 /**
- * A retry, or a record that travels in parts, puts these dots into contexts, so a dot that cannot be confirmed is replaced. The name stays,
- * because readers may hold that write, and only its name tells them that it is superseded.
+ * A retry, or a record that travels in parts, puts these dots into contexts, so a dot that cannot
+ * be confirmed is replaced. The name stays, because readers may hold that write, and only its name
+ * tells them that it is superseded.
  */
-function confirmedWrites(writes: readonly SupersededWrite[], ...known: readonly CausalContext[]): readonly SupersededWrite[] {
-  const isKnown = (dot: Dot): boolean => compareDots(dot, unknownDot) === 0 || known.some(context => covers(context, dot))
+function confirmedWrites(
+  writes: readonly SupersededWrite[],
+  ...known: readonly CausalContext[]
+): readonly SupersededWrite[] {
+  const isKnown = (dot: Dot): boolean =>
+    compareDots(dot, unknownDot) === 0 || known.some(context => covers(context, dot))
   return writes.map(write => (isKnown(write.dot) ? write : { ...write, dot: unconfirmedDot }))
 }
 
-/** True for a write that a client had read, and that the coordinator of its successor did not know. No context covers it. */
+/**
+ * True for a write that a client had read, and that the coordinator of its successor did not know.
+ * No context covers it.
+ */
 export function isUnconfirmed({ dot }: SupersededWrite): boolean {
   return dot.actor === unconfirmedDot.actor
 }

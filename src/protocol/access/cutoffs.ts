@@ -1,9 +1,11 @@
 /**
- * A *cutoff* is an operator's note that the tickets which a client was issued until then no longer count. The client is told, and has a
- * moment to show a new ticket. So the app's server can change a device's grants, in either direction, without locking it out.
+ * A *cutoff* is an operator's note that the tickets which a client was issued until then no longer
+ * count. The client is told, and has a moment to show a new ticket. So the app's server can change
+ * a device's grants, in either direction, without locking it out.
  *
- * Cutoffs have their own list, message, rows and signed words. So they take no room from revocations, and no release can mistake one for a
- * revocation. A cutoff is forgotten when the tickets that it ends have expired anyway.
+ * Cutoffs have their own list, message, rows and signed words. So they take no room from
+ * revocations, and no release can mistake one for a revocation. A cutoff is forgotten when the
+ * tickets that it ends have expired anyway.
  */
 import { encodeUtf8 } from '../../core/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -18,7 +20,10 @@ import { SignedList, type SignedListOptions, type SignedListParts } from './sign
 
 /** The wire version that added cutoffs. */
 export const cutoffsVersion = 2
-/** Cutoffs end on the hour. So members whose clocks differ a little disagree about their lists only for a moment in each hour. */
+/**
+ * Cutoffs end on the hour. So members whose clocks differ a little disagree about their lists only
+ * for a moment in each hour.
+ */
 const hourMs = 3_600_000
 /** When a client that has not shown a new ticket is told again. */
 const reminderMs = 1000
@@ -48,13 +53,19 @@ export class Cutoffs extends Machine<SignedListParts> {
       rowKey: cutoffKey,
       signedBytes: said => cutoffBytes(options.configuration.cluster, said),
       messageOf: news => ({ type: 'cutoffs', ...news }),
-      isForgottenBefore: (a, b) => (a.atMs - b.atMs || a.untilMs - b.untilMs || Number(a.peer > b.peer) - Number(a.peer < b.peer)) < 0,
+      isForgottenBefore: (a, b) =>
+        (a.atMs - b.atMs ||
+          a.untilMs - b.untilMs ||
+          Number(a.peer > b.peer) - Number(a.peer < b.peer)) < 0,
       isOutlived: ({ untilMs }) => untilMs <= this.io.now.wallMs,
       took: cutoff => this.#took(cutoff)
     })
   }
 
-  /** True for a client's ticket that no longer counts. A visitor can name a server's id to the app, so other roles are never ended. */
+  /**
+   * True for a client's ticket that no longer counts. A visitor can name a server's id to the app,
+   * so other roles are never ended.
+   */
   ends(peer: PeerId, { role, issuedMs }: TicketTerms): boolean {
     return role === 'client' && issuedMs <= (this.#list.get(peer)?.atMs ?? -1)
   }
@@ -68,11 +79,22 @@ export class Cutoffs extends Machine<SignedListParts> {
     this.#list.start()
   }
 
-  /** `lifetimeMs` is that of the client's longest ticket. `done` is called once another member has the cutoff, or after `timeoutMs`. */
-  publish(peer: PeerId, lifetimeMs: number, timeoutMs: number, done: (isConfirmed: boolean) => void): void {
+  /**
+   * `lifetimeMs` is that of the client's longest ticket. `done` is called once another member has
+   * the cutoff, or after `timeoutMs`.
+   */
+  publish(
+    peer: PeerId,
+    lifetimeMs: number,
+    timeoutMs: number,
+    done: (isConfirmed: boolean) => void
+  ): void {
     const known = this.#list.get(peer)
     const atMs = Math.max(Math.floor(this.io.now.wallMs), (known?.atMs ?? 0) + 1)
-    const untilMs = Math.max(Math.ceil((atMs + lifetimeMs + clockSkewMsMax) / hourMs) * hourMs, known?.untilMs ?? 0)
+    const untilMs = Math.max(
+      Math.ceil((atMs + lifetimeMs + clockSkewMsMax) / hourMs) * hourMs,
+      known?.untilMs ?? 0
+    )
     this.#list.publish({ peer, atMs, untilMs }, timeoutMs, done)
   }
 
@@ -91,8 +113,10 @@ export class Cutoffs extends Machine<SignedListParts> {
     this.#sweep.by(this.#nextHourMs)
     if (peer === self && gate.isClient) this.io.report({ type: 'cut-off', atMs })
     if (!gate.clients.has(peer)) return
-    const isBehind = (): boolean => (gate.clients.get(peer)?.terms.issuedMs ?? Number.POSITIVE_INFINITY) <= atMs
-    // Also a client whose ticket looks newer is told, because its issuer's clock may be ahead of the operator's.
+    const isBehind = (): boolean =>
+      (gate.clients.get(peer)?.terms.issuedMs ?? Number.POSITIVE_INFINITY) <= atMs
+    // Also a client whose ticket looks newer is told, because its issuer's clock may be ahead of
+    // the operator's.
     this.#list.send(peer, [cutoff])
     this.io.at(this.nowMs + reminderMs, () => isBehind() && this.#list.send(peer, [cutoff]))
     this.io.at(this.nowMs + cutoffGraceMs, () => isBehind() && gate.disconnect(peer))

@@ -1,9 +1,11 @@
 /**
- * The one place that decides whether a message of another peer is processed. It holds the ticket of each connection.
+ * The one place that decides whether a message of another peer is processed. It holds the ticket of
+ * each connection.
  *
- * A peer without a valid ticket is disconnected. A client may send only what the table of messages opens to `anyone`, under its grants.
- * Clients are in no view and unknown to the failure detector. So they are never owners, fallbacks or vouchers, their presence lets no
- * cluster time pass, and their tickets reach only the peers that they connect to.
+ * A peer without a valid ticket is disconnected. A client may send only what the table of messages
+ * opens to `anyone`, under its grants. Clients are in no view and unknown to the failure detector.
+ * So they are never owners, fallbacks or vouchers, their presence lets no cluster time pass, and
+ * their tickets reach only the peers that they connect to.
  */
 import { equalBytes } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -11,19 +13,45 @@ import { clientsMax, forwardedClientsMax } from '../../core/limits.ts'
 import { grantsList, grantsRoom, itemsMaxOf, type Right } from '../../core/members/grants.ts'
 import type { MemberRecord, MemberVerifier } from '../../core/members/member-record.ts'
 import { isGone } from '../../core/members/member-status.ts'
-import { checkTicket, hasExpired, limitsOf, termsOf, type Admittance, type TicketTerms } from '../../core/members/ticket.ts'
+import {
+  checkTicket,
+  hasExpired,
+  limitsOf,
+  termsOf,
+  type Admittance,
+  type TicketTerms
+} from '../../core/members/ticket.ts'
 import { Machine, Timer, type Io } from '../machine/io.ts'
 import type { Greeting, Refusal } from '../membership/hello.ts'
 import type { Membership } from '../membership/membership.ts'
-import { isForAnyone, ticketsOf, type ClientMessage, type KeyCopy, type Message, type MessageOf } from '../wire/messages.ts'
+import {
+  isForAnyone,
+  ticketsOf,
+  type ClientMessage,
+  type KeyCopy,
+  type Message,
+  type MessageOf
+} from '../wire/messages.ts'
 import { refusalOf } from '../wire/refusals.ts'
 import type { WireVersions } from '../wire/versions.ts'
-import { allowsKey, isGranted, isOwnWrite, type ClientRequest, type Rights } from './client-requests.ts'
+import {
+  allowsKey,
+  isGranted,
+  isOwnWrite,
+  type ClientRequest,
+  type Rights
+} from './client-requests.ts'
 
-/** The longest time between two looks at the wall clock, the least between two tickets of a peer, and when a new ticket is sent again. */
+/**
+ * The longest time between two looks at the wall clock, the least between two tickets of a peer,
+ * and when a new ticket is sent again.
+ */
 const gateMs = { look: 5000, renewal: 100, repeats: [500, 3000, 10_000] } as const
 
-/** Earlier releases act on the code `ERR_NOT_ADMITTED`, so these refusals keep it. The refused peer tells them apart by their words. */
+/**
+ * Earlier releases act on the code `ERR_NOT_ADMITTED`, so these refusals keep it. The refused peer
+ * tells them apart by their words.
+ */
 export const refusalWords = {
   revoked: 'Not admitted: the peer was revoked.',
   cutOff: 'Not admitted: an operator has ended the ticket of the peer, which needs a new one.'
@@ -66,7 +94,8 @@ export class Gate extends Machine<GateParts> {
   readonly forwarded: Set<PeerId> = new Set()
   readonly #options: GateOptions
   readonly #expiry = new Timer(this.io, () => {
-    for (const [peer, { terms }] of [...this.members, ...this.clients]) this.#watchExpiry(peer, terms)
+    for (const [peer, { terms }] of [...this.members, ...this.clients])
+      this.#watchExpiry(peer, terms)
   })
 
   constructor(parts: GateParts, options: GateOptions) {
@@ -77,20 +106,42 @@ export class Gate extends Machine<GateParts> {
   }
 
   /** Why a peer with a valid hello is not let in. */
-  refusal(peer: PeerId, { member: { ticket } }: Greeting, wallMs: number, isForwarded = false): Refusal | undefined {
+  refusal(
+    peer: PeerId,
+    { member: { ticket } }: Greeting,
+    wallMs: number,
+    isForwarded = false
+  ): Refusal | undefined {
     if (isForwarded && (this.isOpen || termsOf(ticket)?.role !== 'client'))
-      return { code: 'ERR_NOT_ADMITTED', message: 'Not admitted: only clients come through a gateway.' }
+      return {
+        code: 'ERR_NOT_ADMITTED',
+        message: 'Not admitted: only clients come through a gateway.'
+      }
     if (this.isOpen) return undefined
-    if (this.parts.revocations.has(peer)) return { code: 'ERR_NOT_ADMITTED', message: refusalWords.revoked }
+    if (this.parts.revocations.has(peer))
+      return { code: 'ERR_NOT_ADMITTED', message: refusalWords.revoked }
     const terms = termsOf(ticket)
     if (terms === undefined || hasExpired(terms, wallMs))
-      return { code: 'ERR_NOT_ADMITTED', message: 'Not admitted: the ticket of the peer has expired.' }
+      return {
+        code: 'ERR_NOT_ADMITTED',
+        message: 'Not admitted: the ticket of the peer has expired.'
+      }
     if (terms.role !== 'client') return undefined
-    if (this.parts.cutoffs.ends(peer, terms)) return { code: 'ERR_NOT_ADMITTED', message: refusalWords.cutOff }
-    if (this.isClient) return { code: 'ERR_NOT_ADMITTED', message: 'Not admitted: clients do not connect to each other.' }
-    const [served, most] = isForwarded ? [this.forwarded.size, forwardedClientsMax] : [this.clients.size - this.forwarded.size, clientsMax]
+    if (this.parts.cutoffs.ends(peer, terms))
+      return { code: 'ERR_NOT_ADMITTED', message: refusalWords.cutOff }
+    if (this.isClient)
+      return {
+        code: 'ERR_NOT_ADMITTED',
+        message: 'Not admitted: clients do not connect to each other.'
+      }
+    const [served, most] = isForwarded
+      ? [this.forwarded.size, forwardedClientsMax]
+      : [this.clients.size - this.forwarded.size, clientsMax]
     if (served < most || this.clients.has(peer)) return undefined
-    return { code: 'ERR_OVERLOADED', message: `The peer serves ${most} clients already; try again later.` }
+    return {
+      code: 'ERR_OVERLOADED',
+      message: `The peer serves ${most} clients already; try again later.`
+    }
   }
 
   /** True if the new connection is to a member. */
@@ -100,7 +151,13 @@ export class Gate extends Machine<GateParts> {
     const ticket = greeting?.member.ticket
     const terms = termsOf(ticket)
     const { revocations, cutoffs } = this.parts
-    if (ticket === undefined || terms === undefined || revocations.has(peer) || cutoffs.ends(peer, terms)) this.disconnect(peer)
+    if (
+      ticket === undefined ||
+      terms === undefined ||
+      revocations.has(peer) ||
+      cutoffs.ends(peer, terms)
+    )
+      this.disconnect(peer)
     else {
       const passes = terms.role === 'client' ? this.clients : this.members
       passes.set(peer, { terms, ticket, checkedAtMs: Number.NEGATIVE_INFINITY })
@@ -119,7 +176,10 @@ export class Gate extends Machine<GateParts> {
     this.io.emit({ kind: 'disconnect', peer })
   }
 
-  /** True for a replica or operator with a valid ticket, and for this peer. Any other gets no more trust than a client. */
+  /**
+   * True for a replica or operator with a valid ticket, and for this peer. Any other gets no more
+   * trust than a client.
+   */
   isMember(peer: PeerId): boolean {
     if (this.isOpen || peer === this.parts.self) return true
     const pass = this.members.get(peer)
@@ -134,7 +194,10 @@ export class Gate extends Machine<GateParts> {
     return undefined
   }
 
-  /** Asked before a watcher is notified, because a lease may outlive the ticket that it was taken under. */
+  /**
+   * Asked before a watcher is notified, because a lease may outlive the ticket that it was taken
+   * under.
+   */
   mayRead(peer: PeerId, key: Uint8Array): boolean {
     return this.isMember(peer) || allowsKey(this.#rightsOf(peer), 'read', key)
   }
@@ -164,7 +227,10 @@ export class Gate extends Machine<GateParts> {
     return grants && itemsMaxOf(grants, key)
   }
 
-  /** The leases on keys, and those on lists, that a peer may hold. A lease outlasts its watch, so a client gets twice its watches. */
+  /**
+   * The leases on keys, and those on lists, that a peer may hold. A lease outlasts its watch, so a
+   * client gets twice its watches.
+   */
   leasesMax(peer: PeerId): number {
     const terms = this.clients.get(peer)?.terms
     return terms === undefined ? Number.POSITIVE_INFINITY : 2 * limitsOf(terms).watches
@@ -176,8 +242,9 @@ export class Gate extends Machine<GateParts> {
   }
 
   /**
-   * Whether a checked member record may enter the view. A revoked peer stays evicted, and only an operator evicts any other durable member.
-   * A record about this peer always enters, so that it is refuted.
+   * Whether a checked member record may enter the view. A revoked peer stays evicted, and only an
+   * operator evicts any other durable member. A record about this peer always enters, so that it is
+   * refuted.
    */
   accepts(record: MemberRecord): boolean {
     const { self, revocations, membership } = this.parts
@@ -192,7 +259,8 @@ export class Gate extends Machine<GateParts> {
     this.parts.membership.setTicket(ticket)
     const show = (): void => {
       if (this.parts.membership.record?.ticket !== ticket) return
-      for (const peer of [...this.members.keys(), ...this.clients.keys()]) this.io.send(peer, ticketsOf({ ticket }))
+      for (const peer of [...this.members.keys(), ...this.clients.keys()])
+        this.io.send(peer, ticketsOf({ ticket }))
     }
     show()
     for (const ms of gateMs.repeats) this.io.at(this.nowMs + ms, show)
@@ -205,7 +273,13 @@ export class Gate extends Machine<GateParts> {
     if (this.nowMs - pass.checkedAtMs < gateMs.renewal) return
     pass.checkedAtMs = this.nowMs
     const { configuration, verifier } = this.#options
-    const terms = checkTicket(ticket, peer, configuration, verifier, this.isClient ? 0 : this.io.now.wallMs)
+    const terms = checkTicket(
+      ticket,
+      peer,
+      configuration,
+      verifier,
+      this.isClient ? 0 : this.io.now.wallMs
+    )
     if ((terms.role === 'client') !== this.clients.has(peer)) return this.disconnect(peer)
     if (this.parts.cutoffs.ends(peer, terms)) return
     pass.terms = terms
@@ -216,8 +290,10 @@ export class Gate extends Machine<GateParts> {
   /** A client is told the time and the members. What it says about them is ignored. */
   #screen(from: PeerId, message: ClientMessage): ClientRequest | undefined {
     if (message.type === 'tickets') this.renewed(from, message.ticket)
-    else if (message.type === 'ping') this.parts.absence.pinged(from, { ...message, timeMs: 0, missed: [] })
-    else if (message.type === 'view-summary' || message.type === 'view-records') this.parts.membership.answerClient(from, message)
+    else if (message.type === 'ping')
+      this.parts.absence.pinged(from, { ...message, timeMs: 0, missed: [] })
+    else if (message.type === 'view-summary' || message.type === 'view-records')
+      this.parts.membership.answerClient(from, message)
     else if (message.type === 'recognise') this.parts.recognition.answer(from, message)
     else if (message.type === 'clock') this.parts.clocks.tell(from, message.askedMs)
     else if (!this.parts.quotas.takes(from, message, this.nowMs)) {
@@ -234,7 +310,8 @@ export class Gate extends Machine<GateParts> {
   #rightsOf(client: PeerId): Rights {
     return {
       grants: this.#termsOfClient(client)?.grants ?? [],
-      isBesideFirstVersion: () => this.parts.wireVersions.with(client) === 1 || this.hasMemberOfFirstVersion()
+      isBesideFirstVersion: () =>
+        this.parts.wireVersions.with(client) === 1 || this.hasMemberOfFirstVersion()
     }
   }
 
@@ -246,6 +323,7 @@ export class Gate extends Machine<GateParts> {
   #watchExpiry(peer: PeerId, terms: TicketTerms): void {
     const { wallMs } = this.io.now
     if (hasExpired(terms, wallMs)) this.disconnect(peer)
-    else if (terms.expiresMs > 0) this.#expiry.by(this.nowMs + Math.min(terms.expiresMs + 1 - wallMs, gateMs.look))
+    else if (terms.expiresMs > 0)
+      this.#expiry.by(this.nowMs + Math.min(terms.expiresMs + 1 - wallMs, gateMs.look))
   }
 }

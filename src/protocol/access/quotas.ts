@@ -1,8 +1,8 @@
 /**
  * Holds each client to the rates of its ticket, and remembers who asks most.
  *
- * A client has one account here, for what this peer serves and for what it forwards as a gateway. The account outlasts a connection, so
- * that dialling again gains nothing.
+ * A client has one account here, for what this peer serves and for what it forwards as a gateway.
+ * The account outlasts a connection, so that dialling again gains nothing.
  */
 import { Allowance } from '../../core/allowance.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -48,14 +48,18 @@ export class Quotas {
     this.#parts = parts
   }
 
-  /** Counts a request. False if it is past the client's limits. A gateway also gives the size of the frame. */
+  /**
+   * Counts a request. False if it is past the client's limits. A gateway also gives the size of the
+   * frame.
+   */
   takes(client: PeerId, request: ClientRequest, nowMs: number, frameBytes = 0): boolean {
     const terms = this.#parts.gate.clients.get(client)?.terms
     if (terms === undefined) return false
     const { requestsPerSecond, writtenBytesPerSecond } = limitsOf(terms)
     const account = this.#accountOf(client)
     const bytes = writtenBytesOf(request)
-    const requests = this.#weightOf(request) + Math.floor(Math.max(frameBytes - bytes, 0) / requestBytes)
+    const requests =
+      this.#weightOf(request) + Math.floor(Math.max(frameBytes - bytes, 0) / requestBytes)
     account.fade(nowMs)
     account.lately.requests += requests
     if (
@@ -71,7 +75,10 @@ export class Quotas {
     return true
   }
 
-  /** Counts a forwarded frame that is no request. Hellos, pings and new tickets must pass also while a client is past its limits. */
+  /**
+   * Counts a forwarded frame that is no request. Hellos, pings and new tickets must pass also while
+   * a client is past its limits.
+   */
   takesUpkeep(client: PeerId, nowMs: number, frameBytes: number): boolean {
     const { upkeep } = this.#accountOf(client)
     if (upkeep.waitMs(nowMs, upkeepPerSecondMax) > 0) return false
@@ -84,14 +91,20 @@ export class Quotas {
     return [...this.#accounts.entries()].map(([peer, account]) => {
       account.fade(nowMs)
       const { requests, bytes, refused } = account.lately
-      return { peer, requests: Math.round(requests), bytes: Math.round(bytes), refused: Math.round(refused) }
+      return {
+        peer,
+        requests: Math.round(requests),
+        bytes: Math.round(bytes),
+        refused: Math.round(refused)
+      }
     })
   }
 
   /** A read goes to every owner, and counts once. */
   #weightOf(request: ClientRequest): number {
     if (request.type === 'handoff') return request.entries.length
-    const isRead = request.type === 'fetch-range' || (request.type === 'fetch' && request.waitMs === 0)
+    const isRead =
+      request.type === 'fetch-range' || (request.type === 'fetch' && request.waitMs === 0)
     return isRead ? 1 / Math.max(this.#parts.ring().owners(0).length, 1) : 1
   }
 
@@ -106,5 +119,7 @@ export class Quotas {
 
 function writtenBytesOf(request: ClientRequest): number {
   if (request.type === 'forward-put') return request.key.length + (request.value?.length ?? 0)
-  return request.type === 'handoff' ? request.entries.reduce((sum, { key, record }) => sum + key.length + bytesAtHand(record), 0) : 0
+  return request.type === 'handoff'
+    ? request.entries.reduce((sum, { key, record }) => sum + key.length + bytesAtHand(record), 0)
+    : 0
 }

@@ -1,8 +1,9 @@
 /**
- * The peers that are locked out, as a list of signed notes (`signed-list.ts`). Clients learn only of revoked members.
+ * The peers that are locked out, as a list of signed notes (`signed-list.ts`). Clients learn only
+ * of revoked members.
  *
- * A full list forgets its oldest revocation of a peer that was no member. An operator adds to a full list only if that oldest one has
- * outlived every client's ticket.
+ * A full list forgets its oldest revocation of a peer that was no member. An operator adds to a
+ * full list only if that oldest one has outlived every client's ticket.
  */
 import { encodeUtf8 } from '../../core/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -14,7 +15,12 @@ import { metaKey } from '../machine/storage-layout.ts'
 import { wait, type Task } from '../machine/task.ts'
 import { rowCodec } from '../wire/fields.ts'
 import { parts as wireParts, ticketsOf, type MessageOf, type Revocation } from '../wire/messages.ts'
-import { compareEveryMs, SignedList, type SignedListOptions, type SignedListParts } from './signed-list.ts'
+import {
+  compareEveryMs,
+  SignedList,
+  type SignedListOptions,
+  type SignedListParts
+} from './signed-list.ts'
 
 export const revocationRow = rowCodec('a revocation', wireParts.Revocation)
 
@@ -60,7 +66,10 @@ export class Revocations extends Machine<SignedListParts> {
   /** False while one more would push out a revocation whose peer may still have a valid ticket. */
   hasRoom(wallMs: number): boolean {
     const first = this.#list.nextForgotten
-    return first === undefined || (!first.wasMember && wallMs - first.atMs > clientTicketMsMax + clockSkewMsMax)
+    return (
+      first === undefined ||
+      (!first.wasMember && wallMs - first.atMs > clientTicketMsMax + clockSkewMsMax)
+    )
   }
 
   /** A crash may have kept a revocation and lost its eviction. */
@@ -73,11 +82,15 @@ export class Revocations extends Machine<SignedListParts> {
   revoke(peer: PeerId, timeoutMs: number, done: (isConfirmed: boolean) => void): void {
     const known = this.#list.get(peer)
     const atMs = Math.max(Math.floor(this.io.now.wallMs), (known?.atMs ?? 0) + 1)
-    const wasMember = known?.wasMember === true || this.parts.membership.view.get(peer) !== undefined
+    const wasMember =
+      known?.wasMember === true || this.parts.membership.view.get(peer) !== undefined
     this.#list.publish({ peer, atMs, wasMember }, timeoutMs, done)
   }
 
-  /** Takes revocations from a backup, and passes them on. Returns how many are not valid in this cluster. */
+  /**
+   * Takes revocations from a backup, and passes them on. Returns how many are not valid in this
+   * cluster.
+   */
   *restore(revocations: readonly Revocation[]): Task<number> {
     if (this.parts.gate.isOpen) return revocations.length
     const { valid, refused } = yield* this.#list.checked(revocations)
@@ -102,9 +115,13 @@ export class Revocations extends Machine<SignedListParts> {
   #tellClients(news: readonly Revocation[]): void {
     const { gate, membership } = this.parts
     // The issuer may not have known that the peer had become a member.
-    const ofMembers = news.filter(({ peer, wasMember }) => wasMember || membership.view.get(peer) !== undefined)
-    const tell = (): void => gate.clients.forEach((_pass, client) => this.#list.send(client, ofMembers))
-    if (ofMembers.length > 0) for (const ms of [0, compareEveryMs]) this.io.at(this.nowMs + ms, tell)
+    const ofMembers = news.filter(
+      ({ peer, wasMember }) => wasMember || membership.view.get(peer) !== undefined
+    )
+    const tell = (): void =>
+      gate.clients.forEach((_pass, client) => this.#list.send(client, ofMembers))
+    if (ofMembers.length > 0)
+      for (const ms of [0, compareEveryMs]) this.io.at(this.nowMs + ms, tell)
   }
 
   #lockOut(peer: PeerId): void {

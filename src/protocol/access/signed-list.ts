@@ -1,8 +1,10 @@
 /**
- * A list of an operator's notes about peers, at most one for each peer. A note is signed, stored, and passed to all connected members.
- * Members also compare digests of their lists when they connect and every few seconds.
+ * A list of an operator's notes about peers, at most one for each peer. A note is signed, stored,
+ * and passed to all connected members. Members also compare digests of their lists when they
+ * connect and every few seconds.
  *
- * A full list forgets one note. All peers choose it by the same order and without a clock, so their lists converge.
+ * A full list forgets one note. All peers choose it by the same order and without a clock, so their
+ * lists converge.
  */
 import { equalBytes } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
@@ -43,7 +45,10 @@ interface NoteKind<Said> {
   readonly notesMax: number
   /** The wire version that added its message. */
   readonly since: number
-  readonly row: { encode(note: Signed<Said>): Uint8Array; decode(stored: Uint8Array): Signed<Said> | undefined }
+  readonly row: {
+    encode(note: Signed<Said>): Uint8Array
+    decode(stored: Uint8Array): Signed<Said> | undefined
+  }
   rowKey(peer: PeerId): Uint8Array
   signedBytes(said: Said): Uint8Array
   messageOf(news: ListNews<Signed<Said>>): Message
@@ -61,7 +66,10 @@ export interface SignedListOptions extends GateOptions {
   readonly signer: MemberSigner
 }
 
-export type SignedListParts = Pick<GateParts, 'io' | 'self' | 'membership'> & { readonly gate: Gate; readonly wireVersions: WireVersions }
+export type SignedListParts = Pick<GateParts, 'io' | 'self' | 'membership'> & {
+  readonly gate: Gate
+  readonly wireVersions: WireVersions
+}
 
 export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<SignedListParts> {
   readonly #options: SignedListOptions
@@ -77,11 +85,17 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
   #arrivals = 0
   #turn = 0
 
-  constructor(parts: SignedListParts, options: SignedListOptions, rows: readonly ScannedRow[], kind: NoteKind<Said>) {
+  constructor(
+    parts: SignedListParts,
+    options: SignedListOptions,
+    rows: readonly ScannedRow[],
+    kind: NoteKind<Said>
+  ) {
     super(parts)
     this.#options = options
     this.#kind = kind
-    for (const note of rows.map(({ value }) => kind.row.decode(value))) if (note !== undefined) this.#add(note)
+    for (const note of rows.map(({ value }) => kind.row.decode(value)))
+      if (note !== undefined) this.#add(note)
   }
 
   get size(): number {
@@ -101,17 +115,27 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
     if (this.size > 0) this.#timer.after(compareEveryMs)
   }
 
-  /** `done` is called once another member has the note, or after `timeoutMs`. A peer that is alone waits only for its disk. */
+  /**
+   * `done` is called once another member has the note, or after `timeoutMs`. A peer that is alone
+   * waits only for its disk.
+   */
   publish(said: Said, timeoutMs: number, done: (isConfirmed: boolean) => void): void {
     const { self, membership } = this.parts
-    const waiter = { said, end: (isConfirmed: boolean): void => (this.#waiting.delete(waiter) ? done(isConfirmed) : undefined) }
+    const waiter = {
+      said,
+      end: (isConfirmed: boolean): void =>
+        this.#waiting.delete(waiter) ? done(isConfirmed) : undefined
+    }
     this.#waiting.add(waiter)
     this.io.at(this.nowMs + timeoutMs, () => waiter.end(false))
     const signature = this.#options.signer.sign(this.#kind.signedBytes(said))
-    this.take([{ ...said, issuer: self, signature, ticket: membership.record?.ticket ?? new Uint8Array() }], () => {
-      if (membership.view.present.length === 1 && membership.record?.durable === true)
-        this.io.at(0, () => waiter.end(this.#keeper.isKept(said.peer)))
-    })
+    this.take(
+      [{ ...said, issuer: self, signature, ticket: membership.record?.ticket ?? new Uint8Array() }],
+      () => {
+        if (membership.view.present.length === 1 && membership.record?.durable === true)
+          this.io.at(0, () => waiter.end(this.#keeper.isKept(said.peer)))
+      }
+    )
   }
 
   connected(peer: PeerId): void {
@@ -123,7 +147,12 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
   receive(from: PeerId, { notes, digests, isAnswer }: ListNews<Signed<Said>>): void {
     if (this.parts.gate.isOpen) return
     for (const waiter of this.#waiting)
-      if (notes.some(note => note.peer === waiter.said.peer && !this.#kind.isForgottenBefore(note, waiter.said))) waiter.end(true)
+      if (
+        notes.some(
+          note => note.peer === waiter.said.peer && !this.#kind.isForgottenBefore(note, waiter.said)
+        )
+      )
+        waiter.end(true)
     // Those beyond the bound come again with a comparison.
     if (notes.length > 0 && this.#arrivals < arrivalsMax) {
       this.#arrivals += 1
@@ -141,18 +170,28 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
     if (!this.#understands(to)) return
     const lane = notes.length > revocationBatchMax ? 'bulk' : 'request'
     for (let at = 0; at < notes.length; at += revocationBatchMax) {
-      const news = { notes: notes.slice(at, at + revocationBatchMax), digests: new Uint8Array(), isAnswer: false }
+      const news = {
+        notes: notes.slice(at, at + revocationBatchMax),
+        digests: new Uint8Array(),
+        isAnswer: false
+      }
       this.io.send(to, this.#kind.messageOf(news), lane)
     }
   }
 
-  /** Judges those that are new. One in each step, because a signature takes milliseconds in a browser. */
-  *checked(notes: readonly Signed<Said>[]): Task<{ readonly valid: readonly Signed<Said>[]; readonly refused: number }> {
+  /**
+   * Judges those that are new. One in each step, because a signature takes milliseconds in a
+   * browser.
+   */
+  *checked(
+    notes: readonly Signed<Said>[]
+  ): Task<{ readonly valid: readonly Signed<Said>[]; readonly refused: number }> {
     const valid: Signed<Said>[] = []
     const news = notes.filter(each => this.#isNews(each))
     for (const note of news) {
       // A copy, because it outlives its frame.
-      if (this.#isValid(note)) valid.push({ ...note, signature: note.signature.slice(), ticket: note.ticket.slice() })
+      if (this.#isValid(note))
+        valid.push({ ...note, signature: note.signature.slice(), ticket: note.ticket.slice() })
       else this.io.count('refused.ERR_FORBIDDEN')
       yield* this.io.sleep(0)
     }
@@ -171,7 +210,10 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
       const forgotten = this.#add(note)
       if (forgotten === peer) continue
       if (forgotten !== undefined) rows.push(this.#noRow(forgotten))
-      rows.push({ peer, batch: [{ type: 'put', key: kind.rowKey(peer), value: kind.row.encode(note) }] })
+      rows.push({
+        peer,
+        batch: [{ type: 'put', key: kind.rowKey(peer), value: kind.row.encode(note) }]
+      })
       news.push(note)
       kind.took(note)
       this.#timer.by(this.nowMs + compareEveryMs)
@@ -185,7 +227,9 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
   }
 
   forgetOutlived(): void {
-    const outlived = [...this.#byPeer.values()].filter(note => this.#kind.isOutlived?.(note) === true)
+    const outlived = [...this.#byPeer.values()].filter(
+      note => this.#kind.isOutlived?.(note) === true
+    )
     for (const note of outlived) this.#remove(note)
     this.#keeper.keep(outlived.map(({ peer }) => this.#noRow(peer)))
   }
@@ -207,20 +251,30 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
   }
 
   #sendDigests(to: PeerId, isAnswer: boolean): void {
-    if (this.#understands(to)) this.io.send(to, this.#kind.messageOf({ notes: [], digests: this.#digests.slice(), isAnswer }))
+    if (this.#understands(to))
+      this.io.send(
+        to,
+        this.#kind.messageOf({ notes: [], digests: this.#digests.slice(), isAnswer })
+      )
   }
 
   *#check(notes: readonly Signed<Said>[]): Task {
     this.take((yield* this.checked(notes)).valid)
   }
 
-  /** A note stays valid when its issuer's ticket expires or is revoked. Otherwise new members would let revoked peers in. */
+  /**
+   * A note stays valid when its issuer's ticket expires or is revoked. Otherwise new members would
+   * let revoked peers in.
+   */
   #isValid(note: Signed<Said>): boolean {
     const { configuration, verifier } = this.#options
     const { issuer, ticket, signature } = note
     try {
       checkTicket(ticket, issuer, configuration, verifier)
-      return this.parts.gate.isOperator(ticket) && verifier.verify(issuer, this.#kind.signedBytes(note), signature)
+      return (
+        this.parts.gate.isOperator(ticket) &&
+        verifier.verify(issuer, this.#kind.signedBytes(note), signature)
+      )
     } catch (error) {
       if (!isStoreError(error)) throw error
       return false
@@ -229,7 +283,10 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
 
   #isNews(note: Said): boolean {
     const known = this.#byPeer.get(note.peer)
-    return this.#kind.isOutlived?.(note) !== true && (known === undefined || this.#kind.isForgottenBefore(known, note))
+    return (
+      this.#kind.isOutlived?.(note) !== true &&
+      (known === undefined || this.#kind.isForgottenBefore(known, note))
+    )
   }
 
   /** Returns the peer that was forgotten to make room. */
@@ -257,7 +314,9 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
   }
 
   #firstForgotten(): Said {
-    return [...this.#byPeer.values()].reduce((first, other) => (this.#kind.isForgottenBefore(other, first) ? other : first))
+    return [...this.#byPeer.values()].reduce((first, other) =>
+      this.#kind.isForgottenBefore(other, first) ? other : first
+    )
   }
 }
 

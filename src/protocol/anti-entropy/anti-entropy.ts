@@ -1,8 +1,9 @@
 /**
  * Anti-entropy (the paper, section 4.7) brings replicas up to date that nobody reads.
  *
- * A peer compares itself with each co-owner about every ten seconds. A write under way looks like a lost one, so differences are compared
- * again a little later, and only those that last are handed off. What this peer lacks, it gets when the co-owner compares.
+ * A peer compares itself with each co-owner about every ten seconds. A write under way looks like a
+ * lost one, so differences are compared again a little later, and only those that last are handed
+ * off. What this peer lacks, it gets when the co-owner compares.
  */
 import { Counts } from '../../core/counts.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -51,12 +52,18 @@ export class AntiEntropy extends Machine<AntiEntropyParts> {
     const { admission, index, routing } = this.parts
     if (!admission.mayStart()) return this.#timer.after(admission.waitMs())
     const ring = routing.ring()
-    if (this.#known?.ring !== ring) this.#known = { ring, coOwners: byPartitionsShared(ring, routing.self) }
+    if (this.#known?.ring !== ring)
+      this.#known = { ring, coOwners: byPartitionsShared(ring, routing.self) }
     const { coOwners } = this.#known
-    const meanMs = Math.max(antiEntropyMs.between, antiEntropyMs.round / Math.max(coOwners.length, 1))
+    const meanMs = Math.max(
+      antiEntropyMs.between,
+      antiEntropyMs.round / Math.max(coOwners.length, 1)
+    )
     this.#timer.after(meanMs / 2 + this.#random.below(meanMs))
     const lastMs = (peer: PeerId): number => this.#comparedAtMs.get(peer) ?? Number.MIN_SAFE_INTEGER
-    const [peer] = coOwners.filter(each => !this.#underway.has(each) && this.#isFree(each)).sort((a, b) => lastMs(a) - lastMs(b))
+    const [peer] = coOwners
+      .filter(each => !this.#underway.has(each) && this.#isFree(each))
+      .sort((a, b) => lastMs(a) - lastMs(b))
     if (peer === undefined || !index.isComplete || routing.isJoining(routing.self)) return
     this.#comparedAtMs.set(peer, this.nowMs)
     this.#underway.add(peer)
@@ -77,7 +84,8 @@ export class AntiEntropy extends Machine<AntiEntropyParts> {
     if (found.status !== 'ok') return this.io.count(`comparison.${found.status}`)
     if (found.lacking.length === 0) this.io.count('comparison.equal')
     const lasting = found.lacking.filter(difference => seen.has(nameOf(difference)))
-    if (lasting.length === 0 && found.later.size === 0) absence.heldBy(peer, sharedPartitions(routing, peer))
+    if (lasting.length === 0 && found.later.size === 0)
+      absence.heldBy(peer, sharedPartitions(routing, peer))
     if (lasting.length === 0) return
     this.#report(peer, lasting)
     sender.give(peer, lasting)
@@ -95,12 +103,18 @@ export class AntiEntropy extends Machine<AntiEntropyParts> {
     const found = new Counts<number>()
     for (const { depth, prefix, sum } of differences)
       found.add(Math.floor(prefix / 2 ** (depth - this.parts.index.trie.partitionBits)), sum.count)
-    for (const [partition, copies] of found) this.io.report({ type: 'difference-found', peer, partition, copies })
+    for (const [partition, copies] of found)
+      this.io.report({ type: 'difference-found', peer, partition, copies })
   }
 
   #isFree(peer: PeerId): boolean {
     const { routing, comparisons, transfer } = this.parts
-    return routing.isReachable(peer) && !routing.isJoining(peer) && !comparisons.isWith(peer) && !transfer.owes(peer)
+    return (
+      routing.isReachable(peer) &&
+      !routing.isJoining(peer) &&
+      !comparisons.isWith(peer) &&
+      !transfer.owes(peer)
+    )
   }
 }
 

@@ -1,11 +1,14 @@
 /**
- * Repairs rows whose checksum failed, wherever they were found: by a read, a scan, the start or the scrub.
+ * Repairs rows whose checksum failed, wherever they were found: by a read, a scan, the start or the
+ * scrub.
  *
- * A row that is still known in memory is written again. Any other is deleted, so that the next start sees the same and anti-entropy
- * brings it from the other owners. A copy that comes back gets a new epoch, because the old one's writes are no longer known.
+ * A row that is still known in memory is written again. Any other is deleted, so that the next
+ * start sees the same and anti-entropy brings it from the other owners. A copy that comes back gets
+ * a new epoch, because the old one's writes are no longer known.
  *
- * Rows that are found damaged at the start are not in memory. Members are then learnt from other peers again, and the peer takes a new
- * replica id if it may have forgotten what it minted (`store/storage-state.ts`).
+ * Rows that are found damaged at the start are not in memory. Members are then learnt from other
+ * peers again, and the peer takes a new replica id if it may have forgotten what it minted
+ * (`store/storage-state.ts`).
  */
 import { equalBytes, toMapKey } from '../../core/bytes.ts'
 import { mendsMax } from '../../core/limits.ts'
@@ -91,27 +94,40 @@ export class DamagedRows extends Machine<DamagedRowsParts> {
   #mendCopy(gone: BatchOperation, key: Uint8Array): Task<boolean> {
     const { replica, hints, routing } = this.parts
     return replica.update(key, row => {
-      if (row === undefined) return { row, operations: [gone, { type: 'delete', key: rowKey(key) }], isReindexed: true }
+      if (row === undefined)
+        return { row, operations: [gone, { type: 'delete', key: rowKey(key) }], isReindexed: true }
       // A transfer may have skipped the damaged row. Then the copy is neither owned nor owed.
       const owners = ownersOf(routing, key)
-      const owed = owners.includes(routing.self) || hints.holds(key) ? [] : hints.store(owners, key, row.record)
+      const owed =
+        owners.includes(routing.self) || hints.holds(key)
+          ? []
+          : hints.store(owners, key, row.record)
       const copy: BatchOperation = { type: 'put', key: rowKey(key), value: encodeRow(row) }
-      return { row, operations: [gone, copy, ...tombstoneOperations(key, undefined, row), ...owed], isReindexed: true }
+      return {
+        row,
+        operations: [gone, copy, ...tombstoneOperations(key, undefined, row), ...owed],
+        isReindexed: true
+      }
     })
   }
 
   /**
-   * The target of a hint that is not in memory is uncertain, so the copy is owed to all owners. Without a copy, the hint's key may be the
-   * damaged part. Then a new transfer pass finds the copy; after a crash, the next start makes that pass.
+   * The target of a hint that is not in memory is uncertain, so the copy is owed to all owners.
+   * Without a copy, the hint's key may be the damaged part. Then a new transfer pass finds the
+   * copy; after a crash, the next start makes that pass.
    */
   *#mendHint(gone: BatchOperation): Task {
     const { replica, hints, routing, transfer } = this.parts
     const { target, key } = parseHintKey(gone.key) ?? { target: routing.self, key: gone.key }
     const copy = { isFound: false }
     const isDurable = yield* replica.update(key, row => {
-      if (row === undefined) return { row, operations: [gone, { type: 'delete', key: settledRingKey }] }
+      if (row === undefined)
+        return { row, operations: [gone, { type: 'delete', key: settledRingKey }] }
       copy.isFound = true
-      const targets = hints.find(target, key) === undefined ? ownersOf(routing, key).filter(owner => owner !== routing.self) : [target]
+      const targets =
+        hints.find(target, key) === undefined
+          ? ownersOf(routing, key).filter(owner => owner !== routing.self)
+          : [target]
       return { row, operations: [gone, ...hints.store(targets, key, row.record)] }
     })
     if (isDurable && !copy.isFound) transfer.restart()

@@ -1,8 +1,10 @@
 /**
- * Scrubbing: a slow walk over the whole storage, which finds a damaged row while other owners still have it.
+ * Scrubbing: a slow walk over the whole storage, which finds a damaged row while other owners still
+ * have it.
  *
- * The storage checks each row that it reads, so reading is enough; `damaged-rows.ts` repairs what is found. About three rows a second
- * cover a million keys in a week. A row that is lost on all of its owners within one walk stays lost.
+ * The storage checks each row that it reads, so reading is enough; `damaged-rows.ts` repairs what
+ * is found. About three rows a second cover a million keys in a week. A row that is lost on all of
+ * its owners within one walk stays lost.
  */
 import { scrubPageBytes, scrubPageRows } from '../../core/limits.ts'
 import type { ScannedRow } from '../machine/effect.ts'
@@ -26,9 +28,11 @@ export function* scrub(io: Io, damaged: DamagedRows): Task {
     })
     if (rows === undefined) continue
     after = rows.at(-1)?.key
-    // If a copy is gone and its index row is not, the sums look right and anti-entropy never brings it back.
+    // If a copy is gone and its index row is not, the sums look right and anti-entropy never brings
+    // it back.
     for (const key of indexedKeys(rows)) {
-      const [copy, index] = (yield* io.read([rowKey(key), indexOperation(key, undefined).key])) ?? []
+      const [copy, index] =
+        (yield* io.read([rowKey(key), indexOperation(key, undefined).key])) ?? []
       if (copy === undefined && index !== undefined) damaged.found([rowKey(key)])
     }
   }

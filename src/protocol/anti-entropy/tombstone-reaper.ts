@@ -1,12 +1,14 @@
 /**
- * Reaps tombstones. A delete is kept for `tombstoneGraceMs`, so that it meets every copy of the value. Then all owners drop it together.
+ * Reaps tombstones. A delete is kept for `tombstoneGraceMs`, so that it meets every copy of the
+ * value. Then all owners drop it together.
  *
- * The first owner finds the tombstones that are due, and asks the other owners whether they hold exactly the same record. If all do, it
- * orders them to drop it, and drops its own copy last. An interrupted round therefore leaves the tombstone at the first owner, which asks
- * again. An owner drops the record only if it is unchanged, so a concurrent write stays.
+ * The first owner finds the tombstones that are due, and asks the other owners whether they hold
+ * exactly the same record. If all do, it orders them to drop it, and drops its own copy last. An
+ * interrupted round therefore leaves the tombstone at the first owner, which asks again. An owner
+ * drops the record only if it is unchanged, so a concurrent write stays.
  *
- * Nothing is reaped while an owner is away, the ring is changing, or an owner holds a hint for the key. Other peers may still hold the
- * value, so each owner keeps a grave (`replica/graves.ts`).
+ * Nothing is reaped while an owner is away, the ring is changing, or an owner holds a hint for the
+ * key. Other peers may still hold the value, so each owner keeps a grave (`replica/graves.ts`).
  */
 import { toMapKey } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -28,7 +30,10 @@ import type { RowChange } from '../replica/row-operation.ts'
 import { countedFrom, deletedAtMs, parseTombstoneKey } from '../replica/tombstone-index.ts'
 import type { MessageOf, ReapEntry } from '../wire/messages.ts'
 
-/** Bounds of the time between two looks, which is a 24th of the grace period; the pause between pages; the time for a reply. */
+/**
+ * Bounds of the time between two looks, which is a 24th of the grace period; the pause between
+ * pages; the time for a reply.
+ */
 const reapMs = { lookMin: 1000, lookMax: 600_000, page: 50, reply: 2000 } as const
 /** How often a question and an order are sent to an owner. */
 const attemptsMax = { question: 3, order: 5 } as const
@@ -47,30 +52,52 @@ export interface TombstoneReaperParts {
 
 export class TombstoneReaper extends Machine<TombstoneReaperParts> {
   *run(): Task {
-    const everyMs = Math.min(Math.max(Math.floor(this.parts.time.graceMs / 24), reapMs.lookMin), reapMs.lookMax)
+    const everyMs = Math.min(
+      Math.max(Math.floor(this.parts.time.graceMs / 24), reapMs.lookMin),
+      reapMs.lookMax
+    )
     for (let after: Uint8Array | undefined; ;) {
       yield* this.io.sleep(everyMs)
       while (this.parts.isSteady) {
-        const rows: readonly ScannedRow[] | undefined = yield* this.io.scan({ prefix: prefixes.tombstone, after, limit: reapBatchMax })
+        const rows: readonly ScannedRow[] | undefined = yield* this.io.scan({
+          prefix: prefixes.tombstone,
+          after,
+          limit: reapBatchMax
+        })
         if (rows === undefined) break
-        const old: readonly ScannedRow[] = rows.filter(({ key }) => this.#isOld(parseTombstoneKey(key)?.atMs ?? 0))
+        const old: readonly ScannedRow[] = rows.filter(({ key }) =>
+          this.#isOld(parseTombstoneKey(key)?.atMs ?? 0)
+        )
         after = old[reapBatchMax - 1]?.key
         const again = this.parts.reaped.takeHeldElsewhere().filter(({ key }) => this.#isMine(key))
         const due = yield* all(old, row => this.#entryIfDue(row))
-        yield* this.#reap([...again, ...due.filter(entry => entry !== undefined)].slice(0, reapBatchMax))
+        yield* this.#reap(
+          [...again, ...due.filter(entry => entry !== undefined)].slice(0, reapBatchMax)
+        )
         if (after === undefined) break
         yield* this.io.sleep(reapMs.page)
       }
     }
   }
 
-  /** Replies to the first owner with the entries that are held here, or, to an order, with those that are gone. */
+  /**
+   * Replies to the first owner with the entries that are held here, or, to an order, with those
+   * that are gone.
+   */
   *answer(from: PeerId, message: MessageOf<'reap'>): Task {
     const { routing, isSteady } = this.parts
-    const isTheirs = ({ key }: ReapEntry): boolean => ownersOf(routing, key)[0] === from && ownersOf(routing, key).includes(routing.self)
-    const entries = isSteady && message.ring === routing.ring().digest ? message.entries.filter(isTheirs) : []
-    const results = yield* message.isOrder ? this.#bury(entries, from) : all(entries, entry => this.#agrees(entry, from))
-    this.io.send(from, { ...message, type: 'reaped', entries: entries.filter((_, index) => results[index]) }, 'bulk')
+    const isTheirs = ({ key }: ReapEntry): boolean =>
+      ownersOf(routing, key)[0] === from && ownersOf(routing, key).includes(routing.self)
+    const entries =
+      isSteady && message.ring === routing.ring().digest ? message.entries.filter(isTheirs) : []
+    const results = yield* message.isOrder
+      ? this.#bury(entries, from)
+      : all(entries, entry => this.#agrees(entry, from))
+    this.io.send(
+      from,
+      { ...message, type: 'reaped', entries: entries.filter((_, index) => results[index]) },
+      'bulk'
+    )
   }
 
   /** A delete without a time is aged by the first owner alone. */
@@ -87,7 +114,10 @@ export class TombstoneReaper extends Machine<TombstoneReaperParts> {
     return first === routing.self && areUp && !hints.holds(key) && !replica.isBusy(key)
   }
 
-  /** Also starts the ageing of an undated delete, and deletes a tombstone row that has outlived its record. */
+  /**
+   * Also starts the ageing of an undated delete, and deletes a tombstone row that has outlived its
+   * record.
+   */
   *#entryIfDue({ key: storageKey, value }: ScannedRow): Task<ReapEntry | undefined> {
     const { replica, time } = this.parts
     const tombstone = parseTombstoneKey(storageKey)
@@ -98,8 +128,10 @@ export class TombstoneReaper extends Machine<TombstoneReaperParts> {
     if (!isUncounted && (!isDue || !this.#isMine(key))) return undefined
     let entry: ReapEntry | undefined
     const isDurable = yield* replica.update(key, row => {
-      if (row === undefined || deletedAtMs(row.record) !== atMs) return { row, operations: [{ type: 'delete', key: storageKey }] }
-      if (isUncounted) return { row, operations: [countedFrom(storageKey, time.counted(this.io.now))] }
+      if (row === undefined || deletedAtMs(row.record) !== atMs)
+        return { row, operations: [{ type: 'delete', key: storageKey }] }
+      if (isUncounted)
+        return { row, operations: [countedFrom(storageKey, time.counted(this.io.now))] }
       entry = { key, hash: recordHash(row.record) }
       return { row }
     })
@@ -117,21 +149,38 @@ export class TombstoneReaper extends Machine<TombstoneReaperParts> {
     if (routing.ring().digest === ring) yield* this.#bury(dropped, undefined)
   }
 
-  *#acceptedByAll(ring: string, entries: readonly ReapEntry[], isOrder: boolean): Task<readonly ReapEntry[]> {
+  *#acceptedByAll(
+    ring: string,
+    entries: readonly ReapEntry[],
+    isOrder: boolean
+  ): Task<readonly ReapEntry[]> {
     const { routing } = this.parts
     const owners = entries.map(({ key }) => ownersOf(routing, key))
     const others = [...new Set(owners.flat())].filter(owner => owner !== routing.self)
-    const ownedBy = (owner: PeerId): readonly ReapEntry[] => entries.filter((_, index) => owners[index]?.includes(owner))
-    const refused = new Set((yield* all(others, owner => this.#refusedBy(owner, ring, ownedBy(owner), isOrder))).flat())
+    const ownedBy = (owner: PeerId): readonly ReapEntry[] =>
+      entries.filter((_, index) => owners[index]?.includes(owner))
+    const refused = new Set(
+      (yield* all(others, owner => this.#refusedBy(owner, ring, ownedBy(owner), isOrder))).flat()
+    )
     return entries.filter(entry => !refused.has(entry))
   }
 
   /** A question is repeated until the owner replies, an order until it has dropped everything. */
-  *#refusedBy(owner: PeerId, ring: string, asked: readonly ReapEntry[], isOrder: boolean): Task<readonly ReapEntry[]> {
+  *#refusedBy(
+    owner: PeerId,
+    ring: string,
+    asked: readonly ReapEntry[],
+    isOrder: boolean
+  ): Task<readonly ReapEntry[]> {
     const nameOf = ({ key, hash }: ReapEntry): string => hash + toMapKey(key)
     for (let [entries, attempt] = [asked, 1]; ; attempt++) {
       const againAtMs = this.nowMs + reapMs.reply
-      const reply = yield* this.parts.rpc.call(owner, id => ({ type: 'reap', id, ring, entries, isOrder }), 'reaped', reapMs.reply)
+      const reply = yield* this.parts.rpc.call(
+        owner,
+        id => ({ type: 'reap', id, ring, entries, isOrder }),
+        'reaped',
+        reapMs.reply
+      )
       const accepted = new Set(typeof reply === 'string' ? [] : reply.entries.map(nameOf))
       entries = entries.filter(entry => !accepted.has(nameOf(entry)))
       const isAnswered = isOrder ? entries.length === 0 : typeof reply !== 'string'
@@ -149,10 +198,18 @@ export class TombstoneReaper extends Machine<TombstoneReaperParts> {
 
   #isReapable({ key, hash }: ReapEntry, { record }: LocalRow): boolean {
     const atMs = deletedAtMs(record)
-    return atMs !== undefined && this.#isOld(atMs) && recordHash(record) === hash && !this.parts.hints.holds(key)
+    return (
+      atMs !== undefined &&
+      this.#isOld(atMs) &&
+      recordHash(record) === hash &&
+      !this.parts.hints.holds(key)
+    )
   }
 
-  /** Replaces tombstones by graves, and tells which are gone. A full disk takes no graves, and is not kept full for that. */
+  /**
+   * Replaces tombstones by graves, and tells which are gone. A full disk takes no graves, and is
+   * not kept full for that.
+   */
   *#bury(entries: readonly ReapEntry[], from: PeerId | undefined): Task<readonly boolean[]> {
     const { replica, graves, time } = this.parts
     const rows = yield* all(entries, ({ key }) => replica.load(key, from))
@@ -167,7 +224,9 @@ export class TombstoneReaper extends Machine<TombstoneReaperParts> {
       entries.filter((_, index) => dug[index] !== undefined),
       entry => this.#drop(entry, from)
     )
-    return entries.map((_, index) => (dug[index] === undefined ? rows[index] === undefined : dropped.shift() === true))
+    return entries.map((_, index) =>
+      dug[index] === undefined ? rows[index] === undefined : dropped.shift() === true
+    )
   }
 
   /** Drops the record if it is still the one that all agreed on. True when it is gone. */
@@ -180,7 +239,10 @@ export class TombstoneReaper extends Machine<TombstoneReaperParts> {
       if (row === undefined || !this.#isReapable(entry, row)) return { row }
       found.isReaped = true
       reaped.add(key, row.record)
-      return { row: undefined, then: [{ kind: 'report', event: { type: 'tombstone-reaped', key, record: row.record } }] }
+      return {
+        row: undefined,
+        then: [{ kind: 'report', event: { type: 'tombstone-reaped', key, record: row.record } }]
+      }
     }
     const isDurable = yield* replica.update(key, drop, from)
     if (!isDurable && found.isReaped) reaped.undo(key)

@@ -1,7 +1,7 @@
 /**
- * While a list has watchers here, its other owners are asked whether they are ahead: each at once, and then one a minute. The question also
- * makes them keep a log, so that they can take over. The owner asks, and not each watcher, because a client may not even be connected to
- * the others.
+ * While a list has watchers here, its other owners are asked whether they are ahead: each at once,
+ * and then one a minute. The question also makes them keep a log, so that they can take over. The
+ * owner asks, and not each watcher, because a client may not even be connected to the others.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine, Timer } from '../machine/io.ts'
@@ -10,7 +10,10 @@ import type { ClusterTime } from '../membership/cluster-time.ts'
 import { FeedOwners, type FeedOwnersParts } from './feed-owners.ts'
 import type { ListLog } from './list-logs.ts'
 
-/** How often another owner is asked, how soon again after a refusal, and how long this owner may take to get as far as the other. */
+/**
+ * How often another owner is asked, how soon again after a refusal, and how long this owner may
+ * take to get as far as the other.
+ */
 const compareMs = { every: 60_000, retry: 5000, lag: 1000 } as const
 
 export interface CoOwnersParts extends FeedOwnersParts {

@@ -1,6 +1,7 @@
 /**
- * A cursor names states of a list that its reader has had, not a place in one owner's log. It holds the newest state and ever older ones,
- * because another owner got concurrent writes in another order, and may never have been in the newest.
+ * A cursor names states of a list that its reader has had, not a place in one owner's log. It holds
+ * the newest state and ever older ones, because another owner got concurrent writes in another
+ * order, and may never have been in the newest.
  */
 import { concatBytes, equalBytes, fromHex, wordAsHex } from '../../core/bytes.ts'
 import { crc32 } from '../../core/crc32.ts'
@@ -20,7 +21,8 @@ const ageMsMin = 100
 export function advanced(cursor: Cursor, state: ListState): Cursor {
   const states = [state, ...cursor.filter(({ sum }) => sum !== state.sum)]
   if (states.length <= cursorStatesMax) return states
-  // The state goes whose neighbours are closest in age, as a ratio. So the ages of those that stay grow geometrically.
+  // The state goes whose neighbours are closest in age, as a ratio. So the ages of those that stay
+  // grow geometrically.
   const ages = states.map(({ atMs }) => Math.max(state.atMs - atMs, 0) + ageMsMin)
   const gaps = ages.slice(2).map((older, index) => older / (ages[index] as number))
   return states.toSpliced(gaps.indexOf(Math.min(...gaps)) + 1, 1)
@@ -40,9 +42,14 @@ export function encodeCursor(prefix: Uint8Array, cursor: Cursor): Uint8Array {
 export function decodeCursor(prefix: Uint8Array, bytes: Uint8Array): Cursor {
   const states = bytes.subarray(0, -checksumBytes)
   const count = states.length / stateBytes
-  if (!Number.isInteger(count) || count > cursorStatesMax || !equalBytes(checksumOf(prefix, states), bytes.subarray(states.length)))
+  if (
+    !Number.isInteger(count) ||
+    count > cursorStatesMax ||
+    !equalBytes(checksumOf(prefix, states), bytes.subarray(states.length))
+  )
     return []
-  const numberAt = (start: number): number => states.subarray(start, start + numberBytes).reduce((number, byte) => number * 256 + byte, 0)
+  const numberAt = (start: number): number =>
+    states.subarray(start, start + numberBytes).reduce((number, byte) => number * 256 + byte, 0)
   return Array.from({ length: count }, (_, index) => ({
     sum: numberAt(index * stateBytes),
     atMs: numberAt(index * stateBytes + numberBytes)

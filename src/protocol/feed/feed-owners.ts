@@ -1,4 +1,7 @@
-/** The owners of one list as a reader of its feed sees them: which to ask first, and how to get a page from one. */
+/**
+ * The owners of one list as a reader of its feed sees them: which to ask first, and how to get a
+ * page from one.
+ */
 import { isStoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { readBytesMax } from '../../core/limits.ts'
@@ -17,12 +20,16 @@ import { unpackItems } from './page-items.ts'
 /** The wire version that added feeds. */
 const feedVersion = 2
 /**
- * Time for an owner's answer. An owner counts a list before its first one, and may serve a crowd. To ask again would only add to its work,
- * so it gets long, and twice as long after each silence. One that has died is found much sooner by the failure detector.
+ * Time for an owner's answer. An owner counts a list before its first one, and may serve a crowd.
+ * To ask again would only add to its work, so it gets long, and twice as long after each silence.
+ * One that has died is found much sooner by the failure detector.
  */
 const workMs = { least: 5000, most: 60_000 } as const
 
-/** An owner's answer, with all values. It has no `state` if the owner has had none of the cursor's states. */
+/**
+ * An owner's answer, with all values. It has no `state` if the owner has had none of the cursor's
+ * states.
+ */
 export interface OwnersPage extends Omit<MessageOf<'list-page'>, 'items'> {
   readonly owner: PeerId
   readonly items: readonly { readonly key: Uint8Array; readonly record: WholeRecord }[]
@@ -52,14 +59,18 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
   }
 
   /**
-   * The owners that can be asked now. Durable ones come first, in the order in which they coordinate puts, so that a change is there
-   * before it is acknowledged. Among its equals, this peer takes itself, and a client its gateway.
+   * The owners that can be asked now. Durable ones come first, in the order in which they
+   * coordinate puts, so that a change is there before it is acknowledged. Among its equals, this
+   * peer takes itself, and a client its gateway.
    */
   inOrder(preferred?: PeerId): readonly PeerId[] {
     return this.#ranked(preferred).filter(peer => this.#versionOf(peer) >= feedVersion)
   }
 
-  /** Only a connection tells whether a distant owner serves feeds. Opens one to the best owner that is not in `except`, and returns it. */
+  /**
+   * Only a connection tells whether a distant owner serves feeds. Opens one to the best owner that
+   * is not in `except`, and returns it.
+   */
   dial(except: ReadonlySet<PeerId>): PeerId | undefined {
     const owner = this.#ranked().find(peer => this.isUnconnected(peer) && !except.has(peer))
     if (owner !== undefined) this.parts.detector.ping(owner)
@@ -72,25 +83,45 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
 
   /** True if no owner is missing among these peers, whether it can be reached or not. */
   areAll(peers: readonly PeerId[]): boolean {
-    return ownersInBoth(this.parts.routing.rings(), this.#partition).every(owner => peers.includes(owner))
+    return ownersInBoth(this.parts.routing.rings(), this.#partition).every(owner =>
+      peers.includes(owner)
+    )
   }
 
   has(peer: PeerId): boolean {
     return this.#reachable().includes(peer) && this.#versionOf(peer) >= feedVersion
   }
 
-  /** True when an owner of an older release can be reached. Unless `isOverdue`, no owner may be left that could still serve a feed. */
+  /**
+   * True when an owner of an older release can be reached. Unless `isOverdue`, no owner may be left
+   * that could still serve a feed.
+   */
   areOld(isOverdue: boolean): boolean {
-    const isOld = (peer: PeerId): boolean => this.#versionOf(peer) > 0 && this.#versionOf(peer) < feedVersion
-    return isOverdue ? this.#reachable().some(isOld) : ownersInBoth(this.parts.routing.rings(), this.#partition).every(isOld)
+    const isOld = (peer: PeerId): boolean =>
+      this.#versionOf(peer) > 0 && this.#versionOf(peer) < feedVersion
+    return isOverdue
+      ? this.#reachable().some(isOld)
+      : ownersInBoth(this.parts.routing.rings(), this.#partition).every(isOld)
   }
 
   /** `undefined` when the owner refuses, is silent, or answers nonsense. */
-  *ask(owner: PeerId, asked: Pick<MessageOf<'follow-list'>, 'task' | 'cursor' | 'after'>): Task<OwnersPage | undefined> {
-    const page = yield* this.#call(owner, id => ({ type: 'follow-list', id, list: this.#prefix, ...asked }), 'list-page')
+  *ask(
+    owner: PeerId,
+    asked: Pick<MessageOf<'follow-list'>, 'task' | 'cursor' | 'after'>
+  ): Task<OwnersPage | undefined> {
+    const page = yield* this.#call(
+      owner,
+      id => ({ type: 'follow-list', id, list: this.#prefix, ...asked }),
+      'list-page'
+    )
     const copies = page && itemsIn(this.#prefix, page.items)
     if (page === undefined || copies === undefined) return undefined
-    if (page.state !== undefined && asked.cursor.length > 0 && !asked.cursor.some(({ sum }) => sum === page.from)) return undefined
+    if (
+      page.state !== undefined &&
+      asked.cursor.length > 0 &&
+      !asked.cursor.some(({ sum }) => sum === page.from)
+    )
+      return undefined
     const items: OwnersPage['items'][number][] = []
     for (const { key, record } of copies) {
       const whole = yield* this.#withValues(owner, key, record)
@@ -100,16 +131,22 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
     return { ...page, owner, items, isReset: asked.task === 'read' && asked.after === undefined }
   }
 
-  /** Gets the values that did not fit into the page. If the item changes meanwhile, its newer record is taken. */
+  /**
+   * Gets the values that did not fit into the page. If the item changes meanwhile, its newer record
+   * is taken.
+   */
   *#withValues(owner: PeerId, key: Uint8Array, told: StoredRecord): Task<WholeRecord | undefined> {
     for (let record = told; ;) {
-      const from = siblingsFrom(record, undefined, readBytesMax).find(sibling => !isAtHand(sibling))?.dot
+      const from = siblingsFrom(record, undefined, readBytesMax).find(
+        sibling => !isAtHand(sibling)
+      )?.dot
       if (from === undefined) return toldWhole(record)
       const reply = yield* this.#call(owner, id => ({ ...fetchOf(id, key), from }), 'fetched')
       if (reply === undefined || reply.hasGaps) return undefined
       record = withValues(reply.record ?? emptyRecord, record.siblings)
       const isLeftOut = record.siblings.some(
-        ({ dot, value }) => dot.actor === from.actor && dot.counter === from.counter && !(value instanceof Uint8Array)
+        ({ dot, value }) =>
+          dot.actor === from.actor && dot.counter === from.counter && !(value instanceof Uint8Array)
       )
       if (isLeftOut) return undefined
     }
@@ -129,15 +166,27 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
     overdue.stop()
     const isSilent = reply === 'silent' && this.has(owner)
     if (isSilent) this.parts.detector.missed(owner, this.nowMs)
-    this.#workMs = Math.min(Math.max(this.#workMs * (isSilent ? 2 : 0.5), workMs.least), workMs.most)
-    return typeof reply !== 'string' && (reply as MessageOf<'list-page' | 'fetched'>).status === 'ok' ? reply : undefined
+    this.#workMs = Math.min(
+      Math.max(this.#workMs * (isSilent ? 2 : 0.5), workMs.least),
+      workMs.most
+    )
+    return typeof reply !== 'string' &&
+      (reply as MessageOf<'list-page' | 'fetched'>).status === 'ok'
+      ? reply
+      : undefined
   }
 
   #ranked(preferred?: PeerId): readonly PeerId[] {
     const { routing, gate, neighbourhood } = this.parts
-    const isFar = (peer: PeerId): boolean => (gate.isClient ? neighbourhood.isBehindGateway(peer) : peer !== routing.self)
+    const isFar = (peer: PeerId): boolean =>
+      gate.isClient ? neighbourhood.isBehindGateway(peer) : peer !== routing.self
     const rank = (peer: PeerId): number =>
-      peer === preferred ? 0 : 1 + 4 * Number(routing.isJoining(peer)) + 2 * Number(!routing.isDurable(peer)) + Number(isFar(peer))
+      peer === preferred
+        ? 0
+        : 1 +
+          4 * Number(routing.isJoining(peer)) +
+          2 * Number(!routing.isDurable(peer)) +
+          Number(isFar(peer))
     return this.#reachable().sort((a, b) => rank(a) - rank(b))
   }
 

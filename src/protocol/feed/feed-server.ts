@@ -1,8 +1,9 @@
 /**
  * Answers the readers of a list's feed, one page for each request.
  *
- * To resume a reader, the owner subtracts its log from its present sum, backwards, until it meets a sum of the cursor. It sends the present
- * records of the items that it passed. The match proves that nothing else differs, so any owner can resume any cursor.
+ * To resume a reader, the owner subtracts its log from its present sum, backwards, until it meets a
+ * sum of the cursor. It sends the present records of the items that it passed. The match proves
+ * that nothing else differs, so any owner can resume any cursor.
  */
 import { concatBytes, toMapKey } from '../../core/bytes.ts'
 import { FairShare } from '../../core/fair-share.ts'
@@ -42,9 +43,15 @@ import { mayLag, servesFeed, type StandingParts } from './standing.ts'
 
 /** Larger replies take the bulk lane. */
 const requestBytesMax = 64 * 1024
-/** Most readers are a few changes behind. So the first look at the log is short, and so many items are loaded at a time. */
+/**
+ * Most readers are a few changes behind. So the first look at the log is short, and so many items
+ * are loaded at a time.
+ */
 const fewRows = 32
-/** A reader that catches up skips states. Its own unacknowledged write may be among them, so each item names this many earlier writes. */
+/**
+ * A reader that catches up skips states. Its own unacknowledged write may be among them, so each
+ * item names this many earlier writes.
+ */
 const skippedWritesMax = 8
 /** For so long after a restart, an owner may still lack writes that others keep for it. */
 const freshStartMs = 30_000
@@ -57,7 +64,9 @@ interface Place extends ListState {
 type Request = MessageOf<'follow-list'>
 type Answer = Partial<Omit<MessageOf<'list-page'>, 'type' | 'id'>>
 
-/** Items, and how far they bring a reader: to a place in the log, or in a reset to the item `last`. */
+/**
+ * Items, and how far they bring a reader: to a place in the log, or in a reset to the item `last`.
+ */
 interface Found {
   /** Packed. */
   readonly items: Uint8Array
@@ -84,9 +93,15 @@ export interface FeedServerParts extends StandingParts, Omit<FeedOwnersParts, 'g
 
 export class FeedServer extends Machine<FeedServerParts> {
   readonly #asked = new FairShare<PeerId>()
-  /** A page is held in memory while it is made, and a crowd of readers must leave room for other requests. */
+  /**
+   * A page is held in memory while it is made, and a crowd of readers must leave room for other
+   * requests.
+   */
   readonly #reads = new Semaphore(rangeScansMax)
-  /** Where recent pages ended, by list and sum. Without this, each page of a long catch-up would walk back through the log again. */
+  /**
+   * Where recent pages ended, by list and sum. Without this, each page of a long catch-up would
+   * walk back through the log again.
+   */
   readonly #places = new RecentMap<string, Place>(feedPlacesMax)
   /** By list and the item that they begin after. */
   readonly #resetPages = new RecentMap<string, KeptPage>(feedResetPagesMax)
@@ -95,7 +110,10 @@ export class FeedServer extends Machine<FeedServerParts> {
   readonly #compared = new WeakSet<ListLog>()
   #startedMs = Number.NEGATIVE_INFINITY
 
-  /** `hasRunBefore` is false for a new peer, which serves no feed until it has been given its copies. */
+  /**
+   * `hasRunBefore` is false for a new peer, which serves no feed until it has been given its
+   * copies.
+   */
   start(hasRunBefore: boolean): void {
     if (hasRunBefore) this.#startedMs = this.nowMs
   }
@@ -103,7 +121,13 @@ export class FeedServer extends Machine<FeedServerParts> {
   follow(from: PeerId, request: Request): void {
     if (request.task === 'end') return this.parts.livePages.release(request.list, from)
     const reply = (answer: Answer): void => {
-      const page = { type: 'list-page', id: request.id, status: 'ok', ...noListPage, ...answer } as const
+      const page = {
+        type: 'list-page',
+        id: request.id,
+        status: 'ok',
+        ...noListPage,
+        ...answer
+      } as const
       this.io.send(from, page, page.items.length > requestBytesMax ? 'bulk' : 'request')
     }
     if (!this.#asked.hasRoom(from, feedRequestsMax)) return reply({ status: 'overloaded' })
@@ -122,12 +146,15 @@ export class FeedServer extends Machine<FeedServerParts> {
     const tally = log?.tally
     if (log === undefined || tally === undefined) return 'failed'
     yield* this.#compareOnce(log, tally.sum, request)
-    // These belong together: the log is read only up to the last durable change, and live pages go on from there.
+    // These belong together: the log is read only up to the last durable change, and live pages go
+    // on from there.
     const present: Place = { sum: tally.sum, atMs: time.at(this.io.now), number: logs.durable }
     const { check } = tally
     const version = request.task === 'compare' ? 0 : livePages.lease(log, from)
-    const start = request.cursor.length === 0 ? present : yield* this.#find(log, present, request.cursor)
-    const found = typeof start === 'string' ? start : yield* this.#page(log, request, start, present)
+    const start =
+      request.cursor.length === 0 ? present : yield* this.#find(log, present, request.cursor)
+    const found =
+      typeof start === 'string' ? start : yield* this.#page(log, request, start, present)
     if (!servesFeed(this.parts, partition)) return 'not-owner'
     if (!gate.mayList(from, log.prefix)) return 'forbidden'
     // A row that turned out to be damaged is in the sum, and not in the page.
@@ -137,42 +164,82 @@ export class FeedServer extends Machine<FeedServerParts> {
     const { place, items, last } = found
     const isEnd = last === undefined && place.sum === present.sum && place.number === present.number
     // The place that the page began at is forgotten, because a hole in the log may follow it.
-    if (last === undefined && place.number === present.number) this.#places.take(`${log.name}/${start.sum}`)
+    if (last === undefined && place.number === present.number)
+      this.#places.take(`${log.name}/${start.sum}`)
     else this.#places.set(`${log.name}/${place.sum}`, place)
     const state = { sum: place.sum, atMs: isEnd ? present.atMs : place.atMs }
-    return { ...standing, from: start.sum, state, items, last, ...(isEnd && { isEnd, version, check }) }
+    return {
+      ...standing,
+      from: start.sum,
+      state,
+      items,
+      last,
+      ...(isEnd && { isEnd, version, check })
+    }
   }
 
-  /** What this owner has missed while it was down may still be on its way. A reader must not be told that it has caught up before that. */
+  /**
+   * What this owner has missed while it was down may still be on its way. A reader must not be told
+   * that it has caught up before that.
+   */
   *#compareOnce(log: ListLog, sum: number, { task }: Request): Task {
-    if (task === 'compare' || this.nowMs >= this.#startedMs + freshStartMs || this.#compared.has(log)) return
+    if (
+      task === 'compare' ||
+      this.nowMs >= this.#startedMs + freshStartMs ||
+      this.#compared.has(log)
+    )
+      return
     const { routing, time } = this.parts
     const owners = new FeedOwners(this.parts, log.prefix)
     const other = owners.inOrder().find(peer => peer !== routing.self)
     if (other === undefined) return
     this.#compared.add(log)
-    const answer = yield* owners.ask(other, { task: 'compare', cursor: [{ sum, atMs: time.at(this.io.now) }], after: undefined })
-    if (answer?.state !== undefined && !answer.isEnd) log.lag = { sum, behind: other, untilMs: this.nowMs + freshStartMs }
+    const answer = yield* owners.ask(other, {
+      task: 'compare',
+      cursor: [{ sum, atMs: time.at(this.io.now) }],
+      after: undefined
+    })
+    if (answer?.state !== undefined && !answer.isEnd)
+      log.lag = { sum, behind: other, untilMs: this.nowMs + freshStartMs }
   }
 
-  *#page(log: ListLog, { task, after }: Request, start: Place, present: Place): Task<Found | 'failed'> {
+  *#page(
+    log: ListLog,
+    { task, after }: Request,
+    start: Place,
+    present: Place
+  ): Task<Found | 'failed'> {
     if (task === 'read') return yield* this.#reads.run(this.#resetPage(log, after, start))
-    if (task === 'compare' || start.number === present.number) return { items: noItems, place: start }
+    if (task === 'compare' || start.number === present.number)
+      return { items: noItems, place: start }
     return yield* this.#reads.run(this.#changesAfter(log, start, present))
   }
 
   /** The latest place at which this owner had a state of the cursor. */
   *#find(log: ListLog, present: Place, cursor: Cursor): Task<Place | 'unknown' | 'failed'> {
     const { logs, time } = this.parts
-    // "Create, delete, reap" brings a sum back, and a reader that has lost its last cursor may still have the item. That takes a grace
-    // period, so the owner must have reached the sum soon after the reader.
-    const isMatch = ({ sum, atMs }: ListState): boolean => cursor.some(state => state.sum === sum && atMs <= state.atMs + time.graceMs / 2)
+    // "Create, delete, reap" brings a sum back, and a reader that has lost its last cursor may
+    // still have the item. That takes a grace period, so the owner must have reached the sum soon
+    // after the reader.
+    const isMatch = ({ sum, atMs }: ListState): boolean =>
+      cursor.some(state => state.sum === sum && atMs <= state.atMs + time.graceMs / 2)
     if (isMatch(present)) return present
     const known = this.#places.get(`${log.name}/${cursor[0]?.sum}`)
-    if (known !== undefined && isMatch(known) && known.atMs >= logs.sinceMs(log) && known.number < present.number) return known
+    if (
+      known !== undefined &&
+      isMatch(known) &&
+      known.atMs >= logs.sinceMs(log) &&
+      known.number < present.number
+    )
+      return known
     let { sum, number } = present
     for (let limit = fewRows; ; limit = feedItemsMax) {
-      const page = { prefix: changesPrefix(log.prefix), before: changeKey(log.prefix, number + 1), isBackwards: true, limit }
+      const page = {
+        prefix: changesPrefix(log.prefix),
+        before: changeKey(log.prefix, number + 1),
+        isBackwards: true,
+        limit
+      }
       const rows: readonly ScannedRow[] | undefined = yield* this.#reads.run(this.io.scan(page))
       if (rows === undefined) return 'failed'
       const sinceMs = logs.sinceMs(log)
@@ -182,29 +249,48 @@ export class FeedServer extends Machine<FeedServerParts> {
         sum = minus(sum, change.added)
         number = change.number - 1
       }
-      if (rows.length < limit) return isMatch({ sum, atMs: sinceMs }) ? { sum, number, atMs: sinceMs } : 'unknown'
+      if (rows.length < limit)
+        return isMatch({ sum, atMs: sinceMs }) ? { sum, number, atMs: sinceMs } : 'unknown'
     }
   }
 
-  /** The present records of the items that the log names after `start`. The sums are added up again, so a hole cannot pass unseen. */
+  /**
+   * The present records of the items that the log names after `start`. The sums are added up again,
+   * so a hole cannot pass unseen.
+   */
   *#changesAfter({ prefix }: ListLog, start: Place, present: Place): Task<Found | 'failed'> {
-    const bounds = { after: changeKey(prefix, start.number), before: changeKey(prefix, present.number + 1) }
-    const rows = yield* this.io.scan({ prefix: changesPrefix(prefix), ...bounds, limit: feedItemsMax })
+    const bounds = {
+      after: changeKey(prefix, start.number),
+      before: changeKey(prefix, present.number + 1)
+    }
+    const rows = yield* this.io.scan({
+      prefix: changesPrefix(prefix),
+      ...bounds,
+      limit: feedItemsMax
+    })
     if (rows === undefined) return 'failed'
     const changes = rows.map(changeOf)
     const loaded = new Map<string, KeyCopy>()
     const items = new Set<KeyCopy>()
     let [place, bytes] = [start, 0]
     for (const [index, { item, number, atMs, added }] of changes.entries()) {
-      if (bytes >= feedPageBytes) return { items: packItems(prefix, [...items], skippedWritesMax), place }
+      if (bytes >= feedPageBytes)
+        return { items: packItems(prefix, [...items], skippedWritesMax), place }
       if (item.length > 0 && !loaded.has(toMapKey(item))) {
-        const next = changes.slice(index, index + fewRows).filter(change => change.item.length > 0 && !loaded.has(toMapKey(change.item)))
-        if ((yield* all(next, change => this.#load(prefix, change.item, loaded))).includes(false)) return 'failed'
+        const next = changes
+          .slice(index, index + fewRows)
+          .filter(change => change.item.length > 0 && !loaded.has(toMapKey(change.item)))
+        if ((yield* all(next, change => this.#load(prefix, change.item, loaded))).includes(false))
+          return 'failed'
       }
       const copy = loaded.get(toMapKey(item))
       if (copy !== undefined && !items.has(copy)) bytes += bytesOfItem(copy, skippedWritesMax)
       if (copy !== undefined) items.add(copy)
-      place = { sum: plus(place.sum, added), number, atMs: Math.max(Math.min(atMs, present.atMs), place.atMs) }
+      place = {
+        sum: plus(place.sum, added),
+        number,
+        atMs: Math.max(Math.min(atMs, present.atMs), place.atMs)
+      }
     }
     return {
       items: packItems(prefix, [...items], skippedWritesMax),
@@ -215,26 +301,39 @@ export class FeedServer extends Machine<FeedServerParts> {
   *#load(prefix: Uint8Array, item: Uint8Array, loaded: Map<string, KeyCopy>): Task<boolean> {
     const key = concatBytes(prefix, item)
     const row = yield* this.parts.replica.load(key)
-    if (row !== 'failed') loaded.set(toMapKey(item), sized({ key, record: row?.record ?? emptyRecord }))
+    if (row !== 'failed')
+      loaded.set(toMapKey(item), sized({ key, record: row?.record ?? emptyRecord }))
     return row !== 'failed'
   }
 
   /** A crowd that comes at once is sent the same bytes, for as long as the list stays as it is. */
   *#resetPage(log: ListLog, after: Uint8Array | undefined, place: Place): Task<Found | 'failed'> {
     const { tally } = log
-    const [name, changes] = [`${log.name}/${after === undefined ? '' : toMapKey(after)}`, tally?.changes]
+    const [name, changes] = [
+      `${log.name}/${after === undefined ? '' : toMapKey(after)}`,
+      tally?.changes
+    ]
     const known = this.#resetPages.get(name)
-    if (known !== undefined && known.tally === tally && known.changes === changes) return { ...known.page, place }
+    if (known !== undefined && known.tally === tally && known.changes === changes)
+      return { ...known.page, place }
     const page = yield* this.#itemsAfter(log, after)
     if (page === 'failed') return page
     this.#resetPages.set(name, { page, tally, changes })
     return { ...page, place }
   }
 
-  /** A page of a reset. It has no tombstones: a list that is used as a log has far more of those than items. */
+  /**
+   * A page of a reset. It has no tombstones: a list that is used as a log has far more of those
+   * than items.
+   */
   *#itemsAfter({ prefix }: ListLog, item: Uint8Array | undefined): Task<ResetPage | 'failed'> {
     const after = rowKey(item === undefined ? prefix : concatBytes(prefix, item))
-    const rows = yield* this.io.scan({ prefix: rowKey(prefix), after, limit: feedItemsMax, bytesMax: scanPageBytes })
+    const rows = yield* this.io.scan({
+      prefix: rowKey(prefix),
+      after,
+      limit: feedItemsMax,
+      bytesMax: scanPageBytes
+    })
     if (rows === undefined) return 'failed'
     const items: KeyCopy[] = []
     let bytes = 0
@@ -251,7 +350,12 @@ export class FeedServer extends Machine<FeedServerParts> {
   }
 }
 
-/** An item that is larger than a page is sent without its values. The reader asks for those by themselves. */
+/**
+ * An item that is larger than a page is sent without its values. The reader asks for those by
+ * themselves.
+ */
 function sized(copy: KeyCopy): KeyCopy {
-  return valueBytes(copy.record) > feedPageBytes ? { key: copy.key, record: sizesOnly(copy.record) } : copy
+  return valueBytes(copy.record) > feedPageBytes
+    ? { key: copy.key, record: sizesOnly(copy.record) }
+    : copy
 }

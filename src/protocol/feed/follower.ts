@@ -1,6 +1,6 @@
 /**
- * One reader's side of a feed. It asks an owner for pages until it has caught up, and then listens to that owner's live pages. When the
- * owner fails, the next one resumes the cursor.
+ * One reader's side of a feed. It asks an owner for pages until it has caught up, and then listens
+ * to that owner's live pages. When the owner fails, the next one resumes the cursor.
  *
  * It hands out one page at a time, and goes on only when the reader has dealt with it.
  */
@@ -22,7 +22,10 @@ const followMs = {
   renew: watchMsMax / 3,
   /** How long a distant owner is given to connect, before the next one is dialled. */
   dial: 2000,
-  /** How long a reader counts as current while it asks the owners again. It gets no live pages meanwhile. */
+  /**
+   * How long a reader counts as current while it asks the owners again. It gets no live pages
+   * meanwhile.
+   */
   asking: 2000,
   /** Time until a reader without a lease asks again. */
   poll: 1000,
@@ -47,13 +50,19 @@ export interface FollowedPage {
 export interface Following {
   readonly prefix: Uint8Array
   readonly cursor: Cursor | 'now'
-  /** The name in the events `watched-changed`, which tell the reader to look at {@link Follower.page}. */
+  /**
+   * The name in the events `watched-changed`, which tell the reader to look at
+   * {@link Follower.page}.
+   */
   readonly name: string
   /** True when a read of the list needs no second owner. */
   isOneOwnerEnough(): boolean
 }
 
-/** Live pages that the reader has not had yet, as one. Without a state, it only says that the reader must ask. */
+/**
+ * Live pages that the reader has not had yet, as one. Without a state, it only says that the reader
+ * must ask.
+ */
 export interface LivePage extends Pick<MessageOf<'list-changed'>, 'version' | 'state' | 'check'> {
   /** It has the changes after this version. */
   readonly after: number
@@ -79,7 +88,10 @@ export class Follower extends Machine<FollowerParts> {
   #currentAt: PeerId | undefined
   #cursor: Cursor
   #isFromNow: boolean
-  /** During a reset: the last item that the reader has. The cursor is the state in which the reset began. */
+  /**
+   * During a reset: the last item that the reader has. The cursor is the state in which the reset
+   * began.
+   */
   #last: Uint8Array | undefined
   /** The owner to ask first. */
   #preferred: PeerId | undefined
@@ -132,7 +144,10 @@ export class Follower extends Machine<FollowerParts> {
   pushed(page: LivePage): void {
     const earlier = this.#live
     if (earlier !== undefined && page.version <= earlier.version) return
-    this.#live = earlier?.state !== undefined && page.state !== undefined && page.after === earlier.version ? joined(earlier, page) : page
+    this.#live =
+      earlier?.state !== undefined && page.state !== undefined && page.after === earlier.version
+        ? joined(earlier, page)
+        : page
     this.#go('news')
   }
 
@@ -142,7 +157,9 @@ export class Follower extends Machine<FollowerParts> {
       if (this.#currentAt !== undefined) this.#lapse.after(followMs.asking)
       let answer = yield* this.#askOwners()
       this.#lapse.stop()
-      this.#noteOldOwners(answer === undefined && this.#owners.areOld(retryMs >= followMs.oldOwners))
+      this.#noteOldOwners(
+        answer === undefined && this.#owners.areOld(retryMs >= followMs.oldOwners)
+      )
       if (answer === undefined) {
         this.owner = undefined
         yield* this.#hand({})
@@ -152,7 +169,8 @@ export class Follower extends Machine<FollowerParts> {
       }
       retryMs = followMs.retryMin
       // An owner that may miss writes is followed only until a better one answers.
-      this.#preferred = answer.mayLag || !this.parts.routing.isDurable(answer.owner) ? undefined : answer.owner
+      this.#preferred =
+        answer.mayLag || !this.parts.routing.isDurable(answer.owner) ? undefined : answer.owner
       const isCurrent = answer.isEnd && this.#isTrusted(answer)
       yield* this.#take(answer, isCurrent)
       // A list may be quiet for long, and a server may have 1,000 readers that would each keep a
@@ -163,27 +181,47 @@ export class Follower extends Machine<FollowerParts> {
     }
   }
 
-  /** Asks one owner after the other. The first that does not lag, and has had the cursor's newest state, is followed. A reset is the last resort. */
+  /**
+   * Asks one owner after the other. The first that does not lag, and has had the cursor's newest
+   * state, is followed. A reset is the last resort.
+   */
   *#askOwners(): Task<OwnersPage | undefined> {
     const answers: OwnersPage[] = []
     const newest = this.#cursor[0]?.sum
-    const hasNewest = ({ state, from }: OwnersPage): boolean => state !== undefined && from === (newest ?? from)
+    const hasNewest = ({ state, from }: OwnersPage): boolean =>
+      state !== undefined && from === (newest ?? from)
     const [asked, dialled] = [new Set<PeerId>(), new Set<PeerId>()]
-    for (let owner = yield* this.#nextOwner(asked, dialled); owner !== undefined; owner = yield* this.#nextOwner(asked, dialled)) {
+    for (
+      let owner = yield* this.#nextOwner(asked, dialled);
+      owner !== undefined;
+      owner = yield* this.#nextOwner(asked, dialled)
+    ) {
       asked.add(owner)
       const answer = yield* this.#ask(owner, this.#cursor)
-      // Just after a start, a tab's own stale replica is the only owner there is. A server that has come since then is asked before it.
-      const first = this.#owners.inOrder(this.#preferred).find(peer => peer === owner || !asked.has(peer))
-      if (first !== undefined && this.parts.routing.isDurable(first) && !this.parts.routing.isDurable(owner)) asked.delete(owner)
+      // Just after a start, a tab's own stale replica is the only owner there is. A server that has
+      // come since then is asked before it.
+      const first = this.#owners
+        .inOrder(this.#preferred)
+        .find(peer => peer === owner || !asked.has(peer))
+      if (
+        first !== undefined &&
+        this.parts.routing.isDurable(first) &&
+        !this.parts.routing.isDurable(owner)
+      )
+        asked.delete(owner)
       else if (answer !== undefined && hasNewest(answer) && !answer.mayLag) return answer
       else if (answer !== undefined) answers.push(answer)
     }
-    // The owner that the newest state came from would know it, so its disk was replaced or restored. The reader may have writes that no
-    // owner will ever name again.
-    const isLost = newest !== undefined && this.#owners.areAll(answers.map(({ owner }) => owner)) && !answers.some(hasNewest)
+    // The owner that the newest state came from would know it, so its disk was replaced or
+    // restored. The reader may have writes that no owner will ever name again.
+    const isLost =
+      newest !== undefined &&
+      this.#owners.areAll(answers.map(({ owner }) => owner)) &&
+      !answers.some(hasNewest)
     // An owner that may have missed writes must not take back what the reader has.
     const usable = answers.filter(answer => this.#isTrusted(answer) || hasNewest(answer))
-    const rank = ({ mayLag, state }: OwnersPage): number => 2 * Number(mayLag) + Number(state === undefined)
+    const rank = ({ mayLag, state }: OwnersPage): number =>
+      2 * Number(mayLag) + Number(state === undefined)
     const [best] = usable.sort((a, b) => rank(a) - rank(b))
     if (best === undefined) return undefined
     if (best.state === undefined || isLost) return yield* this.#ask(best.owner, [])
@@ -195,14 +233,20 @@ export class Follower extends Machine<FollowerParts> {
 
   /** Distant owners are dialled only when no connected one is left to ask. */
   *#nextOwner(asked: ReadonlySet<PeerId>, dialled: Set<PeerId>): Task<PeerId | undefined> {
-    const connected = (): PeerId | undefined => this.#owners.inOrder(this.#preferred).find(peer => !asked.has(peer))
+    const connected = (): PeerId | undefined =>
+      this.#owners.inOrder(this.#preferred).find(peer => !asked.has(peer))
     while (connected() === undefined) {
       const distant = this.#owners.dial(dialled)
       if (distant === undefined) return undefined
       dialled.add(distant)
       const untilMs = this.nowMs + followMs.dial
       yield* this.#hand({ owner: undefined })
-      while (this.nowMs < untilMs && this.#owners.isUnconnected(distant) && connected() === undefined) yield* this.#news(untilMs)
+      while (
+        this.nowMs < untilMs &&
+        this.#owners.isUnconnected(distant) &&
+        connected() === undefined
+      )
+        yield* this.#news(untilMs)
     }
     return connected()
   }
@@ -212,11 +256,17 @@ export class Follower extends Machine<FollowerParts> {
     this.#live = undefined
     const after = cursor.length === 0 ? undefined : this.#last
     const isReading = after !== undefined || (cursor.length === 0 && !this.#isFromNow)
-    const answer = yield* this.#owners.ask(owner, { task: isReading ? 'read' : 'resume', cursor, after })
+    const answer = yield* this.#owners.ask(owner, {
+      task: isReading ? 'read' : 'resume',
+      cursor,
+      after
+    })
     const { routing } = this.parts
     this.#hasMissedServer ||= answer === undefined && routing.isDurable(owner)
-    if (answer === undefined || (cursor.length === 0 && answer.state === undefined)) return undefined
-    // A tab that has just come back reaches its server, and has heard nothing from it yet. Without a lease, the reader soon asks again.
+    if (answer === undefined || (cursor.length === 0 && answer.state === undefined))
+      return undefined
+    // A tab that has just come back reaches its server, and has heard nothing from it yet. Without
+    // a lease, the reader soon asks again.
     const isUnproven = this.#hasMissedServer && owner === routing.self && !routing.isDurable(owner)
     return isUnproven ? { ...answer, mayLag: true, version: 0 } : answer
   }
@@ -225,12 +275,16 @@ export class Follower extends Machine<FollowerParts> {
     return !mayLag || this.following.isOneOwnerEnough()
   }
 
-  *#take({ from, state, items, last, isReset, isEnd, check }: OwnersPage, isCurrent: boolean): Task {
+  *#take(
+    { from, state, items, last, isReset, isEnd, check }: OwnersPage,
+    isCurrent: boolean
+  ): Task {
     if (state === undefined) return
     const back = this.#cursor.findIndex(({ sum }) => sum === from)
     if (isReset) this.#cursor = []
     else if (back > 0) {
-      // The reader is about to get older states. Were it to resume from a newer sum after a crash, they would stay.
+      // The reader is about to get older states. Were it to resume from a newer sum after a crash,
+      // they would stay.
       this.#cursor = this.#cursor.slice(back)
       yield* this.#hand({})
     }
@@ -240,10 +294,14 @@ export class Follower extends Machine<FollowerParts> {
     yield* this.#hand({ items, reset: isReset, isCurrent, check: isEnd ? check : undefined })
   }
 
-  /** A state that the reader has already gets a later date only now and then, so that an idle reader has no cursor to save. */
+  /**
+   * A state that the reader has already gets a later date only now and then, so that an idle reader
+   * has no cursor to save.
+   */
   #reach(state: ListState): void {
     const [newest] = this.#cursor
-    if (newest?.sum !== state.sum || state.atMs - newest.atMs > this.parts.time.graceMs / 8) this.#cursor = advanced(this.#cursor, state)
+    if (newest?.sum !== state.sum || state.atMs - newest.atMs > this.parts.time.graceMs / 8)
+      this.#cursor = advanced(this.#cursor, state)
   }
 
   /** Hands out the owner's live pages. It returns when the owners must be asked again. */
@@ -251,14 +309,24 @@ export class Follower extends Machine<FollowerParts> {
     const { owner, version: first, mayLag } = answer
     const renewAtMs = this.nowMs + (first === 0 ? followMs.poll : followMs.renew)
     const owners = this.#owners.inOrder().join()
-    for (let version = first; !this.#mustAsk && this.nowMs < renewAtMs && this.#owners.has(owner);) {
-      if (mayLag && (this.#owners.inOrder().join() !== owners || this.#isTrusted(answer) !== isCurrent)) return
+    for (
+      let version = first;
+      !this.#mustAsk && this.nowMs < renewAtMs && this.#owners.has(owner);
+    ) {
+      if (
+        mayLag &&
+        (this.#owners.inOrder().join() !== owners || this.#isTrusted(answer) !== isCurrent)
+      )
+        return
       const live = this.#live
       this.#live = undefined
       if (live === undefined || live.version <= version) yield* this.#news(renewAtMs)
       else {
-        const items = live.items.flatMap(({ key, record }) => (isWhole(record) ? [{ key, record }] : []))
-        if (live.state === undefined || live.after > version || items.length < live.items.length) return
+        const items = live.items.flatMap(({ key, record }) =>
+          isWhole(record) ? [{ key, record }] : []
+        )
+        if (live.state === undefined || live.after > version || items.length < live.items.length)
+          return
         version = live.version
         this.#reach(live.state)
         yield* this.#hand({ items, isCurrent, check: live.check })
@@ -279,7 +347,10 @@ export class Follower extends Machine<FollowerParts> {
     yield* wait(run => (this.#resume = { at: 'page', run }))
   }
 
-  /** The asking goes on meanwhile. The page names the last owner, because the reader has not lost that one yet. */
+  /**
+   * The asking goes on meanwhile. The page names the last owner, because the reader has not lost
+   * that one yet.
+   */
   #sayNotCurrent(): void {
     if (this.#currentAt !== undefined) this.#offer({ owner: this.#currentAt })
   }
@@ -287,7 +358,16 @@ export class Follower extends Machine<FollowerParts> {
   #offer(page: Partial<FollowedPage>): void {
     const isPartial = this.#last !== undefined
     const cursor = isPartial ? [] : this.#cursor
-    this.page = { items: [], cursor, reset: false, isPartial, isCurrent: false, check: undefined, owner: this.owner, ...page }
+    this.page = {
+      items: [],
+      cursor,
+      reset: false,
+      isPartial,
+      isCurrent: false,
+      check: undefined,
+      owner: this.owner,
+      ...page
+    }
     this.#currentAt = this.page.isCurrent ? this.page.owner : undefined
     this.io.report({ type: 'watched-changed', name: this.following.name })
   }
@@ -314,7 +394,13 @@ export class Follower extends Machine<FollowerParts> {
 
 /** Past its bounds the page keeps no items, and the reader catches up from the log. */
 function joined(earlier: LivePage, later: LivePage): LivePage {
-  const items = [...new Map([...earlier.items, ...later.items].map(item => [toMapKey(item.key), item])).values()]
-  const isTooLarge = items.length > feedItemsMax || items.reduce((bytes, item) => bytes + bytesOfItem(item), 0) > feedLeaseBytes
-  return isTooLarge ? { ...later, state: undefined, items: [] } : { ...later, after: earlier.after, items }
+  const items = [
+    ...new Map([...earlier.items, ...later.items].map(item => [toMapKey(item.key), item])).values()
+  ]
+  const isTooLarge =
+    items.length > feedItemsMax ||
+    items.reduce((bytes, item) => bytes + bytesOfItem(item), 0) > feedLeaseBytes
+  return isTooLarge
+    ? { ...later, state: undefined, items: [] }
+    : { ...later, after: earlier.after, items }
 }

@@ -1,4 +1,7 @@
-/** The readers of feeds in this peer. Those of one list share the owner's lease, and so each live page travels once. */
+/**
+ * The readers of feeds in this peer. Those of one list share the owner's lease, and so each live
+ * page travels once.
+ */
 import { toMapKey } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine } from '../machine/io.ts'
@@ -15,7 +18,10 @@ export class Followers extends Machine<FollowerParts> {
     follower.start()
   }
 
-  /** The owner is not told, because the list is often followed again at once. It learns of it if it sends another page. */
+  /**
+   * The owner is not told, because the list is often followed again at once. It learns of it if it
+   * sends another page.
+   */
   delete(follower: Follower): void {
     const name = toMapKey(follower.following.prefix)
     follower.end()
@@ -23,11 +29,23 @@ export class Followers extends Machine<FollowerParts> {
     if (this.#byList.get(name)?.size === 0) this.#byList.delete(name)
   }
 
-  pushed(from: PeerId, { list, version, span, state, check, items: packed }: MessageOf<'list-changed'>): void {
-    const followers = [...(this.#byList.get(toMapKey(list)) ?? [])].filter(({ owner }) => owner === from)
+  pushed(
+    from: PeerId,
+    { list, version, span, state, check, items: packed }: MessageOf<'list-changed'>
+  ): void {
+    const followers = [...(this.#byList.get(toMapKey(list)) ?? [])].filter(
+      ({ owner }) => owner === from
+    )
     if (followers.length === 0) return state === undefined ? undefined : this.#endLease(from, list)
     const items = itemsIn(list, packed)
-    for (const follower of followers) follower.pushed({ version, after: version - span, state: items && state, check, items: items ?? [] })
+    for (const follower of followers)
+      follower.pushed({
+        version,
+        after: version - span,
+        state: items && state,
+        check,
+        items: items ?? []
+      })
   }
 
   /** The ring has changed, or who can be reached. */
@@ -41,7 +59,18 @@ export class Followers extends Machine<FollowerParts> {
 
   /** It takes the same lane as the other requests, so it cannot end a later lease. */
   #endLease(owner: PeerId, list: Uint8Array): void {
-    this.io.send(owner, { type: 'follow-list', id: this.io.nextId(), list, task: 'end', cursor: [], after: undefined }, 'bulk')
+    this.io.send(
+      owner,
+      {
+        type: 'follow-list',
+        id: this.io.nextId(),
+        list,
+        task: 'end',
+        cursor: [],
+        after: undefined
+      },
+      'bulk'
+    )
   }
 
   #all(): readonly Follower[] {

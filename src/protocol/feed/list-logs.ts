@@ -1,13 +1,21 @@
 /**
- * The logs of the lists that readers have asked this owner for lately. Each change of an item adds a row, in the same commit. Other lists
- * have no log, so their writes cost nothing more.
+ * The logs of the lists that readers have asked this owner for lately. Each change of an item adds
+ * a row, in the same commit. Other lists have no log, so their writes cost nothing more.
  *
- * A log may have holes: the reader's sum is then not found. Only one hole would mislead, one that hides a whole "create, delete, reap",
- * which leaves the sum as it was. It takes a grace period. So after a long break, no state counts as older than the end of that break.
+ * A log may have holes: the reader's sum is then not found. Only one hole would mislead, one that
+ * hides a whole "create, delete, reap", which leaves the sum as it was. It takes a grace period. So
+ * after a long break, no state counts as older than the end of that break.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { epochLeaseSize, loggedListsMax, logMsMax, logRowsMin, rangeScansMax, scanPageRows } from '../../core/limits.ts'
+import {
+  epochLeaseSize,
+  loggedListsMax,
+  logMsMax,
+  logRowsMin,
+  rangeScansMax,
+  scanPageRows
+} from '../../core/limits.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import { isDeleted, type StoredRecord } from '../../core/versions/record.ts'
 import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
@@ -31,7 +39,10 @@ import {
   type LogHead
 } from './log-rows.ts'
 
-/** The numbers of changes that each run has for itself. The epoch lease counts the runs, so no number has to be read or stored. */
+/**
+ * The numbers of changes that each run has for itself. The epoch lease counts the runs, so no
+ * number has to be read or stored.
+ */
 const numbersPerRun = 2 ** 31
 /** How often the head of a followed list is written again. */
 const headEveryMs = logMsMax / 30
@@ -43,7 +54,10 @@ export class ListLog {
   head: LogHead
   /** From the first request of a run on, and until the rows are in doubt. */
   tally: ListTally | undefined
-  /** Rows that may be added until the log is cut. The length of a stored log is unknown, so the first change of a run cuts it. */
+  /**
+   * Rows that may be added until the log is cut. The length of a stored log is unknown, so the
+   * first change of a run cuts it.
+   */
   room = 0
   /** Another owner has had this sum, and more changes since. */
   lag: { readonly sum: number; readonly behind: PeerId; readonly untilMs: number } | undefined
@@ -101,26 +115,38 @@ export class ListLogs extends Machine<ListLogsParts> {
       yield* this.io.sleep(this.parts.time.graceMs / 8)
       const { routing } = this.parts
       for (const log of this.#logs.values())
-        if (this.#clusterMs - log.head.followedMs > logMsMax || !ownersInBoth(routing.rings(), log.partition).includes(routing.self))
+        if (
+          this.#clusterMs - log.head.followedMs > logMsMax ||
+          !ownersInBoth(routing.rings(), log.partition).includes(routing.self)
+        )
           this.#drop(log)
     }
   }
 
-  /** The log of a list, which begins now if there is none, with its sums counted. `undefined` when the storage failed. */
+  /**
+   * The log of a list, which begins now if there is none, with its sums counted. `undefined` when
+   * the storage failed.
+   */
   *open(prefix: Uint8Array): Task<ListLog | undefined> {
     if (this.#waiting !== undefined) yield* wait(resume => void this.#waiting?.push(resume))
     const known = this.#logs.get(toMapKey(prefix))
     const log = known ?? this.#begin(prefix)
     this.#logs.delete(log.name)
     this.#logs.set(log.name, log)
-    // Writes end in order. So when the head of a new log is written, no change is under way that the log lacks.
-    if (known === undefined || this.#clusterMs - log.head.followedMs > headEveryMs) yield* this.#save(log, { followedMs: this.#clusterMs })
+    // Writes end in order. So when the head of a new log is written, no change is under way that
+    // the log lacks.
+    if (known === undefined || this.#clusterMs - log.head.followedMs > headEveryMs)
+      yield* this.#save(log, { followedMs: this.#clusterMs })
     if (this.#logs.get(log.name) !== log) return undefined
     if (log.tally?.hasFailed !== false)
-      log.tally = new ListTally({ io: this.io, replica: this.parts.replica, scans: this.#scans }, log.prefix)
+      log.tally = new ListTally(
+        { io: this.io, replica: this.parts.replica, scans: this.#scans },
+        log.prefix
+      )
     const { tally } = log
     if (!(yield* tally.counted()) || log.tally !== tally) return undefined
-    if (tally.items > Math.max(log.head.items, logRowsMin)) spawn(this.#save(log, { items: tally.items }))
+    if (tally.items > Math.max(log.head.items, logRowsMin))
+      spawn(this.#save(log, { items: tally.items }))
     else log.head = { ...log.head, items: tally.items }
     return log
   }
@@ -143,7 +169,10 @@ export class ListLogs extends Machine<ListLogsParts> {
     const number = ++this.#numbered
     const item = key.subarray(after === undefined ? key.length : log.prefix.length)
     const added = minus(sumOf(key, after), sumOf(key, before))
-    return { number, operation: changeRow(log.prefix, { number, item, atMs: this.#clusterMs, added }) }
+    return {
+      number,
+      operation: changeRow(log.prefix, { number, item, atMs: this.#clusterMs, added })
+    }
   }
 
   written: RowLog['written'] = (key, before, after, number = 0) => {
@@ -152,7 +181,8 @@ export class ListLogs extends Machine<ListLogsParts> {
     if (log === undefined) return
     if (isLoss(before, after)) return this.doubt(key)
     log.tally?.changed(key, before, after)
-    if (before === undefined || after === undefined) log.head = { ...log.head, items: Math.max(log.head.items + (after ? 1 : -1), 0) }
+    if (before === undefined || after === undefined)
+      log.head = { ...log.head, items: Math.max(log.head.items + (after ? 1 : -1), 0) }
     if (after !== undefined) this.parts.livePages.changed(log, key, after)
     if (log.room-- === 0) spawn(this.#upkeep.run(this.#cut(log)))
   }
@@ -173,7 +203,11 @@ export class ListLogs extends Machine<ListLogsParts> {
   #begin(prefix: Uint8Array): ListLog {
     const [oldest] = this.#logs.size < loggedListsMax ? [] : this.#logs.values()
     if (oldest !== undefined) this.#drop(oldest)
-    const log = this.#logWith(prefix, { sinceMs: this.#clusterMs, followedMs: this.#clusterMs, items: 0 })
+    const log = this.#logWith(prefix, {
+      sinceMs: this.#clusterMs,
+      followedMs: this.#clusterMs,
+      items: 0
+    })
     log.room = logRowsMin
     return log
   }
@@ -184,11 +218,17 @@ export class ListLogs extends Machine<ListLogsParts> {
 
   *#load(): Task<boolean> {
     for (let after: Uint8Array | undefined; ;) {
-      const page = { prefix: unbrokenKey.subarray(0, 1), after, before: changesPrefix(Uint8Array.of(0xff)), limit: scanPageRows }
+      const page = {
+        prefix: unbrokenKey.subarray(0, 1),
+        after,
+        before: changesPrefix(Uint8Array.of(0xff)),
+        limit: scanPageRows
+      }
       const rows: readonly ScannedRow[] | undefined = yield* this.io.scan(page)
       if (rows === undefined) return false
       for (const { key, value } of rows) {
-        if (key.length === unbrokenKey.length) this.#unbroken = unbrokenCodec.decode(value) ?? this.#unbroken
+        if (key.length === unbrokenKey.length)
+          this.#unbroken = unbrokenCodec.decode(value) ?? this.#unbroken
         else {
           const log = this.#logWith(
             key.subarray(headsPrefix.length),
@@ -202,7 +242,10 @@ export class ListLogs extends Machine<ListLogsParts> {
     }
   }
 
-  /** An older release has run on this storage, the storage is an earlier state of itself, or this peer was away. */
+  /**
+   * An older release has run on this storage, the storage is an earlier state of itself, or this
+   * peer was away.
+   */
   #noteBreak(): void {
     if (this.#clusterMs - this.#unbroken.untilMs > this.parts.time.graceMs / 2) this.broke()
   }
@@ -213,19 +256,36 @@ export class ListLogs extends Machine<ListLogsParts> {
     return { type: 'put', key: unbrokenKey, value: unbrokenCodec.encode(this.#unbroken) }
   }
 
-  #save(log: ListLog, news: Partial<LogHead>, deletions: readonly BatchOperation[] = []): Task<boolean> {
+  #save(
+    log: ListLog,
+    news: Partial<LogHead>,
+    deletions: readonly BatchOperation[] = []
+  ): Task<boolean> {
     log.head = { ...log.head, ...news }
-    return this.io.write([{ type: 'put', key: headKey(log.prefix), value: headCodec.encode(log.head) }, this.#unbrokenRow(), ...deletions])
+    return this.io.write([
+      { type: 'put', key: headKey(log.prefix), value: headCodec.encode(log.head) },
+      this.#unbrokenRow(),
+      ...deletions
+    ])
   }
 
-  /** Keeps as many rows as the list has items: to go back further would be no cheaper than a reset. */
+  /**
+   * Keeps as many rows as the list has items: to go back further would be no cheaper than a reset.
+   */
   *#cut(log: ListLog): Task {
     const rowsKept = Math.max(log.head.items, logRowsMin)
     let seen = 0
     for (let before: Uint8Array | undefined; this.#logs.get(log.name) === log;) {
-      const page = { prefix: changesPrefix(log.prefix), before, isBackwards: true, limit: scanPageRows }
+      const page = {
+        prefix: changesPrefix(log.prefix),
+        before,
+        isBackwards: true,
+        limit: scanPageRows
+      }
       const rows: readonly ScannedRow[] = (yield* this.io.scan(page)) ?? []
-      const old = rows.filter(row => ++seen > rowsKept || this.#clusterMs - changeOf(row).atMs > logMsMax)
+      const old = rows.filter(
+        row => ++seen > rowsKept || this.#clusterMs - changeOf(row).atMs > logMsMax
+      )
       const [newest] = old
       if (this.#logs.get(log.name) !== log) return
       if (newest !== undefined) {
@@ -247,20 +307,29 @@ export class ListLogs extends Machine<ListLogsParts> {
     spawn(this.#upkeep.run(this.#erase(log)))
   }
 
-  /** The head goes last, so that a later run finishes what this one could not. A list that is followed again keeps what is left. */
+  /**
+   * The head goes last, so that a later run finishes what this one could not. A list that is
+   * followed again keeps what is left.
+   */
   *#erase({ prefix, name }: ListLog): Task {
     for (let isDone = false; !isDone;) {
       const rows = yield* this.io.scan({ prefix: changesPrefix(prefix), limit: scanPageRows })
       if (rows === undefined || this.#logs.has(name)) return
       isDone = rows.length < scanPageRows
-      if (!(yield* this.io.write([...rows, ...(isDone ? [{ key: headKey(prefix) }] : [])].map(deletionOf)))) return
+      if (
+        !(yield* this.io.write(
+          [...rows, ...(isDone ? [{ key: headKey(prefix) }] : [])].map(deletionOf)
+        ))
+      )
+        return
     }
   }
 }
 
 /**
- * True when a copy with a value is dropped: it was handed off, discarded or damaged. That is no delete, and other owners would never take
- * it back at a reader who was told of one. So it leaves a hole in the log on purpose.
+ * True when a copy with a value is dropped: it was handed off, discarded or damaged. That is no
+ * delete, and other owners would never take it back at a reader who was told of one. So it leaves a
+ * hole in the log on purpose.
  */
 function isLoss(before: StoredRecord | undefined, after: StoredRecord | undefined): boolean {
   return after === undefined && before !== undefined && !isDeleted(before)

@@ -1,7 +1,9 @@
 /**
- * Holds a client to the number of items that its grant allows a list. The feed's tally has counted them already.
+ * Holds a client to the number of items that its grant allows a list. The feed's tally has counted
+ * them already.
  *
- * Each owner judges by its own copy. So writers who add items at different owners at the same time may pass the bound together.
+ * Each owner judges by its own copy. So writers who add items at different owners at the same time
+ * may pass the bound together.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { Counts } from '../../core/counts.ts'
@@ -21,7 +23,10 @@ export interface ListSizesParts extends StandingParts {
 }
 
 export class ListSizes extends Machine<ListSizesParts> {
-  /** For each list, the new items that are being written. The tally has them only once they are durable. */
+  /**
+   * For each list, the new items that are being written. The tally has them only once they are
+   * durable.
+   */
   readonly #coming = new Map<string, Counts<string>>()
 
   /** A write of this key has ended, so the tally has it or never will. */
@@ -29,7 +34,10 @@ export class ListSizes extends Machine<ListSizesParts> {
     if (this.#coming.size > 0) this.#release(key, Number.POSITIVE_INFINITY)
   }
 
-  /** Takes a place in its list for an item that is about to be written. An item that has a value keeps its place. */
+  /**
+   * Takes a place in its list for an item that is about to be written. An item that has a value
+   * keeps its place.
+   */
   *reserve(key: Uint8Array, itemsMax: number): Task<ListPlace> {
     const { routing, logs, replica } = this.parts
     const prefix = prefixOf(key)
@@ -38,7 +46,8 @@ export class ListSizes extends Machine<ListSizesParts> {
     const log = yield* logs.open(prefix)
     const tally = log?.tally
     const row = yield* replica.load(key)
-    if (log === undefined || tally === undefined || log.tally !== tally || row === 'failed') return 'overloaded'
+    if (log === undefined || tally === undefined || log.tally !== tally || row === 'failed')
+      return 'overloaded'
     if (row !== undefined && !isDeleted(row.record)) return { release: () => undefined }
     const [item, coming] = [toMapKey(key), this.#coming.get(log.name) ?? new Counts<string>()]
     if (!coming.has(item) && tally.itemsWithValue + coming.size >= itemsMax) return 'list-full'

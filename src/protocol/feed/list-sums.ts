@@ -1,9 +1,10 @@
 /**
- * The two sums of a list. Each adds up a 48-bit hash of every item, so it is the same wherever the items are the same, in whatever order
- * they arrived.
+ * The two sums of a list. Each adds up a 48-bit hash of every item, so it is the same wherever the
+ * items are the same, in whatever order they arrived.
  *
- * The *sum* is over all records, tombstones included: it names a state of the list. The *check* is over the values that callers see, so a
- * device can compute it from its own copy. Both resist accidents, and not a writer who chooses its dots.
+ * The *sum* is over all records, tombstones included: it names a state of the list. The *check* is
+ * over the values that callers see, so a device can compute it from its own copy. Both resist
+ * accidents, and not a writer who chooses its dots.
  */
 import { mix } from '../../core/ring/token.ts'
 import { emptyContext } from '../../core/versions/causal-context.ts'
@@ -28,8 +29,11 @@ export function sumOf(key: Uint8Array, record: StoredRecord | undefined): number
 
 /** What an item adds to the check of its list: 0 if it is deleted or absent. */
 export function checkOf(key: Uint8Array, record: StoredRecord | undefined): number {
-  const siblings = record === undefined ? [] : maximalSiblings(record).filter(({ value }) => value !== undefined)
-  return siblings.length === 0 ? 0 : hashOf(key, recordHashBytes({ context: emptyContext, siblings }))
+  const siblings =
+    record === undefined ? [] : maximalSiblings(record).filter(({ value }) => value !== undefined)
+  return siblings.length === 0
+    ? 0
+    : hashOf(key, recordHashBytes({ context: emptyContext, siblings }))
 }
 
 function hashOf(key: Uint8Array, recordHash: Uint8Array): number {

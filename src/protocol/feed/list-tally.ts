@@ -1,5 +1,6 @@
 /**
- * Counts the sums of a list from its rows, while writes go on. They are never stored, because an older release would not update them.
+ * Counts the sums of a list from its rows, while writes go on. They are never stored, because an
+ * older release would not update them.
  */
 import { equalBytes, toMapKey } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
@@ -34,7 +35,10 @@ export class ListTally {
   readonly #waiting: (() => void)[] = []
   /** The last key that has been counted, by `toMapKey`. */
   #reached: string
-  /** Later keys that changed since the current page was asked for. The page may have either state of them. */
+  /**
+   * Later keys that changed since the current page was asked for. The page may have either state of
+   * them.
+   */
   readonly #changed = new Map<string, Copy>()
 
   constructor(parts: TallyParts, prefix: Uint8Array) {
@@ -57,32 +61,56 @@ export class ListTally {
   }
 
   /** A change of an item has become durable. */
-  changed(key: Uint8Array, before: StoredRecord | undefined, after: StoredRecord | undefined): void {
+  changed(
+    key: Uint8Array,
+    before: StoredRecord | undefined,
+    after: StoredRecord | undefined
+  ): void {
     this.changes += 1
-    if (this.#state === 'counting' && toMapKey(key) > this.#reached) this.#changed.set(toMapKey(key), [key, after])
+    if (this.#state === 'counting' && toMapKey(key) > this.#reached)
+      this.#changed.set(toMapKey(key), [key, after])
     else this.#replace(key, before, after)
   }
 
-  #replace(key: Uint8Array, before: StoredRecord | undefined, after: StoredRecord | undefined): void {
+  #replace(
+    key: Uint8Array,
+    before: StoredRecord | undefined,
+    after: StoredRecord | undefined
+  ): void {
     this.sum = plus(minus(this.sum, sumOf(key, before)), sumOf(key, after))
     this.check = plus(minus(this.check, checkOf(key, before)), checkOf(key, after))
     this.items += Number(after !== undefined) - Number(before !== undefined)
-    this.itemsWithValue += Number(after !== undefined && !isDeleted(after)) - Number(before !== undefined && !isDeleted(before))
+    this.itemsWithValue +=
+      Number(after !== undefined && !isDeleted(after)) -
+      Number(before !== undefined && !isDeleted(before))
   }
 
   *#count({ io, replica, scans }: TallyParts, prefix: Uint8Array): Task<boolean> {
     for (let after: Uint8Array | undefined = rowKey(prefix); ;) {
       this.#changed.clear()
-      const page: Page = { prefix: rowKey(prefix), after, limit: scanPageRows, bytesMax: scanPageBytes }
+      const page: Page = {
+        prefix: rowKey(prefix),
+        after,
+        limit: scanPageRows,
+        bytesMax: scanPageBytes
+      }
       const rows: readonly ScannedRow[] | undefined = yield* scans.run(io.scan(page))
       if (rows === undefined) return false
       after = isLastPage(rows, scanPageRows, scanPageBytes) ? undefined : rows.at(-1)?.key
       const end = after && toMapKey(keyOfRow(after))
-      // The page may also show a write that is on the disk, and has not been reported yet. It is added when it is.
-      const open = replica.beforeOpenWrites().filter(([key]) => equalBytes(key.subarray(0, prefix.length), prefix))
-      const copies = [...copiesIn(rows).map(({ key, record }): Copy => [key, record]), ...this.#changed.values(), ...open]
+      // The page may also show a write that is on the disk, and has not been reported yet. It is
+      // added when it is.
+      const open = replica
+        .beforeOpenWrites()
+        .filter(([key]) => equalBytes(key.subarray(0, prefix.length), prefix))
+      const copies = [
+        ...copiesIn(rows).map(({ key, record }): Copy => [key, record]),
+        ...this.#changed.values(),
+        ...open
+      ]
       for (const [name, [key, record]] of new Map(copies.map(copy => [toMapKey(copy[0]), copy])))
-        if (name > this.#reached && (end === undefined || name <= end)) this.#replace(key, undefined, record)
+        if (name > this.#reached && (end === undefined || name <= end))
+          this.#replace(key, undefined, record)
       if (end === undefined) return true
       this.#reached = end
     }
@@ -91,10 +119,14 @@ export class ListTally {
 
 /** True when a scan with these bounds has ended because no row is left. */
 export function isLastPage(rows: readonly ScannedRow[], limit: number, bytesMax: number): boolean {
-  return rows.length < limit && rows.reduce((bytes, { value }) => bytes + value.length, 0) < bytesMax
+  return (
+    rows.length < limit && rows.reduce((bytes, { value }) => bytes + value.length, 0) < bytesMax
+  )
 }
 
-/** The copies in replica rows. One that cannot be read counts as absent, as it does for the replica. */
+/**
+ * The copies in replica rows. One that cannot be read counts as absent, as it does for the replica.
+ */
 export function copiesIn(rows: readonly ScannedRow[]): readonly KeyCopy[] {
   return rows.flatMap(({ key, value }) => {
     try {

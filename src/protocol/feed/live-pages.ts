@@ -1,14 +1,22 @@
 /**
- * Sends the changes of a list to the watchers that have caught up. A page is made from memory and packed once for all of them.
+ * Sends the changes of a list to the watchers that have caught up. A page is made from memory and
+ * packed once for all of them.
  *
- * Each change gives the list a new *version*, which means something only to this run of this owner. A page says which versions it spans,
- * so a watcher sees whether it has missed one. A watcher that cannot be sent a page loses its lease and is told to ask again: it then
- * catches up from the log, and nothing is queued for it.
+ * Each change gives the list a new *version*, which means something only to this run of this owner.
+ * A page says which versions it spans, so a watcher sees whether it has missed one. A watcher that
+ * cannot be sent a page loses its lease and is told to ask again: it then catches up from the log,
+ * and nothing is queued for it.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { feedItemsMax, feedLeaseBytes, feedPageBytes, watchersMax, watchMsMax } from '../../core/limits.ts'
+import {
+  feedItemsMax,
+  feedLeaseBytes,
+  feedPageBytes,
+  watchersMax,
+  watchMsMax
+} from '../../core/limits.ts'
 import { isWhole } from '../../core/versions/record-values.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 import type { Gate } from '../access/gate.ts'
@@ -51,7 +59,10 @@ export class LivePages extends Machine<LivePagesParts> {
   readonly #lists = new Map<string, LiveList>()
   readonly #held = new FairShare<PeerId>()
 
-  /** Begins or renews a lease, for all changes after the returned version. 0 when there is no room, or the peer has gone meanwhile. */
+  /**
+   * Begins or renews a lease, for all changes after the returned version. 0 when there is no room,
+   * or the peer has gone meanwhile.
+   */
   lease(log: ListLog, peer: PeerId): number {
     if (this.#lists.get(log.name)?.leases.has(peer) !== true) {
       const isConnected = peer === this.parts.routing.self || this.parts.wireVersions.has(peer)
@@ -76,7 +87,8 @@ export class LivePages extends Machine<LivePagesParts> {
     live.version = this.io.nextId()
     live.bytes += bytesOfItem(item) - (earlier === undefined ? 0 : bytesOfItem(earlier))
     live.changed.set(toMapKey(key), item)
-    if (live.bytes > feedPageBytes || live.changed.size > feedItemsMax || !isWhole(record)) return this.interrupt(log)
+    if (live.bytes > feedPageBytes || live.changed.size > feedItemsMax || !isWhole(record))
+      return this.interrupt(log)
     live.nextPage.by(Math.max(live.sentAtMs + pageEveryMs, this.nowMs))
   }
 
@@ -86,7 +98,10 @@ export class LivePages extends Machine<LivePagesParts> {
     if (live !== undefined) for (const peer of live.leases.keys()) this.#dismiss(live, peer)
   }
 
-  /** The ring has changed, or who can be reached. Watchers may now have a better owner than this one. */
+  /**
+   * The ring has changed, or who can be reached. Watchers may now have a better owner than this
+   * one.
+   */
   review(): void {
     for (const live of this.#lists.values()) {
       if (this.#standsAsTold(live)) live.coOwners.review()
@@ -111,7 +126,8 @@ export class LivePages extends Machine<LivePagesParts> {
       nextPage: new Timer(this.io, () => this.#send(live)),
       expiry: new Timer(this.io, () => {
         live.expiry.after(watchMsMax)
-        for (const [peer, { untilMs }] of live.leases) if (untilMs <= this.nowMs) this.#release(live, peer)
+        for (const [peer, { untilMs }] of live.leases)
+          if (untilMs <= this.nowMs) this.#release(live, peer)
       }),
       coOwners: new CoOwners(this.parts, log, () => this.review()),
       mayLag: mayLag(this.parts, log),
@@ -153,7 +169,15 @@ export class LivePages extends Machine<LivePagesParts> {
   #dismiss(live: LiveList, peer: PeerId): void {
     const { prefix: list } = live.log
     this.#release(live, peer)
-    this.io.send(peer, { type: 'list-changed', list, version: this.io.nextId(), span: 0, state: undefined, check: 0, items: noItems })
+    this.io.send(peer, {
+      type: 'list-changed',
+      list,
+      version: this.io.nextId(),
+      span: 0,
+      state: undefined,
+      check: 0,
+      items: noItems
+    })
   }
 
   #release(live: LiveList, peer: PeerId): void {

@@ -31,7 +31,10 @@ const fields = {
     items: uint(3)
   },
   change: {
-    /** The key without the list's prefix. It is empty for a reap, which moves the sum and is no news to a reader. */
+    /**
+     * The key without the list's prefix. It is empty for a reap, which moves the sum and is no news
+     * to a reader.
+     */
     item: bytes(1, keyBytesMax),
     atMs: needed(uint(2)),
     /** What the change added to the list's sum. */
@@ -39,11 +42,17 @@ const fields = {
   }
 }
 
-type RowCodec<Row> = { encode(row: Row): Uint8Array; decode(stored: Uint8Array | undefined): Row | undefined }
+type RowCodec<Row> = {
+  encode(row: Row): Uint8Array
+  decode(stored: Uint8Array | undefined): Row | undefined
+}
 export type LogHead = ValuesOf<typeof fields.head>
 export type Change = ValuesOf<typeof fields.change> & { readonly number: number }
 
-export const unbrokenCodec: RowCodec<ValuesOf<typeof fields.unbroken>> = rowCodec('the age of the logs', fields.unbroken)
+export const unbrokenCodec: RowCodec<ValuesOf<typeof fields.unbroken>> = rowCodec(
+  'the age of the logs',
+  fields.unbroken
+)
 export const headCodec: RowCodec<LogHead> = rowCodec('the head of a log', fields.head)
 const changeCodec = rowCodec('a change of a list', fields.change)
 
@@ -58,7 +67,8 @@ export function changesPrefix(prefix: Uint8Array): Uint8Array {
 
 export function changeKey(prefix: Uint8Array, number: number): Uint8Array {
   const key = concatBytes(prefixes.log, prefix, new Uint8Array(numberBytes))
-  for (let at = key.length - 1, rest = number; rest > 0; at--, rest = Math.floor(rest / 256)) key[at] = rest % 256
+  for (let at = key.length - 1, rest = number; rest > 0; at--, rest = Math.floor(rest / 256))
+    key[at] = rest % 256
   return key
 }
 
@@ -66,8 +76,18 @@ export function changeRow(prefix: Uint8Array, change: Change): BatchOperation {
   return { type: 'put', key: changeKey(prefix, change.number), value: changeCodec.encode(change) }
 }
 
-/** A row that cannot be read counts as a change that added nothing. Sums before it then match no cursor. */
+/**
+ * A row that cannot be read counts as a change that added nothing. Sums before it then match no
+ * cursor.
+ */
 export function changeOf({ key, value }: ScannedRow): Change {
   const number = key.subarray(-numberBytes).reduce((sum, byte) => sum * 256 + byte, 0)
-  return { number, ...(changeCodec.decode(value) ?? { item: new Uint8Array(0), atMs: Number.MAX_SAFE_INTEGER, added: 0 }) }
+  return {
+    number,
+    ...(changeCodec.decode(value) ?? {
+      item: new Uint8Array(0),
+      atMs: Number.MAX_SAFE_INTEGER,
+      added: 0
+    })
+  }
 }

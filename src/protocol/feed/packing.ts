@@ -1,10 +1,10 @@
 /**
- * Packs bytes by replacing repeats with references to earlier bytes (Ziv and Lempel 1977). The items of a list repeat each other's field
- * names, actors and request ids, and nearly nothing else of them can be saved. The platforms' own compression is asynchronous, which a step
- * cannot be.
+ * Packs bytes by replacing repeats with references to earlier bytes (Ziv and Lempel 1977). The
+ * items of a list repeat each other's field names, actors and request ids, and nearly nothing else
+ * of them can be saved. The platforms' own compression is asynchronous, which a step cannot be.
  *
- * Packed bytes are: the unpacked length, the number of repeats, three varints for each repeat (the literal bytes before it, its length,
- * and how far back it begins), and then all literal bytes.
+ * Packed bytes are: the unpacked length, the number of repeats, three varints for each repeat (the
+ * literal bytes before it, its length, and how far back it begins), and then all literal bytes.
  */
 import { Reader, Writer } from '../../core/codec.ts'
 import { need } from '../wire/fields.ts'
@@ -50,7 +50,10 @@ export function unpack(packed: Uint8Array, bytesMax: number): Uint8Array {
     repeats.push({ at, length, distance })
     end = at + length
   }
-  need(repeats.reduce((sum, { length }) => sum + length, reader.remaining) === total, 'packed items')
+  need(
+    repeats.reduce((sum, { length }) => sum + length, reader.remaining) === total,
+    'packed items'
+  )
   const bytes = new Uint8Array(total)
   let [read, written] = [packed.length - reader.remaining, 0]
   for (const { at, length, distance } of repeats) {
@@ -82,7 +85,11 @@ function repeatsIn(bytes: Uint8Array): readonly Repeat[] {
 
 function longestRepeat(bytes: Uint8Array, at: number, earlier: Int32Array): Repeat | undefined {
   let [longest, distance] = [0, 0]
-  for (let tried = 0, from = (earlier[at] as number) - 1; from >= 0 && tried < candidatesMax; tried++) {
+  for (
+    let tried = 0, from = (earlier[at] as number) - 1;
+    from >= 0 && tried < candidatesMax;
+    tried++
+  ) {
     let length = 0
     while (at + length < bytes.length && bytes[from + length] === bytes[at + length]) length++
     if (length > longest) {

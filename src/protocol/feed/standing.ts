@@ -1,4 +1,7 @@
-/** Whether an owner's copies of a list are good enough to be followed. A feed reads one owner, so no quorum makes up for what it lacks. */
+/**
+ * Whether an owner's copies of a list are good enough to be followed. A feed reads one owner, so no
+ * quorum makes up for what it lacks.
+ */
 import type { MembershipView } from '../../core/members/membership-view.ts'
 import type { Gaps } from '../handoff/gaps.ts'
 import type { Io } from '../machine/io.ts'
@@ -12,15 +15,30 @@ export interface StandingParts {
   readonly view: MembershipView
 }
 
-/** False where an absent item may only be missing here. A joining peer that has met nobody takes itself for the whole cluster. */
+/**
+ * False where an absent item may only be missing here. A joining peer that has met nobody takes
+ * itself for the whole cluster.
+ */
 export function servesFeed({ routing, gaps, view }: StandingParts, partition: number): boolean {
   const hasMetNobody = routing.isJoining(routing.self) && view.size <= 1
   return !hasMetNobody && !routing.isClosed() && gaps.isOwner(partition) && !gaps.isIn(partition)
 }
 
-/** True for an owner that may miss writes: it reaches no other owner, or has found one ahead and has not moved since. */
-export function mayLag({ routing, io }: StandingParts, { partition, tally, lag }: ListLog): boolean {
-  if (lag !== undefined && lag.sum === tally?.sum && io.now.ms < lag.untilMs && routing.isReachable(lag.behind)) return true
+/**
+ * True for an owner that may miss writes: it reaches no other owner, or has found one ahead and has
+ * not moved since.
+ */
+export function mayLag(
+  { routing, io }: StandingParts,
+  { partition, tally, lag }: ListLog
+): boolean {
+  if (
+    lag !== undefined &&
+    lag.sum === tally?.sum &&
+    io.now.ms < lag.untilMs &&
+    routing.isReachable(lag.behind)
+  )
+    return true
   const owners = routing.ring().owners(partition)
   return owners.every(owner => owner === routing.self || !routing.isReachable(owner))
 }

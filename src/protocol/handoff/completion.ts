@@ -1,9 +1,11 @@
 /**
- * How a joining peer learns that it has everything, and a leaving peer that it is no longer needed. It queries the reachable members
- * until each has replied "I have given you all that you own in these rings".
+ * How a joining peer learns that it has everything, and a leaving peer that it is no longer needed.
+ * It queries the reachable members until each has replied "I have given you all that you own in
+ * these rings".
  *
- * A member that gets the query sends what the peer lacks, and replies afterwards. The reply names the peers whose copies the member
- * never got itself. A dead member is not waited for; a busy one still answers pings.
+ * A member that gets the query sends what the peer lacks, and replies afterwards. The reply names
+ * the peers whose copies the member never got itself. A dead member is not waited for; a busy one
+ * still answers pings.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine, Timer } from '../machine/io.ts'
@@ -17,7 +19,10 @@ import { waits } from '../partition/routing.ts'
 import type { MessageOf } from '../wire/messages.ts'
 import type { Transfer, TransferParts } from './transfer.ts'
 
-/** Time between two checks, time until a query is retried, and time that a member has for its first connection. */
+/**
+ * Time between two checks, time until a query is retried, and time that a member has for its first
+ * connection.
+ */
 const completionMs = { look: 500, repeat: 500, meet: 2000 } as const
 
 export interface CompletionParts extends TransferParts {
@@ -35,8 +40,14 @@ export interface CompletionParts extends TransferParts {
 }
 
 export class Completion extends Machine<CompletionParts> {
-  /** Queries of other peers, with the pass in which their copies began to be sent. A new pass has to begin again. */
-  readonly #queries = new Map<PeerId, { readonly rings: string; readonly refill: number; pass?: object }>()
+  /**
+   * Queries of other peers, with the pass in which their copies began to be sent. A new pass has to
+   * begin again.
+   */
+  readonly #queries = new Map<
+    PeerId,
+    { readonly rings: string; readonly refill: number; pass?: object }
+  >()
   /** For which rings each member has given everything. */
   readonly #given = new Map<PeerId, string>()
   readonly #queried = new Map<PeerId, { readonly rings: string; readonly atMs: number }>()
@@ -59,7 +70,8 @@ export class Completion extends Machine<CompletionParts> {
 
   queried(from: PeerId, { rings, refill }: MessageOf<'transfer-query'>): void {
     const known = this.#queries.get(from)
-    if (known?.rings !== rings || known.refill !== refill) this.#queries.set(from, { rings, refill })
+    if (known?.rings !== rings || known.refill !== refill)
+      this.#queries.set(from, { rings, refill })
     this.answerQueries()
   }
 
@@ -85,8 +97,13 @@ export class Completion extends Machine<CompletionParts> {
       query.pass = transfer.pass
       if (transfer.owes(peer)) continue
       if (graveExchange.owes(peer)) continue
-      // A leaving peer may go once its status is durable here, and it has given this peer everything.
-      if (membership.view.get(peer)?.status === 'leaving' && (!membership.isKept(peer) || gaps.lacks(peer))) continue
+      // A leaving peer may go once its status is durable here, and it has given this peer
+      // everything.
+      if (
+        membership.view.get(peer)?.status === 'leaving' &&
+        (!membership.isKept(peer) || gaps.lacks(peer))
+      )
+        continue
       this.#queries.delete(peer)
       this.io.send(peer, { type: 'transfer-done', rings, lacking: gaps.lackedFor(peer) })
     }
@@ -104,7 +121,11 @@ export class Completion extends Machine<CompletionParts> {
       const last = this.#queried.get(member)
       if (last?.rings === rings && this.nowMs - last.atMs < completionMs.repeat) continue
       this.#queried.set(member, { rings, atMs: this.nowMs })
-      this.io.send(member, { type: 'transfer-query', rings, refill: routing.isClosed() ? 0 : absence.count })
+      this.io.send(member, {
+        type: 'transfer-query',
+        rings,
+        refill: routing.isClosed() ? 0 : absence.count
+      })
     }
     this.#judge()
   }
@@ -112,7 +133,8 @@ export class Completion extends Machine<CompletionParts> {
   #ping(member: PeerId): void {
     const { detector } = this.parts
     const lastMs = this.#pingedAtMs.get(member)
-    if (lastMs !== undefined && this.nowMs < detector.times.dueMs(member, lastMs, waits.replyMs)) return
+    if (lastMs !== undefined && this.nowMs < detector.times.dueMs(member, lastMs, waits.replyMs))
+      return
     this.#pingedAtMs.set(member, this.nowMs)
     detector.ping(member)
     if (lastMs !== undefined) detector.missed(member, lastMs)
@@ -122,11 +144,14 @@ export class Completion extends Machine<CompletionParts> {
     if (this.#beganAtMs === undefined) return
     const { routing, neighbourhood, detector, membership } = this.parts
     const members = neighbourhood.concerned()
-    const hasNotMetAll = (): boolean => members.some(member => detector.opinion(member) === 'unknown') || this.#mayMissTheCluster()
+    const hasNotMetAll = (): boolean =>
+      members.some(member => detector.opinion(member) === 'unknown') || this.#mayMissTheCluster()
     if (this.nowMs < this.#beganAtMs + completionMs.meet && hasNotMetAll()) return
     const reachable = members.filter(member => routing.isReachable(member))
-    const hasGiven = (member: PeerId): boolean => this.#given.get(member) === digestOfBoth(routing.rings())
-    const isAlone = (): boolean => membership.status === 'joining' && keepers(membership.view, routing.self).length === 0
+    const hasGiven = (member: PeerId): boolean =>
+      this.#given.get(member) === digestOfBoth(routing.rings())
+    const isAlone = (): boolean =>
+      membership.status === 'joining' && keepers(membership.view, routing.self).length === 0
     if (!(reachable.length === 0 ? isAlone() : reachable.every(hasGiven))) return
     this.#beganAtMs = undefined
     this.#timer.stop()

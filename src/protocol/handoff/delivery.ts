@@ -1,12 +1,19 @@
 /**
  * Takes the copies that a comparison found missing to their target, straight from their rows.
  *
- * A copy that the target stores at once needs no hint, so this peer writes nothing for it. Every other copy gets a hint, and
- * `hinted-handoff.ts` sees to it: one that is large or unreadable, one of which the target has another version, and one that it did not take.
+ * A copy that the target stores at once needs no hint, so this peer writes nothing for it. Every
+ * other copy gets a hint, and `hinted-handoff.ts` sees to it: one that is large or unreadable, one
+ * of which the target has another version, and one that it did not take.
  */
 import { isStoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { foregroundTargetMs, handoffBytesMax, hintBatchMax, transferPageRows, transferSlicesMax } from '../../core/limits.ts'
+import {
+  foregroundTargetMs,
+  handoffBytesMax,
+  hintBatchMax,
+  transferPageRows,
+  transferSlicesMax
+} from '../../core/limits.ts'
 import { isWhole } from '../../core/versions/record-values.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 import { valueBytes } from '../../core/versions/record-size.ts'
@@ -21,7 +28,10 @@ import type { MoveTally } from './move-tally.ts'
 
 /** Rows of the first read. Nothing tells yet how large they are. */
 const firstRows = 16
-/** How long slices may wait at a joining peer. It is not in the serving ring yet, so few requests wait behind them. */
+/**
+ * How long slices may wait at a joining peer. It is not in the serving ring yet, so few requests
+ * wait behind them.
+ */
 const joiningTargetMs = 250
 
 export interface DeliveryParts extends HintedHandoffParts {
@@ -44,7 +54,10 @@ interface Slice {
 }
 
 export class Delivery extends Machine<DeliveryParts> {
-  /** While this is false, every copy gets a hint. A slice of which the target stores nothing makes it so. */
+  /**
+   * While this is false, every copy gets a hint. A slice of which the target stores nothing makes
+   * it so.
+   */
   isTaking = true
   /** When the target last stored a copy. */
   storedAtMs: number = Number.NEGATIVE_INFINITY
@@ -65,7 +78,8 @@ export class Delivery extends Machine<DeliveryParts> {
 
   /** Waits until another slice may begin. */
   *room(): Task {
-    while (this.#open >= (this.#mayHurry ? this.#window : 1)) yield* wait(resume => (this.#sliceEnded = resume))
+    while (this.#open >= (this.#mayHurry ? this.#window : 1))
+      yield* wait(resume => (this.#sliceEnded = resume))
   }
 
   /** Waits until every copy that was begun is stored at the target, or has a durable hint. */
@@ -98,13 +112,23 @@ export class Delivery extends Machine<DeliveryParts> {
     const isOffered = this.isTaking && routing.isReachable(this.#target)
     const wanted: Missing[] = []
     const isHurrying = isOffered && this.#window > 1 && this.#mayHurry
-    for (const each of missing.splice(0, Math.min(this.#rowsMax, isHurrying ? transferPageRows : hintBatchMax))) {
-      if (isOffered && !each.isVersion && hints.find(this.#target, each.key) === undefined) wanted.push(each)
+    for (const each of missing.splice(
+      0,
+      Math.min(this.#rowsMax, isHurrying ? transferPageRows : hintBatchMax)
+    )) {
+      if (isOffered && !each.isVersion && hints.find(this.#target, each.key) === undefined)
+        wanted.push(each)
       else slice.hinted.push(each)
     }
-    const rows = wanted.length === 0 ? [] : ((yield* this.io.read(wanted.map(({ key }) => rowKey(key)))) ?? [])
-    const meanBytes = rows.reduce((sum, row) => sum + (row?.length ?? 0), 1) / Math.max(rows.length, 1)
-    this.#rowsMax = Math.min(Math.max(Math.floor(handoffBytesMax / meanBytes), 1), this.#rowsMax * 4, transferPageRows)
+    const rows =
+      wanted.length === 0 ? [] : ((yield* this.io.read(wanted.map(({ key }) => rowKey(key)))) ?? [])
+    const meanBytes =
+      rows.reduce((sum, row) => sum + (row?.length ?? 0), 1) / Math.max(rows.length, 1)
+    this.#rowsMax = Math.min(
+      Math.max(Math.floor(handoffBytesMax / meanBytes), 1),
+      this.#rowsMax * 4,
+      transferPageRows
+    )
     for (const [index, each] of wanted.entries()) {
       const record = this.#smallRecord(rows[index])
       const bytes = record === undefined ? 0 : each.key.length + valueBytes(record)
@@ -119,11 +143,16 @@ export class Delivery extends Machine<DeliveryParts> {
     return slice
   }
 
-  /** `undefined` for a row that is absent or malformed, and for a copy that has to be offered without its values first. */
+  /**
+   * `undefined` for a row that is absent or malformed, and for a copy that has to be offered
+   * without its values first.
+   */
   #smallRecord(row: Uint8Array | undefined): StoredRecord | undefined {
     try {
       const record = row && decodeRow(row).record
-      return record !== undefined && isWhole(record) && this.parts.hints.isSmall(record) ? record : undefined
+      return record !== undefined && isWhole(record) && this.parts.hints.isSmall(record)
+        ? record
+        : undefined
     } catch (error) {
       if (!isStoreError(error)) throw error
       return undefined
@@ -133,9 +162,13 @@ export class Delivery extends Machine<DeliveryParts> {
   *#deliver({ entries, hinted, bytes }: Slice): Task {
     const { hints, moves } = this.parts
     const stored = entries.length === 0 ? new Set() : yield* this.#offer(entries, bytes)
-    const left = entries.flatMap(({ key }, index) => (stored.has(index) ? [] : [{ key, isVersion: false }]))
-    const keep = ({ key, isVersion }: Missing): Task<boolean> => hints.keep([this.#target], key, isVersion ? 'some-version' : undefined)
-    while ((yield* all([...hinted, ...left], keep)).includes(false)) yield* this.io.sleep(storageRetryMs)
+    const left = entries.flatMap(({ key }, index) =>
+      stored.has(index) ? [] : [{ key, isVersion: false }]
+    )
+    const keep = ({ key, isVersion }: Missing): Task<boolean> =>
+      hints.keep([this.#target], key, isVersion ? 'some-version' : undefined)
+    while ((yield* all([...hinted, ...left], keep)).includes(false))
+      yield* this.io.sleep(storageRetryMs)
     const hintedBytes = hinted.reduce((sum, { key }) => sum + hints.sizeOf(this.#target, key), 0)
     moves.moved('give', entries.length + hinted.length, bytes + hintedBytes)
   }
@@ -153,7 +186,10 @@ export class Delivery extends Machine<DeliveryParts> {
     // A request would wait as long as this slice did, on the link and at the target.
     const targetMs = routing.isJoining(this.#target) ? joiningTargetMs : foregroundTargetMs
     const isPrompt = this.nowMs - sentAtMs <= detector.times.usualMs(this.#target) + targetMs
-    this.#window = Math.min(Math.max(this.#window + (isPrompt ? 1 : -1), 1), this.#mayHurry ? transferSlicesMax : 1)
+    this.#window = Math.min(
+      Math.max(this.#window + (isPrompt ? 1 : -1), 1),
+      this.#mayHurry ? transferSlicesMax : 1
+    )
     return stored
   }
 }

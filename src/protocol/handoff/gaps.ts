@@ -1,9 +1,11 @@
 /**
- * A *gap*: this peer owns a partition, and another peer may hold copies of it that have not arrived. Until they do, acknowledged writes may
- * be missing here, so this peer's "not found" does not count.
+ * A *gap*: this peer owns a partition, and another peer may hold copies of it that have not
+ * arrived. Until they do, acknowledged writes may be missing here, so this peer's "not found" does
+ * not count.
  *
- * The *sources* of a gap are the partition's other owners, current and former. Each is queried until it replies `transfer-done`
- * (`completion.ts`). An unreachable source is awaited until it is back or gone for good; `#of` has the exceptions.
+ * The *sources* of a gap are the partition's other owners, current and former. Each is queried
+ * until it replies `transfer-done` (`completion.ts`). An unreachable source is awaited until it is
+ * back or gone for good; `#of` has the exceptions.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { lackedPeersMax } from '../../core/limits.ts'
@@ -18,7 +20,10 @@ import type { Routing } from '../partition/routing.ts'
 import type { MessageOf } from '../wire/messages.ts'
 
 const askAgainMs = 1000
-/** The same just after a ring change, and when a reply names further peers to query. Replies that come together share one round. */
+/**
+ * The same just after a ring change, and when a reply names further peers to query. Replies that
+ * come together share one round.
+ */
 const askSoonMs = 30
 
 export interface GapsParts {
@@ -31,13 +36,21 @@ export interface GapsParts {
 }
 
 export class Gaps extends Machine<GapsParts> {
-  /** Sources by partition, and whether each was an owner. A non-owner holds only what it took while an owner was unreachable. */
+  /**
+   * Sources by partition, and whether each was an owner. A non-owner holds only what it took while
+   * an owner was unreachable.
+   */
   readonly #lacking = new Map<number, Map<PeerId, boolean>>()
   /** Partitions that an owner has handed over in full, and whether a durable one has. */
   readonly #given = new Map<number, boolean>()
-  /** Partitions that were empty here. Their other owners have sent, or also got, every copy that has arrived since. */
+  /**
+   * Partitions that were empty here. Their other owners have sent, or also got, every copy that has
+   * arrived since.
+   */
   readonly #empty = new Set<number>()
-  /** Peers that have sent `transfer-done` since the last ring change, with the rings that it named. */
+  /**
+   * Peers that have sent `transfer-done` since the last ring change, with the rings that it named.
+   */
   readonly #givers = new Map<PeerId, string>()
   #before = this.parts.routing.rings()
   readonly #timer = new Timer(this.io, () => this.#query())
@@ -46,10 +59,14 @@ export class Gaps extends Machine<GapsParts> {
   readonly #resumed = new Set<number>()
   #changedAtMs = Number.NEGATIVE_INFINITY
 
-  /** True for an owner in either ring. Not for a joining peer that knows of others but has compared no view: its ring may be wrong. */
+  /**
+   * True for an owner in either ring. Not for a joining peer that knows of others but has compared
+   * no view: its ring may be wrong.
+   */
   isOwner(partition: number): boolean {
     const { routing, neighbourhood, detector } = this.parts
-    if (this.#isNew && (!neighbourhood.isAlone || detector.connectedPeers().length > 0)) return false
+    if (this.#isNew && (!neighbourhood.isAlone || detector.connectedPeers().length > 0))
+      return false
     return ownersInBoth(routing.rings(), partition).includes(routing.self)
   }
 
@@ -60,11 +77,15 @@ export class Gaps extends Machine<GapsParts> {
 
   /** True while a gap has a reachable source. */
   get isFilling(): boolean {
-    const hasSource = (partition: number): boolean => this.#of(partition).some(peer => this.parts.routing.isReachable(peer))
+    const hasSource = (partition: number): boolean =>
+      this.#of(partition).some(peer => this.parts.routing.isReachable(peer))
     return this.#lacking.size > 0 && this.#owned().some(hasSource)
   }
 
-  /** True while the peer is a source. It must not leave yet, or this peer could never learn that it has everything. */
+  /**
+   * True while the peer is a source. It must not leave yet, or this peer could never learn that it
+   * has everything.
+   */
   lacks(peer: PeerId): boolean {
     return this.#owned().some(partition => this.#lacking.get(partition)?.has(peer))
   }
@@ -74,12 +95,18 @@ export class Gaps extends Machine<GapsParts> {
     return this.#owned().length === 0
   }
 
-  /** Partitions with a gap that no complete owner has handed over. One whose sources are gone for good stays here until a restart. */
+  /**
+   * Partitions with a gap that no complete owner has handed over. One whose sources are gone for
+   * good stays here until a restart.
+   */
   get unfilled(): ReadonlySet<number> {
     return new Set([...this.#lacking.keys()].filter(partition => !this.#given.has(partition)))
   }
 
-  /** Gaps are not stored. So after a restart or a rollback, every owned partition gets one. A new peer knows no other owner, and gets none. */
+  /**
+   * Gaps are not stored. So after a restart or a rollback, every owned partition gets one. A new
+   * peer knows no other owner, and gets none.
+   */
   doubtAll(reason: 'restart' | 'rollback'): void {
     const { routing } = this.parts
     const rings = routing.rings()
@@ -87,18 +114,27 @@ export class Gaps extends Machine<GapsParts> {
     // A server that is still joining may never have got the writes of tabs.
     if (reason === 'restart' && routing.isDurable(routing.self) && !routing.isJoining(routing.self))
       for (const partition of rings.serving.partitionsOf(routing.self)) this.#resumed.add(partition)
-    // Other owners tell which former ones are still awaited. An only owner asks the peer that would own the partition without it.
+    // Other owners tell which former ones are still awaited. An only owner asks the peer that would
+    // own the partition without it.
     const others = rings.next.members.filter(({ peerId }) => peerId !== routing.self)
     let without: Ring | undefined
     for (const partition of rings.next.partitionsOf(routing.self)) {
       const owners = ownersInBoth(rings, partition)
       const isOnlyOwner = owners.length === 1 && others.length > 0
-      this.#lackOwners(partition, isOnlyOwner ? (without ??= this.parts.neighbourhood.ringOf(others)).owners(partition) : owners)
+      this.#lackOwners(
+        partition,
+        isOnlyOwner
+          ? (without ??= this.parts.neighbourhood.ringOf(others)).owners(partition)
+          : owners
+      )
     }
     this.#query()
   }
 
-  /** Copies were lost or discarded. Their absence must not count as "not found" until the other owners have been queried. */
+  /**
+   * Copies were lost or discarded. Their absence must not count as "not found" until the other
+   * owners have been queried.
+   */
   lost(partition: number): void {
     const { routing } = this.parts
     const owners = ownersInBoth(routing.rings(), partition)
@@ -120,14 +156,21 @@ export class Gaps extends Machine<GapsParts> {
     // Rings from before the first view exchange do not count.
     if (this.#isNew) this.#lacking.clear()
     const held = new Map<PeerId, number[]>()
-    for (const partition of new Set([...rings.next.partitionsOf(self), ...rings.serving.partitionsOf(self)])) {
+    for (const partition of new Set([
+      ...rings.next.partitionsOf(self),
+      ...rings.serving.partitionsOf(self)
+    ])) {
       if (!this.#isNew && ownersInBoth(before, partition).includes(self)) continue
-      const others = [...(this.#isNew ? [] : ownersInBoth(before, partition)), ...rings.serving.owners(partition)]
+      const others = [
+        ...(this.#isNew ? [] : ownersInBoth(before, partition)),
+        ...rings.serving.owners(partition)
+      ]
       if (!this.parts.index.isSurelyEmpty(partition)) this.#empty.delete(partition)
       else {
         this.#empty.add(partition)
         for (const peer of new Set(others))
-          if (peer !== self && routing.isReachable(peer)) held.set(peer, [...(held.get(peer) ?? []), partition])
+          if (peer !== self && routing.isReachable(peer))
+            held.set(peer, [...(held.get(peer) ?? []), partition])
       }
       this.#lackOwners(partition, others)
     }
@@ -135,14 +178,20 @@ export class Gaps extends Machine<GapsParts> {
     this.#query()
   }
 
-  /** A source has handed over all that it holds. The peers whose copies it never got become sources here. */
+  /**
+   * A source has handed over all that it holds. The peers whose copies it never got become sources
+   * here.
+   */
   gave(from: PeerId, { rings, lacking }: MessageOf<'transfer-done'>): void {
     this.#givers.set(from, rings)
     const { routing } = this.parts
     if (rings !== digestOfBoth(routing.rings())) return
     // A tab that is gone for good adds nothing to a durable peer's copies; see `#of`.
-    const isClosedTab = (peer: PeerId): boolean => routing.isDurable(from) && !routing.isDurable(peer) && !this.#mayGive(peer)
-    const others = lacking.filter(peer => peer !== routing.self && this.#givers.get(peer) !== rings && !isClosedTab(peer))
+    const isClosedTab = (peer: PeerId): boolean =>
+      routing.isDurable(from) && !routing.isDurable(peer) && !this.#mayGive(peer)
+    const others = lacking.filter(
+      peer => peer !== routing.self && this.#givers.get(peer) !== rings && !isClosedTab(peer)
+    )
     const held: number[] = []
     for (const partition of routing.ring().partitionsOf(routing.self)) {
       const peers = this.#lacking.get(partition)
@@ -160,16 +209,24 @@ export class Gaps extends Machine<GapsParts> {
     if (this.#lacking.size > 0) this.#timer.by(this.nowMs + askAgainMs)
   }
 
-  /** This peer's sources for the partitions of `peer`. Departed ones count too, unless an owner has handed over in full. */
+  /**
+   * This peer's sources for the partitions of `peer`. Departed ones count too, unless an owner has
+   * handed over in full.
+   */
   lackedFor(peer: PeerId): readonly PeerId[] {
     const ring = this.parts.routing.ring()
     const lacking = [...this.#lacking]
       .filter(([partition]) => ring.isOwner(peer, partition))
-      .flatMap(([partition, peers]) => (this.#given.has(partition) ? this.#of(partition) : [...peers.keys()]))
+      .flatMap(([partition, peers]) =>
+        this.#given.has(partition) ? this.#of(partition) : [...peers.keys()]
+      )
     return [...new Set(lacking)].filter(other => other !== peer).slice(0, lackedPeersMax)
   }
 
-  /** All partitions that this peer lost are handed over. Their gaps are still reported to the owners until the next ring change. */
+  /**
+   * All partitions that this peer lost are handed over. Their gaps are still reported to the owners
+   * until the next ring change.
+   */
   workedThrough(): void {
     this.#isWorkedThrough = true
   }
@@ -177,19 +234,25 @@ export class Gaps extends Machine<GapsParts> {
   #query(): void {
     const { routing } = this.parts
     this.#skipClosedTabs()
-    if (this.#lacking.size > 0) this.#timer.after(Math.min(askSoonMs + this.nowMs - this.#changedAtMs, askAgainMs))
+    if (this.#lacking.size > 0)
+      this.#timer.after(Math.min(askSoonMs + this.nowMs - this.#changedAtMs, askAgainMs))
     // A joining peer queries all members anyway.
     if (routing.isJoining(routing.self)) return
-    for (const to of this.#reachableSources()) this.io.send(to, { type: 'transfer-query', rings: digestOfBoth(routing.rings()), refill: 0 })
+    for (const to of this.#reachableSources())
+      this.io.send(to, { type: 'transfer-query', rings: digestOfBoth(routing.rings()), refill: 0 })
   }
 
-  /** A durable owner has the writes of tabs. After a restart of all servers, none of them could confirm that to another. */
+  /**
+   * A durable owner has the writes of tabs. After a restart of all servers, none of them could
+   * confirm that to another.
+   */
   #skipClosedTabs(): void {
     const { routing, detector } = this.parts
     for (const partition of this.#resumed) {
       const peers = this.#lacking.get(partition) ?? new Map<PeerId, boolean>()
       for (const peer of peers.keys())
-        if (!routing.isDurable(peer) && !routing.isReachable(peer) && !detector.isAwaited(peer)) peers.delete(peer)
+        if (!routing.isDurable(peer) && !routing.isReachable(peer) && !detector.isAwaited(peer))
+          peers.delete(peer)
       if (peers.size === 0) this.#end(partition)
     }
   }
@@ -197,13 +260,16 @@ export class Gaps extends Machine<GapsParts> {
   /** The partitions with gaps that this peer owns in the next ring. */
   #owned(): readonly number[] {
     const { routing } = this.parts
-    return [...this.#lacking.keys()].filter(partition => routing.ring().isOwner(routing.self, partition))
+    return [...this.#lacking.keys()].filter(partition =>
+      routing.ring().isOwner(routing.self, partition)
+    )
   }
 
   #reachableSources(): ReadonlySet<PeerId> {
     const sources = new Set<PeerId>()
     for (const partition of this.#owned())
-      for (const peer of this.#of(partition)) if (this.parts.routing.isReachable(peer)) sources.add(peer)
+      for (const peer of this.#of(partition))
+        if (this.parts.routing.isReachable(peer)) sources.add(peer)
     return sources
   }
 
@@ -217,13 +283,16 @@ export class Gaps extends Machine<GapsParts> {
     const owners = routing.ring().owners(partition)
     const given = this.#given.get(partition)
     const lacked = [...(this.#lacking.get(partition) ?? [])]
-    // An absent tab, owner or not, is not awaited once a durable peer has handed over in full. That peer has the tab's writes,
-    // except those made while no durable peer was reachable.
+    // An absent tab, owner or not, is not awaited once a durable peer has handed over in full. That
+    // peer has the tab's writes, except those made while no durable peer was reachable.
     const isClosedTab = (peer: PeerId): boolean => given === true && !routing.isDurable(peer)
-    // A quorum write is at two owners. So one absent owner is not awaited once all others have handed over.
+    // A quorum write is at two owners. So one absent owner is not awaited once all others have
+    // handed over.
     const ownersLeft = lacked.filter(([peer, wasOwner]) => wasOwner && !isClosedTab(peer)).length
-    const isSpare = (peer: PeerId): boolean => isClosedTab(peer) || (owners.includes(peer) && ownersLeft <= 1)
-    const isWaitedFor = (peer: PeerId): boolean => given === undefined || routing.isReachable(peer) || !isSpare(peer)
+    const isSpare = (peer: PeerId): boolean =>
+      isClosedTab(peer) || (owners.includes(peer) && ownersLeft <= 1)
+    const isWaitedFor = (peer: PeerId): boolean =>
+      given === undefined || routing.isReachable(peer) || !isSpare(peer)
     return lacked.map(([peer]) => peer).filter(peer => this.#mayGive(peer) && isWaitedFor(peer))
   }
 
@@ -231,7 +300,8 @@ export class Gaps extends Machine<GapsParts> {
   #forget(before: Rings): void {
     const { self } = this.parts.routing
     if (this.#isWorkedThrough)
-      for (const partition of this.#lacking.keys()) if (!ownersInBoth(before, partition).includes(self)) this.#end(partition)
+      for (const partition of this.#lacking.keys())
+        if (!ownersInBoth(before, partition).includes(self)) this.#end(partition)
     this.#isWorkedThrough = false
   }
 
@@ -243,7 +313,8 @@ export class Gaps extends Machine<GapsParts> {
   }
 
   #lackOwners(partition: number, owners: readonly PeerId[]): void {
-    for (const peer of owners) if (peer !== this.parts.routing.self && this.#mayGive(peer)) this.#add(partition, peer, true)
+    for (const peer of owners)
+      if (peer !== this.parts.routing.self && this.#mayGive(peer)) this.#add(partition, peer, true)
   }
 
   #add(partition: number, peer: PeerId, isOwner: boolean): void {

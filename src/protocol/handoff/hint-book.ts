@@ -1,4 +1,7 @@
-/** Hints by target and key. A change counts as soon as its row is on the way to the disk, and is undone if that write fails. */
+/**
+ * Hints by target and key. A change counts as soon as its row is on the way to the disk, and is
+ * undone if that write fails.
+ */
 import { toMapKey } from '../../core/bytes.ts'
 import { Counts } from '../../core/counts.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -20,7 +23,10 @@ export interface Hint {
   readonly bytes: number
   /** Monotonic time since which the target is owed this key. Not durable. */
   readonly sinceMs: number
-  /** What the target is known to hold of the key: this record, or some version. Not durable, and only saves sending values. */
+  /**
+   * What the target is known to hold of the key: this record, or some version. Not durable, and
+   * only saves sending values.
+   */
   held: StoredRecord | 'some-version' | undefined
 }
 
@@ -34,11 +40,22 @@ export class HintBook<Parts> extends Machine<Parts> {
   readonly #targetsByKey = new Counts<string>()
   readonly #deleting = new Counts<PeerId>()
   /** By key: what the write under way has replaced. */
-  readonly #undo = new Map<string, { readonly target: PeerId; readonly before: Hint | undefined; readonly isRemoved: boolean }[]>()
+  readonly #undo = new Map<
+    string,
+    { readonly target: PeerId; readonly before: Hint | undefined; readonly isRemoved: boolean }[]
+  >()
 
-  waiting(): readonly { readonly target: PeerId; readonly count: number; readonly bytes: number }[] {
+  waiting(): readonly {
+    readonly target: PeerId
+    readonly count: number
+    readonly bytes: number
+  }[] {
     const targets = new Set([...this.targets.keys(), ...this.#deleting.keys()])
-    return [...targets].map(target => ({ target, count: this.count(target), bytes: this.targets.get(target)?.bytes ?? 0 }))
+    return [...targets].map(target => ({
+      target,
+      count: this.count(target),
+      bytes: this.targets.get(target)?.bytes ?? 0
+    }))
   }
 
   /** A hint that was removed counts until its deletion is durable. */
@@ -61,8 +78,13 @@ export class HintBook<Parts> extends Machine<Parts> {
   }
 
   /** The bytes of a target's hints, and how many more a hint for this record would make them. */
-  protected growth(target: PeerId, key: Uint8Array, record: StoredRecord): { readonly used: number; readonly more: number } {
-    const more = key.length + valueBytes(record) + hintRowBytes - (this.find(target, key)?.bytes ?? 0)
+  protected growth(
+    target: PeerId,
+    key: Uint8Array,
+    record: StoredRecord
+  ): { readonly used: number; readonly more: number } {
+    const more =
+      key.length + valueBytes(record) + hintRowBytes - (this.find(target, key)?.bytes ?? 0)
     return { used: this.targets.get(target)?.bytes ?? 0, more }
   }
 
@@ -79,12 +101,22 @@ export class HintBook<Parts> extends Machine<Parts> {
   }
 
   /** Adds hints. Returns their rows, which must be written with the key's row. */
-  store(targets: readonly PeerId[], key: Uint8Array, record: StoredRecord, held?: Hint['held']): readonly BatchOperation[] {
+  store(
+    targets: readonly PeerId[],
+    key: Uint8Array,
+    record: StoredRecord,
+    held?: Hint['held']
+  ): readonly BatchOperation[] {
     return mapped(targets, target => {
       const bytes = key.length + valueBytes(record) + hintRowBytes
       this.hasNews = true
       const before = this.find(target, key)
-      this.#change(target, key, { key, bytes, sinceMs: before?.sinceMs ?? this.nowMs, held: held ?? before?.held })
+      this.#change(target, key, {
+        key,
+        bytes,
+        sinceMs: before?.sinceMs ?? this.nowMs,
+        held: held ?? before?.held
+      })
       return { type: 'put', key: hintKey(target, key), value: encodeNumber(bytes) }
     })
   }
@@ -135,5 +167,8 @@ export class HintBook<Parts> extends Machine<Parts> {
 
 /** The events that say that these hints are durable. */
 export function hintsStored(targets: readonly PeerId[], key: Uint8Array): readonly Effect[] {
-  return mapped(targets, target => ({ kind: 'report', event: { type: 'hint-stored', target, key } }))
+  return mapped(targets, target => ({
+    kind: 'report',
+    event: { type: 'hint-stored', target, key }
+  }))
 }

@@ -1,11 +1,13 @@
 /**
  * Hinted handoff (the paper, section 4.6): delivers the copies that other peers are owed.
  *
- * A hint is an obligation, not a second copy: "give my copy of this key to that owner". It is written in one batch with the record, and
- * dropped once the owner has the current copy on its disk. If this peer is no owner, the copy goes with its last hint. A hint whose
- * target has lost the key is replaced by hints for the current owners.
+ * A hint is an obligation, not a second copy: "give my copy of this key to that owner". It is
+ * written in one batch with the record, and dropped once the owner has the current copy on its
+ * disk. If this peer is no owner, the copy goes with its last hint. A hint whose target has lost
+ * the key is replaced by hints for the current owners.
  *
- * A large copy is first offered without its values. The target replies with what it holds, and gets the rest one part at a time.
+ * A large copy is first offered without its values. The target replies with what it holds, and gets
+ * the rest one part at a time.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -28,8 +30,17 @@ import type { Reserves, Source } from '../replica/reserves.ts'
 
 /** Time for the target to store a batch. */
 const storingMs = 2000
-/** Pauses after a delivery. The one after a refusal doubles: views differ for a moment, but a full disk stays full. */
-const pauseMs = { silent: 2000, failed: 2000, unsent: 200, refused: 25, refusedMax: 15_000 } as const
+/**
+ * Pauses after a delivery. The one after a refusal doubles: views differ for a moment, but a full
+ * disk stays full.
+ */
+const pauseMs = {
+  silent: 2000,
+  failed: 2000,
+  unsent: 200,
+  refused: 25,
+  refusedMax: 15_000
+} as const
 /** Refusals in a row after which they are reported. That takes about six seconds. */
 const toldRefusals = 8
 
@@ -50,9 +61,15 @@ interface Parcel extends KeyCopy {
 }
 
 export class HintedHandoff extends HintBook<HintedHandoffParts> {
-  /** Hints that were delivered and are being dropped. The next batch does not wait for that, unless they are too many. */
+  /**
+   * Hints that were delivered and are being dropped. The next batch does not wait for that, unless
+   * they are too many.
+   */
   readonly #dropping = new Set<Hint>()
-  /** Hints that their target did not take. While it takes nothing they are retried singly, and the others may pass them. */
+  /**
+   * Hints that their target did not take. While it takes nothing they are retried singly, and the
+   * others may pass them.
+   */
   readonly #refused = new WeakSet<Hint>()
   readonly #delivering = new Set<PeerId>();
 
@@ -63,35 +80,73 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
     return yield* this.parts.replica.update(key, row => {
       // A hint stands for the copy as it is at delivery, so one for each target is enough.
       const fresh = others.filter(target => this.find(target, key) === undefined)
-      return row === undefined ? { row } : { row, operations: this.store(fresh, key, row.record, held), then: hintsStored(fresh, key) }
+      return row === undefined
+        ? { row }
+        : {
+            row,
+            operations: this.store(fresh, key, row.record, held),
+            then: hintsStored(fresh, key)
+          }
     })
   }
 
-  /** Deletes all hints of a key, and the copy with them. Whoever calls this has taken over the delivery. */
+  /**
+   * Deletes all hints of a key, and the copy with them. Whoever calls this has taken over the
+   * delivery.
+   */
   giveUp(key: Uint8Array): Task<boolean> {
     return this.parts.replica.update(key, () => {
-      const targets = [...this.targets.keys()].filter(target => this.find(target, key) !== undefined)
+      const targets = [...this.targets.keys()].filter(
+        target => this.find(target, key) !== undefined
+      )
       return { row: undefined, operations: targets.map(target => this.remove(target, key)) }
     })
   }
 
-  /** At the bound a fallback refuses further writes. It never drops a hint. A stray also needs room at the owners that it will go to. */
-  takes(source: Source, targets: readonly PeerId[], key: Uint8Array, record: StoredRecord): boolean {
+  /**
+   * At the bound a fallback refuses further writes. It never drops a hint. A stray also needs room
+   * at the owners that it will go to.
+   */
+  takes(
+    source: Source,
+    targets: readonly PeerId[],
+    key: Uint8Array,
+    record: StoredRecord
+  ): boolean {
     if (targets.length === 0) return true
     return targets.every(target => {
       const { used, more } = this.growth(target, key, record)
       const owners = this.#ownersOwed(key)
-      const ofOwners = owners.includes(target) ? 0 : Math.max(0, ...owners.map(owner => this.targets.get(owner)?.bytes ?? 0))
-      return this.parts.reserves.take(source, key, { kind: 'hint-flood', name: target, used: used + ofOwners, more, max: this.bytesMax })
+      const ofOwners = owners.includes(target)
+        ? 0
+        : Math.max(0, ...owners.map(owner => this.targets.get(owner)?.bytes ?? 0))
+      return this.parts.reserves.take(source, key, {
+        kind: 'hint-flood',
+        name: target,
+        used: used + ofOwners,
+        more,
+        max: this.bytesMax
+      })
     })
   }
 
   /** Sends one batch of copies. */
-  offer(target: PeerId, entries: readonly KeyCopy[]): Task<MessageOf<'handed-off'> | 'silent' | 'unsent'> {
-    return this.parts.rpc.call(target, id => ({ type: 'handoff', id, entries }), 'handed-off', storingMs)
+  offer(
+    target: PeerId,
+    entries: readonly KeyCopy[]
+  ): Task<MessageOf<'handed-off'> | 'silent' | 'unsent'> {
+    return this.parts.rpc.call(
+      target,
+      id => ({ type: 'handoff', id, entries }),
+      'handed-off',
+      storingMs
+    )
   }
 
-  /** A copy that fills a message counts as large: the target may have got it late, and a slow link must not carry it twice. */
+  /**
+   * A copy that fills a message counts as large: the target may have got it late, and a slow link
+   * must not carry it twice.
+   */
   isSmall(copy: StoredRecord): boolean {
     return valueBytes(copy) <= Math.min(handoffBytesMax, this.parts.replica.partBytesMax)
   }
@@ -99,7 +154,8 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
   /** Starts a delivery to each target that has none. */
   pump(): void {
     this.hasNews = false
-    for (const target of [...this.targets.keys()]) if (!this.#delivering.has(target)) spawn(this.#deliverAll(target))
+    for (const target of [...this.targets.keys()])
+      if (!this.#delivering.has(target)) spawn(this.#deliverAll(target))
   }
 
   *#deliverAll(target: PeerId): Task {
@@ -109,13 +165,18 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
         yield* this.parts.admission.turn()
         const { owed, strays } = this.#nextBatch(target, refusals > 0)
         if (owed.length + strays.length === 0) return
-        const isReaddressed = (yield* all(strays, ({ key }) => this.#readdress(target, key))).every(Boolean)
+        const isReaddressed = (yield* all(strays, ({ key }) => this.#readdress(target, key))).every(
+          Boolean
+        )
         const isRetry = owed.every(hint => this.#refused.has(hint))
         const result = yield* this.#deliver(target, owed)
-        // The pause grows only once every hint has been offered. Otherwise a thousand refused ones would hold back one that is welcome.
+        // The pause grows only once every hint has been offered. Otherwise a thousand refused ones
+        // would hold back one that is welcome.
         if (result === 'refused' && !isRetry) refusals = 1
-        if (result === 'refused' && refusals === toldRefusals) this.io.report({ type: 'hints-refused', target, count: this.count(target) })
-        if (result === 'refused') yield* this.io.sleep(Math.min(pauseMs.refused * 2 ** refusals++, pauseMs.refusedMax))
+        if (result === 'refused' && refusals === toldRefusals)
+          this.io.report({ type: 'hints-refused', target, count: this.count(target) })
+        if (result === 'refused')
+          yield* this.io.sleep(Math.min(pauseMs.refused * 2 ** refusals++, pauseMs.refusedMax))
         else if (result === 'ok' && isReaddressed) refusals = 0
         // A target that comes back is served at once.
         else if (result === 'silent' && !this.parts.routing.isReachable(target)) return
@@ -132,12 +193,18 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
     const [owed, strays]: [Hint[], Hint[]] = [[], []]
     let bytes = 0
     for (const hint of this.targets.get(target)?.hints.values() ?? []) {
-      if (this.#dropping.has(hint) || (isRefusing && owed.length > 0 && this.#refused.has(hint))) continue
+      if (this.#dropping.has(hint) || (isRefusing && owed.length > 0 && this.#refused.has(hint)))
+        continue
       bytes += Math.min(hint.bytes, replica.partBytesMax)
-      if (owed.length >= hintBatchMax || strays.length >= hintBatchMax || (owed.length + strays.length > 0 && bytes > handoffBytesMax))
+      if (
+        owed.length >= hintBatchMax ||
+        strays.length >= hintBatchMax ||
+        (owed.length + strays.length > 0 && bytes > handoffBytesMax)
+      )
         break
       const owners = this.#ownersOwed(hint.key)
-      // A peer that doubts its copies keeps its hints as they are: it may be the only owner now, and would discard an unhinted copy.
+      // A peer that doubts its copies keeps its hints as they are: it may be the only owner now,
+      // and would discard an unhinted copy.
       if (owners.length > 0 && !owners.includes(target) && !routing.isClosed()) strays.push(hint)
       else if (routing.isReachable(target)) owed.push(hint)
       else break
@@ -146,9 +213,13 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
   }
 
   /** Sends one batch, and drops the hints that it settles. */
-  *#deliver(target: PeerId, hints: readonly Hint[]): Task<'ok' | 'refused' | 'failed' | 'silent' | 'unsent'> {
+  *#deliver(
+    target: PeerId,
+    hints: readonly Hint[]
+  ): Task<'ok' | 'refused' | 'failed' | 'silent' | 'unsent'> {
     const loaded = yield* all(hints, hint => this.#load(target, hint))
-    for (const [index, { key }] of hints.entries()) if (loaded[index] === 'failed') this.defer(target, key)
+    for (const [index, { key }] of hints.entries())
+      if (loaded[index] === 'failed') this.defer(target, key)
     const { entries, bytes } = fitting(loaded.filter(parcel => typeof parcel !== 'string'))
     if (entries.length === 0) return loaded.includes('failed') ? 'failed' : 'ok'
     this.parts.admission.spend(workOf(entries.length, bytes))
@@ -164,8 +235,13 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
       else if (!stored.has(index)) {
         this.#refused.add(hint)
         this.defer(target, hint.key)
-      } else if (recordHash(parcel.record) === recordHash(parcel.copy)) settled.set(hint, parcel.copy)
-      else hint.held = mergeRecords(typeof hint.held === 'object' ? hint.held : emptyRecord, sizesOnly(parcel.record))
+      } else if (recordHash(parcel.record) === recordHash(parcel.copy))
+        settled.set(hint, parcel.copy)
+      else
+        hint.held = mergeRecords(
+          typeof hint.held === 'object' ? hint.held : emptyRecord,
+          sizesOnly(parcel.record)
+        )
     }
     if (stored.size + theirs.size === 0) return 'refused'
     if (this.#dropping.size < transferHintsMax) spawn(this.#dropAll(target, settled))
@@ -176,7 +252,9 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
   *#dropAll(target: PeerId, delivered: ReadonlyMap<Hint, StoredRecord>): Task {
     for (const hint of delivered.keys()) this.#dropping.add(hint)
     try {
-      const results = yield* all([...delivered], ([{ key }, copy]) => this.#dropHint(target, key, copy))
+      const results = yield* all([...delivered], ([{ key }, copy]) =>
+        this.#dropHint(target, key, copy)
+      )
       if (results.includes(false)) yield* this.io.sleep(pauseMs.failed)
     } finally {
       for (const hint of delivered.keys()) this.#dropping.delete(hint)
@@ -188,23 +266,39 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
     const { replica, values } = this.parts
     const row = yield* replica.load(key)
     if (row === 'failed') return row
-    if (row === undefined) return (yield* this.#dropHint(target, key, undefined)) ? 'absent' : 'failed'
+    if (row === undefined)
+      return (yield* this.#dropHint(target, key, undefined)) ? 'absent' : 'failed'
     const isSentWhole = held !== 'some-version' && this.isSmall(row.record)
-    const { record, hasValues } = isSentWhole ? { record: row.record, hasValues: true } : nextPart(row.record, held, replica.partBytesMax)
+    const { record, hasValues } = isSentWhole
+      ? { record: row.record, hasValues: true }
+      : nextPart(row.record, held, replica.partBytesMax)
     if (!hasValues) return { key, copy: row.record, record }
     const siblings = yield* values.read(key, record.siblings)
-    return siblings === undefined ? 'failed' : { key, copy: row.record, record: { context: record.context, siblings } }
+    return siblings === undefined
+      ? 'failed'
+      : { key, copy: row.record, record: { context: record.context, siblings } }
   }
 
-  /** Drops a hint, unless the copy has changed since it was `delivered`. A copy that is neither owned nor owed goes with it. */
+  /**
+   * Drops a hint, unless the copy has changed since it was `delivered`. A copy that is neither
+   * owned nor owed goes with it.
+   */
   #dropHint(target: PeerId, key: Uint8Array, delivered: StoredRecord | undefined): Task<boolean> {
     const { replica, routing, transfer } = this.parts
     return replica.update(key, row => {
-      if (row !== undefined && (delivered === undefined || recordHash(row.record) !== recordHash(delivered))) return { row }
+      if (
+        row !== undefined &&
+        (delivered === undefined || recordHash(row.record) !== recordHash(delivered))
+      )
+        return { row }
       if (this.find(target, key) === undefined) return { row }
       const operations = [this.remove(target, key)]
       const isNeeded = transfer.isMoving(key) || isInCharge(routing, key) || this.holds(key)
-      return { row: isNeeded ? row : undefined, operations, then: [{ kind: 'report', event: { type: 'hint-delivered', target, key } }] }
+      return {
+        row: isNeeded ? row : undefined,
+        operations,
+        then: [{ kind: 'report', event: { type: 'hint-delivered', target, key } }]
+      }
     })
   }
 
@@ -212,7 +306,13 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
   #readdress(target: PeerId, key: Uint8Array): Task<boolean> {
     return this.parts.replica.update(key, row => {
       const heirs = this.#ownersOwed(key).filter(owner => owner !== this.parts.routing.self)
-      return { row, operations: [this.remove(target, key), ...(row === undefined ? [] : this.store(heirs, key, row.record))] }
+      return {
+        row,
+        operations: [
+          this.remove(target, key),
+          ...(row === undefined ? [] : this.store(heirs, key, row.record))
+        ]
+      }
     })
   }
 
@@ -222,14 +322,23 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
   }
 }
 
-/** The first part that the target lacks. While it is unknown what it holds, that is the copy without its values. */
+/**
+ * The first part that the target lacks. While it is unknown what it holds, that is the copy without
+ * its values.
+ */
 function nextPart(copy: StoredRecord, held: Hint['held'], partBytesMax: number): RecordPart {
   const [next] = typeof held === 'object' ? missingParts(copy, held, partBytesMax, 0) : []
   return next ?? { record: sizesOnly(copy), hasValues: false }
 }
 
-/** As many parcels as fit into a message, and at least one. Copies may have grown since they were chosen. */
-function fitting(parcels: readonly Parcel[]): { readonly entries: readonly Parcel[]; readonly bytes: number } {
+/**
+ * As many parcels as fit into a message, and at least one. Copies may have grown since they were
+ * chosen.
+ */
+function fitting(parcels: readonly Parcel[]): {
+  readonly entries: readonly Parcel[]
+  readonly bytes: number
+} {
   const entries: Parcel[] = []
   let bytes = 0
   for (const parcel of parcels) {

@@ -1,4 +1,7 @@
-/** Counts what a peer gives and takes because the ring changed, and reports it. `machine/move-progress.ts` says what the counts mean. */
+/**
+ * Counts what a peer gives and takes because the ring changed, and reports it.
+ * `machine/move-progress.ts` says what the counts mean.
+ */
 import { Machine, Timer } from '../machine/io.ts'
 import type { MoveCount, MoveProgress } from '../machine/move-progress.ts'
 import type { HintedHandoff } from './hinted-handoff.ts'
@@ -19,8 +22,15 @@ class Tally {
   count(bytesUnderWay: number): MoveCount {
     const { partitionsDone, bytesMoved } = this
     const recordsLeft = [...this.left.values()].reduce((sum, records) => sum + records, 0)
-    const bytes = bytesMoved + Math.round((recordsLeft * bytesMoved) / Math.max(this.recordsCompared, this.recordsMoved, 1))
-    return { partitions: partitionsDone + this.left.size, partitionsDone, bytes, bytesDone: Math.max(bytesMoved - bytesUnderWay, 0) }
+    const bytes =
+      bytesMoved +
+      Math.round((recordsLeft * bytesMoved) / Math.max(this.recordsCompared, this.recordsMoved, 1))
+    return {
+      partitions: partitionsDone + this.left.size,
+      partitionsDone,
+      bytes,
+      bytesDone: Math.max(bytesMoved - bytesUnderWay, 0)
+    }
   }
 }
 
@@ -49,7 +59,8 @@ export class MoveTally extends Machine<{ readonly hints: Pick<HintedHandoff, 'wa
 
   /** A partition with this many records has to move. `target` is set for the direction `give`. */
   planned(direction: Direction, partition: number, records: number, target = ''): void {
-    if (this.#tallies.give.isOver && this.#tallies.take.isOver) this.#tallies = { give: new Tally(), take: new Tally() }
+    if (this.#tallies.give.isOver && this.#tallies.take.isOver)
+      this.#tallies = { give: new Tally(), take: new Tally() }
     if (this.#tallies[direction].isOver) this.#tallies[direction] = new Tally()
     const { left } = this.#changing(direction)
     left.set(`${partition}/${target}`, Math.max(records, left.get(`${partition}/${target}`) ?? 0))

@@ -1,4 +1,7 @@
-/** Takes the copies that another peer hands off, for whatever reason, and acknowledges those that are durable. */
+/**
+ * Takes the copies that another peer hands off, for whatever reason, and acknowledges those that
+ * are durable.
+ */
 import { Counts } from '../../core/counts.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
@@ -26,16 +29,24 @@ export interface ReceiverParts {
   readonly comparisonServer: ComparisonServer
 }
 
-/** For an offer whose values are missing here, the result is the copy that is here. The sender then sends the rest. */
+/**
+ * For an offer whose values are missing here, the result is the copy that is here. The sender then
+ * sends the rest.
+ */
 type Result = 'stored' | 'refused' | KeyCopy
 
 interface Offer extends KeyCopy {
   readonly partition: number
 }
 
-export function* receiveHandoff(parts: ReceiverParts, from: PeerId, { id, entries }: MessageOf<'handoff'>): Task {
+export function* receiveHandoff(
+  parts: ReceiverParts,
+  from: PeerId,
+  { id, entries }: MessageOf<'handoff'>
+): Task {
   const ring = parts.routing.ring()
-  // A key that is a view would keep the whole message in memory, and its position would not be cached.
+  // A key that is a view would keep the whole message in memory, and its position would not be
+  // cached.
   const offers = entries.map(({ key: view, record }) => {
     const key = view.slice()
     return { key, record, partition: partitionOfKey(ring, key) }
@@ -58,16 +69,29 @@ export function* receiveHandoff(parts: ReceiverParts, from: PeerId, { id, entrie
       from,
       offers.filter((_, index) => results[index] === 'stored')
     )
-  parts.io.send(from, { type: 'handed-off', id, stored, copies: results.filter(result => typeof result !== 'string') })
+  parts.io.send(from, {
+    type: 'handed-off',
+    id,
+    stored,
+    copies: results.filter(result => typeof result !== 'string')
+  })
 }
 
-function admit(parts: ReceiverParts, from: PeerId, offer: Offer, done: (result: Result) => void): void {
+function admit(
+  parts: ReceiverParts,
+  from: PeerId,
+  offer: Offer,
+  done: (result: Result) => void
+): void {
   const { routing, gate, listSizes } = parts
   const { key, record, partition } = offer
   if (!gate.mayHandOff(from, offer)) return done('refused')
-  // The sender may drop its copy. If non-owners accepted, two peers with different rings could rely on each other and both drop it.
+  // The sender may drop its copy. If non-owners accepted, two peers with different rings could rely
+  // on each other and both drop it.
   if (!routing.ring().isOwner(routing.self, partition)) return done('refused')
-  const itemsMax = record.siblings.some(({ value }) => value !== undefined) ? gate.itemsMax(from, key) : undefined
+  const itemsMax = record.siblings.some(({ value }) => value !== undefined)
+    ? gate.itemsMax(from, key)
+    : undefined
   if (itemsMax === undefined) return store(parts, from, offer, done)
   spawn(listSizes.reserve(key, itemsMax), place => {
     if (typeof place === 'string') return done('refused')
@@ -78,12 +102,19 @@ function admit(parts: ReceiverParts, from: PeerId, offer: Offer, done: (result: 
   })
 }
 
-function store(parts: ReceiverParts, from: PeerId, { key, record }: KeyCopy, done: (result: Result) => void): void {
+function store(
+  parts: ReceiverParts,
+  from: PeerId,
+  { key, record }: KeyCopy,
+  done: (result: Result) => void
+): void {
   const { routing, operations, hints, gate } = parts
   const isMember = gate.isMember(from)
   // An owner that offers an older version is owed the newer one.
   const isStale = (merged: StoredRecord): boolean =>
-    !isWhole(record) && ownersOf(routing, key).includes(from) && recordHash(merged) !== recordHash(record)
+    !isWhole(record) &&
+    ownersOf(routing, key).includes(from) &&
+    recordHash(merged) !== recordHash(record)
   let here: KeyCopy | 'refused' | undefined
   operations.merge({ peer: from, as: 'handoff' }, key, record, {
     hints: merged => (isStale(merged) ? hints.store([from], key, merged) : []),
@@ -91,7 +122,11 @@ function store(parts: ReceiverParts, from: PeerId, { key, record }: KeyCopy, don
     lacks: copy =>
       (here = {
         key,
-        record: sizesOnly(isMember ? copy : siblingsAlone(copy.siblings.filter(({ dot }) => isMintedBy(from, dot.actor))))
+        record: sizesOnly(
+          isMember
+            ? copy
+            : siblingsAlone(copy.siblings.filter(({ dot }) => isMintedBy(from, dot.actor)))
+        )
       }),
     refused: () => (here = 'refused'),
     settled: () => done(here ?? 'stored'),
@@ -99,11 +134,16 @@ function store(parts: ReceiverParts, from: PeerId, { key, record }: KeyCopy, don
   })
 }
 
-function noteTaken({ comparisonServer }: ReceiverParts, from: PeerId, offers: readonly Offer[]): void {
+function noteTaken(
+  { comparisonServer }: ReceiverParts,
+  from: PeerId,
+  offers: readonly Offer[]
+): void {
   const [records, bytes] = [new Counts<number>(), new Counts<number>()]
   for (const { key, record, partition } of offers) {
     records.add(partition, 1)
     bytes.add(partition, key.length + bytesAtHand(record))
   }
-  for (const [partition, count] of records) comparisonServer.took(from, partition, count, bytes.get(partition) ?? 0)
+  for (const [partition, count] of records)
+    comparisonServer.took(from, partition, count, bytes.get(partition) ?? 0)
 }

@@ -1,13 +1,22 @@
 /**
- * Finds the copies that another peer lacks of some partitions, and has `delivery.ts` take them there. Every reason to move
- * partitions comes here: a ring change, a lost or discarded disk, anti-entropy.
+ * Finds the copies that another peer lacks of some partitions, and has `delivery.ts` take them
+ * there. Every reason to move partitions comes here: a ring change, a lost or discarded disk,
+ * anti-entropy.
  *
- * A peer has *confirmed* a partition when it holds all of it, or durable hints make sure that it will. Nothing else is durable: after a
- * crash or another ring change everything is compared again, which is cheap.
+ * A peer has *confirmed* a partition when it holds all of it, or durable hints make sure that it
+ * will. Nothing else is durable: after a crash or another ring change everything is compared again,
+ * which is cheap.
  */
 import { compareBytes, equalBytes } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { givenKeysMax, givenPartitionsMax, givesMax, indexPageRows, transferHintsMax, transferPageRows } from '../../core/limits.ts'
+import {
+  givenKeysMax,
+  givenPartitionsMax,
+  givesMax,
+  indexPageRows,
+  transferHintsMax,
+  transferPageRows
+} from '../../core/limits.ts'
 import type { TrieSum } from '../../core/merkle/trie-sum.ts'
 import { Machine, storageRetryMs } from '../machine/io.ts'
 import { all, Semaphore, spawn, type Task } from '../machine/task.ts'
@@ -17,22 +26,36 @@ import type { KeyIndex } from '../partition/key-index.ts'
 import { Delivery, type DeliveryParts, type Missing } from './delivery.ts'
 
 const senderMs = {
-  /** Delay of a comparison, so that all givers start together. Peers often join in groups, so a joining target waits longer. */
+  /**
+   * Delay of a comparison, so that all givers start together. Peers often join in groups, so a
+   * joining target waits longer.
+   */
   delay: 20,
   delayJoining: 100,
-  /** A target that gives no useful reply for this long gets a hint for every copy, so that nothing else has to wait for it. */
+  /**
+   * A target that gives no useful reply for this long gets a hint for every copy, so that nothing
+   * else has to wait for it.
+   */
   giveUp: 300_000,
-  /** Pauses after the target was busy or refused (half of the time so far, up to `busyMax`), or was unreachable. */
+  /**
+   * Pauses after the target was busy or refused (half of the time so far, up to `busyMax`), or was
+   * unreachable.
+   */
   busy: 20,
   busyMax: 400,
   unreachable: 500,
-  /** Pause while too many hints wait for the target, and the time without a delivery after which they are added anyway. */
+  /**
+   * Pause while too many hints wait for the target, and the time without a delivery after which
+   * they are added anyway.
+   */
   backlog: 20,
   stalled: 2000
 } as const
 /** Ranges of the index that are read at the same time. */
 const scansMax = 16
-/** One comparison has at most this share of all partitions, so that several givers divide the work. */
+/**
+ * One comparison has at most this share of all partitions, so that several givers divide the work.
+ */
 const comparedShare = 1 / 8
 
 export interface SenderParts extends DeliveryParts {
@@ -116,10 +139,16 @@ class Handover extends Machine<SenderParts> {
 
   /** Neighbours become one range, because a scan costs as much as dozens of its rows. */
   add(differences: readonly Omit<Difference, 'sum'>[]): void {
-    const ranges = differences.map(({ depth, prefix, isVersion }) => ({ ...indexRange(depth, prefix), isVersion }))
+    const ranges = differences.map(({ depth, prefix, isVersion }) => ({
+      ...indexRange(depth, prefix),
+      isVersion
+    }))
     for (const range of ranges.sort((a, b) => compareBytes(a.after, b.after))) {
       const last = this.#ranges.at(-1)
-      const isNext = last?.before !== undefined && last.isVersion === range.isVersion && equalBytes(last.before, range.after)
+      const isNext =
+        last?.before !== undefined &&
+        last.isVersion === range.isVersion &&
+        equalBytes(last.before, range.after)
       if (isNext) this.#ranges[this.#ranges.length - 1] = { ...last, before: range.before }
       else this.#ranges.push(range)
     }
@@ -134,34 +163,48 @@ class Handover extends Machine<SenderParts> {
     while (this.partitions.size + this.#ranges.length > 0 && !this.isStopped) {
       const compared = this.#ranges.length > 0 ? [] : yield* this.#compareNext()
       yield* this.#giveMissing()
-      for (const [partition, sum] of compared ?? []) if (!this.isStopped) this.parts.transfer.confirmed(this.#target, partition, sum)
+      for (const [partition, sum] of compared ?? [])
+        if (!this.isStopped) this.parts.transfer.confirmed(this.#target, partition, sum)
     }
   }
 
-  /** Waits until requests and the target's backlog leave room. A target that takes nothing does not hold up the others. */
+  /**
+   * Waits until requests and the target's backlog leave room. A target that takes nothing does not
+   * hold up the others.
+   */
   *#pace(): Task {
     for (;;) {
       const backlog = this.parts.hints.count(this.#target)
       if (backlog < this.#backlog) this.#deliveredAtMs = this.#heardAtMs = this.nowMs
       this.#backlog = backlog
-      if (backlog <= transferHintsMax || this.nowMs - this.#deliveredAtMs >= senderMs.stalled) return yield* this.parts.admission.turn()
+      if (backlog <= transferHintsMax || this.nowMs - this.#deliveredAtMs >= senderMs.stalled)
+        return yield* this.parts.admission.turn()
       yield* this.io.sleep(senderMs.backlog)
     }
   }
 
-  /** Compares the partitions that are due, and returns their sums. If that is not possible now, it waits and returns nothing. */
+  /**
+   * Compares the partitions that are due, and returns their sums. If that is not possible now, it
+   * waits and returns nothing.
+   */
   *#compareNext(): Task<ReadonlyMap<number, TrieSum> | void> {
     const { index, routing, comparisons } = this.parts
     yield* this.#pace()
-    this.#isGivenUp ||= this.nowMs - Math.max(this.#heardAtMs, this.#delivery.storedAtMs) > senderMs.giveUp
+    this.#isGivenUp ||=
+      this.nowMs - Math.max(this.#heardAtMs, this.#delivery.storedAtMs) > senderMs.giveUp
     const due = this.#due()
     const known = due.filter(partition => index.trie.isKnown(partition))
     const empty = known.filter(partition => index.sizeOf(partition) === 0)
     // An empty partition needs no comparison, so a peer without data opens no connections.
     if (empty.length > 0) return this.#take(empty)
-    if (due[0] === undefined) return yield* this.io.sleep([...this.partitions.values()].reduce((a, b) => Math.min(a, b)) - this.nowMs)
-    if (known.length === 0) return (yield* index.load(due[0])) ? undefined : yield* this.io.sleep(storageRetryMs)
-    if (!this.#isGivenUp && !routing.isReachable(this.#target)) return yield* this.io.sleep(senderMs.unreachable)
+    if (due[0] === undefined)
+      return yield* this.io.sleep(
+        [...this.partitions.values()].reduce((a, b) => Math.min(a, b)) - this.nowMs
+      )
+    if (known.length === 0)
+      return (yield* index.load(due[0])) ? undefined : yield* this.io.sleep(storageRetryMs)
+    if (!this.#isGivenUp && !routing.isReachable(this.#target))
+      return yield* this.io.sleep(senderMs.unreachable)
     if (comparisons.isWith(this.#target)) return yield* this.io.sleep(senderMs.busy)
     return yield* this.#turns.run(this.#compare(known))
   }
@@ -187,7 +230,11 @@ class Handover extends Machine<SenderParts> {
 
   *#compare(partitions: readonly number[]): Task<ReadonlyMap<number, TrieSum>> {
     const sums = this.#take(partitions)
-    const prefixes = partitions.map(prefix => ({ depth: this.parts.index.trie.partitionBits, prefix, isVersion: false }))
+    const prefixes = partitions.map(prefix => ({
+      depth: this.parts.index.trie.partitionBits,
+      prefix,
+      isVersion: false
+    }))
     if (this.#isGivenUp) {
       this.add(prefixes)
       return sums
@@ -211,7 +258,8 @@ class Handover extends Machine<SenderParts> {
     while (this.#ranges.length + missing.length > 0) {
       yield* this.#delivery.room()
       yield* this.#pace()
-      if (missing.length >= transferPageRows || this.#ranges.length === 0) yield* this.#turns.run(this.#delivery.begin(missing))
+      if (missing.length >= transferPageRows || this.#ranges.length === 0)
+        yield* this.#turns.run(this.#delivery.begin(missing))
       else if (!(yield* this.#turns.run(this.#list(missing)))) yield* this.io.sleep(storageRetryMs)
     }
     yield* this.#delivery.ended()

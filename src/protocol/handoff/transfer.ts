@@ -1,12 +1,14 @@
 /**
- * What a ring change means for the copies here (the paper, section 4.9): a partition that is held and not owned is owed to its owners.
+ * What a ring change means for the copies here (the paper, section 4.9): a partition that is held
+ * and not owned is owed to its owners.
  *
- * **Its copies are dropped only when every current owner has confirmed exactly the records that are still here.** A partition that
- * changed meanwhile is compared again. An owner in the serving ring keeps its copies until the change has ended; then a second pass
- * compares and drops them. A copy with a hint stays until the hint is delivered.
+ * **Its copies are dropped only when every current owner has confirmed exactly the records that are
+ * still here.** A partition that changed meanwhile is compared again. An owner in the serving ring
+ * keeps its copies until the change has ended; then a second pass compares and drops them. A copy
+ * with a hint stays until the hint is delivered.
  *
- * The digest of the last ring that was *settled*, with nothing left to give or to get, is kept in storage. A start that finds another
- * digest makes a new pass.
+ * The digest of the last ring that was *settled*, with nothing left to give or to get, is kept in
+ * storage. A start that finds another digest makes a new pass.
  */
 import { encodeUtf8 } from '../../core/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -41,8 +43,14 @@ class Pass {
   isPlanned = false
   /** The serving ring has changed since it began. */
   isOutdated = false
-  /** By partition: the owners, those that have not confirmed, and the sums that the others confirmed. */
-  readonly owed: Map<number, { readonly targets: readonly PeerId[]; readonly waiting: Set<PeerId>; readonly sums: TrieSum[] }> = new Map()
+  /**
+   * By partition: the owners, those that have not confirmed, and the sums that the others
+   * confirmed.
+   */
+  readonly owed: Map<
+    number,
+    { readonly targets: readonly PeerId[]; readonly waiting: Set<PeerId>; readonly sums: TrieSum[] }
+  > = new Map()
   /** Confirmed partitions. The first one is being dropped. */
   readonly dropping: number[] = []
 }
@@ -66,14 +74,24 @@ export class Transfer extends Machine<TransferParts> {
     return this.#settledDigest === this.parts.routing.ring().digest
   }
 
-  /** True while the key's partition may be owed. None of its copies may go before all owners have confirmed it. */
+  /**
+   * True while the key's partition may be owed. None of its copies may go before all owners have
+   * confirmed it.
+   */
   isMoving(key: Uint8Array): boolean {
-    return this.isRunning && (!this.pass.isPlanned || this.pass.owed.has(partitionOfKey(this.parts.routing.ring(), key)))
+    return (
+      this.isRunning &&
+      (!this.pass.isPlanned || this.pass.owed.has(partitionOfKey(this.parts.routing.ring(), key)))
+    )
   }
 
   /** True while there may be a copy here that the peer owns and does not have. */
   owes(peer: PeerId): boolean {
-    return (this.isRunning && !this.pass.isPlanned) || this.parts.sender.isSendingTo(peer) || this.parts.hints.count(peer) > 0
+    return (
+      (this.isRunning && !this.pass.isPlanned) ||
+      this.parts.sender.isSendingTo(peer) ||
+      this.parts.hints.count(peer) > 0
+    )
   }
 
   /** Takes up what the last run left unfinished. */
@@ -118,10 +136,14 @@ export class Transfer extends Machine<TransferParts> {
   /** Marks the ring as settled if nothing is left to give or to get. */
   settle(): void {
     const { serving, next } = this.parts.routing.rings()
-    if (!this.isRunning && serving === next && !this.isSettled && this.parts.gaps.isEmpty) this.#writeDigest(next.digest)
+    if (!this.isRunning && serving === next && !this.isSettled && this.parts.gaps.isEmpty)
+      this.#writeDigest(next.digest)
   }
 
-  /** The copies here no longer match the settled ring. If it comes back, it needs another pass, also after a crash. */
+  /**
+   * The copies here no longer match the settled ring. If it comes back, it needs another pass, also
+   * after a crash.
+   */
   unsettle(): void {
     if (this.#settledDigest !== '') this.#writeDigest('')
   }
@@ -140,7 +162,10 @@ export class Transfer extends Machine<TransferParts> {
       if (!this.#isEmpty(partition)) this.parts.sender.owe(owner, partition)
   }
 
-  /** This peer has left. Its heirs have confirmed everything, and later writes reach them from their coordinators. */
+  /**
+   * This peer has left. Its heirs have confirmed everything, and later writes reach them from their
+   * coordinators.
+   */
   dropAll(): void {
     this.pass.isPlanned = true
     for (const partition of this.#heldPartitions()) this.#drop(partition)
@@ -162,10 +187,12 @@ export class Transfer extends Machine<TransferParts> {
     owed.sums.push(sum)
     if (owed.waiting.size > 0) return
     this.pass.owed.delete(partition)
-    // By the rings that the pass began with: a write that it took as an owner in those may not be durable yet.
+    // By the rings that the pass began with: a write that it took as an owner in those may not be
+    // durable yet.
     const isOwner = rings !== undefined && ownersInBoth(rings, partition).includes(routing.self)
     if (isOwner || index.isSurelyEmpty(partition)) this.#endPass()
-    else if (owed.sums.every(found => equalSums(found, index.sumOf(partition)))) this.#drop(partition)
+    else if (owed.sums.every(found => equalSums(found, index.sumOf(partition))))
+      this.#drop(partition)
     else this.#owe(partition, owed.targets)
   }
 
@@ -197,18 +224,22 @@ export class Transfer extends Machine<TransferParts> {
       routing.ring().isOwner(routing.self, partition) ? [] : ownersOwed(routing, partition)
     pass.rings = routing.rings()
     // A scan can miss rows that are on their way to the disk, so their keys get hints first.
-    const hint = (key: Uint8Array): Task<boolean> => hints.keep(targetsOf(partitionOfKey(routing.ring(), key)), key)
-    while ((yield* all(replica.keysUnderWay(), hint)).includes(false)) yield* this.io.sleep(storageRetryMs)
+    const hint = (key: Uint8Array): Task<boolean> =>
+      hints.keep(targetsOf(partitionOfKey(routing.ring(), key)), key)
+    while ((yield* all(replica.keysUnderWay(), hint)).includes(false))
+      yield* this.io.sleep(storageRetryMs)
     for (const partition of this.#heldPartitions()) this.#owe(partition, targetsOf(partition))
     pass.isPlanned = true
   }
 
   #owe(partition: number, targets: readonly PeerId[]): void {
     const { routing, sender, moves, index } = this.parts
-    if (targets.length > 0) this.pass.owed.set(partition, { targets, waiting: new Set(targets), sums: [] })
+    if (targets.length > 0)
+      this.pass.owed.set(partition, { targets, waiting: new Set(targets), sums: [] })
     for (const target of targets) {
       sender.owe(target, partition)
-      if (!routing.rings().serving.isOwner(target, partition)) moves.planned('give', partition, index.sumOf(partition).count, target)
+      if (!routing.rings().serving.isOwner(target, partition))
+        moves.planned('give', partition, index.sumOf(partition).count, target)
     }
   }
 
@@ -219,10 +250,13 @@ export class Transfer extends Machine<TransferParts> {
   *#dropConfirmed(pass: Pass): Task {
     const { routing, hints, index } = this.parts
     // After another ring change, the new owners have not confirmed the copy.
-    const stays = (key: Uint8Array): boolean => pass !== this.pass || isInCharge(routing, key) || hints.holds(key)
+    const stays = (key: Uint8Array): boolean =>
+      pass !== this.pass || isInCharge(routing, key) || hints.holds(key)
     while (pass.dropping[0] !== undefined) {
       const range = indexRange(index.trie.partitionBits, pass.dropping[0])
-      yield* updateAll(this.parts, range, indexedKeys, (key, row) => ({ row: stays(key) ? row : undefined }))
+      yield* updateAll(this.parts, range, indexedKeys, (key, row) => ({
+        row: stays(key) ? row : undefined
+      }))
       pass.dropping.shift()
     }
   }
@@ -243,7 +277,8 @@ export class Transfer extends Machine<TransferParts> {
     // A client may not compare. All that it holds has hints.
     if (this.parts.gate.isClient) return []
     const held: number[] = []
-    for (let partition = 0; partition < this.parts.index.trie.partitions; partition++) if (!this.#isEmpty(partition)) held.push(partition)
+    for (let partition = 0; partition < this.parts.index.trie.partitions; partition++)
+      if (!this.#isEmpty(partition)) held.push(partition)
     return held
   }
 
@@ -251,7 +286,10 @@ export class Transfer extends Machine<TransferParts> {
     return this.parts.index.trie.isKnown(partition) && this.parts.index.sizeOf(partition) === 0
   }
 
-  /** Until an old digest is surely deleted, every batch that changes a copy deletes it too. Otherwise a crash could leave it valid. */
+  /**
+   * Until an old digest is surely deleted, every batch that changes a copy deletes it too.
+   * Otherwise a crash could leave it valid.
+   */
   #writeDigest(digest: string): void {
     const { replica } = this.parts
     const write = ++this.#digestWrites

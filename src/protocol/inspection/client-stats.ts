@@ -3,12 +3,21 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { requestBytes } from '../access/quotas.ts'
 import type { ClientStats } from '../wire/messages.ts'
 
-/** A gateway counts what it forwards, and so does the member that serves it. So of each client's figures the highest counts. */
+/**
+ * A gateway counts what it forwards, and so does the member that serves it. So of each client's
+ * figures the highest counts.
+ */
 export function heaviest(all: readonly ClientStats[], limit: number): readonly ClientStats[] {
   const byPeer = new Map<PeerId, ClientStats>()
   for (const stats of all) {
-    const highest = (name: 'requests' | 'bytes' | 'refused'): number => Math.max(stats[name], byPeer.get(stats.peer)?.[name] ?? 0)
-    byPeer.set(stats.peer, { peer: stats.peer, requests: highest('requests'), bytes: highest('bytes'), refused: highest('refused') })
+    const highest = (name: 'requests' | 'bytes' | 'refused'): number =>
+      Math.max(stats[name], byPeer.get(stats.peer)?.[name] ?? 0)
+    byPeer.set(stats.peer, {
+      peer: stats.peer,
+      requests: highest('requests'),
+      bytes: highest('bytes'),
+      refused: highest('refused')
+    })
   }
   return [...byPeer.values()]
     .filter(({ requests }) => requests > 0)

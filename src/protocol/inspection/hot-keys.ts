@@ -1,7 +1,8 @@
 /**
  * The most requested keys of the last one to two minutes, in bounded memory (Misra and Gries 1982).
  *
- * A request costs one map lookup, amortized. A count is never too high, and too low by at most one in `hotKeysMax` of all requests.
+ * A request costs one map lookup, amortized. A count is never too high, and too low by at most one
+ * in `hotKeysMax` of all requests.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { hotKeysMax } from '../../core/limits.ts'
@@ -36,9 +37,18 @@ export class HotKeys {
     const minutes = this.#before.size === 0 ? 1 : 1 + (nowMs - this.#beganMs) / minuteMs
     return [...new Set([...this.#before.keys(), ...this.#current.keys()])].map(name => {
       const rate = (kind: keyof Tally): number =>
-        Math.ceil(((this.#before.get(name)?.[kind] ?? 0) + (this.#current.get(name)?.[kind] ?? 0)) / minutes)
+        Math.ceil(
+          ((this.#before.get(name)?.[kind] ?? 0) + (this.#current.get(name)?.[kind] ?? 0)) / minutes
+        )
       const key = Uint8Array.from(name, character => character.charCodeAt(0))
-      return { key, reads: rate('reads'), writes: rate('writes'), conflicts: rate('conflicts'), bytes: 0, siblings: 0 }
+      return {
+        key,
+        reads: rate('reads'),
+        writes: rate('writes'),
+        conflicts: rate('conflicts'),
+        bytes: 0,
+        siblings: 0
+      }
     })
   }
 

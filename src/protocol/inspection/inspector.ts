@@ -1,7 +1,8 @@
 /**
  * Serves `dynamesh top`, `dynamesh repair` and `dynamesh browse`. Only peers under Node.js have it.
  *
- * Each request is a bounded piece of background work and leaves no state here. So the work ends when the operator stops asking.
+ * Each request is a bounded piece of background work and leaves no state here. So the work ends
+ * when the operator stops asking.
  */
 import { compareBytes } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
@@ -26,7 +27,9 @@ import { endOfName } from './names.ts'
 const page = { limit: 1024, bytesMax: 1024 * 1024 } as const
 /** Names are sought in short steps, because the rest of a list is skipped. */
 const step = { limit: 16, bytesMax: 64 * 1024 } as const
-/** How long a repair waits for its copies to be stored before it replies, and how often it looks. */
+/**
+ * How long a repair waits for its copies to be stored before it replies, and how often it looks.
+ */
 const deliveryMs = { most: 2000, every: 20 } as const
 
 type Findings = Partial<Omit<MessageOf<'inspected'>, 'type' | 'id'>>
@@ -36,7 +39,9 @@ export interface Traffic {
   sent(message: Message): void
 }
 
-export class Inspector extends Machine<SenderParts & { readonly sender: Sender; readonly quotas: Quotas }> {
+export class Inspector extends Machine<
+  SenderParts & { readonly sender: Sender; readonly quotas: Quotas }
+> {
   /** Set while metrics are served. */
   traffic: Traffic | undefined
   readonly #hot = new HotKeys()
@@ -44,7 +49,8 @@ export class Inspector extends Machine<SenderParts & { readonly sender: Sender; 
 
   received(message: Message): void {
     this.traffic?.received(message)
-    if (message.type === 'fetch' && message.waitMs === 0 && message.from === undefined) this.#hot.count(this.nowMs, message.key, 'reads')
+    if (message.type === 'fetch' && message.waitMs === 0 && message.from === undefined)
+      this.#hot.count(this.nowMs, message.key, 'reads')
     else if (message.type === 'fetch-range') this.#hot.count(this.nowMs, message.list, 'reads')
   }
 
@@ -57,7 +63,11 @@ export class Inspector extends Machine<SenderParts & { readonly sender: Sender; 
     this.#open += 1
     try {
       const findings = yield* this.#inspect(request)
-      this.io.send(from, { type: 'inspected', id: request.id, status: 'ok', ...nothingInspected, ...findings }, 'bulk')
+      this.io.send(
+        from,
+        { type: 'inspected', id: request.id, status: 'ok', ...nothingInspected, ...findings },
+        'bulk'
+      )
     } finally {
       this.#open -= 1
     }
@@ -68,21 +78,33 @@ export class Inspector extends Machine<SenderParts & { readonly sender: Sender; 
     yield* this.parts.admission.turn()
     if (task === 'scan') return yield* this.#scan(after)
     if (task === 'names') return yield* this.#names(after)
-    if (task === 'repair') return owner === undefined ? { status: 'failed' } : yield* this.#repair(owner, partitions)
+    if (task === 'repair')
+      return owner === undefined ? { status: 'failed' } : yield* this.#repair(owner, partitions)
     const rates = this.#hot.rates(this.nowMs)
     this.parts.admission.spend(rates.length)
-    return { keys: leaders(rates), clients: heaviest(this.parts.quotas.rates(this.nowMs), topKeysMax) }
+    return {
+      keys: leaders(rates),
+      clients: heaviest(this.parts.quotas.rates(this.nowMs), topKeysMax)
+    }
   }
 
   *#scan(after: Uint8Array): Task<Findings> {
-    const rows = yield* this.io.scan({ prefix: prefixes.row, after: after.length === 0 ? undefined : rowKey(after), ...page })
+    const rows = yield* this.io.scan({
+      prefix: prefixes.row,
+      after: after.length === 0 ? undefined : rowKey(after),
+      ...page
+    })
     if (rows === undefined) return { status: 'failed' }
     const last = rows.at(-1)
     const bytes = rows.reduce((sum, { value }) => sum + value.length, 0)
     this.parts.admission.spend(workOf(rows.length, bytes))
     return last === undefined
       ? {}
-      : { keys: leaders(rows.flatMap(row => statsOf(row, 'all'))), copies: rows.length, last: keyOfRow(last.key) }
+      : {
+          keys: leaders(rows.flatMap(row => statsOf(row, 'all'))),
+          copies: rows.length,
+          last: keyOfRow(last.key)
+        }
   }
 
   /** The keys that have a value, and of each list only the first. `last` is empty at the end. */
@@ -90,7 +112,11 @@ export class Inspector extends Machine<SenderParts & { readonly sender: Sender; 
     const keys: KeyStats[] = []
     let [last, copies, bytes] = [after, 0, 0]
     while (keys.length < topKeysMax && copies < page.limit && bytes < page.bytesMax) {
-      const rows = yield* this.io.scan({ prefix: prefixes.row, after: last.length === 0 ? undefined : rowKey(last), ...step })
+      const rows = yield* this.io.scan({
+        prefix: prefixes.row,
+        after: last.length === 0 ? undefined : rowKey(last),
+        ...step
+      })
       if (rows === undefined) return { status: 'failed' }
       if (rows.length === 0) return { keys, copies }
       const read = rows.reduce((sum, { value }) => sum + value.length, 0)
@@ -112,9 +138,15 @@ export class Inspector extends Machine<SenderParts & { readonly sender: Sender; 
     const { ringChanges } = comparisons
     const ring = routing.ring()
     const isShared = (partition: number): boolean =>
-      partition < ring.partitions && ring.isOwner(routing.self, partition) && ring.isOwner(owner, partition)
+      partition < ring.partitions &&
+      ring.isOwner(routing.self, partition) &&
+      ring.isOwner(owner, partition)
     const isCurrent = (): boolean => ringChanges === comparisons.ringChanges && !routing.isClosed()
-    const again = (copies: number): Findings => ({ copies, later: partitions, hints: hints.count(owner) })
+    const again = (copies: number): Findings => ({
+      copies,
+      later: partitions,
+      hints: hints.count(owner)
+    })
     if (owner === routing.self || !partitions.every(isShared)) return { status: 'not-owner' }
     // Copies that are on their way would be found and counted again.
     const isDelivered = yield* this.#delivered(owner)
@@ -131,7 +163,9 @@ export class Inspector extends Machine<SenderParts & { readonly sender: Sender; 
     }
     if (lacking.length > 0) sender.give(owner, lacking)
     const copies = lacking.reduce((count, { sum }) => count + sum.count, 0)
-    return (yield* this.#delivered(owner)) && isCurrent() ? { copies, later: partitions.filter(each => later.has(each)) } : again(copies)
+    return (yield* this.#delivered(owner)) && isCurrent()
+      ? { copies, later: partitions.filter(each => later.has(each)) }
+      : again(copies)
   }
 
   /** True once the owner has stored all that this peer owes it. */
@@ -149,7 +183,16 @@ function statsOf({ key, value }: ScannedRow, wanted: 'all' | 'with a value'): re
   try {
     const { record } = decodeRow(value)
     if (wanted === 'with a value' && isDeleted(record)) return []
-    return [{ key: keyOfRow(key), reads: 0, writes: 0, conflicts: 0, bytes: valueBytes(record), siblings: maximalSiblings(record).length }]
+    return [
+      {
+        key: keyOfRow(key),
+        reads: 0,
+        writes: 0,
+        conflicts: 0,
+        bytes: valueBytes(record),
+        siblings: maximalSiblings(record).length
+      }
+    ]
   } catch (error) {
     if (!isStoreError(error)) throw error
     return []

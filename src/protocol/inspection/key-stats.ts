@@ -19,8 +19,8 @@ export function ranked(all: readonly KeyStats[], limit: number): Rankings {
 }
 
 /**
- * Merges the figures of each key, and keeps the keys that lead in some ranking. Writes add up, because each has one coordinator. A read
- * goes to all owners, so the highest figure counts.
+ * Merges the figures of each key, and keeps the keys that lead in some ranking. Writes add up,
+ * because each has one coordinator. A read goes to all owners, so the highest figure counts.
  */
 export function leaders(all: readonly KeyStats[], limit: number = topKeysMax): readonly KeyStats[] {
   const byKey = new Map<string, KeyStats>()

@@ -2,7 +2,10 @@
 import { keyBytesMax } from '../../core/limits.ts'
 import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
 
-/** The highest key that can have the name of `key`. A scan that goes on after it skips the rest of a list. */
+/**
+ * The highest key that can have the name of `key`. A scan that goes on after it skips the rest of a
+ * list.
+ */
 export function endOfName(key: Uint8Array): Uint8Array {
   const [list] = partsOf(key) ?? []
   if (list === undefined) return key

@@ -1,13 +1,21 @@
 /**
- * Admission control (the paper, section 6.5): background work gets the capacity that requests leave.
+ * Admission control (the paper, section 6.5): background work gets the capacity that requests
+ * leave.
  *
- * A peer measures how long requests wait for its own disk, event loop and processor. While at most one in a hundred exceeds the target, the
- * background rate grows a little every half second. Otherwise it is halved, as in TCP congestion control. Without requests it doubles.
+ * A peer measures how long requests wait for its own disk, event loop and processor. While at most
+ * one in a hundred exceeds the target, the background rate grows a little every half second.
+ * Otherwise it is halved, as in TCP congestion control. Without requests it doubles.
  *
- * The unit of work is a record; large records count more. Work under way is never stopped, but an excess delays the next start. A minimum
- * rate lets every join finish, even on a machine that is too slow for its requests alone.
+ * The unit of work is a record; large records count more. Work under way is never stopped, but an
+ * excess delays the next start. A minimum rate lets every join finish, even on a machine that is
+ * too slow for its requests alone.
  */
-import { backgroundRecordsPerSecondMax, backgroundRecordsPerSecondMin, foregroundTargetMs, hintBatchMax } from '../../core/limits.ts'
+import {
+  backgroundRecordsPerSecondMax,
+  backgroundRecordsPerSecondMin,
+  foregroundTargetMs,
+  hintBatchMax
+} from '../../core/limits.ts'
 import { Machine } from './io.ts'
 import type { Task } from './task.ts'
 
@@ -44,7 +52,12 @@ export class AdmissionControl extends Machine {
   /** True while there are few requests, and they meet the target. */
   get isQuiet(): boolean {
     this.#judge(this.nowMs)
-    return !this.#wasBusy && this.#served < busyServed && this.#slow === 0 && this.#perSecond === backgroundRecordsPerSecondMax
+    return (
+      !this.#wasBusy &&
+      this.#served < busyServed &&
+      this.#slow === 0 &&
+      this.#perSecond === backgroundRecordsPerSecondMax
+    )
   }
 
   /** Notes how long a request waited for the replica here. */
@@ -92,7 +105,8 @@ export class AdmissionControl extends Machine {
     this.#refill(nowMs)
     this.#judgedMs = nowMs
     // A request would have closed its interval, so all intervals after the first were idle.
-    if (this.#served === 0 || intervals > 1) this.#set(this.#perSecond * 2 ** Math.min(intervals, 10))
+    if (this.#served === 0 || intervals > 1)
+      this.#set(this.#perSecond * 2 ** Math.min(intervals, 10))
     else if (this.#slow * servedPerSlow > this.#served) this.#set(this.#perSecond / 2)
     else this.#set(this.#perSecond + increase)
     this.#wasBusy = intervals === 1 && this.#served >= busyServed
@@ -101,6 +115,9 @@ export class AdmissionControl extends Machine {
   }
 
   #set(perSecond: number): void {
-    this.#perSecond = Math.min(Math.max(perSecond, backgroundRecordsPerSecondMin), backgroundRecordsPerSecondMax)
+    this.#perSecond = Math.min(
+      Math.max(perSecond, backgroundRecordsPerSecondMin),
+      backgroundRecordsPerSecondMax
+    )
   }
 }

@@ -1,8 +1,9 @@
 /**
- * What a step wants done. The driver in `store/` does it, and calls `done` or `fail` of a storage effect as a step of its own.
+ * What a step wants done. The driver in `store/` does it, and calls `done` or `fail` of a storage
+ * effect as a step of its own.
  *
- * A write carries the effects that may leave only after it is durable, so "acknowledge before it is on disk" cannot be
- * written by accident.
+ * A write carries the effects that may leave only after it is durable, so "acknowledge before it is
+ * on disk" cannot be written by accident.
  */
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
 import type { StoredRecord, WholeRecord } from '../../core/versions/record.ts'
@@ -40,7 +41,10 @@ export interface QuorumOutcome {
 
 export interface GetOutcome extends Omit<QuorumOutcome, 'status'> {
   readonly kind: 'get'
-  /** `too-large`: the record exceeds the read limit. `unfinished`: some values came too late. In both cases `record` is partial. */
+  /**
+   * `too-large`: the record exceeds the read limit. `unfinished`: some values came too late. In
+   * both cases `record` is partial.
+   */
   readonly status: 'ok' | 'quorum' | 'overloaded' | 'too-large' | 'unfinished'
   readonly record: WholeRecord
   /** True when this peer's own replica answered with all of the record. */
@@ -84,7 +88,10 @@ export type ProtocolEvent =
   | { readonly type: 'members-changed'; readonly peers: readonly PeerId[] }
   /** Views were exchanged with another member for the first time since the start. */
   | { readonly type: 'members-known' }
-  /** This device has met a new cluster of its name, and has forgotten so many members of the old one. */
+  /**
+   * This device has met a new cluster of its name, and has forgotten so many members of the old
+   * one.
+   */
   | { readonly type: 'cluster-rebuilt'; readonly forgotten: number }
   | { readonly type: 'ring-changed' }
   /** A reachable owner goes on refusing the copies that it is owed. */
@@ -99,12 +106,28 @@ export type ProtocolEvent =
   | { readonly type: 'hint-delivered'; readonly target: PeerId; readonly key: Uint8Array }
   | { readonly type: 'repair-sent'; readonly target: PeerId; readonly key: Uint8Array }
   /** This many copies are missing or different at a co-owner, and are handed off to it. */
-  | { readonly type: 'difference-found'; readonly peer: PeerId; readonly partition: number; readonly copies: number }
+  | {
+      readonly type: 'difference-found'
+      readonly peer: PeerId
+      readonly partition: number
+      readonly copies: number
+    }
   /** All owners hold the delete and its grace period is over, so the record is gone here. */
   | { readonly type: 'tombstone-reaped'; readonly key: Uint8Array; readonly record: StoredRecord }
-  /** A copy is dropped because it was deleted while this peer was away. Only if it `isBuried` is that certain. `key-dropped` follows. */
-  | { readonly type: 'key-discarded'; readonly key: Uint8Array; readonly record: StoredRecord; readonly isBuried?: true }
-  /** A copy was kept after a long absence because it may be the last one. Its key may have been deleted meanwhile. */
+  /**
+   * A copy is dropped because it was deleted while this peer was away. Only if it `isBuried` is
+   * that certain. `key-dropped` follows.
+   */
+  | {
+      readonly type: 'key-discarded'
+      readonly key: Uint8Array
+      readonly record: StoredRecord
+      readonly isBuried?: true
+    }
+  /**
+   * A copy was kept after a long absence because it may be the last one. Its key may have been
+   * deleted meanwhile.
+   */
   | { readonly type: 'key-kept'; readonly key: Uint8Array }
   | { readonly type: 'progress'; readonly moves: MoveProgress }
   /** All keys in storage are known. */
@@ -114,7 +137,10 @@ export type ProtocolEvent =
   | { readonly type: 'row-damaged'; readonly storageKey: Uint8Array }
   | { readonly type: 'rolled-back' }
   | { readonly type: 'misconduct'; readonly report: Misconduct }
-  /** With `isHeard`, a member has stored that this peer has left. Otherwise members may wait for it until it is evicted. */
+  /**
+   * With `isHeard`, a member has stored that this peer has left. Otherwise members may wait for it
+   * until it is evicted.
+   */
   | { readonly type: 'left'; readonly isHeard: boolean }
   | { readonly type: 'counted'; readonly name: string }
 
@@ -127,7 +153,10 @@ export type Lane = 'request' | 'bulk'
 export interface Drop {
   readonly key: Uint8Array
   readonly record: StoredRecord
-  /** A `spare` copy is right, and only no longer needed here. The others are of writes that owners have deleted, or may have. */
+  /**
+   * A `spare` copy is right, and only no longer needed here. The others are of writes that owners
+   * have deleted, or may have.
+   */
   readonly cause: 'spare' | 'deleted' | 'maybe-deleted'
 }
 
@@ -142,7 +171,11 @@ export type Effect =
       readonly done: Then<readonly (Uint8Array | undefined)[]>
       readonly fail: Then<StorageFailure>
     }
-  | (Page & { readonly kind: 'scan'; readonly done: Then<readonly ScannedRow[]>; readonly fail: Then<StorageFailure> })
+  | (Page & {
+      readonly kind: 'scan'
+      readonly done: Then<readonly ScannedRow[]>
+      readonly fail: Then<StorageFailure>
+    })
   /** Write atomically. `then` is performed once the batch is durable, and never where it failed. */
   | {
       readonly kind: 'write'
@@ -157,7 +190,10 @@ export type Effect =
   | { readonly kind: 'settle'; readonly call: number; readonly outcome: CallOutcome }
   | { readonly kind: 'disconnect'; readonly peer: PeerId }
   /** Stay connected to these peers. */
-  | { readonly kind: 'want'; readonly peers: readonly { readonly peer: PeerId; readonly addresses: readonly string[] }[] }
+  | {
+      readonly kind: 'want'
+      readonly peers: readonly { readonly peer: PeerId; readonly addresses: readonly string[] }[]
+    }
   | { readonly kind: 'report'; readonly event: ProtocolEvent }
 
 export type StorageFailure = 'full' | 'failed'

@@ -1,7 +1,9 @@
 /**
- * A peer's only way to the outside: the time of the current step, the effects that the step asks for, and timers.
+ * A peer's only way to the outside: the time of the current step, the effects that the step asks
+ * for, and timers.
  *
- * Nothing is performed here. The driver in `store/` begins a step, calls the peer, and then performs the effects.
+ * Nothing is performed here. The driver in `store/` begins a step, calls the peer, and then
+ * performs the effects.
  */
 import { DeadlineQueue } from '../../core/deadline-queue.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -33,7 +35,10 @@ export class Io {
   #effects: Effect[] = []
   #lastId: number
 
-  /** `run` is 32 random bits. It keeps a reply to an earlier run of this peer from matching a request of this run. */
+  /**
+   * `run` is 32 random bits. It keeps a reply to an earlier run of this peer from matching a
+   * request of this run.
+   */
   constructor(run: number) {
     this.#lastId = run * idsPerRun
   }
@@ -79,7 +84,9 @@ export class Io {
 
   /** True once the batch is durable, false when the storage failed. */
   write(batch: readonly BatchOperation[]): Task<boolean> {
-    return wait(done => this.emit({ kind: 'write', batch, done: () => done(true), fail: () => done(false) }))
+    return wait(done =>
+      this.emit({ kind: 'write', batch, done: () => done(true), fail: () => done(false) })
+    )
   }
 
   sleep(ms: number): Task {
@@ -94,14 +101,23 @@ export class Io {
 
   /** When {@link wake} is due next; `Infinity` for never. */
   deadline(): number {
-    while (this.#timers.first !== undefined && this.#timers.first.run === undefined) this.#timers.takeDue(Number.POSITIVE_INFINITY)
+    while (this.#timers.first !== undefined && this.#timers.first.run === undefined)
+      this.#timers.takeDue(Number.POSITIVE_INFINITY)
     return this.#timers.next()
   }
 
-  /** Runs the timers that are due. A timer that they set waits for the next step, and so do those after one that throws. */
+  /**
+   * Runs the timers that are due. A timer that they set waits for the next step, and so do those
+   * after one that throws.
+   */
   wake(): void {
     const due: Scheduled[] = []
-    for (let next = this.#timers.takeDue(this.now.ms); next !== undefined; next = this.#timers.takeDue(this.now.ms)) due.push(next)
+    for (
+      let next = this.#timers.takeDue(this.now.ms);
+      next !== undefined;
+      next = this.#timers.takeDue(this.now.ms)
+    )
+      due.push(next)
     due.reverse()
     try {
       while (due.length > 0) due.pop()?.run?.()
@@ -126,7 +142,8 @@ export class Timer {
   at(atMs: number): void {
     if (this.#scheduled !== undefined) this.#scheduled.run = undefined
     this.#atMs = atMs
-    this.#scheduled = atMs === Number.POSITIVE_INFINITY ? undefined : this.#io.at(atMs, () => this.#fire())
+    this.#scheduled =
+      atMs === Number.POSITIVE_INFINITY ? undefined : this.#io.at(atMs, () => this.#fire())
   }
 
   after(ms: number): void {
@@ -148,7 +165,10 @@ export class Timer {
   }
 }
 
-/** A state machine of a peer. `Parts` names the other machines that it uses; `ring-peer.ts` has them all. */
+/**
+ * A state machine of a peer. `Parts` names the other machines that it uses; `ring-peer.ts` has them
+ * all.
+ */
 export class Machine<Parts = unknown> {
   protected readonly parts: Parts
   protected readonly io: Io

@@ -1,4 +1,7 @@
-/** What a peer has seen another member do that the protocol rules out. `docs/design/threat-model.md` explains each kind. */
+/**
+ * What a peer has seen another member do that the protocol rules out. `docs/design/threat-model.md`
+ * explains each kind.
+ */
 export interface Misconduct {
   readonly kind:
     | 'forged-context'
@@ -13,7 +16,9 @@ export interface Misconduct {
     | 'forged-time'
   /** The peer that did it. `undefined` if an honest peer could have passed it on. */
   readonly culprit: string | undefined
-  /** The peer that it came from. That is no accusation: this peer's own reports say where it got it. */
+  /**
+   * The peer that it came from. That is no accusation: this peer's own reports say where it got it.
+   */
   readonly via: string
   /** The key of the first case, if it has one. */
   readonly key: Uint8Array | undefined

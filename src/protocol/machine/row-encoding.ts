@@ -1,4 +1,7 @@
-/** Makes the bytes of a replica row, or of a row with a number. A page only reads such rows before the engine has loaded (`storage-layout.ts`). */
+/**
+ * Makes the bytes of a replica row, or of a row with a number. A page only reads such rows before
+ * the engine has loaded (`storage-layout.ts`).
+ */
 import { Writer } from '../../core/codec.ts'
 import { borrowWriter, finishBorrowed } from '../../core/scratch.ts'
 import { recordBytesGuess, writeRecord } from '../../core/versions/record-writing.ts'

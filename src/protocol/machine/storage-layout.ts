@@ -1,11 +1,13 @@
 /**
  * The keys of a peer's storage. The first letter tells the kind of row:
  *
- * `m` meta rows by name · `z` spares of some meta rows · `r` replica rows by key · `t` their hashes by position and key · `s` sums of the
- * hashes by partition · `h` hints by target and key · `x` large values by key and dot · `d` tombstones by time and key · `v` member records
- * by peer id · `e` expiring values by time and key · `l` the logs of followed lists · `g` graves by position and hash ·
- * of the store: `k` kept copies by key, `c` the cursors of kept lists by name,
- * `a` the dots of its last edits in format 2, `o` the entries of the outbox by number, `n` the new rows during a migration.
+ * `m` meta rows by name · `z` spares of some meta rows · `r` replica rows by key · `t` their hashes
+ * by position and key · `s` sums of the hashes by partition · `h` hints by target and key · `x`
+ * large values by key and dot · `d` tombstones by time and key · `v` member records by peer id ·
+ * `e` expiring values by time and key · `l` the logs of followed lists · `g` graves by position and
+ * hash · of the store: `k` kept copies by key, `c` the cursors of kept lists by name, `a` the dots
+ * of its last edits in format 2, `o` the entries of the outbox by number, `n` the new rows during a
+ * migration.
  *
  * A change of any row is a new format: see `core/stored-format.ts`.
  */
@@ -56,7 +58,10 @@ export const prefixes: {
   draft: letter('n')
 }
 
-/** A replica's row for a key. `epoch` and `minted` are never replicated. A copy that forgot its own dots begins a new epoch. */
+/**
+ * A replica's row for a key. `epoch` and `minted` are never replicated. A copy that forgot its own
+ * dots begins a new epoch.
+ */
 export interface LocalRow {
   readonly epoch: number
   /** Dots that this copy minted in its epoch. */
@@ -90,7 +95,12 @@ export function rowKey(key: Uint8Array): Uint8Array {
 
 /** `value-rows.ts` says which values have a row of their own. */
 export function valueKey(key: Uint8Array, { actor, counter }: Dot): Uint8Array {
-  return concatBytes(prefixes.value, key, hexBytes(actor), hexBytes(counter.toString(16).padStart(counterHexDigits, '0')))
+  return concatBytes(
+    prefixes.value,
+    key,
+    hexBytes(actor),
+    hexBytes(counter.toString(16).padStart(counterHexDigits, '0'))
+  )
 }
 
 export function keptKey(key: Uint8Array): Uint8Array {
@@ -118,7 +128,8 @@ export function decodeRow(bytes: Uint8Array): LocalRow {
     else if (field === 3) record = readRecord(reader.message(bytes.length))
     else reader.unknown(field)
   }
-  if (epoch === 0 || record === undefined) throw new StoreError('ERR_RECORD_CORRUPT', 'A stored row lacks its epoch or record.')
+  if (epoch === 0 || record === undefined)
+    throw new StoreError('ERR_RECORD_CORRUPT', 'A stored row lacks its epoch or record.')
   return { epoch, minted, record }
 }
 

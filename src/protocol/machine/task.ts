@@ -1,20 +1,30 @@
 /**
  * Tasks: background work that takes many steps, written from top to bottom as a generator.
  *
- * `yield*` marks each place where other steps can run and change the peer's state. Unlike a promise, a task resumes inside the step that
- * ends its wait, so a run stays synchronous and deterministic.
+ * `yield*` marks each place where other steps can run and change the peer's state. Unlike a
+ * promise, a task resumes inside the step that ends its wait, so a run stays synchronous and
+ * deterministic.
  */
 
 type Wait = (resume: (value: unknown) => void, fail: (error: unknown) => void) => void
 export type Task<Result = void> = Generator<Wait, Result, unknown>
 
 /** Waits for a callback, which must be called once: at once, or in a later step. */
-export function* wait<Value = void>(start: (resume: (value: Value) => void, fail: (error: unknown) => void) => void): Task<Value> {
+export function* wait<Value = void>(
+  start: (resume: (value: Value) => void, fail: (error: unknown) => void) => void
+): Task<Value> {
   return (yield start) as Value
 }
 
-/** Runs a task up to its first wait. Once `isStopped`, it does not go on after a wait; only its `finally` blocks run. */
-export function spawn<Result>(task: Task<Result>, done?: (result: Result) => void, isStopped?: () => boolean): void {
+/**
+ * Runs a task up to its first wait. Once `isStopped`, it does not go on after a wait; only its
+ * `finally` blocks run.
+ */
+export function spawn<Result>(
+  task: Task<Result>,
+  done?: (result: Result) => void,
+  isStopped?: () => boolean
+): void {
   // Waits that end at once are taken by the loop, so that the stack does not grow.
   const moves: (() => IteratorResult<Wait, Result>)[] = []
   let isInLoop = false
@@ -39,8 +49,14 @@ export function spawn<Result>(task: Task<Result>, done?: (result: Result) => voi
   resume(undefined)
 }
 
-/** Runs a task for each item, side by side. The results are in the order of the items. An error of one is thrown in the parent. */
-export function all<Item, Result>(items: readonly Item[], task: (item: Item) => Task<Result>): Task<Result[]> {
+/**
+ * Runs a task for each item, side by side. The results are in the order of the items. An error of
+ * one is thrown in the parent.
+ */
+export function all<Item, Result>(
+  items: readonly Item[],
+  task: (item: Item) => Task<Result>
+): Task<Result[]> {
   return wait((resume, fail) => {
     const results: Result[] = []
     let open = items.length

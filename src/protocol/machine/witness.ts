@@ -1,4 +1,7 @@
-/** Keeps reports of misconduct for the operator. It punishes nobody: only an operator removes a member. */
+/**
+ * Keeps reports of misconduct for the operator. It punishes nobody: only an operator removes a
+ * member.
+ */
 import type { PeerId } from '../../core/identifiers.ts'
 import { misconductReportsMax } from '../../core/limits.ts'
 import { Machine } from './io.ts'
@@ -23,7 +26,12 @@ export class Witness extends Machine {
 
   #add(seen: Omit<Misconduct, 'atMs' | 'count'>): void {
     const name = [seen.kind, seen.via, seen.culprit].join()
-    const first = this.#reports.get(name) ?? { ...seen, key: seen.key?.slice(), atMs: this.io.now.wallMs, count: 0 }
+    const first = this.#reports.get(name) ?? {
+      ...seen,
+      key: seen.key?.slice(),
+      atMs: this.io.now.wallMs,
+      count: 0
+    }
     const report = { ...first, count: first.count + 1 }
     this.#reports.set(name, report)
     if (this.#reports.size > misconductReportsMax) {

@@ -1,8 +1,9 @@
 /**
  * Keeps the views of clients current at little cost. Clients are many, and take no part in gossip.
  *
- * A member sends its clients the digest of its view when that has changed, and each asks for what it lacks. So a client begins a comparison
- * of its own only seldom. A member of wire version 1 sends no such news, and is asked as often as any neighbour.
+ * A member sends its clients the digest of its view when that has changed, and each asks for what
+ * it lacks. So a client begins a comparison of its own only seldom. A member of wire version 1
+ * sends no such news, and is asked as often as any neighbour.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { MembershipView } from '../../core/members/membership-view.ts'
@@ -10,7 +11,10 @@ import { Machine, Timer } from '../machine/io.ts'
 import type { WireVersions } from '../wire/versions.ts'
 import { viewDigest } from './view-exchange.ts'
 
-/** The time between a client's own comparisons, and the least time between two digests to the clients. */
+/**
+ * The time between a client's own comparisons, and the least time between two digests to the
+ * clients.
+ */
 const clientViewsMs = { comparison: 60_000, news: 1000 } as const
 /** How often the same digest is sent, because a message may get lost. */
 const tellings = 3
@@ -32,8 +36,10 @@ export class ClientViews extends Machine<ClientViewsParts> {
   takesTurn(neighbour: PeerId): boolean {
     const { gate, membership, time, wireVersions } = this.parts
     if (!gate.isClient || !membership.knowsMembers || wireVersions.with(neighbour) < 2) return true
-    // The replies also keep a client's cluster time running, which stops after a 24th of the grace period.
-    if (this.nowMs - this.#comparedMs < Math.min(clientViewsMs.comparison, time.graceMs / 96)) return false
+    // The replies also keep a client's cluster time running, which stops after a 24th of the grace
+    // period.
+    if (this.nowMs - this.#comparedMs < Math.min(clientViewsMs.comparison, time.graceMs / 96))
+      return false
     this.#comparedMs = this.nowMs
     return true
   }
@@ -48,7 +54,8 @@ export class ClientViews extends Machine<ClientViewsParts> {
   #tell(): void {
     const { gate, membership, wireVersions } = this.parts
     const digest = viewDigest(membership.shared)
-    for (const client of gate.clients.keys()) if (wireVersions.with(client) >= 2) this.io.send(client, digest)
+    for (const client of gate.clients.keys())
+      if (wireVersions.with(client) >= 2) this.io.send(client, digest)
     this.#toldMs = this.nowMs
     if (--this.#tellingsLeft > 0) this.#timer.after(clientViewsMs.news)
   }

@@ -1,4 +1,7 @@
-/** The row that says how far this peer's clock is ahead (`server-clocks.ts`). A page loads this file before the engine. */
+/**
+ * The row that says how far this peer's clock is ahead (`server-clocks.ts`). A page loads this file
+ * before the engine.
+ */
 import { decodeNumber, metaKey } from '../machine/storage-layout.ts'
 
 export const clockLeadKey: Uint8Array = metaKey('clock-lead')

@@ -1,11 +1,14 @@
 /**
- * Cluster time: milliseconds that pass only while members are in contact. It does not depend on wall clocks.
+ * Cluster time: milliseconds that pass only while members are in contact. It does not depend on
+ * wall clocks.
  *
- * Each peer counts on its monotonic clock while it hears from others or is the whole cluster. It stores the sum, and adopts the time of any
- * member that is ahead. So a peer that was cut off, suspended or stopped is behind by as long as the others ran without it. If the whole
- * cluster was stopped, no peer is behind.
+ * Each peer counts on its monotonic clock while it hears from others or is the whole cluster. It
+ * stores the sum, and adopts the time of any member that is ahead. So a peer that was cut off,
+ * suspended or stopped is behind by as long as the others ran without it. If the whole cluster was
+ * stopped, no peer is behind.
  *
- * Tombstones age in cluster time (`tombstone-reaper.ts`), so a returning peer can tell whether any may have been reaped (`absence.ts`).
+ * Tombstones age in cluster time (`tombstone-reaper.ts`), so a returning peer can tell whether any
+ * may have been reaped (`absence.ts`).
  */
 import { clusterTimeLeadMsMax } from '../../core/limits.ts'
 import type { Instant } from '../machine/io.ts'
@@ -16,7 +19,10 @@ const silenceMsMin = 15_000
 export class ClusterTime {
   /** Age at which tombstones are reaped. */
   readonly graceMs: number
-  /** Silence after which this peer counts as cut off. A 24th of the grace period is far less than a long absence. */
+  /**
+   * Silence after which this peer counts as cut off. A 24th of the grace period is far less than a
+   * long absence.
+   */
   readonly #silenceMs: number
   #ms: number
   #countedMs: number
@@ -54,13 +60,19 @@ export class ClusterTime {
     return Math.floor(this.#ms + Math.min(this.#silentMs(now), this.#silenceMs))
   }
 
-  /** False while this peer is cut off, doubts its copies, or may have been suspended, which often stops only the monotonic clock. */
+  /**
+   * False while this peer is cut off, doubts its copies, or may have been suspended, which often
+   * stops only the monotonic clock.
+   */
   isRunning(now: Instant): boolean {
-    const mayHaveSlept = now.wallMs - now.ms - this.#aheadMs > Math.min(silenceMsMin, this.graceMs / 24)
+    const mayHaveSlept =
+      now.wallMs - now.ms - this.#aheadMs > Math.min(silenceMsMin, this.graceMs / 24)
     return now.ms >= this.#heardMs && this.#silentMs(now) <= this.#silenceMs && !mayHaveSlept
   }
 
-  /** The time for a new write; 0 while this peer is cut off or alone, because others may be ahead. */
+  /**
+   * The time for a new write; 0 while this peer is cut off or alone, because others may be ahead.
+   */
   ofWrite(now: Instant): number {
     return this.#isShared && this.isRunning(now) ? this.at(now) : 0
   }

@@ -1,4 +1,7 @@
-/** What a peer stores to judge a later absence (`absence.ts`): the cluster time and its vouchers (`vouchers.ts`). */
+/**
+ * What a peer stores to judge a later absence (`absence.ts`): the cluster time and its vouchers
+ * (`vouchers.ts`).
+ */
 import type { PeerId } from '../../core/identifiers.ts'
 import { metaKey } from '../machine/storage-layout.ts'
 import { bool, codecOf, list, part, partitionSet, peer, rowCodec, uint } from '../wire/fields.ts'
@@ -30,14 +33,38 @@ export interface ContactNote {
   readonly vouchers: ReadonlyMap<PeerId, ReadonlySet<number>>
 }
 
-export function encodeNote({ timeMs, countedMs, knownMs, confirmedMs, isInDoubt, vouchers }: ContactNote): Uint8Array {
+export function encodeNote({
+  timeMs,
+  countedMs,
+  knownMs,
+  confirmedMs,
+  isInDoubt,
+  vouchers
+}: ContactNote): Uint8Array {
   const whole = (ms: number): number => Math.max(Math.floor(ms), 0)
-  const times = { timeMs: whole(timeMs), countedMs: whole(countedMs), knownMs: whole(knownMs), confirmedMs: whole(confirmedMs) }
-  return noteRow.encode({ ...times, isInDoubt, vouchers: [...vouchers].map(([owner, partitions]) => ({ owner, partitions })) })
+  const times = {
+    timeMs: whole(timeMs),
+    countedMs: whole(countedMs),
+    knownMs: whole(knownMs),
+    confirmedMs: whole(confirmedMs)
+  }
+  return noteRow.encode({
+    ...times,
+    isInDoubt,
+    vouchers: [...vouchers].map(([owner, partitions]) => ({ owner, partitions }))
+  })
 }
 
-/** `undefined` for a missing or unreadable note. The peer then counts as away since the cluster began. */
+/**
+ * `undefined` for a missing or unreadable note. The peer then counts as away since the cluster
+ * began.
+ */
 export function decodeNote(bytes: Uint8Array | undefined): ContactNote | undefined {
   const note = noteRow.decode(bytes)
-  return note && { ...note, vouchers: new Map(note.vouchers.map(({ owner, partitions }) => [owner, partitions])) }
+  return (
+    note && {
+      ...note,
+      vouchers: new Map(note.vouchers.map(({ owner, partitions }) => [owner, partitions]))
+    }
+  )
 }

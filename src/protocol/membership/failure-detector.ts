@@ -1,12 +1,15 @@
 /**
- * Local failure detection (the paper, section 4.8.3). A peer becomes suspect when its connection closes, or when it misses a reply and then
- * a ping. Any message from it clears the suspicion. Connected and distant suspects are probed.
+ * Local failure detection (the paper, section 4.8.3). A peer becomes suspect when its connection
+ * closes, or when it misses a reply and then a ping. Any message from it clears the suspicion.
+ * Connected and distant suspects are probed.
  *
- * A missed reply may be this peer's own fault: a frozen tab, a suspended laptop, a short network outage. So, as in Lifeguard (Dadgar et al.
- * 2018), the ping gets more time when other peers are silent too, and is retried once when its timer fires late.
+ * A missed reply may be this peer's own fault: a frozen tab, a suspended laptop, a short network
+ * outage. So, as in Lifeguard (Dadgar et al. 2018), the ping gets more time when other peers are
+ * silent too, and is retried once when its timer fires late.
  *
- * Only neighbours are expected to be connected. A distant peer counts as reachable until a dial fails or it misses a reply, so no peer has
- * to ping all others. A new member record from a distant suspect clears the suspicion without waiting for the next probe.
+ * Only neighbours are expected to be connected. A distant peer counts as reachable until a dial
+ * fails or it misses a reply, so no peer has to ping all others. A new member record from a distant
+ * suspect clears the suspicion without waiting for the next probe.
  *
  * A wrong suspicion costs a hint, never a write. Peers do not share their suspicions.
  */
@@ -14,10 +17,16 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import { ReplyTimes } from './reply-times.ts'
 
-/** Pause between probes of a suspect, doubled each time. It grows longer for a distant peer, because each probe is a dial. */
+/**
+ * Pause between probes of a suspect, doubled each time. It grows longer for a distant peer, because
+ * each probe is a dial.
+ */
 const probeMs = { first: 250, longest: 4000, longestDistant: 60_000 } as const
 
-/** Time for the other peer to answer a ping, and the timer delay from which this peer counts as having been suspended. */
+/**
+ * Time for the other peer to answer a ping, and the timer delay from which this peer counts as
+ * having been suspended.
+ */
 const checkMs = { ping: 500, late: 250 } as const
 /** Time after a start in which members may still be met for the first time. */
 const meetingMs = 5000
@@ -34,7 +43,10 @@ interface Health {
 }
 
 export interface FailureDetectorParts {
-  readonly neighbourhood: { isDistant(peer: PeerId): boolean; isBehindGateway(peer: PeerId): boolean }
+  readonly neighbourhood: {
+    isDistant(peer: PeerId): boolean
+    isBehindGateway(peer: PeerId): boolean
+  }
   reachabilityChanged(peer: PeerId, reachable: boolean): void
 }
 
@@ -42,7 +54,10 @@ export class FailureDetector extends Machine<FailureDetectorParts> {
   readonly #peers = new Map<PeerId, Health>()
   readonly times: ReplyTimes = new ReplyTimes()
   /** Peers that missed a reply and were pinged. */
-  readonly #checks = new Map<PeerId, { readonly sentAtMs: number; readonly workMs: number; readonly isRepeated: boolean }>()
+  readonly #checks = new Map<
+    PeerId,
+    { readonly sentAtMs: number; readonly workMs: number; readonly isRepeated: boolean }
+  >()
   #startedMs = Number.NEGATIVE_INFINITY
 
   start(): void {
@@ -107,7 +122,10 @@ export class FailureDetector extends Machine<FailureDetectorParts> {
     if (!health.connected && !health.suspected) this.#suspect(peer, health, health.probeAfterMs)
   }
 
-  /** Counts an unconnected peer as reachable until the next dial, because it has just become distant or published a record. */
+  /**
+   * Counts an unconnected peer as reachable until the next dial, because it has just become distant
+   * or published a record.
+   */
   trust(peer: PeerId): void {
     const health = this.#peers.get(peer)
     if (health?.connected === true || !this.parts.neighbourhood.isDistant(peer)) return
@@ -129,16 +147,27 @@ export class FailureDetector extends Machine<FailureDetectorParts> {
     if (this.isReachable(peer)) this.parts.reachabilityChanged(peer, true)
   }
 
-  /** Part of a large message moved to or from the peer. So the peer is alive, and its link is slow. */
+  /**
+   * Part of a large message moved to or from the peer. So the peer is alive, and its link is slow.
+   */
   partMoved(peer: PeerId): void {
     this.times.partMoved(this.io.now, peer)
     this.heard(peer)
   }
 
-  /** A reply is overdue. A peer that was heard since `sentAtMs` is only slow. Any other is pinged, or suspected if unconnected. */
+  /**
+   * A reply is overdue. A peer that was heard since `sentAtMs` is only slow. Any other is pinged,
+   * or suspected if unconnected.
+   */
   missed(peer: PeerId, sentAtMs: number): void {
     const health = this.#peers.get(peer)
-    if (health === undefined || health.suspected || health.heardMs > sentAtMs || this.#checks.has(peer)) return
+    if (
+      health === undefined ||
+      health.suspected ||
+      health.heardMs > sentAtMs ||
+      this.#checks.has(peer)
+    )
+      return
     this.io.report({ type: 'reply-overdue', peer })
     if (health.connected) this.#check(peer, health, false)
     else this.#suspect(peer, health)
@@ -150,8 +179,16 @@ export class FailureDetector extends Machine<FailureDetectorParts> {
   }
 
   #meet(peer: PeerId, connected: boolean): Health {
-    const timer = new Timer(this.io, () => (health.suspected ? this.#probe(peer, health) : this.#endCheck(peer, health)))
-    const health: Health = { connected, suspected: false, heardMs: this.nowMs, probeAfterMs: probeMs.first, timer }
+    const timer = new Timer(this.io, () =>
+      health.suspected ? this.#probe(peer, health) : this.#endCheck(peer, health)
+    )
+    const health: Health = {
+      connected,
+      suspected: false,
+      heardMs: this.nowMs,
+      probeAfterMs: probeMs.first,
+      timer
+    }
     this.#peers.set(peer, health)
     return health
   }
@@ -187,6 +224,9 @@ export class FailureDetector extends Machine<FailureDetectorParts> {
     this.ping(peer)
     health.timer.after(health.probeAfterMs)
     const isCheap = health.connected || this.parts.neighbourhood.isBehindGateway(peer)
-    health.probeAfterMs = Math.min(health.probeAfterMs * 2, isCheap ? probeMs.longest : probeMs.longestDistant)
+    health.probeAfterMs = Math.min(
+      health.probeAfterMs * 2,
+      isCheap ? probeMs.longest : probeMs.longestDistant
+    )
   }
 }

@@ -1,4 +1,7 @@
-/** Limits the gossip that is processed in a second. Senders share the limit, so that one cannot keep the news of others out. */
+/**
+ * Limits the gossip that is processed in a second. Senders share the limit, so that one cannot keep
+ * the news of others out.
+ */
 import { Counts } from '../../core/counts.ts'
 import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -17,7 +20,8 @@ export class GossipBudget extends Machine<{ readonly witness: Witness }> {
   /** True if a further message of this peer may be processed. */
   take(from: PeerId): boolean {
     const second = Math.floor(this.nowMs / 1000)
-    if (second !== this.#second) [this.#second, this.#taken, this.#outdated] = [second, new FairShare(), new Counts()]
+    if (second !== this.#second)
+      [this.#second, this.#taken, this.#outdated] = [second, new FairShare(), new Counts()]
     if (!this.#taken.hasRoom(from, 2 * gossipPerSecondMax)) return false
     this.#taken.take(from, 1)
     return true

@@ -1,17 +1,26 @@
 /**
- * The first exchange on every connection: both peers send their protocol versions, cluster configuration, member record and cluster time.
- * No message from a peer is processed before its hello is accepted.
+ * The first exchange on every connection: both peers send their protocol versions, cluster
+ * configuration, member record and cluster time. No message from a peer is processed before its
+ * hello is accepted.
  */
 import { Reader, Writer } from '../../core/codec.ts'
 import { isStoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { helloBytesMax, nameBytesMax, partitionsMax, replicasMax } from '../../core/limits.ts'
 import { checkTicket, type Admittance } from '../../core/members/ticket.ts'
-import { checkMember, readMember, encodeMember, type MemberRecord } from '../../core/members/member-record.ts'
+import {
+  checkMember,
+  readMember,
+  encodeMember,
+  type MemberRecord
+} from '../../core/members/member-record.ts'
 import { codecOf, needed, nested, text, uint } from '../wire/fields.ts'
 import { protocolVersions } from '../wire/versions.ts'
 
-/** Settings that all peers share and that never change, and the accepted ticket issuers, which may change. */
+/**
+ * Settings that all peers share and that never change, and the accepted ticket issuers, which may
+ * change.
+ */
 export interface ClusterConfiguration extends Admittance {
   /** Q, a power of two. */
   readonly partitions: number
@@ -40,18 +49,33 @@ export const helloCodec = codecOf('a hello', {
   cluster: text(3, nameBytesMax),
   partitions: uint(4, partitionsMax),
   replicas: uint(5, replicasMax),
-  member: needed(nested<MemberRecord>(6, 'Member', (out, member) => out.raw(encodeMember(member)), readMember, helloBytesMax)),
+  member: needed(
+    nested<MemberRecord>(
+      6,
+      'Member',
+      (out, member) => out.raw(encodeMember(member)),
+      readMember,
+      helloBytesMax
+    )
+  ),
   timeMs: needed(uint(7))
 })
 
 export function encodeHello(configuration: ClusterConfiguration, greeting: Greeting): Uint8Array {
   const out = new Writer()
-  helloCodec.write(out, { versionMin: protocolVersions.min, versionMax: protocolVersions.max, ...configuration, ...greeting })
+  helloCodec.write(out, {
+    versionMin: protocolVersions.min,
+    versionMax: protocolVersions.max,
+    ...configuration,
+    ...greeting
+  })
   return out.finish()
 }
 
 export function decodeHello(bytes: Uint8Array): Hello {
-  const { versionMin, versionMax, member, timeMs, ...configuration } = helloCodec.read(new Reader(bytes))
+  const { versionMin, versionMax, member, timeMs, ...configuration } = helloCodec.read(
+    new Reader(bytes)
+  )
   return { versionMin, versionMax, configuration, greeting: { member, timeMs } }
 }
 
@@ -61,8 +85,9 @@ export interface Refusal {
 }
 
 /**
- * Checks the hello of `peer`, whose key the connection has already proved. `read` unseals the hello, or throws. The ticket is checked
- * first, so that a stranger learns nothing about the cluster, not even how its configuration differs.
+ * Checks the hello of `peer`, whose key the connection has already proved. `read` unseals the
+ * hello, or throws. The ticket is checked first, so that a stranger learns nothing about the
+ * cluster, not even how its configuration differs.
  */
 export function judgeHello(
   own: ClusterConfiguration,
@@ -78,10 +103,17 @@ export function judgeHello(
     const refusal = versionRefusal(hello) ?? configurationRefusal(own, hello.configuration)
     if (refusal !== undefined) return { refusal }
     if (member.peerId !== peer || member.issuer !== peer) {
-      return { refusal: { code: 'ERR_NOT_ADMITTED', message: 'The hello carries the member record of another peer.' } }
+      return {
+        refusal: {
+          code: 'ERR_NOT_ADMITTED',
+          message: 'The hello carries the member record of another peer.'
+        }
+      }
     }
     checkMember(member, own, verifier, member)
-    return { greeting: { ...hello.greeting, version: Math.min(hello.versionMax, protocolVersions.max) } }
+    return {
+      greeting: { ...hello.greeting, version: Math.min(hello.versionMax, protocolVersions.max) }
+    }
   } catch (error) {
     if (!isStoreError(error)) throw error
     return { refusal: { code: error.code, message: error.message } }
@@ -89,18 +121,28 @@ export function judgeHello(
 }
 
 function versionRefusal(hello: Hello): Refusal | undefined {
-  if (hello.versionMin <= protocolVersions.max && hello.versionMax >= protocolVersions.min) return undefined
+  if (hello.versionMin <= protocolVersions.max && hello.versionMax >= protocolVersions.min)
+    return undefined
   return {
     code: 'ERR_WIRE_UNSUPPORTED',
     message: `Protocol versions do not meet: the refusing peer speaks ${protocolVersions.min}..${protocolVersions.max}, the refused one ${hello.versionMin}..${hello.versionMax}. Upgrade the older one, a release at a time.`
   }
 }
 
-function configurationRefusal(own: ClusterConfiguration, other: ClusterConfiguration): Refusal | undefined {
+function configurationRefusal(
+  own: ClusterConfiguration,
+  other: ClusterConfiguration
+): Refusal | undefined {
   const differences = [
-    own.cluster === other.cluster ? undefined : `cluster ${JSON.stringify(own.cluster)} and ${JSON.stringify(other.cluster)}`,
-    own.partitions === other.partitions ? undefined : `partitions (Q) ${own.partitions} and ${other.partitions}`,
-    own.replicas === other.replicas ? undefined : `replicas (N) ${own.replicas} and ${other.replicas}`
+    own.cluster === other.cluster
+      ? undefined
+      : `cluster ${JSON.stringify(own.cluster)} and ${JSON.stringify(other.cluster)}`,
+    own.partitions === other.partitions
+      ? undefined
+      : `partitions (Q) ${own.partitions} and ${other.partitions}`,
+    own.replicas === other.replicas
+      ? undefined
+      : `replicas (N) ${own.replicas} and ${other.replicas}`
   ].filter(difference => difference !== undefined)
   if (differences.length === 0) return undefined
   return {

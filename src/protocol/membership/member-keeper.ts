@@ -1,7 +1,8 @@
 /**
- * Writes member records to storage, and retries until they are durable. A peer that lets a leaving member go must still know that after a
- * restart, when no other member may be left to tell it. A record takes effect before it is durable. If a crash loses it, the peer learns it
- * again from other members, if there are any.
+ * Writes member records to storage, and retries until they are durable. A peer that lets a leaving
+ * member go must still know that after a restart, when no other member may be left to tell it. A
+ * record takes effect before it is durable. If a crash loses it, the peer learns it again from
+ * other members, if there are any.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { encodeMember, type MemberRecord } from '../../core/members/member-record.ts'
@@ -30,14 +31,18 @@ export class MemberKeeper extends Machine<{ allKept(): void }> {
     return this.#unkept.size === 0
   }
 
-  /** Writes one batch. `told` is called when the write succeeds or fails, or at once if there is nothing to write. */
+  /**
+   * Writes one batch. `told` is called when the write succeeds or fails, or at once if there is
+   * nothing to write.
+   */
   keep(members: readonly MemberRows[], told?: () => void): void {
     if (members.length === 0) return told?.()
     for (const rows of members) this.#unkept.set(rows.peer, rows)
     spawn(this.io.write(members.flatMap(({ batch }) => batch)), isDurable => {
       told?.()
       if (!isDurable) return this.#retry.by(this.nowMs + storageRetryMs)
-      for (const rows of members) if (this.#unkept.get(rows.peer) === rows) this.#unkept.delete(rows.peer)
+      for (const rows of members)
+        if (this.#unkept.get(rows.peer) === rows) this.#unkept.delete(rows.peer)
       if (this.isAllKept) this.parts.allKept()
     })
   }
@@ -46,7 +51,11 @@ export class MemberKeeper extends Machine<{ allKept(): void }> {
 export function memberRow(record: MemberRecord): BatchOperation {
   const known = rows.get(record)
   if (known !== undefined) return known
-  const operation: BatchOperation = { type: 'put', key: memberKey(record.peerId), value: encodeMember(record) }
+  const operation: BatchOperation = {
+    type: 'put',
+    key: memberKey(record.peerId),
+    value: encodeMember(record)
+  }
   rows.set(record, operation)
   return operation
 }

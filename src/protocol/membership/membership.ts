@@ -1,9 +1,11 @@
 /**
- * Membership (the paper, section 4.8): signed member records, merged into a view that converges on all peers.
+ * Membership (the paper, section 4.8): signed member records, merged into a view that converges on
+ * all peers.
  *
- * Records are gossiped when they change, and at a slow heartbeat. Gossip may be lost, so every few seconds each peer also compares views
- * with a random neighbour, and both pull what they lack. Except for evictions, a peer signs only its own record. It refutes a newer record
- * about itself with a higher incarnation.
+ * Records are gossiped when they change, and at a slow heartbeat. Gossip may be lost, so every few
+ * seconds each peer also compares views with a random neighbour, and both pull what they lack.
+ * Except for evictions, a peer signs only its own record. It refutes a newer record about itself
+ * with a higher incarnation.
  */
 import { equalBytes, toHex } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
@@ -43,8 +45,15 @@ import type { Witness } from '../machine/witness.ts'
 import { ceilingAt, forgedMin } from '../../core/ceiling.ts'
 import { GossipBudget } from './gossip-budget.ts'
 
-/** Intervals of view exchanges and heartbeats. All members together gossip about one heartbeat in ten seconds at most. */
-export const membershipMs = { exchange: 3000, heartbeat: 30_000, heartbeatPerMember: 10_000 } as const
+/**
+ * Intervals of view exchanges and heartbeats. All members together gossip about one heartbeat in
+ * ten seconds at most.
+ */
+export const membershipMs = {
+  exchange: 3000,
+  heartbeat: 30_000,
+  heartbeatPerMember: 10_000
+} as const
 
 /** Meta row of this storage incarnation's replica id. */
 export const replicaIdKey: Uint8Array = metaKey('replica')
@@ -93,7 +102,10 @@ export interface MembershipParts {
   /** This peer is joining, and has exchanged views with a member: it knows the ring. */
   viewsAgreed(): void
   membersChanged(peers: readonly PeerId[]): void
-  /** A member knows a later run of this peer than its storage does. The old replica id is unsafe, and `replica` replaces it. */
+  /**
+   * A member knows a later run of this peer than its storage does. The old replica id is unsafe,
+   * and `replica` replaces it.
+   */
   rolledBack(replica: ReplicaId): void
 }
 
@@ -107,12 +119,17 @@ export class Membership extends Machine<MembershipParts> {
   #broadcastAtMs = Number.NEGATIVE_INFINITY
   /** Members without a connection, and since when. */
   #absentSinceMs = new Map<PeerId, number>()
-  /** Members that were nearly due for eviction at the last heartbeat. The connected peers were asked whether they see them. */
+  /**
+   * Members that were nearly due for eviction at the last heartbeat. The connected peers were asked
+   * whether they see them.
+   */
   #missed: readonly PeerId[] = []
   readonly #keeper = new MemberKeeper({ io: this.io, allKept: () => this.#tellParting() })
   /** Members that have left and wait until all of this view is durable. */
   readonly #parting = new Set<PeerId>()
-  /** Set until the first view exchange has ended. `with` is the partner of the exchange under way. */
+  /**
+   * Set until the first view exchange has ended. `with` is the partner of the exchange under way.
+   */
   #firstExchange: { readonly with: PeerId | undefined } | undefined = { with: undefined }
   /** Messages whose records wait to be checked. One is checked at a time. */
   #arrivals = 0
@@ -131,10 +148,15 @@ export class Membership extends Machine<MembershipParts> {
     return this.#view
   }
 
-  /** The view that is compared with others. A transient client leaves itself out, because no other view has it. */
+  /**
+   * The view that is compared with others. A transient client leaves itself out, because no other
+   * view has it.
+   */
   get shared(): MembershipView {
     const { record } = this
-    return record !== undefined && isPassing(record) ? this.#view.without(record.peerId) : this.#view
+    return record !== undefined && isPassing(record)
+      ? this.#view.without(record.peerId)
+      : this.#view
   }
 
   get status(): MemberStatus {
@@ -154,7 +176,9 @@ export class Membership extends Machine<MembershipParts> {
   start(): void {
     this.#publish()
     this.#every(membershipMs.exchange, () => {
-      const peers = this.parts.detector.connectedPeers().filter(each => this.parts.neighbourhood.neighbours.has(each))
+      const peers = this.parts.detector
+        .connectedPeers()
+        .filter(each => this.parts.neighbourhood.neighbours.has(each))
       const peer = peers[this.#options.random.below(Math.max(peers.length, 1))]
       if (peer !== undefined && this.parts.clientViews.takesTurn(peer)) this.compare(peer)
     })
@@ -183,14 +207,22 @@ export class Membership extends Machine<MembershipParts> {
   setStatus(status: MemberStatus, told?: () => void): void {
     if (this.#own.status === status) return
     if (this.#own.status === 'left')
-      throw new StoreError('ERR_INTERNAL', `A peer that has left was about to become ${status}. Please report this.`)
+      throw new StoreError(
+        'ERR_INTERNAL',
+        `A peer that has left was about to become ${status}. Please report this.`
+      )
     this.#own = { ...this.#own, status }
     this.#publish(told)
   }
 
   /** A peer that owned nothing takes its share of the ring. */
   joinWith(weight: number): void {
-    this.#own = { ...this.#own, incarnation: Math.max(this.#own.incarnation, 1), status: 'joining', weight }
+    this.#own = {
+      ...this.#own,
+      incarnation: Math.max(this.#own.incarnation, 1),
+      status: 'joining',
+      weight
+    }
     this.#publish()
   }
 
@@ -210,8 +242,13 @@ export class Membership extends Machine<MembershipParts> {
   answerClient(client: PeerId, message: MessageOf<'view-summary' | 'view-records'>): void {
     const view = this.shared
     if (message.type === 'view-records') this.#sendRecords(client, [...new Set(message.wanted)])
-    else if (message.branches.length !== branchDigestBytes) this.io.send(client, answerSummary(view, message))
-    else this.io.send(client, toHex(message.branches) === view.digest ? viewDigest(view) : summaryOf(view))
+    else if (message.branches.length !== branchDigestBytes)
+      this.io.send(client, answerSummary(view, message))
+    else
+      this.io.send(
+        client,
+        toHex(message.branches) === view.digest ? viewDigest(view) : summaryOf(view)
+      )
   }
 
   /** `record` is from the hello of the new connection. */
@@ -224,7 +261,10 @@ export class Membership extends Machine<MembershipParts> {
     this.compare(peer)
   }
 
-  /** These members were of a cluster that is no more (`recognition.ts`). This peer joins the new one as if it had never met a member. */
+  /**
+   * These members were of a cluster that is no more (`recognition.ts`). This peer joins the new one
+   * as if it had never met a member.
+   */
   forget(peers: readonly PeerId[]): void {
     this.#firstExchange = { with: undefined }
     if (this.#own.status === 'up') this.setStatus('joining')
@@ -244,10 +284,16 @@ export class Membership extends Machine<MembershipParts> {
     try {
       const record = (this.#options.recordOf ?? decodeMember)(bytes)
       // A full view here is not the sender's fault.
-      if (isPassing(record) || !hasRoomFor(this.#view, record) || this.parts.recognition.ignores(record)) return 'ignore'
+      if (
+        isPassing(record) ||
+        !hasRoomFor(this.#view, record) ||
+        this.parts.recognition.ignores(record)
+      )
+        return 'ignore'
       const known = this.#view.get(record.peerId)
       // Known and outdated records need no signature check.
-      if (known === record || (known !== undefined && equalBytes(encodeMember(known), bytes))) return 'accept'
+      if (known === record || (known !== undefined && equalBytes(encodeMember(known), bytes)))
+        return 'accept'
       if (compareVersions(record, known) < 0) this.#budget.outdated(from, record)
       if (compareVersions(record, known) < 0 || !this.parts.gate.accepts(record)) return 'ignore'
       checkMember(record, this.#options.configuration, this.#options.verifier, known)
@@ -256,7 +302,8 @@ export class Membership extends Machine<MembershipParts> {
     } catch (error) {
       if (!isStoreError(error)) throw error
       // An honest peer checks a record before it forwards it.
-      if (error.code === 'ERR_MEMBER_RECORD_INVALID') this.parts.witness.accuse('forged-member', from, error.message)
+      if (error.code === 'ERR_MEMBER_RECORD_INVALID')
+        this.parts.witness.accuse('forged-member', from, error.message)
       return error.code === 'ERR_NOT_ADMITTED' ? 'ignore' : 'reject'
     }
   }
@@ -265,19 +312,24 @@ export class Membership extends Machine<MembershipParts> {
     if (message.type === 'view-records') {
       this.#sendRecords(from, message.wanted)
       // Records beyond the bound come again with the next comparison.
-      if (message.records.length > 0 && this.#arrivals < arrivalsMax) spawn(this.#recordsArrived(from, message.records))
-    } else if (message.branches.length === branchDigestBytes) this.#digestArrived(from, toHex(message.branches))
+      if (message.records.length > 0 && this.#arrivals < arrivalsMax)
+        spawn(this.#recordsArrived(from, message.records))
+    } else if (message.branches.length === branchDigestBytes)
+      this.#digestArrived(from, toHex(message.branches))
     else this.#summaryArrived(from, message)
   }
 
   /**
-   * Tabs and other non-durable members vanish without notice, and so may a leaving member. Such a member is evicted only if no connected
-   * peer sees it either, because this peer's own link may be at fault. For the same reason, a peer without connections evicts no member.
-   * Clients cannot be asked whom they see. So theirs count only at the only server, which may never meet another member.
+   * Tabs and other non-durable members vanish without notice, and so may a leaving member. Such a
+   * member is evicted only if no connected peer sees it either, because this peer's own link may be
+   * at fault. For the same reason, a peer without connections evicts no member. Clients cannot be
+   * asked whom they see. So theirs count only at the only server, which may never meet another
+   * member.
    */
   #evictAbsent(): void {
     const connected = new Set(this.parts.detector.connectedPeers())
-    const isCutOff = connected.size === 0 && !(this.parts.gate.clients.size > 0 && this.#isOnlyServer())
+    const isCutOff =
+      connected.size === 0 && !(this.parts.gate.clients.size > 0 && this.#isOnlyServer())
     const evicted: MemberRecord[] = []
     const before = this.#absentSinceMs
     this.#absentSinceMs = new Map()
@@ -285,7 +337,9 @@ export class Membership extends Machine<MembershipParts> {
     for (const peer of this.parts.neighbourhood.neighbours) {
       const record = this.#view.get(peer)
       if (record === undefined || connected.has(peer)) continue
-      const isMeantToStay = record.durable && (record.status !== 'leaving' || !this.parts.gate.isOperator(this.record?.ticket))
+      const isMeantToStay =
+        record.durable &&
+        (record.status !== 'leaving' || !this.parts.gate.isOperator(this.record?.ticket))
       if (isMeantToStay || isGone(record.status)) continue
       const sinceMs = before.get(peer) ?? this.nowMs
       this.#absentSinceMs.set(peer, sinceMs)
@@ -309,10 +363,14 @@ export class Membership extends Machine<MembershipParts> {
   seen(peers: readonly PeerId[]): void {
     if (peers.length === 0) return
     this.#missed = this.#missed.filter(peer => !peers.includes(peer))
-    for (const peer of peers) if (this.#absentSinceMs.has(peer)) this.#absentSinceMs.set(peer, this.nowMs)
+    for (const peer of peers)
+      if (this.#absentSinceMs.has(peer)) this.#absentSinceMs.set(peer, this.nowMs)
   }
 
-  /** Declares a member gone for good. `told` is called once the write has ended, durable or not, and the eviction has been sent. */
+  /**
+   * Declares a member gone for good. `told` is called once the write has ended, durable or not, and
+   * the eviction has been sent.
+   */
   evict(peer: PeerId, told?: () => void): void {
     const record = this.#view.get(peer)
     if (record === undefined || isGone(record.status)) return told?.()
@@ -321,30 +379,42 @@ export class Membership extends Machine<MembershipParts> {
   }
 
   #evictionOf(record: MemberRecord): MemberRecord {
-    return signMember(evictionOf(record, nextEnding(this.#view.lastEnding)), this.#options.configuration.cluster, this.#options.signer)
+    return signMember(
+      evictionOf(record, nextEnding(this.#view.lastEnding)),
+      this.#options.configuration.cluster,
+      this.#options.signer
+    )
   }
 
   /**
-   * True for an unknown member that is up and past its first run, while this view may have forgotten old evictions. The member may have
-   * been evicted, and then lacks the writes to its partitions since.
+   * True for an unknown member that is up and past its first run, while this view may have
+   * forgotten old evictions. The member may have been evicted, and then lacks the writes to its
+   * partitions since.
    */
   #mayBeForgotten(record: MemberRecord): boolean {
     const isUp = this.#own.status === 'up' && record.status === 'up' && !isPassing(record)
-    return isUp && !isFirstRun(record) && this.#view.goneCount >= goneMembersMax && this.#view.get(record.peerId) === undefined
+    return (
+      isUp &&
+      !isFirstRun(record) &&
+      this.#view.goneCount >= goneMembersMax &&
+      this.#view.get(record.peerId) === undefined
+    )
   }
 
   /** Connected peers get the record directly, all others by gossip. */
   #tell(record: MemberRecord, told?: () => void): void {
     if (!isPassing(record)) {
       this.io.emit({ kind: 'broadcast', bytes: encodeMember(record) })
-      for (const peer of this.parts.detector.connectedPeers()) this.io.send(peer, { type: 'view-records', records: [record], wanted: [] })
+      for (const peer of this.parts.detector.connectedPeers())
+        this.io.send(peer, { type: 'view-records', records: [record], wanted: [] })
     }
     told?.()
   }
 
   #digestArrived(from: PeerId, digest: string): void {
     if (digest === this.shared.digest) {
-      // No member begins an exchange with a transient client. If its first reply was lost, the client would wait for ever.
+      // No member begins an exchange with a transient client. If its first reply was lost, the
+      // client would wait for ever.
       if (this.shared === this.#view && this.#view.get(from) === undefined) this.compare(from)
       if (this.#own.status === 'left') this.parts.departure.heard(from)
       else if (this.#view.get(from)?.status === 'left') this.#parting.add(from)
@@ -356,7 +426,10 @@ export class Membership extends Machine<MembershipParts> {
     this.io.send(from, summaryOf(this.shared))
   }
 
-  /** A member that has left stops when it gets its own digest back. So the digest is sent only once the view is durable. */
+  /**
+   * A member that has left stops when it gets its own digest back. So the digest is sent only once
+   * the view is durable.
+   */
   #tellParting(): void {
     if (!this.#keeper.isAllKept) return
     for (const peer of this.#parting) this.io.send(peer, viewDigest(this.shared))
@@ -384,27 +457,40 @@ export class Membership extends Machine<MembershipParts> {
     }
   }
 
-  /** Checks a few records in each step, because a signature takes milliseconds in a browser. Then it merges them together. */
+  /**
+   * Checks a few records in each step, because a signature takes milliseconds in a browser. Then it
+   * merges them together.
+   */
   *#takeRecords(from: PeerId, records: readonly MemberRecord[]): Task {
     const news: MemberRecord[] = []
     const unknown = records.filter(record => isNews(record, this.#view.get(record.peerId)))
     if (this.#arrivals > 1) yield* this.io.sleep(0)
     for (const [index, record] of unknown.entries()) {
       try {
-        checkMember(record, this.#options.configuration, this.#options.verifier, this.#view.get(record.peerId))
+        checkMember(
+          record,
+          this.#options.configuration,
+          this.#options.verifier,
+          this.#view.get(record.peerId)
+        )
         news.push(record)
       } catch (error) {
         if (!isStoreError(error) || error.code === 'ERR_INTERNAL') throw error
         this.io.count(`refused.${error.code}`)
-        if (error.code === 'ERR_MEMBER_RECORD_INVALID') this.parts.witness.accuse('forged-member', from, error.message)
-        // A wrong ticket is not the sender's fault: it may accept a secret that this peer has given up.
+        if (error.code === 'ERR_MEMBER_RECORD_INVALID')
+          this.parts.witness.accuse('forged-member', from, error.message)
+        // A wrong ticket is not the sender's fault: it may accept a secret that this peer has given
+        // up.
         if (error.code !== 'ERR_NOT_ADMITTED') return
       }
       if ((index + 1) % checksMax === 0) yield* this.io.sleep(0)
     }
     this.#merge(news.filter(record => this.parts.gate.accepts(record)))
-    // Where another version wins, such as one of two evictions, the sender is told. It may never begin a comparison itself.
-    const outdone = news.flatMap(record => (this.shared.get(record.peerId) === record ? [] : [record.peerId]))
+    // Where another version wins, such as one of two evictions, the sender is told. It may never
+    // begin a comparison itself.
+    const outdone = news.flatMap(record =>
+      this.shared.get(record.peerId) === record ? [] : [record.peerId]
+    )
     this.#sendRecords(from, outdone)
     if (this.#firstExchange?.with === from) this.#knowsMembers()
     this.#agreed()
@@ -426,12 +512,22 @@ export class Membership extends Machine<MembershipParts> {
   /** False for an incarnation so high that its member might never outrank it. */
   #isRefutable({ peerId, issuer, incarnation }: MemberRecord): boolean {
     if (incarnation >= forgedMin)
-      this.parts.witness.accuse('forged-member', issuer, `It signed a record of ${peerId} with the incarnation ${incarnation}.`)
+      this.parts.witness.accuse(
+        'forged-member',
+        issuer,
+        `It signed a record of ${peerId} with the incarnation ${incarnation}.`
+      )
     // A refutation counts wherever the eviction did, even if the clock was set back since.
-    return incarnation <= ceilingAt(this.io.now.wallMs) || incarnation <= (this.#view.get(peerId)?.incarnation ?? 0) + 1
+    return (
+      incarnation <= ceilingAt(this.io.now.wallMs) ||
+      incarnation <= (this.#view.get(peerId)?.incarnation ?? 0) + 1
+    )
   }
 
-  /** Merges checked records. A full view takes no new member. `told` is called once their write has ended, durable or not. */
+  /**
+   * Merges checked records. A full view takes no new member. `told` is called once their write has
+   * ended, durable or not.
+   */
   #merge(records: readonly MemberRecord[], told?: () => void): void {
     const changed: MemberRecord[] = []
     const forgotten: PeerId[] = []
@@ -450,7 +546,9 @@ export class Membership extends Machine<MembershipParts> {
     if (changed.length === 0) return
     const about = changed.find(record => record.peerId === this.#options.signer.peerId)
     // A record about this peer is not stored; its refutation is.
-    const rows = changed.filter(record => record !== about).map(record => ({ peer: record.peerId, batch: [memberRow(record)] }))
+    const rows = changed
+      .filter(record => record !== about)
+      .map(record => ({ peer: record.peerId, batch: [memberRow(record)] }))
     this.#keeper.keep([...rows, ...forgotten.map(noRow)], told)
     if (about !== undefined) this.#refute(about)
     const peers = changed.map(record => record.peerId)
@@ -458,15 +556,17 @@ export class Membership extends Machine<MembershipParts> {
   }
 
   /**
-   * Refutes a newer record about this peer: an eviction, or its own record from a run that its storage has forgotten. An evicted peer has
-   * missed writes to its partitions, so it joins again. The new incarnation uses this run's sequence numbers. Others may get the record
-   * before it is durable, and the next run must not publish a different one under the same version.
+   * Refutes a newer record about this peer: an eviction, or its own record from a run that its
+   * storage has forgotten. An evicted peer has missed writes to its partitions, so it joins again.
+   * The new incarnation uses this run's sequence numbers. Others may get the record before it is
+   * durable, and the next run must not publish a different one under the same version.
    */
   #refute(record: MemberRecord): void {
     const forgotten = record.issuer === this.#options.signer.peerId
     const replica = forgotten ? freshReplicaId(this.#options.random) : this.#own.replica
     const status = this.#own.status === 'up' && !forgotten ? 'joining' : this.#own.status
-    const settlesAgain = !forgotten && status === 'joining' && (this.#options.settling?.settleMs ?? 0) > 0
+    const settlesAgain =
+      !forgotten && status === 'joining' && (this.#options.settling?.settleMs ?? 0) > 0
     this.#own = { ...this.#own, incarnation: record.incarnation + 1, replica, status }
     if (settlesAgain) this.#own = { ...this.#own, weight: 0 }
     this.#sequence = this.#options.own.sequence
@@ -504,15 +604,21 @@ export class Membership extends Machine<MembershipParts> {
   #broadcast(): void {
     const { record } = this
     this.#broadcastAtMs =
-      this.nowMs + (this.#view.present.length - membershipMs.heartbeat / membershipMs.heartbeatPerMember) * membershipMs.heartbeatPerMember
-    if (record !== undefined && !isPassing(record)) this.io.emit({ kind: 'broadcast', bytes: encodeMember(record) })
+      this.nowMs +
+      (this.#view.present.length - membershipMs.heartbeat / membershipMs.heartbeatPerMember) *
+        membershipMs.heartbeatPerMember
+    if (record !== undefined && !isPassing(record))
+      this.io.emit({ kind: 'broadcast', bytes: encodeMember(record) })
   }
 
   /** Each pause is between 3/4 and 5/4 of `ms`, so that peers do not synchronize. */
   #every(ms: number, run: () => void): void {
-    this.io.at(this.nowMs + Math.floor(ms * 0.75) + this.#options.random.below(Math.floor(ms / 2)), () => {
-      this.#every(ms, run)
-      run()
-    })
+    this.io.at(
+      this.nowMs + Math.floor(ms * 0.75) + this.#options.random.below(Math.floor(ms / 2)),
+      () => {
+        this.#every(ms, run)
+        run()
+      }
+    )
   }
 }

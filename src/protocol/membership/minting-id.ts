@@ -1,15 +1,18 @@
 /**
  * The replica id under which a run mints its dots.
  *
- * Other peers may know a dot that this storage does not. A coordinator may crash after replicating a write and before storing it, or the
- * storage may come from a backup, a snapshot or a copy. Minting that dot again would silently lose one of the two writes.
+ * Other peers may know a dot that this storage does not. A coordinator may crash after replicating
+ * a write and before storing it, or the storage may come from a backup, a snapshot or a copy.
+ * Minting that dot again would silently lose one of the two writes.
  *
- * So each run takes a new id, which adds one version vector entry to each key that it writes. A script that runs every minute would soon
- * fill the vectors that way. So a clean stop saves the id as its last row, and the next run reuses it if the stopped run began only minutes
- * ago, and the storage does not say that it may be a copy.
+ * So each run takes a new id, which adds one version vector entry to each key that it writes. A
+ * script that runs every minute would soon fill the vectors that way. So a clean stop saves the id
+ * as its last row, and the next run reuses it if the stopped run began only minutes ago, and the
+ * storage does not say that it may be a copy.
  *
- * Not covered: a snapshot of the whole disk that is taken after such a short run, and restored within those minutes. The peer notices that
- * only when it meets a member that knows its later run (`membership.ts`).
+ * Not covered: a snapshot of the whole disk that is taken after such a short run, and restored
+ * within those minutes. The peer notices that only when it meets a member that knows its later run
+ * (`membership.ts`).
  */
 import { toHex } from '../../core/bytes.ts'
 import { identifierBytes, type ReplicaId } from '../../core/identifiers.ts'
@@ -31,7 +34,11 @@ export function freshReplicaId(random: Prng): ReplicaId {
 }
 
 /** The id, the name of the run that left it (`runOf`), and when that run began. */
-export const leftRow = rowCodec('a minting id', { id: hex<ReplicaId>(1, identifierBytes.replica), run: text(2, 64), wallMs: uint(3) })
+export const leftRow = rowCodec('a minting id', {
+  id: hex<ReplicaId>(1, identifierBytes.replica),
+  run: text(2, 64),
+  wallMs: uint(3)
+})
 
 export interface MintingRun {
   readonly mintingId: ReplicaId
@@ -39,11 +46,18 @@ export interface MintingRun {
 }
 
 /** The row that saves the id at a clean stop. It must be the run's last write. */
-export function leaveMintingId({ mintingId, member }: MintingRun, startedWallMs: number): BatchOperation {
+export function leaveMintingId(
+  { mintingId, member }: MintingRun,
+  startedWallMs: number
+): BatchOperation {
   return {
     type: 'put',
     key: mintingIdKey,
-    value: leftRow.encode({ id: mintingId, run: member === undefined ? '' : runOf(member), wallMs: startedWallMs })
+    value: leftRow.encode({
+      id: mintingId,
+      run: member === undefined ? '' : runOf(member),
+      wallMs: startedWallMs
+    })
   }
 }
 

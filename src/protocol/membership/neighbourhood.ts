@@ -1,4 +1,7 @@
-/** The rings and the neighbours of the newest view. They are cached, because most view changes in a large cluster affect neither. */
+/**
+ * The rings and the neighbours of the newest view. They are cached, because most view changes in a
+ * large cluster affect neither.
+ */
 import type { PeerId } from '../../core/identifiers.ts'
 import { membersMax } from '../../core/limits.ts'
 import { isGone } from '../../core/members/member-status.ts'
@@ -24,7 +27,10 @@ export interface NeighbourhoodOptions {
 
 export interface NeighbourhoodNews {
   readonly areOtherRings: boolean
-  /** Distant members to count as reachable again: former neighbours, and suspects that published a new record. */
+  /**
+   * Distant members to count as reachable again: former neighbours, and suspects that published a
+   * new record.
+   */
   readonly hopeful: readonly PeerId[]
 }
 
@@ -42,7 +48,10 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
   #isWanted = false
   #concerned: { readonly ring: Ring; readonly peers: readonly PeerId[] } | undefined
 
-  constructor(parts: { readonly io: Io; readonly detector: FailureDetector }, options: NeighbourhoodOptions) {
+  constructor(
+    parts: { readonly io: Io; readonly detector: FailureDetector },
+    options: NeighbourhoodOptions
+  ) {
     super(parts)
     this.#self = options.signer.peerId
     this.#options = options.configuration
@@ -88,22 +97,33 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
     this.#rings = ringsOf(view, members => this.ringOf(members), before.rings)
     const isOtherRing = this.#ring.digest !== before.rings.next.digest
     const mayBeOthers = isOtherRing || view.present !== before.view.present
-    if ((mayBeOthers && this.#meet()) || !this.#isWanted || peers.some(peer => this.#neighbours.has(peer))) this.#want()
+    if (
+      (mayBeOthers && this.#meet()) ||
+      !this.#isWanted ||
+      peers.some(peer => this.#neighbours.has(peer))
+    )
+      this.#want()
     if (isOtherRing) this.io.report({ type: 'ring-changed' })
-    const turned = this.#neighbours === before.neighbours ? [] : [...before.neighbours].filter(peer => this.isDistant(peer))
+    const turned =
+      this.#neighbours === before.neighbours
+        ? []
+        : [...before.neighbours].filter(peer => this.isDistant(peer))
     const areOtherRings = isOtherRing || this.#rings.serving.digest !== before.rings.serving.digest
     return { areOtherRings, hopeful: [...turned, ...peers.filter(peer => this.#isBack(peer))] }
   }
 
   /**
-   * The members that a join or a leave of this peer has to query. In a fully connected cluster, those are all that store data. Otherwise
-   * they are the owners of this peer's partitions, in the rings with and without it.
+   * The members that a join or a leave of this peer has to query. In a fully connected cluster,
+   * those are all that store data. Otherwise they are the owners of this peer's partitions, in the
+   * rings with and without it.
    */
   concerned(): readonly PeerId[] {
     if (!this.#hasDistant) return keepers(this.#view, this.#self)
-    if (this.#concerned?.ring !== this.#ring) this.#concerned = { ring: this.#ring, peers: this.#ownersWithAndWithout() }
+    if (this.#concerned?.ring !== this.#ring)
+      this.#concerned = { ring: this.#ring, peers: this.#ownersWithAndWithout() }
     if (this.#concerned.peers.length > 0) return this.#concerned.peers
-    // A peer that owns nothing only has to be known: to the neighbours that store data, or else to any.
+    // A peer that owns nothing only has to be known: to the neighbours that store data, or else to
+    // any.
     const near = keepers(this.#view, this.#self).filter(peer => this.#neighbours.has(peer))
     return near.length > 0 ? near : [...this.#neighbours]
   }
@@ -119,7 +139,8 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
     const changed = this.ringOf(isIn || own === undefined ? others : [...others, own])
     const [withSelf, without] = isIn ? [this.#ring, changed] : [changed, this.#ring]
     const found = new Set(byPartitionsShared(withSelf, this.#self))
-    for (const partition of withSelf.partitionsOf(this.#self)) for (const owner of without.owners(partition)) found.add(owner)
+    for (const partition of withSelf.partitionsOf(this.#self))
+      for (const owner of without.owners(partition)) found.add(owner)
     return [...found]
   }
 
@@ -128,7 +149,10 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
     return this.#gateways.length > 0 && !this.#gateways.includes(peer)
   }
 
-  /** A client with gateways keeps no connection to other members. Without any, it has the neighbours that every peer has. */
+  /**
+   * A client with gateways keeps no connection to other members. Without any, it has the neighbours
+   * that every peer has.
+   */
   useGateways(gateways: readonly PeerId[]): void {
     this.#gateways = gateways
     if (this.#meet()) this.#want()
@@ -138,7 +162,9 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
   #meet(): boolean {
     const before = this.#neighbours
     const present =
-      this.#gateways.length > 0 ? new Set(this.#gateways) : neighboursOf(this.#view, this.#ring, this.#self, this.#neighboursMax)
+      this.#gateways.length > 0
+        ? new Set(this.#gateways)
+        : neighboursOf(this.#view, this.#ring, this.#self, this.#neighboursMax)
     if (before.size === present.size && [...before].every(peer => present.has(peer))) return false
     this.#neighbours = present
     return true
@@ -153,11 +179,18 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
 
   /** True for a distant suspect that signed its newest record itself. */
   #isBack(peer: PeerId): boolean {
-    return this.#view.get(peer)?.issuer === peer && this.isDistant(peer) && !this.parts.detector.isReachable(peer)
+    return (
+      this.#view.get(peer)?.issuer === peer &&
+      this.isDistant(peer) &&
+      !this.parts.detector.isReachable(peer)
+    )
   }
 
   #want(): void {
-    const peers = [...this.#neighbours].map(peer => ({ peer, addresses: this.#view.get(peer)?.addresses ?? [] }))
+    const peers = [...this.#neighbours].map(peer => ({
+      peer,
+      addresses: this.#view.get(peer)?.addresses ?? []
+    }))
     this.#isWanted = true
     this.io.emit({ kind: 'want', peers })
   }

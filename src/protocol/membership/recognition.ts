@@ -1,12 +1,16 @@
 /**
- * Lets a device recognise that its cluster was rebuilt. The new servers have the old name and key, so they admit it. But its view is full
- * of servers that are gone for good. It would wait for these, and a member would give them partitions in the new ring.
+ * Lets a device recognise that its cluster was rebuilt. The new servers have the old name and key,
+ * so they admit it. But its view is full of servers that are gone for good. It would wait for
+ * these, and a member would give them partitions in the new ring.
  *
- * Servers remember each other even after they have left. So two views that have no server in common are of two clusters. Before a device
- * takes the record of an unknown server, it asks the sender about the servers that it knows. If the sender knows none and reaches a server
- * of its own, while the device reaches none, then the device forgets its members. It keeps its copies and writes, and joins like a newcomer.
+ * Servers remember each other even after they have left. So two views that have no server in common
+ * are of two clusters. Before a device takes the record of an unknown server, it asks the sender
+ * about the servers that it knows. If the sender knows none and reaches a server of its own, while
+ * the device reaches none, then the device forgets its members. It keeps its copies and writes, and
+ * joins like a newcomer.
  *
- * Nobody is evicted. If the old servers turn up after all, they meet the device, and the two clusters become one.
+ * Nobody is evicted. If the old servers turn up after all, they meet the device, and the two
+ * clusters become one.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { messageEntriesMax } from '../../core/limits.ts'
@@ -41,7 +45,8 @@ export class Recognition extends Machine<RecognitionParts> {
   /** Passes a new connection on to the membership, at once unless it is to an unknown server. */
   connected(peer: PeerId, record: MemberRecord | undefined): void {
     this.disconnected(peer)
-    if (record === undefined || this.#mayTake(peer, [record])) return this.parts.membership.connected(peer, record)
+    if (record === undefined || this.#mayTake(peer, [record]))
+      return this.parts.membership.connected(peer, record)
     this.#waiting.set(peer, record)
     this.#ask(peer)
   }
@@ -51,14 +56,20 @@ export class Recognition extends Machine<RecognitionParts> {
     this.#waiting.delete(peer)
   }
 
-  /** Passes a part of a view exchange on to the membership. What is held back comes again with the next exchange. */
+  /**
+   * Passes a part of a view exchange on to the membership. What is held back comes again with the
+   * next exchange.
+   */
   receive(from: PeerId, message: MessageOf<'view-summary' | 'view-records'>): void {
     if (this.#waiting.has(from)) return
     if (message.type === 'view-records' && !this.#mayTake(from, message.records)) this.#ask(from)
     else this.parts.membership.receive(from, message)
   }
 
-  /** A device that reaches none of its servers does not learn of another one by gossip, which has no sender to ask. */
+  /**
+   * A device that reaches none of its servers does not learn of another one by gossip, which has no
+   * sender to ask.
+   */
   ignores(record: MemberRecord): boolean {
     if (!this.#isUnknownServer(record) || !this.#isDevice) return false
     const servers = this.#servers()
@@ -66,16 +77,33 @@ export class Recognition extends Machine<RecognitionParts> {
   }
 
   answer(from: PeerId, { id, servers }: MessageOf<'recognise'>): void {
-    // A server that is still joining has founded nothing. It may have met this device before any other member.
+    // A server that is still joining has founded nothing. It may have met this device before any
+    // other member.
     const serving = this.#servers().filter(({ status }) => status !== 'joining')
-    const isSame = serving.length === 0 || servers.some(server => this.parts.membership.view.get(server) !== undefined)
-    this.io.send(from, { type: 'recognised', id, isSame, hasServer: serving.some(({ peerId }) => this.#reaches(peerId)) })
+    const isSame =
+      serving.length === 0 ||
+      servers.some(server => this.parts.membership.view.get(server) !== undefined)
+    this.io.send(from, {
+      type: 'recognised',
+      id,
+      isSame,
+      hasServer: serving.some(({ peerId }) => this.#reaches(peerId))
+    })
   }
 
   #mayTake(from: PeerId, records: readonly MemberRecord[]): boolean {
     const { membership, wireVersions } = this.parts
-    if (!this.#isDevice || !records.some(record => this.#isUnknownServer(record)) || this.#recognised.has(from)) return true
-    return membership.view.get(from)?.durable === true || wireVersions.with(from) < 2 || this.#servers().length === 0
+    if (
+      !this.#isDevice ||
+      !records.some(record => this.#isUnknownServer(record)) ||
+      this.#recognised.has(from)
+    )
+      return true
+    return (
+      membership.view.get(from)?.durable === true ||
+      wireVersions.with(from) < 2 ||
+      this.#servers().length === 0
+    )
   }
 
   #ask(peer: PeerId): void {
@@ -88,17 +116,26 @@ export class Recognition extends Machine<RecognitionParts> {
     do {
       const { view } = this.parts.membership
       const servers = this.#servers().map(({ peerId }) => peerId)
-      const question = (id: number): MessageOf<'recognise'> => ({ type: 'recognise', id, servers: servers.slice(0, messageEntriesMax) })
+      const question = (id: number): MessageOf<'recognise'> => ({
+        type: 'recognise',
+        id,
+        servers: servers.slice(0, messageEntriesMax)
+      })
       const reply = yield* this.parts.rpc.call(peer, question, 'recognised', askMs)
       // A reply about other servers than those known by now says nothing.
-      if (typeof reply === 'string' || view.present !== this.parts.membership.view.present) yield* this.io.sleep(askMs / 10)
+      if (typeof reply === 'string' || view.present !== this.parts.membership.view.present)
+        yield* this.io.sleep(askMs / 10)
       else if (this.#judge(peer, servers, reply)) return
       else yield* this.io.sleep(askMs)
     } while (this.#waiting.has(peer))
   }
 
   /** True if the peer's records count from now on. */
-  #judge(peer: PeerId, servers: readonly PeerId[], { isSame, hasServer }: MessageOf<'recognised'>): boolean {
+  #judge(
+    peer: PeerId,
+    servers: readonly PeerId[],
+    { isSame, hasServer }: MessageOf<'recognised'>
+  ): boolean {
     const { membership, detector } = this.parts
     if (!detector.isConnected(peer) || !(isSame || hasServer)) return false
     if (!isSame && servers.length > 0 && !servers.some(server => this.#reaches(server))) {
@@ -114,7 +151,9 @@ export class Recognition extends Machine<RecognitionParts> {
 
   #forgetMembers(): void {
     const { membership, detector } = this.parts
-    const gone = membership.view.all().flatMap(({ peerId }) => (this.#reaches(peerId) ? [] : [peerId]))
+    const gone = membership.view
+      .all()
+      .flatMap(({ peerId }) => (this.#reaches(peerId) ? [] : [peerId]))
     this.#recognised.clear()
     membership.forget(gone)
     for (const peer of gone) detector.forget(peer)

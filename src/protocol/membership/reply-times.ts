@@ -1,20 +1,27 @@
 /**
  * Adaptive reply timeouts, by peer.
  *
- * A timeout has three parts. The round trip is measured as in TCP (RFC 6298: the smoothed time plus four times its variation). The caller
- * names the time for the peer's work. Transfer time is not estimated: a peer is not late while parts of a large message still move, however
- * slow the link is.
+ * A timeout has three parts. The round trip is measured as in TCP (RFC 6298: the smoothed time plus
+ * four times its variation). The caller names the time for the peer's work. Transfer time is not
+ * estimated: a peer is not late while parts of a large message still move, however slow the link
+ * is.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { lateRepliesMax, membersMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import type { Instant } from '../machine/io.ts'
 
-/** A sample is capped at this multiple of the timeout, so that one suspension of a peer does not inflate later timeouts. */
+/**
+ * A sample is capped at this multiple of the timeout, so that one suspension of a peer does not
+ * inflate later timeouts.
+ */
 const surpriseMax = 2
 /** The work time that this cap assumes, so that it also applies to the first sample. */
 const usualWorkMs = 1000
-/** No link is slower. Later replies come in bursts from a peer that was suspended, and are not measured. */
+/**
+ * No link is slower. Later replies come in bursts from a peer that was suspended, and are not
+ * measured.
+ */
 const roundTripMsMax = 15_000
 
 interface ReplyTime {
@@ -30,10 +37,14 @@ export class ReplyTimes {
   /** When requests that were given up had been sent, by id. */
   readonly #givenUp = new RecentMap<number, number>(lateRepliesMax)
 
-  /** When the reply to something sent at `sentAtMs` is overdue, if the peer needs `workMs` for it. */
+  /**
+   * When the reply to something sent at `sentAtMs` is overdue, if the peer needs `workMs` for it.
+   */
   dueMs(peer: PeerId, sentAtMs: number, workMs: number): number {
     const time = this.#peers.get(peer)
-    return time === undefined ? sentAtMs + workMs : Math.max(sentAtMs, time.movedMs) + workMs + wayMs(time)
+    return time === undefined
+      ? sentAtMs + workMs
+      : Math.max(sentAtMs, time.movedMs) + workMs + wayMs(time)
   }
 
   /** The smoothed reply time; 0 until the first reply. */
@@ -43,7 +54,8 @@ export class ReplyTimes {
 
   replied(now: Instant, peer: PeerId, sentAtMs: number): void {
     const time = this.#timeOf(peer)
-    // The transfer of a large message is not round-trip time, so only the time after its last part counts.
+    // The transfer of a large message is not round-trip time, so only the time after its last part
+    // counts.
     const sinceMs = now.ms - Math.max(sentAtMs, time.movedMs)
     if (sinceMs > roundTripMsMax) return
     const tookMs = Math.min(sinceMs, surpriseMax * (usualWorkMs + wayMs(time)))
@@ -60,7 +72,10 @@ export class ReplyTimes {
     this.#givenUp.set(id, sentAtMs)
   }
 
-  /** Late replies are measured too. Otherwise a timeout that is too short for the link would never grow. */
+  /**
+   * Late replies are measured too. Otherwise a timeout that is too short for the link would never
+   * grow.
+   */
   repliedLate(now: Instant, peer: PeerId, id: number): void {
     const sentAtMs = this.#givenUp.take(id)
     if (sentAtMs !== undefined) this.replied(now, peer, sentAtMs)

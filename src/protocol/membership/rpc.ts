@@ -32,7 +32,10 @@ export class Rpc extends Machine<{ readonly detector: Pick<FailureDetector, 'tim
     this.#waiters.delete(id)
   }
 
-  /** One request on the bulk lane, and its reply. The other peer has `workMs` beside the time that the link needs. */
+  /**
+   * One request on the bulk lane, and its reply. The other peer has `workMs` beside the time that
+   * the link needs.
+   */
   call<Type extends Reply['type']>(
     to: PeerId,
     request: (id: number) => Message,
@@ -54,7 +57,11 @@ export class Rpc extends Machine<{ readonly detector: Pick<FailureDetector, 'tim
         if (dueMs > this.nowMs) timeout.at(dueMs)
         else end('silent')
       })
-      const id = this.expect({ replyType, replied: (from, reply) => from === to && end(reply), unsent: () => end('unsent') })
+      const id = this.expect({
+        replyType,
+        replied: (from, reply) => from === to && end(reply),
+        unsent: () => end('unsent')
+      })
       this.#calls.set(id, { to, end })
       timeout.after(workMs)
       this.io.send(to, request(id), 'bulk')
@@ -68,10 +75,12 @@ export class Rpc extends Machine<{ readonly detector: Pick<FailureDetector, 'tim
   }
 
   unsent(to: PeerId, message: Message): void {
-    if ('id' in message && !isReply(message) && message.type !== 'pong') this.#waiters.get(message.id)?.unsent(to)
+    if ('id' in message && !isReply(message) && message.type !== 'pong')
+      this.#waiters.get(message.id)?.unsent(to)
   }
 
   unreachable(peer: PeerId): void {
-    for (const [id, call] of [...this.#calls]) if (call.to === peer && this.#calls.has(id)) call.end('silent')
+    for (const [id, call] of [...this.#calls])
+      if (call.to === peer && this.#calls.has(id)) call.end('silent')
   }
 }

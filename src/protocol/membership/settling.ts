@@ -1,8 +1,10 @@
 /**
- * A new device owns nothing at first, so a short visit moves no data. It has weight 0 until it has been connected for `settleMs`, and
- * then joins like any other peer. So does a device that returns after its eviction.
+ * A new device owns nothing at first, so a short visit moves no data. It has weight 0 until it has
+ * been connected for `settleMs`, and then joins like any other peer. So does a device that returns
+ * after its eviction.
  *
- * Until it first owns something its incarnation is 0, which keeps it out of all other views (`isPassing`), also over reloads.
+ * Until it first owns something its incarnation is 0, which keeps it out of all other views
+ * (`isPassing`), also over reloads.
  */
 import { nextRun, type MemberRecord } from '../../core/members/member-record.ts'
 import { isGone } from '../../core/members/member-status.ts'
@@ -10,7 +12,10 @@ import { Machine, Timer, type Io } from '../machine/io.ts'
 import type { FailureDetector } from './failure-detector.ts'
 import type { Membership, OwnMember } from './membership.ts'
 
-/** Time between two checks, and the time in contact after which tabs that cannot be reached are taken to be closed. */
+/**
+ * Time between two checks, and the time in contact after which tabs that cannot be reached are
+ * taken to be closed.
+ */
 const settlingMs = { look: 500, meet: 5000 } as const
 
 export interface SettlingOptions {
@@ -26,7 +31,10 @@ export interface SettlingParts {
   viewsAgreed(): void
 }
 
-/** How a run begins. `last` is the peer's stored record, and `hasOthers` is false for a peer that founds a cluster. */
+/**
+ * How a run begins. `last` is the peer's stored record, and `hasOthers` is false for a peer that
+ * founds a cluster.
+ */
 export function startOfRun(
   last: MemberRecord | undefined,
   { weight, durable, settleMs }: SettlingOptions & { readonly durable: boolean },
@@ -35,7 +43,8 @@ export function startOfRun(
   const { incarnation, sequence } = nextRun(last)
   const wasOwner = last !== undefined && last.weight > 0 && !isGone(last.status)
   const first = settleMs > 0 && hasOthers && !wasOwner ? 0 : weight
-  const isUnlisted = first === 0 && !durable && (last === undefined ? settleMs > 0 : incarnation === 0)
+  const isUnlisted =
+    first === 0 && !durable && (last === undefined ? settleMs > 0 : incarnation === 0)
   return { incarnation: isUnlisted ? 0 : Math.max(incarnation, 1), sequence, weight: first }
 }
 
@@ -53,7 +62,9 @@ export class Settling extends Machine<SettlingParts> {
   /** True while this peer waits to become an owner. */
   get isUnderWay(): boolean {
     const { record, status } = this.parts.membership
-    return this.#options.weight > 0 && record?.weight === 0 && (status === 'joining' || status === 'up')
+    return (
+      this.#options.weight > 0 && record?.weight === 0 && (status === 'joining' || status === 'up')
+    )
   }
 
   /** The view changed, or was compared with another. */
@@ -61,21 +72,30 @@ export class Settling extends Machine<SettlingParts> {
     if (this.isUnderWay) this.#timer.by(this.nowMs + (this.#isNeeded ? 0 : settlingMs.look))
   }
 
-  /** True if nobody else would keep the data: there is no owner, all are leaving, or all are closed tabs. */
+  /**
+   * True if nobody else would keep the data: there is no owner, all are leaving, or all are closed
+   * tabs.
+   */
   get #isNeeded(): boolean {
     const { membership, detector } = this.parts
     const mayBeThere = ({ peerId, durable }: MemberRecord): boolean =>
       durable || this.#connectedMs < settlingMs.meet || detector.isReachable(peerId)
-    const isOwner = ({ weight, status }: MemberRecord): boolean => weight > 0 && (status === 'joining' || status === 'up')
-    return membership.knowsMembers && !membership.view.all().some(member => isOwner(member) && mayBeThere(member))
+    const isOwner = ({ weight, status }: MemberRecord): boolean =>
+      weight > 0 && (status === 'joining' || status === 'up')
+    return (
+      membership.knowsMembers &&
+      !membership.view.all().some(member => isOwner(member) && mayBeThere(member))
+    )
   }
 
   #look(): void {
     if (!this.isUnderWay) return
     const { membership, detector } = this.parts
-    const isConnected = membership.knowsMembers && detector.connectedPeers().some(peer => detector.isReachable(peer))
+    const isConnected =
+      membership.knowsMembers && detector.connectedPeers().some(peer => detector.isReachable(peer))
     this.#connectedMs = isConnected ? this.#connectedMs + settlingMs.look : 0
-    if (this.#connectedMs <= this.#options.settleMs && !this.#isNeeded) return this.#timer.after(settlingMs.look)
+    if (this.#connectedMs <= this.#options.settleMs && !this.#isNeeded)
+      return this.#timer.after(settlingMs.look)
     this.#connectedMs = 0
     membership.joinWith(this.#options.weight)
     this.parts.viewsAgreed()

@@ -1,13 +1,16 @@
 /**
- * Chooses the *neighbours*, to which a peer stays connected. All other members are *distant*, and are dialled on demand.
+ * Chooses the *neighbours*, to which a peer stays connected. All other members are *distant*, and
+ * are dialled on demand.
  *
- * In a small cluster every member is a neighbour. Beyond the bound there are three kinds. Co-owners exchange data all the time. The two
- * adjacent members in the sorted list keep the cluster connected. Pseudo-random members, for which the hash of both peer ids is low, spread
- * gossip in a few hops over a logarithmic number of connections.
+ * In a small cluster every member is a neighbour. Beyond the bound there are three kinds. Co-owners
+ * exchange data all the time. The two adjacent members in the sorted list keep the cluster
+ * connected. Pseudo-random members, for which the hash of both peer ids is low, spread gossip in a
+ * few hops over a logarithmic number of connections.
  *
- * The hash is symmetric, so peers with the same view choose each other. If the bound cuts one peer's list, the other keeps the connection.
- * The hash does not depend on other members, so a join or a leave changes few neighbours. Chord's fingers (Stoica et al. 2001), taken at
- * fixed distances in the list, would change at every peer with each join.
+ * The hash is symmetric, so peers with the same view choose each other. If the bound cuts one
+ * peer's list, the other keeps the connection. The hash does not depend on other members, so a join
+ * or a leave changes few neighbours. Chord's fingers (Stoica et al. 2001), taken at fixed distances
+ * in the list, would change at every peer with each join.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { relayReservationsMax } from '../../core/limits.ts'
@@ -16,7 +19,12 @@ import type { Ring } from '../../core/ring/ring.ts'
 import { mix } from '../../core/ring/token.ts'
 
 /** All other present members, or a choice of up to `most` if there are more. */
-export function neighboursOf(view: MembershipView, ring: Ring, self: PeerId, most: number): ReadonlySet<PeerId> {
+export function neighboursOf(
+  view: MembershipView,
+  ring: Ring,
+  self: PeerId,
+  most: number
+): ReadonlySet<PeerId> {
   const { present } = view
   const place = present.indexOf(self)
   const others = present.length - (place < 0 ? 0 : 1)
@@ -39,16 +47,24 @@ export function keepers(view: MembershipView, self: PeerId): readonly PeerId[] {
 export function byPartitionsShared(ring: Ring, peer: PeerId): readonly PeerId[] {
   const shared = new Map<PeerId, number>()
   for (const partition of ring.partitionsOf(peer)) {
-    for (const owner of ring.owners(partition)) if (owner !== peer) shared.set(owner, (shared.get(owner) ?? 0) + 1)
+    for (const owner of ring.owners(partition))
+      if (owner !== peer) shared.set(owner, (shared.get(owner) ?? 0) + 1)
   }
-  return [...shared].toSorted(([a, often], [b, oftener]) => oftener - often || (a < b ? -1 : 1)).map(([owner]) => owner)
+  return [...shared]
+    .toSorted(([a, often], [b, oftener]) => oftener - often || (a < b ? -1 : 1))
+    .map(([owner]) => owner)
 }
 
-/** A tab is reachable only through edge peers, so it stays connected to two, even if it shares no partition with them. */
+/**
+ * A tab is reachable only through edge peers, so it stays connected to two, even if it shares no
+ * partition with them.
+ */
 function relays(view: MembershipView, self: PeerId): readonly PeerId[] {
   if (view.get(self)?.durable !== false) return []
   const own = fnv(self, 0x811c9dc5)
-  const edges = view.present.filter(peer => view.get(peer)?.durable === true).map(peer => ({ peer, hash: mix(fnv(peer, own)) }))
+  const edges = view.present
+    .filter(peer => view.get(peer)?.durable === true)
+    .map(peer => ({ peer, hash: mix(fnv(peer, own)) }))
   return edges
     .sort((a, b) => a.hash - b.hash)
     .slice(0, relayReservationsMax)
@@ -62,8 +78,9 @@ function nextTo(sorted: readonly PeerId[], place: number): readonly PeerId[] {
 }
 
 /**
- * About 2 log2(`others`) members, lowest hash first, so that both ends rank a connection alike. Every peer runs this over all members at
- * each join or leave, so it allocates only for the chosen ones.
+ * About 2 log2(`others`) members, lowest hash first, so that both ends rank a connection alike.
+ * Every peer runs this over all members at each join or leave, so it allocates only for the chosen
+ * ones.
  */
 function byChance(present: readonly PeerId[], self: PeerId, others: number): readonly PeerId[] {
   const below = (2 ** 32 * 2 * (31 - Math.clz32(others))) / others
@@ -79,6 +96,7 @@ function byChance(present: readonly PeerId[], self: PeerId, others: number): rea
 /** FNV-1a, continued from the hash of what comes before. */
 function fnv(text: string, before: number): number {
   let hash = before
-  for (let index = 0; index < text.length; index++) hash = Math.imul(hash ^ text.charCodeAt(index), 0x01000193)
+  for (let index = 0; index < text.length; index++)
+    hash = Math.imul(hash ^ text.charCodeAt(index), 0x01000193)
   return hash
 }

@@ -1,13 +1,20 @@
 /**
- * Answers comparisons (`comparison.ts`) of the partitions that this peer owns, so that other peers can hand off what it lacks.
+ * Answers comparisons (`comparison.ts`) of the partitions that this peer owns, so that other peers
+ * can hand off what it lacks.
  *
- * Several peers may have the same copies. The first that asks with more records than are here becomes the partition's *giver*. The others
- * are told to ask later, and then find no difference. So each record travels about once.
+ * Several peers may have the same copies. The first that asks with more records than are here
+ * becomes the partition's *giver*. The others are told to ask later, and then find no difference.
+ * So each record travels about once.
  *
  * Replies cover only durable copies, because the asking peer may drop its own in response.
  */
 import type { PeerId } from '../../core/identifiers.ts'
-import { comparedEntriesMax, comparisonsMax, listedEntriesMax, membersMax } from '../../core/limits.ts'
+import {
+  comparedEntriesMax,
+  comparisonsMax,
+  listedEntriesMax,
+  membersMax
+} from '../../core/limits.ts'
 import { equalSums, type TrieSum } from '../../core/merkle/trie-sum.ts'
 import type { AdmissionControl } from '../machine/admission-control.ts'
 import { Machine } from '../machine/io.ts'
@@ -48,7 +55,10 @@ interface NumberedPrefix {
   readonly asked: SummedPrefix
 }
 
-/** The partitions that a giver took on in one question share a turn, so a copy of any of them shows that it is not silent. */
+/**
+ * The partitions that a giver took on in one question share a turn, so a copy of any of them shows
+ * that it is not silent.
+ */
 interface Turn {
   readonly giver: PeerId
   heardMs: number
@@ -64,7 +74,8 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
 
   /** A partition that is still owned keeps its giver. */
   ringChanged(): void {
-    for (const partition of this.#givers.keys()) if (!this.#isOwner(partition)) this.#givers.delete(partition)
+    for (const partition of this.#givers.keys())
+      if (!this.#isOwner(partition)) this.#givers.delete(partition)
   }
 
   /** Records that `from` gave are durable here. */
@@ -77,7 +88,8 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
 
   /** A peer has given everything. */
   gave(from: PeerId): void {
-    for (const [partition, { giver }] of this.#givers) if (giver === from) this.#isComplete(partition)
+    for (const [partition, { giver }] of this.#givers)
+      if (giver === from) this.#isComplete(partition)
   }
 
   *answer(from: PeerId, question: MessageOf<'compare'>): Task {
@@ -85,10 +97,13 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
     const refuse = (): void => this.io.send(from, refusalOf(question, 'not-owner'), 'bulk')
     const { routing, index } = this.parts
     const trie = new SharedTrie(index.trie, sharedPartitions(routing, from))
-    // Above the partition level both peers need the same ring, or their sums would cover different partitions.
+    // Above the partition level both peers need the same ring, or their sums would cover different
+    // partitions.
     const isMine = (asked: SummedPrefix): boolean =>
       trie.isLevel(asked) &&
-      (trie.isBelowPartitions(asked) ? trie.partitions(asked).every(partition => this.#isOwner(partition)) : ring === routing.ring().digest)
+      (trie.isBelowPartitions(asked)
+        ? trie.partitions(asked).every(partition => this.#isOwner(partition))
+        : ring === routing.ring().digest)
     if (!prefixes.every(isMine)) return refuse()
     const later: number[] = []
     const nodes: TrieNode[] = []
@@ -100,7 +115,11 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
       if (partitionsNeeded.has(partition)) return true
       entries += index.sizeOf(partition)
       // The first partition is taken whatever its size.
-      if (this.#open >= comparisonsMax || (partitionsNeeded.size > 0 && entries > comparedEntriesMax)) return false
+      if (
+        this.#open >= comparisonsMax ||
+        (partitionsNeeded.size > 0 && entries > comparedEntriesMax)
+      )
+        return false
       partitionsNeeded.add(partition)
       return true
     }
@@ -108,7 +127,8 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
     for (const [number, asked] of prefixes.entries()) {
       const found = this.#look(turn, trie, asked)
       if (found === 'same') continue
-      if (found === 'later' || (found === 'closer' && !hasRoom(trie.partitions(asked)[0] ?? 0))) later.push(number)
+      if (found === 'later' || (found === 'closer' && !hasRoom(trie.partitions(asked)[0] ?? 0)))
+        later.push(number)
       else if (found === 'closer') closer.push({ number, asked })
       else nodes.push(nodeOf(trie, { number, asked }, found))
     }
@@ -122,31 +142,50 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
         else if (!equalSums(sum, each.asked.sum)) nodes.push(nodeOf(trie, each, sum))
       }
       const ordered = nodes.toSorted((a, b) => a.number - b.number)
-      this.io.send(from, { type: 'compared', id, isOwner: true, later: later.toSorted((a, b) => a - b), nodes: ordered }, 'bulk')
+      this.io.send(
+        from,
+        {
+          type: 'compared',
+          id,
+          isOwner: true,
+          later: later.toSorted((a, b) => a - b),
+          nodes: ordered
+        },
+        'bulk'
+      )
     }
     this.#open += 1
     yield* index.withEntries([...partitionsNeeded], answer)
   }
 
-  /** Decides from sums alone. Returns the sum here if the reply needs no entries, and `closer` if it does. */
+  /**
+   * Decides from sums alone. Returns the sum here if the reply needs no entries, and `closer` if it
+   * does.
+   */
   #look(turn: Turn, trie: SharedTrie, asked: SummedPrefix): TrieSum | 'same' | 'closer' | 'later' {
     const from = turn.giver
     const { index } = this.parts
     const { partitionBits } = index.trie
     const partitions = trie.partitions(asked)
-    if (partitions.some(partition => !index.trie.isKnown(partition) || index.isLosing(partition))) return 'later'
+    if (partitions.some(partition => !index.trie.isKnown(partition) || index.isLosing(partition)))
+      return 'later'
     if (asked.depth > partitionBits) return 'closer'
     const sum = trie.sum(asked)
     const [partition] = partitions
     if (equalSums(sum, asked.sum)) {
       this.#waitingSinceMs.take(`${partition}/${from}`)
-      if (asked.depth === partitionBits && partition !== undefined && this.#givers.get(partition)?.giver === from)
+      if (
+        asked.depth === partitionBits &&
+        partition !== undefined &&
+        this.#givers.get(partition)?.giver === from
+      )
         this.#isComplete(partition)
       return 'same'
     }
     if (asked.depth < partitionBits || partition === undefined) return sum
     if (asked.sum.count > sum.count && !this.#mayGive(turn, partition)) return 'later'
-    if (this.parts.gaps.isIn(partition)) this.parts.moves.planned('take', partition, asked.sum.count)
+    if (this.parts.gaps.isIn(partition))
+      this.parts.moves.planned('take', partition, asked.sum.count)
     return sum.count === 0 ? sum : 'closer'
   }
 
@@ -157,7 +196,11 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
     const turn = this.#givers.get(partition)
     const name = `${partition}/${from}`
     const sinceMs = this.#waitingSinceMs.take(name) ?? this.nowMs
-    if (turn !== undefined && turn.giver !== from && detector.times.dueMs(turn.giver, turn.heardMs, turnMs) > this.nowMs) {
+    if (
+      turn !== undefined &&
+      turn.giver !== from &&
+      detector.times.dueMs(turn.giver, turn.heardMs, turnMs) > this.nowMs
+    ) {
       this.#waitingSinceMs.set(name, sinceMs)
       if (this.nowMs - sinceMs < waitMsMax) return false
     }
@@ -179,7 +222,9 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
 
 function nodeOf(trie: SharedTrie, { number, asked }: NumberedPrefix, sum: TrieSum): TrieNode {
   if (sum.count === 0) return { number, digests: noBytes, entries: noBytes }
-  const children = sum.count <= listedMax && trie.isBelowPartitions(asked) ? [] : trie.children(asked)
-  if (children.length === 0) return { number, digests: noBytes, entries: packEntries(trie.entries(asked, listedEntriesMax)) }
+  const children =
+    sum.count <= listedMax && trie.isBelowPartitions(asked) ? [] : trie.children(asked)
+  if (children.length === 0)
+    return { number, digests: noBytes, entries: packEntries(trie.entries(asked, listedEntriesMax)) }
   return { number, digests: packDigests(children.map(child => child.sum)), entries: noBytes }
 }

@@ -1,11 +1,13 @@
 /**
- * Finds the copies here that another peer lacks or holds in another version (the paper, section 4.7).
+ * Finds the copies here that another peer lacks or holds in another version (the paper, section
+ * 4.7).
  *
- * This peer sends its Merkle sums level by level, and the other peer replies with the nodes that differ. So the traffic grows only with the
- * differences. A comparison is one-way: the other peer's own comparison finds what is missing here.
+ * This peer sends its Merkle sums level by level, and the other peer replies with the nodes that
+ * differ. So the traffic grows only with the differences. A comparison is one-way: the other peer's
+ * own comparison finds what is missing here.
  *
- * A lying peer costs a bounded number of round trips. It cannot plant or destroy data by its replies: copies are merged, and stay until
- * they are acknowledged.
+ * A lying peer costs a bounded number of round trips. It cannot plant or destroy data by its
+ * replies: copies are merged, and stay until they are acknowledged.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { Counts } from '../../core/counts.ts'
@@ -19,7 +21,14 @@ import type { KeyIndex } from './key-index.ts'
 import type { FailureDetector } from '../membership/failure-detector.ts'
 import { sharedPartitions, type Routing } from './routing.ts'
 import type { TrieNode } from '../wire/messages.ts'
-import { digestBytes, placeBits, unpackDigests, unpackEntries, type Prefix, type SummedPrefix } from '../wire/trie-lists.ts'
+import {
+  digestBytes,
+  placeBits,
+  unpackDigests,
+  unpackEntries,
+  type Prefix,
+  type SummedPrefix
+} from '../wire/trie-lists.ts'
 import { SharedTrie } from './shared-trie.ts'
 import type { Witness } from '../machine/witness.ts'
 
@@ -69,11 +78,21 @@ export class Comparisons extends Machine<ComparisonParts> {
     this.ringChanges += 1
   }
 
-  /** Compares the copies below some prefixes. Above the partitions, only those that both peers own count. */
+  /**
+   * Compares the copies below some prefixes. Above the partitions, only those that both peers own
+   * count.
+   */
   *compare(peer: PeerId, prefixes: readonly Prefix[]): Task<Compared> {
     const { index, routing } = this.parts
-    const trie = new SharedTrie(index.trie, prefixes.some(({ depth }) => depth === 0) ? sharedPartitions(routing, peer) : [])
-    const open = prefixes.map(({ depth, prefix }) => ({ depth, prefix, sum: trie.sum({ depth, prefix }) }))
+    const trie = new SharedTrie(
+      index.trie,
+      prefixes.some(({ depth }) => depth === 0) ? sharedPartitions(routing, peer) : []
+    )
+    const open = prefixes.map(({ depth, prefix }) => ({
+      depth,
+      prefix,
+      sum: trie.sum({ depth, prefix })
+    }))
     const [lacking, later] = [[] as Difference[], new Set<number>()]
     let status: Compared['status'] = 'ok'
     this.#open.add(peer, 1)
@@ -91,8 +110,18 @@ export class Comparisons extends Machine<ComparisonParts> {
   *#ask(peer: PeerId, comparison: Comparison): Task<Compared['status']> {
     const { rpc, routing, detector, index } = this.parts
     const { trie, later } = comparison
-    const [prefixes, ring, askedAtMs, ringChanges] = [this.#nextPrefixes(comparison), routing.ring().digest, this.nowMs, this.ringChanges]
-    const reply = yield* rpc.call(peer, id => ({ type: 'compare', id, ring, prefixes }), 'compared', silenceMs)
+    const [prefixes, ring, askedAtMs, ringChanges] = [
+      this.#nextPrefixes(comparison),
+      routing.ring().digest,
+      this.nowMs,
+      this.ringChanges
+    ]
+    const reply = yield* rpc.call(
+      peer,
+      id => ({ type: 'compare', id, ring, prefixes }),
+      'compared',
+      silenceMs
+    )
     if (typeof reply === 'string') return 'silent'
     detector.times.replied(this.io.now, peer, askedAtMs)
     if (!reply.isOwner) return 'refused'
@@ -101,12 +130,18 @@ export class Comparisons extends Machine<ComparisonParts> {
       return this.#invalid(peer, 'repeats a node, or has them out of order')
     for (const asked of reply.later.flatMap(number => prefixes[number] ?? []))
       for (const partition of trie.partitions(asked)) later.add(partition)
-    const nodes = reply.nodes.flatMap(node => prefixes.slice(node.number, node.number + 1).map(asked => ({ asked, node })))
-    const partitions = nodes.flatMap(({ asked, node }) => (needsEntries(trie, asked, node) ? trie.partitions(asked) : []))
+    const nodes = reply.nodes.flatMap(node =>
+      prefixes.slice(node.number, node.number + 1).map(asked => ({ asked, node }))
+    )
+    const partitions = nodes.flatMap(({ asked, node }) =>
+      needsEntries(trie, asked, node) ? trie.partitions(asked) : []
+    )
     return yield* index.withEntries(partitions, missing => {
       if (ringChanges !== this.ringChanges) return 'refused'
       for (const partition of missing) later.add(partition)
-      const known = nodes.filter(({ asked }) => !trie.partitions(asked).some(partition => missing.has(partition)))
+      const known = nodes.filter(
+        ({ asked }) => !trie.partitions(asked).some(partition => missing.has(partition))
+      )
       if (known.every(({ asked, node }) => this.#look(comparison, asked, node))) return 'ok'
       return this.#invalid(peer, 'has a node that does not fit its prefix')
     })
@@ -123,7 +158,11 @@ export class Comparisons extends Machine<ComparisonParts> {
     const about: SummedPrefix[] = []
     const partitions = new Set<number>()
     let entries = 0
-    for (let next = open.at(-1); next !== undefined && about.length < comparedPrefixesMax; next = open.at(-1)) {
+    for (
+      let next = open.at(-1);
+      next !== undefined && about.length < comparedPrefixesMax;
+      next = open.at(-1)
+    ) {
       const [partition = 0] = trie.isBelowPartitions(next) ? trie.partitions(next) : []
       if (!partitions.has(partition)) entries += this.parts.index.sizeOf(partition)
       if (about.length > 0 && entries > comparedEntriesMax) break
@@ -135,7 +174,11 @@ export class Comparisons extends Machine<ComparisonParts> {
   }
 
   /** Compares a node of the other peer with the trie here. False for a malformed node. */
-  #look({ trie, open, lacking }: Comparison, asked: SummedPrefix, { digests, entries }: TrieNode): boolean {
+  #look(
+    { trie, open, lacking }: Comparison,
+    asked: SummedPrefix,
+    { digests, entries }: TrieNode
+  ): boolean {
     if (digests.length > 0) {
       const children = trie.children(asked)
       if (entries.length > 0 || digests.length !== children.length * digestBytes) return false
@@ -164,7 +207,9 @@ export class Comparisons extends Machine<ComparisonParts> {
     const { partitionBits: depth } = this.parts.index.trie
     if (prefix.depth >= depth) return [{ ...prefix, isVersion: false }]
     const partitions = trie.partitions(prefix).map(partition => ({ depth, prefix: partition }))
-    return partitions.map(each => ({ ...each, sum: trie.sum(each), isVersion: false })).filter(({ sum }) => sum.count > 0)
+    return partitions
+      .map(each => ({ ...each, sum: trie.sum(each), isVersion: false }))
+      .filter(({ sum }) => sum.count > 0)
   }
 }
 
@@ -174,7 +219,13 @@ function needsEntries(trie: SharedTrie, asked: Prefix, { digests, entries }: Tri
 
 /** The longest prefix of an entry, with that entry as its sum. */
 function entryPrefix(place: Uint8Array, hash: Uint8Array): SummedPrefix {
-  const [position, record] = [place, hash].map(bytes => new DataView(bytes.buffer, bytes.byteOffset)) as [DataView, DataView]
+  const [position, record] = [place, hash].map(
+    bytes => new DataView(bytes.buffer, bytes.byteOffset)
+  ) as [DataView, DataView]
   const prefix = prefixOf(position.getUint32(0), position.getUint32(4), placeBits)
-  return { depth: placeBits, prefix, sum: { high: record.getUint32(0), low: record.getUint32(4), count: 1 } }
+  return {
+    depth: placeBits,
+    prefix,
+    sum: { high: record.getUint32(0), low: record.getUint32(4), count: 1 }
+  }
 }

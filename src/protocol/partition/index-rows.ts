@@ -1,4 +1,7 @@
-/** Index rows: `t`, the position and the key, with the hash of the record as the value. The keys below a trie node lie side by side. */
+/**
+ * Index rows: `t`, the position and the key, with the hash of the record as the value. The keys
+ * below a trie node lie side by side.
+ */
 import { concatBytes } from '../../core/bytes.ts'
 import { position, positionBytes, type Position } from '../../core/ring/position.ts'
 import { recordHashBytes } from '../../core/versions/record-hash.ts'
@@ -12,9 +15,15 @@ export const indexHeaderBytes: number = 1 + positionBytes
 export type IndexRange = Pick<Page, 'prefix' | 'before'> & { readonly after: Uint8Array }
 
 /** Writes a key's index row, or deletes it without a hash. */
-export function indexOperation(key: Uint8Array, hash: Uint8Array | undefined, place: Position = position(key)): BatchOperation {
+export function indexOperation(
+  key: Uint8Array,
+  hash: Uint8Array | undefined,
+  place: Position = position(key)
+): BatchOperation {
   const storageKey = concatBytes(prefixes.index, place, key)
-  return hash === undefined ? { type: 'delete', key: storageKey } : { type: 'put', key: storageKey, value: hash }
+  return hash === undefined
+    ? { type: 'delete', key: storageKey }
+    : { type: 'put', key: storageKey, value: hash }
 }
 
 /** The index row that a stored record should have. Throws like `decodeRow`. */
@@ -35,7 +44,11 @@ export function indexedKeys(rows: readonly ScannedRow[]): readonly Uint8Array[] 
 export function indexRange(depth: number, prefix: number): IndexRange {
   const width = 2 ** (48 - depth)
   const end = (prefix + 1) * width
-  return { prefix: prefixes.index, after: boundAt(prefix * width), before: end < 2 ** 48 ? boundAt(end) : undefined }
+  return {
+    prefix: prefixes.index,
+    after: boundAt(prefix * width),
+    before: end < 2 ** 48 ? boundAt(end) : undefined
+  }
 }
 
 function boundAt(place: number): Uint8Array {

@@ -1,15 +1,22 @@
 /**
- * Which keys this peer stores, and in which state. In memory that is a Merkle trie. On disk it is one small row for each key, written in
- * one batch with the record, and one for each partition (`partition-sums.ts`).
+ * Which keys this peer stores, and in which state. In memory that is a Merkle trie. On disk it is
+ * one small row for each key, written in one batch with the record, and one for each partition
+ * (`partition-sums.ts`).
  *
- * A start reads only the partition rows. The key rows of a partition are loaded when its sum is unknown after a crash, when a comparison
- * descends into it, and once in the background, to find wrong sums and damaged rows. They stay in memory while there is room.
+ * A start reads only the partition rows. The key rows of a partition are loaded when its sum is
+ * unknown after a crash, when a comparison descends into it, and once in the background, to find
+ * wrong sums and damaged rows. They stay in memory while there is room.
  *
  * The record's own row is the truth: reading it corrects the index.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { Counts } from '../../core/counts.ts'
-import { indexPageRows, partitionLoadsMax, trieEntriesMax, triePinnedEntriesMax } from '../../core/limits.ts'
+import {
+  indexPageRows,
+  partitionLoadsMax,
+  trieEntriesMax,
+  triePinnedEntriesMax
+} from '../../core/limits.ts'
 import { MerkleTrie } from '../../core/merkle/merkle-trie.ts'
 import { equalSums, noSum, type TrieSum } from '../../core/merkle/trie-sum.ts'
 import type { Position } from '../../core/ring/position.ts'
@@ -39,7 +46,9 @@ export interface IndexChange {
 
 interface Load {
   readonly waiting: ((isLoaded: boolean) => void)[]
-  /** Positions that changed since the current page was asked for. The page may have their old state. */
+  /**
+   * Positions that changed since the current page was asked for. The page may have their old state.
+   */
   changed: Set<string> | undefined
 }
 
@@ -59,7 +68,11 @@ export class KeyIndex extends Machine {
   constructor(io: Io, partitions: number, stored: StoredSums) {
     super({ io })
     this.trie = new MerkleTrie(partitions)
-    this.sums = new PartitionSums({ io, trie: this.trie, recount: partition => this.load(partition) })
+    this.sums = new PartitionSums({
+      io,
+      trie: this.trie,
+      recount: partition => this.load(partition)
+    })
     this.#unknown = this.sums.restore(stored)
   }
 
@@ -78,8 +91,13 @@ export class KeyIndex extends Machine {
   /** Finds the unknown sums, then verifies the others. */
   *run(): Task {
     // A new storage has no sums. One look shows that all its partitions are empty.
-    if (this.#unknown.size === this.trie.partitions && (yield* this.io.scan({ prefix: prefixes.index, limit: 1 }))?.length === 0)
-      for (const partition of [...this.#unknown.keys()].filter(each => this.sums.isUntouched(each))) {
+    if (
+      this.#unknown.size === this.trie.partitions &&
+      (yield* this.io.scan({ prefix: prefixes.index, limit: 1 }))?.length === 0
+    )
+      for (const partition of [...this.#unknown.keys()].filter(each =>
+        this.sums.isUntouched(each)
+      )) {
         this.#unknown.delete(partition)
         this.trie.know(partition, noSum)
         this.sums.counted(partition, true)
@@ -95,17 +113,24 @@ export class KeyIndex extends Machine {
 
   /** A snapshot of the partition's sum; empty while it is unknown. */
   sumOf(partition: number): TrieSum {
-    return this.trie.isKnown(partition) ? { ...this.trie.sum(this.trie.partitionBits, partition) } : noSum
+    return this.trie.isKnown(partition)
+      ? { ...this.trie.sum(this.trie.partitionBits, partition) }
+      : noSum
   }
 
   /** Keys of a partition; an estimate while its sum is unknown. */
   sizeOf(partition: number): number {
-    return this.#unknown.get(partition) ?? Math.max(this.trie.sum(this.trie.partitionBits, partition).count, 0)
+    return (
+      this.#unknown.get(partition) ??
+      Math.max(this.trie.sum(this.trie.partitionBits, partition).count, 0)
+    )
   }
 
   /** True when a partition has no keys, and no open or failed write may have left one. */
   isSurelyEmpty(partition: number): boolean {
-    return this.trie.isHeld(partition) && this.sizeOf(partition) === 0 && this.sums.isSure(partition)
+    return (
+      this.trie.isHeld(partition) && this.sizeOf(partition) === 0 && this.sums.isSure(partition)
+    )
   }
 
   /** True while the index still lists copies of the partition that are being deleted. */
@@ -113,7 +138,10 @@ export class KeyIndex extends Machine {
     return this.#deleting.has(partition)
   }
 
-  /** The key's row is about to change. `isDoubtful` says that its index row on disk did not match `before`, so the sum may be wrong. */
+  /**
+   * The key's row is about to change. `isDoubtful` says that its index row on disk did not match
+   * `before`, so the sum may be wrong.
+   */
   change(
     key: Uint8Array,
     before: LocalRow | undefined,
@@ -139,7 +167,10 @@ export class KeyIndex extends Machine {
     return { operations: mark === undefined ? [operation] : [operation, mark], settle }
   }
 
-  /** The key's row was read. False when the trie disagreed. The trie is corrected now, the disk with the next write of the key. */
+  /**
+   * The key's row was read. False when the trie disagreed. The trie is corrected now, the disk with
+   * the next write of the key.
+   */
   matches(key: Uint8Array, row: LocalRow | undefined, place: Position = positionOf(key)): boolean {
     if (!this.trie.isHeld(this.trie.partitionOf(place))) return true
     const hash = row && recordHashBytes(row.record)
@@ -162,8 +193,14 @@ export class KeyIndex extends Machine {
     })
   }
 
-  /** Calls `use` while the entries of these partitions are in memory. `missing` are those that did not fit or could not be read. */
-  *withEntries<Result>(partitions: readonly number[], use: (missing: ReadonlySet<number>) => Result): Task<Result> {
+  /**
+   * Calls `use` while the entries of these partitions are in memory. `missing` are those that did
+   * not fit or could not be read.
+   */
+  *withEntries<Result>(
+    partitions: readonly number[],
+    use: (missing: ReadonlySet<number>) => Result
+  ): Task<Result> {
     const missing = new Set(partitions)
     const pinned = [...missing].filter(partition => this.#pin(partition))
     try {
@@ -180,7 +217,8 @@ export class KeyIndex extends Machine {
   }
 
   *#loadEach(partitions: Iterable<number>): Task {
-    for (const partition of partitions) while (!(yield* this.load(partition))) yield* this.io.sleep(storageRetryMs)
+    for (const partition of partitions)
+      while (!(yield* this.load(partition))) yield* this.io.sleep(storageRetryMs)
   }
 
   *#read(partition: number, load: Load): Task<boolean> {
@@ -189,7 +227,11 @@ export class KeyIndex extends Machine {
     trie.beginLoad(partition)
     for (let after: Uint8Array | undefined = range.after; after !== undefined;) {
       const changed = (load.changed = new Set<string>())
-      const rows: readonly ScannedRow[] | undefined = yield* this.io.scan({ ...range, after, limit: indexPageRows })
+      const rows: readonly ScannedRow[] | undefined = yield* this.io.scan({
+        ...range,
+        after,
+        limit: indexPageRows
+      })
       if (rows === undefined) {
         trie.cancelLoad(partition)
         return false
@@ -203,7 +245,10 @@ export class KeyIndex extends Machine {
     const before = trie.isKnown(partition) ? this.sumOf(partition) : undefined
     trie.endLoad(partition)
     this.#unknown.delete(partition)
-    const isRight = before === undefined || !this.sums.isAtRest(partition) || equalSums(before, this.sumOf(partition))
+    const isRight =
+      before === undefined ||
+      !this.sums.isAtRest(partition) ||
+      equalSums(before, this.sumOf(partition))
     this.sums.counted(partition, isRight)
     if (!isRight) this.io.count('index.corrected')
     return true
@@ -211,17 +256,25 @@ export class KeyIndex extends Machine {
 
   /** False when there is no room for another pinned partition. */
   #pin(partition: number): boolean {
-    const entries = [...this.#pins.keys(), partition].reduce((sum, each) => sum + this.sizeOf(each), 0)
-    if (!this.#pins.has(partition) && this.#pins.size > 0 && entries > triePinnedEntriesMax) return false
+    const entries = [...this.#pins.keys(), partition].reduce(
+      (sum, each) => sum + this.sizeOf(each),
+      0
+    )
+    if (!this.#pins.has(partition) && this.#pins.size > 0 && entries > triePinnedEntriesMax)
+      return false
     this.#pins.add(partition, 1)
     return true
   }
 
-  /** Releases partitions in turn while the trie is too large. One with an open write stays: a reload could count that write twice. */
+  /**
+   * Releases partitions in turn while the trie is too large. One with an open write stays: a reload
+   * could count that write twice.
+   */
   #trim(stepsMax: number): void {
     for (let step = 0; step < stepsMax && this.trie.entriesHeld > trieEntriesMax; step++) {
       this.#trimmed = (this.#trimmed + 1) % this.trie.partitions
-      if (!this.#pins.has(this.#trimmed) && this.sums.isAtRest(this.#trimmed)) this.trie.release(this.#trimmed)
+      if (!this.#pins.has(this.#trimmed) && this.sums.isAtRest(this.#trimmed))
+        this.trie.release(this.#trimmed)
     }
   }
 }

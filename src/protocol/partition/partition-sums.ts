@@ -1,9 +1,11 @@
 /**
- * Stores the sum of each partition, so that a start reads one small row per partition instead of one per key.
+ * Stores the sum of each partition, so that a start reads one small row per partition instead of
+ * one per key.
  *
- * A sum is on disk only while it is right. The first write to a partition replaces the sum by a dirty *mark*, in the same batch. Further
- * writes cost nothing. The sum is written again once the partition has been quiet for a while. So a crash, a failed write or a full disk
- * leaves a mark and never a wrong sum. The next start recounts the index rows of marked partitions.
+ * A sum is on disk only while it is right. The first write to a partition replaces the sum by a
+ * dirty *mark*, in the same batch. Further writes cost nothing. The sum is written again once the
+ * partition has been quiet for a while. So a crash, a failed write or a full disk leaves a mark and
+ * never a wrong sum. The next start recounts the index rows of marked partitions.
  *
  * Batches may fail, but must become durable in the order in which they were issued.
  */
@@ -15,7 +17,10 @@ import { Machine, storageRetryMs, Timer } from '../machine/io.ts'
 import { metaKey, prefixes } from '../machine/storage-layout.ts'
 import { spawn, type Task } from '../machine/task.ts'
 
-/** Meta row that says that a partition without a row is empty. It is absent in a new storage and after an index rebuild. */
+/**
+ * Meta row that says that a partition without a row is empty. It is absent in a new storage and
+ * after an index rebuild.
+ */
 export const summedKey: Uint8Array = metaKey('summed')
 
 /** How long a partition is without writes before its sum is written. */
@@ -48,24 +53,38 @@ interface OpenPartition {
   quietAtMs: number
 }
 
-/** `recount` counts the index rows of a partition and calls {@link PartitionSums.counted}. It returns false when the storage failed. */
-export class PartitionSums extends Machine<{ readonly trie: MerkleTrie; recount(partition: number): Task<boolean> }> {
+/**
+ * `recount` counts the index rows of a partition and calls {@link PartitionSums.counted}. It
+ * returns false when the storage failed.
+ */
+export class PartitionSums extends Machine<{
+  readonly trie: MerkleTrie
+  recount(partition: number): Task<boolean>
+}> {
   readonly #trie = this.parts.trie
   readonly #open = new Map<number, OpenPartition>()
-  /** Numbers the writes across all partitions, so that a reopened partition never matches the number of an earlier save. */
+  /**
+   * Numbers the writes across all partitions, so that a reopened partition never matches the number
+   * of an earlier save.
+   */
   #changes = 0
   #isComplete = false
   readonly #timer = new Timer(this.io, () => this.#look())
 
-  /** Loads the stored sums. Returns the partitions that need a recount, with their estimated sizes. */
+  /**
+   * Loads the stored sums. Returns the partitions that need a recount, with their estimated sizes.
+   */
   restore({ isComplete, rows, damaged }: StoredSums): Map<number, number> {
     this.#isComplete = isComplete
     const unknown = new Map<number, number>()
-    if (!isComplete) for (let partition = 0; partition < this.#trie.partitions; partition++) unknown.set(partition, 0)
+    if (!isComplete)
+      for (let partition = 0; partition < this.#trie.partitions; partition++)
+        unknown.set(partition, 0)
     for (const key of damaged) unknown.set(partitionOfSumKey(key), 0)
     for (const { key, value } of rows) {
       const partition = partitionOfSumKey(key)
-      if (isComplete && value.length === SUM_BYTES && partition < this.#trie.partitions) this.#trie.know(partition, readSum(value))
+      if (isComplete && value.length === SUM_BYTES && partition < this.#trie.partitions)
+        this.#trie.know(partition, readSum(value))
       else unknown.set(partition, value.length === MARK_BYTES ? wordOf(value, 0) : 0)
     }
     for (const partition of unknown.keys()) {
@@ -90,7 +109,10 @@ export class PartitionSums extends Machine<{ readonly trie: MerkleTrie; recount(
     open.underWay -= 1
     if (!isDurable) open.isSure = false
     else if (hasMark) open.isMarked = true
-    this.#lookLater(open, open.isSure ? this.nowMs + quietMs : Math.min(open.quietAtMs, this.nowMs + quietMs))
+    this.#lookLater(
+      open,
+      open.isSure ? this.nowMs + quietMs : Math.min(open.quietAtMs, this.nowMs + quietMs)
+    )
   }
 
   /** True while no write to the partition is under way. */
@@ -136,17 +158,23 @@ export class PartitionSums extends Machine<{ readonly trie: MerkleTrie; recount(
 
   /** The row at {@link summedKey}, or its deletion. */
   summedRow(): BatchOperation {
-    return this.#isComplete ? { type: 'put', key: summedKey, value: Uint8Array.of(1) } : { type: 'delete', key: summedKey }
+    return this.#isComplete
+      ? { type: 'put', key: summedKey, value: Uint8Array.of(1) }
+      : { type: 'delete', key: summedKey }
   }
 
   #look(): void {
     const ready: number[] = []
     for (const [partition, open] of this.#open) {
       if (!this.#trie.isKnown(partition)) continue
-      if (open.quietAtMs > this.nowMs) this.#timer.by(Math.max(open.quietAtMs, this.nowMs + lookEveryMs))
+      if (open.quietAtMs > this.nowMs)
+        this.#timer.by(Math.max(open.quietAtMs, this.nowMs + lookEveryMs))
       else if (!open.isSure) {
         open.quietAtMs = Number.POSITIVE_INFINITY
-        spawn(this.parts.recount(partition), isCounted => isCounted || this.doubt(partition, quietMs))
+        spawn(
+          this.parts.recount(partition),
+          isCounted => isCounted || this.doubt(partition, quietMs)
+        )
       } else if (open.underWay === 0) ready.push(partition)
     }
     this.#save(ready)
@@ -155,13 +183,16 @@ export class PartitionSums extends Machine<{ readonly trie: MerkleTrie; recount(
 
   /** Writes all reliable sums before a clean stop. */
   rest(): void {
-    const ready = [...this.#open].filter(([partition, open]) => open.underWay === 0 && open.isSure && this.#trie.isKnown(partition))
+    const ready = [...this.#open].filter(
+      ([partition, open]) => open.underWay === 0 && open.isSure && this.#trie.isKnown(partition)
+    )
     this.#save(ready.map(([partition]) => partition))
     this.#complete()
   }
 
   #saved(saved: ReadonlyMap<number, number>): void {
-    for (const [partition, changes] of saved) if (this.#open.get(partition)?.changes === changes) this.#open.delete(partition)
+    for (const [partition, changes] of saved)
+      if (this.#open.get(partition)?.changes === changes) this.#open.delete(partition)
     this.#complete()
   }
 
@@ -172,7 +203,10 @@ export class PartitionSums extends Machine<{ readonly trie: MerkleTrie; recount(
     }
   }
 
-  /** From the moment a sum is on its way, the next write to its partition has to carry the mark again. */
+  /**
+   * From the moment a sum is on its way, the next write to its partition has to carry the mark
+   * again.
+   */
   #save(partitions: readonly number[]): void {
     for (let from = 0; from < partitions.length; from += sumRowsMax) {
       const saved = new Map<number, number>()
@@ -183,14 +217,20 @@ export class PartitionSums extends Machine<{ readonly trie: MerkleTrie; recount(
         saved.set(partition, open.changes)
         return sumOperation(partition, this.#sumOf(partition))
       })
-      this.io.emit({ kind: 'write', batch, done: () => this.#saved(saved), fail: () => this.#saveLater(saved) })
+      this.io.emit({
+        kind: 'write',
+        batch,
+        done: () => this.#saved(saved),
+        fail: () => this.#saveLater(saved)
+      })
     }
   }
 
   /** Says on disk that partitions without a row are empty, once all others have one. */
   #complete(): void {
     if (this.#isComplete) return
-    for (const [partition, { isMarked }] of this.#open) if (!isMarked || !this.#trie.isKnown(partition)) return
+    for (const [partition, { isMarked }] of this.#open)
+      if (!isMarked || !this.#trie.isKnown(partition)) return
     this.#isComplete = true
     this.io.emit({ kind: 'write', batch: [this.summedRow()] })
   }
@@ -198,7 +238,13 @@ export class PartitionSums extends Machine<{ readonly trie: MerkleTrie; recount(
   #opened(partition: number): OpenPartition {
     const known = this.#open.get(partition)
     if (known !== undefined) return known
-    const open = { underWay: 0, isMarked: false, isSure: true, changes: 0, quietAtMs: Number.POSITIVE_INFINITY }
+    const open = {
+      underWay: 0,
+      isMarked: false,
+      isSure: true,
+      changes: 0,
+      quietAtMs: Number.POSITIVE_INFINITY
+    }
     this.#open.set(partition, open)
     return open
   }
@@ -214,7 +260,9 @@ export class PartitionSums extends Machine<{ readonly trie: MerkleTrie; recount(
   }
 
   #sumOf(partition: number): TrieSum {
-    return this.#trie.isKnown(partition) ? this.#trie.sum(this.#trie.partitionBits, partition) : noSum
+    return this.#trie.isKnown(partition)
+      ? this.#trie.sum(this.#trie.partitionBits, partition)
+      : noSum
   }
 }
 
@@ -229,13 +277,19 @@ export function sumOfRow(value: Uint8Array): TrieSum | undefined {
 
 /** `Infinity` for a malformed key. */
 export function partitionOfSumKey(key: Uint8Array): number {
-  return key.length === 3 ? ((key[1] as number) << 8) | (key[2] as number) : Number.POSITIVE_INFINITY
+  return key.length === 3
+    ? ((key[1] as number) << 8) | (key[2] as number)
+    : Number.POSITIVE_INFINITY
 }
 
 /** A mark holds the number of entries, as an estimate of the partition's size until the recount. */
 function markOperation(partition: number, count: number): BatchOperation {
   const size = Math.max(count, 0)
-  return { type: 'put', key: sumKey(partition), value: Uint8Array.of(size >>> 24, size >>> 16, size >>> 8, size) }
+  return {
+    type: 'put',
+    key: sumKey(partition),
+    value: Uint8Array.of(size >>> 24, size >>> 16, size >>> 8, size)
+  }
 }
 
 function sumOperation(partition: number, sum: TrieSum): BatchOperation {

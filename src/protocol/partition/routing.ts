@@ -1,8 +1,8 @@
 /**
  * Chooses peers for a request, from this peer's rings and its failure detector.
  *
- * The first N reachable peers of a preference list are the paper's sloppy quorum (section 4.6): the reachable owners, then fallbacks in
- * walk order.
+ * The first N reachable peers of a preference list are the paper's sloppy quorum (section 4.6): the
+ * reachable owners, then fallbacks in walk order.
  */
 import { concatBytes } from '../../core/bytes.ts'
 import { crc32 } from '../../core/crc32.ts'
@@ -32,7 +32,10 @@ export interface Routing {
 const placedKeys: (Uint8Array | undefined)[] = Array.from({ length: 512 }, () => undefined)
 const positions: (Position | undefined)[] = [...placedKeys]
 
-/** Caches the positions of keys in flight by object identity. That is safe because a peer copies its keys and never changes them. */
+/**
+ * Caches the positions of keys in flight by object identity. That is safe because a peer copies its
+ * keys and never changes them.
+ */
 export function positionOf(key: Uint8Array): Position {
   // The cache must not keep a large message alive, of which the key may be a view.
   if (key.byteOffset > 0 && key.buffer.byteLength > 4096) return position(key)
@@ -74,16 +77,24 @@ export function sharedPartitions(routing: Routing, peer: PeerId): readonly numbe
 }
 
 /**
- * The owners that this peer owes its copies of a partition. A leaving peer skips unreachable tabs, which may never return, as long as a
- * durable owner is reachable. That owner gets everything and passes it on.
+ * The owners that this peer owes its copies of a partition. A leaving peer skips unreachable tabs,
+ * which may never return, as long as a durable owner is reachable. That owner gets everything and
+ * passes it on.
  */
 export function ownersOwed(routing: Routing, partition: number): readonly PeerId[] {
   const owners = routing.ring().owners(partition)
-  if (!routing.isLeaving() || !owners.some(owner => routing.isDurable(owner) && routing.isReachable(owner))) return owners
+  if (
+    !routing.isLeaving() ||
+    !owners.some(owner => routing.isDurable(owner) && routing.isReachable(owner))
+  )
+    return owners
   return owners.filter(owner => routing.isDurable(owner) || routing.isReachable(owner))
 }
 
-/** The first `count` reachable peers of a partition's preference list that are not in `except`; only owners when `strict`. */
+/**
+ * The first `count` reachable peers of a partition's preference list that are not in `except`; only
+ * owners when `strict`.
+ */
 export function firstReachable(
   routing: Routing,
   partition: number,
@@ -101,9 +112,10 @@ export function firstReachable(
 }
 
 /**
- * The coordinator of a put: the first reachable durable peer of the preference list, else the first reachable peer. So few peers mint dots
- * for a key, and an acknowledged write is on a durable disk. Among its equals an owner picks itself, which saves a round trip, and else
- * `preferred`. `strict` allows only owners.
+ * The coordinator of a put: the first reachable durable peer of the preference list, else the first
+ * reachable peer. So few peers mint dots for a key, and an acknowledged write is on a durable disk.
+ * Among its equals an owner picks itself, which saves a round trip, and else `preferred`. `strict`
+ * allows only owners.
  */
 export function nextCoordinator(
   routing: Routing,
@@ -116,9 +128,18 @@ export function nextCoordinator(
   const isCandidate = (peer: PeerId): boolean => !except.has(peer) && routing.isReachable(peer)
   const isDurable = (peer: PeerId): boolean => routing.isDurable(peer) && isCandidate(peer)
   const owners = ring.owners(partition)
-  const here = owners.includes(routing.self) && isCandidate(routing.self) && !routing.isJoining(routing.self) ? routing.self : undefined
+  const here =
+    owners.includes(routing.self) && isCandidate(routing.self) && !routing.isJoining(routing.self)
+      ? routing.self
+      : undefined
   if (here !== undefined && routing.isDurable(here)) return here
-  if (preferred !== undefined && owners.includes(preferred) && isDurable(preferred) && !routing.isJoining(preferred)) return preferred
+  if (
+    preferred !== undefined &&
+    owners.includes(preferred) &&
+    isDurable(preferred) &&
+    !routing.isJoining(preferred)
+  )
+    return preferred
   // The full preference list is long, and an owner is nearly always durable.
   const owner = owners.find(isDurable)
   if (owner !== undefined) return owner

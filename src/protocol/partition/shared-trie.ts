@@ -1,6 +1,7 @@
 /**
- * This peer's Merkle trie, restricted to the partitions that it shares with another peer. One small message then compares all of them.
- * Within a partition, peers with the same copies have the same trie.
+ * This peer's Merkle trie, restricted to the partitions that it shares with another peer. One small
+ * message then compares all of them. Within a partition, peers with the same copies have the same
+ * trie.
  */
 import type { MerkleTrie } from '../../core/merkle/merkle-trie.ts'
 import { addWords, noSum, type TrieSum } from '../../core/merkle/trie-sum.ts'
@@ -34,7 +35,10 @@ export class SharedTrie {
     return total
   }
 
-  /** Levels are 4 bits apart, and aligned so that the partitions are one level. The deepest level has no children. */
+  /**
+   * Levels are 4 bits apart, and aligned so that the partitions are one level. The deepest level
+   * has no children.
+   */
   children({ depth, prefix }: Prefix): readonly SummedPrefix[] {
     const { partitionBits } = this.#trie
     const first = partitionBits % 4
@@ -53,7 +57,10 @@ export class SharedTrie {
     const { partitionBits } = this.#trie
     if (depth >= partitionBits) return [Math.floor(prefix / 2 ** (depth - partitionBits))]
     const width = 2 ** (partitionBits - depth)
-    return this.#shared.slice(lowerBound(this.#shared, prefix * width), lowerBound(this.#shared, (prefix + 1) * width))
+    return this.#shared.slice(
+      lowerBound(this.#shared, prefix * width),
+      lowerBound(this.#shared, (prefix + 1) * width)
+    )
   }
 
   /** True for a prefix on one of the levels at which tries are compared. */
@@ -66,7 +73,9 @@ export class SharedTrie {
     return depth >= this.#trie.partitionBits
   }
 
-  /** The entries below a prefix, at most `most` of them, of partitions whose entries are in memory. */
+  /**
+   * The entries below a prefix, at most `most` of them, of partitions whose entries are in memory.
+   */
   entries(below: Prefix, most: number): readonly ListedEntry[] {
     const entries: ListedEntry[] = []
     this.#trie.visit(below.depth, below.prefix, (high, low, hashHigh, hashLow) => {

@@ -1,8 +1,10 @@
 /**
- * A room in the memory of its host. It has the *guests*, who hold their leases here, and the guests of other hosts.
+ * A room in the memory of its host. It has the *guests*, who hold their leases here, and the guests
+ * of other hosts.
  *
- * Usually all visitors choose the same host. Where they do not, each host follows the candidates that it thinks better than itself, and is
- * followed by them in return. So visitors see each other while they disagree, as long as their hosts are connected.
+ * Usually all visitors choose the same host. Where they do not, each host follows the candidates
+ * that it thinks better than itself, and is followed by them in return. So visitors see each other
+ * while they disagree, as long as their hosts are connected.
  */
 import { Counts } from '../../core/counts.ts'
 import type { FairShare } from '../../core/fair-share.ts'
@@ -17,7 +19,10 @@ import { RoomLog } from './room-log.ts'
 import { RoomReaders } from './room-readers.ts'
 import { nameOf, presenceMs, Roster } from './roster.ts'
 
-/** A timer that is later than this means that the host was busy or suspended, and has not read the renewals that wait for it. */
+/**
+ * A timer that is later than this means that the host was busy or suspended, and has not read the
+ * renewals that wait for it.
+ */
 const lateMs = 500
 
 export interface HostedParts extends LinkParts {
@@ -56,7 +61,11 @@ export class HostedRoom extends Machine<HostedParts> implements LinkHolder {
     this.#places = house.places
     this.#hosts = new Hosts(parts, room)
     this.#log = new RoomLog(house.nextVersion)
-    this.#readers = new RoomReaders({ io: this.io, log: this.#log, mayRead: peer => parts.gate.mayVisit(peer, 'read', room) })
+    this.#readers = new RoomReaders({
+      io: this.io,
+      log: this.#log,
+      mayRead: peer => parts.gate.mayVisit(peer, 'read', room)
+    })
     this.#ended = ended
     this.#sweepMs = this.nowMs + presenceMs.lease
     this.#timer.at(this.#sweepMs)
@@ -76,13 +85,18 @@ export class HostedRoom extends Machine<HostedParts> implements LinkHolder {
 
   /** Follows the hosts that may have other visitors, as long as a visitor here wants to know. */
   review(): void {
-    const wanted = new Set(this.#otherHosts().filter(host => host !== this.parts.routing.self && this.#hosts.isReady(host)))
+    const wanted = new Set(
+      this.#otherHosts().filter(
+        host => host !== this.parts.routing.self && this.#hosts.isReady(host)
+      )
+    )
     for (const [host, link] of this.#links) {
       if (wanted.has(host)) continue
       link.end()
       this.#links.delete(host)
     }
-    for (const host of wanted) if (!this.#links.has(host)) this.#links.set(host, new RoomLink(this.parts, this, host))
+    for (const host of wanted)
+      if (!this.#links.has(host)) this.#links.set(host, new RoomLink(this.parts, this, host))
   }
 
   stays(): readonly Stay[] {
@@ -97,7 +111,9 @@ export class HostedRoom extends Machine<HostedParts> implements LinkHolder {
     const readers = [...this.#readers.all.values()]
     if (gate.isClient || readers.every(({ isHost }) => isHost)) return []
     const candidates = this.#hosts.candidates()
-    const better = candidates.includes(routing.self) ? candidates.slice(0, candidates.indexOf(routing.self)) : candidates
+    const better = candidates.includes(routing.self)
+      ? candidates.slice(0, candidates.indexOf(routing.self))
+      : candidates
     return [...better, ...readers.filter(({ isHost }) => isHost).map(({ peer }) => peer)]
   }
 
@@ -116,14 +132,21 @@ export class HostedRoom extends Machine<HostedParts> implements LinkHolder {
   #enter(peer: PeerId, { id, version, said }: Stay): boolean {
     const name = nameOf(peer, id)
     if (!this.#leases.has(name)) {
-      const hasPlace = this.#leases.size < visitorsMax && (this.#guestsOf.get(peer) ?? 0) < visitorsOfPeerMax
+      const hasPlace =
+        this.#leases.size < visitorsMax && (this.#guestsOf.get(peer) ?? 0) < visitorsOfPeerMax
       if (!hasPlace || !this.#places.hasRoom(peer, roomPlacesMax)) return false
       this.#places.take(peer, 1)
       this.#guestsOf.add(peer, 1)
       this.#leases.set(name, { peer, untilMs: 0 })
     }
     if (version > (this.#guests.get(name)?.version ?? 0))
-      this.roster.set(this.#guests, name, { peer, id, version, said: said.slice(), isRelayed: false })
+      this.roster.set(this.#guests, name, {
+        peer,
+        id,
+        version,
+        said: said.slice(),
+        isRelayed: false
+      })
     return true
   }
 
@@ -139,12 +162,17 @@ export class HostedRoom extends Machine<HostedParts> implements LinkHolder {
     this.#takeExpired(this.#readers.all)
     this.review()
     const leases = [...this.#leases.values(), ...this.#readers.all.values()]
-    this.#sweepMs = leases.reduce((firstMs, { untilMs }) => Math.min(firstMs, untilMs), Number.POSITIVE_INFINITY)
+    this.#sweepMs = leases.reduce(
+      (firstMs, { untilMs }) => Math.min(firstMs, untilMs),
+      Number.POSITIVE_INFINITY
+    )
     if (leases.length > 0) this.#timer.at(this.#sweepMs)
     else this.#ended()
   }
 
-  #takeExpired<Lease extends { readonly peer: PeerId; readonly untilMs: number }>(leases: Map<string, Lease>): [string, Lease][] {
+  #takeExpired<Lease extends { readonly peer: PeerId; readonly untilMs: number }>(
+    leases: Map<string, Lease>
+  ): [string, Lease][] {
     const expired = [...leases].filter(([, { untilMs }]) => untilMs <= this.nowMs)
     for (const [name, { peer }] of expired) {
       leases.delete(name)

@@ -1,4 +1,7 @@
-/** Chooses the peers that may host a room. Peers with the same ring, which reach the same members, choose alike. */
+/**
+ * Chooses the peers that may host a room. Peers with the same ring, which reach the same members,
+ * choose alike.
+ */
 import type { PeerId } from '../../core/identifiers.ts'
 import { roomKey } from '../../core/room-key.ts'
 import type { FailureDetector } from '../membership/failure-detector.ts'
@@ -23,11 +26,16 @@ export class Hosts {
     this.#partition = partitionOfKey(parts.routing.ring(), roomKey(room))
   }
 
-  /** The first reachable peers of the room's preference list. Durable ones come first, because a tab may be closed at any time. */
+  /**
+   * The first reachable peers of the room's preference list. Durable ones come first, because a tab
+   * may be closed at any time.
+   */
   candidates(): readonly PeerId[] {
     const { routing } = this.#parts
     const first = (peers: readonly PeerId[], isDurable: boolean): readonly PeerId[] =>
-      peers.filter(peer => routing.isDurable(peer) === isDurable && routing.isReachable(peer)).slice(0, candidatesMax)
+      peers
+        .filter(peer => routing.isDurable(peer) === isDurable && routing.isReachable(peer))
+        .slice(0, candidatesMax)
     // The whole list is long, and the owners are nearly always enough.
     const owners = first(routing.ring().owners(this.#partition), true)
     if (owners.length === candidatesMax) return owners
@@ -35,7 +43,10 @@ export class Hosts {
     return [...first(all, true), ...first(all, false)].slice(0, candidatesMax)
   }
 
-  /** True if the peer can be asked now. A distant one is dialled, because only its hello tells whether it knows rooms. */
+  /**
+   * True if the peer can be asked now. A distant one is dialled, because only its hello tells
+   * whether it knows rooms.
+   */
   isReady(peer: PeerId): boolean {
     const { detector } = this.#parts
     if (knowsRooms(this.#parts, peer)) return true

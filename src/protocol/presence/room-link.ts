@@ -1,8 +1,9 @@
 /**
- * A peer's lease on a room at one host. It tells the host of this peer's visitors, and keeps a copy of the room in a roster.
+ * A peer's lease on a room at one host. It tells the host of this peer's visitors, and keeps a copy
+ * of the room in a roster.
  *
- * Nothing is acknowledged by itself. A visitor's state is sent until the copy shows it, and the answer to each renewal names the host's
- * version, by which a lost batch is noticed.
+ * Nothing is acknowledged by itself. A visitor's state is sent until the copy shows it, and the
+ * answer to each renewal names the host's version, by which a lost batch is noticed.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { messageEntriesMax } from '../../core/limits.ts'
@@ -128,7 +129,8 @@ export class RoomLink extends Machine<LinkParts> {
     if (who === undefined) return
     if (version === 0) this.#slots.delete(slot)
     else this.#slots.set(slot, who)
-    // Two hosts that passed on what they have from each other would keep a vanished visitor for ever.
+    // Two hosts that passed on what they have from each other would keep a vanished visitor for
+    // ever.
     const isWanted = version > 0 && !(isHost && isRelayed)
     const entry = { ...who, version, said: said.slice(), isRelayed: isHost || isRelayed }
     roster.set(this.#source, nameOf(who.peer, who.id), isWanted ? entry : undefined)

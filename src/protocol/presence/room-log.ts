@@ -1,21 +1,29 @@
 /**
  * A room as its host tells it: the entries, and what has changed since each earlier version.
  *
- * Each visitor has a *slot*, which is the version at which it came. Only a reader that does not know the slot yet is told whose it is.
+ * Each visitor has a *slot*, which is the version at which it came. Only a reader that does not
+ * know the slot yet is told whose it is.
  */
 import { messageEntriesMax, visitorsMax } from '../../core/limits.ts'
 import type { RoomChanges } from '../wire/messages.ts'
 import type { Entry } from './roster.ts'
 
 /**
- * Flow control, in units of {@link costOf}. A host sends a reader nothing while `window` is unacknowledged, so the changes for a slow reader
- * are joined in the log and wait in no queue. A reader acknowledges after `acknowledged`.
+ * Flow control, in units of {@link costOf}. A host sends a reader nothing while `window` is
+ * unacknowledged, so the changes for a slow reader are joined in the log and wait in no queue. A
+ * reader acknowledges after `acknowledged`.
  */
 export const flow = { window: 16_000, acknowledged: 4000 } as const
 
-/** About the bytes of a batch, and a share for the batch itself, so that only a few small ones are under way too. */
+/**
+ * About the bytes of a batch, and a share for the batch itself, so that only a few small ones are
+ * under way too.
+ */
 export function costOf({ entries }: RoomChanges): number {
-  return entries.reduce((sum, { said, who }) => sum + said.length + (who === undefined ? 16 : 80), 1000)
+  return entries.reduce(
+    (sum, { said, who }) => sum + said.length + (who === undefined ? 16 : 80),
+    1000
+  )
 }
 
 /** The entry that ends a slot. */
@@ -33,14 +41,20 @@ export interface Batch {
 export class RoomLog {
   version: number
   readonly #nextVersion: () => number
-  readonly #slots = new Map<string, { readonly slot: number; readonly changedAt: number; readonly entry: Entry }>()
+  readonly #slots = new Map<
+    string,
+    { readonly slot: number; readonly changedAt: number; readonly entry: Entry }
+  >()
   readonly #gone: { readonly slot: number; readonly changedAt: number }[] = []
   /** The oldest version that the changes are known since. */
   #oldest: number
   /** Readers with the same version get the same object, which is encoded once. */
   readonly #batches = new Map<number, Batch>()
 
-  /** Versions must not repeat within a run of the host, even if the room was empty and forgotten meanwhile. */
+  /**
+   * Versions must not repeat within a run of the host, even if the room was empty and forgotten
+   * meanwhile.
+   */
   constructor(nextVersion: () => number) {
     this.#nextVersion = nextVersion
     this.version = nextVersion()
@@ -49,7 +63,8 @@ export class RoomLog {
 
   set(name: string, entry: Entry | undefined): void {
     const known = this.#slots.get(name)
-    if (known?.entry.version === entry?.version && known?.entry.isRelayed === entry?.isRelayed) return
+    if (known?.entry.version === entry?.version && known?.entry.isRelayed === entry?.isRelayed)
+      return
     if (known === undefined && this.#slots.size >= messageEntriesMax) return
     const changedAt = (this.version = this.#nextVersion())
     const slot = known?.slot ?? changedAt
@@ -78,7 +93,10 @@ export class RoomLog {
         isRelayed,
         who: slot > from ? { peer, id } : undefined
       }))
-    const gone = from === 0 ? [] : this.#gone.filter(({ changedAt }) => changedAt > from).map(({ slot }) => ranOut(slot))
+    const gone =
+      from === 0
+        ? []
+        : this.#gone.filter(({ changedAt }) => changedAt > from).map(({ slot }) => ranOut(slot))
     // The gone ones come first, because the same visitor may be back in a new slot.
     const changes = { entries: [...gone, ...entries] }
     return { from, changes, cost: costOf(changes) }

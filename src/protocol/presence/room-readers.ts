@@ -5,9 +5,15 @@ import type { MessageOf, VisitStatus } from '../wire/messages.ts'
 import { flow, type RoomLog } from './room-log.ts'
 import { presenceMs } from './roster.ts'
 
-/** Least time between two batches. It is below 100 ms, so that none of ten updates a second is skipped. */
+/**
+ * Least time between two batches. It is below 100 ms, so that none of ten updates a second is
+ * skipped.
+ */
 const batchEveryMs = 80
-/** A batch is sent again only when even a link of this speed has had time to carry it. Small messages overtake a large one. */
+/**
+ * A batch is sent again only when even a link of this speed has had time to carry it. Small
+ * messages overtake a large one.
+ */
 const slowBytesPerMs = 4
 
 export interface Reader {
@@ -42,14 +48,26 @@ export class RoomReaders extends Machine<ReaderParts> {
     return reader
   }
 
-  heard(reader: Reader, { version, isBehind, isRenewal }: MessageOf<'visit'>, status: VisitStatus): void {
+  heard(
+    reader: Reader,
+    { version, isBehind, isRenewal }: MessageOf<'visit'>,
+    status: VisitStatus
+  ): void {
     reader.untilMs = this.nowMs + presenceMs.lease
     reader.underWay = reader.underWay.filter(({ to }) => to > version)
     if (isBehind && this.nowMs >= (reader.underWay[0]?.dueMs ?? 0)) {
       reader.sent = version
       reader.underWay = []
     }
-    if (isRenewal) this.io.send(reader.peer, { type: 'visitors', id: reader.id, status, from: 0, to: reader.sent, changes: undefined })
+    if (isRenewal)
+      this.io.send(reader.peer, {
+        type: 'visitors',
+        id: reader.id,
+        status,
+        from: 0,
+        to: reader.sent,
+        changes: undefined
+      })
     if (reader.sent !== this.parts.log.version) this.changed()
   }
 
@@ -62,12 +80,23 @@ export class RoomReaders extends Machine<ReaderParts> {
     const { log } = this.parts
     for (const reader of this.all.values()) {
       const isFull = reader.underWay.reduce((sum, { cost }) => sum + cost, 0) >= flow.window
-      // The grant is checked for each batch, because a lease may outlive the ticket that it was taken under.
+      // The grant is checked for each batch, because a lease may outlive the ticket that it was
+      // taken under.
       if (reader.sent === log.version || isFull || !this.parts.mayRead(reader.peer)) continue
       const { from, changes, cost } = log.since(reader.sent)
-      this.io.send(reader.peer, { type: 'visitors', id: reader.id, status: 'ok', from, to: log.version, changes })
+      this.io.send(reader.peer, {
+        type: 'visitors',
+        id: reader.id,
+        status: 'ok',
+        from,
+        to: log.version,
+        changes
+      })
       reader.sent = log.version
-      reader.underWay = [...reader.underWay, { to: log.version, cost, dueMs: this.nowMs + cost / slowBytesPerMs }]
+      reader.underWay = [
+        ...reader.underWay,
+        { to: log.version, cost, dueMs: this.nowMs + cost / slowBytesPerMs }
+      ]
       this.#sentMs = this.nowMs
     }
   }

@@ -1,8 +1,10 @@
 /**
- * Presence: the rooms that this peer visits, and those that it hosts. Nothing of it is stored, and no quorum is asked.
+ * Presence: the rooms that this peer visits, and those that it hosts. Nothing of it is stored, and
+ * no quorum is asked.
  *
- * A room lives in the memory of a *host*, which is the first owner of its key that can be reached (`hosts.ts`). Visitors hold leases there
- * (`visited-room.ts`, `room-link.ts`). Renewals end at the host, and only changes go out to everybody (`hosted-room.ts`, `room-readers.ts`).
+ * A room lives in the memory of a *host*, which is the first owner of its key that can be reached
+ * (`hosts.ts`). Visitors hold leases there (`visited-room.ts`, `room-link.ts`). Renewals end at the
+ * host, and only changes go out to everybody (`hosted-room.ts`, `room-readers.ts`).
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { FairShare } from '../../core/fair-share.ts'
@@ -26,12 +28,14 @@ export class Rooms extends Machine<HostedParts> {
   }
 
   /**
-   * Enters a visitor of this peer, or changes it. Its tab repeats this each second, or the visitor is forgotten. `changed` is called when
-   * {@link stateOf} may give something new, and must not call back at once.
+   * Enters a visitor of this peer, or changes it. Its tab repeats this each second, or the visitor
+   * is forgotten. `changed` is called when {@link stateOf} may give something new, and must not
+   * call back at once.
    */
   show(room: Uint8Array, stay: Stay, changed: () => void): void {
     const name = toMapKey(room)
-    const visited = this.#visited.get(name) ?? new VisitedRoom(this.parts, room, () => this.#visited.delete(name))
+    const visited =
+      this.#visited.get(name) ?? new VisitedRoom(this.parts, room, () => this.#visited.delete(name))
     this.#visited.set(name, visited)
     visited.show(stay, changed)
   }
@@ -40,15 +44,21 @@ export class Rooms extends Machine<HostedParts> {
     return this.#visited.get(toMapKey(room))
   }
 
-  /** Any peer hosts a room that it is asked for: the visitor's ring may be newer, or it may reach no owner. */
+  /**
+   * Any peer hosts a room that it is asked for: the visitor's ring may be newer, or it may reach no
+   * owner.
+   */
   visit(from: PeerId, visit: MessageOf<'visit'>): void {
     const name = toMapKey(visit.room)
     const known = this.#hosted.get(name)
     if (known?.knows(from, visit) !== true) {
       if (visit.version > 0) return this.io.send(from, refusalOf(visit, 'not-owner'))
-      if (!this.#house.places.hasRoom(from, roomPlacesMax)) return this.io.send(from, refusalOf(visit, 'overloaded'))
+      if (!this.#house.places.hasRoom(from, roomPlacesMax))
+        return this.io.send(from, refusalOf(visit, 'overloaded'))
     }
-    const hosted = known ?? new HostedRoom(this.parts, this.#house, visit.room.slice(), () => this.#hosted.delete(name))
+    const hosted =
+      known ??
+      new HostedRoom(this.parts, this.#house, visit.room.slice(), () => this.#hosted.delete(name))
     this.#hosted.set(name, hosted)
     hosted.visit(from, visit)
   }
@@ -56,6 +66,7 @@ export class Rooms extends Machine<HostedParts> {
   /** The ring has changed, or this peer has become reachable or unreachable. */
   review(peer?: PeerId): void {
     if (this.size === 0 || (peer !== undefined && !this.parts.routing.ring().isMember(peer))) return
-    for (const rooms of [this.#visited, this.#hosted]) for (const room of rooms.values()) room.review()
+    for (const rooms of [this.#visited, this.#hosted])
+      for (const room of rooms.values()) room.review()
   }
 }

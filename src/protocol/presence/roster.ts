@@ -1,8 +1,9 @@
 /**
  * Who is in a room, merged from several sources that may disagree.
  *
- * Each visitor numbers its own changes, so the highest version is right, whichever way it came. A visitor that has left stays for a while
- * as an entry that says nothing, and so outranks the older entries that other sources still have.
+ * Each visitor numbers its own changes, so the highest version is right, whichever way it came. A
+ * visitor that has left stays for a while as an entry that says nothing, and so outranks the older
+ * entries that other sources still have.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Io } from '../machine/io.ts'
@@ -11,7 +12,8 @@ import type { Stay } from '../wire/messages.ts'
 /**
  * - `lease`: how long a host keeps a visitor or a reader that is not renewed.
  * - `renewal`: the time between two renewals. Several retries fit into the rest of the lease.
- * - `fading`: how long the entries of a lost source are still shown. In that time all visitors notice the loss, and enter at the next host.
+ * - `fading`: how long the entries of a lost source are still shown. In that time all visitors
+ *   notice the loss, and enter at the next host.
  */
 export const presenceMs = { lease: 7000, renewal: 2500, fading: 5000 } as const
 
@@ -25,7 +27,10 @@ export interface Entry extends Stay {
 /** Entries by {@link nameOf}. */
 export type Source = Map<string, Entry>
 
-/** Names a visitor. The peer is part of the name, so that nobody can take the place of another peer's visitor. */
+/**
+ * Names a visitor. The peer is part of the name, so that nobody can take the place of another
+ * peer's visitor.
+ */
 export function nameOf(peer: PeerId, id: string): string {
   return `${peer}/${id}`
 }
@@ -77,5 +82,7 @@ export class Roster {
 }
 
 function outranks(entry: Entry, other: Entry): boolean {
-  return entry.version === other.version ? other.isRelayed && !entry.isRelayed : entry.version > other.version
+  return entry.version === other.version
+    ? other.isRelayed && !entry.isRelayed
+    : entry.version > other.version
 }

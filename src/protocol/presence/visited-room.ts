@@ -1,8 +1,10 @@
 /**
- * A room in which this peer has visitors. They share one link, which goes to the best host that can be asked.
+ * A room in which this peer has visitors. They share one link, which goes to the best host that can
+ * be asked.
  *
- * When another host is better, the link moves there. The old host is told nothing, and its copy fades. So each visitor is in both places for
- * a while, and nobody blinks out. With no host at all, this peer hosts the room itself, and its tabs still see each other.
+ * When another host is better, the link moves there. The old host is told nothing, and its copy
+ * fades. So each visitor is in both places for a while, and nobody blinks out. With no host at all,
+ * this peer hosts the room itself, and its tabs still see each other.
  */
 import { Machine, Timer } from '../machine/io.ts'
 import type { Stay, VisitStatus } from '../wire/messages.ts'
@@ -10,7 +12,10 @@ import { Hosts } from './hosts.ts'
 import { RoomLink, type LinkHolder, type LinkParts } from './room-link.ts'
 import { presenceMs, Roster, type Entry } from './roster.ts'
 
-/** A visitor's tab shows it again each second. After this silence the tab is closed or frozen, and the lease is left to run out. */
+/**
+ * A visitor's tab shows it again each second. After this silence the tab is closed or frozen, and
+ * the lease is left to run out.
+ */
 const staleMs = 1500
 
 /** A room as a peer knows it. */
@@ -21,7 +26,10 @@ export interface RoomState {
   readonly status: VisitStatus
   /** True if another peer hosts the room. */
   readonly isHosted: boolean
-  /** True while a peer of wire version 1 would be among the hosts. Visitors then also meet in the room's key, as its pages do. */
+  /**
+   * True while a peer of wire version 1 would be among the hosts. Visitors then also meet in the
+   * room's key, as its pages do.
+   */
   readonly hasOldHost: boolean
 }
 
@@ -88,7 +96,9 @@ export class VisitedRoom extends Machine<LinkParts> implements LinkHolder, RoomS
   stays(): readonly Stay[] {
     // That a visitor has gone needs saying only while a host may still keep what it said before.
     const isListed = (own: OwnStay): boolean =>
-      own.stay.said.length > 0 ? !this.#isStale(own) : own.stay.version > 0 && this.nowMs - own.changedMs < presenceMs.lease
+      own.stay.said.length > 0
+        ? !this.#isStale(own)
+        : own.stay.version > 0 && this.nowMs - own.changedMs < presenceMs.lease
     return [...this.#own.values()].filter(isListed).map(({ stay }) => stay)
   }
 

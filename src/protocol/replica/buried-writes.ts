@@ -1,6 +1,7 @@
 /**
- * What graves (`graves.ts`) mean for a record. A write is *buried* if a reaped tombstone had superseded it. Such a write never counts
- * again, whoever brings it. Every other write of the same record counts, because it may be the only copy.
+ * What graves (`graves.ts`) mean for a record. A write is *buried* if a reaped tombstone had
+ * superseded it. Such a write never counts again, whoever brings it. Every other write of the same
+ * record counts, because it may be the only copy.
  */
 import { toHex } from '../../core/bytes.ts'
 import { encodeUtf8 } from '../../core/codec.ts'
@@ -9,24 +10,38 @@ import { actorOf, writerOf, type ReplicaId, type RequestId } from '../../core/id
 import { covers, joinContexts } from '../../core/versions/causal-context.ts'
 import { formatDot } from '../../core/versions/dot.ts'
 import { isAtHand, siblingsAlone } from '../../core/versions/record-values.ts'
-import { maximalSiblings, mergeRecords, nothingSuperseded, type Seen, type Sibling, type StoredRecord } from '../../core/versions/record.ts'
+import {
+  maximalSiblings,
+  mergeRecords,
+  nothingSuperseded,
+  type Seen,
+  type Sibling,
+  type StoredRecord
+} from '../../core/versions/record.ts'
 import { writeOf } from '../../core/versions/order.ts'
 import { afterSeries } from '../../core/versions/series.ts'
 import type { LocalRow } from '../machine/storage-layout.ts'
 import type { PutCall } from '../wire/messages.ts'
 
-/** The record without its buried values; the record itself if it has none. Its context still covers them, so other copies lose them too. */
+/**
+ * The record without its buried values; the record itself if it has none. Its context still covers
+ * them, so other copies lose them too.
+ */
 export function withoutBuried(record: StoredRecord, graves: readonly StoredRecord[]): StoredRecord {
   if (!record.siblings.some(sibling => isBuried(sibling, graves))) return record
-  return { context: record.context, siblings: record.siblings.filter(sibling => !isBuried(sibling, graves)) }
+  return {
+    context: record.context,
+    siblings: record.siblings.filter(sibling => !isBuried(sibling, graves))
+  }
 }
 
 /**
- * What a replica takes of a record that another peer sends. If all its writes are buried, that is their tombstone. The tombstone then
- * reaches the sender like any delete, even a sender that knows no graves, and is reaped again.
+ * What a replica takes of a record that another peer sends. If all its writes are buried, that is
+ * their tombstone. The tombstone then reaches the sender like any delete, even a sender that knows
+ * no graves, and is reaped again.
  *
- * The buried values never come along. A tombstone only hides the second dot of a write, and a replica that has just reaped it would drop
- * the tombstone and keep the value.
+ * The buried values never come along. A tombstone only hides the second dot of a write, and a
+ * replica that has just reaped it would drop the tombstone and keep the value.
  */
 export function takenOf(record: StoredRecord, graves: readonly StoredRecord[]): StoredRecord {
   const rest = withoutBuried(record, graves)
@@ -34,43 +49,68 @@ export function takenOf(record: StoredRecord, graves: readonly StoredRecord[]): 
 }
 
 /**
- * The copy with the tombstone that buried this put, if the put is a retry of a buried write. The coordinator then finds the first attempt,
- * and writes nothing new. Otherwise `undefined`.
+ * The copy with the tombstone that buried this put, if the put is a retry of a buried write. The
+ * coordinator then finds the first attempt, and writes nothing new. Otherwise `undefined`.
  */
 export function recordForRetry(
   row: LocalRow | undefined,
   { request, series }: PutCall,
   graves: readonly StoredRecord[]
 ): StoredRecord | undefined {
-  const grave = graves.find(tombstone => (writeOf(tombstone, request) ?? afterSeries(tombstone, series)) !== undefined)
+  const grave = graves.find(
+    tombstone => (writeOf(tombstone, request) ?? afterSeries(tombstone, series)) !== undefined
+  )
   return grave === undefined || row === undefined ? grave : mergeRecords(row.record, grave)
 }
 
-/** A new dot must not be among these events. Only a forged context can have put a dot that is yet to be minted into a grave. */
+/**
+ * A new dot must not be among these events. Only a forged context can have put a dot that is yet to
+ * be minted into a grave.
+ */
 export function takenDots({ context }: Seen, graves: readonly StoredRecord[]): Seen['context'] {
   return graves.reduce((all, grave) => joinContexts(all, grave.context), context)
 }
 
 /**
- * For a caller who wants deleted values back: the record without its buried values, and each of these as a new write. The new names follow
- * from the old ones, so a value that is brought back twice is there once.
+ * For a caller who wants deleted values back: the record without its buried values, and each of
+ * these as a new write. The new names follow from the old ones, so a value that is brought back
+ * twice is there once.
  */
-export function renewed(record: StoredRecord, graves: readonly StoredRecord[]): readonly StoredRecord[] {
+export function renewed(
+  record: StoredRecord,
+  graves: readonly StoredRecord[]
+): readonly StoredRecord[] {
   const rest = withoutBuried(record, graves)
   if (rest === record) return [record]
-  const renamed = (sibling: Sibling): Sibling => (isBuried(sibling, graves) ? renamed(underNewName(sibling)) : sibling)
-  const buried = maximalSiblings(record).filter(sibling => isAtHand(sibling) && isBuried(sibling, graves))
-  return [...(rest.siblings.length === 0 ? [] : [rest]), ...buried.map(sibling => siblingsAlone([renamed(sibling)]))]
+  const renamed = (sibling: Sibling): Sibling =>
+    isBuried(sibling, graves) ? renamed(underNewName(sibling)) : sibling
+  const buried = maximalSiblings(record).filter(
+    sibling => isAtHand(sibling) && isBuried(sibling, graves)
+  )
+  return [
+    ...(rest.siblings.length === 0 ? [] : [rest]),
+    ...buried.map(sibling => siblingsAlone([renamed(sibling)]))
+  ]
 }
 
 /** The request keeps its writer and the checksum of its value. */
 function underNewName(sibling: Sibling): Sibling {
   const hash = toHex(sha256(encodeUtf8(`dynamesh renewed ${formatDot(sibling.dot)}`)))
-  const request = (writerOf(sibling.request) + hash.slice(16, 24) + sibling.request.slice(24)) as RequestId
-  return { ...sibling, dot: { actor: actorOf(hash.slice(0, 16) as ReplicaId, 1), counter: 1 }, request, superseded: nothingSuperseded }
+  const request = (writerOf(sibling.request) +
+    hash.slice(16, 24) +
+    sibling.request.slice(24)) as RequestId
+  return {
+    ...sibling,
+    dot: { actor: actorOf(hash.slice(0, 16) as ReplicaId, 1), counter: 1 },
+    request,
+    superseded: nothingSuperseded
+  }
 }
 
 /** A retried write may have a second dot, which no context covers. So the request counts too. */
 function isBuried({ dot, request, value }: Sibling, graves: readonly StoredRecord[]): boolean {
-  return value !== undefined && graves.some(grave => covers(grave.context, dot) || writeOf(grave, request) !== undefined)
+  return (
+    value !== undefined &&
+    graves.some(grave => covers(grave.context, dot) || writeOf(grave, request) !== undefined)
+  )
 }

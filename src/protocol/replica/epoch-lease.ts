@@ -1,8 +1,10 @@
 /**
- * Epochs for new copies. They are leased from storage in blocks, so that a new copy costs no extra write.
+ * Epochs for new copies. They are leased from storage in blocks, so that a new copy costs no extra
+ * write.
  *
- * No crash makes an epoch repeat: the end of a block is durable before its first epoch is used, and a restart begins after the last block.
- * A storage that lost the lease gets a new replica id, and begins after the epochs of its copies.
+ * No crash makes an epoch repeat: the end of a block is durable before its first epoch is used, and
+ * a restart begins after the last block. A storage that lost the lease gets a new replica id, and
+ * begins after the epochs of its copies.
  */
 import { epochLeaseSize } from '../../core/limits.ts'
 import type { StorageFailure } from '../machine/effect.ts'

@@ -1,6 +1,6 @@
 /**
- * Reports one dot with two values. Writes are not signed, so a record does not show who made it. A peer is accused only if it sent both
- * values as new writes of its own.
+ * Reports one dot with two values. Writes are not signed, so a record does not show who made it. A
+ * peer is accused only if it sent both values as new writes of its own.
  */
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
 import { claimsMax } from '../../core/limits.ts'
@@ -21,15 +21,25 @@ export class Equivocations extends Machine<{ readonly witness: Witness }> {
     const rivals = rivalsOf(copy, theirs)[0]
     if (rivals !== undefined) this.#report({ peer, as }, key, ...rivals)
     const write = theirs.siblings[0]
-    if (as === 'own' && write !== undefined) this.#claims[this.#next++ % claimsMax] = { peer, dot: write.dot, request: write.request }
+    if (as === 'own' && write !== undefined)
+      this.#claims[this.#next++ % claimsMax] = { peer, dot: write.dot, request: write.request }
   }
 
   #report({ peer, as }: Source, key: Uint8Array, held: Sibling, told: Sibling): void {
     const { witness } = this.parts
-    const first = this.#claims.find(({ dot, request }) => request === held.request && compareDots(dot, held.dot) === 0)?.peer
+    const first = this.#claims.find(
+      ({ dot, request }) => request === held.request && compareDots(dot, held.dot) === 0
+    )?.peer
     const claimed = first === undefined ? '' : `, which ${first} sent as its own write`
     const evidence = `The dot ${formatDot(held.dot)} has two values: that of request ${held.request}${claimed}, and that of request ${told.request}.`
-    if (as === 'own' && first === peer && held.request !== told.request) witness.accuse('equivocation', peer, evidence, key)
-    else witness.notice('equivocation', first ?? peer, `${evidence} The second came from ${peer}.`, key)
+    if (as === 'own' && first === peer && held.request !== told.request)
+      witness.accuse('equivocation', peer, evidence, key)
+    else
+      witness.notice(
+        'equivocation',
+        first ?? peer,
+        `${evidence} The second came from ${peer}.`,
+        key
+      )
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Well-formed messages that no honest peer sends. The rules need no state and are the same at every peer, so an honest peer never holds
- * such content and cannot pass it on.
+ * Well-formed messages that no honest peer sends. The rules need no state and are the same at every
+ * peer, so an honest peer never holds such content and cannot pass it on.
  */
 import { forgedMin } from '../../core/ceiling.ts'
 import { heldSiblingsMax, replicasMax } from '../../core/limits.ts'
@@ -16,7 +16,11 @@ export function forgeryIn(message: Message): Forgery | undefined {
     case 'replicate':
       // A key has at most N owners in each of two rings.
       if (message.hintFor.length > 2 * replicasMax)
-        return { kind: 'hint-flood', evidence: `One write asks for ${message.hintFor.length} hints.`, key: message.key }
+        return {
+          kind: 'hint-flood',
+          evidence: `One write asks for ${message.hintFor.length} hints.`,
+          key: message.key
+        }
       return inRecord(message.record, message.isOwn ? 1 : heldSiblingsMax, message.key)
     case 'fetched':
       return message.record && inRecord(message.record, heldSiblingsMax)
@@ -29,21 +33,39 @@ export function forgeryIn(message: Message): Forgery | undefined {
       return inStamp(message.stamp)
     case 'ping':
     case 'pong':
-      return message.timeMs < forgedMin ? undefined : { kind: 'forged-time', evidence: `It tells the cluster time ${message.timeMs} ms.` }
+      return message.timeMs < forgedMin
+        ? undefined
+        : { kind: 'forged-time', evidence: `It tells the cluster time ${message.timeMs} ms.` }
     default:
       return undefined
   }
 }
 
 function inCopies(copies: readonly KeyCopy[], siblingsMax: number): Forgery | undefined {
-  return copies.map(({ key, record }) => inRecord(record, siblingsMax, key)).find(found => found !== undefined)
+  return copies
+    .map(({ key, record }) => inRecord(record, siblingsMax, key))
+    .find(found => found !== undefined)
 }
 
-function inRecord({ context, siblings }: StoredRecord, siblingsMax: number, key?: Uint8Array): Forgery | undefined {
+function inRecord(
+  { context, siblings }: StoredRecord,
+  siblingsMax: number,
+  key?: Uint8Array
+): Forgery | undefined {
   if (siblings.length <= siblingsMax) return inStamp(highestStamp(context), key)
-  return { kind: 'sibling-flood', evidence: `A record has ${siblings.length} siblings, where at most ${siblingsMax} can be.`, key }
+  return {
+    kind: 'sibling-flood',
+    evidence: `A record has ${siblings.length} siblings, where at most ${siblingsMax} can be.`,
+    key
+  }
 }
 
 function inStamp(stamp: number, key?: Uint8Array): Forgery | undefined {
-  return stamp < forgedMin ? undefined : { kind: 'forged-context', evidence: `A context claims that its key had ${stamp} writes.`, key }
+  return stamp < forgedMin
+    ? undefined
+    : {
+        kind: 'forged-context',
+        evidence: `A context claims that its key had ${stamp} writes.`,
+        key
+      }
 }

@@ -1,6 +1,7 @@
 /**
- * The rows of graves: `g`, the position of the key and the hash of the tombstone. So the graves of a partition lie side by side, and so do
- * those of a key that was deleted several times. A row never changes, and does not contain the key.
+ * The rows of graves: `g`, the position of the key and the hash of the tombstone. So the graves of
+ * a partition lie side by side, and so do those of a key that was deleted several times. A row
+ * never changes, and does not contain the key.
  */
 import { concatBytes } from '../../core/bytes.ts'
 import { partitionOf, positionBytes, type Position } from '../../core/ring/position.ts'
@@ -16,13 +17,27 @@ export const markBytes = 6
 const { place: _place, ...storedFields } = parts.Grave
 export const graveRow = rowCodec('a grave', storedFields)
 
-/** Meta row with the cluster times at which this storage began to keep graves, and before which it has forgotten them. */
+/**
+ * Meta row with the cluster times at which this storage began to keep graves, and before which it
+ * has forgotten them.
+ */
 export const graveTimesKey: Uint8Array = metaKey('graves')
-export const graveTimesRow = rowCodec('the times of graves', { beganMs: uint(1), forgottenMs: uint(2) })
+export const graveTimesRow = rowCodec('the times of graves', {
+  beganMs: uint(1),
+  forgottenMs: uint(2)
+})
 
 /** A deleted record may still hold values that a tombstone hides. They are left out. */
-export function graveOf(place: Position, { context, siblings }: StoredRecord, dugMs: number): Grave {
-  return { place, dugMs, record: { context, siblings: siblings.filter(({ value }) => value === undefined) } }
+export function graveOf(
+  place: Position,
+  { context, siblings }: StoredRecord,
+  dugMs: number
+): Grave {
+  return {
+    place,
+    dugMs,
+    record: { context, siblings: siblings.filter(({ value }) => value === undefined) }
+  }
 }
 
 export function graveKey({ place, record }: Grave): Uint8Array {
@@ -52,7 +67,10 @@ export function partitionOfGrave(storageKey: Uint8Array, partitions: number): nu
 /** 48 bits that tell a grave from all others: the end of the position, mixed with the hash. */
 export function markOf(storageKey: Uint8Array): Uint8Array {
   const end = 1 + positionBytes
-  return Uint8Array.from(storageKey.subarray(end - markBytes, end), (byte, at) => byte ^ (storageKey[end + at] ?? 0))
+  return Uint8Array.from(
+    storageKey.subarray(end - markBytes, end),
+    (byte, at) => byte ^ (storageKey[end + at] ?? 0)
+  )
 }
 
 /** A sum of marks, with that of one more grave, or one less. */
@@ -62,10 +80,17 @@ export function sumWith(sum: number, storageKey: Uint8Array, sign: 1 | -1): numb
 }
 
 /** The rows of one partition. */
-export function graveRange(partition: number, partitions: number): Pick<Page, 'prefix' | 'before'> & { readonly after: Uint8Array } {
+export function graveRange(
+  partition: number,
+  partitions: number
+): Pick<Page, 'prefix' | 'before'> & { readonly after: Uint8Array } {
   const boundOf = (first: number): Uint8Array => {
     const bits = first * (0x1_0000 / partitions)
     return concatBytes(prefixes.grave, Uint8Array.of(bits >> 8, bits & 0xff))
   }
-  return { prefix: prefixes.grave, after: boundOf(partition), before: partition + 1 < partitions ? boundOf(partition + 1) : undefined }
+  return {
+    prefix: prefixes.grave,
+    after: boundOf(partition),
+    before: partition + 1 < partitions ? boundOf(partition + 1) : undefined
+  }
 }

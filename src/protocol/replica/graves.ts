@@ -1,9 +1,11 @@
 /**
- * A *grave* is what stays of a reaped tombstone. It is the owners' proof that they had some writes and deleted them, so a copy that turns
- * up weeks later need not be believed (`buried-writes.ts`). Without such proof no write is dropped.
+ * A *grave* is what stays of a reaped tombstone. It is the owners' proof that they had some writes
+ * and deleted them, so a copy that turns up weeks later need not be believed (`buried-writes.ts`).
+ * Without such proof no write is dropped.
  *
- * A grave is no key. It is in no index, list, feed or count of keys, and is read only when a write of its key arrives. Graves follow their
- * partition (`absence/grave-exchange.ts`). Once they take too much room, the oldest are forgotten.
+ * A grave is no key. It is in no index, list, feed or count of keys, and is read only when a write
+ * of its key arrives. Graves follow their partition (`absence/grave-exchange.ts`). Once they take
+ * too much room, the oldest are forgotten.
  */
 import { concatBytes, toMapKey } from '../../core/bytes.ts'
 import { graveBatchMax, gravesBytesMaxDefault } from '../../core/limits.ts'
@@ -45,7 +47,10 @@ export interface GravesParts {
 }
 
 export class Graves extends Machine<GravesParts> {
-  /** By partition that has graves: the sum of their marks. Peers with equal sums have the same graves. */
+  /**
+   * By partition that has graves: the sum of their marks. Peers with equal sums have the same
+   * graves.
+   */
   readonly sums: Map<number, number> = new Map()
   /** True once the rows were counted after the start. Until then any key may have a grave. */
   isCounted = false
@@ -53,7 +58,10 @@ export class Graves extends Machine<GravesParts> {
   bytesMax: number
   #bytes = 0
   #times = { beganMs: this.parts.time.latestMs, forgottenMs: 0 }
-  /** How many graves have each 30 bits of a position. So a write of a key without graves reads nothing. */
+  /**
+   * How many graves have each 30 bits of a position. So a write of a key without graves reads
+   * nothing.
+   */
   readonly #places = new Map<number, number>()
   readonly #found = new RecentMap<string, readonly StoredRecord[]>(foundMax)
   /** Reads under way. One whose entry is gone has been overtaken by a new grave. */
@@ -81,21 +89,29 @@ export class Graves extends Machine<GravesParts> {
     return { type: 'put', key: graveTimesKey, value: graveTimesRow.encode(this.#times) }
   }
 
-  /** The tombstones in the graves of a key. After `'wait'`, the replica's operations are resumed once they are known. */
+  /**
+   * The tombstones in the graves of a key. After `'wait'`, the replica's operations are resumed
+   * once they are known.
+   */
   of(key: Uint8Array): readonly StoredRecord[] | 'wait' {
     const stored = this.#storedOf(key)
     if (stored === 'wait' || this.#arriving.size === 0) return stored
     const name = toMapKey(positionOf(key))
-    return [...stored, ...[...this.#arriving].flatMap(byPlace => byPlace.get(name) ?? []).map(({ record }) => record)]
+    return [
+      ...stored,
+      ...[...this.#arriving].flatMap(byPlace => byPlace.get(name) ?? []).map(({ record }) => record)
+    ]
   }
 
   /**
-   * Takes graves that other peers have dug. They count for arriving writes at once, and are stored when `dropBuried` has succeeded: a grave
-   * that is stored is not fetched again. False if the storage failed.
+   * Takes graves that other peers have dug. They count for arriving writes at once, and are stored
+   * when `dropBuried` has succeeded: a grave that is stored is not fetched again. False if the
+   * storage failed.
    */
   *receive(graves: readonly Grave[], dropBuried: Task<boolean>): Task<boolean> {
     const byPlace = new Map<string, readonly Grave[]>()
-    for (const grave of graves) byPlace.set(toMapKey(grave.place), [...(byPlace.get(toMapKey(grave.place)) ?? []), grave])
+    for (const grave of graves)
+      byPlace.set(toMapKey(grave.place), [...(byPlace.get(toMapKey(grave.place)) ?? []), grave])
     this.#arriving.add(byPlace)
     const isStored = (yield* dropBuried) && (yield* this.add(graves)) === 'stored'
     this.#arriving.delete(byPlace)
@@ -143,12 +159,17 @@ export class Graves extends Machine<GravesParts> {
 
   *#countAll(): Task {
     let stored = yield* this.io.read([graveTimesKey])
-    for (; stored === undefined; stored = yield* this.io.read([graveTimesKey])) yield* this.io.sleep(storageRetryMs)
+    for (; stored === undefined; stored = yield* this.io.read([graveTimesKey]))
+      yield* this.io.sleep(storageRetryMs)
     const times = graveTimesRow.decode(stored[0])
     if (times === undefined) this.io.emit({ kind: 'write', batch: [this.timesRow()] })
     else this.#times = times
     for (let after: Uint8Array | undefined; !this.isCounted;) {
-      const rows: readonly ScannedRow[] | undefined = yield* this.io.scan({ prefix: prefixes.grave, after, limit: graveBatchMax })
+      const rows: readonly ScannedRow[] | undefined = yield* this.io.scan({
+        prefix: prefixes.grave,
+        after,
+        limit: graveBatchMax
+      })
       for (const row of rows ?? []) this.#count(row, 1)
       after = rows?.at(-1)?.key ?? after
       if (rows === undefined) yield* this.io.sleep(storageRetryMs)
@@ -179,10 +200,19 @@ export class Graves extends Machine<GravesParts> {
   *#drop(partition: number, sum: number): Task {
     if (this.sums.get(partition) !== sum) return
     // What is left of the sum is from rows that were damaged.
-    if (yield* this.#deleteAll(graveRange(partition, this.parts.routing.ring().partitions), () => true)) this.sums.delete(partition)
+    if (
+      yield* this.#deleteAll(
+        graveRange(partition, this.parts.routing.ring().partitions),
+        () => true
+      )
+    )
+      this.sums.delete(partition)
   }
 
-  /** Makes room for a quarter of the bound, so that the two walks over all graves are rare. After a failure the next grave tries again. */
+  /**
+   * Makes room for a quarter of the bound, so that the two walks over all graves are rare. After a
+   * failure the next grave tries again.
+   */
   *#forgetOldest(): Task {
     if (this.#bytes <= this.bytesMax) return
     const range = { prefix: prefixes.grave }
@@ -194,10 +224,12 @@ export class Graves extends Machine<GravesParts> {
     if (!isRead) return
     let bytes = 0
     const latestFirst = [...bytesByTime].sort(([one], [other]) => other - one)
-    const [lastMs = -1] = latestFirst.find(([, more]) => (bytes += more) > (this.bytesMax * 3) / 4) ?? []
+    const [lastMs = -1] =
+      latestFirst.find(([, more]) => (bytes += more) > (this.bytesMax * 3) / 4) ?? []
     this.#times = { ...this.#times, forgottenMs: Math.max(this.#times.forgottenMs, lastMs + 1) }
     this.io.count('graves.forgotten')
-    if (yield* this.io.write([this.timesRow()])) yield* this.#deleteAll(range, row => dugMsOf(row) <= lastMs)
+    if (yield* this.io.write([this.timesRow()]))
+      yield* this.#deleteAll(range, row => dugMsOf(row) <= lastMs)
   }
 
   /** False if the storage failed. */
@@ -206,7 +238,11 @@ export class Graves extends Machine<GravesParts> {
       const rows = yield* this.io.scan({ ...range, after, limit: graveBatchMax })
       if (rows === undefined) return false
       const gone = rows.filter(goes)
-      if (gone.length > 0 && !(yield* this.io.write(gone.map(({ key }) => ({ type: 'delete', key }))))) return false
+      if (
+        gone.length > 0 &&
+        !(yield* this.io.write(gone.map(({ key }) => ({ type: 'delete', key }))))
+      )
+        return false
       for (const row of gone) this.#count(row, -1)
       if (rows.length < graveBatchMax) return true
       after = rows.at(-1)?.key
@@ -231,7 +267,12 @@ export class Graves extends Machine<GravesParts> {
 
 /** The first bytes of a position are the same for all items of a list, so these are the last. */
 function bitsOf(place: Position): number {
-  return ((place[12] ?? 0) << 22) | ((place[13] ?? 0) << 14) | ((place[14] ?? 0) << 6) | ((place[15] ?? 0) >> 2)
+  return (
+    ((place[12] ?? 0) << 22) |
+    ((place[13] ?? 0) << 14) |
+    ((place[14] ?? 0) << 6) |
+    ((place[15] ?? 0) >> 2)
+  )
 }
 
 function bytesOf({ key, value }: ScannedRow): number {

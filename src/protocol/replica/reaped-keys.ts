@@ -1,11 +1,12 @@
 /**
  * Remembers the contexts of recently reaped records.
  *
- * Owners drop a tombstone one after the other, and messages about the key may still be under way. A slower owner could bring the tombstone
- * back, and a delayed repair the value. So a write that the remembered context covers is ignored. Any other write is new, and is stored.
+ * Owners drop a tombstone one after the other, and messages about the key may still be under way. A
+ * slower owner could bring the tombstone back, and a delayed repair the value. So a write that the
+ * remembered context covers is ignored. Any other write is new, and is stored.
  *
- * This memory is bounded in time and size, and lost at a restart. A tombstone that arrives later is stored and reaped again, and a value
- * meets its grave (`graves.ts`).
+ * This memory is bounded in time and size, and lost at a restart. A tombstone that arrives later is
+ * stored and reaped again, and a value meets its grave (`graves.ts`).
  */
 import { toMapKey } from '../../core/bytes.ts'
 import type { CausalContext } from '../../core/versions/causal-context.ts'
@@ -20,7 +21,9 @@ const hashesMax = 8
 
 interface Reaped {
   readonly context: CausalContext
-  /** Hashes of the reaped record and of covered records that other peers still held, oldest first. */
+  /**
+   * Hashes of the reaped record and of covered records that other peers still held, oldest first.
+   */
   readonly hashes: Set<string>
   readonly untilMs: number
 }
@@ -28,13 +31,19 @@ interface Reaped {
 export class ReapedKeys extends Machine {
   /** The oldest first. */
   readonly #keys = new Map<string, Reaped>()
-  /** Reaped keys that other peers still hold. A key beyond the bound waits for the next comparison. */
+  /**
+   * Reaped keys that other peers still hold. A key beyond the bound waits for the next comparison.
+   */
   readonly #held = new Map<string, ReapEntry>()
 
   add(key: Uint8Array, record: StoredRecord): void {
     const mapKey = toMapKey(key)
     this.#keys.delete(mapKey)
-    this.#keys.set(mapKey, { context: record.context, hashes: new Set([recordHash(record)]), untilMs: this.nowMs + reapedRememberedMs })
+    this.#keys.set(mapKey, {
+      context: record.context,
+      hashes: new Set([recordHash(record)]),
+      untilMs: this.nowMs + reapedRememberedMs
+    })
     for (const [oldest, { untilMs }] of this.#keys) {
       if (this.#keys.size <= reapedRememberedMax && untilMs > this.nowMs) break
       this.#keys.delete(oldest)
@@ -53,7 +62,10 @@ export class ReapedKeys extends Machine {
     return reaped === undefined ? undefined : { context: reaped.context, siblings: [] }
   }
 
-  /** Another peer holds a record that was reaped here. The reaper gets it from {@link takeHeldElsewhere}, and tries again. */
+  /**
+   * Another peer holds a record that was reaped here. The reaper gets it from
+   * {@link takeHeldElsewhere}, and tries again.
+   */
   heldElsewhere(key: Uint8Array, record: StoredRecord): void {
     const reaped = this.#current(key)
     if (reaped === undefined) return

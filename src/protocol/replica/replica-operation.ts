@@ -1,11 +1,32 @@
-/** The two ways in which a write changes a row: the coordinator mints a dot, and other replicas merge the record. */
+/**
+ * The two ways in which a write changes a row: the coordinator mints a dot, and other replicas
+ * merge the record.
+ */
 import { toMapKey } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
-import { covers, stampOf, withDots, type CausalContext } from '../../core/versions/causal-context.ts'
+import {
+  covers,
+  stampOf,
+  withDots,
+  type CausalContext
+} from '../../core/versions/causal-context.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
-import { actorOf, withoutValue, writerOf, type PeerId, type ReplicaId, type RequestId } from '../../core/identifiers.ts'
-import { keysMaxDefault, recordBytesMax, rememberedRequestsMax, siblingsMax, tombstoneSiblingsMax } from '../../core/limits.ts'
+import {
+  actorOf,
+  withoutValue,
+  writerOf,
+  type PeerId,
+  type ReplicaId,
+  type RequestId
+} from '../../core/identifiers.ts'
+import {
+  keysMaxDefault,
+  recordBytesMax,
+  rememberedRequestsMax,
+  siblingsMax,
+  tombstoneSiblingsMax
+} from '../../core/limits.ts'
 import {
   emptyRecord,
   expiring,
@@ -68,27 +89,42 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
   readonly #keysMax: number
   /** New keys whose rows are not durable yet. They count toward the limit. */
   #births = 0
-  /** Dots of recently superseded writes, by key and request. They detect retries, since a record names only some of them. */
+  /**
+   * Dots of recently superseded writes, by key and request. They detect retries, since a record
+   * names only some of them.
+   */
   readonly #met = new RecentMap<string, SupersededWrite>(rememberedRequestsMax)
 
-  constructor(parts: ReplicaOperationsParts, replicaId: ReplicaId, keysMax: number = keysMaxDefault) {
+  constructor(
+    parts: ReplicaOperationsParts,
+    replicaId: ReplicaId,
+    keysMax: number = keysMaxDefault
+  ) {
     super(parts)
     this.mintingId = this.#ownId(replicaId)
     this.#keysMax = keysMax
   }
 
   /**
-   * Mints a dot for a write and stores it. Other peers may get the dot before it is durable here. So after a failed write this peer takes a
-   * new replica id, and never gives that dot to another write.
+   * Mints a dot for a write and stores it. Other peers may get the dot before it is durable here.
+   * So after a failed write this peer takes a new replica id, and never gives that dot to another
+   * write.
    */
   mint(from: PeerId, write: PutCall, listener: MintListener): void {
     let isMinted = false
     let births = 0
     const isTrusted = this.parts.gate.isMember(from)
     const apply: RowOperation['apply'] = row => {
-      const told = isTrusted ? write.seen : confirmedSeen(from, write.seen, row?.record ?? emptyRecord)
+      const told = isTrusted
+        ? write.seen
+        : confirmedSeen(from, write.seen, row?.record ?? emptyRecord)
       const seen = withStampsUpTo(told, ceilingAt(this.io.now.wallMs))
-      const change = this.#mint(from, row, seen === write.seen ? write : { ...write, seen }, listener)
+      const change = this.#mint(
+        from,
+        row,
+        seen === write.seen ? write : { ...write, seen },
+        listener
+      )
       if (change === 'wait') return change
       if (typeof change === 'string') {
         listener.refused(change)
@@ -104,7 +140,13 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
       if (isMinted) this.mintingId = this.#ownId(freshReplicaId(this.#random))
       listener.fail(failure)
     }
-    this.parts.replica.change(write.key, { from, bytes: write.value?.length ?? 0, apply, settled, fail })
+    this.parts.replica.change(write.key, {
+      from,
+      bytes: write.value?.length ?? 0,
+      apply,
+      settled,
+      fail
+    })
   }
 
   /** Merges a record from another peer into the copy. */
@@ -141,25 +183,47 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
   }
 
   /** The limit that leaves no room for `record` in place of `row`, if any. */
-  #limitOf(source: Source, key: Uint8Array, row: LocalRow | undefined, record: StoredRecord, listener: WriteListener): Limit | undefined {
+  #limitOf(
+    source: Source,
+    key: Uint8Array,
+    row: LocalRow | undefined,
+    record: StoredRecord,
+    listener: WriteListener
+  ): Limit | undefined {
     const { reserves, index } = this.parts
     const used = row?.record.siblings.length ?? 0
     const more = record.siblings.length - used
     if (
       used + more > siblingsMax &&
-      !reserves.take(source, key, { kind: 'sibling-flood', name: toMapKey(key), used, more, max: reserves.siblingsMax })
+      !reserves.take(source, key, {
+        kind: 'sibling-flood',
+        name: toMapKey(key),
+        used,
+        more,
+        max: reserves.siblingsMax
+      })
     )
       return 'too-many-siblings'
     if (
       row === undefined &&
-      !reserves.take(source, key, { kind: 'key-flood', name: '', used: index.keys + this.#births, more: 1, max: this.#keysMax })
+      !reserves.take(source, key, {
+        kind: 'key-flood',
+        name: '',
+        used: index.keys + this.#births,
+        more: 1,
+        max: this.#keysMax
+      })
     )
       return 'max-keys'
     return listener.takesHints?.(record) === false ? 'hints-full' : undefined
   }
 
   /** The row, with its tombstone put back if the put is a retry of a buried write. */
-  #unearthed(row: LocalRow | undefined, write: PutCall, graves: readonly StoredRecord[]): LocalRow | undefined | 'wait' {
+  #unearthed(
+    row: LocalRow | undefined,
+    write: PutCall,
+    graves: readonly StoredRecord[]
+  ): LocalRow | undefined | 'wait' {
     const record = recordForRetry(row, write, graves)
     if (record === undefined) return row
     const epoch = row?.epoch ?? this.parts.lease.take()
@@ -168,16 +232,27 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     return { epoch, minted: row?.minted ?? 0, record }
   }
 
-  #mint(from: PeerId, held: LocalRow | undefined, write: PutCall, listener: MintListener): RowChange | 'wait' | Limit {
+  #mint(
+    from: PeerId,
+    held: LocalRow | undefined,
+    write: PutCall,
+    listener: MintListener
+  ): RowChange | 'wait' | Limit {
     const graves = this.parts.graves.of(write.key)
     if (graves === 'wait') return graves
     const row = this.#unearthed(held, write, graves)
     if (row === 'wait') return row
     const record = row?.record ?? this.parts.reaped.contextOf(write.key) ?? emptyRecord
     const earlier = row && (writeOf(record, write.request) ?? this.#metBefore(record, write))
-    const repeated = row && earlier && repeat(row, earlier, listener, this.parts.replica.partBytesMax)
+    const repeated =
+      row && earlier && repeat(row, earlier, listener, this.parts.replica.partBytesMax)
     if (repeated !== undefined) return repeated
-    if (row !== undefined && earlier === undefined && afterSeries(record, write.series) !== undefined) return outdated(row, listener)
+    if (
+      row !== undefined &&
+      earlier === undefined &&
+      afterSeries(record, write.series) !== undefined
+    )
+      return outdated(row, listener)
     const mint = this.#nextMint(row, record.context, takenDots(write.seen, graves))
     if (mint === undefined) return 'wait'
     const dot: Dot = { actor: actorOf(this.mintingId, mint.epoch), counter: mint.minted }
@@ -185,26 +260,51 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     const wallTime = timeOf(write, beside, this.io.now.wallMs)
     const clusterMs = this.parts.time.ofWrite(this.io.now)
     const { request, value } = write
-    const seen = withSeries(value === undefined ? withTombstones(write.seen, record) : write.seen, write.series)
-    const delta = deltaOf(record, seen, { dot, request, wallTime, clusterMs, value, ...expiring(write.expiresAtMs) })
+    const seen = withSeries(
+      value === undefined ? withTombstones(write.seen, record) : write.seen,
+      write.series
+    )
+    const delta = deltaOf(record, seen, {
+      dot,
+      request,
+      wallTime,
+      clusterMs,
+      value,
+      ...expiring(write.expiresAtMs)
+    })
     const merged = mergeRecords(record, delta)
     if (crowded(merged, record) && !this.#mayCrowd(from, write, merged)) return 'too-many-siblings'
     const limit = this.#limitOf({ peer: from, as: 'own' }, write.key, row, merged, listener)
     if (limit !== undefined) return limit
     this.#noteSuperseded(write.key, record, merged)
-    return storing({ epoch: mint.epoch, minted: mint.minted, record: merged }, dot, delta, wallTime, listener)
+    return storing(
+      { epoch: mint.epoch, minted: mint.minted, record: merged },
+      dot,
+      delta,
+      wallTime,
+      listener
+    )
   }
 
-  /** A write that its device accepted offline is not refused like a put. A member's has as much room as the copies that it hands off. */
+  /**
+   * A write that its device accepted offline is not refused like a put. A member's has as much room
+   * as the copies that it hands off.
+   */
   #mayCrowd(from: PeerId, { key, request, madeAtMs }: PutCall, merged: StoredRecord): boolean {
-    return madeAtMs > 0 && (this.parts.gate.isMember(from) || this.parts.reserves.takeExcess(from, key, request, merged))
+    return (
+      madeAtMs > 0 &&
+      (this.parts.gate.isMember(from) || this.parts.reserves.takeExcess(from, key, request, merged))
+    )
   }
 
   #ownId(random: ReplicaId): ReplicaId {
     return this.parts.gate.isClient ? clientMintingId(this.parts.self, random) : random
   }
 
-  /** A client's offline write has the limits of a put. If it is refused, the client keeps it and tries again. */
+  /**
+   * A client's offline write has the limits of a put. If it is refused, the client keeps it and
+   * tries again.
+   */
   #ofClient(client: PeerId, record: StoredRecord, row: LocalRow | undefined): StoredRecord {
     const copy = row?.record ?? emptyRecord
     const confirmed = confirmedRecord(client, record, copy)
@@ -215,28 +315,42 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     const isFull =
       merged.siblings.length > Math.max(2 * siblingsMax, copy.siblings.length) ||
       valueBytes(merged) > Math.max(recordBytesMax, valueBytes(copy))
-    if (isFull || crowded(merged, copy)) throw new StoreError('ERR_TOO_MANY_SIBLINGS', 'The key has too many siblings.')
+    if (isFull || crowded(merged, copy))
+      throw new StoreError('ERR_TOO_MANY_SIBLINGS', 'The key has too many siblings.')
     return confirmed
   }
 
   #noteSuperseded(key: Uint8Array, before: StoredRecord, after: StoredRecord): void {
     if (before === after || before.siblings.length === 0) return
     const current = new Set(after.siblings.map(({ request }) => request))
-    for (const { request, dot } of before.siblings) if (!current.has(request)) this.#met.set(nameOf(key, request), { request, dot })
+    for (const { request, dot } of before.siblings)
+      if (!current.has(request)) this.#met.set(nameOf(key, request), { request, dot })
   }
 
-  /** An earlier write of this request that `writeOf` does not find. A dot outside the context is from a write that failed. */
-  #metBefore({ context, siblings }: StoredRecord, { key, request, isUpdate }: PutCall): EarlierWrite | undefined {
-    const met = siblings.find(held => withoutValue(held.request) === withoutValue(request)) ?? this.#met.get(nameOf(key, request))
+  /**
+   * An earlier write of this request that `writeOf` does not find. A dot outside the context is
+   * from a write that failed.
+   */
+  #metBefore(
+    { context, siblings }: StoredRecord,
+    { key, request, isUpdate }: PutCall
+  ): EarlierWrite | undefined {
+    const met =
+      siblings.find(held => withoutValue(held.request) === withoutValue(request)) ??
+      this.#met.get(nameOf(key, request))
     const isSame = met !== undefined && (isUpdate || met.request === request)
     return isSame && covers(context, met.dot) ? { dot: met.dot, current: undefined } : undefined
   }
 
   /**
-   * Epoch and counter of the next dot; `undefined` until more epochs are leased. A copy begins a new epoch when its counter disagrees with
-   * the contexts.
+   * Epoch and counter of the next dot; `undefined` until more epochs are leased. A copy begins a
+   * new epoch when its counter disagrees with the contexts.
    */
-  #nextMint(row: LocalRow | undefined, held: CausalContext, context: CausalContext): Omit<LocalRow, 'record'> | undefined {
+  #nextMint(
+    row: LocalRow | undefined,
+    held: CausalContext,
+    context: CausalContext
+  ): Omit<LocalRow, 'record'> | undefined {
     if (row !== undefined) {
       const last: Dot = { actor: actorOf(this.mintingId, row.epoch), counter: row.minted }
       const next = { epoch: row.epoch, minted: row.minted + 1 }
@@ -244,13 +358,20 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     }
     const epoch = this.parts.lease.take()
     if (epoch === undefined) return undefined
-    // Only a forged context knows an epoch that has not begun. It may list millions, so the id changes instead of the epoch.
+    // Only a forged context knows an epoch that has not begun. It may list millions, so the id
+    // changes instead of the epoch.
     while (!mayFollow({ actor: actorOf(this.mintingId, epoch), counter: 1 }, held, context))
       this.mintingId = this.#ownId(freshReplicaId(this.#random))
     return { epoch, minted: 1 }
   }
 
-  #merge(source: Source, row: LocalRow | undefined, key: Uint8Array, theirs: StoredRecord, listener: MergeListener): RowChange | 'wait' {
+  #merge(
+    source: Source,
+    row: LocalRow | undefined,
+    key: Uint8Array,
+    theirs: StoredRecord,
+    listener: MergeListener
+  ): RowChange | 'wait' {
     const { hints, lacks, then = [] } = listener
     const copy = row?.record ?? this.parts.reaped.contextOf(key) ?? emptyRecord
     this.parts.equivocations.check(source, key, copy, theirs)
@@ -259,7 +380,8 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
       lacks?.(copy)
       return { row }
     }
-    const limit = record.siblings.length === 0 ? undefined : this.#limitOf(source, key, row, record, listener)
+    const limit =
+      record.siblings.length === 0 ? undefined : this.#limitOf(source, key, row, record, listener)
     if (limit !== undefined) {
       listener.refused(limit)
       return { row }
@@ -280,7 +402,10 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
   }
 }
 
-export interface MintedWrite extends Pick<MessageOf<'put-result'>, 'dot' | 'stamp' | 'wallTime' | 'siblings'> {
+export interface MintedWrite extends Pick<
+  MessageOf<'put-result'>,
+  'dot' | 'stamp' | 'wallTime' | 'siblings'
+> {
   /** The write alone, as a record. */
   readonly delta: WholeRecord
 }
@@ -310,7 +435,13 @@ export interface MergeListener extends WriteListener {
   settled(): void
 }
 
-function storing(row: LocalRow, dot: Dot, delta: WholeRecord, wallTime: number, listener: MintListener): RowChange {
+function storing(
+  row: LocalRow,
+  dot: Dot,
+  delta: WholeRecord,
+  wallTime: number,
+  listener: MintListener
+): RowChange {
   const { record } = row
   const then = listener.minted({
     dot,
@@ -323,25 +454,48 @@ function storing(row: LocalRow, dot: Dot, delta: WholeRecord, wallTime: number, 
 }
 
 /**
- * Replicates a retried write again under its first dot. The replicas get the whole record, or only this write's value if the record is
- * large. The caller's context is left out: a retry may carry a newer one, which would delete values that the write does not replace.
- * Returns `undefined` if the value is not in memory. The write is then stored again, and still shown once.
+ * Replicates a retried write again under its first dot. The replicas get the whole record, or only
+ * this write's value if the record is large. The caller's context is left out: a retry may carry a
+ * newer one, which would delete values that the write does not replace. Returns `undefined` if the
+ * value is not in memory. The write is then stored again, and still shown once.
  */
-function repeat(row: LocalRow, { dot, current }: EarlierWrite, listener: MintListener, partBytesMax: number): RowChange | undefined {
+function repeat(
+  row: LocalRow,
+  { dot, current }: EarlierWrite,
+  listener: MintListener,
+  partBytesMax: number
+): RowChange | undefined {
   const record = withEvent(row.record, dot)
   const told = valueBytes(record) <= partBytesMax ? record : current && siblingsAlone([current])
   if (told === undefined || !isWhole(told)) return undefined
-  return storing(record === row.record ? row : { ...row, record }, dot, withEvent(told, dot), 0, listener)
+  return storing(
+    record === row.record ? row : { ...row, record },
+    dot,
+    withEvent(told, dot),
+    0,
+    listener
+  )
 }
 
-/** Answers a write whose series has arrived already, from another copy of its device. There is nothing to store or to replicate. */
+/**
+ * Answers a write whose series has arrived already, from another copy of its device. There is
+ * nothing to store or to replicate.
+ */
 function outdated(row: LocalRow, listener: MintListener): RowChange {
   return storing(row, unknownDot, emptyRecord, 0, listener)
 }
 
-/** A write that was made offline keeps its date, so it does not win over what others wrote later. It still follows its writer's own. */
-function timeOf({ madeAtMs, request }: PutCall, beside: StoredRecord['siblings'], nowMs: number): number {
-  const earlier = madeAtMs === 0 ? beside : filtered(beside, held => writerOf(held.request) === writerOf(request))
+/**
+ * A write that was made offline keeps its date, so it does not win over what others wrote later. It
+ * still follows its writer's own.
+ */
+function timeOf(
+  { madeAtMs, request }: PutCall,
+  beside: StoredRecord['siblings'],
+  nowMs: number
+): number {
+  const earlier =
+    madeAtMs === 0 ? beside : filtered(beside, held => writerOf(held.request) === writerOf(request))
   return hybridTime(
     madeAtMs === 0 ? nowMs : Math.min(madeAtMs, nowMs),
     mapped(earlier, held => held.wallTime)
@@ -353,7 +507,10 @@ function nameOf(key: Uint8Array, request: RequestId): string {
   return withoutValue(request) + toMapKey(key)
 }
 
-function withEvent<Value extends ValueSize>(record: StoredRecord<Value>, dot: Dot): StoredRecord<Value> {
+function withEvent<Value extends ValueSize>(
+  record: StoredRecord<Value>,
+  dot: Dot
+): StoredRecord<Value> {
   const { context, siblings } = record
   return covers(context, dot) ? record : { context: withDot(context, dot), siblings }
 }
@@ -361,12 +518,20 @@ function withEvent<Value extends ValueSize>(record: StoredRecord<Value>, dot: Do
 /** Concurrent deletes are equivalent, so a new one supersedes them once there are many. */
 function withTombstones(seen: Seen, { siblings }: StoredRecord): Seen {
   const dots = siblings.flatMap(({ dot, value }) => (value === undefined ? [dot] : []))
-  return dots.length < tombstoneSiblingsMax ? seen : { ...seen, context: withDots(seen.context, dots) }
+  return dots.length < tombstoneSiblingsMax
+    ? seen
+    : { ...seen, context: withDots(seen.context, dots) }
 }
 
 /** True when a put would leave more than the limits allow and is not itself a reduction. */
 function crowded(after: StoredRecord, before: StoredRecord): boolean {
-  const values = (record: StoredRecord): number => maximalSiblings(record).filter(({ value }) => value !== undefined).length
-  if (after.siblings.length > siblingsMax && values(after) > Math.max(siblingsMax, values(before))) return true
-  return maximalSiblings(after).length > 1 && valueBytes(after) > recordBytesMax && valueBytes(after) > valueBytes(before)
+  const values = (record: StoredRecord): number =>
+    maximalSiblings(record).filter(({ value }) => value !== undefined).length
+  if (after.siblings.length > siblingsMax && values(after) > Math.max(siblingsMax, values(before)))
+    return true
+  return (
+    maximalSiblings(after).length > 1 &&
+    valueBytes(after) > recordBytesMax &&
+    valueBytes(after) > valueBytes(before)
+  )
 }

@@ -1,15 +1,22 @@
 /**
  * This peer's copies: a row cache, and a queue of operations for each key.
  *
- * Operations that arrive while a row is read or written wait, and are then applied together. So a hot key costs one row write per commit,
- * however many writes it gets. Reads return the last durable row, and wait only for the first load.
+ * Operations that arrive while a row is read or written wait, and are then applied together. So a
+ * hot key costs one row write per commit, however many writes it gets. Reads return the last
+ * durable row, and wait only for the first load.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { InFlightMap } from '../../core/in-flight-map.ts'
-import { keyQueueMax, partBytesMaxDefault, replicaWorkMax, rowCacheBytesMax, rowCacheMax } from '../../core/limits.ts'
+import {
+  keyQueueMax,
+  partBytesMaxDefault,
+  replicaWorkMax,
+  rowCacheBytesMax,
+  rowCacheMax
+} from '../../core/limits.ts'
 import type { Position } from '../../core/ring/position.ts'
 import { appended, none } from '../../core/short-list.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
@@ -83,7 +90,10 @@ interface Applied {
   readonly then: readonly Effect[]
 }
 
-/** The logs of lists (`feed/list-logs.ts`), which learn of every change of a record. `undefined` is an absent record. */
+/**
+ * The logs of lists (`feed/list-logs.ts`), which learn of every change of a record. `undefined` is
+ * an absent record.
+ */
 export interface RowLog {
   /** The row that goes into the same batch, if any. */
   rowOf(
@@ -91,7 +101,12 @@ export interface RowLog {
     before: StoredRecord | undefined,
     after: StoredRecord | undefined
   ): { readonly number: number; readonly operation: BatchOperation } | undefined
-  written(key: Uint8Array, before: StoredRecord | undefined, after: StoredRecord | undefined, number: number | undefined): void
+  written(
+    key: Uint8Array,
+    before: StoredRecord | undefined,
+    after: StoredRecord | undefined,
+    number: number | undefined
+  ): void
   /** The row on the disk may differ from what the logs were told. */
   doubt(key: Uint8Array): void
 }
@@ -132,12 +147,16 @@ export class Replica extends Machine<ReplicaParts> {
 
   /** Keys with changes that are not durable yet. */
   keysUnderWay(): readonly Uint8Array[] {
-    return [...this.#slots.values()].flatMap(slot => (slot.writing !== undefined || slot.waiting.length > 0 ? [slot.key] : []))
+    return [...this.#slots.values()].flatMap(slot =>
+      slot.writing !== undefined || slot.waiting.length > 0 ? [slot.key] : []
+    )
   }
 
   /** The last durable records of the keys that are being written. */
   beforeOpenWrites(): readonly (readonly [key: Uint8Array, record: StoredRecord | undefined])[] {
-    return [...this.#slots.values()].flatMap(slot => (slot.writing === undefined ? [] : [[slot.key, slot.row?.record] as const]))
+    return [...this.#slots.values()].flatMap(slot =>
+      slot.writing === undefined ? [] : [[slot.key, slot.row?.record] as const]
+    )
   }
 
   /** True while changes of a key are not durable yet. */
@@ -177,8 +196,14 @@ export class Replica extends Machine<ReplicaParts> {
   }
 
   /** {@link change} for a task. True once the change is durable. */
-  update(key: Uint8Array, apply: (row: LocalRow | undefined) => RowChange, from?: PeerId): Task<boolean> {
-    return wait(done => this.change(key, { from, apply, settled: () => done(true), fail: () => done(false) }))
+  update(
+    key: Uint8Array,
+    apply: (row: LocalRow | undefined) => RowChange,
+    from?: PeerId
+  ): Task<boolean> {
+    return wait(done =>
+      this.change(key, { from, apply, settled: () => done(true), fail: () => done(false) })
+    )
   }
 
   /** Retries the operations that returned `'wait'`, or fails them with `failure`. */
@@ -199,8 +224,10 @@ export class Replica extends Machine<ReplicaParts> {
     const isLost = value !== undefined && slot.row === undefined
     if (isLost) this.io.report({ type: 'row-damaged', storageKey: rowKey(slot.key) })
     // The row is the truth: an index row that disagrees is written again.
-    if (!this.parts.index.matches(slot.key, slot.row, slot.place) || isLost) slot.waiting = appended(slot.waiting, rewriteIndex)
-    // Keys that are read once must not push out the rows in use. One in eight is cached, so a hot key soon is.
+    if (!this.parts.index.matches(slot.key, slot.row, slot.place) || isLost)
+      slot.waiting = appended(slot.waiting, rewriteIndex)
+    // Keys that are read once must not push out the rows in use. One in eight is cached, so a hot
+    // key soon is.
     const isUncached = slot.readings[0]?.from !== undefined && ++this.#reads % 8 > 0
     this.#leave(slot.readings)
     for (const reading of slot.takeReadings()) reading.done(slot.row)
@@ -212,7 +239,8 @@ export class Replica extends Machine<ReplicaParts> {
     this.parts.hints.written(slot.key, true)
     writing.change?.settle(true)
     if (slot.isMisindexed) this.parts.logs.doubt(slot.key)
-    if (writing.row?.record !== slot.row?.record) this.parts.logs.written(slot.key, slot.row?.record, writing.row?.record, writing.logged)
+    if (writing.row?.record !== slot.row?.record)
+      this.parts.logs.written(slot.key, slot.row?.record, writing.row?.record, writing.logged)
     slot.isMisindexed = false
     this.#announce(slot, writing.row)
     const isNew = slot.row === undefined
@@ -287,17 +315,27 @@ export class Replica extends Machine<ReplicaParts> {
       if (change.then !== undefined) then = then === none ? change.then : [...then, ...change.then]
       applied = appended(applied, operation)
     }
-    if (row === undefined && slot.row !== undefined && !slot.isKept) this.#drop(slot, slot.row.record, { row, applied, batch, then })
+    if (row === undefined && slot.row !== undefined && !slot.isKept)
+      this.#drop(slot, slot.row.record, { row, applied, batch, then })
     else this.#write(slot, { row, applied, batch, then })
   }
 
-  /** What a device has shown must be on its disk at every moment, so a copy goes only after the store has kept it. */
+  /**
+   * What a device has shown must be on its disk at every moment, so a copy goes only after the
+   * store has kept it.
+   */
   #drop(slot: Slot, record: StoredRecord, result: Applied): void {
-    slot.writing = { row: undefined, operations: result.applied, change: undefined, logged: undefined }
+    slot.writing = {
+      row: undefined,
+      operations: result.applied,
+      change: undefined,
+      logged: undefined
+    }
     const done = (): void => {
       slot.writing = undefined
       if (result.batch.length + result.then.length > 0) return this.#write(slot, result)
-      // The ring may have changed meanwhile. Operations that have done nothing else yet decide again.
+      // The ring may have changed meanwhile. Operations that have done nothing else yet decide
+      // again.
       slot.waiting = [...result.applied, ...slot.waiting]
       slot.isKept = true
       this.#advance(slot)
@@ -308,22 +346,31 @@ export class Replica extends Machine<ReplicaParts> {
 
   #write(slot: Slot, { row: changed, applied, batch, then }: Applied): void {
     const { row, operations } =
-      changed === slot.row ? { row: changed, operations: [] } : withValueRows(slot.key, slot.row, changed, this.partBytesMax)
+      changed === slot.row
+        ? { row: changed, operations: [] }
+        : withValueRows(slot.key, slot.row, changed, this.partBytesMax)
     batch.push(...operations)
-    if (row === undefined && slot.row !== undefined) batch.push({ type: 'delete', key: rowKey(slot.key) })
+    if (row === undefined && slot.row !== undefined)
+      batch.push({ type: 'delete', key: rowKey(slot.key) })
     else if (row !== undefined && row !== slot.row) {
       const value = unlessRefused(encodeRow, row)
       if (value === undefined) return this.#refuse(slot, applied)
       batch.push({ type: 'put', key: rowKey(slot.key), value })
     }
     const change =
-      row === slot.row && !slot.isMisindexed ? undefined : this.parts.index.change(slot.key, slot.row, row, slot.isMisindexed, slot.place)
-    if (change !== undefined) batch.push(...change.operations, ...tombstoneOperations(slot.key, slot.row, row))
+      row === slot.row && !slot.isMisindexed
+        ? undefined
+        : this.parts.index.change(slot.key, slot.row, row, slot.isMisindexed, slot.place)
+    if (change !== undefined)
+      batch.push(...change.operations, ...tombstoneOperations(slot.key, slot.row, row))
     if (batch.length === 0) {
       for (const effect of then) this.io.emit(effect)
       return this.#settled(applied)
     }
-    const logRow = row?.record === slot.row?.record ? undefined : this.parts.logs.rowOf(slot.key, slot.row?.record, row?.record)
+    const logRow =
+      row?.record === slot.row?.record
+        ? undefined
+        : this.parts.logs.rowOf(slot.key, slot.row?.record, row?.record)
     if (logRow !== undefined) batch.push(logRow.operation)
     const writing = { row, operations: applied, change, logged: logRow?.number }
     slot.writing = writing
@@ -332,7 +379,10 @@ export class Replica extends Machine<ReplicaParts> {
     this.io.emit({ kind: 'write', batch, then, done, fail: failure => this.#failed(slot, failure) })
   }
 
-  /** `undefined` when the operation fails, for example because a forged context used up all counters. */
+  /**
+   * `undefined` when the operation fails, for example because a forged context used up all
+   * counters.
+   */
   #apply(operation: RowOperation, row: LocalRow | undefined): RowChange | 'wait' | undefined {
     try {
       return operation.apply(row)
@@ -362,8 +412,10 @@ export class Replica extends Machine<ReplicaParts> {
   #announce(slot: Slot, row: LocalRow | undefined): void {
     if (row === slot.row) return
     this.parts.copyChanged(slot.key)
-    if (row !== undefined) this.io.report({ type: 'key-changed', key: slot.key, record: row.record })
-    else if (slot.row !== undefined) this.io.report({ type: 'key-dropped', key: slot.key, record: slot.row.record })
+    if (row !== undefined)
+      this.io.report({ type: 'key-changed', key: slot.key, record: row.record })
+    else if (slot.row !== undefined)
+      this.io.report({ type: 'key-dropped', key: slot.key, record: slot.row.record })
   }
 
   #hold(slot: Slot, row: LocalRow | undefined): void {
@@ -373,23 +425,31 @@ export class Replica extends Machine<ReplicaParts> {
     this.#cachedBytes += slot.valueBytes
   }
 
-  /** Marks a row as the most recently used, if it is idle. Of those not wanted, one in four stays until the cache is half full. */
+  /**
+   * Marks a row as the most recently used, if it is idle. Of those not wanted, one in four stays
+   * until the cache is half full.
+   */
   #rest(slot: Slot, isWanted = true): void {
     if (slot.isResting) this.#resting.delete(slot)
     slot.isResting = !slot.loading && slot.writing === undefined && slot.waiting.length === 0
     if (!slot.isResting) return
-    // V8 judges by the first few hundred rows. If most of those stayed, it would allocate all rows in the old generation, which costs a
-    // stream of puts a tenth of its rate.
-    if (isWanted || this.#slots.size <= (++this.#unwanted % 4 === 0 ? rowCacheMax / 2 : allCachedRowsMax)) this.#resting.add(slot)
+    // V8 judges by the first few hundred rows. If most of those stayed, it would allocate all rows
+    // in the old generation, which costs a stream of puts a tenth of its rate.
+    if (
+      isWanted ||
+      this.#slots.size <= (++this.#unwanted % 4 === 0 ? rowCacheMax / 2 : allCachedRowsMax)
+    )
+      this.#resting.add(slot)
     else this.#forget(slot)
   }
 
   /**
-   * Shrinks a full cache by a sixteenth at a time, because a set finds its oldest entry more slowly after each deletion. It must not run
-   * during an operation, which may be about to change a row.
+   * Shrinks a full cache by a sixteenth at a time, because a set finds its oldest entry more slowly
+   * after each deletion. It must not run during an operation, which may be about to change a row.
    */
   #trim(): void {
-    const isWithin = (share: number): boolean => this.#slots.size <= rowCacheMax * share && this.#cachedBytes <= rowCacheBytesMax * share
+    const isWithin = (share: number): boolean =>
+      this.#slots.size <= rowCacheMax * share && this.#cachedBytes <= rowCacheBytesMax * share
     if (isWithin(1)) return
     for (const slot of this.#resting) {
       if (isWithin(15 / 16)) return
@@ -417,7 +477,8 @@ export class Replica extends Machine<ReplicaParts> {
   }
 
   #leave(operations: readonly Asked[]): void {
-    for (const operation of operations) if (operation.from !== undefined) this.#work.giveBack(operation.from, workOf(operation))
+    for (const operation of operations)
+      if (operation.from !== undefined) this.#work.giveBack(operation.from, workOf(operation))
   }
 }
 
@@ -438,7 +499,10 @@ const rewriteIndex: RowOperation = {
   fail: () => undefined
 }
 
-/** `undefined` for malformed bytes, and for a row with more actors or siblings than the limits allow. */
+/**
+ * `undefined` for malformed bytes, and for a row with more actors or siblings than the limits
+ * allow.
+ */
 function unlessRefused<From, To>(convert: (from: From) => To, from: From): To | undefined {
   try {
     return convert(from)

@@ -1,8 +1,10 @@
 /**
- * Keeps one peer from filling a limit for all: that on keys, on the siblings of a key, or on the hints for a peer.
+ * Keeps one peer from filling a limit for all: that on keys, on the siblings of a key, or on the
+ * hints for a peer.
  *
- * The last part of each limit is a reserve for new writes. A peer may use as much of it as is still free, so one alone gets half. Handoff
- * gets none of it, because honest peers hand on a flood too. What is refused stays with its sender.
+ * The last part of each limit is a reserve for new writes. A peer may use as much of it as is still
+ * free, so one alone gets half. Handoff gets none of it, because honest peers hand on a flood too.
+ * What is refused stays with its sender.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
@@ -13,7 +15,10 @@ import { valueBytes } from '../../core/versions/record-size.ts'
 import { Machine } from '../machine/io.ts'
 import type { Witness } from '../machine/witness.ts'
 
-/** Where a record comes from: a write of the sender's own caller, one that it coordinates for another peer or repeats, or handoff. */
+/**
+ * Where a record comes from: a write of the sender's own caller, one that it coordinates for
+ * another peer or repeats, or handoff.
+ */
 export interface Source {
   readonly peer: PeerId
   readonly as: 'own' | 'relayed' | 'handoff'
@@ -28,8 +33,16 @@ export interface Demand {
   readonly max: number
 }
 
-const units = { 'key-flood': 'keys', 'sibling-flood': 'siblings', 'hint-flood': 'bytes of hints' } as const
-const origins = { own: "of the sender's own write", relayed: 'of a write that the sender coordinated', handoff: 'in a handoff' } as const
+const units = {
+  'key-flood': 'keys',
+  'sibling-flood': 'siblings',
+  'hint-flood': 'bytes of hints'
+} as const
+const origins = {
+  own: "of the sender's own write",
+  relayed: 'of a write that the sender coordinated',
+  handoff: 'in a handoff'
+} as const
 
 export class Reserves extends Machine<{ readonly self: PeerId; readonly witness: Witness }> {
   /** The simulator lowers it, so that a flood reaches it cheaply. */
@@ -39,20 +52,26 @@ export class Reserves extends Machine<{ readonly self: PeerId; readonly witness:
   /** By client and key, the offline write that was last let past the limits of a put. */
   readonly #excess = new RecentMap<string, RequestId>(reserveUsersMax)
 
-  /** True for so many siblings that a copy may have refused further ones, which a reader would then miss. */
+  /**
+   * True for so many siblings that a copy may have refused further ones, which a reader would then
+   * miss.
+   */
   mayHaveRefused(siblings: number): boolean {
     return siblings > this.siblingsMax / 2
   }
 
   /**
-   * True if a client's offline write may leave `record`, although a put may not. Any number of devices may have edited one key while they
-   * were apart. But a client can call every put an offline write, so each has one such sibling, and a read must still return them all.
+   * True if a client's offline write may leave `record`, although a put may not. Any number of
+   * devices may have edited one key while they were apart. But a client can call every put an
+   * offline write, so each has one such sibling, and a read must still return them all.
    */
   takeExcess(client: PeerId, key: Uint8Array, request: RequestId, record: StoredRecord): boolean {
     const user = [client, toMapKey(key)].join()
     const earlier = this.#excess.get(user)
-    if (earlier !== request && record.siblings.some(sibling => sibling.request === earlier)) return false
-    if (this.mayHaveRefused(record.siblings.length) || valueBytes(record) > readBytesMax) return false
+    if (earlier !== request && record.siblings.some(sibling => sibling.request === earlier))
+      return false
+    if (this.mayHaveRefused(record.siblings.length) || valueBytes(record) > readBytesMax)
+      return false
     this.#excess.set(user, request)
     return true
   }
@@ -71,7 +90,12 @@ export class Reserves extends Machine<{ readonly self: PeerId; readonly witness:
     }
     const refused = `${used} of ${max} ${units[kind]} are in use, and ${more} more ${origins[as]} found no room.`
     // No accusation: a busy application or a long outage looks the same.
-    this.parts.witness.notice(kind, peer, `${refused} The sender has taken ${taken} of the last ${reserve}.`, key)
+    this.parts.witness.notice(
+      kind,
+      peer,
+      `${refused} The sender has taken ${taken} of the last ${reserve}.`,
+      key
+    )
     return false
   }
 }

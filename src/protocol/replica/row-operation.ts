@@ -17,7 +17,10 @@ export interface RowChange {
 }
 
 export interface RowOperation {
-  /** The peer whose share of the queue this uses. `undefined` for background work, which bounds itself. */
+  /**
+   * The peer whose share of the queue this uses. `undefined` for background work, which bounds
+   * itself.
+   */
   readonly from: PeerId | undefined
   /** Memory that the operation holds. @default 0 */
   readonly bytes?: number

@@ -1,4 +1,7 @@
-/** Reads the value rows of a large copy (`value-rows.ts`) straight from a storage. A page loads this file before the engine. */
+/**
+ * Reads the value rows of a large copy (`value-rows.ts`) straight from a storage. A page loads this
+ * file before the engine.
+ */
 import type { StoredRecord, WholeRecord } from '../../core/versions/record.ts'
 import { isAtHand, toldWhole, withValues } from '../../core/versions/record-values.ts'
 import { valueKey } from '../machine/storage-layout.ts'
@@ -8,8 +11,14 @@ export function valueRowsOf(key: Uint8Array, record: StoredRecord): readonly Uin
   return record.siblings.flatMap(sibling => (isAtHand(sibling) ? [] : [valueKey(key, sibling.dot)]))
 }
 
-/** Fills in the values that were read from {@link valueRowsOf}. A write whose value is missing is left out. */
-export function withStoredValues(record: StoredRecord, values: readonly (Uint8Array | undefined)[]): WholeRecord {
+/**
+ * Fills in the values that were read from {@link valueRowsOf}. A write whose value is missing is
+ * left out.
+ */
+export function withStoredValues(
+  record: StoredRecord,
+  values: readonly (Uint8Array | undefined)[]
+): WholeRecord {
   const elsewhere = record.siblings.filter(sibling => !isAtHand(sibling))
   const found = elsewhere.flatMap((sibling, index) => {
     const value = values[index]

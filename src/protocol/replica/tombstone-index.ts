@@ -1,8 +1,10 @@
 /**
- * One small row for each deleted key, ordered by time, so that the reaper finds due tombstones without reading records.
+ * One small row for each deleted key, ordered by time, so that the reaper finds due tombstones
+ * without reading records.
  *
- * The row is written and deleted in one batch with the record, and exists while the record has only tombstones. Deletes from a peer that
- * was cut off are undated. Their rows sort first, and hold the time at which they began to age here.
+ * The row is written and deleted in one batch with the record, and exists while the record has only
+ * tombstones. Deletes from a peer that was cut off are undated. Their rows sort first, and hold the
+ * time at which they began to age here.
  */
 import { concatBytes } from '../../core/bytes.ts'
 import { recordExpiryMs } from '../../core/versions/record-expiry.ts'
@@ -14,17 +16,27 @@ import { encodeNumber } from '../machine/row-encoding.ts'
 const TIME_BYTES = 8
 const HEADER_BYTES = 1 + TIME_BYTES
 const MARK = encodeNumber(0)
-/** Tells a start that there may be expiring values. They have the same kind of row, for `store/expiry.ts`. */
+/**
+ * Tells a start that there may be expiring values. They have the same kind of row, for
+ * `store/expiry.ts`.
+ */
 export const expiryMark: BatchOperation = { type: 'put', key: metaKey('expiry'), value: MARK }
 
-/** Cluster time of a record's newest tombstone, 0 where one of them has none; `undefined` while it holds a value. */
+/**
+ * Cluster time of a record's newest tombstone, 0 where one of them has none; `undefined` while it
+ * holds a value.
+ */
 export function deletedAtMs(record: StoredRecord): number | undefined {
   if (!isDeleted(record)) return undefined
   const times = record.siblings.map(({ clusterMs }) => clusterMs)
   return times.includes(0) ? 0 : Math.max(...times)
 }
 
-export function tombstoneKey(atMs: number, key: Uint8Array, prefix: Uint8Array = prefixes.tombstone): Uint8Array {
+export function tombstoneKey(
+  atMs: number,
+  key: Uint8Array,
+  prefix: Uint8Array = prefixes.tombstone
+): Uint8Array {
   const time = new Uint8Array(TIME_BYTES)
   new DataView(time.buffer).setBigUint64(0, BigInt(atMs))
   return concatBytes(prefix, time, key)
@@ -50,21 +62,35 @@ export function parseTombstoneKey(storageKey: Uint8Array): Tombstone | undefined
 }
 
 /** Changes of tombstone and expiry rows, to be written in one batch with the record. */
-export function tombstoneOperations(key: Uint8Array, before: LocalRow | undefined, after: LocalRow | undefined): readonly BatchOperation[] {
+export function tombstoneOperations(
+  key: Uint8Array,
+  before: LocalRow | undefined,
+  after: LocalRow | undefined
+): readonly BatchOperation[] {
   const was = before === undefined ? undefined : deletedAtMs(before.record)
   const is = after === undefined ? undefined : deletedAtMs(after.record)
   const operations: BatchOperation[] = []
   const [wasDue, isDue] = [recordExpiryMs(before?.record), recordExpiryMs(after?.record)]
-  if (wasDue !== undefined && wasDue !== isDue) operations.push({ type: 'delete', key: tombstoneKey(wasDue, key, prefixes.expiry) })
-  if (isDue !== undefined) operations.push(expiryMark, { type: 'put', key: tombstoneKey(isDue, key, prefixes.expiry), value: MARK })
+  if (wasDue !== undefined && wasDue !== isDue)
+    operations.push({ type: 'delete', key: tombstoneKey(wasDue, key, prefixes.expiry) })
+  if (isDue !== undefined)
+    operations.push(expiryMark, {
+      type: 'put',
+      key: tombstoneKey(isDue, key, prefixes.expiry),
+      value: MARK
+    })
   // An undated delete ages from zero again when a newer delete arrives.
   if (was === is && (is !== 0 || before?.record === after?.record)) return operations
-  if (was !== undefined && was !== is) operations.push({ type: 'delete', key: tombstoneKey(was, key) })
+  if (was !== undefined && was !== is)
+    operations.push({ type: 'delete', key: tombstoneKey(was, key) })
   if (is !== undefined) operations.push({ type: 'put', key: tombstoneKey(is, key), value: MARK })
   return operations
 }
 
-/** The tombstone row that a replica row found in storage should have, if any. Throws like `decodeRow`. */
+/**
+ * The tombstone row that a replica row found in storage should have, if any. Throws like
+ * `decodeRow`.
+ */
 export function tombstoneRowsOf(row: ScannedRow): readonly BatchOperation[] {
   return tombstoneOperations(keyOfRow(row.key), undefined, decodeRow(row.value))
 }

@@ -1,8 +1,10 @@
 /**
- * Keeps a stream of puts of a tab or a client with one coordinator, so that they share messages and commits. Any durable owner may
- * coordinate. Single puts follow the preference list, and so do those of durable peers, whose load must be spread.
+ * Keeps a stream of puts of a tab or a client with one coordinator, so that they share messages and
+ * commits. Any durable owner may coordinate. Single puts follow the preference list, and so do
+ * those of durable peers, whose load must be spread.
  *
- * The first coordinator to answer is preferred for one term. Then the puts are spread again, so a slow one cannot keep them.
+ * The first coordinator to answer is preferred for one term. Then the puts are spread again, so a
+ * slow one cannot keep them.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -20,7 +22,10 @@ interface Term {
 export class Affinity {
   #term: Term | undefined
   #acknowledgedAtMs = Number.NEGATIVE_INFINITY
-  /** A key stays with the coordinator of its last put. Another may not have that write yet, and could give the next one an earlier time. */
+  /**
+   * A key stays with the coordinator of its last put. Another may not have that write yet, and
+   * could give the next one an earlier time.
+   */
   readonly #keys = new RecentMap<string, Term>(2 * callsAtOnceMax)
 
   preferred(nowMs: number, key: Uint8Array, isConcurrent: boolean): PeerId | undefined {
@@ -38,6 +43,7 @@ export class Affinity {
     this.forwarded(nowMs, key, by)
     this.#acknowledgedAtMs = nowMs
     // A put from the last term had a head start.
-    if (this.#term === undefined || sentAtMs >= this.#term.untilMs) this.#term = { peer: by, untilMs: nowMs + affinityMs }
+    if (this.#term === undefined || sentAtMs >= this.#term.untilMs)
+      this.#term = { peer: by, untilMs: nowMs + affinityMs }
   }
 }

@@ -1,16 +1,30 @@
 /**
- * A get: merges the copies of a read quorum, answers, waits for the other replies, and repairs stale owners.
+ * A get: merges the copies of a read quorum, answers, waits for the other replies, and repairs
+ * stale owners.
  *
- * One owner is asked for the values: this peer, or the fastest. The others send digests: the context and the dots. Values that are still
- * missing then, as all of a large record are, are fetched one message at a time and each from one peer.
+ * One owner is asked for the values: this peer, or the fastest. The others send digests: the
+ * context and the dots. Values that are still missing then, as all of a large record are, are
+ * fetched one message at a time and each from one peer.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { readBytesMax } from '../../core/limits.ts'
 import { compareDots, type Dot, formatDot } from '../../core/versions/dot.ts'
 import { recordHashBytes } from '../../core/versions/record-hash.ts'
-import { isAtHand, isWhole, siblingsAlone, siblingsFrom, toldWhole, withValues } from '../../core/versions/record-values.ts'
+import {
+  isAtHand,
+  isWhole,
+  siblingsAlone,
+  siblingsFrom,
+  toldWhole,
+  withValues
+} from '../../core/versions/record-values.ts'
 import { mergeWithValues, sizesOnly } from '../../core/versions/record-excerpts.ts'
-import { emptyRecord, isDeleted, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
+import {
+  emptyRecord,
+  isDeleted,
+  type StoredRecord,
+  type WholeRecord
+} from '../../core/versions/record.ts'
 import { valueBytes } from '../../core/versions/record-size.ts'
 import type { GetOutcome, QuorumOutcome } from '../machine/effect.ts'
 import { fetchOf, type Message, type MessageOf } from '../wire/messages.ts'
@@ -23,12 +37,17 @@ export interface GetCall extends ReadCall {
   readonly known?: WholeRecord | undefined
 }
 
-/** Time for a peer to read the values of a full message, and the pause after all holders failed to. */
+/**
+ * Time for a peer to read the values of a full message, and the pause after all holders failed to.
+ */
 const valuesMs = { reading: 2000, pause: 200 } as const
 /** The part of the caller's time in which a value that only one peer has is waited for. */
 const patienceShare = 0.8
 
-/** Values that a first reply may have: 32 KiB, so that no quorum waits for a slow link. A digest has 256 bytes, which cost next to nothing. */
+/**
+ * Values that a first reply may have: 32 KiB, so that no quorum waits for a slow link. A digest has
+ * 256 bytes, which cost next to nothing.
+ */
 export function firstReplyBytesMax(partBytesMax: number, isDigest: boolean): number {
   return partBytesMax / (isDigest ? 4096 : 32)
 }
@@ -53,22 +72,47 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
     const { key } = this.asked
     // The current owners: a peer that has lost the key since it replied would refuse the repair.
     const owners = routing.ring().owners(this.partition)
-    for (const { target, records } of readRepairs(this.#merged, this.#copies, owners, replica.partBytesMax)) {
+    for (const { target, records } of readRepairs(
+      this.#merged,
+      this.#copies,
+      owners,
+      replica.partBytesMax
+    )) {
       const lane = records.length === 1 ? 'request' : 'bulk'
-      for (const record of records) this.io.send(target, { type: 'handoff', id: this.io.nextId(), entries: [{ key, record }] }, lane)
+      for (const record of records)
+        this.io.send(
+          target,
+          { type: 'handoff', id: this.io.nextId(), entries: [{ key, record }] },
+          lane
+        )
       this.io.report({ type: 'repair-sent', target, key })
     }
   }
 
   protected request(id: number, peer: PeerId): Message {
     const { key, known } = this.asked
-    return fetchOf(id, key, known && recordHashBytes(known), peer !== this.#valuesFrom && this.owners.includes(peer))
+    return fetchOf(
+      id,
+      key,
+      known && recordHashBytes(known),
+      peer !== this.#valuesFrom && this.owners.includes(peer)
+    )
   }
 
   protected take(from: PeerId, { record }: Pick<MessageOf<'fetched'>, 'record'>): void {
     if (this.#discounted.includes(from)) return
-    if (record !== undefined) this.parts.equivocations.check({ peer: from, as: 'handoff' }, this.asked.key, this.#merged, record)
-    if (record !== undefined) this.#merged = withValues(mergeWithValues(this.#merged, record), (this.asked.known ?? emptyRecord).siblings)
+    if (record !== undefined)
+      this.parts.equivocations.check(
+        { peer: from, as: 'handoff' },
+        this.asked.key,
+        this.#merged,
+        record
+      )
+    if (record !== undefined)
+      this.#merged = withValues(
+        mergeWithValues(this.#merged, record),
+        (this.asked.known ?? emptyRecord).siblings
+      )
     this.#copies.set(from, record === undefined || isWhole(record) ? record : sizesOnly(record))
   }
 
@@ -83,14 +127,30 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
     const siblings = siblingsFrom(this.#merged, undefined, readBytesMax)
     const isAll = siblings.length === this.#merged.siblings.length
     const isPart = !isAll || this.parts.reserves.mayHaveRefused(siblings.length)
-    const status = isUnfinished ? 'unfinished' : ofQuorum === 'ok' && isPart ? 'too-large' : ofQuorum
+    const status = isUnfinished
+      ? 'unfinished'
+      : ofQuorum === 'ok' && isPart
+        ? 'too-large'
+        : ofQuorum
     const isHere = hasAll(this.#copies.get(this.parts.routing.self), this.#merged)
-    return { kind: 'get', status, record: toldWhole(isAll ? this.#merged : siblingsAlone(siblings)), isHere, replied, r, n }
+    return {
+      kind: 'get',
+      status,
+      record: toldWhole(isAll ? this.#merged : siblingsAlone(siblings)),
+      isHere,
+      replied,
+      r,
+      n
+    }
   }
 
   protected fetchesValues(): boolean {
     // After the answer, values are needed only for a repair. A large one is left to anti-entropy.
-    if (this.isSettled && valueBytes(this.#merged) > firstReplyBytesMax(this.parts.replica.partBytesMax, false)) return false
+    if (
+      this.isSettled &&
+      valueBytes(this.#merged) > firstReplyBytesMax(this.parts.replica.partBytesMax, false)
+    )
+      return false
     const from = this.#firstMissing()
     if (from === undefined) return false
     if (this.#givesUpOn(from)) return this.fetchesValues()
@@ -99,12 +159,21 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
     return true
   }
 
-  /** One peer must not hold up a read with a value that it never sends. Late in the read, R other owners answer without it. */
+  /**
+   * One peer must not hold up a read with a value that it never sends. Late in the read, R other
+   * owners answer without it.
+   */
   #givesUpOn(dot: Dot): boolean {
     const lateMs = this.startedMs + (this.deadlineMs - this.startedMs) * patienceShare
     if (this.nowMs < lateMs) this.reviewBy(lateMs)
     const [holder, another] = this.#holdersOf(dot)
-    if (this.nowMs < lateMs || holder === undefined || another !== undefined || !this.discount(holder)) return false
+    if (
+      this.nowMs < lateMs ||
+      holder === undefined ||
+      another !== undefined ||
+      !this.discount(holder)
+    )
+      return false
     this.#discounted = [...this.#discounted, holder]
     this.#copies.delete(holder)
     this.#mergeAgain()
@@ -112,9 +181,15 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
     return true
   }
 
-  /** Only the latest reply of each peer counts now. What a withdrawn value had superseded is current again. */
+  /**
+   * Only the latest reply of each peer counts now. What a withdrawn value had superseded is current
+   * again.
+   */
   #mergeAgain(): void {
-    const rest = [...this.#copies.values()].reduce<StoredRecord>((all, copy) => mergeWithValues(all, copy ?? emptyRecord), emptyRecord)
+    const rest = [...this.#copies.values()].reduce<StoredRecord>(
+      (all, copy) => mergeWithValues(all, copy ?? emptyRecord),
+      emptyRecord
+    )
     this.#merged = withValues(rest, this.#merged.siblings)
   }
 
@@ -122,23 +197,31 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
     const { routing } = this.parts
     if (this.owners.includes(routing.self) && !routing.isJoining(routing.self)) return routing.self
     const dueMs = (peer: PeerId): number => this.overdueAtMs(peer, this.nowMs)
-    return this.owners.filter(owner => routing.isReachable(owner) && !routing.isJoining(owner)).sort((a, b) => dueMs(a) - dueMs(b))[0]
+    return this.owners
+      .filter(owner => routing.isReachable(owner) && !routing.isJoining(owner))
+      .sort((a, b) => dueMs(a) - dueMs(b))[0]
   }
 
   #nextFetchMs(): number {
     const source = this.#source
-    return source === undefined ? this.#pausedUntilMs : this.parts.detector.times.dueMs(source.peer, source.askedAtMs, valuesMs.reading)
+    return source === undefined
+      ? this.#pausedUntilMs
+      : this.parts.detector.times.dueMs(source.peer, source.askedAtMs, valuesMs.reading)
   }
 
   #fetchValues(from: Dot): void {
     const { routing, rpc, witness } = this.parts
     if (this.#source !== undefined) this.#failedSources.push(this.#source.peer)
-    const peer = this.#holdersOf(from).find(holder => routing.isReachable(holder) && !this.#failedSources.includes(holder))
+    const peer = this.#holdersOf(from).find(
+      holder => routing.isReachable(holder) && !this.#failedSources.includes(holder)
+    )
     const source = peer && { peer, askedAtMs: this.nowMs }
     this.#source = source
     if (peer === undefined) {
-      // The reply that named this value no longer counts. The other peers may make a quorum without it.
-      if (!this.isSettled && !this.#holdersOf(from).some(holder => routing.isReachable(holder))) return this.startAgain()
+      // The reply that named this value no longer counts. The other peers may make a quorum without
+      // it.
+      if (!this.isSettled && !this.#holdersOf(from).some(holder => routing.isReachable(holder)))
+        return this.startAgain()
       this.#failedSources = []
       this.#pausedUntilMs = this.nowMs + valuesMs.pause
       return
@@ -147,22 +230,38 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
       const record = reply?.record
       rpc.forget(id)
       if (reply?.hasGaps === true) this.foundGaps(peer)
-      const isWithheld = record?.siblings.some(held => compareDots(held.dot, from) === 0 && !isAtHand(held)) === true
+      const isWithheld =
+        record?.siblings.some(held => compareDots(held.dot, from) === 0 && !isAtHand(held)) === true
       if (isWithheld)
-        witness.accuse('withheld-value', peer, `Asked for the value of ${formatDot(from)}, it sent only its size.`, this.asked.key)
-      if ((record === undefined && reply?.status !== 'ok') || isWithheld) this.#failedSources.push(peer)
+        witness.accuse(
+          'withheld-value',
+          peer,
+          `Asked for the value of ${formatDot(from)}, it sent only its size.`,
+          this.asked.key
+        )
+      if ((record === undefined && reply?.status !== 'ok') || isWithheld)
+        this.#failedSources.push(peer)
       else this.take(peer, { record })
       if (this.#source === source) this.#source = undefined
       this.judge()
     }
-    const id = this.expect({ replyType: 'fetched', replied: (by, reply) => by === peer && ended(reply), unsent: () => ended() })
+    const id = this.expect({
+      replyType: 'fetched',
+      replied: (by, reply) => by === peer && ended(reply),
+      unsent: () => ended()
+    })
     this.io.send(peer, { ...fetchOf(id, this.asked.key), from })
   }
 
-  /** The first sibling of the answer whose value has not come. A sibling that no peer holds any more is left out. */
+  /**
+   * The first sibling of the answer whose value has not come. A sibling that no peer holds any more
+   * is left out.
+   */
   #firstMissing(): Dot | undefined {
     if (isWhole(this.#merged)) return undefined
-    const dot = siblingsFrom(this.#merged, undefined, readBytesMax).find(sibling => !isAtHand(sibling))?.dot
+    const dot = siblingsFrom(this.#merged, undefined, readBytesMax).find(
+      sibling => !isAtHand(sibling)
+    )?.dot
     if (dot === undefined || this.#holdersOf(dot).length > 0) return dot
     this.#mergeAgain()
     return this.#firstMissing()

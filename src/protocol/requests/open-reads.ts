@@ -31,7 +31,8 @@ export class OpenReads extends Machine<ReadParts> {
   again(call: number): void {
     const read = this.byCall.get(call)
     read?.end()
-    if (read?.isSettled === false) this.start(call, { ...read.asked, timeoutMs: Math.max(read.deadlineMs - this.nowMs, 1) })
+    if (read?.isSettled === false)
+      this.start(call, { ...read.asked, timeoutMs: Math.max(read.deadlineMs - this.nowMs, 1) })
   }
 
   answered(call: number): void {

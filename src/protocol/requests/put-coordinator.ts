@@ -1,10 +1,12 @@
 /**
- * Coordinates a put (the paper, sections 4.5 and 4.6): mint a dot, write it here and at the other N-1 peers at the same time, and answer
- * at W durable acknowledgements from distinct peers. This peer and a durable one must be among them. In a stream of puts, copies that W
- * does not need leave in batches (`spare-copies.ts`).
+ * Coordinates a put (the paper, sections 4.5 and 4.6): mint a dot, write it here and at the other
+ * N-1 peers at the same time, and answer at W durable acknowledgements from distinct peers. This
+ * peer and a durable one must be among them. In a stream of puts, copies that W does not need leave
+ * in batches (`spare-copies.ts`).
  *
- * An owner that cannot take the write is replaced by the next reachable peer of the preference list, which keeps a hint. If no peer is
- * left, the coordinator keeps the hint itself. So an acknowledged write is on its way to every owner.
+ * An owner that cannot take the write is replaced by the next reachable peer of the preference
+ * list, which keeps a hint. If no peer is left, the coordinator keeps the hint itself. So an
+ * acknowledged write is on its way to every owner.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -56,7 +58,10 @@ export class PutCoordinator extends Machine<PutCoordinatorParts> {
   readonly remembered: RecentMap<string, PutAnswer> = new RecentMap(rememberedRequestsMax)
   /** Cluster time of the latest put. */
   lastMs = 0
-  /** After a failed write the disk here goes first. A write that it refuses is then unknown elsewhere, and another peer can coordinate. */
+  /**
+   * After a failed write the disk here goes first. A write that it refuses is then unknown
+   * elsewhere, and another peer can coordinate.
+   */
   hasDiskFailed = false
   readonly #byName = new InFlightMap<string, Coordination>()
 
@@ -68,12 +73,15 @@ export class PutCoordinator extends Machine<PutCoordinatorParts> {
   /** True when the oldest put has spent half of its time waiting for the disk here. */
   get isStalled(): boolean {
     const oldest = this.open.oldest
-    return oldest?.isBeingWritten === true && this.nowMs > (oldest.startedMs + oldest.deadlineMs) / 2
+    return (
+      oldest?.isBeingWritten === true && this.nowMs > (oldest.startedMs + oldest.deadlineMs) / 2
+    )
   }
 
   /**
-   * Coordinates a put of a caller at `from`. A retry gets the answer of the first attempt. If it needs another quorum, it runs by itself:
-   * it finds the same dot, and counts its own acknowledgements.
+   * Coordinates a put of a caller at `from`. A retry gets the answer of the first attempt. If it
+   * needs another quorum, it runs by itself: it finds the same dot, and counts its own
+   * acknowledgements.
    */
   start(from: PeerId, put: PutCall, done: (answer: PutAnswer) => void): void {
     const ring = this.parts.routing.ring()
@@ -81,10 +89,15 @@ export class PutCoordinator extends Machine<PutCoordinatorParts> {
     // Callers may use one request id for several keys.
     const name = put.request + toMapKey(put.key)
     const [remembered, underway] = [this.remembered.get(name), this.#byName.get(name)]
-    const enoughOf = (n: number): number => Math.max(quorumIn(ring, partition, put.w), Math.min(put.w, n))
+    const enoughOf = (n: number): number =>
+      Math.max(quorumIn(ring, partition, put.w), Math.min(put.w, n))
     const repeated = (answer: PutAnswer): void => done({ ...answer, wallTime: 0 })
-    if (remembered !== undefined && remembered.acknowledged.length >= enoughOf(remembered.n)) return repeated(remembered)
-    if (underway?.isSettled === false && underway.tally.needed === enoughOf(underway.firstOwners.length))
+    if (remembered !== undefined && remembered.acknowledged.length >= enoughOf(remembered.n))
+      return repeated(remembered)
+    if (
+      underway?.isSettled === false &&
+      underway.tally.needed === enoughOf(underway.firstOwners.length)
+    )
       return void underway.callers.push(repeated)
     const coordination = new Coordination(this.parts, from, put, name, partition)
     coordination.callers.push(done)
@@ -112,7 +125,9 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
   readonly #put: PutCall
   readonly #name: string
   readonly #plan: SendingPlan
-  /** Owners in either ring at any time since then. Any other peer that has the write is a fallback. */
+  /**
+   * Owners in either ring at any time since then. Any other peer that has the write is a fallback.
+   */
   #everOwners = this.owners
   /** Owners that do not know yet that they are owners. */
   readonly #unaware: PeerId[] = []
@@ -121,7 +136,13 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
   /** True while the peer that forwarded a large value is taken to have it still. */
   #hasOwnValue: boolean
 
-  constructor(parts: PutCoordinatorParts, from: PeerId, put: PutCall, name: string, partition: number) {
+  constructor(
+    parts: PutCoordinatorParts,
+    from: PeerId,
+    put: PutCall,
+    name: string,
+    partition: number
+  ) {
     super(parts, partition, put.w, put.timeoutMs)
     this.#from = from
     this.#put = put
@@ -130,7 +151,10 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     this.#hasOwnValue = from !== parts.routing.self && (put.value?.length ?? 0) > smallValueBytesMax
   }
 
-  /** True until the copy here is durable. It is replicated even if the caller stops waiting before that. */
+  /**
+   * True until the copy here is durable. It is replicated even if the caller stops waiting before
+   * that.
+   */
   get isBeingWritten(): boolean {
     return this.tally.pending.includes(this.parts.routing.self)
   }
@@ -142,7 +166,9 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     this.tally = ask(this.tally, routing.self)
     this.reviewBy(this.waitUntilMs)
     operations.mint(this.#from, this.#put, {
-      takesHints: record => this.firstOwners.includes(routing.self) || hints.takes({ peer: this.#from, as: 'own' }, ownHints, key, record),
+      takesHints: record =>
+        this.firstOwners.includes(routing.self) ||
+        hints.takes({ peer: this.#from, as: 'own' }, ownHints, key, record),
       hints: record => hints.store(ownHints, key, record),
       minted: write => {
         this.#write = write
@@ -165,19 +191,29 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     const { routing, admission, coordinator, spares } = this.parts
     if (!wasAsked(this.tally, from)) return
     this.heard(from, status === 'ok')
-    // The caller has waited for this reply, so the peer's copies are not spare: a faster owner may hang or refuse.
+    // The caller has waited for this reply, so the peer's copies are not spare: a faster owner may
+    // hang or refuse.
     if (!this.isSettled) spares.release(from)
     if (status === 'failed' && from === this.#from && this.#hasOwnValue) {
       // Its caller has stopped waiting, so it has forgotten the value.
       this.#hasOwnValue = false
       return this.#sendTo(from)
     }
-    if (status === 'not-owner' && !this.#put.sloppy && this.nowMs < this.waitUntilMs && this.owners.includes(from)) {
+    if (
+      status === 'not-owner' &&
+      !this.#put.sloppy &&
+      this.nowMs < this.waitUntilMs &&
+      this.owners.includes(from)
+    ) {
       this.#unaware.push(from)
       return this.reviewBy(this.nowMs + waits.disagreementMs)
     }
     const served = this.#plan.recipients.get(from) ?? []
-    if (status === 'not-owner' && this.owners.includes(from) && served.some(owner => owner !== from)) {
+    if (
+      status === 'not-owner' &&
+      this.owners.includes(from) &&
+      served.some(owner => owner !== from)
+    ) {
       // It may not know the joining owner yet, and still takes the write for itself.
       this.replace(from)
       this.#plan.recipients.set(from, [])
@@ -197,7 +233,13 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
   reachable(peer: PeerId): void {
     const { routing } = this.parts
     const { pending, acknowledged } = this.tally
-    if (this.isSettled || !routing.isReachable(peer) || pending.includes(peer) || acknowledged.includes(peer)) return
+    if (
+      this.isSettled ||
+      !routing.isReachable(peer) ||
+      pending.includes(peer) ||
+      acknowledged.includes(peer)
+    )
+      return
     if (!this.owners.includes(peer)) return
     this.#plan.recipients.set(peer, routing.ring().isOwner(peer, this.partition) ? [peer] : [])
     this.#sendTo(peer)
@@ -218,20 +260,31 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     const { acknowledged, pending } = this.tally
     const isDurable = (peer: PeerId): boolean => this.parts.routing.isDurable(peer)
     if (this.isSettled || this.#isHeld()) {
-      if (!this.isBeingWritten && (acknowledged.some(isDurable) || !pending.some(isDurable))) this.#settle('ok')
+      if (!this.isBeingWritten && (acknowledged.some(isDurable) || !pending.some(isDurable)))
+        this.#settle('ok')
     } else if (pending.length === 0 && !this.waitsOn()) this.#settle('quorum')
     if (pending.length === 0 && this.isSettled) this.end()
   }
 
-  /** The next fallback takes the write for the owners that `peer` was to serve. Without one, the hints are kept here. */
+  /**
+   * The next fallback takes the write for the owners that `peer` was to serve. Without one, the
+   * hints are kept here.
+   */
   protected replace(peer: PeerId): void {
     const { routing } = this.parts
     const { recipients } = this.#plan
     const unserved = recipients.get(peer) ?? []
     recipients.delete(peer)
     if (unserved.length === 0) return
-    const used = new Set([...this.firstOwners, ...this.sentAtMs.keys(), ...recipients.keys(), routing.self])
-    const [fallback] = this.#put.sloppy ? firstReachable(routing, this.partition, 1, false, used) : []
+    const used = new Set([
+      ...this.firstOwners,
+      ...this.sentAtMs.keys(),
+      ...recipients.keys(),
+      routing.self
+    ])
+    const [fallback] = this.#put.sloppy
+      ? firstReachable(routing, this.partition, 1, false, used)
+      : []
     if (fallback === undefined) return this.#keepHints(unserved)
     recipients.set(fallback, unserved)
     this.#sendTo(fallback)
@@ -249,24 +302,37 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
 
   /** However slow a link is, a fallback gets the second half of the caller's time. */
   protected override overdueAtMs(peer: PeerId, sentAtMs: number): number {
-    return Math.min(super.overdueAtMs(peer, sentAtMs), Math.max(sentAtMs + waits.replyMs, (this.startedMs + this.deadlineMs) / 2))
+    return Math.min(
+      super.overdueAtMs(peer, sentAtMs),
+      Math.max(sentAtMs + waits.replyMs, (this.startedMs + this.deadlineMs) / 2)
+    )
   }
 
   /**
-   * True when W peers hold the write, and W in each of the two rings. Fallbacks count in both rings, former owners in neither. Once no
-   * other owner can reply, any W peers make a sloppy quorum.
+   * True when W peers hold the write, and W in each of the two rings. Fallbacks count in both
+   * rings, former owners in neither. Once no other owner can reply, any W peers make a sloppy
+   * quorum.
    */
   #isHeld(): boolean {
     const { acknowledged, pending, needed } = this.tally
     const rings = this.parts.routing.rings()
     const mayReply = (owner: PeerId): boolean =>
-      this.nowMs < this.deadlineMs && (pending.includes(owner) || (this.nowMs < this.waitUntilMs && this.isUnmet(owner)))
+      this.nowMs < this.deadlineMs &&
+      (pending.includes(owner) || (this.nowMs < this.waitUntilMs && this.isUnmet(owner)))
     const isHeldIn = (ring: Ring): boolean => {
       const owners = ring.owners(this.partition)
-      const held = acknowledged.filter(peer => owners.includes(peer) || !this.#everOwners.includes(peer)).length
-      return held >= Math.min(this.#put.w, owners.length) || (this.#put.sloppy && !owners.some(mayReply))
+      const held = acknowledged.filter(
+        peer => owners.includes(peer) || !this.#everOwners.includes(peer)
+      ).length
+      return (
+        held >= Math.min(this.#put.w, owners.length) || (this.#put.sloppy && !owners.some(mayReply))
+      )
     }
-    return acknowledged.length >= needed && isHeldIn(rings.next) && (rings.serving === rings.next || isHeldIn(rings.serving))
+    return (
+      acknowledged.length >= needed &&
+      isHeldIn(rings.next) &&
+      (rings.serving === rings.next || isHeldIn(rings.serving))
+    )
   }
 
   #replicate(): void {
@@ -275,11 +341,18 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     for (const peer of this.#plan.recipients.keys()) this.#sendTo(peer, spare.includes(peer))
   }
 
-  /** One other peer always gets the write at once. A large value gains nothing from a batch, and a changing ring needs more owners. */
+  /**
+   * One other peer always gets the write at once. A large value gains nothing from a batch, and a
+   * changing ring needs more owners.
+   */
   #spareOwners(): readonly PeerId[] {
     const { routing, spares, coordinator } = this.parts
     const { serving, next } = routing.rings()
-    if (coordinator.open.size > lingeringPutsMax || (this.#put.value?.length ?? 0) > smallValueBytesMax) return none
+    if (
+      coordinator.open.size > lingeringPutsMax ||
+      (this.#put.value?.length ?? 0) > smallValueBytesMax
+    )
+      return none
     if (serving !== next || this.deadlineMs - this.nowMs < lingeringTimeoutMsMin) return none
     const reached = this.firstOwners.filter(owner => this.#plan.recipients.has(owner))
     return spares.among(reached, Math.max(this.#put.w - 1, 1))
@@ -293,13 +366,24 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     this.tally = ask(this.tally, peer)
     // A retry has no time of its own, and passes on what others wrote.
     const isOwn = this.#from === this.parts.routing.self && this.#write.wallTime > 0
-    const send = (): void => this.send(peer, { type: 'replicate', id: this.id, key: this.#put.key, record, hintFor, isOwn })
+    const send = (): void =>
+      this.send(peer, {
+        type: 'replicate',
+        id: this.id,
+        key: this.#put.key,
+        record,
+        hintFor,
+        isOwn
+      })
     if (isSpare) return this.parts.spares.send(peer, send)
     this.parts.spares.release(peer)
     send()
   }
 
-  /** If this fails, the peers that acknowledged still have the write. Read repair and anti-entropy do the rest. */
+  /**
+   * If this fails, the peers that acknowledged still have the write. Read repair and anti-entropy
+   * do the rest.
+   */
   #keepHints(owners: readonly PeerId[]): void {
     if (this.#write !== undefined) spawn(this.parts.hints.keep(owners, this.#put.key))
   }
@@ -316,7 +400,16 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     // A copy without spare room, because the answer is remembered.
     const acknowledged = this.tally.acknowledged.slice()
     const hinted = filtered(acknowledged, peer => !this.#everOwners.includes(peer))
-    const answer = { status, dot, stamp, wallTime, acknowledged, hinted, siblings, n: this.firstOwners.length }
+    const answer = {
+      status,
+      dot,
+      stamp,
+      wallTime,
+      acknowledged,
+      hinted,
+      siblings,
+      n: this.firstOwners.length
+    }
     const { self } = this.parts.routing
     // An answer to a caller here cannot get lost, and an owner's record detects a retry.
     if (status === 'ok' && (this.#from !== self || !this.firstOwners.includes(self)))
@@ -326,6 +419,14 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
 }
 
 /** What a replica says once a write and its hints are durable. */
-export function acknowledgement(to: PeerId, id: number, key: Uint8Array, hintFor: readonly PeerId[]): readonly Effect[] {
-  return [{ kind: 'send', to, lane: 'request', message: { type: 'replicated', id, status: 'ok' } }, ...hintsStored(hintFor, key)]
+export function acknowledgement(
+  to: PeerId,
+  id: number,
+  key: Uint8Array,
+  hintFor: readonly PeerId[]
+): readonly Effect[] {
+  return [
+    { kind: 'send', to, lane: 'request', message: { type: 'replicated', id, status: 'ok' } },
+    ...hintsStored(hintFor, key)
+  ]
 }

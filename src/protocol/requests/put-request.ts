@@ -1,8 +1,10 @@
 /**
- * A put at its caller's peer. A durable owner coordinates it itself. Any other peer forwards it to the first reachable durable peer of
- * the preference list, but a tab's stream of puts goes to one durable owner (`affinity.ts`).
+ * A put at its caller's peer. A durable owner coordinates it itself. Any other peer forwards it to
+ * the first reachable durable peer of the preference list, but a tab's stream of puts goes to one
+ * durable owner (`affinity.ts`).
  *
- * A silent coordinator may or may not have written. The next one gets the same request id, so the write counts and is shown once.
+ * A silent coordinator may or may not have written. The next one gets the same request id, so the
+ * write counts and is shown once.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { InFlightMap } from '../../core/in-flight-map.ts'
@@ -42,7 +44,10 @@ export class PutRequest extends Machine<PutRequestParts> {
   #refusal: PutStatus = 'quorum'
   /** A coordinator vanished without an answer, or replicated before its own disk failed. */
   #isLost = false
-  /** A refusal that would end the put. A second owner is asked first, so that one liar cannot block it. */
+  /**
+   * A refusal that would end the put. A second owner is asked first, so that one liar cannot block
+   * it.
+   */
   #doubted: { readonly from: PeerId; readonly answer: PutAnswer } | undefined
   #state: 'waiting' | 'coordinating' | 'ended' = 'waiting'
 
@@ -101,21 +106,46 @@ export class PutRequest extends Machine<PutRequestParts> {
       this.#state = 'waiting'
       this.#answered(chosen, answer)
     }
-    coordinator.start(chosen, { ...this.put, timeoutMs: Math.max(Math.round(this.#deadlineMs - this.nowMs), 1) }, answered)
+    coordinator.start(
+      chosen,
+      { ...this.put, timeoutMs: Math.max(Math.round(this.#deadlineMs - this.nowMs), 1) },
+      answered
+    )
   }
 
-  /** A peer that doubts its copies prefers any other coordinator. A peer whose disk hangs prefers any other that is as durable. */
+  /**
+   * A peer that doubts its copies prefers any other coordinator. A peer whose disk hangs prefers
+   * any other that is as durable.
+   */
   #chooseCoordinator(): PeerId | undefined {
     const { routing, coordinator, affinity, puts } = this.parts
     const partition = partitionOfKey(routing.ring(), this.put.key)
-    if (this.put.notHere === 'ever' || (this.put.notHere !== undefined && this.#isUncertain)) this.#tried.add(routing.self)
+    if (this.put.notHere === 'ever' || (this.put.notHere !== undefined && this.#isUncertain))
+      this.#tried.add(routing.self)
     const isUnfit = routing.isClosed() || coordinator.isStalled
-    const other = isUnfit ? nextCoordinator(routing, partition, !this.put.sloppy, new Set([...this.#tried, routing.self])) : undefined
-    if (other !== undefined && (routing.isClosed() || routing.isDurable(other) || !routing.isDurable(routing.self))) return other
+    const other = isUnfit
+      ? nextCoordinator(
+          routing,
+          partition,
+          !this.put.sloppy,
+          new Set([...this.#tried, routing.self])
+        )
+      : undefined
+    if (
+      other !== undefined &&
+      (routing.isClosed() || routing.isDurable(other) || !routing.isDurable(routing.self))
+    )
+      return other
     // A settling device is in no preference list, and must still take writes while it is offline.
-    const isLastResort = this.parts.settling.isUnderWay && this.put.sloppy && !this.#tried.has(routing.self)
-    const preferred = affinity?.preferred(this.nowMs, this.put.key, puts.size > 1) ?? this.#gatewayAmong(routing.ring().owners(partition))
-    return nextCoordinator(routing, partition, !this.put.sloppy, this.#tried, preferred) ?? (isLastResort ? routing.self : undefined)
+    const isLastResort =
+      this.parts.settling.isUnderWay && this.put.sloppy && !this.#tried.has(routing.self)
+    const preferred =
+      affinity?.preferred(this.nowMs, this.put.key, puts.size > 1) ??
+      this.#gatewayAmong(routing.ring().owners(partition))
+    return (
+      nextCoordinator(routing, partition, !this.put.sloppy, this.#tried, preferred) ??
+      (isLastResort ? routing.self : undefined)
+    )
   }
 
   /** A client saves a hop if its gateway is an owner. */
@@ -127,12 +157,16 @@ export class PutRequest extends Machine<PutRequestParts> {
   #exhausted(): void {
     if (this.#forwards.length > 0) return this.#timer.at(this.#deadlineMs)
     const waitUntilMs = Math.min(this.#deadlineMs, this.#startedMs + waits.replyMs)
-    if (this.nowMs >= waitUntilMs || this.#refusal !== 'quorum' || this.#doubted !== undefined) return this.#fail()
+    if (this.nowMs >= waitUntilMs || this.#refusal !== 'quorum' || this.#doubted !== undefined)
+      return this.#fail()
     this.#tried.clear()
     this.#timer.at(waitUntilMs)
   }
 
-  /** A silent coordinator is checked by the failure detector. Even if it is alive, the next one is asked after half of the time. */
+  /**
+   * A silent coordinator is checked by the failure detector. Even if it is alive, the next one is
+   * asked after half of the time.
+   */
   #forward(to: PeerId): void {
     const { rpc, detector, affinity } = this.parts
     const [sentAtMs, halfTimeMs] = [this.nowMs, (this.nowMs + this.#deadlineMs) / 2]
@@ -142,10 +176,15 @@ export class PutRequest extends Machine<PutRequestParts> {
       if (answer === undefined) this.#next()
       else this.#answered(to, answer)
     }
-    const id = rpc.expect({ replyType: 'put-result', replied: (from, answer) => from === to && ended(answer), unsent: () => ended() })
+    const id = rpc.expect({
+      replyType: 'put-result',
+      replied: (from, answer) => from === to && ended(answer),
+      unsent: () => ended()
+    })
     const timer = new Timer(this.io, () => {
       const dueMs = detector.times.dueMs(to, sentAtMs, waits.replyMs)
-      if (this.nowMs < halfTimeMs) timer.at(dueMs <= this.nowMs ? halfTimeMs : Math.min(dueMs, halfTimeMs))
+      if (this.nowMs < halfTimeMs)
+        timer.at(dueMs <= this.nowMs ? halfTimeMs : Math.min(dueMs, halfTimeMs))
       if (dueMs <= this.nowMs) detector.missed(to, sentAtMs)
       if (this.nowMs >= halfTimeMs) this.#next()
     })
@@ -194,7 +233,11 @@ export class PutRequest extends Machine<PutRequestParts> {
   }
 
   #fail(): void {
-    this.#settle(this.#doubted?.from, this.#doubted?.answer ?? { ...nothingWritten, status: this.#refusal }, this.#isUncertain)
+    this.#settle(
+      this.#doubted?.from,
+      this.#doubted?.answer ?? { ...nothingWritten, status: this.#refusal },
+      this.#isUncertain
+    )
   }
 
   #settle(coordinator: PeerId | undefined, answer: PutAnswer, mayHaveHappened: boolean): void {

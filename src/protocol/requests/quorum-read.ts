@@ -1,9 +1,10 @@
 /**
- * The quorum of a get and of a range (the paper, section 4.5): ask the first N reachable peers of the preference list, and answer at R
- * replies. While a member joins or leaves, R owners of each of the two rings must reply. `#isAnswered` has the whole rule.
+ * The quorum of a get and of a range (the paper, section 4.5): ask the first N reachable peers of
+ * the preference list, and answer at R replies. While a member joins or leaves, R owners of each of
+ * the two rings must reply. `#isAnswered` has the whole rule.
  *
- * An owner that denies being one has another view, so the views are compared. It is asked again soon, and so is an owner that still
- * lacks copies.
+ * An owner that denies being one has another view, so the views are compared. It is asked again
+ * soon, and so is an owner that still lacks copies.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { replicasMax } from '../../core/limits.ts'
@@ -32,14 +33,24 @@ export interface ReadParts extends RequestParts {
   readonly reserves: { mayHaveRefused(siblings: number): boolean }
   readonly witness: Witness
   readonly equivocations: Equivocations
-  readonly reads: { again(call: number): void; answered(call: number): void; ended(call: number): void }
+  readonly reads: {
+    again(call: number): void
+    answered(call: number): void
+    ended(call: number): void
+  }
 }
 
-/** How a peer replied: as an owner with all copies or with gaps, as an owner that denies being one, or as a fallback. */
+/**
+ * How a peer replied: as an owner with all copies or with gaps, as an owner that denies being one,
+ * or as a fallback.
+ */
 type Standing = 'complete' | 'gaps' | 'not-owner' | 'fallback'
 type ReadReply = MessageOf<'fetched' | 'fetched-range'>
 
-export abstract class QuorumRead<Call extends ReadCall, Answer extends ReadReply> extends QuorumRequest<ReadParts> {
+export abstract class QuorumRead<
+  Call extends ReadCall,
+  Answer extends ReadReply
+> extends QuorumRequest<ReadParts> {
   abstract readonly replyType: ReadReply['type']
   readonly asked: Call
   readonly #call: number
@@ -60,7 +71,8 @@ export abstract class QuorumRead<Call extends ReadCall, Answer extends ReadReply
   start(): void {
     const { routing } = this.parts
     this.#askNext(quorumIn(routing.ring(), this.partition, replicasMax))
-    for (const owner of this.owners) if (routing.isReachable(owner) && !wasAsked(this.tally, owner)) this.#ask(owner)
+    for (const owner of this.owners)
+      if (routing.isReachable(owner) && !wasAsked(this.tally, owner)) this.#ask(owner)
     this.judge()
   }
 
@@ -75,7 +87,8 @@ export abstract class QuorumRead<Call extends ReadCall, Answer extends ReadReply
     const standing = standingOf(reply, request.isOwner || this.owners.includes(from))
     this.#standings.set(from, standing)
     this.take(from, reply as Answer)
-    if (standing === 'not-owner' && from !== this.parts.routing.self) this.parts.membership.compare(from)
+    if (standing === 'not-owner' && from !== this.parts.routing.self)
+      this.parts.membership.compare(from)
     if (this.#mayCountSoon(from)) this.#retryLater()
     this.judge()
   }
@@ -106,8 +119,12 @@ export abstract class QuorumRead<Call extends ReadCall, Answer extends ReadReply
   protected discount(peer: PeerId): boolean {
     const { serving, next } = this.parts.routing.rings()
     const others = (ring: Ring): number =>
-      ring.owners(this.partition).filter(owner => owner !== peer && this.#standings.get(owner) === 'complete').length
-    return [serving, next].every(ring => others(ring) >= this.asked.r) && this.#standings.delete(peer)
+      ring
+        .owners(this.partition)
+        .filter(owner => owner !== peer && this.#standings.get(owner) === 'complete').length
+    return (
+      [serving, next].every(ring => others(ring) >= this.asked.r) && this.#standings.delete(peer)
+    )
   }
 
   /** An owner has lost copies since it replied. Its reply counts again once it has them back. */
@@ -157,7 +174,12 @@ export abstract class QuorumRead<Call extends ReadCall, Answer extends ReadReply
     if (this.isSettled) return
     for (const owner of this.owners) {
       const isOpen = this.tally.pending.includes(owner) || this.tally.failed.includes(owner)
-      if (!isOpen && this.#standings.get(owner) !== 'complete' && this.parts.routing.isReachable(owner)) this.#ask(owner)
+      if (
+        !isOpen &&
+        this.#standings.get(owner) !== 'complete' &&
+        this.parts.routing.isReachable(owner)
+      )
+        this.#ask(owner)
     }
   }
 
@@ -167,11 +189,12 @@ export abstract class QuorumRead<Call extends ReadCall, Answer extends ReadReply
   }
 
   /**
-   * True when R replies count in each ring. An owner's reply counts, in the serving ring only without gaps. A fallback that holds a value
-   * counts in both rings, unless a joining owner is about to reply.
+   * True when R replies count in each ring. An owner's reply counts, in the serving ring only
+   * without gaps. A fallback that holds a value counts in both rings, unless a joining owner is
+   * about to reply.
    *
-   * Once no other owner can reply, any R replies make a sloppy quorum if one of them counts. After the wait for peers to come back, it is also
-   * enough that one of them holds a value.
+   * Once no other owner can reply, any R replies make a sloppy quorum if one of them counts. After
+   * the wait for peers to come back, it is also enough that one of them holds a value.
    */
   #isAnswered(): boolean {
     const { partition, owners } = this
@@ -182,18 +205,27 @@ export abstract class QuorumRead<Call extends ReadCall, Answer extends ReadReply
     const countedIn = (ring: Ring): number =>
       [...this.#standings.keys()].filter(peer => {
         const standing = this.#standings.get(peer)
-        if (ring.isOwner(peer, partition)) return standing === 'complete' || (standing === 'gaps' && ring !== serving)
-        return standing === 'fallback' && !owners.includes(peer) && !isAwaited && this.holdsValue(peer)
+        if (ring.isOwner(peer, partition))
+          return standing === 'complete' || (standing === 'gaps' && ring !== serving)
+        return (
+          standing === 'fallback' && !owners.includes(peer) && !isAwaited && this.holdsValue(peer)
+        )
       }).length
-    const hasQuorum = (ring: Ring): boolean => countedIn(ring) >= quorumIn(ring, partition, this.asked.r)
+    const hasQuorum = (ring: Ring): boolean =>
+      countedIn(ring) >= quorumIn(ring, partition, this.asked.r)
     if (hasQuorum(serving) && (serving === next || hasQuorum(next))) return true
     const isHeld = isLate && [...this.#standings.keys()].some(peer => this.holdsValue(peer))
     if (!this.asked.sloppy) return false
     if (countedIn(serving) === 0 && !isHeld) return false
-    return !isAwaited && !this.#isRetrying() && !owners.some(owner => this.tally.pending.includes(owner))
+    return (
+      !isAwaited && !this.#isRetrying() && !owners.some(owner => this.tally.pending.includes(owner))
+    )
   }
 
-  /** True for an owner that has not replied, if it or this peer is joining: their first connection is about to open. */
+  /**
+   * True for an owner that has not replied, if it or this peer is joining: their first connection
+   * is about to open.
+   */
   #isAwaited(owner: PeerId): boolean {
     const { routing, detector } = this.parts
     if (this.tally.failed.includes(owner) || this.#standings.has(owner)) return false
@@ -203,18 +235,28 @@ export abstract class QuorumRead<Call extends ReadCall, Answer extends ReadReply
 
   #mayCountSoon(owner: PeerId): boolean {
     const standing = this.#standings.get(owner)
-    return standing === 'not-owner' || (standing === 'gaps' && this.parts.routing.rings().serving.isOwner(owner, this.partition))
+    return (
+      standing === 'not-owner' ||
+      (standing === 'gaps' && this.parts.routing.rings().serving.isOwner(owner, this.partition))
+    )
   }
 
   #isRetrying(): boolean {
-    return this.#retryAtMs !== Number.POSITIVE_INFINITY && this.owners.some(owner => this.#mayCountSoon(owner))
+    return (
+      this.#retryAtMs !== Number.POSITIVE_INFINITY &&
+      this.owners.some(owner => this.#mayCountSoon(owner))
+    )
   }
 
-  /** With nobody else to ask, a request that may have been lost is sent again. It keeps its id, so a late reply still counts. */
+  /**
+   * With nobody else to ask, a request that may have been lost is sent again. It keeps its id, so a
+   * late reply still counts.
+   */
   #resend(): void {
     for (const [peer, { id }] of this.#open) {
       const isOverdue = this.overdueAtMs(peer, this.sentAtMs.get(peer) ?? 0) <= this.nowMs
-      if (isOverdue && !this.#isAnswered() && this.parts.routing.isReachable(peer)) this.io.send(peer, this.request(id, peer))
+      if (isOverdue && !this.#isAnswered() && this.parts.routing.isReachable(peer))
+        this.io.send(peer, this.request(id, peer))
     }
   }
 
@@ -229,12 +271,20 @@ export abstract class QuorumRead<Call extends ReadCall, Answer extends ReadReply
   }
 
   #askUpToN(): void {
-    this.#askNext(Math.max(this.owners.length, 1) - this.tally.pending.length - this.tally.acknowledged.length)
+    this.#askNext(
+      Math.max(this.owners.length, 1) - this.tally.pending.length - this.tally.acknowledged.length
+    )
   }
 
   /** Asks further peers of the preference list. False when none is left. */
   #askNext(count: number): boolean {
-    const peers = firstReachable(this.parts.routing, this.partition, count, !this.asked.sloppy, this.sentAtMs)
+    const peers = firstReachable(
+      this.parts.routing,
+      this.partition,
+      count,
+      !this.asked.sloppy,
+      this.sentAtMs
+    )
     for (const peer of peers) this.#ask(peer)
     return peers.length > 0
   }
@@ -250,9 +300,16 @@ export abstract class QuorumRead<Call extends ReadCall, Answer extends ReadReply
 
   #settle(status: QuorumOutcome['status']): void {
     const ring = this.parts.routing.ring()
-    const [r, n] = [quorumIn(ring, this.partition, this.asked.r), ring.owners(this.partition).length]
+    const [r, n] = [
+      quorumIn(ring, this.partition, this.asked.r),
+      ring.owners(this.partition).length
+    ]
     this.isSettled = true
-    this.io.emit({ kind: 'settle', call: this.#call, outcome: this.outcome({ status, replied: [...this.#standings.keys()], r, n }) })
+    this.io.emit({
+      kind: 'settle',
+      call: this.#call,
+      outcome: this.outcome({ status, replied: [...this.#standings.keys()], r, n })
+    })
     this.parts.reads.answered(this.#call)
   }
 }

@@ -1,6 +1,6 @@
 /**
- * What the coordinators of reads and writes share: they ask several peers, and give up on each that refuses, becomes unreachable or is
- * overdue. A late reply still counts.
+ * What the coordinators of reads and writes share: they ask several peers, and give up on each that
+ * refuses, becomes unreachable or is overdue. A late reply still counts.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { acknowledge, fail, quorumTally, type QuorumTally } from '../../core/quorum-tally.ts'
@@ -94,7 +94,8 @@ export abstract class QuorumRequest<Parts extends RequestParts> extends Machine<
     this.#late?.delete(peer)
     if (!isServed) return
     this.tally = acknowledge(this.tally, peer)
-    if (peer !== routing.self) detector.times.replied(this.io.now, peer, this.sentAtMs.get(peer) ?? this.nowMs)
+    if (peer !== routing.self)
+      detector.times.replied(this.io.now, peer, this.sentAtMs.get(peer) ?? this.nowMs)
   }
 
   protected giveUp(peer: PeerId): void {
@@ -108,7 +109,8 @@ export abstract class QuorumRequest<Parts extends RequestParts> extends Machine<
   }
 
   protected reviewBy(atMs: number): void {
-    if (!this.#hasEnded) this.#timer.by(this.nowMs < this.deadlineMs ? Math.min(atMs, this.deadlineMs) : atMs)
+    if (!this.#hasEnded)
+      this.#timer.by(this.nowMs < this.deadlineMs ? Math.min(atMs, this.deadlineMs) : atMs)
   }
 
   /** True for a peer that this one, which has just started, may still connect to. */
@@ -122,7 +124,9 @@ export abstract class QuorumRequest<Parts extends RequestParts> extends Machine<
     this.reviewBy(isEarly ? this.waitUntilMs : this.nowMs + waits.replyMs)
     return (
       isEarly ||
-      [...(this.#late ?? [])].some(peer => peer === this.parts.routing.self || this.parts.detector.isConnected(peer)) ||
+      [...(this.#late ?? [])].some(
+        peer => peer === this.parts.routing.self || this.parts.detector.isConnected(peer)
+      ) ||
       this.owners.some(peer => this.isUnmet(peer))
     )
   }
@@ -138,7 +142,12 @@ export abstract class QuorumRequest<Parts extends RequestParts> extends Machine<
       this.unreachable(peer)
     }
     if (overdue.length === 0) this.judge()
-    this.reviewBy(Math.min(this.nowMs < this.waitUntilMs ? this.waitUntilMs : this.deadlineMs, ...this.tally.pending.map(dueMs)))
+    this.reviewBy(
+      Math.min(
+        this.nowMs < this.waitUntilMs ? this.waitUntilMs : this.deadlineMs,
+        ...this.tally.pending.map(dueMs)
+      )
+    )
   }
 }
 

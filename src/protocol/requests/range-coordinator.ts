@@ -1,4 +1,7 @@
-/** Reads one page of a list: each peer of a read quorum sends what it holds of the range, and the replies are merged. */
+/**
+ * Reads one page of a list: each peer of a read quorum sends what it holds of the range, and the
+ * replies are merged.
+ */
 import { toMapKey } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { mergeWithValues } from '../../core/versions/record-excerpts.ts'
@@ -14,7 +17,10 @@ export class RangeCoordinator extends QuorumRead<RangeCall, MessageOf<'fetched-r
   readonly replyType = 'fetched-range'
   readonly #pages = new Map<PeerId, MessageOf<'fetched-range'>>()
 
-  /** An owner reads few pages at a time, so a refusal is usually brief. It counts as silence, and the request is sent again. */
+  /**
+   * An owner reads few pages at a time, so a refusal is usually brief. It counts as silence, and
+   * the request is sent again.
+   */
   override replied(from: PeerId, page: MessageOf<'fetched-range'>): void {
     if (page.status === 'ok' || page.status === 'not-owner') super.replied(from, page)
   }
@@ -55,11 +61,20 @@ function pageOf(
   const copies = new Map<string, KeyCopy>()
   for (const { key, record } of replies.flatMap(({ entries }) => entries)) {
     const name = toMapKey(key)
-    copies.set(name, { key, record: mergeWithValues(copies.get(name)?.record ?? emptyRecord, record) })
+    copies.set(name, {
+      key,
+      record: mergeWithValues(copies.get(name)?.record ?? emptyRecord, record)
+    })
   }
-  const ends = replies.flatMap(({ isEnd, entries }) => (isEnd ? [] : [toMapKey(entries.at(-1)?.key ?? new Uint8Array(0))])).sort()
+  const ends = replies
+    .flatMap(({ isEnd, entries }) =>
+      isEnd ? [] : [toMapKey(entries.at(-1)?.key ?? new Uint8Array(0))]
+    )
+    .sort()
   const end = isBackwards ? ends.at(-1) : ends[0]
-  const names = [...copies.keys()].sort().filter(name => end === undefined || (isBackwards ? name >= end : name <= end))
+  const names = [...copies.keys()]
+    .sort()
+    .filter(name => end === undefined || (isBackwards ? name >= end : name <= end))
   const page = (isBackwards ? names.reverse() : names).slice(0, limit)
   const here = new Map(own.map(({ key, record }) => [toMapKey(key), record]))
   const entries = page

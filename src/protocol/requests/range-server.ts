@@ -1,6 +1,7 @@
 /**
- * Serves a page of a list: this peer's rows in order, up to the size of a message. Only a few pages are read at a time, because each is
- * held in memory and a crowd of readers must leave room for other requests.
+ * Serves a page of a list: this peer's rows in order, up to the size of a message. Only a few pages
+ * are read at a time, because each is held in memory and a crowd of readers must leave room for
+ * other requests.
  */
 import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -41,27 +42,40 @@ export class RangeServer extends Machine<Pick<ReplicaServerParts, 'routing' | 'g
     const bytesMax = Math.min(replica.partBytesMax, rangeBytesMax)
     this.#asked.take(to, 1)
     this.#open.add(`${to}/${id}`)
-    const rows = yield* this.#scans.run(this.io.scan({ prefix: rowKey(list), from, before, isBackwards, limit, bytesMax }))
+    const rows = yield* this.#scans.run(
+      this.io.scan({ prefix: rowKey(list), from, before, isBackwards, limit, bytesMax })
+    )
     this.#asked.giveBack(to, 1)
     this.#open.delete(`${to}/${id}`)
     if (rows === undefined) return this.io.send(to, refusalOf(fetch, 'failed'))
     let bytes = 0
-    const valueBytesMax = fetch.isDigest ? firstReplyBytesMax(replica.partBytesMax, true) : rangeBytesMax
+    const valueBytesMax = fetch.isDigest
+      ? firstReplyBytesMax(replica.partBytesMax, true)
+      : rangeBytesMax
     const entries = rows
       .map(row => copyOf(row, valueBytesMax))
       .filter(({ key, record }, index) => {
         bytes += key.length + bytesAtHand(record)
         return index === 0 || bytes <= replica.partBytesMax
       })
-    const isCut = entries.length < rows.length || rows.reduce((sum, { value }) => sum + value.length, 0) >= bytesMax
+    const isCut =
+      entries.length < rows.length ||
+      rows.reduce((sum, { value }) => sum + value.length, 0) >= bytesMax
     const status = wasOwner && gaps.isOwner(partition) ? 'ok' : 'not-owner'
     const [isEnd, hasGaps] = [rows.length < limit && !isCut, hadGaps || gaps.isIn(partition)]
-    this.io.send(to, { type: 'fetched-range', id, status, entries, isEnd, hasGaps }, bytes > requestBytesMax ? 'bulk' : 'request')
+    this.io.send(
+      to,
+      { type: 'fetched-range', id, status, entries, isEnd, hasGaps },
+      bytes > requestBytesMax ? 'bulk' : 'request'
+    )
   }
 }
 
 /** A larger item is sent without its values. The reader gets those from one owner. */
 function copyOf({ key, value }: ScannedRow, valueBytesMax: number): KeyCopy {
   const { record } = decodeRow(value)
-  return { key: keyOfRow(key), record: valueBytes(record) > valueBytesMax ? sizesOnly(record) : record }
+  return {
+    key: keyOfRow(key),
+    record: valueBytes(record) > valueBytesMax ? sizesOnly(record) : record
+  }
 }

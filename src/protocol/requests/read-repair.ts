@@ -1,4 +1,7 @@
-/** Read repair (the paper, section 5). Only owners are repaired: a fallback would have to hand the copy back. */
+/**
+ * Read repair (the paper, section 5). Only owners are repaired: a fallback would have to hand the
+ * copy back.
+ */
 import type { PeerId } from '../../core/identifiers.ts'
 import { repairBytesMax } from '../../core/limits.ts'
 import { emptyRecord, type StoredRecord } from '../../core/versions/record.ts'
@@ -14,7 +17,10 @@ export function readRepairs(
   partBytesMax: number
 ): readonly { readonly target: PeerId; readonly records: readonly StoredRecord[] }[] {
   if (merged === emptyRecord) return []
-  const stale = owners.filter(owner => replies.has(owner) && compareRecords(replies.get(owner) ?? emptyRecord, merged) !== 'equal')
+  const stale = owners.filter(
+    owner =>
+      replies.has(owner) && compareRecords(replies.get(owner) ?? emptyRecord, merged) !== 'equal'
+  )
   return stale.map(target => {
     const known = replies.get(target) ?? emptyRecord
     const parts = missingParts(merged, known, partBytesMax, repairBytesMax)

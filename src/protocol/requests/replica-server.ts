@@ -1,4 +1,7 @@
-/** Serves the requests of coordinators and callers: reads of a key, replica writes, and puts to be coordinated here. */
+/**
+ * Serves the requests of coordinators and callers: reads of a key, replica writes, and puts to be
+ * coordinated here.
+ */
 import { equalBytes } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { rememberedRequestsMax } from '../../core/limits.ts'
@@ -64,8 +67,11 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
       const copy = row.record
       const { partBytesMax } = replica
       const isLarge =
-        fetch.from === undefined && from !== routing.self && valueBytes(copy) > firstReplyBytesMax(partBytesMax, fetch.isDigest)
-      if (isLarge || (known !== undefined && equalBytes(recordHashBytes(copy), known))) return reply(sizesOnly(copy))
+        fetch.from === undefined &&
+        from !== routing.self &&
+        valueBytes(copy) > firstReplyBytesMax(partBytesMax, fetch.isDigest)
+      if (isLarge || (known !== undefined && equalBytes(recordHashBytes(copy), known)))
+        return reply(sizesOnly(copy))
       if (isWhole(copy)) return reply(excerpt(copy, fetch.from, partBytesMax))
       spawn(values.read(key, siblingsFrom(copy, fetch.from, partBytesMax)), siblings => {
         if (siblings !== undefined) reply(withValues(sizesOnly(copy), siblings))
@@ -97,7 +103,8 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
 
   coordinate(from: PeerId, put: MessageOf<'forward-put'>): void {
     const { routing, replica } = this.parts
-    // A duplicate from the network could write what its sender was told had failed. A real retry has another id.
+    // A duplicate from the network could write what its sender was told had failed. A real retry
+    // has another id.
     const name = `${from}/${put.id}`
     if (this.#forwards.get(name) === true) return
     this.#forwards.set(name, true)
@@ -109,7 +116,8 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
   /** A value for a list whose size is bounded needs a place there first. */
   #start(from: PeerId, put: MessageOf<'forward-put'>): void {
     const { coordinator, gate, listSizes } = this.parts
-    const reply = (answer: PutAnswer): void => this.io.send(from, { type: 'put-result', id: put.id, ...answer })
+    const reply = (answer: PutAnswer): void =>
+      this.io.send(from, { type: 'put-result', id: put.id, ...answer })
     const itemsMax = put.value === undefined ? undefined : gate.itemsMax(from, put.key)
     if (itemsMax === undefined) return coordinator.start(from, put, reply)
     spawn(listSizes.reserve(put.key, itemsMax), place => {
@@ -121,11 +129,15 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
     })
   }
 
-  /** Fills in large values that this peer forwarded itself: the coordinator does not send them back. */
+  /**
+   * Fills in large values that this peer forwarded itself: the coordinator does not send them back.
+   */
   #withOwnValues(record: StoredRecord): StoredRecord {
     if (isWhole(record)) return record
     const values = new Map([...this.parts.puts.values()].map(({ put }) => [put.request, put.value]))
-    const siblings = record.siblings.map(held => (isAtHand(held) ? held : { ...held, value: values.get(held.request) ?? held.value }))
+    const siblings = record.siblings.map(held =>
+      isAtHand(held) ? held : { ...held, value: values.get(held.request) ?? held.value }
+    )
     return { context: record.context, siblings }
   }
 
@@ -133,7 +145,11 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
     const { routing } = this.parts
     const ring = routing.ring()
     if (hintFor.length === 0) return isInCharge(routing, key) ? undefined : 'not-owner'
-    if (!ring.isMember(routing.self) || hintFor.some(target => target === routing.self || !ring.isMember(target))) return 'not-owner'
+    if (
+      !ring.isMember(routing.self) ||
+      hintFor.some(target => target === routing.self || !ring.isMember(target))
+    )
+      return 'not-owner'
     return undefined
   }
 }

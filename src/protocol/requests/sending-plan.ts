@@ -1,4 +1,7 @@
-/** Who gets a write: every owner, or the next reachable peer in its place (hinted handoff; the paper, section 4.6). */
+/**
+ * Who gets a write: every owner, or the next reachable peer in its place (hinted handoff; the
+ * paper, section 4.6).
+ */
 import type { PeerId } from '../../core/identifiers.ts'
 import { none, without } from '../../core/short-list.ts'
 import { ownersInBoth } from '../membership/rings.ts'
@@ -19,15 +22,27 @@ export function sendingPlan(routing: Routing, partition: number, sloppy: boolean
   const recipients = new Map<PeerId, readonly PeerId[]>()
   for (const owner of others) if (routing.isReachable(owner)) recipients.set(owner, [owner])
   // A coordinator that is no owner is itself the fallback for one owner.
-  let unreached = recipients.size === others.length ? none : others.filter(owner => !recipients.has(owner)).slice(isFallback ? 1 : 0)
+  let unreached =
+    recipients.size === others.length
+      ? none
+      : others.filter(owner => !recipients.has(owner)).slice(isFallback ? 1 : 0)
   if (sloppy && unreached.length > 0) {
-    const fallbacks = firstReachable(routing, partition, unreached.length, false, new Set([...owners, routing.self]))
-    for (const [at, fallback] of fallbacks.entries()) recipients.set(fallback, unreached.slice(at, at + 1))
+    const fallbacks = firstReachable(
+      routing,
+      partition,
+      unreached.length,
+      false,
+      new Set([...owners, routing.self])
+    )
+    for (const [at, fallback] of fallbacks.entries())
+      recipients.set(fallback, unreached.slice(at, at + 1))
     unreached = unreached.slice(fallbacks.length)
   }
   // Owners of the serving ring alone get the write, but no fallback.
   for (const owner of ownersInBoth(routing.rings(), partition))
-    if (!recipients.has(owner) && owner !== routing.self && routing.isReachable(owner)) recipients.set(owner, [])
-  // Only hints keep the copy of a fallback, or one that may be discarded. So there is one for every owner.
+    if (!recipients.has(owner) && owner !== routing.self && routing.isReachable(owner))
+      recipients.set(owner, [])
+  // Only hints keep the copy of a fallback, or one that may be discarded. So there is one for every
+  // owner.
   return { recipients, ownHints: isFallback || routing.isClosed() ? others : unreached }
 }

@@ -1,9 +1,11 @@
 /**
- * Batches the copies that a quorum does not need. With N=3 and W=2, a put waits for the fastest other owner only. In a stream of puts the
- * third owner gets several writes in one message and one commit.
+ * Batches the copies that a quorum does not need. With N=3 and W=2, a put waits for the fastest
+ * other owner only. In a stream of puts the third owner gets several writes in one message and one
+ * commit.
  *
- * A single put is never delayed, and neither is one that follows a read. If a needed owner is slow, the spare copy is a hedged request
- * (Dean and Barroso, "The Tail at Scale", 2013): it leaves within {@link lingerMsMax}, and counts like any other.
+ * A single put is never delayed, and neither is one that follows a read. If a needed owner is slow,
+ * the spare copy is a hedged request (Dean and Barroso, "The Tail at Scale", 2013): it leaves
+ * within {@link lingerMsMax}, and counts like any other.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { InFlightMap } from '../../core/in-flight-map.ts'
@@ -22,7 +24,10 @@ interface Batch {
 }
 
 export class SpareCopies extends Machine<{ readonly io: Io; readonly detector: FailureDetector }> {
-  /** For each peer that got a spare copy a moment ago, the copies that wait. They belong to open puts, which are bounded. */
+  /**
+   * For each peer that got a spare copy a moment ago, the copies that wait. They belong to open
+   * puts, which are bounded.
+   */
   readonly #batches = new InFlightMap<PeerId, Batch>()
 
   /** True while a copy waits. */
@@ -33,7 +38,9 @@ export class SpareCopies extends Machine<{ readonly io: Io; readonly detector: F
   /** All but the `needed` fastest of these owners. */
   among(owners: readonly PeerId[], needed: number): readonly PeerId[] {
     const { times } = this.parts.detector
-    return owners.length <= needed ? none : owners.toSorted((a, b) => times.usualMs(a) - times.usualMs(b)).slice(needed)
+    return owners.length <= needed
+      ? none
+      : owners.toSorted((a, b) => times.usualMs(a) - times.usualMs(b)).slice(needed)
   }
 
   /** Calls `send` now, or with the peer's next batch. */

@@ -1,6 +1,7 @@
 /**
- * The watcher's side of a watch: it holds a lease at one owner, which replies when its copy changes. An idle key costs one renewal every
- * 40 seconds. An owner that goes away or loses the key is replaced by the next. An owner needs no lease, because it gets the writes.
+ * The watcher's side of a watch: it holds a lease at one owner, which replies when its copy
+ * changes. An idle key costs one renewal every 40 seconds. An owner that goes away or loses the key
+ * is replaced by the next. An owner needs no lease, because it gets the writes.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { watchMsMax } from '../../core/limits.ts'
@@ -10,15 +11,25 @@ import { fetchOf, type MessageOf } from '../wire/messages.ts'
 import type { RequestParts } from './quorum-request.ts'
 import { watchedPartition, watchName, watchNamesOf, type Watched } from './watch-server.ts'
 
-/** Time until the lease is renewed. After a change it is short, and limits a hot key to ten reads a second. */
-const renewMs = { idle: watchMsMax / 3, unanswered: 5000, refused: 10_000, failed: 1000, changed: 100 } as const
+/**
+ * Time until the lease is renewed. After a change it is short, and limits a hot key to ten reads a
+ * second.
+ */
+const renewMs = {
+  idle: watchMsMax / 3,
+  unanswered: 5000,
+  refused: 10_000,
+  failed: 1000,
+  changed: 100
+} as const
 
 export class WatchRequests extends Machine<RequestParts> {
   readonly leases: Map<string, Lease> = new Map()
 
   /** From now on, the event `watched-changed` reports its changes. */
   follow(watched: Watched): void {
-    if (!this.leases.has(watchName(watched))) this.leases.set(watchName(watched), new Lease(this.parts, watched))
+    if (!this.leases.has(watchName(watched)))
+      this.leases.set(watchName(watched), new Lease(this.parts, watched))
   }
 
   unfollow(watched: Watched): void {
@@ -39,7 +50,8 @@ export class WatchRequests extends Machine<RequestParts> {
   /** The copy here changed, or a write of it failed. Either way the owners have news. */
   changed(key: Uint8Array): void {
     if (this.leases.size > 0)
-      for (const name of watchNamesOf(key)) if (this.leases.has(name)) this.io.report({ type: 'watched-changed', name })
+      for (const name of watchNamesOf(key))
+        if (this.leases.has(name)) this.io.report({ type: 'watched-changed', name })
   }
 }
 
@@ -100,8 +112,13 @@ class Lease extends Machine<RequestParts> {
   }
 
   ringChanged(): void {
-    for (const peer of this.#cutOff) if (!this.parts.routing.ring().isOwner(peer, this.#partition)) this.#cutOff.delete(peer)
-    if (this.#owner === undefined || !this.parts.routing.ring().isOwner(this.#owner, this.#partition)) this.#renew()
+    for (const peer of this.#cutOff)
+      if (!this.parts.routing.ring().isOwner(peer, this.#partition)) this.#cutOff.delete(peer)
+    if (
+      this.#owner === undefined ||
+      !this.parts.routing.ring().isOwner(this.#owner, this.#partition)
+    )
+      this.#renew()
   }
 
   end(): void {
@@ -117,8 +134,15 @@ class Lease extends Machine<RequestParts> {
 
   #renew(): void {
     const { routing, rpc } = this.parts
-    const rank = (peer: PeerId): number => 2 * Number(this.#cutOff.has(peer)) + Number(routing.isJoining(peer))
-    const reachable = firstReachable(routing, this.#partition, Infinity, true, new Set([routing.self]))
+    const rank = (peer: PeerId): number =>
+      2 * Number(this.#cutOff.has(peer)) + Number(routing.isJoining(peer))
+    const reachable = firstReachable(
+      routing,
+      this.#partition,
+      Infinity,
+      true,
+      new Set([routing.self])
+    )
     const [owner] = this.#isOwner ? [] : reachable.toSorted((a, b) => rank(a) - rank(b))
     if (owner !== this.#owner) {
       rpc.forget(this.#id)
@@ -127,8 +151,14 @@ class Lease extends Machine<RequestParts> {
       this.#version = 0
     }
     this.#isRefused = false
-    if (owner === undefined) return this.#renewal.after(this.#isOwner ? renewMs.idle : renewMs.failed)
+    if (owner === undefined)
+      return this.#renewal.after(this.#isOwner ? renewMs.idle : renewMs.failed)
     this.#renewal.after(this.#version === 0 ? renewMs.unanswered : renewMs.idle)
-    this.io.send(owner, { ...fetchOf(this.#id, this.#watched.key), ...this.#watched, version: this.#version, waitMs: watchMsMax })
+    this.io.send(owner, {
+      ...fetchOf(this.#id, this.#watched.key),
+      ...this.#watched,
+      version: this.#version,
+      waitMs: watchMsMax
+    })
   }
 }

@@ -1,6 +1,7 @@
 /**
- * The owner's side of a watch. Each lease has a version, which changes with the watched key or list. The watcher is notified while it
- * knows another version. A new lease has a new version, so a watcher whose lease was lost reads again.
+ * The owner's side of a watch. Each lease has a version, which changes with the watched key or
+ * list. The watcher is notified while it knows another version. A new lease has a new version, so a
+ * watcher whose lease was lost reads again.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { Counts } from '../../core/counts.ts'
@@ -14,7 +15,9 @@ import { partitionOfKey, partitionOfList, type Routing } from '../partition/rout
 import type { MessageOf } from '../wire/messages.ts'
 import { refusalOf } from '../wire/refusals.ts'
 
-/** First pause before a notification is repeated. It doubles, until the watcher renews its lease. */
+/**
+ * First pause before a notification is repeated. It doubles, until the watcher renews its lease.
+ */
 const repeatMs = 1000
 
 /** A key, or the prefix of a list's keys. */
@@ -39,8 +42,11 @@ export class WatchServer extends Machine<{ readonly routing: Routing; readonly g
   renew(from: PeerId, fetch: MessageOf<'fetch'>): void {
     const { routing } = this.parts
     const partition = watchedPartition(routing.ring(), fetch)
-    if (!routing.ring().isOwner(routing.self, partition)) return this.io.send(from, refusalOf(fetch, 'not-owner'))
-    const watcher = this.#watchers.get(watchName(fetch))?.get(from) ?? this.#add(watchName(fetch), from, partition)
+    if (!routing.ring().isOwner(routing.self, partition))
+      return this.io.send(from, refusalOf(fetch, 'not-owner'))
+    const watcher =
+      this.#watchers.get(watchName(fetch))?.get(from) ??
+      this.#add(watchName(fetch), from, partition)
     if (watcher === undefined) return this.io.send(from, refusalOf(fetch, 'overloaded'))
     watcher.id = fetch.id
     watcher.untilMs = this.nowMs + fetch.waitMs
@@ -60,11 +66,15 @@ export class WatchServer extends Machine<{ readonly routing: Routing; readonly g
       }
   }
 
-  /** Tells the watchers of partitions whose last other owner this was, so that they can look for an owner that still gets the writes. */
+  /**
+   * Tells the watchers of partitions whose last other owner this was, so that they can look for an
+   * owner that still gets the writes.
+   */
   unreachable(peer: PeerId): void {
     const ring = this.parts.routing.ring()
     for (const watchers of this.#watchers.values())
-      for (const watcher of watchers.values()) if (ring.isOwner(peer, watcher.partition) && this.#isCutOff(watcher)) this.#notify(watcher)
+      for (const watcher of watchers.values())
+        if (ring.isOwner(peer, watcher.partition) && this.#isCutOff(watcher)) this.#notify(watcher)
   }
 
   #isCutOff({ partition }: Watcher): boolean {
@@ -76,7 +86,11 @@ export class WatchServer extends Machine<{ readonly routing: Routing; readonly g
   }
 
   #add(name: string, from: PeerId, partition: number): Watcher | undefined {
-    if (this.#count >= watchersMax || (this.#held.get(from) ?? 0) >= this.parts.gate.leasesMax(from)) return undefined
+    if (
+      this.#count >= watchersMax ||
+      (this.#held.get(from) ?? 0) >= this.parts.gate.leasesMax(from)
+    )
+      return undefined
     const watchers = this.#watchers.get(name) ?? new Map<PeerId, Watcher>()
     const timer = new Timer(this.io, () => {
       if (this.nowMs < watcher.untilMs) return this.#notify(watcher)
@@ -85,7 +99,15 @@ export class WatchServer extends Machine<{ readonly routing: Routing; readonly g
       watchers.delete(from)
       if (watchers.size === 0) this.#watchers.delete(name)
     })
-    const watcher: Watcher = { from, partition, timer, id: 0, untilMs: 0, version: this.io.nextId(), notices: 0 }
+    const watcher: Watcher = {
+      from,
+      partition,
+      timer,
+      id: 0,
+      untilMs: 0,
+      version: this.io.nextId(),
+      notices: 0
+    }
     this.#watchers.set(name, watchers.set(from, watcher))
     this.#count += 1
     this.#held.add(from, 1)
@@ -94,7 +116,14 @@ export class WatchServer extends Machine<{ readonly routing: Routing; readonly g
 
   #notify(watcher: Watcher): void {
     const { from, id, version, untilMs } = watcher
-    this.io.send(from, { type: 'fetched', id, status: 'ok', record: undefined, hasGaps: this.#isCutOff(watcher), version })
+    this.io.send(from, {
+      type: 'fetched',
+      id,
+      status: 'ok',
+      record: undefined,
+      hasGaps: this.#isCutOff(watcher),
+      version
+    })
     watcher.timer.at(Math.min(this.nowMs + repeatMs * 2 ** watcher.notices++, untilMs))
   }
 }

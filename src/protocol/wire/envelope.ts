@@ -1,6 +1,7 @@
 /**
- * The envelope in which a gateway forwards between a client and another member. It is no message of the table in `messages.ts`: it is
- * opened before the protocol sees a frame, and carries a hello or one such message.
+ * The envelope in which a gateway forwards between a client and another member. It is no message of
+ * the table in `messages.ts`: it is opened before the protocol sees a frame, and carries a hello or
+ * one such message.
  */
 import { Reader, type Writer } from '../../core/codec.ts'
 import { frameBytesMax } from '../../core/limits.ts'
@@ -12,7 +13,10 @@ export const envelopeVersion = 2
 const envelopeNumber = 130
 
 const fields = {
-  /** `hello` opens a session and answers that; `frame` carries a message; `closed` ends a session, or says that there is none. */
+  /**
+   * `hello` opens a session and answers that; `frame` carries a message; `closed` ends a session,
+   * or says that there is none.
+   */
   kind: word(1, ['hello', 'frame', 'closed'] as const),
   /** The other end: the receiver on the way to the gateway, and the sender on the way from it. */
   peer: needed(peer(2)),
@@ -31,10 +35,13 @@ export function writeEnvelope(out: Writer, envelope: Envelope): void {
   out.end(start)
 }
 
-/** `undefined` for any other frame. Throws if it is malformed. Its bytes are a view of the frame. */
+/**
+ * `undefined` for any other frame. Throws if it is malformed. Its bytes are a view of the frame.
+ */
 export function envelopeIn(frame: Uint8Array): Envelope | undefined {
   // Every frame comes through here, so only the two bytes of the tag are looked at.
-  if (frame[0] !== (((envelopeNumber << 3) & 0x7f) | 0x82) || frame[1] !== envelopeNumber >> 4) return undefined
+  if (frame[0] !== (((envelopeNumber << 3) & 0x7f) | 0x82) || frame[1] !== envelopeNumber >> 4)
+    return undefined
   const reader = new Reader(frame)
   reader.field()
   const envelope = codec.read(reader.message(frameBytesMax))

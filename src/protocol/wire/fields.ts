@@ -1,13 +1,19 @@
 /**
- * Field types of messages (`messages.ts`): how each is written, read and bounded, and its name in `wire.proto`.
+ * Field types of messages (`messages.ts`): how each is written, read and bounded, and its name in
+ * `wire.proto`.
  *
- * Default values are omitted by the writer and refused by the reader, so a message has only one encoding.
+ * Default values are omitted by the writer and refused by the reader, so a message has only one
+ * encoding.
  */
 import { Reader, Writer } from '../../core/codec.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { peerIdBytesMax, type PeerId } from '../../core/identifiers.ts'
 import { frameBytesMax, messageEntriesMax } from '../../core/limits.ts'
-import { packPartitions, partitionSetBytesMax, unpackPartitions } from '../../core/ring/partition-set.ts'
+import {
+  packPartitions,
+  partitionSetBytesMax,
+  unpackPartitions
+} from '../../core/ring/partition-set.ts'
 
 export interface Field<Value> {
   readonly number: number
@@ -25,14 +31,20 @@ export interface Field<Value> {
 
 export type Fields = Readonly<Record<string, Field<unknown>>>
 
-export type ValuesOf<Table> = { readonly [Name in keyof Table]: Table[Name] extends Field<infer Value> ? Value : never }
+export type ValuesOf<Table> = {
+  readonly [Name in keyof Table]: Table[Name] extends Field<infer Value> ? Value : never
+}
 
 const none: readonly never[] = []
 const noBytes: Uint8Array = new Uint8Array(0)
 
 /** Refuses bytes that are not the canonical encoding of `what`. Throws `ERR_WIRE_MALFORMED`. */
 export function need(condition: boolean, what: string): asserts condition {
-  if (!condition) throw new StoreError('ERR_WIRE_MALFORMED', `The bytes are not ${what}: a field is missing or out of bounds.`)
+  if (!condition)
+    throw new StoreError(
+      'ERR_WIRE_MALFORMED',
+      `The bytes are not ${what}: a field is missing or out of bounds.`
+    )
 }
 
 function field<Value>(
@@ -105,13 +117,23 @@ export function optionalBytes(number: number, most: number): Field<Uint8Array | 
 /** An identifier or a digest of `length` bytes, as hexadecimal text. */
 export function hex<Text extends string = string>(number: number, length: number): Field<Text> {
   const write = (out: Writer, value: Text): void => out.hex(number, value)
-  return needed(field<Text>(number, 'bytes', undefined, write, reader => reader.hex(length) as Text))
+  return needed(
+    field<Text>(number, 'bytes', undefined, write, reader => reader.hex(length) as Text)
+  )
 }
 
 /** An enumeration, numbered from 1. */
 export function word<Word extends string>(number: number, words: readonly Word[]): Field<Word> {
   const write = (out: Writer, value: Word): void => out.uint(number, words.indexOf(value) + 1)
-  return needed(field<Word>(number, 'uint32', undefined, write, reader => words[reader.uint(words.length) - 1] as Word))
+  return needed(
+    field<Word>(
+      number,
+      'uint32',
+      undefined,
+      write,
+      reader => words[reader.uint(words.length) - 1] as Word
+    )
+  )
 }
 
 /** A nested message with its own encoder and decoder. */
@@ -138,12 +160,19 @@ export function nested<Value>(
 }
 
 /** A nested message that is defined by a table of fields. */
-export function part<Value>(number: number, proto: string, { write, read }: Codec<Value>): Field<Value | undefined> {
+export function part<Value>(
+  number: number,
+  proto: string,
+  { write, read }: Codec<Value>
+): Field<Value | undefined> {
   return nested(number, proto, write, read)
 }
 
 /** A repeated field of up to `most` items. */
-export function list<Value>(one: Field<Value>, most: number = messageEntriesMax): Field<readonly Exclude<Value, undefined>[]> {
+export function list<Value>(
+  one: Field<Value>,
+  most: number = messageEntriesMax
+): Field<readonly Exclude<Value, undefined>[]> {
   type Item = Exclude<Value, undefined>
   return field<readonly Item[]>(
     one.number,
@@ -170,7 +199,9 @@ export function text<Text extends string = string>(number: number, bytesMax: num
     need(found !== '', 'a text')
     return found as Text
   }
-  return needed(field<Text>(number, 'string', undefined, (out, value) => out.string(number, value), read))
+  return needed(
+    field<Text>(number, 'string', undefined, (out, value) => out.string(number, value), read)
+  )
 }
 
 export function peer(number: number): Field<PeerId> {
@@ -181,7 +212,10 @@ export function peers(number: number): Field<readonly PeerId[]> {
   return list(peer(number))
 }
 
-/** Small numbers, ascending, as one bit each: the lowest bit of the first byte is number 0, and the last byte is not empty. */
+/**
+ * Small numbers, ascending, as one bit each: the lowest bit of the first byte is number 0, and the
+ * last byte is not empty.
+ */
 export function numbers(number: number, most: number): Field<readonly number[]> {
   return packed(number, most / 8, packNumbers, bits => {
     need(bits.at(-1) !== 0, 'numbers in their shortest form')
@@ -191,7 +225,8 @@ export function numbers(number: number, most: number): Field<readonly number[]> 
 
 /** Partitions, one bit each. */
 export function partitionSet(number: number): Field<ReadonlySet<number>> {
-  const write = (out: Writer, partitions: ReadonlySet<number>): void => out.bytes(number, packPartitions(partitions))
+  const write = (out: Writer, partitions: ReadonlySet<number>): void =>
+    out.bytes(number, packPartitions(partitions))
   return field(number, 'bytes', new Set(), write, reader => {
     const bits = reader.bytes(partitionSetBytesMax)
     need((bits.at(-1) ?? 0) !== 0, 'partitions in their shortest form')
@@ -232,22 +267,35 @@ interface NamedField {
   readonly since: number
 }
 
-/** `what` names the message in errors. `isSound` checks rules across fields. `also` is added to every decoded message. */
+/**
+ * `what` names the message in errors. `isSound` checks rules across fields. `also` is added to
+ * every decoded message.
+ */
 export function codecOf<Table extends Fields>(
   what: string,
   table: Table,
   isSound?: (message: ValuesOf<Table>) => boolean,
   also: object = {}
 ): Codec<ValuesOf<Table>> {
-  const named: readonly NamedField[] = Object.entries(table).map(([name, field]) => ({ name, field, since: field.since ?? 1 }))
+  const named: readonly NamedField[] = Object.entries(table).map(([name, field]) => ({
+    name,
+    field,
+    since: field.since ?? 1
+  }))
   const byNumber: (NamedField | undefined)[] = []
   for (const each of named) byNumber[each.field.number] = each
-  const repeated = named.filter(({ field }) => field.proto.startsWith('repeated')).map(({ field }) => field.number)
-  const blank = { ...also, ...Object.fromEntries(named.map(({ name, field }) => [name, field.absent])) }
+  const repeated = named
+    .filter(({ field }) => field.proto.startsWith('repeated'))
+    .map(({ field }) => field.number)
+  const blank = {
+    ...also,
+    ...Object.fromEntries(named.map(({ name, field }) => [name, field.absent]))
+  }
   const mustHave = named.filter(({ field }) => field.isNeeded).map(({ name }) => name)
   return {
     write: (out, message, version = Infinity) => {
-      for (const { name, field, since } of named) if (since <= version) field.write(out, (message as Record<string, unknown>)[name])
+      for (const { name, field, since } of named)
+        if (since <= version) field.write(out, (message as Record<string, unknown>)[name])
     },
     read: reader => {
       const message: Record<string, unknown> = Object.assign({}, blank)
@@ -263,7 +311,10 @@ export function codecOf<Table extends Fields>(
   }
 }
 
-/** The same codec, for a value that goes to many peers. Its bytes are kept as long as the value is, so it may have no field with `since`. */
+/**
+ * The same codec, for a value that goes to many peers. Its bytes are kept as long as the value is,
+ * so it may have no field with `since`.
+ */
 export function encodedOnce<Value extends object>({ write, read }: Codec<Value>): Codec<Value> {
   const encoded = new WeakMap<Value, Uint8Array>()
   const encode = (value: Value): Uint8Array => {
@@ -280,7 +331,10 @@ export function encodedOnce<Value extends object>({ write, read }: Codec<Value>)
 export function rowCodec<Table extends Fields>(
   what: string,
   table: Table
-): { encode(row: ValuesOf<Table>): Uint8Array; decode(stored: Uint8Array | undefined): ValuesOf<Table> | undefined } {
+): {
+  encode(row: ValuesOf<Table>): Uint8Array
+  decode(stored: Uint8Array | undefined): ValuesOf<Table> | undefined
+} {
   const codec = codecOf(what, table)
   return {
     encode: row => {
@@ -290,7 +344,9 @@ export function rowCodec<Table extends Fields>(
     },
     decode: stored => {
       try {
-        return stored === undefined || stored.length === 0 ? undefined : codec.read(new Reader(stored))
+        return stored === undefined || stored.length === 0
+          ? undefined
+          : codec.read(new Reader(stored))
       } catch (error) {
         if (!isStoreError(error)) throw error
         return undefined

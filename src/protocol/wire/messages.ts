@@ -1,7 +1,9 @@
 /**
- * The messages between peers. Their types, their encoding and `wire.proto` all come from this table.
+ * The messages between peers. Their types, their encoding and `wire.proto` all come from this
+ * table.
  *
- * Each has a type number, its allowed senders, and fields. `npm run tables` copies the comments into `wire.proto`.
+ * Each has a type number, its allowed senders, and fields. `npm run tables` copies the comments
+ * into `wire.proto`.
  */
 import { concatBytes } from '../../core/bytes.ts'
 import { Reader, type Writer } from '../../core/codec.ts'
@@ -30,7 +32,12 @@ import {
   revocationBatchMax,
   revocationBranches
 } from '../../core/limits.ts'
-import { encodeMember, readMember, type MemberRecord, signatureBytesMax } from '../../core/members/member-record.ts'
+import {
+  encodeMember,
+  readMember,
+  type MemberRecord,
+  signatureBytesMax
+} from '../../core/members/member-record.ts'
 import { memberTicketBytesMax, ticketBytesMax } from '../../core/members/ticket.ts'
 import { branchDigestBytes } from '../../core/members/view-branches.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
@@ -67,7 +74,16 @@ import {
 } from './fields.ts'
 import { digestBytes, entryBytes, packPrefixes, prefixBytes, unpackPrefixes } from './trie-lists.ts'
 
-const replicaStatuses = ['ok', 'overloaded', 'full', 'failed', 'hints-full', 'max-keys', 'not-owner', 'forbidden'] as const
+const replicaStatuses = [
+  'ok',
+  'overloaded',
+  'full',
+  'failed',
+  'hints-full',
+  'max-keys',
+  'not-owner',
+  'forbidden'
+] as const
 const putStatuses = [...replicaStatuses, 'quorum', 'too-many-siblings', 'list-full'] as const
 
 const visitStatuses = [...replicaStatuses, 'read-only'] as const
@@ -80,7 +96,8 @@ const key = (number: number): Field<Uint8Array> => needed(bytes(number, keyBytes
 const digest = (number: number): Field<string> => hex(number, 8)
 /** Digests of the serving and the next ring. */
 const bothRings = (number: number): Field<string> => hex(number, 16)
-const dot = (number: number): Field<Dot | undefined> => nested(number, 'Dot', writeDot, readDot, dotBytesMax)
+const dot = (number: number): Field<Dot | undefined> =>
+  nested(number, 'Dot', writeDot, readDot, dotBytesMax)
 const seen = (number: number): Field<Seen> => needed(nested(number, 'Seen', writeSeen, readSeen))
 const record = (number: number): Field<StoredRecord | undefined> =>
   nested(number, 'Record', writeRecord, readRecord, frameBytesMax, recordBytesGuess)
@@ -99,7 +116,10 @@ export const parts = {
   /** A copy. Some of its values may be left out. */
   KeyCopy: { key: key(1), record: needed(record(2)) },
   ViewEntry: { peerId: peer(1), incarnation: uint(2), sequence: uint(3) },
-  /** The sender's node at a prefix: the digests of its children, or its entries if they are few. An empty node has neither. */
+  /**
+   * The sender's node at a prefix: the digests of its children, or its entries if they are few. An
+   * empty node has neither.
+   */
   TrieNode: {
     /** Index of the prefix in the request. */
     number: uint(1, comparedPrefixesMax - 1),
@@ -108,7 +128,10 @@ export const parts = {
     /** 16 bytes each: the first 8 of the position, and the hash of the record. */
     entries: bytes(3, listedEntriesMax * entryBytes, entryBytes)
   },
-  /** Reads, writes and conflicting writes a minute, and the stored size and siblings. The key may be the prefix of a list. */
+  /**
+   * Reads, writes and conflicting writes a minute, and the stored size and siblings. The key may be
+   * the prefix of a list.
+   */
   KeyStats: {
     key: needed(bytes(1, rangeBoundBytesMax)),
     reads: uint(2),
@@ -121,24 +144,35 @@ export const parts = {
   ClientStats: { peer: peer(1), requests: uint(2), bytes: uint(3), refused: uint(4) },
   /** A tombstone, by the hash of its record. */
   ReapEntry: { key: key(1), hash: digest(2) },
-  /** A state of a list: the sum of its records (`feed/list-sums.ts`), and a cluster time at which it had that sum. */
+  /**
+   * A state of a list: the sum of its records (`feed/list-sums.ts`), and a cluster time at which it
+   * had that sum.
+   */
   ListState: { sum: uint(1, 2 ** 48 - 1), atMs: uint(2) },
   /** A visitor of the sender. */
   Stay: {
     id: hex(1, 8),
     /** Rises with each change. */
     version: needed(uint(2)),
-    /** The JSON array of its name and, if it has one, its state. Empty: it has left, or is hidden. */
+    /**
+     * The JSON array of its name and, if it has one, its state. Empty: it has left, or is hidden.
+     */
     said: bytes(3, presenceBytesMax)
   },
   /** The peer that a visitor spoke as, and the id of its stay. */
   VisitorName: visitorName,
   /**
-   * A stay as its host passes it on. The slot is the room's version at which the visitor came, and says who it is to a reader that has that
-   * version. A relayed entry is the guest of another host. An entry without a version says that the slot's lease has run out.
+   * A stay as its host passes it on. The slot is the room's version at which the visitor came, and
+   * says who it is to a reader that has that version. A relayed entry is the guest of another host.
+   * An entry without a version says that the slot's lease has run out.
    */
   RoomEntry: roomEntry,
-  RoomChanges: { entries: list(part(1, 'RoomEntry', codecOf('an entry of a room', roomEntry)), 2 * messageEntriesMax) },
+  RoomChanges: {
+    entries: list(
+      part(1, 'RoomEntry', codecOf('an entry of a room', roomEntry)),
+      2 * messageEntriesMax
+    )
+  },
   /** A tombstone that was reaped. */
   Grave: {
     /** The position of its key. */
@@ -156,7 +190,10 @@ export const parts = {
     atMs: uint(2),
     wasMember: bool(3),
     issuer: peer(4),
-    /** The issuer's, over the JSON array of "dynamesh revocation 1", the cluster, and the first three fields. */
+    /**
+     * The issuer's, over the JSON array of "dynamesh revocation 1", the cluster, and the first
+     * three fields.
+     */
     signature: bytes(5, signatureBytesMax),
     /** The issuer's. */
     ticket: bytes(6, memberTicketBytesMax)
@@ -169,15 +206,20 @@ export const parts = {
     /** When all those tickets have expired. */
     untilMs: uint(3),
     issuer: peer(4),
-    /** The issuer's, over the JSON array of "dynamesh cutoff 1", the cluster, and the first three fields. */
+    /**
+     * The issuer's, over the JSON array of "dynamesh cutoff 1", the cluster, and the first three
+     * fields.
+     */
     signature: bytes(5, signatureBytesMax),
     /** The issuer's. */
     ticket: bytes(6, memberTicketBytesMax)
   }
 }
 
-const keyCopy = (number: number): Field<KeyCopy | undefined> => part(number, 'KeyCopy', codecOf('a record with its key', parts.KeyCopy))
-const listState = (number: number): Field<ListState | undefined> => part(number, 'ListState', codecOf('a state of a list', parts.ListState))
+const keyCopy = (number: number): Field<KeyCopy | undefined> =>
+  part(number, 'KeyCopy', codecOf('a record with its key', parts.KeyCopy))
+const listState = (number: number): Field<ListState | undefined> =>
+  part(number, 'ListState', codecOf('a state of a list', parts.ListState))
 const viewEntry = part(1, 'ViewEntry', codecOf('a view entry', parts.ViewEntry))
 const trieNode = part(4, 'TrieNode', codecOf('a trie node', parts.TrieNode))
 const keyStats = part(3, 'KeyStats', codecOf('the figures of a key', parts.KeyStats))
@@ -186,18 +228,28 @@ const reapEntry = part(3, 'ReapEntry', codecOf('a tombstone', parts.ReapEntry))
 export const graveCodec: Codec<Grave> = codecOf(
   'a grave',
   parts.Grave,
-  ({ record: { siblings } }) => siblings.length > 0 && siblings.every(({ value }) => value === undefined)
+  ({ record: { siblings } }) =>
+    siblings.length > 0 && siblings.every(({ value }) => value === undefined)
 )
 const graveSums = list(part(2, 'GraveSum', codecOf('a sum of graves', parts.GraveSum)))
 const revocation = part(2, 'Revocation', codecOf('a revocation', parts.Revocation))
-const member = nested<MemberRecord>(1, 'Member', (out, said) => out.raw(encodeMember(said)), readMember)
+const member = nested<MemberRecord>(
+  1,
+  'Member',
+  (out, said) => out.raw(encodeMember(said)),
+  readMember
+)
 
 /** True for the whole prefix of a list's keys: a part of one would select other lists. */
 const namesList = ({ list: prefix }: { readonly list: Uint8Array }): boolean =>
   partsOf(concatBytes(prefix, Uint8Array.of(0)))?.[1].length === 1
 
 const stay = part(7, 'Stay', codecOf('a stay', parts.Stay))
-const roomChanges = part(5, 'RoomChanges', encodedOnce(codecOf('the changes of a room', parts.RoomChanges)))
+const roomChanges = part(
+  5,
+  'RoomChanges',
+  encodedOnce(codecOf('the changes of a room', parts.RoomChanges))
+)
 
 /** Tombstones that are older than the grace period. */
 const tombstones = {
@@ -207,13 +259,15 @@ const tombstones = {
   /** True for the order to drop them, and for its reply. */
   isOrder: bool(4)
 }
-const isAboutSome = ({ entries }: { readonly entries: readonly unknown[] }): boolean => entries.length > 0
+const isAboutSome = ({ entries }: { readonly entries: readonly unknown[] }): boolean =>
+  entries.length > 0
 
 /**
- * The allowed senders of a message; from any other peer it has no effect. A `member` has the role replica or operator. Only `anyone`
- * includes clients, under their grants (`access/gate.ts`).
+ * The allowed senders of a message; from any other peer it has no effect. A `member` has the role
+ * replica or operator. Only `anyone` includes clients, under their grants (`access/gate.ts`).
  *
- * A reply counts only from the member that was `asked` (`membership/rpc.ts`). The `first owner` is that of each key in the message.
+ * A reply counts only from the member that was `asked` (`membership/rpc.ts`). The `first owner` is
+ * that of each key in the message.
  */
 type Senders = 'anyone' | 'member' | 'asked' | 'first owner'
 
@@ -246,12 +300,20 @@ export const messages = {
     w: needed(uint(6, replicasMax)),
     sloppy: bool(7),
     timeoutMs: uint(8, timeoutMsMax),
-    /** An update with the caller's request id. It counts once, even if a retry has another value. */
+    /**
+     * An update with the caller's request id. It counts once, even if a retry has another value.
+     */
     isUpdate: bool(9),
     expiresAtMs: uint(10),
-    /** Wall time of a write that its device accepted earlier, without an owner. It keeps that date, and may exceed `siblingsMax`. */
+    /**
+     * Wall time of a write that its device accepted earlier, without an owner. It keeps that date,
+     * and may exceed `siblingsMax`.
+     */
     madeAtMs: { ...uint(11), since: 2 },
-    /** The series of offline edits that such a write ends, and then those of earlier runs that it has replaced. */
+    /**
+     * The series of offline edits that such a write ends, and then those of earlier runs that it
+     * has replaced.
+     */
     series: { ...list(hex<RequestId>(12, identifierBytes.request), seriesMax), since: 2 }
   }),
   'put-result': message(2, 'asked', {
@@ -264,12 +326,18 @@ export const messages = {
     siblings: uint(6),
     /** Number of the key's owners in the coordinator's ring. */
     n: uint(7, replicasMax),
-    /** Stamp of the dot's actor in the coordinator's record. It ranks the write among those of the key by recency. */
+    /**
+     * Stamp of the dot's actor in the coordinator's record. It ranks the write among those of the
+     * key by recency.
+     */
     stamp: uint(8),
     /** Hybrid time of the write; 0 for a retry of a write that was already made. */
     wallTime: uint(9)
   }),
-  /** A record to merge, and to acknowledge once durable. A large value that the receiver forwarded itself is left out. */
+  /**
+   * A record to merge, and to acknowledge once durable. A large value that the receiver forwarded
+   * itself is left out.
+   */
   replicate: message(3, 'member', {
     id: id(),
     key: key(2),
@@ -283,19 +351,33 @@ export const messages = {
   fetch: message(5, 'anyone', {
     id: id(),
     key: key(2),
-    /** Asks for the values from this dot on, as many as fit. Absent: only a small record comes with its values. */
+    /**
+     * Asks for the values from this dot on, as many as fit. Absent: only a small record comes with
+     * its values.
+     */
     from: dot(3),
-    /** Hash of the reader's record, empty for none. A replica with the same record replies without values. */
+    /**
+     * Hash of the reader's record, empty for none. A replica with the same record replies without
+     * values.
+     */
     known: optionalBytes(4, 8),
-    /** A digest read: another peer is asked for the values. The reply has only context and dots, unless the values are tiny. */
+    /**
+     * A digest read: another peer is asked for the values. The reply has only context and dots,
+     * unless the values are tiny.
+     */
     isDigest: bool(5),
-    /** Above 0, this is no read but the lease of a watch for so long. Replies come while the lease has another version than this one. */
+    /**
+     * Above 0, this is no read but the lease of a watch for so long. Replies come while the lease
+     * has another version than this one.
+     */
     waitMs: uint(6, watchMsMax),
     version: uint(7),
     /** The watch is of the list whose keys begin with the key. */
     isList: bool(8)
   }),
-  /** A replica's copy. The status is not-owner if the replica owns the key in neither of its rings. */
+  /**
+   * A replica's copy. The status is not-owner if the replica owns the key in neither of its rings.
+   */
   fetched: message(6, 'asked', {
     id: id(),
     status: word(2, replicaStatuses),
@@ -341,11 +423,14 @@ export const messages = {
       /** The common prefix of the list's keys. */
       list: key(2),
       /**
-       * 1: the changes since the cursor. 2: the items themselves, for a reset. Both also take a lease on the list's live pages. 3: only
-       * whether the receiver is ahead of the cursor. 4: the end of the lease, which gets no reply.
+       * 1: the changes since the cursor. 2: the items themselves, for a reset. Both also take a
+       * lease on the list's live pages. 3: only whether the receiver is ahead of the cursor. 4: the
+       * end of the lease, which gets no reply.
        */
       task: word(3, ['resume', 'read', 'compare', 'end']),
-      /** States that the reader has had, newest first. None stands for the receiver's present state. */
+      /**
+       * States that the reader has had, newest first. None stands for the receiver's present state.
+       */
       cursor: list(listState(4), cursorStatesMax),
       /** The last item that a reset has read. */
       after: optionalBytes(5, keyBytesMax)
@@ -362,7 +447,10 @@ export const messages = {
     from: uint(4),
     /** The state that the page leads to. Absent: the sender has had no state of the cursor. */
     state: listState(5),
-    /** Records with their items' names, as `feed/page-items.ts` packs them. The values of a large one are given by their sizes. */
+    /**
+     * Records with their items' names, as `feed/page-items.ts` packs them. The values of a large
+     * one are given by their sizes.
+     */
     items: bytes(6, frameBytesMax),
     /** The item after which a reset goes on. Absent: it has ended. */
     last: optionalBytes(7, keyBytesMax),
@@ -373,7 +461,10 @@ export const messages = {
     /** The sum over the list's visible values. */
     check: uint(10)
   }),
-  /** A live page, for the holder of a lease. It has no id, so that it is the same for all of them. Since version 2. */
+  /**
+   * A live page, for the holder of a lease. It has no id, so that it is the same for all of them.
+   * Since version 2.
+   */
   'list-changed': message(
     102,
     'member',
@@ -398,7 +489,10 @@ export const messages = {
     /** The sender's own copies, without values, for entries that left out values which it lacks. */
     copies: list(keyCopy(3))
   }),
-  /** The sender's Merkle sums at some prefixes. It asks where the receiver differs, before it hands off copies. */
+  /**
+   * The sender's Merkle sums at some prefixes. It asks where the receiver differs, before it hands
+   * off copies.
+   */
   compare: message(
     11,
     'member',
@@ -406,23 +500,33 @@ export const messages = {
       id: id(),
       ring: digest(2),
       /**
-       * Packed big-endian, 19 bytes each: the depth (1), the prefix (6), the sum of the sender's entries below it (8), and their count (4).
-       * Above the partition level, only partitions that both peers own count.
+       * Packed big-endian, 19 bytes each: the depth (1), the prefix (6), the sum of the sender's
+       * entries below it (8), and their count (4). Above the partition level, only partitions that
+       * both peers own count.
        */
       prefixes: packed(3, comparedPrefixesMax * prefixBytes, packPrefixes, unpackPrefixes)
     },
     ({ prefixes }) => prefixes.length > 0
   ),
-  /** The nodes that differ. At every other prefix that is not deferred, the sender durably holds the same copies. */
+  /**
+   * The nodes that differ. At every other prefix that is not deferred, the sender durably holds the
+   * same copies.
+   */
   compared: message(12, 'asked', {
     id: id(),
-    /** False when the sender has another ring, does not own the partitions, or is not serving. The reply is then empty. */
+    /**
+     * False when the sender has another ring, does not own the partitions, or is not serving. The
+     * reply is then empty.
+     */
     isOwner: bool(2),
     /** Indexes of the prefixes to ask about later, one bit each. */
     later: numbers(3, comparedPrefixesMax),
     nodes: list(trieNode, comparedPrefixesMax)
   }),
-  /** Asks for all copies that the sender owns in the next ring. Sent by a peer that joins, leaves or has gaps. */
+  /**
+   * Asks for all copies that the sender owns in the next ring. Sent by a peer that joins, leaves or
+   * has gaps.
+   */
   'transfer-query': message(13, 'member', {
     rings: bothRings(1),
     /** Changes with each long absence, after which the sender may have dropped copies. */
@@ -431,14 +535,23 @@ export const messages = {
   /** The sender has handed over everything for these rings. This may come long after the query. */
   'transfer-done': message(14, 'member', {
     rings: bothRings(1),
-    /** Peers whose copies of the receiver's partitions the sender never got, and so could not pass on. */
+    /**
+     * Peers whose copies of the receiver's partitions the sender never got, and so could not pass
+     * on.
+     */
     lacking: peers(2)
   }),
-  /** The first owner asks the other owners whether they hold exactly these tombstones. If all do, it orders them dropped. */
+  /**
+   * The first owner asks the other owners whether they hold exactly these tombstones. If all do, it
+   * orders them dropped.
+   */
   reap: message(15, 'first owner', tombstones, isAboutSome),
   /** The tombstones that the sender holds, or has dropped. */
   reaped: message(16, 'asked', tombstones),
-  /** Version 2. The sums of the sender's graves. The receiver fetches those that it lacks of its own partitions. */
+  /**
+   * Version 2. The sums of the sender's graves. The receiver fetches those that it lacks of its own
+   * partitions.
+   */
   'compare-graves': message(120, 'member', { id: id(), sums: graveSums }),
   'compared-graves': message(121, 'asked', {
     id: id(),
@@ -491,12 +604,17 @@ export const messages = {
     {
       entries: list(viewEntry),
       /**
-       * Digests of 1 to 256 branches, a power of two, in place of entries. The reply summarizes the branches that differ. A member's branch
-       * is the low bits of the first byte of SHA-256(peer id). A branch's digest is the sum, modulo 2^64, of the first 8 bytes of SHA-256
-       * of each record without issuer, signature and ticket. An exchange begins with a single branch: the whole view.
+       * Digests of 1 to 256 branches, a power of two, in place of entries. The reply summarizes the
+       * branches that differ. A member's branch is the low bits of the first byte of SHA-256(peer
+       * id). A branch's digest is the sum, modulo 2^64, of the first 8 bytes of SHA-256 of each
+       * record without issuer, signature and ticket. An exchange begins with a single branch: the
+       * whole view.
        */
       branches: bytes(2, viewBranchesMax * branchDigestBytes, branchDigestBytes),
-      /** The branches that the entries list in full: log2 of the number of branches, then a bit for each. Empty for all. */
+      /**
+       * The branches that the entries list in full: log2 of the number of branches, then a bit for
+       * each. Empty for all.
+       */
       covers: bytes(3, 1 + viewBranchesMax / 8)
     },
     ({ entries, branches, covers }) =>
@@ -506,7 +624,10 @@ export const messages = {
   ),
   /** Records that the receiver lacks, and members whose records the sender wants. */
   'view-records': message(20, 'anyone', { records: list(member), wanted: peers(2) }),
-  /** Version 2. A device asks whether the receiver is of its cluster, before it takes the record of a server that it does not know. */
+  /**
+   * Version 2. A device asks whether the receiver is of its cluster, before it takes the record of
+   * a server that it does not know.
+   */
   recognise: message(124, 'anyone', {
     id: id(),
     /** The durable members in the sender's view that have not gone. */
@@ -524,12 +645,18 @@ export const messages = {
     /** Replaces the one in the sender's hello. */
     ticket: bytes(1, ticketBytesMax),
     revocations: list(revocation, revocationBatchMax),
-    /** 4 bytes for each of 64 branches of the sender's revocations. The receiver sends its own revocations of those that differ. */
+    /**
+     * 4 bytes for each of 64 branches of the sender's revocations. The receiver sends its own
+     * revocations of those that differ.
+     */
     digests: bytes(3, 4 * revocationBranches, 4 * revocationBranches),
     /** The digests answer the receiver's. */
     isAnswer: bool(4)
   }),
-  /** Since version 2. Members compare and pass on cutoffs as they do revocations. A client is sent only its own. */
+  /**
+   * Since version 2. Members compare and pass on cutoffs as they do revocations. A client is sent
+   * only its own.
+   */
   cutoffs: message(140, 'member', {
     notes: list(part(1, 'Cutoff', codecOf('a cutoff', parts.Cutoff)), revocationBatchMax),
     digests: bytes(2, 4 * revocationBranches, 4 * revocationBranches),
@@ -538,7 +665,10 @@ export const messages = {
   /** One step of `dynamesh top` or `dynamesh repair`. Peers in browsers refuse it. */
   inspect: message(22, 'member', {
     id: id(),
-    /** 1: the most requested keys. 2: the largest and most conflicting of a page of keys. 3: compare and hand off now. 4, since version 2: a page of keys, with one item for each list. */
+    /**
+     * 1: the most requested keys. 2: the largest and most conflicting of a page of keys. 3: compare
+     * and hand off now. 4, since version 2: a page of keys, with one item for each list.
+     */
     task: word(2, ['hot', 'scan', 'repair', 'names']),
     /** The page begins after this key. */
     after: bytes(3, keyBytesMax),
@@ -560,9 +690,18 @@ export const messages = {
     /** Hints that still wait for the co-owner. */
     hints: uint(7),
     /** The heaviest clients, with the most requested keys. */
-    clients: { ...list(part(8, 'ClientStats', codecOf('the figures of a client', parts.ClientStats)), topKeysMax), since: 2 }
+    clients: {
+      ...list(
+        part(8, 'ClientStats', codecOf('the figures of a client', parts.ClientStats)),
+        topKeysMax
+      ),
+      since: 2
+    }
   }),
-  /** Since version 2. A durable peer tells its wall time when a connection opens, and when asked by a time of 0: see `membership/server-clocks.ts`. */
+  /**
+   * Since version 2. A durable peer tells its wall time when a connection opens, and when asked by
+   * a time of 0: see `membership/server-clocks.ts`.
+   */
   clock: message(127, 'anyone', {
     wallMs: uint(1),
     /** The asker's wall time, which the answer repeats. 0 if nobody has asked. */
@@ -587,8 +726,9 @@ export const messages = {
     renewed: list(hex(8, 8))
   }),
   /**
-   * Since version 2. A batch of a room's changes, or the reply to a renewal. The status of a reply is not-owner if the host has forgotten the
-   * copy, and read-only or full if it does not take the sender's visitors.
+   * Since version 2. A batch of a room's changes, or the reply to a renewal. The status of a reply
+   * is not-owner if the host has forgotten the copy, and read-only or full if it does not take the
+   * sender's visitors.
    */
   visitors: message(111, 'asked', {
     id: id(),
@@ -604,19 +744,25 @@ export const messages = {
 type Table = typeof messages
 type Of<Type extends keyof Table> = ValuesOf<Table[Type]['fields']>
 
-export type Message = { readonly [Type in keyof Table]: { readonly type: Type } & Of<Type> }[keyof Table]
+export type Message = {
+  readonly [Type in keyof Table]: { readonly type: Type } & Of<Type>
+}[keyof Table]
 export type MessageOf<Type extends Message['type']> = Extract<Message, { readonly type: Type }>
 
 /** What a caller asks for when it writes. */
 export type PutCall = Omit<MessageOf<'forward-put'>, 'type' | 'id'> & {
   /**
-   * When this peer may not coordinate the write itself, because that would give it a second dot. It is set by a caller that keeps the write
-   * and tries again, and is not sent.
+   * When this peer may not coordinate the write itself, because that would give it a second dot. It
+   * is set by a caller that keeps the write and tries again, and is not sent.
    */
   readonly notHere?: 'once-forwarded' | 'ever' | undefined
 }
-export type Reply = MessageOf<{ [Type in keyof Table]: Table[Type]['from'] extends 'asked' ? Type : never }[keyof Table]>
-export type ClientMessage = MessageOf<{ [Type in keyof Table]: Table[Type]['from'] extends 'anyone' ? Type : never }[keyof Table]>
+export type Reply = MessageOf<
+  { [Type in keyof Table]: Table[Type]['from'] extends 'asked' ? Type : never }[keyof Table]
+>
+export type ClientMessage = MessageOf<
+  { [Type in keyof Table]: Table[Type]['from'] extends 'anyone' ? Type : never }[keyof Table]
+>
 export type Revocation = ValuesOf<typeof parts.Revocation>
 export type Cutoff = ValuesOf<typeof parts.Cutoff>
 export type Stay = ValuesOf<typeof parts.Stay>
@@ -632,19 +778,45 @@ export type ReapEntry = ValuesOf<typeof parts.ReapEntry>
 
 const codecs = new Map<string, Codec<Message>>()
 const byNumber: (Codec<Message> | undefined)[] = []
-for (const [type, { number, fields, isSound }] of Object.entries(messages as unknown as Readonly<Record<string, Definition<Fields>>>)) {
-  const codec = codecOf(`the message ${type}`, fields, isSound, { type }) as unknown as Codec<Message>
+for (const [type, { number, fields, isSound }] of Object.entries(
+  messages as unknown as Readonly<Record<string, Definition<Fields>>>
+)) {
+  const codec = codecOf(`the message ${type}`, fields, isSound, {
+    type
+  }) as unknown as Codec<Message>
   codecs.set(type, codec)
   byNumber[number] = codec
 }
 
 /** A plain read of a key. */
-export function fetchOf(id: number, key: Uint8Array, known?: Uint8Array, isDigest = false): MessageOf<'fetch'> {
-  return { type: 'fetch', id, key, from: undefined, known, isDigest, waitMs: 0, version: 0, isList: false }
+export function fetchOf(
+  id: number,
+  key: Uint8Array,
+  known?: Uint8Array,
+  isDigest = false
+): MessageOf<'fetch'> {
+  return {
+    type: 'fetch',
+    id,
+    key,
+    from: undefined,
+    known,
+    isDigest,
+    waitMs: 0,
+    version: 0,
+    isList: false
+  }
 }
 
 export function ticketsOf(news: Partial<Of<'tickets'>>): MessageOf<'tickets'> {
-  return { type: 'tickets', ticket: new Uint8Array(), revocations: [], digests: new Uint8Array(), isAnswer: false, ...news }
+  return {
+    type: 'tickets',
+    ticket: new Uint8Array(),
+    revocations: [],
+    digests: new Uint8Array(),
+    isAnswer: false,
+    ...news
+  }
 }
 
 export function isForAnyone(message: Message): message is ClientMessage {
@@ -668,18 +840,29 @@ export function readMessage(bytes: Uint8Array): Message {
   const reader = new Reader(bytes)
   const number = reader.field()
   const codec = byNumber[number]
-  if (codec === undefined) throw new StoreError('ERR_WIRE_UNSUPPORTED', `The other peer sent a message of unknown type ${number}.`)
+  if (codec === undefined)
+    throw new StoreError(
+      'ERR_WIRE_UNSUPPORTED',
+      `The other peer sent a message of unknown type ${number}.`
+    )
   const message = codec.read(reader.message(frameBytesMax))
   reader.finish()
   return message
 }
 
 function isBranchCount(count: number): boolean {
-  return Number.isInteger(count) && count > 0 && count <= viewBranchesMax && (count & (count - 1)) === 0
+  return (
+    Number.isInteger(count) && count > 0 && count <= viewBranchesMax && (count & (count - 1)) === 0
+  )
 }
 
 function isCover(covers: Uint8Array): boolean {
   const count = 2 ** (covers[0] ?? 0)
   const spare = covers.length === 2 ? (covers[1] ?? 0) >> count : 0
-  return count > 1 && isBranchCount(count) && covers.length === 1 + Math.ceil(count / 8) && (count >= 8 || spare === 0)
+  return (
+    count > 1 &&
+    isBranchCount(count) &&
+    covers.length === 1 + Math.ceil(count / 8) &&
+    (count >= 8 || spare === 0)
+  )
 }

@@ -2,8 +2,23 @@
 import type { Message, MessageOf, ReplicaStatus } from './messages.ts'
 
 /** The result of a put that wrote nothing. */
-export const nothingWritten = { dot: undefined, stamp: 0, wallTime: 0, acknowledged: [], hinted: [], siblings: 0, n: 0 } as const
-export const nothingInspected = { keys: [], last: new Uint8Array() as Uint8Array, copies: 0, later: [], hints: 0, clients: [] } as const
+export const nothingWritten = {
+  dot: undefined,
+  stamp: 0,
+  wallTime: 0,
+  acknowledged: [],
+  hinted: [],
+  siblings: 0,
+  n: 0
+} as const
+export const nothingInspected = {
+  keys: [],
+  last: new Uint8Array() as Uint8Array,
+  copies: 0,
+  later: [],
+  hints: 0,
+  clients: []
+} as const
 export const noListPage = {
   mayLag: false,
   from: 0,
@@ -19,7 +34,17 @@ export function refusalOf(
   {
     type,
     id
-  }: MessageOf<'fetch' | 'fetch-range' | 'follow-list' | 'replicate' | 'forward-put' | 'handoff' | 'compare' | 'inspect' | 'visit'>,
+  }: MessageOf<
+    | 'fetch'
+    | 'fetch-range'
+    | 'follow-list'
+    | 'replicate'
+    | 'forward-put'
+    | 'handoff'
+    | 'compare'
+    | 'inspect'
+    | 'visit'
+  >,
   status: ReplicaStatus
 ): Message {
   switch (type) {

@@ -43,12 +43,19 @@ export function packPrefixes(prefixes: readonly SummedPrefix[]): Uint8Array {
 
 /** Refuses a prefix that is too deep, or too large for its depth. */
 export function unpackPrefixes(bytes: Uint8Array): readonly SummedPrefix[] {
-  need(bytes.length % prefixBytes === 0 && bytes.length <= comparedPrefixesMax * prefixBytes, 'a list of whole prefixes')
+  need(
+    bytes.length % prefixBytes === 0 && bytes.length <= comparedPrefixesMax * prefixBytes,
+    'a list of whole prefixes'
+  )
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const prefixes = Array.from({ length: bytes.length / prefixBytes }, (_, index) => {
     const at = index * prefixBytes
     const prefix = view.getUint16(at + 1) * 2 ** 32 + view.getUint32(at + 3)
-    const sum = { high: view.getUint32(at + 7), low: view.getUint32(at + 11), count: view.getUint32(at + 15) }
+    const sum = {
+      high: view.getUint32(at + 7),
+      low: view.getUint32(at + 11),
+      count: view.getUint32(at + 15)
+    }
     return { depth: view.getUint8(at), prefix, sum }
   })
   need(

@@ -1,11 +1,15 @@
 /**
- * Wire versions. Each hello names a range, and two peers speak the highest version that is in both ranges.
+ * Wire versions. Each hello names a range, and two peers speak the highest version that is in both
+ * ranges.
  *
- * A new version only adds. A new field of a message is optional and has `since`, so it is left out for older peers. A new message is sent
- * only where {@link WireVersions.with} allows it. So one strict reader serves all versions, and no code for an old format is kept.
- * Hellos, member records and stored records cannot change this way: they are read before the negotiation, or are signed or hashed.
+ * A new version only adds. A new field of a message is optional and has `since`, so it is left out
+ * for older peers. A new message is sent only where {@link WireVersions.with} allows it. So one
+ * strict reader serves all versions, and no code for an old format is kept. Hellos, member records
+ * and stored records cannot change this way: they are read before the negotiation, or are signed or
+ * hashed.
  *
- * A release raises `max` by one at most, and keeps `min` at or below the `max` of the release before it.
+ * A release raises `max` by one at most, and keeps `min` at or below the `max` of the release
+ * before it.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 
@@ -17,7 +21,10 @@ export class WireVersions extends Map<PeerId, number> {
   /** The version of a peer that is not connected yet, where the way to it tells. */
   assumed: (peer: PeerId) => number | undefined = () => undefined
 
-  /** A message that waits for a connection is written in the oldest version, which every admitted peer reads. */
+  /**
+   * A message that waits for a connection is written in the oldest version, which every admitted
+   * peer reads.
+   */
   with(peer: PeerId): number {
     return this.get(peer) ?? this.assumed(peer) ?? protocolVersions.min
   }

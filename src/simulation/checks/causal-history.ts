@@ -1,6 +1,7 @@
 /**
- * The reference model: every write that a client made, and the whole set of writes that its client had seen. No vectors, no dots: a write
- * is known by its request id, and what it has seen follows from the values that were read, never from a context.
+ * The reference model: every write that a client made, and the whole set of writes that its client
+ * had seen. No vectors, no dots: a write is known by its request id, and what it has seen follows
+ * from the values that were read, never from a context.
  *
  * So it catches a cluster whose contexts are wrong.
  */
@@ -28,7 +29,12 @@ export class CausalHistory {
   readonly #byKey = new Map<string, TrueWrite[]>()
 
   /** A client begins to write, having seen `seen` (transitively closed: see {@link pastOf}). */
-  begin(request: RequestId, key: string, value: string | undefined, seen: ReadonlySet<RequestId>): TrueWrite {
+  begin(
+    request: RequestId,
+    key: string,
+    value: string | undefined,
+    seen: ReadonlySet<RequestId>
+  ): TrueWrite {
     const write: TrueWrite = {
       request,
       key,
@@ -63,7 +69,10 @@ export class CausalHistory {
     return past
   }
 
-  /** Of these writes, those that none of the others had seen: what a key must show when it holds exactly these. */
+  /**
+   * Of these writes, those that none of the others had seen: what a key must show when it holds
+   * exactly these.
+   */
   maximal(requests: Iterable<RequestId>): ReadonlySet<RequestId> {
     const all = [...requests]
     const superseded = new Set(this.superseded(all))
@@ -72,6 +81,8 @@ export class CausalHistory {
 
   /** Those of `requests` that another of them has seen. */
   superseded(requests: readonly RequestId[]): readonly RequestId[] {
-    return requests.filter(request => requests.some(other => other !== request && this.get(other)?.seen.has(request) === true))
+    return requests.filter(request =>
+      requests.some(other => other !== request && this.get(other)?.seen.has(request) === true)
+    )
   }
 }

@@ -1,15 +1,20 @@
 /**
  * Checks for misbehaviour that loses no data.
  *
- * Checked in every run, of peers whose ring has not changed for a while: a repair goes to owners only, and "not found" is never the answer
- * of fallbacks alone. Checked in calm runs, whose network is perfect and where at most whole peers come and go: a call succeeds while
- * enough peers are up, a peer that has joined holds what it owns, and nothing is repaired where nothing failed.
+ * Checked in every run, of peers whose ring has not changed for a while: a repair goes to owners
+ * only, and "not found" is never the answer of fallbacks alone. Checked in calm runs, whose network
+ * is perfect and where at most whole peers come and go: a call succeeds while enough peers are up,
+ * a peer that has joined holds what it owns, and nothing is repaired where nothing failed.
  */
 import { toHex, toMapKey } from '../../core/bytes.ts'
 import { covers } from '../../core/versions/causal-context.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { compareMembers, memberContentHash, type MemberRecord } from '../../core/members/member-record.ts'
+import {
+  compareMembers,
+  memberContentHash,
+  type MemberRecord
+} from '../../core/members/member-record.ts'
 import { maximalSiblings, type StoredRecord } from '../../core/versions/record.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { ProtocolEvent } from '../../protocol/machine/effect.ts'
@@ -28,15 +33,22 @@ import { damagingKinds, type FaultKind } from '../faults/fault-kinds.ts'
 export const calmKinds: readonly FaultKind[] = ['crash', 'join', 'leave', 'clock-jump']
 
 /**
- * How long a peer's ring must be stable before the peer is checked against it: longer than any call of a client takes, also where timers
- * fire once a minute.
+ * How long a peer's ring must be stable before the peer is checked against it: longer than any call
+ * of a client takes, also where timers fire once a minute.
  */
 const steadyAfterMs = { usual: 10_000, throttled: 80_000 } as const
-/** Time in a calm run after which all reachable peers have noticed a start, a new ring or a write. */
+/**
+ * Time in a calm run after which all reachable peers have noticed a start, a new ring or a write.
+ */
 const noticedAfterMs = 2000
 
 /** Faults after which a peer may have lost its own member records. */
-const forgetful: ReadonlySet<FaultKind> = new Set<FaultKind>([...damagingKinds, 'disk-error-once', 'disk-error-lasting', 'disk-full'])
+const forgetful: ReadonlySet<FaultKind> = new Set<FaultKind>([
+  ...damagingKinds,
+  'disk-error-once',
+  'disk-error-lasting',
+  'disk-full'
+])
 
 export interface CalmRun {
   readonly isCalm: boolean
@@ -61,7 +73,12 @@ export class ConductChecks {
     this.#cluster = cluster
     this.#run = run
     this.#found = found
-    this.#readRepair = new ReadRepairChecks({ cluster, replyWaitMs: this.#replyWaitMs, steadyMs: peer => this.#steadyMs(peer), found })
+    this.#readRepair = new ReadRepairChecks({
+      cluster,
+      replyWaitMs: this.#replyWaitMs,
+      steadyMs: peer => this.#steadyMs(peer),
+      found
+    })
   }
 
   /** A peer sends a message. */
@@ -76,7 +93,10 @@ export class ConductChecks {
       this.#found(`${peer} repairs a key at ${target}, which does not own it`)
   }
 
-  /** A peer that reports a finished handoff must have processed its ring and owe the receiver nothing. */
+  /**
+   * A peer that reports a finished handoff must have processed its ring and owe the receiver
+   * nothing.
+   */
   #gave(from: PeerId, to: PeerId): void {
     if (this.#takesDamage()) return
     if (this.#hints(from).some(({ target }) => target === to))
@@ -88,7 +108,9 @@ export class ConductChecks {
       const owners = this.#ownersSeenBy(from, key)
       // While a ring has no members there is nobody to give a copy to.
       if (owners.length > 0 && !owners.includes(from) && !owed.has(toMapKey(key)))
-        this.#found(`${from} tells ${to} that it has everything, and holds a key that it neither owns nor has hints for`)
+        this.#found(
+          `${from} tells ${to} that it has everything, and holds a key that it neither owns nor has hints for`
+        )
     }
   }
 
@@ -137,10 +159,18 @@ export class ConductChecks {
     if (answer.status === 'quorum') this.#refused(call)
     if (answer.from === 'kept') return
     if (answer.status === 'ok' && record !== undefined) this.#readRepair.got(call, answer, record)
-    if (answer.status !== 'ok' || record === undefined || record.siblings.length > 0 || !this.#isSteady(call.peer)) return
+    if (
+      answer.status !== 'ok' ||
+      record === undefined ||
+      record.siblings.length > 0 ||
+      !this.#isSteady(call.peer)
+    )
+      return
     const owners = this.#cluster.ownersInRings(call.key, call.peer).flat()
     if (!answer.replied.some(peer => owners.includes(peer)))
-      this.#found(`a read of ${call.key} was answered "not found" by ${answer.replied.join()}, of which none owns it`)
+      this.#found(
+        `a read of ${call.key} was answered "not found" by ${answer.replied.join()}, of which none owns it`
+      )
   }
 
   /** A caller's put ended. */
@@ -149,7 +179,8 @@ export class ConductChecks {
     if (answer.status === 'ok' && answer.dot !== undefined) {
       this.#acknowledged.push({ key, dot: answer.dot, atMs: this.#cluster.time.nowMs })
       this.#checkDurable(call, answer)
-    } else if (answer.status === 'quorum' || answer.status === 'not-owner') this.#refused(call, answer.coordinator)
+    } else if (answer.status === 'quorum' || answer.status === 'not-owner')
+      this.#refused(call, answer.coordinator)
   }
 
   /** True for a peer that runs and whose ring has not changed for a while. */
@@ -165,7 +196,10 @@ export class ConductChecks {
   /** How long a peer has run with the ring that it has. */
   #steadyMs(peer: PeerId): number {
     const { startedAtMs } = this.#cluster.peer(peer)
-    return this.#cluster.time.nowMs - Math.max(startedAtMs ?? Number.POSITIVE_INFINITY, this.#ringChangedMs.get(peer) ?? 0)
+    return (
+      this.#cluster.time.nowMs -
+      Math.max(startedAtMs ?? Number.POSITIVE_INFINITY, this.#ringChangedMs.get(peer) ?? 0)
+    )
   }
 
   #ownersSeenBy(peer: PeerId, key: Uint8Array): readonly PeerId[] {
@@ -173,18 +207,28 @@ export class ConductChecks {
     return ring === undefined ? [] : ring.owners(partitionOfKey(ring, key))
   }
 
-  /** Time that `peer` needs to notice a restart. Unless the restarted peer dials it, it must first detect the dead connection. */
+  /**
+   * Time that `peer` needs to notice a restart. Unless the restarted peer dials it, it must first
+   * detect the dead connection.
+   */
   #noticedMs(peer: PeerId, started: PeerId): number {
-    return this.#cluster.peer(peer).isDistant(started) ? noticedAfterMs + this.#cluster.network.quality.detectionMs : noticedAfterMs
+    return this.#cluster.peer(peer).isDistant(started)
+      ? noticedAfterMs + this.#cluster.network.quality.detectionMs
+      : noticedAfterMs
   }
 
-  /** If a durable peer was up throughout the call, a durable peer must coordinate and store the write. */
+  /**
+   * If a durable peer was up throughout the call, a durable peer must coordinate and store the
+   * write.
+   */
   #checkDurable(call: AskedCall, { durable: isDurable, coordinator }: PutAnswer): void {
     if (isDurable && coordinator !== undefined && this.#isDurable(call.peer, coordinator)) return
     const there = this.#there(call)
     if (there.length === 0) return
     const owners = this.#cluster.owners(call.key, call.peer)
-    const durable = there.find(peer => this.#isDurable(call.peer, peer) && (call.sloppy || owners.includes(peer)))
+    const durable = there.find(
+      peer => this.#isDurable(call.peer, peer) && (call.sloppy || owners.includes(peer))
+    )
     if (durable !== undefined)
       this.#found(
         `a put of ${call.key} at ${call.peer} was coordinated by ${coordinator}, which is not durable, while ${durable} was there`
@@ -196,7 +240,9 @@ export class ConductChecks {
     return this.#cluster.peer(seer).ringPeer?.view.get(peer)?.durable === true
   }
 
-  /** A call may miss its quorum only if too few peers of the coordinator's rings were up throughout. */
+  /**
+   * A call may miss its quorum only if too few peers of the coordinator's rings were up throughout.
+   */
   #refused(call: AskedCall, coordinator = call.peer): void {
     const { peer, key, kind, quorum, sloppy } = call
     const there = this.#there(call)
@@ -204,29 +250,47 @@ export class ConductChecks {
     // An owner that still lacks copies does not count for a strict read.
     const counts = (owner: PeerId): boolean => {
       const { ringPeer } = this.#cluster.peer(owner)
-      return sloppy || kind !== 'get' || ringPeer?.gaps.isIn(partitionOfKey(ringPeer.ring(), bytesOfKey(key))) !== true
+      return (
+        sloppy ||
+        kind !== 'get' ||
+        ringPeer?.gaps.isIn(partitionOfKey(ringPeer.ring(), bytesOfKey(key))) !== true
+      )
     }
     const isEnough = (owners: readonly PeerId[]): boolean => {
       const ownersThere = there.filter(present => owners.includes(present) && counts(present))
-      return ownersThere.length > 0 && (sloppy ? there : ownersThere).length >= Math.min(quorum, owners.length)
+      return (
+        ownersThere.length > 0 &&
+        (sloppy ? there : ownersThere).length >= Math.min(quorum, owners.length)
+      )
     }
     if (this.#cluster.ownersInRings(key, coordinator).every(isEnough))
-      this.#found(`a ${kind} of ${key} at ${peer} found no quorum of ${quorum}, while ${there.join()} were there`)
+      this.#found(
+        `a ${kind} of ${key} at ${peer} found no quorum of ${quorum}, while ${there.join()} were there`
+      )
   }
 
-  /** Members that were up and known to the calling peer throughout the call; empty if that is unclear. */
+  /**
+   * Members that were up and known to the calling peer throughout the call; empty if that is
+   * unclear.
+   */
   #there({ peer, askedAtMs }: AskedCall): readonly PeerId[] {
     const lastedMs = this.#cluster.time.nowMs - askedAtMs
     if (!this.#run.isCalm || this.#steadyMs(peer) < lastedMs + noticedAfterMs) return []
     return this.#cluster
       .running()
-      .filter(present => (present.startedAtMs ?? askedAtMs) < askedAtMs - this.#noticedMs(peer, present.peer))
+      .filter(
+        present =>
+          (present.startedAtMs ?? askedAtMs) < askedAtMs - this.#noticedMs(peer, present.peer)
+      )
       .filter(({ ringPeer }) => ringPeer?.status === 'up')
       .filter(({ ringPeer }) => (ringPeer?.membership.record?.weight ?? 0) > 0)
       .map(present => present.peer)
   }
 
-  /** A view only grows. Unless a disk loses data, a peer never publishes two different records with one version. */
+  /**
+   * A view only grows. Unless a disk loses data, a peer never publishes two different records with
+   * one version.
+   */
   #learnt(seer: PeerId, member: PeerId): void {
     const { ringPeer } = this.#cluster.peer(seer)
     const record = ringPeer?.view.get(member)
@@ -234,13 +298,21 @@ export class ConductChecks {
     const learnt = this.#learntLast.get(ringPeer) ?? new Map<PeerId, MemberRecord>()
     const before = learnt.get(member)
     this.#learntLast.set(ringPeer, learnt.set(member, record))
-    if (before !== undefined && compareMembers(record, before) < 0) this.#found(`${seer} went back to an older record of ${member}`)
+    if (before !== undefined && compareMembers(record, before) < 0)
+      this.#found(`${seer} went back to an older record of ${member}`)
     const version = `${member} ${record.incarnation} ${record.sequence}`
     const said = toHex(memberContentHash(record))
     const known = this.#said.get(version)
     this.#said.set(version, said)
-    if (known !== undefined && known !== said && record.status !== 'evicted' && this.#run.kinds.every(kind => !forgetful.has(kind)))
-      this.#found(`${member} signed two different records under version ${record.incarnation}.${record.sequence}`)
+    if (
+      known !== undefined &&
+      known !== said &&
+      record.status !== 'evicted' &&
+      this.#run.kinds.every(kind => !forgetful.has(kind))
+    )
+      this.#found(
+        `${member} signed two different records under version ${record.incarnation}.${record.sequence}`
+      )
   }
 
   #saidItsStatus(peer: PeerId): void {
@@ -257,7 +329,8 @@ export class ConductChecks {
     for (const { key, dot, atMs } of this.#acknowledged) {
       const owners = cluster.owners(key, peer)
       if (atMs > beforeMs || !owners.includes(peer) || this.#holds(peer, key, dot)) continue
-      if (owners.some(owner => this.#holds(owner, key, dot))) this.#found(`${peer} has joined, and lacks a write of ${key} that it owns`)
+      if (owners.some(owner => this.#holds(owner, key, dot)))
+        this.#found(`${peer} has joined, and lacks a write of ${key} that it owns`)
     }
   }
 
@@ -267,13 +340,15 @@ export class ConductChecks {
   }
 
   #damaged(peer: PeerId, storageKey: Uint8Array): void {
-    if (!this.#cluster.peer(peer).storage.wasDamaged(storageKey)) this.#found(`${peer} takes a row for damaged that it can read`)
+    if (!this.#cluster.peer(peer).storage.wasDamaged(storageKey))
+      this.#found(`${peer} takes a row for damaged that it can read`)
   }
 
   /** Only tombstones may be reaped. */
   #forgot(peer: PeerId, record: StoredRecord): void {
     const siblings = maximalSiblings(record)
-    if (siblings.some(({ value }) => value !== undefined)) this.#found(`${peer} forgot a value as if it were a delete`)
+    if (siblings.some(({ value }) => value !== undefined))
+      this.#found(`${peer} forgot a value as if it were a delete`)
   }
 
   #exchanged(peer: PeerId, other: PeerId): void {

@@ -1,16 +1,23 @@
 /**
- * Checks that deletes stay deleted. A tombstone is reaped only after the grace period in true time, whatever the clocks say, and only after
- * every owner has confirmed that exact record. A reaped tombstone is not accepted again, and no value that it deleted exists at the end,
- * whoever held it and however long they were away.
+ * Checks that deletes stay deleted. A tombstone is reaped only after the grace period in true time,
+ * whatever the clocks say, and only after every owner has confirmed that exact record. A reaped
+ * tombstone is not accepted again, and no value that it deleted exists at the end, whoever held it
+ * and however long they were away.
  *
- * Peers that have never met the others have their own cluster time. To the others, their deletes look older by the difference.
+ * Peers that have never met the others have their own cluster time. To the others, their deletes
+ * look older by the difference.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { covers, type CausalContext } from '../../core/versions/causal-context.ts'
 import { formatDot } from '../../core/versions/dot.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { reapedRememberedMs } from '../../core/limits.ts'
-import { emptyRecord, isDeleted, maximalSiblings, type StoredRecord } from '../../core/versions/record.ts'
+import {
+  emptyRecord,
+  isDeleted,
+  maximalSiblings,
+  type StoredRecord
+} from '../../core/versions/record.ts'
 import { recordHash } from '../../core/versions/record-hash.ts'
 import type { BatchOperation, ProtocolEvent } from '../../protocol/machine/effect.ts'
 import type { Message } from '../../protocol/wire/messages.ts'
@@ -47,7 +54,9 @@ export class DeleteChecks {
   readonly #deletedAtMs = new Map<string, number>()
   /** How far the cluster time of disconnected peers was ahead at each delete. */
   readonly #leadMs = new Map<string, number>()
-  /** Hashes of the tombstones that a peer was told to drop, or told others to drop, by peer and key. */
+  /**
+   * Hashes of the tombstones that a peer was told to drop, or told others to drop, by peer and key.
+   */
   readonly #orders = new Map<string, Set<string>>()
   /** Peers that are about to put a tombstone back, to answer a retry of a write that it deleted. */
   readonly #retried = new Set<PeerId>()
@@ -108,7 +117,10 @@ export class DeleteChecks {
     this.#checkNew(peer, key, record)
   }
 
-  /** How far the cluster time of those that `peer` is not connected to is ahead of its own: to them the delete is older by that. */
+  /**
+   * How far the cluster time of those that `peer` is not connected to is ahead of its own: to them
+   * the delete is older by that.
+   */
   #leadOfOthers(peer: PeerId): number {
     const { cluster } = this.#parts
     const timeOf = (counting: PeerId): number => cluster.peer(counting).ringPeer?.time.latestMs ?? 0
@@ -121,24 +133,31 @@ export class DeleteChecks {
     const mark = storageKey[0] === prefixes.tombstone[0] ? parseTombstoneKey(storageKey) : undefined
     if (mark === undefined || this.#copy(peer, mark.key) !== undefined) return
     const record = this.#tombstones.get(nameOf(peer, mark.key))
-    if (record !== undefined && this.#ageMs(record) >= this.#parts.graceMs) this.#parts.forgotten(record)
+    if (record !== undefined && this.#ageMs(record) >= this.#parts.graceMs)
+      this.#parts.forgotten(record)
   }
 
   /** True time since the newest delete of a record. */
   #ageMs({ siblings }: StoredRecord): number {
     const { nowMs } = this.#parts.cluster.time
     const deletes = siblings.filter(({ value }) => value === undefined)
-    return Math.min(...deletes.map(({ dot }) => nowMs - (this.#deletedAtMs.get(formatDot(dot)) ?? nowMs)))
+    return Math.min(
+      ...deletes.map(({ dot }) => nowMs - (this.#deletedAtMs.get(formatDot(dot)) ?? nowMs))
+    )
   }
 
   /** Within one run a peer remembers what it reaped for a while, and must not store it again. */
   #checkNew(peer: PeerId, key: Uint8Array, record: StoredRecord): void {
     const reaping = this.#reapings.get(nameOf(peer, key))
-    if (reaping === undefined || reaping.startedAtMs !== this.#parts.cluster.peer(peer).startedAtMs) return
+    if (reaping === undefined || reaping.startedAtMs !== this.#parts.cluster.peer(peer).startedAtMs)
+      return
     if (this.#parts.cluster.time.nowMs - reaping.atMs >= reapedRememberedMs) return
     if (!record.siblings.every(({ dot }) => covers(reaping.context, dot))) return
     if (isDeleted(record) && this.#retried.delete(peer)) this.#reapings.delete(nameOf(peer, key))
-    else this.#parts.found(`${peer} takes back what it reaped of ${keyText(key)}: ${describeRecord(record)}`)
+    else
+      this.#parts.found(
+        `${peer} takes back what it reaped of ${keyText(key)}: ${describeRecord(record)}`
+      )
   }
 
   #reaped(peer: PeerId, key: Uint8Array, record: StoredRecord): void {
@@ -146,25 +165,39 @@ export class DeleteChecks {
     this.counts.reaped += 1
     forgotten(record)
     const ageMs = this.#ageMs(record)
-    const leadMs = Math.max(0, ...record.siblings.map(({ dot }) => this.#leadMs.get(formatDot(dot)) ?? 0))
+    const leadMs = Math.max(
+      0,
+      ...record.siblings.map(({ dot }) => this.#leadMs.get(formatDot(dot)) ?? 0)
+    )
     // Tolerates small differences in cluster time.
-    if (ageMs + leadMs < (graceMs * 9) / 10) found(`${peer} forgot a delete of ${keyText(key)} after ${ageMs} ms`)
+    if (ageMs + leadMs < (graceMs * 9) / 10)
+      found(`${peer} forgot a delete of ${keyText(key)} after ${ageMs} ms`)
     const { startedAtMs } = cluster.peer(peer)
-    this.#reapings.set(nameOf(peer, key), { context: record.context, startedAtMs, atMs: cluster.time.nowMs })
+    this.#reapings.set(nameOf(peer, key), {
+      context: record.context,
+      startedAtMs,
+      atMs: cluster.time.nowMs
+    })
     const owners = cluster.owners(keyText(key), peer)
     for (const owner of owners) this.#checkOwner(peer, owner, key, record)
     if (owners.length > 1 && this.#orders.get(nameOf(peer, key))?.has(recordHash(record)) !== true)
-      this.#parts.found(`${peer} reaped ${describeRecord(record)} of ${keyText(key)}, which nobody ordered`)
+      this.#parts.found(
+        `${peer} reaped ${describeRecord(record)} of ${keyText(key)}, which nobody ordered`
+      )
   }
 
   /** Each owner must hold the tombstone, a successor of it, or nothing. */
   #checkOwner(peer: PeerId, owner: PeerId, key: Uint8Array, record: StoredRecord): void {
     const copy = this.#copy(owner, key)
     const known = copy?.context ?? this.#parts.everHeld(owner, key)
-    const returning = maximalSiblings(copy ?? emptyRecord).filter(({ dot, value }) => value !== undefined && covers(record.context, dot))
+    const returning = maximalSiblings(copy ?? emptyRecord).filter(
+      ({ dot, value }) => value !== undefined && covers(record.context, dot)
+    )
     if (hasSeen(known, record) && returning.length === 0) return
     const held = copy === undefined ? 'nothing' : describeRecord(copy)
-    this.#parts.found(`${peer} reaped ${keyText(key)}, and its owner ${owner} holds ${held} instead of ${describeRecord(record)}`)
+    this.#parts.found(
+      `${peer} reaped ${keyText(key)}, and its owner ${owner} holds ${held} instead of ${describeRecord(record)}`
+    )
   }
 
   #copy(peer: PeerId, key: Uint8Array): StoredRecord | undefined {

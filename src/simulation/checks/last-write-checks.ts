@@ -1,11 +1,12 @@
 /**
- * Checks last-write-wins: of two successive writes at one owner the second wins, whatever its clock says. Concurrent writes at different
- * coordinators are not checked.
+ * Checks last-write-wins: of two successive writes at one owner the second wins, whatever its clock
+ * says. Concurrent writes at different coordinators are not checked.
  *
- * Nor is a write that its owner replaced after its clock was set back: a reader that lacks the replacement may take it for the latest.
+ * Nor is a write that its owner replaced after its clock was set back: a reader that lacks the
+ * replacement may take it for the latest.
  *
- * Applies only without disk faults, and within one run and ring of the owner. Otherwise the owner may have lost the first write before the
- * second.
+ * Applies only without disk faults, and within one run and ring of the owner. Otherwise the owner
+ * may have lost the first write before the second.
  */
 import { replicaOf, type PeerId } from '../../core/identifiers.ts'
 import { formatDot } from '../../core/versions/dot.ts'
@@ -48,7 +49,11 @@ export class LastWriteChecks {
     if (status !== 'ok' || dot === undefined || coordinator === undefined || !isSure) return
     const { ringPeer, startedAtMs } = this.#cluster.peer(coordinator)
     // A retry through another owner is answered with the first attempt's dot.
-    if (ringPeer?.operations.mintingId !== replicaOf(dot.actor) || !this.#cluster.owners(key, coordinator).includes(coordinator)) return
+    if (
+      ringPeer?.operations.mintingId !== replicaOf(dot.actor) ||
+      !this.#cluster.owners(key, coordinator).includes(coordinator)
+    )
+      return
     const owner = `${coordinator} ${startedAtMs} ${this.#rings.get(coordinator)}`
     this.#writes.set(formatDot(dot), { owner, askedAtMs, endedAtMs: this.#cluster.time.nowMs })
   }
@@ -56,12 +61,21 @@ export class LastWriteChecks {
   /** A caller's get ended. */
   got({ key, peer }: AskedCall, { from }: GetAnswer, record: WholeRecord | undefined): void {
     if (record === undefined || from !== 'owners') return
-    const siblings = record.siblings.map(({ dot, wallTime }) => ({ dot: formatDot(dot), hybridTime: wallTime }))
+    const siblings = record.siblings.map(({ dot, wallTime }) => ({
+      dot: formatDot(dot),
+      hybridTime: wallTime
+    }))
     for (const first of siblings) {
       for (const second of siblings) {
-        if (!this.#isBefore(this.#writes.get(first.dot), this.#writes.get(second.dot)) || this.#isReplaced(key, first.dot)) continue
+        if (
+          !this.#isBefore(this.#writes.get(first.dot), this.#writes.get(second.dot)) ||
+          this.#isReplaced(key, first.dot)
+        )
+          continue
         if (lastWritten([first, second]) === first)
-          this.#found(`${peer} takes ${first.dot} of ${key} for the last write, and one owner took ${second.dot} after it`)
+          this.#found(
+            `${peer} takes ${first.dot} of ${key} for the last write, and one owner took ${second.dot} after it`
+          )
       }
     }
   }
@@ -69,10 +83,15 @@ export class LastWriteChecks {
   /** True when the owner that took a write has it no more. */
   #isReplaced(key: string, dot: string): boolean {
     const owner = this.#writes.get(dot)?.owner.split(' ')[0] as PeerId
-    return this.#cluster.copy(owner, key)?.siblings.some(sibling => formatDot(sibling.dot) === dot) !== true
+    return (
+      this.#cluster.copy(owner, key)?.siblings.some(sibling => formatDot(sibling.dot) === dot) !==
+      true
+    )
   }
 
   #isBefore(first: Write | undefined, second: Write | undefined): boolean {
-    return first !== undefined && first.owner === second?.owner && first.endedAtMs < second.askedAtMs
+    return (
+      first !== undefined && first.owner === second?.owner && first.endedAtMs < second.askedAtMs
+    )
   }
 }

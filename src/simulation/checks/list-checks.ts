@@ -1,4 +1,7 @@
-/** In a cluster that has converged each peer shows a list as its owners hold it, from both ends and in small pages. */
+/**
+ * In a cluster that has converged each peer shows a list as its owners hold it, from both ends and
+ * in small pages.
+ */
 import type { Cluster } from '../cluster/cluster.ts'
 import { valuesOf } from '../run/client-call.ts'
 import { agreedRecord } from './convergence.ts'
@@ -6,8 +9,16 @@ import { agreedRecord } from './convergence.ts'
 /** Small, so that pages end between any two items. */
 const limit = 2
 
-/** One problem for each peer whose view of the items `keys` of `list` differs. Uses the callers' timeout, to allow for slow links. */
-export async function listProblems(cluster: Cluster, list: string, keys: readonly string[], timeoutMs: number): Promise<readonly string[]> {
+/**
+ * One problem for each peer whose view of the items `keys` of `list` differs. Uses the callers'
+ * timeout, to allow for slow links.
+ */
+export async function listProblems(
+  cluster: Cluster,
+  list: string,
+  keys: readonly string[],
+  timeoutMs: number
+): Promise<readonly string[]> {
   const expected = keys.toSorted().flatMap(key => textOf(key, agreedRecord(cluster, key)))
   const found: string[] = []
   for (const { peer } of keys.length === 0 ? [] : cluster.running()) {
@@ -15,13 +26,19 @@ export async function listProblems(cluster: Cluster, list: string, keys: readonl
       const { status, items } = await cluster.list(peer, list, { limit, reverse, timeoutMs })
       const shown = items.flatMap(({ key, record }) => textOf(key, record))
       if (reverse) shown.reverse()
-      if (shown.join() !== expected.join()) found.push(`${peer} shows ${list} as ${status} ${shown.join()} instead of ${expected.join()}`)
+      if (shown.join() !== expected.join())
+        found.push(
+          `${peer} shows ${list} as ${status} ${shown.join()} instead of ${expected.join()}`
+        )
     }
   }
   return found
 }
 
-function textOf(key: string, record: Parameters<typeof valuesOf>[0] | undefined): readonly string[] {
+function textOf(
+  key: string,
+  record: Parameters<typeof valuesOf>[0] | undefined
+): readonly string[] {
   const values = record === undefined ? [] : valuesOf(record)
   return values.length === 0 ? [] : [`${key} = ${values.join(' | ')}`]
 }

@@ -6,7 +6,9 @@ import type { Message } from '../../protocol/wire/messages.ts'
 /** What is wrong with a message that has more values of one record than a part may have. */
 export function oversized(message: Message, partBytesMax: number): string | undefined {
   const most = Math.max(...recordsOf(message).map(bytesIn), 0)
-  return most <= partBytesMax ? undefined : `${message.type} has ${most} bytes of a record, and a part has ${partBytesMax}`
+  return most <= partBytesMax
+    ? undefined
+    : `${message.type} has ${most} bytes of a record, and a part has ${partBytesMax}`
 }
 
 function recordsOf(message: Message): readonly StoredRecord[] {
@@ -15,5 +17,7 @@ function recordsOf(message: Message): readonly StoredRecord[] {
 }
 
 function bytesIn(record: StoredRecord): number {
-  return record.siblings.filter(({ value }) => value instanceof Uint8Array).length < 2 ? 0 : bytesAtHand(record)
+  return record.siblings.filter(({ value }) => value instanceof Uint8Array).length < 2
+    ? 0
+    : bytesAtHand(record)
 }

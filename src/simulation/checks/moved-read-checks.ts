@@ -1,8 +1,10 @@
 /**
- * Checks that a ring change makes no read miss an acknowledged write. Applies in runs without other faults, to reads that R owners of each
- * ring answered, and to earlier acknowledged writes with R + W > N.
+ * Checks that a ring change makes no read miss an acknowledged write. Applies in runs without other
+ * faults, to reads that R owners of each ring answered, and to earlier acknowledged writes with R +
+ * W > N.
  *
- * Not checked: requests through a peer that has met no member yet, and writes held by fallbacks, which reach the owners later.
+ * Not checked: requests through a peer that has met no member yet, and writes held by fallbacks,
+ * which reach the owners later.
  */
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
@@ -39,8 +41,12 @@ export class MovedReadChecks {
   }
 
   /** A caller's put ended. */
-  wrote({ key, askedAtMs, quorum }: AskedCall, { status, coordinator, acknowledged, request, n }: PutAnswer): void {
-    if (status !== 'ok' || coordinator === undefined || !this.#knowsOthers(coordinator, askedAtMs)) return
+  wrote(
+    { key, askedAtMs, quorum }: AskedCall,
+    { status, coordinator, acknowledged, request, n }: PutAnswer
+  ): void {
+    if (status !== 'ok' || coordinator === undefined || !this.#knowsOthers(coordinator, askedAtMs))
+      return
     const owners = this.#cluster.ownersInRings(key, coordinator).flat()
     if (!acknowledged.every(peer => owners.includes(peer))) return
     const write = { request, atMs: this.#cluster.time.nowMs, w: Math.min(quorum, n), n }
@@ -48,12 +54,19 @@ export class MovedReadChecks {
   }
 
   /** A caller's get ended. */
-  got({ peer, key, askedAtMs }: AskedCall, { status, replied, r, n }: GetAnswer, record: StoredRecord | undefined): void {
+  got(
+    { peer, key, askedAtMs }: AskedCall,
+    { status, replied, r, n }: GetAnswer,
+    record: StoredRecord | undefined
+  ): void {
     if (status !== 'ok' || record === undefined || !this.#knowsOthers(peer, askedAtMs)) return
     if (
       !this.#cluster
         .ownersInRings(key, peer)
-        .every(owners => replied.filter(each => owners.includes(each)).length >= Math.min(r, owners.length))
+        .every(
+          owners =>
+            replied.filter(each => owners.includes(each)).length >= Math.min(r, owners.length)
+        )
     )
       return
     const shown = this.#history.pastOf(record.siblings.map(({ request }) => request))
@@ -66,6 +79,8 @@ export class MovedReadChecks {
 
   #knowsOthers(peer: PeerId, atMs: number): boolean {
     const acquaintedMs = this.#acquaintedMs.get(peer)
-    return acquaintedMs === undefined ? this.#cluster.peer(peer).ringPeer?.status === 'up' : acquaintedMs <= atMs
+    return acquaintedMs === undefined
+      ? this.#cluster.peer(peer).ringPeer?.status === 'up'
+      : acquaintedMs <= atMs
   }
 }

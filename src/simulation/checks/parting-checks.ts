@@ -1,17 +1,22 @@
 /**
- * Checks that no peer drops a copy that others still need. When a former owner asks its disk to drop a copy, every owner in its ring must
- * have stored all of it. A peer that has left holds nothing that its successors lack. If its departure was acknowledged, another peer has
- * recorded it on disk.
+ * Checks that no peer drops a copy that others still need. When a former owner asks its disk to
+ * drop a copy, every owner in its ring must have stored all of it. A peer that has left holds
+ * nothing that its successors lack. If its departure was acknowledged, another peer has recorded it
+ * on disk.
  *
- * Anything that an owner has ever held counts, because it drops copies by the same rule, perhaps under a newer ring. Exceptions:
+ * Anything that an owner has ever held counts, because it drops copies by the same rule, perhaps
+ * under a newer ring. Exceptions:
  *
  * - The one damaged disk of a run may have lost what it acknowledged.
- * - A leaving peer does not wait for closed tabs: a durable owner with all the data hands off to them later.
- * - A copy dropped with its last hint was never owned: the write's coordinator is responsible for the other owners.
- * - The coordinator is also responsible for writes that a leaving peer accepted after its handoff. So drops after it has left are not
- *   checked here; lost writes are caught at the end of the run.
+ * - A leaving peer does not wait for closed tabs: a durable owner with all the data hands off to
+ *   them later.
+ * - A copy dropped with its last hint was never owned: the write's coordinator is responsible for
+ *   the other owners.
+ * - The coordinator is also responsible for writes that a leaving peer accepted after its handoff.
+ *   So drops after it has left are not checked here; lost writes are caught at the end of the run.
  * - Reaped copies, and copies discarded after a long absence, are checked in `delete-checks.ts`.
- * - A peer that crashes before reporting a drop is not checked, because the reason for the drop is unknown.
+ * - A peer that crashes before reporting a drop is not checked, because the reason for the drop is
+ *   unknown.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import type { CausalContext } from '../../core/versions/causal-context.ts'
@@ -48,17 +53,23 @@ export class PartingChecks {
     this.#parts = parts
   }
 
-  /** Checks drops when they are requested from the disk, against the ring that the peer has at that moment. */
+  /**
+   * Checks drops when they are requested from the disk, against the ring that the peer has at that
+   * moment.
+   */
   asked(peer: PeerId, operation: AskedOperation): void {
     if (operation.kind !== 'write' || operation.batch.some(isHintGone)) return
-    for (const { type, key } of operation.batch) if (type === 'delete' && key[0] === prefixes.row[0]) this.#drops(peer, key)
+    for (const { type, key } of operation.batch)
+      if (type === 'delete' && key[0] === prefixes.row[0]) this.#drops(peer, key)
   }
 
   /** A peer reports an event. */
   reported(peer: PeerId, event: ProtocolEvent): void {
-    if (event.type === 'key-discarded' || event.type === 'tombstone-reaped') this.#suspected.delete(nameOf(peer, event.key))
+    if (event.type === 'key-discarded' || event.type === 'tombstone-reaped')
+      this.#suspected.delete(nameOf(peer, event.key))
     else if (event.type === 'key-dropped') this.#dropped(peer, event.key)
-    else if (event.type === 'members-changed' && event.peers.includes(peer)) this.#saidItsStatus(peer)
+    else if (event.type === 'members-changed' && event.peers.includes(peer))
+      this.#saidItsStatus(peer)
     else if (event.type === 'left') this.#left(peer, event.isHeard)
   }
 
@@ -70,7 +81,8 @@ export class PartingChecks {
     if (ringPeer?.status === 'left') return
     const row = storage.get(storageKey)
     const lacking = row === undefined ? undefined : this.#lacking(peer, key, storedRow(row).record)
-    if (lacking !== undefined) this.#suspected.set(name, `${peer} drops its copy of ${keyText(key)}, and ${lacking}`)
+    if (lacking !== undefined)
+      this.#suspected.set(name, `${peer} drops its copy of ${keyText(key)}, and ${lacking}`)
   }
 
   #dropped(peer: PeerId, key: Uint8Array): void {
@@ -82,10 +94,13 @@ export class PartingChecks {
   #saidItsStatus(peer: PeerId): void {
     const ringPeer = this.#parts.cluster.peer(peer).ringPeer
     if (ringPeer?.status === 'joining') this.#hasHeirs.delete(peer)
-    else if (ringPeer?.status === 'leaving' && ringPeer.ring().members.length > 0) this.#hasHeirs.add(peer)
+    else if (ringPeer?.status === 'leaving' && ringPeer.ring().members.length > 0)
+      this.#hasHeirs.add(peer)
   }
 
-  /** The last member may leave with its data. Any other must hold nothing that its successors lack. */
+  /**
+   * The last member may leave with its data. Any other must hold nothing that its successors lack.
+   */
   #left(peer: PeerId, isHeard: boolean): void {
     if (isHeard && this.#parts.damaged() === undefined && !this.#isRemembered(peer))
       this.#parts.found(`${peer} has left, and nobody would remember it`)
@@ -93,7 +108,8 @@ export class PartingChecks {
     for (const row of this.#parts.cluster.peer(peer).storage.rows(prefixes.row)) {
       const key = keyOfRow(row.key)
       const lacking = this.#lacking(peer, key, storedRow(row.value).record)
-      if (lacking !== undefined) this.#parts.found(`${peer} has left with a copy of ${keyText(key)}, and ${lacking}`)
+      if (lacking !== undefined)
+        this.#parts.found(`${peer} has left with a copy of ${keyText(key)}, and ${lacking}`)
     }
   }
 
@@ -112,11 +128,17 @@ export class PartingChecks {
     const owners = ring?.owners(partitionOfKey(ring, key)) ?? []
     if (owners.length === 0) return 'nobody owns it'
     if (owners.includes(peer)) return 'it owns it'
-    const hasAll = (owner: PeerId): boolean => owner === damaged() || hasSeen(everHeld(owner, key), record)
-    const isDurable = (owner: PeerId): boolean => cluster.peer(peer).ringPeer?.isDurable(owner) === true
-    const isStoodFor = cluster.peer(peer).ringPeer?.isLeaving() === true && owners.some(owner => isDurable(owner) && hasAll(owner))
+    const hasAll = (owner: PeerId): boolean =>
+      owner === damaged() || hasSeen(everHeld(owner, key), record)
+    const isDurable = (owner: PeerId): boolean =>
+      cluster.peer(peer).ringPeer?.isDurable(owner) === true
+    const isStoodFor =
+      cluster.peer(peer).ringPeer?.isLeaving() === true &&
+      owners.some(owner => isDurable(owner) && hasAll(owner))
     const lacking = owners.find(owner => !hasAll(owner) && !(isStoodFor && !isDurable(owner)))
-    return lacking === undefined ? undefined : `its owner ${lacking} never had all of ${describeRecord(record)}`
+    return lacking === undefined
+      ? undefined
+      : `its owner ${lacking} never had all of ${describeRecord(record)}`
   }
 }
 

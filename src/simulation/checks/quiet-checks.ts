@@ -1,6 +1,6 @@
 /**
- * Checks a converged, idle cluster: no repairs or moves, no unfinished work, and no structure above its limit. A violation would cost an
- * idle cluster traffic or memory for ever.
+ * Checks a converged, idle cluster: no repairs or moves, no unfinished work, and no structure above
+ * its limit. A violation would cost an idle cluster traffic or memory for ever.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { hintBytesPerTargetMax, rememberedRequestsMax, rowCacheMax } from '../../core/limits.ts'
@@ -10,7 +10,10 @@ import type { Cluster } from '../cluster/cluster.ts'
 
 /** Time for abandoned gets and puts to finish. */
 const calmMs = 20_000
-/** Virtual time to observe, covering several rounds of every periodic task, and the sampling interval. */
+/**
+ * Virtual time to observe, covering several rounds of every periodic task, and the sampling
+ * interval.
+ */
 const quietMs = 40_000
 const lookEveryMs = 500
 /** Pending events allowed per peer: timers and messages of periodic tasks. */
@@ -29,7 +32,8 @@ export async function quietProblems(cluster: Cluster): Promise<readonly string[]
     ...observer,
     reported: (peer, event) => {
       hasRingChanged ||= event.type === 'ring-changed'
-      if (!hasRingChanged && isWork(event)) found.add(`${peer} still works without traffic: ${event.type}`)
+      if (!hasRingChanged && isWork(event))
+        found.add(`${peer} still works without traffic: ${event.type}`)
       observer.reported?.(peer, event)
     }
   }
@@ -60,28 +64,41 @@ async function watched(cluster: Cluster): Promise<readonly string[]> {
         const count =
           name === 'storage'
             ? cluster.peer(peer).storage.underWay
-            : { puts: ringPeer.coordinator.open, calls: ringPeer.puts, gets: ringPeer.reads.byCall }[name].size
+            : {
+                puts: ringPeer.coordinator.open,
+                calls: ringPeer.puts,
+                gets: ringPeer.reads.byCall
+              }[name].size
         if (count === 0) ended.add(`${peer}: ${name}`)
         busy.set(`${peer}: ${name}`, count)
       }
     }
   }
-  const endless = [...busy].filter(([name]) => !ended.has(name)).map(([name, count]) => `${count} never end without traffic at ${name}`)
+  const endless = [...busy]
+    .filter(([name]) => !ended.has(name))
+    .map(([name, count]) => `${count} never end without traffic at ${name}`)
   const waiting = cluster.time.waiting
-  const crowd = waiting > eventsPerPeerMax * cluster.peers.length ? [`${waiting} events wait in a quiet cluster`] : []
+  const crowd =
+    waiting > eventsPerPeerMax * cluster.peers.length
+      ? [`${waiting} events wait in a quiet cluster`]
+      : []
   return [...endless, ...crowd, ...new Set(full)]
 }
 
 function overfull(peer: PeerId, ringPeer: RingPeer): readonly string[] {
   const [remembered, cached] = [ringPeer.coordinator.remembered.size, ringPeer.replica.cached]
   const found: string[] = []
-  if (remembered > rememberedRequestsMax) found.push(`${peer} remembers more than ${rememberedRequestsMax} requests`)
+  if (remembered > rememberedRequestsMax)
+    found.push(`${peer} remembers more than ${rememberedRequestsMax} requests`)
   if (cached > rowCacheMax) found.push(`${peer} keeps more than ${rowCacheMax} rows in memory`)
   for (const { target, bytes } of ringPeer.hints.waiting())
-    if (bytes > hintBytesPerTargetMax) found.push(`${peer} keeps more than ${hintBytesPerTargetMax} bytes of hints for ${target}`)
+    if (bytes > hintBytesPerTargetMax)
+      found.push(`${peer} keeps more than ${hintBytesPerTargetMax} bytes of hints for ${target}`)
   return found
 }
 
 function ringPeers(cluster: Cluster): readonly (readonly [PeerId, RingPeer])[] {
-  return cluster.running().flatMap(({ peer, ringPeer }) => (ringPeer === undefined ? [] : [[peer, ringPeer] as const]))
+  return cluster
+    .running()
+    .flatMap(({ peer, ringPeer }) => (ringPeer === undefined ? [] : [[peer, ringPeer] as const]))
 }

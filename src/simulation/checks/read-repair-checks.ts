@@ -1,9 +1,15 @@
 /**
- * Checks that a read repairs stale owners (the paper, section 5). Hints and anti-entropy would hide a broken read repair in the final
- * state, so this watches messages. Not checked: repairs based on replies that arrive after the answer, and reads followed by a ring change.
+ * Checks that a read repairs stale owners (the paper, section 5). Hints and anti-entropy would hide
+ * a broken read repair in the final state, so this watches messages. Not checked: repairs based on
+ * replies that arrive after the answer, and reads followed by a ring change.
  */
 import { toMapKey } from '../../core/bytes.ts'
-import { covers, emptyContext, joinContexts, type CausalContext } from '../../core/versions/causal-context.ts'
+import {
+  covers,
+  emptyContext,
+  joinContexts,
+  type CausalContext
+} from '../../core/versions/causal-context.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 import type { ProtocolEvent } from '../../protocol/machine/effect.ts'
@@ -39,7 +45,8 @@ export class ReadRepairChecks {
 
   /** A peer sends a message. */
   sent(from: PeerId, to: PeerId, message: Message): void {
-    if (message.type === 'fetch' && message.waitMs === 0) this.#fetched.set(`${from} ${message.id}`, toMapKey(message.key))
+    if (message.type === 'fetch' && message.waitMs === 0)
+      this.#fetched.set(`${from} ${message.id}`, toMapKey(message.key))
     else if (message.type === 'fetched') this.#note(to, from, message.id, message.record)
     else if (message.type === 'forward-put' || message.type === 'replicate')
       this.#wroteMs.set(`${from} ${toMapKey(message.key)}`, this.#parts.cluster.time.nowMs)
@@ -47,24 +54,31 @@ export class ReadRepairChecks {
 
   /** A peer reports an event. */
   reported(peer: PeerId, event: ProtocolEvent): void {
-    if (event.type === 'repair-sent') this.#repairedMs.set(`${peer} ${event.target} ${toMapKey(event.key)}`, this.#parts.cluster.time.nowMs)
+    if (event.type === 'repair-sent')
+      this.#repairedMs.set(
+        `${peer} ${event.target} ${toMapKey(event.key)}`,
+        this.#parts.cluster.time.nowMs
+      )
   }
 
   #note(reader: PeerId, owner: PeerId, id: number, record: StoredRecord | undefined): void {
     const name = `${reader} ${owner} ${this.#fetched.get(`${reader} ${id}`)}`
-    if (record !== undefined) this.#told.set(name, joinContexts(this.#told.get(name) ?? emptyContext, record.context))
+    if (record !== undefined)
+      this.#told.set(name, joinContexts(this.#told.get(name) ?? emptyContext, record.context))
   }
 
   /** After a successful get, every stale owner that replied must be sent a repair. */
   got({ peer, key, askedAtMs }: AskedCall, { replied }: GetAnswer, record: StoredRecord): void {
     const { cluster, steadyMs } = this.#parts
     if (steadyMs(peer) <= cluster.time.nowMs - askedAtMs) return
-    // The result also includes the peer's own recent writes and hints. Read repair need not spread those.
-    // One that it made during this read can be newer than all replies, and still be known from another read.
+    // The result also includes the peer's own recent writes and hints. Read repair need not spread
+    // those. One that it made during this read can be newer than all replies, and still be known
+    // from another read.
     if ((this.#wroteMs.get(`${peer} ${toMapKey(bytesOfKey(key))}`) ?? 0) > askedAtMs) return
     const heard = replied.map(other => this.#toldBy(peer, other, key))
     const siblings = record.siblings.filter(({ dot }) => heard.some(told => covers(told, dot)))
-    for (const owner of cluster.owners(key, peer)) if (owner !== peer && replied.includes(owner)) this.#judge(peer, owner, key, siblings)
+    for (const owner of cluster.owners(key, peer))
+      if (owner !== peer && replied.includes(owner)) this.#judge(peer, owner, key, siblings)
   }
 
   /** All that `other` told the reader of a key. */
@@ -84,12 +98,14 @@ export class ReadRepairChecks {
     const peer = cluster.peer(reader)
     const { startedAtMs } = peer
     cluster.time.after(replyWaitMs, () => {
-      // A peer that lost ownership while the read still listened is not repaired, so check only under a stable ring.
+      // A peer that lost ownership while the read still listened is not repaired, so check only
+      // under a stable ring.
       if (steadyMs(reader) < replyWaitMs) return
       // On a slow link the read may still be fetching a value for the repair.
       if ([...(peer.ringPeer?.reads.byCall.values() ?? [])].some(read => read.isSettled)) return
       const isRepaired = (this.#repairedMs.get(name) ?? Number.NEGATIVE_INFINITY) >= sinceMs
-      // A duplicated fetch is answered twice, and the second reply may show that the owner has caught up.
+      // A duplicated fetch is answered twice, and the second reply may show that the owner has
+      // caught up.
       if (!isRepaired && !hasTold() && peer.startedAtMs === startedAtMs && !peer.isPaused)
         found(`${reader} read more of ${key} than ${owner} had, and did not repair it`)
     })

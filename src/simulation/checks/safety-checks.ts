@@ -1,8 +1,15 @@
 /**
- * What must hold at every moment of a run, whatever fails: nothing invented, no false siblings, no dot twice, and no acknowledgement
- * without durable copies. And what must hold of the state at the end: no acknowledged write is missing.
+ * What must hold at every moment of a run, whatever fails: nothing invented, no false siblings, no
+ * dot twice, and no acknowledgement without durable copies. And what must hold of the state at the
+ * end: no acknowledged write is missing.
  */
-import { counterOf, covers, emptyContext, joinContexts, type CausalContext } from '../../core/versions/causal-context.ts'
+import {
+  counterOf,
+  covers,
+  emptyContext,
+  joinContexts,
+  type CausalContext
+} from '../../core/versions/causal-context.ts'
 import { decodeUtf8 } from '../../core/codec.ts'
 import { formatDot } from '../../core/versions/dot.ts'
 import { toMapKey } from '../../core/bytes.ts'
@@ -25,8 +32,8 @@ const ROW = 'r'.charCodeAt(0)
 
 export class SafetyChecks {
   /**
-   * True if records are sent in parts. The part that supersedes old values comes last, so a read may briefly show a value next to its
-   * successor. The final state must not.
+   * True if records are sent in parts. The part that supersedes old values comes last, so a read
+   * may briefly show a value next to its successor. The final state must not.
    */
   isInParts = false
   readonly problems: string[] = []
@@ -46,10 +53,15 @@ export class SafetyChecks {
   readonly #asked = new Map<string, readonly (readonly [key: Uint8Array, record: StoredRecord])[]>()
   /** Deletes that at least one peer has reaped. */
   readonly #reaped = new Set<RequestId>()
-  /** Values shown beside a newer one because their request was coordinated twice: allowed, and rare. */
+  /**
+   * Values shown beside a newer one because their request was coordinated twice: allowed, and rare.
+   */
   repeatedShown = 0
 
-  /** `found` is called with each problem as it is found; `damaged` answers the peer whose disk took damage, if any did. */
+  /**
+   * `found` is called with each problem as it is found; `damaged` answers the peer whose disk took
+   * damage, if any did.
+   */
   constructor(
     history: CausalHistory,
     found: (problem: string) => void = () => undefined,
@@ -67,7 +79,8 @@ export class SafetyChecks {
       const name = `${toMapKey(key)}/${text}`
       const known = this.#requestByDot.get(name)
       if (known === undefined) this.#requestByDot.set(name, request)
-      else if (known !== request) this.#problem(`dot ${text} was minted twice, for ${known} and ${request}`)
+      else if (known !== request)
+        this.#problem(`dot ${text} was minted twice, for ${known} and ${request}`)
       const other = this.#dotByRequest.get(request)
       if (other === undefined) this.#dotByRequest.set(request, text)
       else if (other !== text) this.#repeated.add(request)
@@ -89,35 +102,59 @@ export class SafetyChecks {
       this.#copies.set(name, record)
       const remembered = record.context.vector.size
       if (remembered > contextActorsMax + record.siblings.length)
-        this.#problem(`${peer} remembers ${remembered} actors of ${keyText(keyOfRow(operation.key))}`)
+        this.#problem(
+          `${peer} remembers ${remembered} actors of ${keyText(keyOfRow(operation.key))}`
+        )
       this.sawRecord(keyOfRow(operation.key), record)
-      this.#everDurable.set(name, joinContexts(this.#everDurable.get(name) ?? emptyContext, record.context))
+      this.#everDurable.set(
+        name,
+        joinContexts(this.#everDurable.get(name) ?? emptyContext, record.context)
+      )
     }
   }
 
   /**
-   * A replica must not write a request again while it holds that write or its successor. Only a dot never seen before counts as a new
-   * write, because a second dot may also arrive from another replica. Exceptions: a damaged disk forgets writes; a write may be reported
-   * after it was superseded; and within one batch, an earlier write may push a request off the superseded list.
+   * A replica must not write a request again while it holds that write or its successor. Only a dot
+   * never seen before counts as a new write, because a second dot may also arrive from another
+   * replica. Exceptions: a damaged disk forgets writes; a write may be reported after it was
+   * superseded; and within one batch, an earlier write may push a request off the superseded list.
    */
   #checkWrittenOnce(peer: PeerId, key: Uint8Array, { siblings }: StoredRecord): void {
     const copy = this.#copies.get(copyName(peer, key))
     // A write with large values cannot be returned at once, so its retry is written again.
-    const before = copy === undefined || peer === this.#damaged() || !isWhole(copy) ? [] : copy.siblings
+    const before =
+      copy === undefined || peer === this.#damaged() || !isWhole(copy) ? [] : copy.siblings
     for (const { dot, request } of siblings) {
-      if (this.#requestByDot.has(`${toMapKey(key)}/${formatDot(dot)}`) || (copy !== undefined && covers(copy.context, dot))) continue
+      if (
+        this.#requestByDot.has(`${toMapKey(key)}/${formatDot(dot)}`) ||
+        (copy !== undefined && covers(copy.context, dot))
+      )
+        continue
       const isFirst = copy !== undefined && counterOf(copy.context, dot.actor) + 1 === dot.counter
-      if (before.some(held => held.request === request || (isFirst && held.superseded.some(earlier => earlier.request === request))))
-        this.#problem(`${peer} wrote request ${request} a second time, though it has its first or what superseded it`)
+      if (
+        before.some(
+          held =>
+            held.request === request ||
+            (isFirst && held.superseded.some(earlier => earlier.request === request))
+        )
+      )
+        this.#problem(
+          `${peer} wrote request ${request} a second time, though it has its first or what superseded it`
+        )
     }
   }
 
   /** A caller was told that its put succeeded. */
   acknowledged(key: string, answer: PutAnswer, asked: number): void {
     const { acknowledged, dot, request, w, n } = answer
-    if (w !== Math.min(asked, Math.max(n, 1))) this.#problem(`put ${request} asked for w=${asked} of n=${n} and was answered with w=${w}`)
-    if (new Set(acknowledged).size !== acknowledged.length) this.#problem(`put ${request} counts a peer twice: ${acknowledged.join()}`)
-    if (acknowledged.length < w) this.#problem(`put ${request} was acknowledged by ${acknowledged.join()} instead of ${w} peers`)
+    if (w !== Math.min(asked, Math.max(n, 1)))
+      this.#problem(`put ${request} asked for w=${asked} of n=${n} and was answered with w=${w}`)
+    if (new Set(acknowledged).size !== acknowledged.length)
+      this.#problem(`put ${request} counts a peer twice: ${acknowledged.join()}`)
+    if (acknowledged.length < w)
+      this.#problem(
+        `put ${request} was acknowledged by ${acknowledged.join()} instead of ${w} peers`
+      )
     for (const peer of acknowledged) {
       const durable = this.#everDurable.get(copyName(peer, bytesOfKey(key)))
       if (dot === undefined || durable === undefined || !covers(durable, dot))
@@ -126,46 +163,69 @@ export class SafetyChecks {
   }
 
   /**
-   * Checks the result of a read that began at `begunAtMs`. It must include every write that a replying peer had acknowledged by then, or a
-   * successor, unless that was a delete that all owners have reaped.
+   * Checks the result of a read that began at `begunAtMs`. It must include every write that a
+   * replying peer had acknowledged by then, or a successor, unless that was a delete that all
+   * owners have reaped.
    */
   shown(key: string, record: WholeRecord, replied: readonly PeerId[] = [], begunAtMs = 0): void {
     this.#checkInvented(key, record)
     if (!this.isInParts) this.#checkSuperseded(`a read of ${key} shows`, record)
     this.#mustKnow(
       key,
-      this.#history.pastOf([...maximalSiblings(record), ...this.#reapedOf(key)].map(({ request }) => request)),
+      this.#history.pastOf(
+        [...maximalSiblings(record), ...this.#reapedOf(key)].map(({ request }) => request)
+      ),
       replied,
       begunAtMs
     )
   }
 
   /** `past` must contain every write that a replying peer acknowledged before the read. */
-  #mustKnow(key: string, past: ReadonlySet<RequestId>, replied: readonly PeerId[], begunAtMs: number): void {
+  #mustKnow(
+    key: string,
+    past: ReadonlySet<RequestId>,
+    replied: readonly PeerId[],
+    begunAtMs: number
+  ): void {
     for (const write of this.#history.of(key)) {
       if (past.has(write.request)) continue
       // Other peers may acknowledge a retry later, so times are per peer.
-      const hadIt = (peer: PeerId): boolean => (write.acknowledgedBy.get(peer) ?? begunAtMs) < begunAtMs
+      const hadIt = (peer: PeerId): boolean =>
+        (write.acknowledgedBy.get(peer) ?? begunAtMs) < begunAtMs
       const witness = replied.find(peer => hadIt(peer) && !this.#mayHaveForgotten(peer, key))
       if (witness !== undefined)
-        this.#problem(`STALE: a read of ${key} does not know of ${nameOf(write)}, and ${witness}, which had acknowledged it, replied`)
+        this.#problem(
+          `STALE: a read of ${key} does not know of ${nameOf(write)}, and ${witness}, which had acknowledged it, replied`
+        )
     }
   }
 
   /**
-   * Checks a full read of a list that may have these keys. Items must be ordered and unique, and show what a get would. A missing item must
-   * have a delete that covers all writes that the replying peers acknowledged.
+   * Checks a full read of a list that may have these keys. Items must be ordered and unique, and
+   * show what a get would. A missing item must have a delete that covers all writes that the
+   * replying peers acknowledged.
    */
-  listed(keys: readonly string[], isBackwards: boolean, { items, replied }: ListAnswer, begunAtMs: number): void {
+  listed(
+    keys: readonly string[],
+    isBackwards: boolean,
+    { items, replied }: ListAnswer,
+    begunAtMs: number
+  ): void {
     const shown = items.map(({ key }) => key)
     const inOrder = keys.filter(key => shown.includes(key)).toSorted()
     if (isBackwards) inOrder.reverse()
-    if (shown.join() !== inOrder.join()) this.#problem(`a list shows ${shown.join()} instead of ${inOrder.join()}`)
+    if (shown.join() !== inOrder.join())
+      this.#problem(`a list shows ${shown.join()} instead of ${inOrder.join()}`)
     for (const { key, record } of items) this.shown(key, record, replied, begunAtMs)
     for (const key of keys) {
       if (shown.includes(key)) continue
       const deletes = this.#history.of(key).filter(({ value }) => value === undefined)
-      this.#mustKnow(key, this.#history.pastOf(deletes.map(({ request }) => request)), replied, begunAtMs)
+      this.#mustKnow(
+        key,
+        this.#history.pastOf(deletes.map(({ request }) => request)),
+        replied,
+        begunAtMs
+      )
     }
   }
 
@@ -175,19 +235,29 @@ export class SafetyChecks {
   }
 
   /**
-   * Checks the owners' final record of a key. It must hold exactly the maximal elements of the true history: all acknowledged, stored and
-   * reaped writes.
+   * Checks the owners' final record of a key. It must hold exactly the maximal elements of the true
+   * history: all acknowledged, stored and reaped writes.
    */
   finalState(key: string, record: WholeRecord): void {
     this.#checkInvented(key, record)
     const present = new Set(maximalSiblings(record).map(({ request }) => request))
     const writes = this.#history.of(key)
     const reaped = this.#reapedOf(key)
-    const acknowledged = writes.filter(write => write.state === 'acknowledged' && !this.#mayBeLost(write))
-    const expected = this.#history.maximal(new Set([...present, ...[...acknowledged, ...reaped].map(({ request }) => request)]))
+    const acknowledged = writes.filter(
+      write => write.state === 'acknowledged' && !this.#mayBeLost(write)
+    )
+    const expected = this.#history.maximal(
+      new Set([...present, ...[...acknowledged, ...reaped].map(({ request }) => request)])
+    )
     for (const write of acknowledged)
-      if (expected.has(write.request) && !present.has(write.request) && !this.#reaped.has(write.request))
-        this.#problem(`LOST: ${nameOf(write)} was acknowledged, is not in the final state and nobody who wrote it had seen it`)
+      if (
+        expected.has(write.request) &&
+        !present.has(write.request) &&
+        !this.#reaped.has(write.request)
+      )
+        this.#problem(
+          `LOST: ${nameOf(write)} was acknowledged, is not in the final state and nobody who wrote it had seen it`
+        )
     const deleted = this.#history.pastOf(reaped.map(({ request }) => request))
     for (const request of present) {
       if (expected.has(request)) continue
@@ -201,7 +271,9 @@ export class SafetyChecks {
   }
 
   #reapedOf(key: string): readonly TrueWrite[] {
-    return this.#reaped.size === 0 ? [] : this.#history.of(key).filter(({ request }) => this.#reaped.has(request))
+    return this.#reaped.size === 0
+      ? []
+      : this.#history.of(key).filter(({ request }) => this.#reaped.has(request))
   }
 
   /** All that a peer ever held durably of a key. */
@@ -220,7 +292,8 @@ export class SafetyChecks {
         `${from}>${to} ${message.id}`,
         message.entries.map(({ key, record }) => [key, record])
       )
-    else if (message.type === 'replicated' && message.status === 'ok') this.#checkTold(to, from, message.id, [0])
+    else if (message.type === 'replicated' && message.status === 'ok')
+      this.#checkTold(to, from, message.id, [0])
     else if (message.type === 'handed-off') this.#checkTold(to, from, message.id, message.stored)
     for (const oldest of this.#asked.keys()) {
       if (this.#asked.size <= ASKED_MAX) break
@@ -237,11 +310,17 @@ export class SafetyChecks {
     const asked = this.#asked.get(`${asker}>${teller} ${id}`) ?? []
     for (const [key, record] of asked.filter((_, number) => numbers.includes(number))) {
       const durable = this.#everDurable.get(copyName(teller, key)) ?? emptyContext
-      if (!hasSeen(durable, record)) this.#problem(`${teller} tells ${asker} that it holds ${keyText(key)} durably before it does`)
+      if (!hasSeen(durable, record))
+        this.#problem(
+          `${teller} tells ${asker} that it holds ${keyText(key)} durably before it does`
+        )
     }
   }
 
-  /** True where a reply need not know what its peer had acknowledged: its disk was damaged, or it has given the copy away since. */
+  /**
+   * True where a reply need not know what its peer had acknowledged: its disk was damaged, or it
+   * has given the copy away since.
+   */
   #mayHaveForgotten(peer: PeerId, key: string): boolean {
     return peer === this.#damaged() || this.#dropped.has(copyName(peer, bytesOfKey(key)))
   }
@@ -258,7 +337,9 @@ export class SafetyChecks {
       if (write === undefined || write.key !== key || write.value !== text)
         this.#problem(`${key} holds a value that nobody wrote there: ${text ?? 'deleted'}`)
       else if (write.state === 'refused')
-        this.#problem(`${key} holds ${text ?? 'deleted'}, of which its writer was told that nothing was written`)
+        this.#problem(
+          `${key} holds ${text ?? 'deleted'}, of which its writer was told that nothing was written`
+        )
     }
   }
 
@@ -276,7 +357,8 @@ export class SafetyChecks {
   }
 
   /**
-   * True for a write followed by more writes than a context lists. It may reappear if it is retried, or if a second coordinator stored it.
+   * True for a write followed by more writes than a context lists. It may reappear if it is
+   * retried, or if a second coordinator stored it.
    */
   #isLongAgo(request: RequestId): boolean {
     const writes = this.#history.of(this.#history.get(request)?.key ?? '')
@@ -290,7 +372,10 @@ export class SafetyChecks {
   }
 }
 
-/** True when all values of a record are in the context. What else the record knows may have been forgotten on the way (`truncated`). */
+/**
+ * True when all values of a record are in the context. What else the record knows may have been
+ * forgotten on the way (`truncated`).
+ */
 export function hasSeen(context: CausalContext, record: StoredRecord): boolean {
   return record.siblings.every(({ dot }) => covers(context, dot))
 }

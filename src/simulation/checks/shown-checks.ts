@@ -1,7 +1,8 @@
 /**
  * Checks that a peer can serve, with R=1, every key that it has shown before, even while cut off.
  *
- * Applies only without disk faults, and within one run: a key shown just before a crash need not be on disk.
+ * Applies only without disk faults, and within one run: a key shown just before a crash need not be
+ * on disk.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { ProtocolEvent } from '../../protocol/machine/effect.ts'
@@ -11,7 +12,13 @@ import type { RunProfile } from '../run/run-profile.ts'
 import type { AskedCall, GetAnswer } from '../run/client-call.ts'
 
 /** Faults that can make a running peer lose or distrust its kept copies. */
-const harmful: readonly FaultKind[] = ['disk-error-once', 'disk-error-lasting', 'disk-full', 'bit-flip', 'long-absence']
+const harmful: readonly FaultKind[] = [
+  'disk-error-once',
+  'disk-error-lasting',
+  'disk-full',
+  'bit-flip',
+  'long-absence'
+]
 /** Time after which a peer that is cut off is asked. */
 const askAfterMs = 1500
 
@@ -26,7 +33,9 @@ export class ShownChecks {
     this.#found = found
   }
 
-  /** A large copy that the replica dropped is unavailable until it is read back from its new owners. */
+  /**
+   * A large copy that the replica dropped is unavailable until it is read back from its new owners.
+   */
   static isFor({ kinds, partBytesMax }: Pick<RunProfile, 'kinds' | 'partBytesMax'>): boolean {
     return partBytesMax === undefined && !kinds.some(kind => harmful.includes(kind))
   }
@@ -37,7 +46,13 @@ export class ShownChecks {
     const shown = this.#shown.get(peer) ?? new Map<string, number | undefined>()
     this.#shown.set(peer, shown)
     if (status === 'ok') shown.set(key, startedAtMs)
-    else if (status === 'quorum' && quorum === 1 && sloppy && startedAtMs !== undefined && shown.get(key) === startedAtMs)
+    else if (
+      status === 'quorum' &&
+      quorum === 1 &&
+      sloppy &&
+      startedAtMs !== undefined &&
+      shown.get(key) === startedAtMs
+    )
       this.#found(`${peer} has shown ${key}, and does not know it any more`)
   }
 
@@ -52,6 +67,9 @@ export class ShownChecks {
 
   #isAlone(peer: PeerId): boolean {
     const { ringPeer } = this.#cluster.peer(peer)
-    return ringPeer !== undefined && ringPeer.view.all().every(({ peerId }) => peerId === peer || !ringPeer.isReachable(peerId))
+    return (
+      ringPeer !== undefined &&
+      ringPeer.view.all().every(({ peerId }) => peerId === peer || !ringPeer.isReachable(peerId))
+    )
   }
 }

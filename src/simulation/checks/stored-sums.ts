@@ -1,6 +1,6 @@
 /**
- * A disk invariant: each stored partition sum equals the sum of that partition's index rows. Partitions that are marked as outdated or have
- * an unreadable row are skipped.
+ * A disk invariant: each stored partition sum equals the sum of that partition's index rows.
+ * Partitions that are marked as outdated or have an unreadable row are skipped.
  */
 import { MerkleTrie } from '../../core/merkle/merkle-trie.ts'
 import { positionBytes } from '../../core/ring/position.ts'
@@ -14,7 +14,9 @@ import type { SimulatedStorage } from '../cluster/simulated-storage.ts'
 export function wrongSums(cluster: Cluster): readonly string[] {
   const { partitions } = cluster.configuration
   return cluster.peers.flatMap(peer =>
-    wrongPartitions(cluster.peer(peer).storage, partitions).map(partition => `${peer} keeps a wrong sum of partition ${partition}`)
+    wrongPartitions(cluster.peer(peer).storage, partitions).map(
+      partition => `${peer} keeps a wrong sum of partition ${partition}`
+    )
   )
 }
 
@@ -23,11 +25,17 @@ function wrongPartitions(storage: SimulatedStorage, partitions: number): readonl
   const trie = new MerkleTrie(partitions)
   const placeOf = (key: Uint8Array): Uint8Array => key.subarray(1, 1 + positionBytes)
   for (const { key, value } of storage.rows(prefixes.index)) trie.set(placeOf(key), value)
-  const stored = new Map(storage.rows(prefixes.sum).map(({ key, value }) => [partitionOfSumKey(key), sumOfRow(value)]))
+  const stored = new Map(
+    storage.rows(prefixes.sum).map(({ key, value }) => [partitionOfSumKey(key), sumOfRow(value)])
+  )
   const silent = new Set(storage.damagedKeys(prefixes.sum).map(partitionOfSumKey))
   for (const key of storage.damagedKeys(prefixes.index)) silent.add(trie.partitionOf(placeOf(key)))
   return Array.from({ length: partitions }, (_, partition) => partition).filter(partition => {
     const sum = stored.has(partition) ? stored.get(partition) : noSum
-    return !silent.has(partition) && sum !== undefined && !equalSums(sum, trie.sum(trie.partitionBits, partition))
+    return (
+      !silent.has(partition) &&
+      sum !== undefined &&
+      !equalSums(sum, trie.sum(trie.partitionBits, partition))
+    )
   })
 }

@@ -1,6 +1,7 @@
 /**
- * A whole cluster in one process, under virtual time and decided by one seed. Its peers are those that users run, on simulated clocks,
- * disks and networks. A call resolves when the cluster has answered, and virtual time has passed meanwhile.
+ * A whole cluster in one process, under virtual time and decided by one seed. Its peers are those
+ * that users run, on simulated clocks, disks and networks. A call resolves when the cluster has
+ * answered, and virtual time has passed meanwhile.
  *
  *     const cluster = await simulateCluster({ seed: 1, peers: 3 })
  *     const [ada, ben] = cluster.peers
@@ -47,7 +48,12 @@ import { peerName } from './simulated-identity.ts'
 import { goodNetwork, SimulatedNetwork, type NetworkQuality } from './simulated-network.ts'
 import type { PeerObserver, PeerProfile, SimulatedPeerParts } from './peer-parts.ts'
 import { SimulatedPeer } from './simulated-peer.ts'
-import { SimulatedStorage, type AskedOperation, type DiskDelays, type Unsynced } from './simulated-storage.ts'
+import {
+  SimulatedStorage,
+  type AskedOperation,
+  type DiskDelays,
+  type Unsynced
+} from './simulated-storage.ts'
 import { describeEvent, describeMessage, keyText, Trace } from '../run/trace.ts'
 import { storedCopy } from './stored-copy.ts'
 import { VirtualTime } from './virtual-time.ts'
@@ -67,11 +73,17 @@ export interface ClusterOptions {
   readonly evictAfterMs?: number
   /** Age at which a tombstone that all owners hold is reaped. @default 86,400,000 */
   readonly tombstoneGraceMs?: number
-  /** Wait until the first peers are up. With false, {@link Cluster.comeUp} does that later. @default true */
+  /**
+   * Wait until the first peers are up. With false, {@link Cluster.comeUp} does that later.
+   * @default true
+   */
   readonly comesUp?: boolean
   /** Members that a peer keeps connections to. @default the protocol's default */
   readonly neighboursMax?: number
-  /** Bytes of values in one part of a record: a low value makes small records travel in parts. @default the protocol's default */
+  /**
+   * Bytes of values in one part of a record: a low value makes small records travel in parts.
+   * @default the protocol's default
+   */
   readonly partBytesMax?: number
   /** Keep a trace. @default true */
   readonly trace?: boolean
@@ -123,7 +135,8 @@ export class Cluster {
   /** Set it to lose messages of certain kinds. */
   withholds: (effect: Extract<Effect, { kind: 'send' }>, from: PeerId) => boolean = () => false
   /**
-   * Lets peers serve the writes of `put` from memory (read-your-writes). Off by default, because it would hide lost writes from the checks.
+   * Lets peers serve the writes of `put` from memory (read-your-writes). Off by default, because it
+   * would hide lost writes from the checks.
    */
   showsOwnPuts = false
   readonly #hidden = new Set<RequestId>()
@@ -139,7 +152,10 @@ export class Cluster {
     this.#options = options
     this.random = prng(seed)
     this.trace.isOn = options.trace ?? true
-    this.network = new SimulatedNetwork(this.time, this.random.fork('network'), { ...goodNetwork, ...options.network })
+    this.network = new SimulatedNetwork(this.time, this.random.fork('network'), {
+      ...goodNetwork,
+      ...options.network
+    })
     this.configuration = { cluster: 'simulation', partitions, replicas }
     this.#seal = contextSeal(this.configuration.cluster)
     for (let index = 0; index < peers; index++) this.add()
@@ -166,7 +182,10 @@ export class Cluster {
     return [...this.#members.values()].filter(({ isRunning }) => isRunning)
   }
 
-  /** Adds a peer with an empty storage, which joins by the first peers, and starts it. With `prepare` its storage is not empty. */
+  /**
+   * Adds a peer with an empty storage, which joins by the first peers, and starts it. With
+   * `prepare` its storage is not empty.
+   */
   add(
     profile: PeerProfile = this.#options.profile?.(this.#members.size) ?? {},
     prepare: (storage: SimulatedStorage) => void = () => undefined,
@@ -182,7 +201,10 @@ export class Cluster {
     return peer
   }
 
-  /** Starts a peer of another configuration, which tries to join. It is not among the {@link Cluster.peers}. */
+  /**
+   * Starts a peer of another configuration, which tries to join. It is not among the
+   * {@link Cluster.peers}.
+   */
   addStranger(configuration: Pick<ClusterConfiguration, 'partitions' | 'replicas'>): SimulatedPeer {
     const name = `stranger${peerName(this.strangers.length)}` as PeerId
     const stranger = this.#create(name, {}, { ...this.configuration, ...configuration })
@@ -198,9 +220,17 @@ export class Cluster {
 
   #create(peer: PeerId, profile: PeerProfile, configuration: ClusterConfiguration): SimulatedPeer {
     const { time, network, evictAfterMs } = this
-    const storage = new SimulatedStorage(time, this.random.fork(`disk of ${peer}`), { readMs: 1, writeMs: 3, ...this.#options.disks })
+    const storage = new SimulatedStorage(time, this.random.fork(`disk of ${peer}`), {
+      readMs: 1,
+      writeMs: 3,
+      ...this.#options.disks
+    })
     const random = this.random.fork(peer)
-    const { tombstoneGraceMs = tombstoneGraceMsDefault, neighboursMax, partBytesMax } = this.#options
+    const {
+      tombstoneGraceMs = tombstoneGraceMsDefault,
+      neighboursMax,
+      partBytesMax
+    } = this.#options
     const entrances = (): readonly PeerId[] => this.#entrancesOf(peer)
     const observer = this.#watch(configuration === this.configuration)
     const withholds: SimulatedPeerParts['withholds'] = effect => this.withholds(effect, peer)
@@ -228,7 +258,8 @@ export class Cluster {
     const entrances: PeerId[] = []
     for (const [other, { parts }] of this.#members) {
       if (entrances.length === 2) break
-      if (other !== peer && !this.departed.has(other) && parts.profile.isEntrance !== false) entrances.push(other)
+      if (other !== peer && !this.departed.has(other) && parts.profile.isEntrance !== false)
+        entrances.push(other)
     }
     return entrances
   }
@@ -257,9 +288,16 @@ export class Cluster {
     await this.runUntil(() => hasEnded)
   }
 
-  /** Cuts all links between peers of different groups. Peers that are not named stay connected to all. */
+  /**
+   * Cuts all links between peers of different groups. Peers that are not named stay connected to
+   * all.
+   */
   partition(...groups: readonly (readonly PeerId[])[]): void {
-    this.trace.add(this.time.nowMs, '', `partition ${groups.map(group => group.join()).join(' | ')}`)
+    this.trace.add(
+      this.time.nowMs,
+      '',
+      `partition ${groups.map(group => group.join()).join(' | ')}`
+    )
     for (const group of groups) {
       const others = groups.filter(other => other !== group).flat()
       for (const from of group) for (const to of others) this.network.block(from, to)
@@ -281,15 +319,19 @@ export class Cluster {
     return this.time.runUntil(condition, withinMs)
   }
 
-  /** Waits until all running peers are connected, agree on the members and have nothing to hand on. */
+  /**
+   * Waits until all running peers are connected, agree on the members and have nothing to hand on.
+   */
   settle(withinMs = 120_000): Promise<boolean> {
     return this.runUntil(() => this.isSettled(), withinMs)
   }
 
   isSettled(): boolean {
     return (
-      !this.running().some(({ ringPeer }) => ringPeer !== undefined && (ringPeer.settling.isUnderWay || ringPeer.spares.isHolding)) &&
-      this.#isAtRest()
+      !this.running().some(
+        ({ ringPeer }) =>
+          ringPeer !== undefined && (ringPeer.settling.isUnderWay || ringPeer.spares.isHolding)
+      ) && this.#isAtRest()
     )
   }
 
@@ -301,8 +343,20 @@ export class Cluster {
     const active = running.filter(({ status }) => status !== 'left')
     const digest = active[0]?.view.digest
     return (
-      active.every(peer => peer.view.digest === digest && peer.status === 'up' && !peer.isMoving && peer.hints.waiting().length === 0) &&
-      active.every(a => active.every(b => !mustBeConnected(a, b) || (this.network.isConnected(a.self, b.self) && a.isReachable(b.self))))
+      active.every(
+        peer =>
+          peer.view.digest === digest &&
+          peer.status === 'up' &&
+          !peer.isMoving &&
+          peer.hints.waiting().length === 0
+      ) &&
+      active.every(a =>
+        active.every(
+          b =>
+            !mustBeConnected(a, b) ||
+            (this.network.isConnected(a.self, b.self) && a.isReachable(b.self))
+        )
+      )
     )
   }
 
@@ -314,7 +368,12 @@ export class Cluster {
     return this.#await(done => this.startList(peer, list, options, done))
   }
 
-  put(peer: PeerId, key: string, value: string | undefined, input: PutInput = {}): Promise<PutAnswer> {
+  put(
+    peer: PeerId,
+    key: string,
+    value: string | undefined,
+    input: PutInput = {}
+  ): Promise<PutAnswer> {
     return this.#await(done => this.startPut(peer, key, value, input, done))
   }
 
@@ -333,24 +392,55 @@ export class Cluster {
     return outcome.answer
   }
 
-  delete(peer: PeerId, key: string, context: Seen | CausalContext, options: CallOptions = {}): Promise<PutAnswer> {
+  delete(
+    peer: PeerId,
+    key: string,
+    context: Seen | CausalContext,
+    options: CallOptions = {}
+  ): Promise<PutAnswer> {
     return this.put(peer, key, undefined, { ...options, context })
   }
 
-  /** Reads a key through a peer; `done` gets the answer, and the record behind it where the get succeeded. */
-  startGet(peer: PeerId, key: string, options: CallOptions, done: (answer: GetAnswer, record: WholeRecord | undefined) => void): void {
+  /**
+   * Reads a key through a peer; `done` gets the answer, and the record behind it where the get
+   * succeeded.
+   */
+  startGet(
+    peer: PeerId,
+    key: string,
+    options: CallOptions,
+    done: (answer: GetAnswer, record: WholeRecord | undefined) => void
+  ): void {
     const call = this.#call(options)
     const asked: AskedCall = { kind: 'get', peer, key, ...call, askedAtMs: this.time.nowMs }
-    this.time.watch(this.#whenRead(asked, readKey(this.peer(peer), this.#seal, bytesOfKey(key), call), done))
+    this.time.watch(
+      this.#whenRead(asked, readKey(this.peer(peer), this.#seal, bytesOfKey(key), call), done)
+    )
   }
 
   /** Reads all of a list through a peer, page by page. */
-  startList(peer: PeerId, list: string, options: ListCall, done: (answer: ListAnswer) => void): void {
+  startList(
+    peer: PeerId,
+    list: string,
+    options: ListCall,
+    done: (answer: ListAnswer) => void
+  ): void {
     const { limit, reverse } = options
-    this.time.watch(this.#whenListed(readList(this.peer(peer), this.#seal, list, { ...this.#call(options), limit, reverse }), done))
+    this.time.watch(
+      this.#whenListed(
+        readList(this.peer(peer), this.#seal, list, { ...this.#call(options), limit, reverse }),
+        done
+      )
+    )
   }
 
-  startPut(peer: PeerId, key: string, value: string | undefined, input: PutInput, done: (answer: PutAnswer) => void): void {
+  startPut(
+    peer: PeerId,
+    key: string,
+    value: string | undefined,
+    input: PutInput,
+    done: (answer: PutAnswer) => void
+  ): void {
     const context = seenIn(input.context)
     const bytes = value === undefined ? undefined : encodeUtf8(value)
     const request = requestFor(input.request ?? this.nextRequest(peer), bytes)
@@ -358,7 +448,9 @@ export class Cluster {
     const asked: AskedCall = { kind: 'put', peer, key, ...call, askedAtMs: this.time.nowMs }
     if (!this.showsOwnPuts) this.#hidden.add(request)
     const write = { key: bytesOfKey(key), value: bytes, request, context }
-    this.time.watch(this.#whenWritten(asked, writeKey(this.peer(peer), this.#seal, write, call), done))
+    this.time.watch(
+      this.#whenWritten(asked, writeKey(this.peer(peer), this.#seal, write, call), done)
+    )
   }
 
   #call({ quorum = 2, sloppy = true, timeoutMs = 5000 }: CallOptions): Required<CallOptions> {
@@ -379,7 +471,11 @@ export class Cluster {
     done(await read)
   }
 
-  async #whenWritten(asked: AskedCall, write: Promise<PutAnswer>, done: (answer: PutAnswer) => void): Promise<void> {
+  async #whenWritten(
+    asked: AskedCall,
+    write: Promise<PutAnswer>,
+    done: (answer: PutAnswer) => void
+  ): Promise<void> {
     const answer = await write
     this.observer.wrote?.(asked, answer)
     done(answer)
@@ -390,7 +486,10 @@ export class Cluster {
     return this.peer(peer).nextRequest(this.#requests)
   }
 
-  /** Owners of a key as `asked` (by default the first running peer) sees the ring, then all other members in walk order. */
+  /**
+   * Owners of a key as `asked` (by default the first running peer) sees the ring, then all other
+   * members in walk order.
+   */
   preferenceList(key: string, asked?: PeerId): readonly PeerId[] {
     const ring = this.#anyPeer(asked).ring()
     return ring.preferenceList(partitionOfKey(ring, bytesOfKey(key)))
@@ -401,7 +500,10 @@ export class Cluster {
     return ring.owners(partitionOfKey(ring, bytesOfKey(key)))
   }
 
-  /** The owners of a key in each of the rings that a peer knows: the serving one, then the next one; none for a peer that does not run. */
+  /**
+   * The owners of a key in each of the rings that a peer knows: the serving one, then the next one;
+   * none for a peer that does not run.
+   */
   ownersInRings(key: string, peer: PeerId): readonly (readonly PeerId[])[] {
     const { ringPeer } = this.peer(peer)
     if (ringPeer === undefined) return []
@@ -450,7 +552,9 @@ export class Cluster {
     this.time.after(0, () => {
       // The operator gives new addresses to a peer that knows no member but those that have left.
       for (const other of this.running()) {
-        const isStranded = other.ringPeer?.view.present.every(known => known === other.peer || this.departed.has(known))
+        const isStranded = other.ringPeer?.view.present.every(
+          known => known === other.peer || this.departed.has(known)
+        )
         if (isStranded === true) this.network.want(other.peer, this.#entrancesOf(other.peer))
       }
     })
@@ -492,16 +596,23 @@ export class Cluster {
       threw: (peer, error) => {
         note(peer, `BROKE: ${error instanceof Error ? (error.stack ?? error.message) : 'unknown'}`)
         const name = this.observer.threw === undefined ? 'broke' : 'threw'
-        assert(this.observer[name] !== undefined, `peer ${peer} broke: ${error instanceof Error ? error.message : 'unknown'}`)
+        assert(
+          this.observer[name] !== undefined,
+          `peer ${peer} broke: ${error instanceof Error ? error.message : 'unknown'}`
+        )
         this.observer[name](peer, error)
       }
     }
   }
 }
 
-/** A transient client is in no view, so only it maintains its connections, and never to another transient client. */
+/**
+ * A transient client is in no view, so only it maintains its connections, and never to another
+ * transient client.
+ */
 function mustBeConnected(a: RingPeer, b: RingPeer): boolean {
-  const passes = (peer: RingPeer): boolean => peer.membership.record !== undefined && isPassing(peer.membership.record)
+  const passes = (peer: RingPeer): boolean =>
+    peer.membership.record !== undefined && isPassing(peer.membership.record)
   if (a === b || (passes(a) && passes(b))) return false
   return passes(b) ? !b.neighbourhood.isDistant(a.self) : !a.neighbourhood.isDistant(b.self)
 }

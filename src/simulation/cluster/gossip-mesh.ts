@@ -1,9 +1,10 @@
 /**
- * How gossip travels over connections, as gossipsub does it (Vyzovitis et al. 2020): each peer passes a new message on to a few of its
- * connections, its mesh, and tells some of the others every second which messages it has, so that whoever missed one can ask for it.
+ * How gossip travels over connections, as gossipsub does it (Vyzovitis et al. 2020): each peer
+ * passes a new message on to a few of its connections, its mesh, and tells some of the others every
+ * second which messages it has, so that whoever missed one can ask for it.
  *
- * The model covers the degrees of the mesh, the flood of an author to all its connections, the memory of what was seen, IHAVE and IWANT.
- * Scores are left out: nobody in a simulation misbehaves.
+ * The model covers the degrees of the mesh, the flood of an author to all its connections, the
+ * memory of what was seen, IHAVE and IWANT. Scores are left out: nobody in a simulation misbehaves.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { gossipLazyMin, gossipLazyShare } from '../../core/limits.ts'
@@ -45,7 +46,10 @@ interface Message {
 
 interface Gossiper {
   readonly mesh: Set<PeerId>
-  /** In whole milliseconds: a thousand peers keep a million of these, and whole numbers need no heap allocation. */
+  /**
+   * In whole milliseconds: a thousand peers keep a million of these, and whole numbers need no heap
+   * allocation.
+   */
   readonly seenUntilMs: Map<number, number>
   /** Messages of the last heartbeats, the newest first. */
   recent: Message[][]
@@ -57,7 +61,13 @@ export class GossipMesh {
   readonly #links: GossipLinks
   readonly #gossipers = new Map<PeerId, Gossiper>()
   readonly #names = new Map<string, number>()
-  readonly statistics: GossipStatistics = { messages: 0, messageBytes: 0, repeated: 0, control: 0, controlBytes: 0 }
+  readonly statistics: GossipStatistics = {
+    messages: 0,
+    messageBytes: 0,
+    repeated: 0,
+    control: 0,
+    controlBytes: 0
+  }
 
   constructor(time: VirtualTime, random: Prng, links: GossipLinks) {
     this.#time = time
@@ -89,7 +99,12 @@ export class GossipMesh {
   #send(from: PeerId, to: PeerId, message: Message): void {
     this.statistics.messages += 1
     this.statistics.messageBytes += message.bytes.length + BYTES.envelope
-    this.#links.carry(from, to, () => this.#receive(from, to, message), message.bytes.length + BYTES.envelope)
+    this.#links.carry(
+      from,
+      to,
+      () => this.#receive(from, to, message),
+      message.bytes.length + BYTES.envelope
+    )
   }
 
   #receive(from: PeerId, to: PeerId, message: Message): void {
@@ -132,7 +147,8 @@ export class GossipMesh {
         this.#links.carry(peer, other, () => this.#grafted(other, peer), BYTES.envelope)
       }
     } else if (mesh.size > DEGREE.most) {
-      for (const other of this.#sample([...mesh], mesh.size - DEGREE.wanted)) this.#prune(peer, other)
+      for (const other of this.#sample([...mesh], mesh.size - DEGREE.wanted))
+        this.#prune(peer, other)
     }
   }
 
@@ -147,7 +163,12 @@ export class GossipMesh {
   #prune(peer: PeerId, other: PeerId): void {
     this.#gossipers.get(peer)?.mesh.delete(other)
     this.#control(1)
-    this.#links.carry(peer, other, () => this.#gossipers.get(other)?.mesh.delete(peer), BYTES.envelope)
+    this.#links.carry(
+      peer,
+      other,
+      () => this.#gossipers.get(other)?.mesh.delete(peer),
+      BYTES.envelope
+    )
   }
 
   /** IHAVE to some that are not in the mesh. */
@@ -155,7 +176,10 @@ export class GossipMesh {
     const recent = gossiper.recent.flat()
     if (recent.length === 0) return
     const others = this.#outside(peer, gossiper.mesh)
-    for (const other of this.#sample(others, Math.max(gossipLazyMin, Math.floor(others.length * gossipLazyShare)))) {
+    for (const other of this.#sample(
+      others,
+      Math.max(gossipLazyMin, Math.floor(others.length * gossipLazyShare))
+    )) {
       this.#control(recent.length)
       this.#links.carry(peer, other, () => this.#told(other, peer, recent), BYTES.envelope)
     }
@@ -165,7 +189,9 @@ export class GossipMesh {
   #told(peer: PeerId, teller: PeerId, messages: readonly Message[]): void {
     const gossiper = this.#gossipers.get(peer)
     if (gossiper === undefined) return
-    const lacking = messages.filter(({ name }) => (gossiper.seenUntilMs.get(name) ?? 0) <= this.#time.nowMs)
+    const lacking = messages.filter(
+      ({ name }) => (gossiper.seenUntilMs.get(name) ?? 0) <= this.#time.nowMs
+    )
     if (lacking.length === 0) return
     this.#control(lacking.length)
     const answer = (): void => {

@@ -1,6 +1,6 @@
 /**
- * The rows of a simulated disk, by key. They are sorted lazily, and the order is cached until a key is added or removed: most writes
- * replace a row, and a thousand peers scan often.
+ * The rows of a simulated disk, by key. They are sorted lazily, and the order is cached until a key
+ * is added or removed: most writes replace a row, and a thousand peers scan often.
  */
 
 /** The rows whose keys begin with the same character, which says what they are. */
@@ -37,8 +37,13 @@ export class OrderedRows<Row> {
   /** The rows whose keys begin with `prefix` and come before `before`, the last first. */
   *before(prefix: string, before: string | undefined): Iterable<Row> {
     const { rows, sorted = [] } = this.#kinds.get(prefix.slice(0, 1)) ?? {}
-    const keys = rows === undefined ? [] : (sorted.length === rows.size ? sorted : [...rows.keys()].sort()).toReversed()
-    for (const key of keys) if (key.startsWith(prefix) && (before === undefined || key < before)) yield rows?.get(key) as Row
+    const keys =
+      rows === undefined
+        ? []
+        : (sorted.length === rows.size ? sorted : [...rows.keys()].sort()).toReversed()
+    for (const key of keys)
+      if (key.startsWith(prefix) && (before === undefined || key < before))
+        yield rows?.get(key) as Row
   }
 
   /** In order: the rows whose keys begin with `prefix` and come after `after`. */

@@ -1,4 +1,6 @@
-/** The clock of one peer: its monotonic time may run fast or slow, its wall time may be anything. */
+/**
+ * The clock of one peer: its monotonic time may run fast or slow, its wall time may be anything.
+ */
 import type { Clock } from '../../ports/clock.ts'
 import type { VirtualTime } from './virtual-time.ts'
 
@@ -32,10 +34,15 @@ export class PeerClock implements Omit<Clock, 'schedule'> {
 
   monotonicMs(): number {
     if (this.#isTrue()) return this.#time.nowMs
-    return this.#shownMs + (Math.max(this.#time.nowMs - this.#trueMs, 0) * this.#ratePerMille) / 1000
+    return (
+      this.#shownMs + (Math.max(this.#time.nowMs - this.#trueMs, 0) * this.#ratePerMille) / 1000
+    )
   }
 
-  /** Suspends the machine. As on many real ones, monotonic time stops and the wall clock is right afterwards. */
+  /**
+   * Suspends the machine. As on many real ones, monotonic time stops and the wall clock is right
+   * afterwards.
+   */
   sleep(forMs: number): void {
     this.wake()
     this.#shownMs = this.monotonicMs()
@@ -59,7 +66,10 @@ export class PeerClock implements Omit<Clock, 'schedule'> {
     return { ms: this.monotonicMs(), wallMs: this.wallMs() }
   }
 
-  /** True time until this clock shows `deadlineMs`, rounded up: a timer that fires too early would fire again at once. */
+  /**
+   * True time until this clock shows `deadlineMs`, rounded up: a timer that fires too early would
+   * fire again at once.
+   */
   trueMsUntil(deadlineMs: number): number {
     if (this.#isTrue()) return deadlineMs - this.#time.nowMs
     return ((deadlineMs - this.monotonicMs()) * 1000) / this.#ratePerMille + 0.001

@@ -10,7 +10,10 @@ import type { SimulatedNetwork } from './simulated-network.ts'
 import type { SimulatedStorage } from './simulated-storage.ts'
 import type { VirtualTime } from './virtual-time.ts'
 
-/** Requests that a simulated peer may have in flight: half of what a real one may, so that a flood costs half the time. */
+/**
+ * Requests that a simulated peer may have in flight: half of what a real one may, so that a flood
+ * costs half the time.
+ */
 export const simulatedInFlightMax = 2048
 
 /** What a peer says about itself. */

@@ -1,8 +1,10 @@
 /**
- * One run of a simulated peer, from its start to its end: the store's own peer, on a platform whose clock, disk and network are simulated.
+ * One run of a simulated peer, from its start to its end: the store's own peer, on a platform whose
+ * clock, disk and network are simulated.
  *
- * Everything that reaches the peer goes through {@link PeerRun.input}: at once, after a pause, or never, once the run has ended. Then
- * nothing that its code still does has any effect, as if the process were gone.
+ * Everything that reaches the peer goes through {@link PeerRun.input}: at once, after a pause, or
+ * never, once the run has ended. Then nothing that its code still does has any effect, as if the
+ * process were gone.
  */
 import { Writer } from '../../core/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -46,7 +48,10 @@ export class PeerRun {
   readonly #out = new Writer()
   /** Called when the run ends. */
   readonly #waiting = new Set<() => void>()
-  /** By request, the latest last. A retry that is read back collects its outcome later than an attempt that ends after it. */
+  /**
+   * By request, the latest last. A retry that is read back collects its outcome later than an
+   * attempt that ends after it.
+   */
   readonly #outcomes = new Map<string, PutOutcome[]>()
   #sending: Message | undefined
   readonly startedAtMs: number
@@ -156,7 +161,8 @@ export class PeerRun {
       storage: () => this.#storage(),
       network: () => this.#network(),
       clusterKey: async secret => simulatedSigner(`key${secret}` as PeerId),
-      inspector: ringPeer => (this.#host.parts.profile.durable === false ? undefined : new Inspector(ringPeer)),
+      inspector: ringPeer =>
+        this.#host.parts.profile.durable === false ? undefined : new Inspector(ringPeer),
       isLocal: () => true,
       checkAddress: () => undefined,
       onGoodbye: () => () => undefined,
@@ -174,8 +180,10 @@ export class PeerRun {
       starts: ringPeer => {
         this.ringPeer = ringPeer
         ringPeer.hints.bytesMax = this.#host.parts.profile.hintBytesMax ?? ringPeer.hints.bytesMax
-        ringPeer.graves.bytesMax = this.#host.parts.profile.gravesBytesMax ?? ringPeer.graves.bytesMax
-        ringPeer.reserves.siblingsMax = this.#host.parts.profile.heldSiblingsMax ?? ringPeer.reserves.siblingsMax
+        ringPeer.graves.bytesMax =
+          this.#host.parts.profile.gravesBytesMax ?? ringPeer.graves.bytesMax
+        ringPeer.reserves.siblingsMax =
+          this.#host.parts.profile.heldSiblingsMax ?? ringPeer.reserves.siblingsMax
       },
       performs: effect => !this.isOver && this.#host.survives() && this.#performs(effect),
       threw: error => observer.threw(peer, error)
@@ -187,7 +195,10 @@ export class PeerRun {
     if (effect.kind === 'report') observer.reported(peer, effect.event)
     else if (effect.kind === 'settle' && effect.outcome.kind === 'put') {
       if (this.#outcomes.size >= outcomesMax) this.#outcomes.clear()
-      this.#outcomes.set(effect.outcome.request, [...(this.#outcomes.get(effect.outcome.request) ?? []), effect.outcome])
+      this.#outcomes.set(effect.outcome.request, [
+        ...(this.#outcomes.get(effect.outcome.request) ?? []),
+        effect.outcome
+      ])
     } else if (effect.kind === 'send') {
       observer.sent(peer, effect.to, effect.message, effect.lane)
       this.#sending = effect.message
@@ -199,7 +210,8 @@ export class PeerRun {
   /** The disk, wrapped so that a run cannot use it after it has ended. */
   #storage(): Storage {
     const { storage } = this.#host.parts
-    const unlessOver = <Answer>(ask: () => Promise<Answer>): Promise<Answer> => (this.isOver ? new Promise(() => undefined) : ask())
+    const unlessOver = <Answer>(ask: () => Promise<Answer>): Promise<Answer> =>
+      this.isOver ? new Promise(() => undefined) : ask()
     return {
       open: () => storage.open(),
       close: () => storage.close(),
@@ -214,7 +226,9 @@ export class PeerRun {
   #network(): JoiningNetwork {
     const { peer, network, observer } = this.#host.parts
     const members = (peers: readonly { readonly peer: PeerId }[]): void => {
-      const entrances = this.#host.entrances().filter(entrance => this.ringPeer?.neighbourhood.isDistant(entrance) !== true)
+      const entrances = this.#host
+        .entrances()
+        .filter(entrance => this.ringPeer?.neighbourhood.isDistant(entrance) !== true)
       network.want(peer, [...peers.map(wanted => wanted.peer), ...entrances])
     }
     return {

@@ -1,6 +1,12 @@
-/** Waits until the microtask queue is empty, that is, for the next task. Nothing in a simulation waits for real I/O. */
+/**
+ * Waits until the microtask queue is empty, that is, for the next task. Nothing in a simulation
+ * waits for real I/O.
+ */
 
-/** Tasks that are queued at once: a turn of the event loop costs more than most events of a simulation, and they share it. */
+/**
+ * Tasks that are queued at once: a turn of the event loop costs more than most events of a
+ * simulation, and they share it.
+ */
 const tasksPerTurn = 64
 
 /** Resolves in the next task. */
@@ -8,7 +14,8 @@ export const promisesSettled: () => Promise<void> = nextTask()
 
 function nextTask(): () => Promise<void> {
   // oxlint-disable-next-line no-restricted-globals -- the one place of a simulation that knows of a real event loop
-  if (typeof setImmediate === 'function') return queued(tasksPerTurn, task => void setImmediate(task))
+  if (typeof setImmediate === 'function')
+    return queued(tasksPerTurn, task => void setImmediate(task))
   const { port1, port2 } = new MessageChannel()
   const tasks: (() => void)[] = []
   port2.addEventListener('message', () => tasks.shift()?.())

@@ -1,10 +1,14 @@
 /**
- * Caches shared by simulated peers. Computing a ring, decoding a record and verifying a signature are pure functions, so a thousand peers
- * need each result only once.
+ * Caches shared by simulated peers. Computing a ring, decoding a record and verifying a signature
+ * are pure functions, so a thousand peers need each result only once.
  */
 import { equalBytes } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { decodeMember, type MemberRecord, type MemberVerifier } from '../../core/members/member-record.ts'
+import {
+  decodeMember,
+  type MemberRecord,
+  type MemberVerifier
+} from '../../core/members/member-record.ts'
 import { createRing, type Ring, type RingMember, type RingOptions } from '../../core/ring/ring.ts'
 import { type Message, readMessage } from '../../protocol/wire/messages.ts'
 import type { RingFunction } from '../../protocol/membership/neighbourhood.ts'
@@ -31,7 +35,9 @@ export function sharedWork(): SharedWork {
 }
 
 function messageWith(known: SharedWork['known'], message: Message): Message {
-  return message.type === 'view-records' ? { ...message, records: message.records.map(known) } : message
+  return message.type === 'view-records'
+    ? { ...message, records: message.records.map(known) }
+    : message
 }
 
 /** Interns records by signature, which identifies their content. */
@@ -48,11 +54,18 @@ function records(): (record: MemberRecord) => MemberRecord {
 }
 
 function isSame(a: MemberRecord, b: MemberRecord): boolean {
-  return a.sequence === b.sequence && a.incarnation === b.incarnation && a.issuer === b.issuer && equalBytes(a.signature, b.signature)
+  return (
+    a.sequence === b.sequence &&
+    a.incarnation === b.incarnation &&
+    a.issuer === b.issuer &&
+    equalBytes(a.signature, b.signature)
+  )
 }
 
 /** Gossip gives all peers the same bytes, so they are decoded once. */
-function recordCache(known: (record: MemberRecord) => MemberRecord): (bytes: Uint8Array) => MemberRecord {
+function recordCache(
+  known: (record: MemberRecord) => MemberRecord
+): (bytes: Uint8Array) => MemberRecord {
   const read = new WeakMap<Uint8Array, MemberRecord>()
   return bytes => {
     const record = read.get(bytes) ?? known(decodeMember(bytes))
@@ -86,7 +99,10 @@ interface KnownRing {
   readonly ring: Ring
 }
 
-/** A memoised ring function. Most calls ask for the latest ring with identical member objects, which is cheap to check. */
+/**
+ * A memoised ring function. Most calls ask for the latest ring with identical member objects, which
+ * is cheap to check.
+ */
 function ringCache(): RingFunction {
   /** Most recently used last. */
   const known: KnownRing[] = []
@@ -109,20 +125,32 @@ function ringCache(): RingFunction {
   }
 }
 
-function isSameRing(known: KnownRing, members: readonly RingMember[], options: RingOptions): boolean {
-  if (known.members.length !== members.length || !isSameConfiguration(known.options, options)) return false
+function isSameRing(
+  known: KnownRing,
+  members: readonly RingMember[],
+  options: RingOptions
+): boolean {
+  if (known.members.length !== members.length || !isSameConfiguration(known.options, options))
+    return false
   for (let place = 0; place < members.length; place++)
-    if (!isSameMember(known.members[place] as RingMember, members[place] as RingMember)) return false
+    if (!isSameMember(known.members[place] as RingMember, members[place] as RingMember))
+      return false
   return true
 }
 
 function isSameConfiguration(a: RingOptions, b: RingOptions): boolean {
   return (
     a === b ||
-    (a.cluster === b.cluster && a.partitions === b.partitions && a.replicas === b.replicas && a.durableOwners === b.durableOwners)
+    (a.cluster === b.cluster &&
+      a.partitions === b.partitions &&
+      a.replicas === b.replicas &&
+      a.durableOwners === b.durableOwners)
   )
 }
 
 function isSameMember(a: RingMember, b: RingMember): boolean {
-  return a === b || (a.peerId === b.peerId && a.weight === b.weight && a.durable === b.durable && a.zone === b.zone)
+  return (
+    a === b ||
+    (a.peerId === b.peerId && a.weight === b.weight && a.durable === b.durable && a.zone === b.zone)
+  )
 }

@@ -1,6 +1,7 @@
 /**
- * Peers with names instead of key pairs. A signature is a hash over the signer's name and the bytes: cheap, deterministic, and enough to
- * tell a record that was altered. Nobody in a simulation forges.
+ * Peers with names instead of key pairs. A signature is a hash over the signer's name and the
+ * bytes: cheap, deterministic, and enough to tell a record that was altered. Nobody in a simulation
+ * forges.
  */
 import { concatBytes, equalBytes } from '../../core/bytes.ts'
 import { encodeUtf8 } from '../../core/codec.ts'
@@ -11,7 +12,10 @@ import type { MemberSigner, MemberVerifier } from '../../core/members/member-rec
 const SIGNATURE_BYTES = 16
 
 /** Short names that are valid peer ids (base58 has no small L, no capital I and O, no zero). */
-const NAMES = 'ada ben cyd dee eve fay gus hua ivy jan kim meg ned oya pia quy ron sam tea uma vic wes xia yan zoe'.split(' ')
+const NAMES =
+  'ada ben cyd dee eve fay gus hua ivy jan kim meg ned oya pia quy ron sam tea uma vic wes xia yan zoe'.split(
+    ' '
+  )
 
 /** The name of the peer with number `index`, from 0. */
 export function peerName(index: number): PeerId {

@@ -1,8 +1,9 @@
 /**
- * The network under virtual time. It guarantees no more than the network port: messages may be lost, duplicated, reordered and late, never
- * altered, and none outlives the run of the peer that it was sent to; connections open after a mutual hello, and their end is noticed some
- * time after it happened. Peers that are wanted are dialled again and again, others when something is sent to them; where there are too
- * many, connections that nobody wants end.
+ * The network under virtual time. It guarantees no more than the network port: messages may be
+ * lost, duplicated, reordered and late, never altered, and none outlives the run of the peer that
+ * it was sent to; connections open after a mutual hello, and their end is noticed some time after
+ * it happened. Peers that are wanted are dialled again and again, others when something is sent to
+ * them; where there are too many, connections that nobody wants end.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { connectionsMaxNodejs, distantIdleMs, parcelsMax } from '../../core/limits.ts'
@@ -42,9 +43,14 @@ export interface NetworkQuality {
   readonly tailMs: number
   /** Longest time until an end notices that the other end is gone. */
   readonly detectionMs: number
-  /** How gossip spreads: at once to all connections, which is the same where everybody is connected, or as gossipsub does it. */
+  /**
+   * How gossip spreads: at once to all connections, which is the same where everybody is connected,
+   * or as gossipsub does it.
+   */
   readonly gossip: 'flood' | 'mesh'
-  /** Extra loss rate for gossip. A peer that misses a message catches up when views are compared. */
+  /**
+   * Extra loss rate for gossip. A peer that misses a message catches up when views are compared.
+   */
   readonly gossipLossPerMille: number
   readonly connectionsMax: number
 }
@@ -78,7 +84,10 @@ export interface NetworkStatistics {
 /** A peer from its start to its end. */
 interface Run {
   readonly endpoint: Endpoint
-  /** Peers that it believes to be connected to, and when it last sent or received something. Empty after its end. */
+  /**
+   * Peers that it believes to be connected to, and when it last sent or received something. Empty
+   * after its end.
+   */
   readonly open: Map<PeerId, number>
 }
 
@@ -102,7 +111,16 @@ export class SimulatedNetwork {
   /** The peers' links. By default only {@link NetworkQuality} limits them. */
   readonly lines: Uplinks = new Uplinks()
   readonly #dialling = new Set<string>()
-  readonly statistics: NetworkStatistics = { sent: 0, sentBytes: 0, lost: 0, repeated: 0, late: 0, refused: 0, dials: 0, displaced: 0 }
+  readonly statistics: NetworkStatistics = {
+    sent: 0,
+    sentBytes: 0,
+    lost: 0,
+    repeated: 0,
+    late: 0,
+    refused: 0,
+    dials: 0,
+    displaced: 0
+  }
   quality: NetworkQuality
 
   constructor(time: VirtualTime, random: Prng, quality: NetworkQuality) {
@@ -134,7 +152,8 @@ export class SimulatedNetwork {
     this.#mesh?.detach(peer)
     const { delayMaxMs, detectionMs } = this.quality
     for (const other of new Set([...others, ...this.#halfOpenTo(peer)]))
-      if (this.#isOpen(other, peer)) this.#noticeLater(other, peer, goodbye ? delayMaxMs : detectionMs)
+      if (this.#isOpen(other, peer))
+        this.#noticeLater(other, peer, goodbye ? delayMaxMs : detectionMs)
   }
 
   /** Replaces the peers that `peer` keeps connections to. */
@@ -155,7 +174,9 @@ export class SimulatedNetwork {
     this.#dialFor(peer)
   }
 
-  /** Sends one message; false when the sender has no connection and the peer is not dialled for it. */
+  /**
+   * Sends one message; false when the sender has no connection and the peer is not dialled for it.
+   */
   send(from: PeerId, to: PeerId, frame: Uint8Array): boolean {
     if (!this.#isOpen(from, to)) return this.#dialToSend(from, to, frame)
     this.#use(from, to)
@@ -178,7 +199,12 @@ export class SimulatedNetwork {
     if (this.#mesh !== undefined) return this.#mesh.publish(from, bytes)
     for (const to of this.#connected(from))
       if (this.#gossipLosses.below(1000) >= this.quality.gossipLossPerMille)
-        this.#carry(from, to, () => this.#endpoint(to)?.gossip(from, bytes, () => undefined), bytes.length)
+        this.#carry(
+          from,
+          to,
+          () => this.#endpoint(to)?.gossip(from, bytes, () => undefined),
+          bytes.length
+        )
   }
 
   /** Cuts one direction between two peers. With `abrupt`, both notice at once. */
@@ -188,7 +214,8 @@ export class SimulatedNetwork {
       [from, to],
       [to, from]
     ] as const) {
-      if (this.#isOpen(peer, other)) this.#noticeLater(peer, other, abrupt ? 0 : this.quality.detectionMs)
+      if (this.#isOpen(peer, other))
+        this.#noticeLater(peer, other, abrupt ? 0 : this.quality.detectionMs)
     }
   }
 
@@ -197,7 +224,10 @@ export class SimulatedNetwork {
     this.#dialIfDue(from, to)
   }
 
-  /** Cuts a peer off from all others, those that come later included, until {@link reconnect} was called as often. With `isSilent` its connections stay open, and carry nothing. */
+  /**
+   * Cuts a peer off from all others, those that come later included, until {@link reconnect} was
+   * called as often. With `isSilent` its connections stay open, and carry nothing.
+   */
   isolate(peer: PeerId, isSilent = false): void {
     this.#faults.isolate(peer)
     if (isSilent) return
@@ -262,16 +292,24 @@ export class SimulatedNetwork {
     const carriedMs = this.lines.carriedMs(this.#time.nowMs, from, to, bytes)
     const heldMs = this.#faults.heldMs(from, to, this.#time.nowMs)
     if (carriedMs > PART_MS) this.#movePart(from, to, this.#time.nowMs + carriedMs)
-    this.#time.after(heldMs + carriedMs + this.lines.distanceMs(from, to) + this.#delay() + laterMs, () => {
-      if (!this.#faults.isBlocked(from, to) && open?.has(from) === true) act()
-      else this.statistics.lost += 1
-    })
+    this.#time.after(
+      heldMs + carriedMs + this.lines.distanceMs(from, to) + this.#delay() + laterMs,
+      () => {
+        if (!this.#faults.isBlocked(from, to) && open?.has(from) === true) act()
+        else this.statistics.lost += 1
+      }
+    )
   }
 
   /** While a large message is on its way, both ends see that it moves. */
   #movePart(from: PeerId, to: PeerId, untilMs: number): void {
     this.#time.after(PART_MS, () => {
-      if (this.#time.nowMs >= untilMs || this.#faults.isCut(from, to) || !this.isConnected(from, to)) return
+      if (
+        this.#time.nowMs >= untilMs ||
+        this.#faults.isCut(from, to) ||
+        !this.isConnected(from, to)
+      )
+        return
       this.#endpoint(to)?.partMoved(from)
       this.#endpoint(from)?.partMoved(to)
       this.#movePart(from, to, untilMs)
@@ -291,7 +329,8 @@ export class SimulatedNetwork {
     const way = link(from, to)
     const waiting = this.#parcels.get(way)
     if (waiting !== undefined) return waiting.length < parcelsMax && waiting.push(frame) > 0
-    if (this.#wanted.get(from)?.has(to) === true || this.#endpoint(from)?.isDistant(to) !== true) return false
+    if (this.#wanted.get(from)?.has(to) === true || this.#endpoint(from)?.isDistant(to) !== true)
+      return false
     this.#parcels.set(way, [frame])
     this.#time.after(1 + this.#random.below(REDIAL_MS), () => this.#dialForParcels(from, to))
     return true
@@ -322,17 +361,23 @@ export class SimulatedNetwork {
   }
 
   #dialAll(): void {
-    for (const peer of this.#runs.keys()) for (const other of this.#wanted.get(peer) ?? []) this.#dialIfDue(peer, other)
+    for (const peer of this.#runs.keys())
+      for (const other of this.#wanted.get(peer) ?? []) this.#dialIfDue(peer, other)
   }
 
   /** Dials between `peer` and those that it wants, or that want it. */
   #dialFor(peer: PeerId): void {
-    for (const other of new Set([...(this.#wanted.get(peer) ?? []), ...(this.#wantedBy.get(peer) ?? [])])) this.#dialIfDue(peer, other)
+    for (const other of new Set([
+      ...(this.#wanted.get(peer) ?? []),
+      ...(this.#wantedBy.get(peer) ?? [])
+    ]))
+      this.#dialIfDue(peer, other)
   }
 
   #dialIfDue(peer: PeerId, other: PeerId): void {
     const [a, b] = peer < other ? [peer, other] : [other, peer]
-    if (a !== b && this.#runs.has(a) && this.#runs.has(b) && this.#shouldDial(a, b)) this.#dialLater(a, b, REDIAL_MS)
+    if (a !== b && this.#runs.has(a) && this.#runs.has(b) && this.#shouldDial(a, b))
+      this.#dialLater(a, b, REDIAL_MS)
   }
 
   #shouldDial(a: PeerId, b: PeerId): boolean {

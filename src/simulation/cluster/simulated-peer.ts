@@ -1,6 +1,6 @@
 /**
- * One peer of a simulated cluster: its storage, its clock, and one run of the store's peer after the other (`peer-run.ts`). It can crash
- * at any effect or pause, and its timers may fire late.
+ * One peer of a simulated cluster: its storage, its clock, and one run of the store's peer after
+ * the other (`peer-run.ts`). It can crash at any effect or pause, and its timers may fire late.
  */
 import { isStoreError } from '../../core/errors.ts'
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
@@ -8,7 +8,13 @@ import { numberedRequest } from '../../core/request-names.ts'
 import type { PutOutcome } from '../../protocol/machine/effect.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { getOutcome, putOutcome, type CallOutcome, type GetCall, type PutCall } from '../run/byte-calls.ts'
+import {
+  getOutcome,
+  putOutcome,
+  type CallOutcome,
+  type GetCall,
+  type PutCall
+} from '../run/byte-calls.ts'
 import { PeerClock, throttled } from './peer-clock.ts'
 import { PeerRun, type RunHost } from './peer-run.ts'
 import type { SimulatedPeerParts } from './peer-parts.ts'
@@ -99,8 +105,12 @@ export class SimulatedPeer implements RunHost {
   #couldNotStart(run: PeerRun, error: unknown): void {
     if (this.#run !== run) return
     // Invalid options would fail every restart.
-    if (isStoreError(error) && error.name === 'InvalidArgumentError') return this.parts.observer.threw(this.peer, error)
-    this.parts.observer.noted(this.peer, `cannot start: ${error instanceof Error ? error.message : 'unknown'}`)
+    if (isStoreError(error) && error.name === 'InvalidArgumentError')
+      return this.parts.observer.threw(this.peer, error)
+    this.parts.observer.noted(
+      this.peer,
+      `cannot start: ${error instanceof Error ? error.message : 'unknown'}`
+    )
     this.#end(false)
     // Its operator does what the message says: moves the damaged storage away.
     if (isStoreError(error) && error.code === 'ERR_RECORD_CORRUPT') this.storage.wipe()
@@ -115,7 +125,10 @@ export class SimulatedPeer implements RunHost {
     this.storage.crash(unsynced)
   }
 
-  /** Stops gracefully as soon as possible: writes are kept and other peers are told. Resolves when the peer has stopped or crashed. */
+  /**
+   * Stops gracefully as soon as possible: writes are kept and other peers are told. Resolves when
+   * the peer has stopped or crashed.
+   */
   async stop(): Promise<void> {
     const run = this.#run
     if (run === undefined || this.#isStopping) return
@@ -141,7 +154,10 @@ export class SimulatedPeer implements RunHost {
     if (this.#startsAfterStop) this.start()
   }
 
-  /** Crashes in the middle of a step, before the effect with this number from now (0 is the next); then calls `crashed`. */
+  /**
+   * Crashes in the middle of a step, before the effect with this number from now (0 is the next);
+   * then calls `crashed`.
+   */
   crashBeforeEffect(number: number, crashed: () => void = () => undefined): void {
     this.#effectsUntilCrash = number
     this.#crashedMidStep = crashed
@@ -155,7 +171,10 @@ export class SimulatedPeer implements RunHost {
     return false
   }
 
-  /** Pauses the peer, then delivers the inputs that arrived meanwhile. With `asleep`, its monotonic clock stops too. */
+  /**
+   * Pauses the peer, then delivers the inputs that arrived meanwhile. With `asleep`, its monotonic
+   * clock stops too.
+   */
   pause(forMs: number, how: 'stopped' | 'asleep' = 'stopped'): void {
     const { time, observer } = this.parts
     if (how === 'asleep') this.clock.sleep(forMs)
@@ -193,10 +212,15 @@ export class SimulatedPeer implements RunHost {
   #fireLater({ dueMs, fire }: Timer): void {
     const { time, random } = this.parts
     const lateMs = this.timerLatenessMs === 0 ? 0 : random.below(this.timerLatenessMs)
-    time.after(throttled(time.nowMs, this.clock.trueMsUntil(dueMs) + lateMs, this.timerGrainMs), fire)
+    time.after(
+      throttled(time.nowMs, this.clock.trueMsUntil(dueMs) + lateMs, this.timerGrainMs),
+      fire
+    )
   }
 
-  /** Calls the peer as its users do, once it has started; `undefined` when it ends, or does not run. */
+  /**
+   * Calls the peer as its users do, once it has started; `undefined` when it ends, or does not run.
+   */
   async call<Answer>(ask: (peer: Peer) => Promise<Answer>): Promise<Answer | undefined> {
     return this.#run?.call(ask)
   }
@@ -216,7 +240,10 @@ export class SimulatedPeer implements RunHost {
     this.parts.time.watch(putOutcome(this, this.parts.configuration, call).then(answer))
   }
 
-  /** The request id of this peer's write with this number. `cluster.nextRequest` takes a number that was not used yet. */
+  /**
+   * The request id of this peer's write with this number. `cluster.nextRequest` takes a number that
+   * was not used yet.
+   */
   nextRequest(counter: number): RequestId {
     return numberedRequest(this.ringPeer?.membership.record?.replica ?? '0'.repeat(16), counter)
   }
@@ -238,7 +265,8 @@ export class SimulatedPeer implements RunHost {
 
   admit(peer: PeerId, hello: Uint8Array): boolean {
     const admission = this.#run?.handlers?.admit(peer, hello)
-    if (admission?.admit === false) this.parts.observer.noted(this.peer, `refuses ${peer}: ${admission.message}`)
+    if (admission?.admit === false)
+      this.parts.observer.noted(this.peer, `refuses ${peer}: ${admission.message}`)
     return admission?.admit === true
   }
 

@@ -1,10 +1,12 @@
 /**
- * A peer's disk under virtual time. It keeps the contract of the storage port, and its faults are those that the contract allows: slow,
- * failing once or for ever, full, and at a crash the writes that were not acknowledged are lost, or kept, from some point on.
+ * A peer's disk under virtual time. It keeps the contract of the storage port, and its faults are
+ * those that the contract allows: slow, failing once or for ever, full, and at a crash the writes
+ * that were not acknowledged are lost, or kept, from some point on.
  *
- * Three faults destroy acknowledged data: unreadable rows ({@link SimulatedStorage.flip}, or a torn write), total loss
- * ({@link SimulatedStorage.wipe}), and rollback ({@link SimulatedStorage.restore}). Reads and scans of an unreadable row fail with its key,
- * as after a checksum error, until it is rewritten.
+ * Three faults destroy acknowledged data: unreadable rows ({@link SimulatedStorage.flip}, or a torn
+ * write), total loss ({@link SimulatedStorage.wipe}), and rollback
+ * ({@link SimulatedStorage.restore}). Reads and scans of an unreadable row fail with its key, as
+ * after a checksum error, until it is rewritten.
  *
  * Operations pending at a crash never complete.
  */
@@ -12,15 +14,25 @@ import { toMapKey } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { scanPageRows } from '../../core/limits.ts'
 import type { Prng } from '../../core/prng.ts'
-import type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } from '../../ports/storage.ts'
+import type {
+  ScanRange,
+  Storage,
+  StorageOperation,
+  StorageRow,
+  StorageStatus
+} from '../../ports/storage.ts'
 import { OrderedRows } from './ordered-rows.ts'
 import type { VirtualTime } from './virtual-time.ts'
 
-/** What a crash leaves of the writes that were not acknowledged; see {@link SimulatedStorage.crash}. */
+/**
+ * What a crash leaves of the writes that were not acknowledged; see {@link SimulatedStorage.crash}.
+ */
 export type Unsynced = 'lost' | 'kept' | 'some' | 'torn'
 
 /** What a peer asks its disk for. */
-export type AskedOperation = { readonly kind: 'read' | 'scan' } | { readonly kind: 'write'; readonly batch: readonly StorageOperation[] }
+export type AskedOperation =
+  | { readonly kind: 'read' | 'scan' }
+  | { readonly kind: 'write'; readonly batch: readonly StorageOperation[] }
 
 interface DiskRow extends StorageRow {
   readonly isDamaged: boolean
@@ -90,7 +102,13 @@ export class SimulatedStorage implements Storage {
   status(): StorageStatus {
     let bytes = 0
     for (const [, { key, value }] of this.#rows.entries()) bytes += key.length + value.length
-    return { location: 'a simulated disk', persistent: true, bytes, bytesMax: undefined, recovered: 0 }
+    return {
+      location: 'a simulated disk',
+      persistent: true,
+      bytes,
+      bytesMax: undefined,
+      recovered: 0
+    }
   }
 
   read(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
@@ -138,8 +156,9 @@ export class SimulatedStorage implements Storage {
   }
 
   /**
-   * Simulates a power loss. It keeps none, all, or a random prefix of the pending writes. `torn` keeps a prefix and makes some rows of the
-   * next write unreadable; that write's other rows are all new or all old. Pending operations never complete.
+   * Simulates a power loss. It keeps none, all, or a random prefix of the pending writes. `torn`
+   * keeps a prefix and makes some rows of the next write unreadable; that write's other rows are
+   * all new or all old. Pending operations never complete.
    */
   crash(unsynced: Unsynced = 'some'): void {
     const some = this.#random.below(this.#pending.length + (unsynced === 'torn' ? 0 : 1))
@@ -159,8 +178,9 @@ export class SimulatedStorage implements Storage {
   }
 
   /**
-   * Removes the disk while it is open. The next call fails, and so does opening until {@link plugIn}. With `isKept` the acknowledged data
-   * survives; otherwise the disk comes back empty.
+   * Removes the disk while it is open. The next call fails, and so does opening until
+   * {@link plugIn}. With `isKept` the acknowledged data survives; otherwise the disk comes back
+   * empty.
    */
   unplug(isKept: boolean): void {
     this.#isUnplugged = true
@@ -177,7 +197,10 @@ export class SimulatedStorage implements Storage {
     return new Map(this.#rows.entries())
   }
 
-  /** Puts an older state in place of the current one. Copied files can be told from the original, and a whole disk cannot. */
+  /**
+   * Puts an older state in place of the current one. Copied files can be told from the original,
+   * and a whole disk cannot.
+   */
   restore(snapshot: StorageSnapshot, what: 'files' | 'disk' = 'disk'): void {
     this.#isCopy = what === 'files'
     this.crash('lost')
@@ -245,14 +268,21 @@ export class SimulatedStorage implements Storage {
   }
 
   /** The next rows, up to the first that cannot be read. */
-  #scanPage({ prefix, from: start, after, before, isBackwards = false }: ScanRange, limit: number): Promise<readonly DiskRow[]> {
+  #scanPage(
+    { prefix, from: start, after, before, isBackwards = false }: ScanRange,
+    limit: number
+  ): Promise<readonly DiskRow[]> {
     this.onAsked({ kind: 'scan' })
     const fails = this.#fails()
     return this.#later(this.#delay(this.#delays.readMs), () => {
       if (fails) throw failed()
       const page: DiskRow[] = []
-      const [first, from, to] = [start, after, before].map(key => (key === undefined ? undefined : toMapKey(key)))
-      const rows = isBackwards ? this.#rows.before(toMapKey(prefix), to) : this.#rows.after(toMapKey(prefix), from)
+      const [first, from, to] = [start, after, before].map(key =>
+        key === undefined ? undefined : toMapKey(key)
+      )
+      const rows = isBackwards
+        ? this.#rows.before(toMapKey(prefix), to)
+        : this.#rows.after(toMapKey(prefix), from)
       for (const row of rows) {
         const key = toMapKey(row.key)
         if (!isBackwards && first !== undefined && key < first) continue
@@ -271,7 +301,9 @@ export class SimulatedStorage implements Storage {
   #tear(batch: readonly StorageOperation[]): void {
     const isNew = this.#random.below(2) === 0
     const sure = this.#random.below(Math.max(batch.length, 1))
-    const torn = batch.filter(({ type }, index) => type === 'put' && (index === sure || this.#random.below(2) === 0))
+    const torn = batch.filter(
+      ({ type }, index) => type === 'put' && (index === sure || this.#random.below(2) === 0)
+    )
     if (isNew) this.#apply(batch.filter(operation => !torn.includes(operation)))
     for (const operation of torn) {
       this.#change(operation)
@@ -287,7 +319,12 @@ export class SimulatedStorage implements Storage {
   #change(operation: StorageOperation): void {
     const mapKey = toMapKey(operation.key)
     if (operation.type === 'delete') this.#rows.delete(mapKey)
-    else this.#rows.set(mapKey, { key: kept(operation.key), value: kept(operation.value), isDamaged: false })
+    else
+      this.#rows.set(mapKey, {
+        key: kept(operation.key),
+        value: kept(operation.value),
+        isDamaged: false
+      })
   }
 
   #delay(ms: number): number {
@@ -315,12 +352,20 @@ export class SimulatedStorage implements Storage {
   }
 }
 
-/** V8 keeps arrays up to this size in its heap. To ask for their buffer moves them out, which costs more than a copy. */
+/**
+ * V8 keeps arrays up to this size in its heap. To ask for their buffer moves them out, which costs
+ * more than a copy.
+ */
 const inHeapBytesMax = 64
 
-/** Bytes as they are now. A part of a larger buffer may be written over when the buffer is used again, so it is copied. */
+/**
+ * Bytes as they are now. A part of a larger buffer may be written over when the buffer is used
+ * again, so it is copied.
+ */
 function kept(bytes: Uint8Array): Uint8Array {
-  return bytes.length > inHeapBytesMax && bytes.length === bytes.buffer.byteLength ? bytes : bytes.slice()
+  return bytes.length > inHeapBytesMax && bytes.length === bytes.buffer.byteLength
+    ? bytes
+    : bytes.slice()
 }
 
 function failed(): StoreError {
@@ -328,9 +373,13 @@ function failed(): StoreError {
 }
 
 function gone(): StoreError {
-  return new StoreError('ERR_STORE_EVICTED', 'The simulated disk was taken away.', { outcome: 'indeterminate' })
+  return new StoreError('ERR_STORE_EVICTED', 'The simulated disk was taken away.', {
+    outcome: 'indeterminate'
+  })
 }
 
 function corrupt(key: Uint8Array): StoreError {
-  return new StoreError('ERR_RECORD_CORRUPT', 'A row of the simulated disk cannot be read.', { details: { key } })
+  return new StoreError('ERR_RECORD_CORRUPT', 'A row of the simulated disk cannot be read.', {
+    details: { key }
+  })
 }

@@ -6,7 +6,10 @@ import type { SimulatedStorage } from './simulated-storage.ts'
 
 const rows = new WeakMap<Uint8Array, LocalRow>()
 
-/** A replica row as it is on a simulated disk. All checks look at the same rows, so each is read once. */
+/**
+ * A replica row as it is on a simulated disk. All checks look at the same rows, so each is read
+ * once.
+ */
 export function storedRow(value: Uint8Array): LocalRow {
   const row = rows.get(value) ?? decodeRow(value)
   rows.set(value, row)
@@ -14,7 +17,10 @@ export function storedRow(value: Uint8Array): LocalRow {
 }
 
 /** The copy with its large values, which have rows of their own. */
-export function storedCopy(storage: Pick<SimulatedStorage, 'get'>, key: Uint8Array): WholeRecord | undefined {
+export function storedCopy(
+  storage: Pick<SimulatedStorage, 'get'>,
+  key: Uint8Array
+): WholeRecord | undefined {
   const row = storage.get(rowKey(key))
   if (row === undefined) return undefined
   const { record } = storedRow(row)

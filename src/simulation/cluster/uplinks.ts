@@ -1,7 +1,9 @@
 /**
- * Bandwidth and latency of each peer's link. All of a peer's traffic shares its link, so a large message delays those queued behind it.
+ * Bandwidth and latency of each peer's link. All of a peer's traffic shares its link, so a large
+ * message delays those queued behind it.
  *
- * Small messages do not wait for large ones: the real network splits large messages and interleaves others.
+ * Small messages do not wait for large ones: the real network splits large messages and interleaves
+ * others.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 
@@ -28,7 +30,9 @@ export class Uplinks {
 
   /** Time that every message takes between two peers, however small. */
   distanceMs(from: PeerId, to: PeerId): number {
-    return this.#lines.size === 0 ? 0 : (this.#lines.get(from)?.distanceMs ?? 0) + (this.#lines.get(to)?.distanceMs ?? 0)
+    return this.#lines.size === 0
+      ? 0
+      : (this.#lines.get(from)?.distanceMs ?? 0) + (this.#lines.get(to)?.distanceMs ?? 0)
   }
 
   /** Time until the links of two peers have carried a message that is sent now. */
@@ -38,7 +42,8 @@ export class Uplinks {
     const size = bytes > smallBytes ? 'large' : 'small'
     let doneMs = nowMs
     if (up !== undefined) doneMs = this.#carry(`${from} up ${size}`, doneMs, bytes / up.bytesPerMs)
-    if (down !== undefined) doneMs = this.#carry(`${to} down ${size}`, doneMs, bytes / down.bytesPerMs)
+    if (down !== undefined)
+      doneMs = this.#carry(`${to} down ${size}`, doneMs, bytes / down.bytesPerMs)
     return doneMs - nowMs
   }
 

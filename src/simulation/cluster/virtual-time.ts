@@ -1,8 +1,9 @@
 /**
  * Discrete-event time: a queue of events, and a clock that jumps from one to the next.
  *
- * Events of the same moment happen in the order in which they were scheduled, so a run is decided by its seed alone. An hour of waiting
- * costs nothing. The store uses promises, so all microtasks run between two events.
+ * Events of the same moment happen in the order in which they were scheduled, so a run is decided
+ * by its seed alone. An hour of waiting costs nothing. The store uses promises, so all microtasks
+ * run between two events.
  */
 import { assert } from '../../core/errors.ts'
 import { promisesSettled } from './promises-settled.ts'
@@ -11,7 +12,10 @@ import { promisesSettled } from './promises-settled.ts'
 const eventsPerMomentMax = 200_000
 
 export class VirtualTime {
-  /** A binary heap in three plain arrays: most of its work is to compare times, which then lie side by side. */
+  /**
+   * A binary heap in three plain arrays: most of its work is to compare times, which then lie side
+   * by side.
+   */
   readonly #times: number[] = []
   readonly #orders: number[] = []
   readonly #acts: (() => void)[] = []
@@ -72,7 +76,10 @@ export class VirtualTime {
     return true
   }
 
-  /** Lets the next event happen, and all that follows from it at once; false when none is due by `untilMs`. */
+  /**
+   * Lets the next event happen, and all that follows from it at once; false when none is due by
+   * `untilMs`.
+   */
   async step(untilMs: number = Number.MAX_VALUE): Promise<boolean> {
     if (!this.#step(untilMs)) return false
     await promisesSettled()
@@ -86,7 +93,10 @@ export class VirtualTime {
     const act = this.#acts[0] as () => void
     this.#removeFirst()
     this.#inThisMoment = atMs === this.#nowMs ? this.#inThisMoment + 1 : 0
-    assert(this.#inThisMoment < eventsPerMomentMax, 'time stands still: one event leads to the next within the same moment')
+    assert(
+      this.#inThisMoment < eventsPerMomentMax,
+      'time stands still: one event leads to the next within the same moment'
+    )
     this.#nowMs = atMs
     this.#happened += 1
     act()
@@ -115,7 +125,11 @@ export class VirtualTime {
     if (length === 0) return
     let index = 0
     for (let child = 1; child < length; child = index * 2 + 1) {
-      if (child + 1 < length && this.#isBefore(child + 1, times[child] as number, this.#orders[child] as number)) child++
+      if (
+        child + 1 < length &&
+        this.#isBefore(child + 1, times[child] as number, this.#orders[child] as number)
+      )
+        child++
       if (!this.#isBefore(child, atMs, order)) break
       this.#move(child, index)
       index = child
@@ -129,7 +143,12 @@ export class VirtualTime {
   }
 
   #move(from: number, to: number): void {
-    this.#put(to, this.#times[from] as number, this.#orders[from] as number, this.#acts[from] as () => void)
+    this.#put(
+      to,
+      this.#times[from] as number,
+      this.#orders[from] as number,
+      this.#acts[from] as () => void
+    )
   }
 
   #put(index: number, atMs: number, order: number, act: () => void): void {

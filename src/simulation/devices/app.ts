@@ -1,14 +1,26 @@
 /**
- * The app that simulated devices run: its lists, its data type in two versions, and what its users can do to an entry.
+ * The app that simulated devices run: its lists, its data type in two versions, and what its users
+ * can do to an entry.
  *
- * Every edit adds its own *mark* to the entry's set `marks`. So each value says which edits it is made of, and the checks can tell from
- * that what its other fields must be.
+ * Every edit adds its own *mark* to the entry's set `marks`. So each value says which edits it is
+ * made of, and the checks can tell from that what its other fields must be.
  */
 import type { DataTypeCollection } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { counter, flag, map, number, record, set, text } from '../../store/collections/data-types/data-types.ts'
+import {
+  counter,
+  flag,
+  map,
+  number,
+  record,
+  set,
+  text
+} from '../../store/collections/data-types/data-types.ts'
 
-/** Carts are changed by `update`, and have every data type. Notes are also replaced by `put`. Offers are notes that expire. */
+/**
+ * Carts are changed by `update`, and have every data type. Notes are also replaced by `put`. Offers
+ * are notes that expire.
+ */
 export const lists = ['carts', 'notes', 'offers'] as const
 
 export type List = (typeof lists)[number]
@@ -40,14 +52,26 @@ export interface Change {
   readonly removeGood?: string
 }
 
-const fields = { marks: set(), title: text(), done: flag(), count: counter(), tags: set(), goods: map(counter()), amount: number() }
+const fields = {
+  marks: set(),
+  title: text(),
+  done: flag(),
+  count: counter(),
+  tags: set(),
+  goods: map(counter()),
+  amount: number()
+}
 const firstType = record(fields)
 const secondType = record({ ...fields, stock: counter() })
 const blank: Value = { marks: [], title: '', done: false, count: 0, tags: [], goods: {}, amount: 0 }
 
 export function openList(peer: Peer, list: List, version: AppVersion): DataTypeCollection<Value> {
   if (!hasStock(list, version)) return peer.collection(list, { of: firstType })
-  return peer.collection(list, { of: secondType, version, upgrade: cart => ({ ...cart, stock: cart.amount }) })
+  return peer.collection(list, {
+    of: secondType,
+    version,
+    upgrade: cart => ({ ...cart, stock: cart.amount })
+  })
 }
 
 export function hasStock(list: List, version: AppVersion): boolean {
@@ -59,15 +83,28 @@ export function blankValue(list: List, version: AppVersion): Value {
 }
 
 export function changed(value: Value, change: Change, mark: string): Value {
-  const { title = value.title, done = value.done, amount = value.amount, addToCount = 0, addToStock = 0, addTag, addToGood } = change
-  const goods = Object.fromEntries(Object.entries(value.goods).filter(([name]) => name !== change.removeGood))
+  const {
+    title = value.title,
+    done = value.done,
+    amount = value.amount,
+    addToCount = 0,
+    addToStock = 0,
+    addTag,
+    addToGood
+  } = change
+  const goods = Object.fromEntries(
+    Object.entries(value.goods).filter(([name]) => name !== change.removeGood)
+  )
   if (addToGood !== undefined) goods[addToGood.name] = (goods[addToGood.name] ?? 0) + addToGood.by
   return {
     marks: [...new Set([...value.marks, mark])],
     title,
     done,
     count: value.count + addToCount,
-    tags: [...value.tags.filter(tag => tag !== change.removeTag), ...(addTag === undefined ? [] : [addTag])],
+    tags: [
+      ...value.tags.filter(tag => tag !== change.removeTag),
+      ...(addTag === undefined ? [] : [addTag])
+    ],
     goods,
     amount,
     ...(value.stock === undefined ? {} : { stock: value.stock + addToStock })
@@ -88,8 +125,10 @@ export function marksIn(bytes: Uint8Array): readonly string[] {
   for (let start = bytes.indexOf(tilde); start >= 0; start = bytes.indexOf(tilde, start + 1)) {
     let [end, edit] = [start + 1, 0]
     for (; isDigit(bytes[end]); end++) edit = edit * 10 + (bytes[end] as number) - zero
-    // A set stores its elements as JSON inside JSON. Demanding the escaped quote keeps random bytes from passing for a mark.
-    if (edit > 0 && bytes[end] === tilde && bytes[end + 1] === 0x5c && bytes[end + 2] === 0x22) marks.push(markOf(edit))
+    // A set stores its elements as JSON inside JSON. Demanding the escaped quote keeps random bytes
+    // from passing for a mark.
+    if (edit > 0 && bytes[end] === tilde && bytes[end + 1] === 0x5c && bytes[end + 2] === 0x22)
+      marks.push(markOf(edit))
   }
   return marks
 }

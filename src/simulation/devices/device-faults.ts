@@ -1,5 +1,14 @@
-/** What happens to users' devices: reloads, bad links, long absences, changes of the login, backups that are restored, and new versions. */
-import { drawDuration, undoLater, type DeviceFaultKind, type FaultAction, type FaultScene } from '../faults/fault-kinds.ts'
+/**
+ * What happens to users' devices: reloads, bad links, long absences, changes of the login, backups
+ * that are restored, and new versions.
+ */
+import {
+  drawDuration,
+  undoLater,
+  type DeviceFaultKind,
+  type FaultAction,
+  type FaultScene
+} from '../faults/fault-kinds.ts'
 import { reapedRememberedMs } from '../../core/limits.ts'
 import type { Device, Outage } from './device.ts'
 import type { Login } from './login.ts'
@@ -30,7 +39,9 @@ export function deviceActions(stage: DeviceStage): Readonly<Record<DeviceFaultKi
     offline: onDevice(outage('offline', 2)),
     'silent-link': onDevice(outage('silent', 1)),
     'lost-answers': onDevice(outage('deaf', 1)),
-    'device-away': onDevice((fault, device) => away(fault, device, fault.profile.longAbsenceMs * (1.2 + fault.random.fraction()))),
+    'device-away': onDevice((fault, device) =>
+      away(fault, device, fault.profile.longAbsenceMs * (1.2 + fault.random.fraction()))
+    ),
     night: fault => night(fault, stage),
     'ticket-shrinks': onDevice(login('reader')),
     'login-expires': onDevice(login('visitor')),
@@ -54,7 +65,10 @@ const reloadMidCall: DeviceAction = ({ cluster, random, isOver }, device) => {
   return `${afterMs} ms into its next edit`
 }
 
-/** The second version of the app is released. Most devices load it at once, whether they have a network or not. */
+/**
+ * The second version of the app is released. Most devices load it at once, whether they have a
+ * network or not.
+ */
 function release(fault: FaultScene, devices: readonly Device[]): string | undefined {
   const upgraded = devices.filter(({ version }) => version === 1 && fault.random.below(4) > 0)
   for (const device of upgraded) {
@@ -64,7 +78,12 @@ function release(fault: FaultScene, devices: readonly Device[]): string | undefi
   return upgraded.length === 0 ? undefined : upgraded.map(({ name }) => name).join()
 }
 
-function close({ cluster, random, isOver }: FaultScene, device: Device, forMs: number, closed: () => void = () => undefined): string {
+function close(
+  { cluster, random, isOver }: FaultScene,
+  device: Device,
+  forMs: number,
+  closed: () => void = () => undefined
+): string {
   const how = random.below(2) === 0 ? 'stop' : 'crash'
   device.closedUntilMs = cluster.time.nowMs + forMs
   device.close(how, () => {
@@ -75,7 +94,10 @@ function close({ cluster, random, isOver }: FaultScene, device: Device, forMs: n
 }
 
 function outage(kind: Outage, stretch: number): DeviceAction {
-  return (fault, device) => (device.outage === undefined ? cut(fault, device, kind, drawDuration(fault) * stretch) : undefined)
+  return (fault, device) =>
+    device.outage === undefined
+      ? cut(fault, device, kind, drawDuration(fault) * stretch)
+      : undefined
 }
 
 function cut({ cluster }: FaultScene, device: Device, kind: Outage, forMs: number): string {
@@ -85,22 +107,34 @@ function cut({ cluster }: FaultScene, device: Device, kind: Outage, forMs: numbe
 
 /** The app is closed, or is used without a network. */
 function away(fault: FaultScene, device: Device, forMs: number): string {
-  return device.outage === undefined && fault.random.below(2) === 0 ? cut(fault, device, 'offline', forMs) : close(fault, device, forMs)
+  return device.outage === undefined && fault.random.below(2) === 0
+    ? cut(fault, device, 'offline', forMs)
+    : close(fault, device, forMs)
 }
 
 /**
- * One device is put away, and the others soon after. It comes back when the owners have reaped what was deleted meanwhile, and no longer
- * remember having done so. With all apps closed, that long time costs little to simulate.
+ * One device is put away, and the others soon after. It comes back when the owners have reaped what
+ * was deleted meanwhile, and no longer remember having done so. With all apps closed, that long
+ * time costs little to simulate.
  */
 function night(fault: FaultScene, stage: DeviceStage): string | undefined {
   const { cluster, random, profile, isOver } = fault
   const first = stage.devices[random.below(stage.devices.length)]
-  if (first?.page === undefined || stage.scene.faults.events.some(({ kind }) => kind === 'night') || random.below(3) > 0) return undefined
-  const [eveningMs, nightMs] = [5000 + random.below(30_000), reapedRememberedMs + 2 * profile.longAbsenceMs]
+  if (
+    first?.page === undefined ||
+    stage.scene.faults.events.some(({ kind }) => kind === 'night') ||
+    random.below(3) > 0
+  )
+    return undefined
+  const [eveningMs, nightMs] = [
+    5000 + random.below(30_000),
+    reapedRememberedMs + 2 * profile.longAbsenceMs
+  ]
   cluster.time.after(eveningMs, () => {
     if (isOver()) return
     stage.rest(nightMs)
-    for (const device of stage.devices) if (device.page !== undefined) close(fault, device, nightMs - random.below(10_000))
+    for (const device of stage.devices)
+      if (device.page !== undefined) close(fault, device, nightMs - random.below(10_000))
   })
   return `${first.name} ${close(fault, first, eveningMs + nightMs)}, and the others ${eveningMs} ms later`
 }
@@ -110,22 +144,31 @@ function login(to: Login): DeviceAction {
     if (device.profile.role !== 'client' || device.login !== 'user') return undefined
     const forMs = 2 * drawDuration(fault)
     // Only what was accepted offline is refused later. An edit that is made online fails at once.
-    if (device.outage === undefined && fault.random.below(2) === 0) cut(fault, device, 'offline', forMs / 2)
+    if (device.outage === undefined && fault.random.below(2) === 0)
+      cut(fault, device, 'offline', forMs / 2)
     device.setLogin(to)
     fault.cluster.time.after(forMs, () => device.setLogin('user'))
     return `for ${forMs} ms`
   }
 }
 
-/** The device's data is saved now, and put back a while later. What only the device had by then is lost, through no fault of the store. */
+/**
+ * The device's data is saved now, and put back a while later. What only the device had by then is
+ * lost, through no fault of the store.
+ */
 function restore(fault: FaultScene, device: Device, scene: Scene): string {
-  const [backup, savedAtMs, unconfirmed] = [device.host.storage.snapshot(), scene.nowMs, device.unconfirmed()]
+  const [backup, savedAtMs, unconfirmed] = [
+    device.host.storage.snapshot(),
+    scene.nowMs,
+    device.unconfirmed()
+  ]
   const putBack = (): void => {
     if (device.host.isRunning) return
     device.host.storage.restore(backup)
     device.onRestore?.(savedAtMs)
     scene.note(device.name, () => 'is restored from its backup')
-    if (device.outage === undefined && fault.random.below(2) === 0) cut(fault, device, 'offline', drawDuration(fault))
+    if (device.outage === undefined && fault.random.below(2) === 0)
+      cut(fault, device, 'offline', drawDuration(fault))
     for (const screen of device.screens) screen.forget(0)
     for (const edit of scene.edits.by(device.name)) {
       const savedMs = edit.kind === 'delete' ? edit.calledAtMs : edit.storedAtMs
@@ -134,7 +177,11 @@ function restore(fault: FaultScene, device: Device, scene: Scene): string {
       if (edit.confirmedAtMs === Infinity) edit.fate = 'in doubt'
     }
   }
-  return undoLater(fault, () => (fault.isOver() || device.page === undefined ? undefined : void close(fault, device, 100, putBack)))
+  return undoLater(fault, () =>
+    fault.isOver() || device.page === undefined
+      ? undefined
+      : void close(fault, device, 100, putBack)
+  )
 }
 
 function lose(device: Device, devices: readonly Device[]): string | undefined {

@@ -1,15 +1,28 @@
-/** What a seed decides about a run with devices before it begins: the servers, the devices, their users, and which faults may happen. */
+/**
+ * What a seed decides about a run with devices before it begins: the servers, the devices, their
+ * users, and which faults may happen.
+ */
 import { tombstoneGraceMsDefault } from '../../core/limits.ts'
 import type { Prng } from '../../core/prng.ts'
 import type { NetworkQuality } from '../cluster/simulated-network.ts'
-import { damagingKinds, deviceFaultKinds, faultKinds, isLie, messageFaults, type FaultKind } from '../faults/fault-kinds.ts'
+import {
+  damagingKinds,
+  deviceFaultKinds,
+  faultKinds,
+  isLie,
+  messageFaults,
+  type FaultKind
+} from '../faults/fault-kinds.ts'
 import { isBearable } from '../run/forgetting.ts'
 import { withOnly, type RunInput } from '../run/run-profile.ts'
 import type { AppVersion } from './app.ts'
 import { drawHabits, type Habits } from './habits.ts'
 
 export interface DeviceProfile {
-  /** A client has a ticket and holds no replicas. A member is a browser that owns a share of the ring once it has settled. */
+  /**
+   * A client has a ticket and holds no replicas. A member is a browser that owns a share of the
+   * ring once it has settled.
+   */
   readonly role: 'client' | 'member'
   readonly settleMs: number
   readonly ticketMs: number
@@ -43,7 +56,13 @@ const callsPerEdit = 5
 const shortGraceMs = 60_000
 const clockKinds: readonly FaultKind[] = ['clock-jump', 'clock-drift']
 /** These are about peers without users, or have a counterpart among the faults of devices. */
-const unusedKinds: readonly FaultKind[] = ['leave-deserted', 'vanish', 'mixed-configuration', 'absence', 'long-absence']
+const unusedKinds: readonly FaultKind[] = [
+  'leave-deserted',
+  'vanish',
+  'mixed-configuration',
+  'absence',
+  'long-absence'
+]
 
 export function drawDeviceRun(random: Prng, input: RunInput): DeviceRunProfile {
   const shape = random.fork('shape')
@@ -51,21 +70,29 @@ export function drawDeviceRun(random: Prng, input: RunInput): DeviceRunProfile {
   const peers = Math.max(input.peers ?? drawnServers + drawnDevices, 2)
   const servers = Math.max(Math.min(drawnServers, peers - drawnDevices), 1)
   const roles = (['client', 'member', undefined] as const)[shape.below(3)]
-  const devices = Array.from({ length: peers - servers }, (_, index) => drawDevice(random.fork(`device ${index}`), roles))
+  const devices = Array.from({ length: peers - servers }, (_, index) =>
+    drawDevice(random.fork(`device ${index}`), roles)
+  )
   const habits = drawHabits(random.fork('habits'))
   const forgets = habits.forgets || input.faults?.includes('device-away') === true
   const hasServerFaults = shape.below(2) === 0
   const isAllowed = (kind: FaultKind): boolean => {
-    if (isLie(kind) || unusedKinds.includes(kind) || (forgets && !isBearable('outliving', kind))) return false
+    if (isLie(kind) || unusedKinds.includes(kind) || (forgets && !isBearable('outliving', kind)))
+      return false
     if (kind === 'device-away' || kind === 'night') return forgets
     // Tickets and expiries are times of the wall clock.
-    if (clockKinds.includes(kind)) return !habits.lists.includes('offers') && devices.every(({ role }) => role === 'member')
+    if (clockKinds.includes(kind))
+      return !habits.lists.includes('offers') && devices.every(({ role }) => role === 'member')
     return servers > 1 || kind === 'disk-rollback' || !damagingKinds.includes(kind)
   }
-  const kinds = (input.faults ?? drawKinds(random.fork('kinds'), habits, hasServerFaults)).filter(isAllowed)
+  const kinds = (input.faults ?? drawKinds(random.fork('kinds'), habits, hasServerFaults)).filter(
+    isAllowed
+  )
   const network = withOnly(drawNetwork(random.fork('network'), hasServerFaults), input.only)
   const operations = input.operations ?? 200
-  const lastsMs = forgets ? 2 * shortGraceMs + shape.below(shortGraceMs) : 10_000 + shape.below(60_000)
+  const lastsMs = forgets
+    ? 2 * shortGraceMs + shape.below(shortGraceMs)
+    : 10_000 + shape.below(60_000)
   return {
     servers,
     devices,
@@ -80,7 +107,9 @@ export function drawDeviceRun(random: Prng, input: RunInput): DeviceRunProfile {
     faultsEveryMs: Math.ceil(lastsMs / (10 + shape.below(20))),
     longestFaultMs: 1000 + shape.below(15_000),
     areClocksRight: !kinds.some(kind => clockKinds.includes(kind)),
-    isCalm: !kinds.some(kind => faultKinds.some(other => other === kind)) && messageFaults.every(fault => rateOf(fault, network) === 0)
+    isCalm:
+      !kinds.some(kind => faultKinds.some(other => other === kind)) &&
+      messageFaults.every(fault => rateOf(fault, network) === 0)
   }
 }
 
@@ -95,15 +124,21 @@ function drawDevice(random: Prng, role: DeviceProfile['role'] | undefined): Devi
   }
 }
 
-/** The faults of the theme, half of the other faults of devices, and a few of servers. One that is named twice is twice as likely. */
+/**
+ * The faults of the theme, half of the other faults of devices, and a few of servers. One that is
+ * named twice is twice as likely.
+ */
 function drawKinds(random: Prng, habits: Habits, hasServerFaults: boolean): readonly FaultKind[] {
   const ofDevices = deviceFaultKinds.filter(kind => random.fork(kind).below(2) === 0)
-  const ofServers = faultKinds.filter(kind => hasServerFaults && random.fork(kind).below(kind === 'disk-rollback' ? 2 : 4) === 0)
+  const ofServers = faultKinds.filter(
+    kind => hasServerFaults && random.fork(kind).below(kind === 'disk-rollback' ? 2 : 4) === 0
+  )
   return [...habits.faults, ...habits.faults, ...ofDevices, ...ofServers]
 }
 
 function drawNetwork(random: Prng, hasFaults: boolean): Partial<NetworkQuality> {
-  const sometimes = (max: number): number => (hasFaults && random.below(3) === 0 ? random.below(max) : 0)
+  const sometimes = (max: number): number =>
+    hasFaults && random.below(3) === 0 ? random.below(max) : 0
   return {
     delayMaxMs: 2 + random.below(20),
     detectionMs: 100 + random.below(5000),
@@ -114,6 +149,13 @@ function drawNetwork(random: Prng, hasFaults: boolean): Partial<NetworkQuality> 
   }
 }
 
-function rateOf(fault: (typeof messageFaults)[number], network: Partial<NetworkQuality>): number | undefined {
-  return { lost: network.lossPerMille, repeated: network.duplicatePerMille, late: network.tailPerMille }[fault]
+function rateOf(
+  fault: (typeof messageFaults)[number],
+  network: Partial<NetworkQuality>
+): number | undefined {
+  return {
+    lost: network.lossPerMille,
+    repeated: network.duplicatePerMille,
+    late: network.tailPerMille
+  }[fault]
 }

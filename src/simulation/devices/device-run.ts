@@ -1,6 +1,7 @@
 /**
- * A run with users' devices. An app on each of them edits shared lists and shows them on screens, while devices and servers fail. The
- * checks are those of a user, against a model of what each user did (`edits.ts`). Then the faults stop, and all must come to rest.
+ * A run with users' devices. An app on each of them edits shared lists and shows them on screens,
+ * while devices and servers fail. The checks are those of a user, against a model of what each user
+ * did (`edits.ts`). Then the faults stop, and all must come to rest.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { prng, type Prng } from '../../core/prng.ts'
@@ -73,7 +74,9 @@ class DeviceRun {
       this.#faults.stop()
       await checkEnding(scene, this.#values, this.#users)
     } catch (error) {
-      scene.problems.push(`the run broke: ${error instanceof Error ? (error.stack ?? error.message) : 'unknown'}`)
+      scene.problems.push(
+        `the run broke: ${error instanceof Error ? (error.stack ?? error.message) : 'unknown'}`
+      )
     }
     return this.#result()
   }
@@ -93,9 +96,15 @@ class DeviceRun {
     }
     // Users often edit something as soon as the app is open.
     for (const user of this.#users)
-      user.device.onOpen.push(() => (random.below(2) === 0 ? this.#cluster.time.after(random.below(100), () => act(user)) : undefined))
+      user.device.onOpen.push(() =>
+        random.below(2) === 0
+          ? this.#cluster.time.after(random.below(100), () => act(user))
+          : undefined
+      )
     while (editsLeft() > 0 && scene.nowMs < playMsMax) {
-      await this.#cluster.run(Math.max(random.below(Math.ceil(3 * editEveryMs)), this.#restsUntilMs - scene.nowMs))
+      await this.#cluster.run(
+        Math.max(random.below(Math.ceil(3 * editEveryMs)), this.#restsUntilMs - scene.nowMs)
+      )
       const user = this.#users[random.below(this.#users.length)] as User
       const page = user.device.usablePage
       if (page === undefined) continue
@@ -111,8 +120,16 @@ class DeviceRun {
     const scene = this.#scene
     const { role, ticketMs, settleMs, distanceMs } = profile
     const terms = (): object =>
-      role === 'member' ? { role: 'replica' } : { role, grants: grantsOf(this.#deviceOf(name)?.login ?? 'user'), lifetimeMs: ticketMs }
-    const name: PeerId = this.#cluster.add({ weight: 1, durable: false, settleMs, isEntrance: false, ...this.#entry(terms) })
+      role === 'member'
+        ? { role: 'replica' }
+        : { role, grants: grantsOf(this.#deviceOf(name)?.login ?? 'user'), lifetimeMs: ticketMs }
+    const name: PeerId = this.#cluster.add({
+      weight: 1,
+      durable: false,
+      settleMs,
+      isEntrance: false,
+      ...this.#entry(terms)
+    })
     const random = this.#random.fork(`app of ${name}`)
     const device = new Device(scene, this.#values, name, profile, random.fork('pages'))
     this.#cluster.network.lines.set(name, { bytesPerMs: Infinity, distanceMs })
@@ -123,7 +140,9 @@ class DeviceRun {
 
   /** A cluster without clients is an open one. */
   #entry(terms: () => object): Pick<PeerProfile, 'entry'> {
-    return this.#profile.devices.some(({ role }) => role === 'client') ? { entry: entryBy(() => this.#cluster, terms) } : {}
+    return this.#profile.devices.some(({ role }) => role === 'client')
+      ? { entry: entryBy(() => this.#cluster, terms) }
+      : {}
   }
 
   #deviceOf(peer: PeerId): Device | undefined {
@@ -133,24 +152,43 @@ class DeviceRun {
   #createCluster(): Cluster {
     const { seed, trace = false } = this.#options
     const { graceMs, evictAfterMs, network } = this.#profile
-    const profile = (): PeerProfile => ({ weight: 4, mayRollBack: true, ...this.#entry(() => ({ role: 'operator' })) })
-    const cluster = new Cluster({ seed: `devices ${seed}`, peers: 0, trace, network, evictAfterMs, tombstoneGraceMs: graceMs, profile })
-    cluster.withholds = (effect, from) => effect.to !== from && this.#deviceOf(effect.to)?.outage === 'deaf'
+    const profile = (): PeerProfile => ({
+      weight: 4,
+      mayRollBack: true,
+      ...this.#entry(() => ({ role: 'operator' }))
+    })
+    const cluster = new Cluster({
+      seed: `devices ${seed}`,
+      peers: 0,
+      trace,
+      network,
+      evictAfterMs,
+      tombstoneGraceMs: graceMs,
+      profile
+    })
+    cluster.withholds = (effect, from) =>
+      effect.to !== from && this.#deviceOf(effect.to)?.outage === 'deaf'
     cluster.observer = {
-      // A server that was restarted in its sleep must not run on a clock that is ahead: it would delete offers early.
+      // A server that was restarted in its sleep must not run on a clock that is ahead: it would
+      // delete offers early.
       sent: from => cluster.peer(from).clock.wake(),
       reported: (_peer, { type }) => {
         if (type === 'tombstone-reaped') this.#forgotten.reaped += 1
         if (type === 'key-discarded') this.#forgotten.discarded += 1
       },
       becameDurable: (peer, batch) => this.#noteStored(peer, batch),
-      threw: (peer, error) => this.#scene.problems.push(`${peer} broke: ${error instanceof Error ? error.message : 'unknown'}`)
+      threw: (peer, error) =>
+        this.#scene.problems.push(
+          `${peer} broke: ${error instanceof Error ? error.message : 'unknown'}`
+        )
     }
     return cluster
   }
 
   #noteStored(peer: PeerId, batch: readonly BatchOperation[]): void {
-    for (const operation of batch) if (operation.type === 'put') this.#noteRow(peer, this.#scene.edits.marked(marksIn(operation.value)))
+    for (const operation of batch)
+      if (operation.type === 'put')
+        this.#noteRow(peer, this.#scene.edits.marked(marksIn(operation.value)))
   }
 
   #noteRow(peer: PeerId, inRow: readonly Edit[]): void {
@@ -160,24 +198,30 @@ class DeviceRun {
       if (isServer && !edit.holders.has(peer)) edit.holders.set(peer, nowMs)
       if (peer !== edit.device) continue
       edit.storedAtMs = Math.min(edit.storedAtMs, nowMs)
-      if (edit.holders.size === 0) for (const other of inRow) if (other.device !== peer) edit.mayCarry.add(other)
+      if (edit.holders.size === 0)
+        for (const other of inRow) if (other.device !== peer) edit.mayCarry.add(other)
     }
   }
 
   #createFaults(): Faults {
     const { kinds, faultsEveryMs, longestFaultMs, servers, devices, graceMs } = this.#profile
-    const only = this.#options.only && new Set(this.#options.only.filter(entry => typeof entry === 'number'))
+    const only =
+      this.#options.only && new Set(this.#options.only.filter(entry => typeof entry === 'number'))
     const rest = (forMs: number): void => void (this.#restsUntilMs = this.#scene.nowMs + forMs)
-    return new Faults(this.#cluster, new FaultSchedule(this.#random.fork('faults'), kinds, faultsEveryMs, only), {
-      longestMs: longestFaultMs,
-      pauseMsMax: longestFaultMs,
-      membersMin: Math.min(servers, 2),
-      membersMax: servers + devices.length + 1,
-      longAbsenceMs: graceMs,
-      ofDevices: deviceActions({ scene: this.#scene, devices: this.#devices, rest }),
-      isDevice: peer => this.#deviceOf(peer) !== undefined,
-      isSuspended: () => this.#scene.nowMs < this.#restsUntilMs
-    })
+    return new Faults(
+      this.#cluster,
+      new FaultSchedule(this.#random.fork('faults'), kinds, faultsEveryMs, only),
+      {
+        longestMs: longestFaultMs,
+        pauseMsMax: longestFaultMs,
+        membersMin: Math.min(servers, 2),
+        membersMax: servers + devices.length + 1,
+        longAbsenceMs: graceMs,
+        ofDevices: deviceActions({ scene: this.#scene, devices: this.#devices, rest }),
+        isDevice: peer => this.#deviceOf(peer) !== undefined,
+        isSuspended: () => this.#scene.nowMs < this.#restsUntilMs
+      }
+    )
   }
 
   #result(): SimulationResult {
@@ -191,7 +235,10 @@ class DeviceRun {
       peers: servers + devices.length,
       operations,
       schedule: this.#faults.events,
-      selection: [...messageFaults.filter(fault => network.statistics[fault] > 0), ...this.#faults.events.map(({ number }) => number)],
+      selection: [
+        ...messageFaults.filter(fault => network.statistics[fault] > 0),
+        ...this.#faults.events.map(({ number }) => number)
+      ],
       trace: trace.lines,
       fingerprint: trace.fingerprint,
       statistics: {

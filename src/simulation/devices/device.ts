@@ -1,6 +1,6 @@
 /**
- * A user's device: a peer, and the page of the app that uses it through the public calls alone. The page opens its screens whenever the
- * peer starts, and is gone when the peer stops or crashes.
+ * A user's device: a peer, and the page of the app that uses it through the public calls alone. The
+ * page opens its screens whenever the peer starts, and is gone when the peer stops or crashes.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Prng } from '../../core/prng.ts'
@@ -25,7 +25,10 @@ export interface Page {
   isAlive: boolean
 }
 
-/** How a device's link can fail. A silent one is not closed, and carries nothing. A deaf one carries only what the device sends. */
+/**
+ * How a device's link can fail. A silent one is not closed, and carries nothing. A deaf one carries
+ * only what the device sends.
+ */
 export type Outage = 'offline' | 'silent' | 'deaf'
 
 /** What a screen showed less than this before the page ended may not have been stored. */
@@ -53,20 +56,30 @@ export class Device {
   linkChangedAtMs = -Infinity
   /** Until then the app stays closed. */
   closedUntilMs = 0
-  /** A device that is to be lost is taken away as soon as it says that its writes are on the server. */
+  /**
+   * A device that is to be lost is taken away as soon as it says that its writes are on the server.
+   */
   life: 'in use' | 'to be lost' | 'lost' = 'in use'
   readonly #scene: Scene
   readonly #random: Prng
   #endOutage: () => void = () => undefined
 
-  constructor(scene: Scene, checks: ValueChecks, name: PeerId, profile: DeviceProfile, random: Prng) {
+  constructor(
+    scene: Scene,
+    checks: ValueChecks,
+    name: PeerId,
+    profile: DeviceProfile,
+    random: Prng
+  ) {
     this.#scene = scene
     this.#random = random
     this.name = name
     this.profile = profile
     this.version = profile.version
     this.host = scene.cluster.peer(name)
-    this.screens = drawSubjects(random, scene).map(subject => new Screen(scene, checks, name, subject))
+    this.screens = drawSubjects(random, scene).map(
+      subject => new Screen(scene, checks, name, subject)
+    )
     this.host.onStart = () => this.#open()
     this.host.onEnd = () => this.#closed()
     this.#open()
@@ -91,7 +104,8 @@ export class Device {
 
   show(screen: Screen): void {
     const { page } = this
-    if (page !== undefined && !screen.isOpen) screen.open(page.lists[screen.subject.list], () => page.isAlive)
+    if (page !== undefined && !screen.isOpen)
+      screen.open(page.lists[screen.subject.list], () => page.isAlive)
   }
 
   /** Ends the page, with or without time to stop its peer, and calls `closed` then. */
@@ -142,19 +156,30 @@ export class Device {
     this.hadLoginTrouble = true
     this.#scene.note(this.name, () => `the login is that of a ${login}`)
     // A failure is the route's, and the peer asks again by itself.
-    if (login === 'user' || this.#random.below(2) === 0) this.page?.peer.renewTicket().catch(() => undefined)
+    if (login === 'user' || this.#random.below(2) === 0)
+      this.page?.peer.renewTicket().catch(() => undefined)
   }
 
   /** The edits of this device of which it has not been told that a server has them. */
   unconfirmed(): readonly Edit[] {
-    return this.#scene.edits.by(this.name).filter(({ confirmedAtMs, fate }) => confirmedAtMs === Infinity && fate !== 'void')
+    return this.#scene.edits
+      .by(this.name)
+      .filter(({ confirmedAtMs, fate }) => confirmedAtMs === Infinity && fate !== 'void')
   }
 
   #open(): void {
     const { version, login } = this
     const opened = this.host.call(async peer => {
-      const opens = Object.fromEntries(lists.map(list => [list, openList(peer, list, version)])) as Page['lists']
-      const page: Page = { peer, version, openedAtMs: this.#scene.nowMs, lists: opens, isAlive: true }
+      const opens = Object.fromEntries(
+        lists.map(list => [list, openList(peer, list, version)])
+      ) as Page['lists']
+      const page: Page = {
+        peer,
+        version,
+        openedAtMs: this.#scene.nowMs,
+        lists: opens,
+        isAlive: true
+      }
       this.page = page
       this.#scene.note(this.name, () => `version ${version} is open`)
       // The user has logged in while the peer was starting, so its ticket may be from before that.
@@ -179,7 +204,10 @@ export class Device {
     }
     for (const edit of scene.edits.by(name)) {
       if (edit.fate !== 'under way') continue
-      edit.fate = edit.storedAtMs < Infinity && !scene.hadFailingDisk(name) && !this.hadLoginTrouble ? 'accepted' : 'in doubt'
+      edit.fate =
+        edit.storedAtMs < Infinity && !scene.hadFailingDisk(name) && !this.hadLoginTrouble
+          ? 'accepted'
+          : 'in doubt'
       scene.count(`${edit.kind} interrupted`)
     }
   }

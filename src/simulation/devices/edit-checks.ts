@@ -1,4 +1,7 @@
-/** The checks that follow an edit on its way: what it is made to, how soon it is shown and stored, and what its device says about it. */
+/**
+ * The checks that follow an edit on its way: what it is made to, how soon it is shown and stored,
+ * and what its device says about it.
+ */
 import type { StoreError } from '../../core/errors.ts'
 import type { Value } from './app.ts'
 import type { Device, Page } from './device.ts'
@@ -10,7 +13,9 @@ import { isOverdue, type ValueChecks } from './value-checks.ts'
 const atOnceMs = 100
 /** After this time without a network, a device knows that it is offline. */
 const knowsOfflineMs = 12_000
-/** In a calm run, an edit has reached every connected device this long after it reached a server. */
+/**
+ * In a calm run, an edit has reached every connected device this long after it reached a server.
+ */
 const spreadMs = 3000
 /** After this time a link that was down has no more effects. */
 const recoveredMs = 30_000
@@ -26,18 +31,30 @@ export class EditChecks {
     this.#values = values
   }
 
-  /** A call begins. If the device has no reason to wait for the owners, the edit must be made at once. */
+  /**
+   * A call begins. If the device has no reason to wait for the owners, the edit must be made at
+   * once.
+   */
   called(device: Device, page: Page, edit: Edit): void {
     const scene = this.#scene
     const screens = device.screensOf(edit)
-    const isOffline = device.outage === 'offline' && scene.nowMs - Math.max(device.linkChangedAtMs, page.openedAtMs) > knowsOfflineMs
+    const isOffline =
+      device.outage === 'offline' &&
+      scene.nowMs - Math.max(device.linkChangedAtMs, page.openedAtMs) > knowsOfflineMs
     const isReady = screens.some(({ isCurrent }) => isCurrent) || (isOffline && screens.length > 0)
     // An edit takes its turn behind the earlier ones of its entry.
-    const isBehind = scene.edits.at(edit).some(other => other !== edit && other.device === edit.device && isWaiting(other))
+    const isBehind = scene.edits
+      .at(edit)
+      .some(other => other !== edit && other.device === edit.device && isWaiting(other))
     if (isBehind || !(isReady || (edit.kind === 'create' && !device.hadLoginTrouble))) return
     this.#soon(device, page, edit, () => {
       if (edit.kind === 'update' && edit.madeAtMs === Infinity)
-        scene.found('UNSHOWN', `${device.name} has not made #${edit.number} after ${atOnceMs} ms, though it shows the entry`, edit, [edit])
+        scene.found(
+          'UNSHOWN',
+          `${device.name} has not made #${edit.number} after ${atOnceMs} ms, though it shows the entry`,
+          edit,
+          [edit]
+        )
       else if (edit.kind !== 'update') this.#expectShownAndStored(device, edit)
     })
   }
@@ -52,18 +69,33 @@ export class EditChecks {
     const scene = this.#scene
     const saw = this.#values.editsIn(edit, value, `in ${device.name}'s update #${edit.number}`)
     if (!page.isAlive) return saw
-    if (isOverdue(saw, edit.calledAtMs - 1)) scene.found('OVERDUE', `#${edit.number} is made to ${namesOf(saw)}`, edit, saw)
-    const isLinkWell = device.outage === undefined && scene.nowMs - device.linkChangedAtMs > recoveredMs && !device.hadLoginTrouble
-    // An update that was called while an earlier one waited for a slow owner is made to what that one has read.
-    const isAhead = (own: Edit): boolean => own.device === device.name && own.madeAtMs > edit.calledAtMs && own.madeAtMs <= scene.nowMs
-    const askedAtMs = Math.min(...[edit, ...scene.edits.at(edit).filter(isAhead)].map(({ calledAtMs }) => calledAtMs))
+    if (isOverdue(saw, edit.calledAtMs - 1))
+      scene.found('OVERDUE', `#${edit.number} is made to ${namesOf(saw)}`, edit, saw)
+    const isLinkWell =
+      device.outage === undefined &&
+      scene.nowMs - device.linkChangedAtMs > recoveredMs &&
+      !device.hadLoginTrouble
+    // An update that was called while an earlier one waited for a slow owner is made to what that
+    // one has read.
+    const isAhead = (own: Edit): boolean =>
+      own.device === device.name && own.madeAtMs > edit.calledAtMs && own.madeAtMs <= scene.nowMs
+    const askedAtMs = Math.min(
+      ...[edit, ...scene.edits.at(edit).filter(isAhead)].map(({ calledAtMs }) => calledAtMs)
+    )
     const isOwed = (other: Edit): boolean => {
       if (other.device === device.name) return other.number < edit.number && !other.wasWithdrawn
       return scene.profile.isCalm && isLinkWell && receivedAtMs(other) < askedAtMs - spreadMs
     }
-    const missed = scene.edits.at(edit).filter(other => isOwed(other) && !saw.includes(other) && this.#values.mustCount(other))
+    const missed = scene.edits
+      .at(edit)
+      .filter(other => isOwed(other) && !saw.includes(other) && this.#values.mustCount(other))
     if (missed.length > 0 && !scene.hadFailingDisk(device.name))
-      scene.found('OLD-BASE', `${device.name} makes #${edit.number} to ${namesOf(saw)}, without ${namesOf(missed)}`, edit, missed)
+      scene.found(
+        'OLD-BASE',
+        `${device.name} makes #${edit.number} to ${namesOf(saw)}, without ${namesOf(missed)}`,
+        edit,
+        missed
+      )
     return saw
   }
 
@@ -74,16 +106,28 @@ export class EditChecks {
       edit.confirmedAtMs = Math.min(edit.confirmedAtMs, scene.nowMs)
       scene.count('checked: on the server')
       if (edit.holders.size === 0 && this.#values.mustCount(edit))
-        scene.found('UNSENT', `no server has had ${edit.device}'s #${edit.number}, and ${how}`, edit, [edit])
+        scene.found(
+          'UNSENT',
+          `no server has had ${edit.device}'s #${edit.number}, and ${how}`,
+          edit,
+          [edit]
+        )
     }
   }
 
   /** A device with a sound disk and a user's login takes every write that it can make. */
   failed(device: Device, edit: Edit, error: StoreError): void {
     const scene = this.#scene
-    if (error.code === 'ERR_NOT_KNOWN_YET' ? edit.kind !== 'put' && edit.kind !== 'create' : device.hadLoginTrouble) return
+    if (
+      error.code === 'ERR_NOT_KNOWN_YET'
+        ? edit.kind !== 'put' && edit.kind !== 'create'
+        : device.hadLoginTrouble
+    )
+      return
     if (scene.profile.isCalm || error.code === 'ERR_NOT_KNOWN_YET' || error.code === 'ERR_INTERNAL')
-      scene.found('REFUSED', `#${edit.number} fails with ${error.code}: ${error.message}`, edit, [edit])
+      scene.found('REFUSED', `#${edit.number} fails with ${error.code}: ${error.message}`, edit, [
+        edit
+      ])
   }
 
   /** No open screen shows a value whose time is over. */
@@ -93,7 +137,8 @@ export class EditChecks {
     for (const place of scene.edits.placesIn('offers')) {
       for (const screen of device.screensOf(place)) {
         const edits = screen.editsAt(place)
-        if (isOverdue(edits, scene.nowMs - expiryLagMs)) scene.found('OVERDUE', `${screen.name} shows ${namesOf(edits)}`, place, edits)
+        if (isOverdue(edits, scene.nowMs - expiryLagMs))
+          scene.found('OVERDUE', `${screen.name} shows ${namesOf(edits)}`, place, edits)
       }
     }
   }
@@ -103,7 +148,8 @@ export class EditChecks {
     scene.cluster.time.after(atOnceMs, () => {
       // An edit whose call has failed leaves the view, even if it may yet count.
       const hasFailed = edit.fate === 'void' || edit.fate === 'in doubt'
-      if (page.isAlive && !edit.wasWithdrawn && !hasFailed && !scene.isHampered(device.name)) check()
+      if (page.isAlive && !edit.wasWithdrawn && !hasFailed && !scene.isHampered(device.name))
+        check()
     })
   }
 
@@ -116,8 +162,14 @@ export class EditChecks {
       scene.found('UNSAVED', `${device.name} has not stored #${edit.number} ${after}`, edit, [edit])
     for (const screen of device.screensOf(edit)) {
       const shown = screen.editsAt(edit)
-      const isShown = edit.kind === 'delete' ? shown.length === 0 || shown.some(other => !edit.saw.has(other)) : shown.includes(edit)
-      if (!isShown) scene.found('UNSHOWN', `${screen.name} does not show #${edit.number} ${after}`, edit, [edit])
+      const isShown =
+        edit.kind === 'delete'
+          ? shown.length === 0 || shown.some(other => !edit.saw.has(other))
+          : shown.includes(edit)
+      if (!isShown)
+        scene.found('UNSHOWN', `${screen.name} does not show #${edit.number} ${after}`, edit, [
+          edit
+        ])
     }
   }
 }

@@ -1,8 +1,14 @@
-/** The reference model of a run with devices: every edit that a user made, what it was made to, and what became of it. */
+/**
+ * The reference model of a run with devices: every edit that a user made, what it was made to, and
+ * what became of it.
+ */
 import type { PeerId } from '../../core/identifiers.ts'
 import { markOf, type Change, type List } from './app.ts'
 
-/** What the app knows of an edit. It may or may not count unless it is `accepted`, which must, or `void`, which must not. */
+/**
+ * What the app knows of an edit. It may or may not count unless it is `accepted`, which must, or
+ * `void`, which must not.
+ */
 export type Fate = 'under way' | 'accepted' | 'in doubt' | 'refused' | 'void'
 
 /** One entry of a list. */
@@ -19,9 +25,15 @@ export interface Edit extends Place {
   readonly kind: 'create' | 'put' | 'update' | 'delete'
   readonly calledAtMs: number
   change: Change
-  /** The edits in the value that it was made to. For a put or a delete these are the ones on the screen, and there may be more. */
+  /**
+   * The edits in the value that it was made to. For a put or a delete these are the ones on the
+   * screen, and there may be more.
+   */
   saw: ReadonlySet<Edit>
-  /** What its write may contain beyond `saw`: what only one of two attempts saw, and what its device merged into it before sending it. */
+  /**
+   * What its write may contain beyond `saw`: what only one of two attempts saw, and what its device
+   * merged into it before sending it.
+   */
   readonly mayCarry: Set<Edit>
   /** Whether it was made to no value, and if so, whether by the second version of the app. */
   begins: 'no' | 'without stock' | 'with stock'
@@ -38,7 +50,9 @@ export interface Edit extends Place {
   confirmedAtMs: number
   /** True once a refusal, or a restored backup, has taken it out of its device's view. */
   wasWithdrawn: boolean
-  /** True if its device has had the chance to notice that a server lost it, and to send it again. */
+  /**
+   * True if its device has had the chance to notice that a server lost it, and to send it again.
+   */
   isRecoverable: boolean
   /** The servers that ever had it on their disks, and since when. */
   readonly holders: Map<PeerId, number>
@@ -57,7 +71,10 @@ export function keyOf({ list, id }: Place): string {
   return `${list}/${id}`
 }
 
-/** True for an edit that takes away all that it was made to. A `create` does too, if another user's write of its id has overtaken it. */
+/**
+ * True for an edit that takes away all that it was made to. A `create` does too, if another user's
+ * write of its id has overtaken it.
+ */
 export function replaces({ kind }: Edit): boolean {
   return kind !== 'update'
 }
@@ -120,7 +137,9 @@ export class Edits {
 
   /** The entries of a list that anybody has edited. */
   placesIn(list: List): readonly Place[] {
-    return [...this.#byKey.values()].flatMap(([first]) => (first?.list === list ? [{ list, id: first.id }] : []))
+    return [...this.#byKey.values()].flatMap(([first]) =>
+      first?.list === list ? [{ list, id: first.id }] : []
+    )
   }
 
   /** The edits of one entry, in the order of their calls. */
@@ -137,22 +156,31 @@ export class Edits {
     return marks.flatMap(mark => this.#byMark.get(mark) ?? [])
   }
 
-  /** Notes that a device can exchange nothing from now on. Returns the function that notes the end. */
+  /**
+   * Notes that a device can exchange nothing from now on. Returns the function that notes the end.
+   */
   cutOff(device: PeerId, fromMs: number): (untilMs: number) => void {
     const span: Span = { fromMs, untilMs: Infinity }
     this.#cuts.set(device, [...(this.#cuts.get(device) ?? []), span])
     return untilMs => void (span.untilMs = Math.min(span.untilMs, untilMs))
   }
 
-  /** The puts and deletes that may have been made to a value with `edit` in it, and so may have taken it away. */
+  /**
+   * The puts and deletes that may have been made to a value with `edit` in it, and so may have
+   * taken it away.
+   */
   replacersOf(edit: Edit): readonly Edit[] {
-    return this.at(edit).filter(other => replaces(other) && other !== edit && this.#mayHaveSeen(other, edit))
+    return this.at(edit).filter(
+      other => replaces(other) && other !== edit && this.#mayHaveSeen(other, edit)
+    )
   }
 
   /** The last edits of an entry, one in each line, with the ones that a problem is about. */
   story(place: Place, about: readonly Edit[]): string {
     const latest = this.at(place).slice(-toldMax)
-    const told = this.at(place).filter(edit => latest.includes(edit) || about.slice(-toldMax / 2).includes(edit))
+    const told = this.at(place).filter(
+      edit => latest.includes(edit) || about.slice(-toldMax / 2).includes(edit)
+    )
     return told.map(edit => `\n      ${describeEdit(edit)}`).join('')
   }
 
@@ -181,6 +209,8 @@ export function describeEdit(edit: Edit): string {
     ['expires', edit.expiresAtMs]
   ] as const
   const what = kind === 'delete' ? '' : ` ${JSON.stringify(change)}`
-  const known = times.filter(([, atMs]) => atMs < Infinity).map(([name, atMs]) => `, ${name} ${seconds(atMs)}`)
+  const known = times
+    .filter(([, atMs]) => atMs < Infinity)
+    .map(([name, atMs]) => `, ${name} ${seconds(atMs)}`)
   return `#${number} ${seconds(edit.calledAtMs)} ${device} ${kind}${what} on top of ${namesOf(newestOf([...saw]))}: ${fate}${known.join('')}`
 }

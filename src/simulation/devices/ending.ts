@@ -1,6 +1,7 @@
 /**
- * The end of a run with devices. The faults have stopped, and every app is open with all its screens. Soon every call has ended, every
- * device says "on the server", and every screen is current and shows what the owners have.
+ * The end of a run with devices. The faults have stopped, and every app is open with all its
+ * screens. Soon every call has ended, every device says "on the server", and every screen is
+ * current and shows what the owners have.
  */
 import { isStoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -20,7 +21,10 @@ interface Unrest {
   readonly checker: Checker
   readonly what: string
   readonly place?: Place
-  /** True for a screen that shows an edit which the servers have lost, while a lost device may still count as an owner that has it. */
+  /**
+   * True for a screen that shows an edit which the servers have lost, while a lost device may still
+   * count as an owner that has it.
+   */
   readonly awaitsEviction?: boolean
 }
 
@@ -30,13 +34,21 @@ const restWithinMs = 150_000
 /** Longer than a round of anti-entropy, which may still bring something back. */
 const staysAtRestMs = 12_000
 
-export async function checkEnding(scene: Scene, values: ValueChecks, users: readonly User[]): Promise<void> {
+export async function checkEnding(
+  scene: Scene,
+  values: ValueChecks,
+  users: readonly User[]
+): Promise<void> {
   const devices = users.map(({ device }) => device)
   const untilMs = scene.nowMs + restWithinMs
   let owned: Owned | undefined
   let unrest: readonly Unrest[] = []
-  const moreMs = (): number => (unrest.every(({ awaitsEviction }) => awaitsEviction) ? scene.cluster.evictAfterMs : 0)
-  for (let looksAtRest = 0; looksAtRest < 2 && (scene.nowMs < untilMs + moreMs() || looksAtRest > 0);) {
+  const moreMs = (): number =>
+    unrest.every(({ awaitsEviction }) => awaitsEviction) ? scene.cluster.evictAfterMs : 0
+  for (
+    let looksAtRest = 0;
+    looksAtRest < 2 && (scene.nowMs < untilMs + moreMs() || looksAtRest > 0);
+  ) {
     for (const user of users) tidy(scene, user)
     evictForgotten(scene)
     await scene.cluster.run(looksAtRest === 0 ? lookEveryMs : staysAtRestMs)
@@ -50,25 +62,37 @@ export async function checkEnding(scene: Scene, values: ValueChecks, users: read
   for (const { checker, what, place } of unrest) scene.found(checker, what, place)
   if (owned === undefined) return
   for (const device of devices) noteRecoverable(scene, device)
-  for (const list of lists) for (const place of scene.edits.placesIn(list)) values.finalState(place, owned.get(keyOf(place)))
+  for (const list of lists)
+    for (const place of scene.edits.placesIn(list))
+      values.finalState(place, owned.get(keyOf(place)))
 }
 
-/** A device keeps its own writes for half a grace period, and sends one again when it sees that the owners have lost it. */
+/**
+ * A device keeps its own writes for half a grace period, and sends one again when it sees that the
+ * owners have lost it.
+ */
 function noteRecoverable(scene: Scene, device: Device): void {
   if (scene.hadFailingDisk(device.name)) return
   for (const edit of scene.edits.by(device.name)) {
     const isRecent = scene.nowMs - edit.calledAtMs < scene.profile.graceMs / 2
-    edit.isRecoverable = isRecent && !edit.wasWithdrawn && device.screensOf(edit).some(({ isCurrent }) => isCurrent)
+    edit.isRecoverable =
+      isRecent && !edit.wasWithdrawn && device.screensOf(edit).some(({ isCurrent }) => isCurrent)
   }
 }
 
-/** A server whose disk was rolled back may have forgotten that the only other one has left. It waits for that one until its operator evicts it. */
+/**
+ * A server whose disk was rolled back may have forgotten that the only other one has left. It waits
+ * for that one until its operator evicts it.
+ */
 function evictForgotten({ cluster }: Scene): void {
   for (const host of cluster.running().map(({ peer }) => cluster.peer(peer))) {
     const evict = async (peer: Peer): Promise<void> => {
-      const servers = peer.members().filter(({ durable, status }) => durable && status !== 'left' && status !== 'evicted')
+      const servers = peer
+        .members()
+        .filter(({ durable, status }) => durable && status !== 'left' && status !== 'evicted')
       const others = servers.filter(({ self }) => !self).map(({ peerId }) => peerId as PeerId)
-      if (others.length === servers.length || !others.every(other => cluster.departed.has(other))) return
+      if (others.length === servers.length || !others.every(other => cluster.departed.has(other)))
+        return
       await Promise.allSettled(others.map(other => peer.evict(other, { force: true })))
     }
     cluster.time.watch(host.call(evict))
@@ -80,7 +104,8 @@ function tidy(scene: Scene, user: User): void {
   const page = device.usablePage
   if (page === undefined) return device.start()
   for (const screen of device.screens) device.show(screen)
-  const hasFailed = user.hasFailedToRepeat || scene.edits.by(device.name).some(({ fate }) => fate !== 'accepted')
+  const hasFailed =
+    user.hasFailedToRepeat || scene.edits.by(device.name).some(({ fate }) => fate !== 'accepted')
   if (status.hasRefused) status.decide(page)
   // After a call that has failed, the state stays "refused" until the next write.
   else if (status.state === 'refused' && hasFailed) user.create(page, 'notes')
@@ -89,34 +114,58 @@ function tidy(scene: Scene, user: User): void {
 function unrestOf(scene: Scene, { device, status }: User): readonly Unrest[] {
   const open = device.unconfirmed().filter(({ fate }) => fate === 'under way')
   // An offer that expires while the owners are read would look like a difference.
-  const isExpiring = scene.edits.all.some(({ expiresAtMs }) => expiresAtMs < Infinity && expiresAtMs > scene.nowMs - lookEveryMs)
+  const isExpiring = scene.edits.all.some(
+    ({ expiresAtMs }) => expiresAtMs < Infinity && expiresAtMs > scene.nowMs - lookEveryMs
+  )
   return [
     ...(isExpiring ? ['an offer has yet to expire'] : []),
     ...(open.length > 0 ? [`the calls of ${namesOf(open)} never end`] : []),
     ...(status.state === 'on the server'
       ? []
-      : [`${device.name} still says "${status.state}", with ${namesOf(device.unconfirmed())} unconfirmed`]),
-    ...device.screens.filter(({ isCurrent }) => !isCurrent).map(({ name }) => `${name} is not whole and current`)
+      : [
+          `${device.name} still says "${status.state}", with ${namesOf(device.unconfirmed())} unconfirmed`
+        ]),
+    ...device.screens
+      .filter(({ isCurrent }) => !isCurrent)
+      .map(({ name }) => `${name} is not whole and current`)
   ].map(what => ({ checker: 'STUCK', what }))
 }
 
-async function readOwners({ cluster }: Scene, devices: readonly Device[]): Promise<Owned | undefined> {
-  const server = cluster.running().find(({ peer }) => !cluster.departed.has(peer) && !devices.some(({ name }) => name === peer))
+async function readOwners(
+  { cluster }: Scene,
+  devices: readonly Device[]
+): Promise<Owned | undefined> {
+  const server = cluster
+    .running()
+    .find(({ peer }) => !cluster.departed.has(peer) && !devices.some(({ name }) => name === peer))
   if (server === undefined) return undefined
   try {
-    const read = await cluster.ask(server.peer, peer => Promise.all(lists.map(list => openList(peer, list, 2).entries())))
+    const read = await cluster.ask(server.peer, peer =>
+      Promise.all(lists.map(list => openList(peer, list, 2).entries()))
+    )
     if (read.some(({ from }) => from !== 'owners')) return undefined
-    return new Map(lists.flatMap((list, index) => read[index]?.entries.map(({ id, value }) => [keyOf({ list, id }), value] as const) ?? []))
+    return new Map(
+      lists.flatMap(
+        (list, index) =>
+          read[index]?.entries.map(({ id, value }) => [keyOf({ list, id }), value] as const) ?? []
+      )
+    )
   } catch (error) {
     if (!isStoreError(error)) throw error
     return undefined
   }
 }
 
-function differences(scene: Scene, devices: readonly Device[], owned: Owned | undefined): readonly Unrest[] {
+function differences(
+  scene: Scene,
+  devices: readonly Device[],
+  owned: Owned | undefined
+): readonly Unrest[] {
   if (owned === undefined) return [{ checker: 'STUCK', what: 'the owners cannot be read' }]
   const found: Unrest[] = []
-  const hasLostOwner = devices.some(({ life, profile }) => life === 'lost' && profile.role === 'member')
+  const hasLostOwner = devices.some(
+    ({ life, profile }) => life === 'lost' && profile.role === 'member'
+  )
   for (const place of lists.flatMap(list => scene.edits.placesIn(list))) {
     for (const device of devices) {
       const wanted = asText(owned.get(keyOf(place)), device.page?.version)
@@ -126,7 +175,12 @@ function differences(scene: Scene, devices: readonly Device[], owned: Owned | un
         const deletes = scene.edits.at(place).filter(({ kind }) => kind === 'delete')
         const shownEdits = screen.valueAt(place) === undefined ? deletes : screen.editsAt(place)
         const awaitsEviction = hasLostOwner && shownEdits.some(edit => scene.mayBeDestroyed(edit))
-        found.push({ checker: 'OUTDATED', what: `${screen.name} shows ${shown}, and the owners have ${wanted}`, place, awaitsEviction })
+        found.push({
+          checker: 'OUTDATED',
+          what: `${screen.name} shows ${shown}, and the owners have ${wanted}`,
+          place,
+          awaitsEviction
+        })
       }
     }
   }
@@ -134,5 +188,7 @@ function differences(scene: Scene, devices: readonly Device[], owned: Owned | un
 }
 
 function asText(value: Value | undefined, version: AppVersion | undefined): string {
-  return value === undefined ? 'nothing' : sortedJson(version === 2 ? value : { ...value, stock: undefined })
+  return value === undefined
+    ? 'nothing'
+    : sortedJson(version === 2 ? value : { ...value, stock: undefined })
 }

@@ -1,6 +1,7 @@
 /**
- * What the users of one run mostly do. A bug needs a few particular edits of one entry at the same time, and runs that do everything
- * seldom have those. So each run has a theme, with the faults that go with it.
+ * What the users of one run mostly do. A bug needs a few particular edits of one entry at the same
+ * time, and runs that do everything seldom have those. So each run has a theme, with the faults
+ * that go with it.
  */
 import type { Prng } from '../../core/prng.ts'
 import type { DeviceFaultKind } from '../faults/fault-kinds.ts'
@@ -20,29 +21,69 @@ export interface Habits {
   readonly faults: readonly DeviceFaultKind[]
   /** True if tombstones are reaped, and devices are away for longer than that takes. */
   readonly forgets: boolean
-  /** True if the app takes many updates from a queue of jobs, each with a request id. A restored device does its latest jobs again. */
+  /**
+   * True if the app takes many updates from a queue of jobs, each with a request id. A restored
+   * device does its latest jobs again.
+   */
   readonly hasJobs?: boolean
-  /** True if they work on the newest offers, which they renew, also offline, or delete and begin again. */
+  /**
+   * True if they work on the newest offers, which they renew, also offline, or delete and begin
+   * again.
+   */
   readonly renews?: boolean
 }
 
 const allFields: readonly Field[] = ['registers', 'count', 'amount', 'tags', 'goods']
-const usual: Habits = { lists: ['carts'], fields: allFields, sharedIds: 2, deletesPerCent: 0, faults: [], forgets: false }
+const usual: Habits = {
+  lists: ['carts'],
+  fields: allFields,
+  sharedIds: 2,
+  deletesPerCent: 0,
+  faults: [],
+  forgets: false
+}
 
 const themes: readonly Habits[] = [
   { ...usual, lists: ['carts', 'carts', 'notes', 'offers'], deletesPerCent: 5 },
   { ...usual, lists: ['carts', 'carts', 'notes', 'offers'], deletesPerCent: 10, forgets: true },
-  { ...usual, fields: ['count', 'tags'], faults: ['device-restored', 'reload-mid-call', 'lost-answers'] },
+  {
+    ...usual,
+    fields: ['count', 'tags'],
+    faults: ['device-restored', 'reload-mid-call', 'lost-answers']
+  },
   { ...usual, fields: ['goods'], sharedIds: 1, faults: ['offline', 'offline'] },
   { ...usual, fields: ['amount'], sharedIds: 5, faults: ['app-upgrade', 'offline', 'offline'] },
-  { ...usual, lists: ['carts', 'carts', 'notes'], deletesPerCent: 3, faults: ['ticket-shrinks', 'login-expires', 'offline'] },
+  {
+    ...usual,
+    lists: ['carts', 'carts', 'notes'],
+    deletesPerCent: 3,
+    faults: ['ticket-shrinks', 'login-expires', 'offline']
+  },
   { ...usual, lists: ['notes'], deletesPerCent: 10, faults: ['offline', 'app-closed'] },
   { ...usual, lists: ['offers'], sharedIds: 4, deletesPerCent: 3, faults: ['offline'] },
-  { ...usual, lists: ['carts', 'notes'], sharedIds: 5, deletesPerCent: 25, faults: ['device-away', 'night'], forgets: true }
+  {
+    ...usual,
+    lists: ['carts', 'notes'],
+    sharedIds: 5,
+    deletesPerCent: 25,
+    faults: ['device-away', 'night'],
+    forgets: true
+  }
 ]
 
-const withJobs: Habits = { ...usual, sharedIds: 1, faults: ['device-restored', 'device-restored', 'lost-answers'], hasJobs: true }
-const withRenewals: Habits = { ...usual, lists: ['offers'], deletesPerCent: 20, faults: ['offline', 'offline', 'offline'], renews: true }
+const withJobs: Habits = {
+  ...usual,
+  sharedIds: 1,
+  faults: ['device-restored', 'device-restored', 'lost-answers'],
+  hasJobs: true
+}
+const withRenewals: Habits = {
+  ...usual,
+  lists: ['offers'],
+  deletesPerCent: 20,
+  faults: ['offline', 'offline', 'offline'],
+  renews: true
+}
 
 const tags = ['new', 'sale']
 const goods = ['eggs', 'milk']
@@ -52,7 +93,10 @@ export function drawHabits(random: Prng): Habits {
   return random.fork('renewals').below(10) === 0 ? withRenewals : oneOf(random, themes)
 }
 
-/** The change that the edit with this number makes. It always alters the value, since an `update` states only what it changed. */
+/**
+ * The change that the edit with this number makes. It always alters the value, since an `update`
+ * states only what it changed.
+ */
 export function drawChange(random: Prng, field: Field, edit: number, value: Value): Change {
   switch (field) {
     case 'registers':
@@ -60,7 +104,9 @@ export function drawChange(random: Prng, field: Field, edit: number, value: Valu
     case 'count':
       return { addToCount: edit }
     case 'amount':
-      return value.stock === undefined ? { amount: amountOf(edit) } : { addToStock: 1 + random.below(9) }
+      return value.stock === undefined
+        ? { amount: amountOf(edit) }
+        : { addToStock: 1 + random.below(9) }
     case 'tags': {
       const tag = oneOf(random, tags)
       return value.tags.includes(tag) && random.below(3) > 0 ? { removeTag: tag } : { addTag: tag }
@@ -68,13 +114,18 @@ export function drawChange(random: Prng, field: Field, edit: number, value: Valu
     case 'goods': {
       const name = oneOf(random, goods)
       const quantity = value.goods[name] ?? 0
-      if (quantity <= 1 || random.below(3) === 0) return { addToGood: { name, by: 2 + random.below(20) } }
-      return random.below(3) === 0 ? { removeGood: name } : { addToGood: { name, by: -1 - random.below(quantity - 1) } }
+      if (quantity <= 1 || random.below(3) === 0)
+        return { addToGood: { name, by: 2 + random.below(20) } }
+      return random.below(3) === 0
+        ? { removeGood: name }
+        : { addToGood: { name, by: -1 - random.below(quantity - 1) } }
     }
   }
 }
 
-/** Amounts are far apart, so that the sum of two is never taken for a third one plus some counts. */
+/**
+ * Amounts are far apart, so that the sum of two is never taken for a third one plus some counts.
+ */
 export function amountOf(edit: number): number {
   return 1_000_000 + edit * 1000
 }

@@ -1,35 +1,62 @@
-/** What must become of an edit whose own time is over, when others have renewed its value or begun a new one. */
+/**
+ * What must become of an edit whose own time is over, when others have renewed its value or begun a
+ * new one.
+ */
 import { receivedAtMs, type Edit } from './edits.ts'
 import type { Scene } from './scene.ts'
 
 /** In a calm run, all servers have an edit this long after the first one. */
 const spreadMs = 1000
 
-type Cause = 'the renewal came late' | 'a device began anew' | 'servers had faults' | 'without cause'
+type Cause =
+  | 'the renewal came late'
+  | 'a device began anew'
+  | 'servers had faults'
+  | 'without cause'
 
-/** Why an edit is not in the `final` value, although that has a renewal of the value that it was made to. `undefined` if it has none. */
+/**
+ * Why an edit is not in the `final` value, although that has a renewal of the value that it was
+ * made to. `undefined` if it has none.
+ */
 export function fateOfExpired(scene: Scene, edit: Edit, final: readonly Edit[]): Cause | undefined {
-  if (edit.kind !== 'update' || scene.edits.replacersOf(edit).some(other => other.fate !== 'void' && !edit.saw.has(other))) return undefined
+  if (
+    edit.kind !== 'update' ||
+    scene.edits.replacersOf(edit).some(other => other.fate !== 'void' && !edit.saw.has(other))
+  )
+    return undefined
   const dueMs = Math.min(...[edit, ...edit.saw].map(({ expiresAtMs }) => expiresAtMs))
   const renewals = final.filter(other => other.expiresAtMs === Infinity && isRelated(other, edit))
   if (dueMs === Infinity || renewals.length === 0) return undefined
-  if (renewals.every(renewal => receivedAtMs(renewal) >= dueMs - spreadMs)) return 'the renewal came late'
+  if (renewals.every(renewal => receivedAtMs(renewal) >= dueMs - spreadMs))
+    return 'the renewal came late'
   // A new value replaces the overdue one that its device holds.
-  const mayHold = (other: Edit): boolean => other.device === edit.device || receivedAtMs(edit) <= other.madeAtMs
-  const isAnew = (other: Edit): boolean => other.fate !== 'void' && other.begins !== 'no' && other.madeAtMs >= dueMs - spreadMs
-  if (scene.edits.at(edit).some(other => isAnew(other) && mayHold(other))) return 'a device began anew'
+  const mayHold = (other: Edit): boolean =>
+    other.device === edit.device || receivedAtMs(edit) <= other.madeAtMs
+  const isAnew = (other: Edit): boolean =>
+    other.fate !== 'void' && other.begins !== 'no' && other.madeAtMs >= dueMs - spreadMs
+  if (scene.edits.at(edit).some(other => isAnew(other) && mayHold(other)))
+    return 'a device began anew'
   return scene.profile.isCalm ? 'without cause' : 'servers had faults'
 }
 
-/** True for an edit of the `final` value that arrived after its time, and that only values keep alive which were begun after its end. */
+/**
+ * True for an edit of the `final` value that arrived after its time, and that only values keep
+ * alive which were begun after its end.
+ */
 export function isRevived(scene: Scene, edit: Edit, final: readonly Edit[]): boolean {
   if (!scene.profile.isCalm || receivedAtMs(edit) < edit.expiresAtMs + spreadMs) return false
-  const deletes = scene.edits.at(edit).filter(other => other.kind === 'delete' && other.fate === 'accepted' && isRelated(other, edit))
+  const deletes = scene.edits
+    .at(edit)
+    .filter(other => other.kind === 'delete' && other.fate === 'accepted' && isRelated(other, edit))
   const followsEnd = ({ begins, calledAtMs, device, number }: Edit): boolean =>
-    begins !== 'no' && (calledAtMs > edit.expiresAtMs || deletes.some(other => other.device === device && other.number < number))
+    begins !== 'no' &&
+    (calledAtMs > edit.expiresAtMs ||
+      deletes.some(other => other.device === device && other.number < number))
   const lasting = final.filter(other => other.expiresAtMs > scene.nowMs)
   const roots = lasting.flatMap(other => [other, ...other.saw]).filter(({ saw }) => saw.size === 0)
-  return roots.length > 0 && roots.every(followsEnd) && !lasting.some(other => isRelated(other, edit))
+  return (
+    roots.length > 0 && roots.every(followsEnd) && !lasting.some(other => isRelated(other, edit))
+  )
 }
 
 /** True if both were made to the same value, in whatever state. */

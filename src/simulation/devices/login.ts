@@ -8,7 +8,10 @@ import type { PeerProfile } from '../cluster/peer-parts.ts'
 import { simulatedSigner } from '../cluster/simulated-identity.ts'
 import { lists, type List } from './app.ts'
 
-/** A `reader` may not write carts. A `visitor`, whose login has expired, may touch no list. For one that is `signed out` the route fails. */
+/**
+ * A `reader` may not write carts. A `visitor`, whose login has expired, may touch no list. For one
+ * that is `signed out` the route fails.
+ */
 export type Login = 'user' | 'reader' | 'visitor' | 'signed out'
 
 const authority = `12D3KooW${'key'.padStart(44, 'x')}` as PeerId
@@ -19,17 +22,27 @@ export function mayWrite(login: Login, list: List): boolean {
 
 export function grantsOf(login: Login): readonly TicketGrant[] {
   if (login === 'signed out') throw new Error('The login route does not answer.')
-  return login === 'visitor' ? [] : lists.map(list => ({ prefix: list, read: true, write: mayWrite(login, list) }))
+  return login === 'visitor'
+    ? []
+    : lists.map(list => ({ prefix: list, read: true, write: mayWrite(login, list) }))
 }
 
 /** The options with which a peer gets in. `terms` is asked for each ticket. */
-export function entryBy(cluster: () => Cluster, terms: () => Partial<TicketOptions>): NonNullable<PeerProfile['entry']> {
+export function entryBy(
+  cluster: () => Cluster,
+  terms: () => Partial<TicketOptions>
+): NonNullable<PeerProfile['entry']> {
   return {
     authority,
     ticket: ({ peerId }) => {
       const { configuration, time } = cluster()
       const options = { cluster: configuration.cluster, peerId, ...terms() }
-      return issuedTicket(simulatedSigner(authority), options, wallMsAt(time.nowMs, cluster()), () => true)
+      return issuedTicket(
+        simulatedSigner(authority),
+        options,
+        wallMsAt(time.nowMs, cluster()),
+        () => true
+      )
     }
   }
 }

@@ -1,4 +1,7 @@
-/** What the devices, the faults and the checks of one run share: the cluster, the model, the faults so far, and the problems found. */
+/**
+ * What the devices, the faults and the checks of one run share: the cluster, the model, the faults
+ * so far, and the problems found.
+ */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { damagingKinds, type FaultKind } from '../faults/fault-kinds.ts'
@@ -30,9 +33,16 @@ export interface FaultsSoFar {
   readonly victim: PeerId | undefined
 }
 
-/** Problems that each checker reports. The first is the one to read, and later ones tend to follow from it. */
+/**
+ * Problems that each checker reports. The first is the one to read, and later ones tend to follow
+ * from it.
+ */
 const problemsPerCheckerMax = 2
-const failingDiskKinds: readonly FaultKind[] = ['disk-error-once', 'disk-error-lasting', 'disk-full']
+const failingDiskKinds: readonly FaultKind[] = [
+  'disk-error-once',
+  'disk-error-lasting',
+  'disk-full'
+]
 const slowingKinds: readonly FaultKind[] = ['slow-disk', 'pause', 'late-timers', 'throttled-timers']
 /** A fault that slows a peer down has its effects for this long after its end. */
 const aftermathMs = 5000
@@ -64,7 +74,10 @@ export class Scene {
     this.outcomes[outcome] = (this.outcomes[outcome] ?? 0) + 1
   }
 
-  /** Reports a problem. With a `place`, the story of that entry follows, and includes the edits that the problem is `about`. */
+  /**
+   * Reports a problem. With a `place`, the story of that entry follows, and includes the edits that
+   * the problem is `about`.
+   */
   found(checker: Checker, what: string, place?: Place, about: readonly Edit[] = []): void {
     const told = this.#told.get(checker) ?? new Set()
     const subject = place === undefined ? what : keyOf(place)
@@ -75,28 +88,43 @@ export class Scene {
     this.cluster.trace.add(this.nowMs, '', `PROBLEM ${problem}`)
   }
 
-  /** True if the disk of a peer has failed or was full at some time. What it was to store then may be missing. */
+  /**
+   * True if the disk of a peer has failed or was full at some time. What it was to store then may
+   * be missing.
+   */
   hadFailingDisk(peer: PeerId): boolean {
-    return this.faults.events.some(({ kind, what }) => failingDiskKinds.includes(kind) && what.includes(peer))
+    return this.faults.events.some(
+      ({ kind, what }) => failingDiskKinds.includes(kind) && what.includes(peer)
+    )
   }
 
   /** True if a fault may have kept a peer from doing at once what needs no network. */
   isHampered(peer: PeerId): boolean {
     const sinceMs = this.nowMs - this.profile.longestFaultMs - aftermathMs
-    const isSlowed = ({ kind, what, atMs }: FiredFault): boolean => atMs > sinceMs && slowingKinds.includes(kind) && what.includes(peer)
+    const isSlowed = ({ kind, what, atMs }: FiredFault): boolean =>
+      atMs > sinceMs && slowingKinds.includes(kind) && what.includes(peer)
     return this.hadFailingDisk(peer) || this.faults.events.some(isSlowed)
   }
 
-  /** True if the damage of a server's disk may have destroyed the only copy of an edit that a server had. */
+  /**
+   * True if the damage of a server's disk may have destroyed the only copy of an edit that a server
+   * had.
+   */
   mayBeDestroyed(edit: Edit): boolean {
     const { victim } = this.faults
-    const isSafe = [...edit.holders.keys()].some(holder => holder !== victim && !this.cluster.departed.has(holder))
+    const isSafe = [...edit.holders.keys()].some(
+      holder => holder !== victim && !this.cluster.departed.has(holder)
+    )
     if (victim === undefined || isSafe || edit.isRecoverable) return false
     const arrivedAtMs = edit.holders.get(victim) ?? receivedAtMs(edit)
     const heirs = this.edits.replacersOf(edit).filter(({ device }) => device === edit.device)
-    // A delete leaves no mark on a disk, nor does a put that was replaced in the outbox. Only call and confirmation say when they arrived.
-    const isUnmarked = edit.kind === 'delete' || (replaces(edit) && edit.holders.size === 0 && heirs.length > 0)
-    const [fromMs, untilMs] = isUnmarked ? [edit.calledAtMs, edit.confirmedAtMs] : [arrivedAtMs, arrivedAtMs]
+    // A delete leaves no mark on a disk, nor does a put that was replaced in the outbox. Only call
+    // and confirmation say when they arrived.
+    const isUnmarked =
+      edit.kind === 'delete' || (replaces(edit) && edit.holders.size === 0 && heirs.length > 0)
+    const [fromMs, untilMs] = isUnmarked
+      ? [edit.calledAtMs, edit.confirmedAtMs]
+      : [arrivedAtMs, arrivedAtMs]
     return this.faults.events.some(({ kind, atMs }) => {
       const endMs = atMs + this.profile.longestFaultMs + aftermathMs
       if (!damagingKinds.includes(kind) || fromMs > endMs) return false

@@ -1,6 +1,6 @@
 /**
- * A part of the app's page that shows one entry, a whole list, or the first entries of a list. It remembers what its user has seen in it,
- * also across reloads, and checks that it never goes back.
+ * A part of the app's page that shows one entry, a whole list, or the first entries of a list. It
+ * remembers what its user has seen in it, also across reloads, and checks that it never goes back.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { DataTypeCollection, LiveEntries, LiveEntry } from '../../store/api/collections.ts'
@@ -26,13 +26,19 @@ interface Picture {
   readonly lastId: string | undefined
 }
 
-/** What the user has seen of one entry: since when each edit is shown, and since when each earlier one is gone. */
+/**
+ * What the user has seen of one entry: since when each edit is shown, and since when each earlier
+ * one is gone.
+ */
 interface Memory {
   readonly shown: Map<Edit, number>
   readonly gone: Map<Edit, number>
 }
 
-/** A caller hears of a failure only when the write is off the disk again, which takes a few of its operations. */
+/**
+ * A caller hears of a failure only when the write is off the disk again, which takes a few of its
+ * operations.
+ */
 const newsWithinMs = 100
 
 export class Screen {
@@ -63,10 +69,13 @@ export class Screen {
     return this.#picture?.isCurrent === true && this.#picture.isWhole
   }
 
-  /** `isAlive` turns false when the page is gone. Whatever its code does after that, nobody sees. */
+  /**
+   * `isAlive` turns false when the page is gone. Whatever its code does after that, nobody sees.
+   */
   open(collection: DataTypeCollection<Value>, isAlive: () => boolean): void {
     const { id, limit } = this.subject
-    const show = (picture: Picture | undefined): void => (isAlive() ? this.#show(picture) : undefined)
+    const show = (picture: Picture | undefined): void =>
+      isAlive() ? this.#show(picture) : undefined
     this.#unsubscribe =
       id === undefined
         ? collection.live({ limit }).subscribe(entries => show(this.#pictureOfList(entries)))
@@ -79,16 +88,21 @@ export class Screen {
     this.#picture = undefined
   }
 
-  /** The user expects no more what was shown, or taken away, from `sinceMs` on: the device may not have stored it. */
+  /**
+   * The user expects no more what was shown, or taken away, from `sinceMs` on: the device may not
+   * have stored it.
+   */
   forget(sinceMs: number): void {
     for (const { shown, gone } of this.#memories.values())
-      for (const times of [shown, gone]) for (const [edit, atMs] of times) if (atMs >= sinceMs) times.delete(edit)
+      for (const times of [shown, gone])
+        for (const [edit, atMs] of times) if (atMs >= sinceMs) times.delete(edit)
   }
 
   /** True if the screen now says whether this entry exists, and what it is. */
   covers({ list, id }: Place): boolean {
     const picture = this.#picture
-    if (picture === undefined || list !== this.subject.list || id !== (this.subject.id ?? id)) return false
+    if (picture === undefined || list !== this.subject.list || id !== (this.subject.id ?? id))
+      return false
     return picture.values.has(id) || (picture.isWhole && id <= (picture.lastId ?? id))
   }
 
@@ -106,8 +120,15 @@ export class Screen {
     const { entries, unreadable, from, next } = list
     const { limit = Infinity } = this.subject
     const ids = entries.map(({ id }) => id)
-    if (unreadable.length > 0 || ids.length > limit || ids.join() !== [...new Set(ids)].sort().join())
-      this.#scene.found('INVENTED', `${this.name} has the entries ${ids.join()}, and ${unreadable.length} that cannot be read`)
+    if (
+      unreadable.length > 0 ||
+      ids.length > limit ||
+      ids.join() !== [...new Set(ids)].sort().join()
+    )
+      this.#scene.found(
+        'INVENTED',
+        `${this.name} has the entries ${ids.join()}, and ${unreadable.length} that cannot be read`
+      )
     return {
       values: new Map(entries.map(({ id, value }) => [id, value])),
       isCurrent: from === 'owners',
@@ -127,8 +148,11 @@ export class Screen {
     for (const id of new Set([...picture.values.keys(), ...this.#memories.keys()])) {
       const value = picture.values.get(id)
       if (value !== undefined && value === before?.values.get(id)) continue
-      // A list without a limit may begin with a first page. Apart from that, even a part of it must not lose an entry.
-      const isOwed = this.subject.limit === undefined && (picture.lastId === undefined || before?.values.has(id) === true)
+      // A list without a limit may begin with a first page. Apart from that, even a part of it must
+      // not lose an entry.
+      const isOwed =
+        this.subject.limit === undefined &&
+        (picture.lastId === undefined || before?.values.has(id) === true)
       if (isOwed || this.covers({ list, id })) this.#compare({ list, id }, value)
     }
   }
@@ -136,16 +160,27 @@ export class Screen {
   #compare(place: Place, value: Value | undefined): void {
     const scene = this.#scene
     const edits = this.#checks.editsIn(place, value, `on ${this.name}`)
-    const memory = this.#memories.get(place.id) ?? { shown: new Map<Edit, number>(), gone: new Map<Edit, number>() }
+    const memory = this.#memories.get(place.id) ?? {
+      shown: new Map<Edit, number>(),
+      gone: new Map<Edit, number>()
+    }
     this.#memories.set(place.id, memory)
     const { shown, gone } = memory
     const missing = [...shown.keys()].filter(edit => !edits.includes(edit))
     // Concurrent values expire together, so one that arrives late brings an overdue one back.
-    const isRevived = (edit: Edit): boolean => isOverdue([edit], scene.nowMs + 1) && !isOverdue(edits, scene.nowMs)
-    // An edit that wins over a delete brings all that it contains. One of this device must have begun before the delete was shown.
+    const isRevived = (edit: Edit): boolean =>
+      isOverdue([edit], scene.nowMs + 1) && !isOverdue(edits, scene.nowMs)
+    // An edit that wins over a delete brings all that it contains. One of this device must have
+    // begun before the delete was shown.
     const isCarried = (edit: Edit): boolean =>
-      edits.some(other => other.mayCarry.has(edit) && (other.device !== this.#device || other.calledAtMs <= (gone.get(edit) ?? 0)))
-    const back = newestOf(edits).filter(edit => gone.has(edit) && !isRevived(edit) && !isCarried(edit))
+      edits.some(
+        other =>
+          other.mayCarry.has(edit) &&
+          (other.device !== this.#device || other.calledAtMs <= (gone.get(edit) ?? 0))
+      )
+    const back = newestOf(edits).filter(
+      edit => gone.has(edit) && !isRevived(edit) && !isCarried(edit)
+    )
     if (missing.length + back.length > 0) this.#judgeSoon(place, edits, missing, back)
     for (const edit of missing) {
       shown.delete(edit)
@@ -157,18 +192,38 @@ export class Screen {
     }
   }
 
-  /** The news that an edit has failed, or was refused, may follow its disappearance by a moment, or by as long as a slow disk takes. */
-  #judgeSoon(place: Place, edits: readonly Edit[], missing: readonly Edit[], back: readonly Edit[]): void {
+  /**
+   * The news that an edit has failed, or was refused, may follow its disappearance by a moment, or
+   * by as long as a slow disk takes.
+   */
+  #judgeSoon(
+    place: Place,
+    edits: readonly Edit[],
+    missing: readonly Edit[],
+    back: readonly Edit[]
+  ): void {
     const scene = this.#scene
     const shows = `${this.name} (${this.#picture?.isCurrent === true ? 'current' : 'kept'}) shows`
     const judge = (): void => {
       const lost = missing.filter(edit => !this.#mayDisappear(edit))
       const undeleted = back.filter(edit => !this.#mayReappear(edit))
-      const isOpen = (edit: Edit): boolean => edit.device === this.#device && edit.fate === 'under way'
-      if (lost.length + undeleted.length > 0 && this.#hasSlowDisk() && scene.edits.at(place).some(isOpen))
+      const isOpen = (edit: Edit): boolean =>
+        edit.device === this.#device && edit.fate === 'under way'
+      if (
+        lost.length + undeleted.length > 0 &&
+        this.#hasSlowDisk() &&
+        scene.edits.at(place).some(isOpen)
+      )
         return scene.cluster.time.after(newsWithinMs, judge)
-      if (lost.length > 0) scene.found('BACKWARDS', `${shows} ${namesOf(edits)}, and no more ${namesOf(lost)}`, place, lost)
-      if (undeleted.length > 0) scene.found('UNDELETED', `${shows} ${namesOf(undeleted)} again`, place, undeleted)
+      if (lost.length > 0)
+        scene.found(
+          'BACKWARDS',
+          `${shows} ${namesOf(edits)}, and no more ${namesOf(lost)}`,
+          place,
+          lost
+        )
+      if (undeleted.length > 0)
+        scene.found('UNDELETED', `${shows} ${namesOf(undeleted)} again`, place, undeleted)
     }
     scene.cluster.time.after(newsWithinMs, judge)
   }
@@ -182,9 +237,12 @@ export class Screen {
     const isShaky = (other: Edit): boolean => this.#isShaky(other)
     // A value that was shown only because a later edit contained it goes with that edit.
     const carriers = edits.at(edit).filter(other => other.saw.has(edit))
-    // A failing disk keeps no copies. All that the device then has of the value may be an own edit, which may yet fail or be refused.
+    // A failing disk keeps no copies. All that the device then has of the value may be an own edit,
+    // which may yet fail or be refused.
     const isLastCopy = (own: Edit): boolean =>
-      own.device === this.#device && (own.wasWithdrawn || own.fate === 'in doubt') && this.#scene.hadFailingDisk(this.#device)
+      own.device === this.#device &&
+      (own.wasWithdrawn || own.fate === 'in doubt') &&
+      this.#scene.hadFailingDisk(this.#device)
     return (
       this.#checks.mayBeGone(edit) ||
       isShaky(edit) ||
@@ -194,23 +252,44 @@ export class Screen {
   }
 
   #mayReappear(edit: Edit): boolean {
-    const replacers = this.#scene.edits.at(edit).filter(other => replaces(other) && other.madeAtMs >= edit.calledAtMs)
+    const replacers = this.#scene.edits
+      .at(edit)
+      .filter(other => replaces(other) && other.madeAtMs >= edit.calledAtMs)
     return this.#isShaky(edit) || replacers.some(other => this.#isShaky(other))
   }
 
-  /** True for an edit that this device may show and then take back: its own that did not go through, or one that a server has lost. */
+  /**
+   * True for an edit that this device may show and then take back: its own that did not go through,
+   * or one that a server has lost.
+   */
   #isShaky(edit: Edit): boolean {
-    if (edit.device === this.#device && (edit.wasWithdrawn || edit.fate === 'in doubt' || edit.fate === 'void')) return true
-    return edit.device !== this.#device && edit.fate === 'in doubt' && edit.holders.size === 0 ? true : this.#scene.mayBeDestroyed(edit)
+    if (
+      edit.device === this.#device &&
+      (edit.wasWithdrawn || edit.fate === 'in doubt' || edit.fate === 'void')
+    )
+      return true
+    return edit.device !== this.#device && edit.fate === 'in doubt' && edit.holders.size === 0
+      ? true
+      : this.#scene.mayBeDestroyed(edit)
   }
 }
 
-function pictureOfEntry(id: string, { isKnown, value, from }: LiveEntry<Value>): Picture | undefined {
+function pictureOfEntry(
+  id: string,
+  { isKnown, value, from }: LiveEntry<Value>
+): Picture | undefined {
   if (!isKnown) return undefined
-  return { values: new Map(value === undefined ? [] : [[id, value]]), isCurrent: from === 'owners', isWhole: true, lastId: undefined }
+  return {
+    values: new Map(value === undefined ? [] : [[id, value]]),
+    isCurrent: from === 'owners',
+    isWhole: true,
+    lastId: undefined
+  }
 }
 
 function describePicture({ values, isCurrent, isWhole }: Picture): string {
-  const entries = [...values].map(([id, { marks }]) => `${id}=${marks.join('').replaceAll('~~', ',').replaceAll('~', '')}`)
+  const entries = [...values].map(
+    ([id, { marks }]) => `${id}=${marks.join('').replaceAll('~~', ',').replaceAll('~', '')}`
+  )
   return `${entries.join(' ') || 'nothing'} (${isCurrent ? 'current' : 'kept'}${isWhole ? '' : ', a part'})`
 }

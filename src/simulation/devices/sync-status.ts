@@ -1,4 +1,7 @@
-/** The corner of the app that says where its writes are, and lists the edits that were refused. Its user retries or discards those. */
+/**
+ * The corner of the app that says where its writes are, and lists the edits that were refused. Its
+ * user retries or discards those.
+ */
 import type { Prng } from '../../core/prng.ts'
 import type { RefusedWrite, SyncState } from '../../store/api/sync.ts'
 import { marksIn } from './app.ts'
@@ -44,13 +47,17 @@ export class SyncStatus {
     this.#scene.note(this.#device.name, () => `will ${how} ${namesOf(listed)}`)
     this.#scene.count(`refusal ${how}`)
     if (how === 'discard') for (const edit of listed) edit.fate = 'in doubt'
-    // A confirmed write is refused if the owners have lost it and the grant has gone. Discarding it gives up the device's copy too.
+    // A confirmed write is refused if the owners have lost it and the grant has gone. Discarding it
+    // gives up the device's copy too.
     if (how === 'discard') for (const write of writes) this.#withdrawConfirmed(write)
     const isSure = how === 'discard' && writes.every(({ error }) => error.outcome === 'none')
     const decided = (): void => {
-      if (isSure && page.isAlive && !this.#scene.hadFailingDisk(this.#device.name)) for (const edit of listed) edit.fate = 'void'
+      if (isSure && page.isAlive && !this.#scene.hadFailingDisk(this.#device.name))
+        for (const edit of listed) edit.fate = 'void'
     }
-    this.#scene.cluster.time.watch(Promise.allSettled(writes.map(write => write[how]())).then(decided))
+    this.#scene.cluster.time.watch(
+      Promise.allSettled(writes.map(write => write[how]())).then(decided)
+    )
   }
 
   #say(state: SyncState): void {
@@ -59,10 +66,15 @@ export class SyncStatus {
     this.#state = state
     scene.note(device.name, () => `says "${state}"`)
     if (state !== 'on the server') return
-    // An earlier page may have got an edit acknowledged that its failing disk did not take. This page cannot know of it.
+    // An earlier page may have got an edit acknowledged that its failing disk did not take. This
+    // page cannot know of it.
     const isForgotten = ({ calledAtMs, storedAtMs }: Edit): boolean =>
-      storedAtMs === Infinity && calledAtMs < (device.page?.openedAtMs ?? 0) && scene.hadFailingDisk(device.name)
-    const accepted = device.unconfirmed().filter(edit => edit.fate === 'accepted' && !isForgotten(edit))
+      storedAtMs === Infinity &&
+      calledAtMs < (device.page?.openedAtMs ?? 0) &&
+      scene.hadFailingDisk(device.name)
+    const accepted = device
+      .unconfirmed()
+      .filter(edit => edit.fate === 'accepted' && !isForgotten(edit))
     this.#checks.confirmed(accepted, 'its device says "on the server"')
     if (device.life === 'to be lost') scene.cluster.time.after(0, () => this.#lose())
   }
@@ -83,13 +95,21 @@ export class SyncStatus {
     this.#refused = writes
     // What has left the list, and was not discarded, is on its way again.
     const listed = writes.flatMap(write => this.#editsIn(write))
-    for (const edit of scene.edits.by(device.name)) if (edit.fate === 'refused' && !listed.includes(edit)) edit.fate = 'accepted'
+    for (const edit of scene.edits.by(device.name))
+      if (edit.fate === 'refused' && !listed.includes(edit)) edit.fate = 'accepted'
     for (const write of added) {
-      scene.note(device.name, () => `lists ${write.list}/${write.item} as refused, with ${namesOf(this.#editsIn(write))}`)
-      if (!device.hadLoginTrouble) scene.found('REFUSED', `${device.name} lists a write as refused with ${write.error.code}`)
-      // A failing disk may have missed an acknowledgement. The next run then sends the write again, and that attempt may be refused.
-      if (scene.hadFailingDisk(device.name) && write.error.outcome !== 'none') this.#withdrawConfirmed(write)
-      // A refused write also stands for the earlier ones that it has replaced, and these have left no mark in it.
+      scene.note(
+        device.name,
+        () => `lists ${write.list}/${write.item} as refused, with ${namesOf(this.#editsIn(write))}`
+      )
+      if (!device.hadLoginTrouble)
+        scene.found('REFUSED', `${device.name} lists a write as refused with ${write.error.code}`)
+      // A failing disk may have missed an acknowledgement. The next run then sends the write again,
+      // and that attempt may be refused.
+      if (scene.hadFailingDisk(device.name) && write.error.outcome !== 'none')
+        this.#withdrawConfirmed(write)
+      // A refused write also stands for the earlier ones that it has replaced, and these have left
+      // no mark in it.
       for (const edit of device.unconfirmed()) {
         if (edit.list !== write.list || edit.id !== write.item || edit.fate === 'refused') continue
         if (!listed.includes(edit) && edit.holders.size > 0) continue
@@ -99,16 +119,23 @@ export class SyncStatus {
     }
   }
 
-  /** The edits of this device that a refused write has, and that may have reached no server in another write. */
+  /**
+   * The edits of this device that a refused write has, and that may have reached no server in
+   * another write.
+   */
   #editsIn({ values, error }: RefusedWrite): readonly Edit[] {
     const marks = values.flatMap(value => (value === undefined ? [] : marksIn(value)))
     const isOnlyHere = (edit: Edit): boolean => edit.holders.size === 0 || error.outcome !== 'none'
     return this.#device.unconfirmed().filter(edit => marks.includes(edit.mark) && isOnlyHere(edit))
   }
 
-  /** The device's own edits in a write may leave its screens with it. The owners must still have those that they have confirmed. */
+  /**
+   * The device's own edits in a write may leave its screens with it. The owners must still have
+   * those that they have confirmed.
+   */
   #withdrawConfirmed({ values }: RefusedWrite): void {
     const marks = values.flatMap(value => (value === undefined ? [] : marksIn(value)))
-    for (const edit of this.#scene.edits.by(this.#device.name)) if (marks.includes(edit.mark)) edit.wasWithdrawn = true
+    for (const edit of this.#scene.edits.by(this.#device.name))
+      if (marks.includes(edit.mark)) edit.wasWithdrawn = true
   }
 }

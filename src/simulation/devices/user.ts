@@ -1,4 +1,7 @@
-/** The user of a device, who edits its entries. Each edit is written into the model as it is made, and as its call ends. */
+/**
+ * The user of a device, who edits its entries. Each edit is written into the model as it is made,
+ * and as its call ends.
+ */
 import { toHex } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import type { Prng } from '../../core/prng.ts'
@@ -21,14 +24,20 @@ const liftsWithinMs = 6000
 export class User {
   readonly device: Device
   readonly status: SyncStatus
-  /** True if the repetition of a call has failed on the open page. The edit itself may have been accepted before. */
+  /**
+   * True if the repetition of a call has failed on the open page. The edit itself may have been
+   * accepted before.
+   */
   hasFailedToRepeat = false
   readonly #scene: Scene
   readonly #checks: EditChecks
   readonly #random: Prng
   /** Calls with a request id that the app has noted, until they are answered. */
   readonly #noted = new Map<Edit, Call>()
-  /** Calls with a request id that come from a queue of jobs. That queue is not on the device, so only its progress is restored. */
+  /**
+   * Calls with a request id that come from a queue of jobs. That queue is not on the device, so
+   * only its progress is restored.
+   */
   readonly #jobs = new Map<Edit, Call>()
 
   constructor(scene: Scene, checks: EditChecks, device: Device, random: Prng) {
@@ -41,11 +50,14 @@ export class User {
     // The app's notes are on the same disk.
     device.onRestore = savedAtMs => {
       for (const edit of this.#noted.keys()) if (edit.calledAtMs > savedAtMs) this.#forget(edit)
-      for (const [edit, call] of this.#jobs) if (edit.calledAtMs > savedAtMs && edit.fate !== 'void') this.#noted.set(edit, call)
+      for (const [edit, call] of this.#jobs)
+        if (edit.calledAtMs > savedAtMs && edit.fate !== 'void') this.#noted.set(edit, call)
     }
   }
 
-  /** Makes up to `editsMax` edits of one entry without waiting for any of them, as one who types. */
+  /**
+   * Makes up to `editsMax` edits of one entry without waiting for any of them, as one who types.
+   */
   act(page: Page, editsMax: number): void {
     const random = this.#random
     const { sharedIds, lists, deletesPerCent, renews = false } = this.#scene.profile.habits
@@ -53,8 +65,15 @@ export class User {
     if (renews) return this.#useNewestOffer(page, editsMax)
     if (random.below(10) === 0) return this.create(page, list)
     const known = this.#scene.edits.placesIn(list)
-    const place = known.length > 0 && random.below(4) === 0 ? oneOf(random, known) : { list, id: sharedId(random.below(sharedIds)) }
-    for (let left = Math.min(random.below(4) === 0 ? 2 + random.below(3) : 1, editsMax); left > 0; left--) {
+    const place =
+      known.length > 0 && random.below(4) === 0
+        ? oneOf(random, known)
+        : { list, id: sharedId(random.below(sharedIds)) }
+    for (
+      let left = Math.min(random.below(4) === 0 ? 2 + random.below(3) : 1, editsMax);
+      left > 0;
+      left--
+    ) {
       if (isSession(place) && this.#scene.edits.at(place).length > 0) this.#update(page, place)
       else if (isSession(place)) this.#put(page, place, 'put')
       else if (random.below(100) < deletesPerCent) this.#delete(page, place)
@@ -65,32 +84,50 @@ export class User {
 
   /** Adds an entry with a new id. */
   create(page: Page, list: List): void {
-    this.#put(page, { list, id: `${oneOf(this.#random, ['a', 'k', 'x'])}${this.#scene.edits.all.length}` }, 'create')
+    this.#put(
+      page,
+      { list, id: `${oneOf(this.#random, ['a', 'k', 'x'])}${this.#scene.edits.all.length}` },
+      'create'
+    )
   }
 
-  /** Most users leave an offer alone after its first time, so that their offline edits of it arrive late. */
+  /**
+   * Most users leave an offer alone after its first time, so that their offline edits of it arrive
+   * late.
+   */
   #useNewestOffer(page: Page, editsMax: number): void {
     const { edits, profile, nowMs } = this.#scene
     const offer = edits.all.findLast(({ kind, holders }) => kind === 'create' && holders.size > 0)
-    if (offer === undefined || (offer.expiresAtMs < nowMs && this.#random.below(4) > 0)) return this.create(page, 'offers')
+    if (offer === undefined || (offer.expiresAtMs < nowMs && this.#random.below(4) > 0))
+      return this.create(page, 'offers')
     const place = { list: offer.list, id: offer.id }
-    if (editsMax > 1 && this.#random.below(100) < profile.habits.deletesPerCent) this.#delete(page, place)
+    if (editsMax > 1 && this.#random.below(100) < profile.habits.deletesPerCent)
+      this.#delete(page, place)
     this.#update(page, place)
   }
 
   #put(page: Page, place: Place, kind: 'put' | 'create'): void {
     const edit = this.#begin(place, kind)
-    if (kind === 'create') edit.begins = hasStock(place.list, page.version) ? 'with stock' : 'without stock'
+    if (kind === 'create')
+      edit.begins = hasStock(place.list, page.version) ? 'with stock' : 'without stock'
     edit.change = this.#firstChange(edit)
     if (place.list === 'offers')
-      edit.expiresAtMs = Math.floor(edit.calledAtMs) + 1000 + this.#random.below(this.#scene.profile.habits.renews === true ? 8000 : 20_000)
-    const options = place.list === 'offers' ? { expiresAt: wallMsAt(edit.expiresAtMs, this.#scene.cluster) } : undefined
+      edit.expiresAtMs =
+        Math.floor(edit.calledAtMs) +
+        1000 +
+        this.#random.below(this.#scene.profile.habits.renews === true ? 8000 : 20_000)
+    const options =
+      place.list === 'offers'
+        ? { expiresAt: wallMsAt(edit.expiresAtMs, this.#scene.cluster) }
+        : undefined
     const value = changed(blankValue(place.list, page.version), edit.change, edit.mark)
     this.#call(page, edit, ({ lists }) => lists[place.list].put(place.id, value, options))
   }
 
   #delete(page: Page, place: Place): void {
-    this.#call(page, this.#begin(place, 'delete'), ({ lists }) => lists[place.list].delete(place.id))
+    this.#call(page, this.#begin(place, 'delete'), ({ lists }) =>
+      lists[place.list].delete(place.id)
+    )
   }
 
   #update(page: Page, place: Place): void {
@@ -98,11 +135,21 @@ export class User {
     const random = this.#random.fork(edit.mark)
     const { hasJobs = false } = this.#scene.profile.habits
     const isNoted = place.list === 'carts' && random.below(hasJobs ? 2 : 8) === 0
-    const requestId = isNoted ? toHex(Uint8Array.from({ length: 16 }, () => random.below(256))) : undefined
-    const field = place.list === 'carts' ? oneOf(random, this.#scene.profile.habits.fields) : 'registers'
+    const requestId = isNoted
+      ? toHex(Uint8Array.from({ length: 16 }, () => random.below(256)))
+      : undefined
+    const field =
+      place.list === 'carts' ? oneOf(random, this.#scene.profile.habits.fields) : 'registers'
     const mayCreate = !isNoted && random.below(4) > 0
-    const isLifting = this.#scene.profile.habits.renews === true ? random.below(4) === 0 : this.#liftsExpiryOf(place)
-    const options = isLifting ? { expiresAt: Infinity } : requestId === undefined ? undefined : { requestId }
+    const isLifting =
+      this.#scene.profile.habits.renews === true
+        ? random.below(4) === 0
+        : this.#liftsExpiryOf(place)
+    const options = isLifting
+      ? { expiresAt: Infinity }
+      : requestId === undefined
+        ? undefined
+        : { requestId }
     const call: Call = calling => {
       const change = (value: Value | undefined): Value | undefined => {
         const isRepeated = edit.madeAtMs < Infinity
@@ -112,10 +159,16 @@ export class User {
         for (const seen of saw) if (seen !== edit) edit.mayCarry.add(seen)
         edit.madeAtMs = this.#scene.nowMs
         if (value === undefined && !mayCreate) return undefined
-        if (value === undefined) edit.begins = hasStock(place.list, calling.version) ? 'with stock' : 'without stock'
-        else if (!isLifting) edit.expiresAtMs = Math.max(...saw.map(({ expiresAtMs }) => expiresAtMs))
+        if (value === undefined)
+          edit.begins = hasStock(place.list, calling.version) ? 'with stock' : 'without stock'
+        else if (!isLifting)
+          edit.expiresAtMs = Math.max(...saw.map(({ expiresAtMs }) => expiresAtMs))
         if (isNoted) edit.change = { addToCount: edit.number }
-        else edit.change = value === undefined ? this.#firstChange(edit) : drawChange(random, field, edit.number, value)
+        else
+          edit.change =
+            value === undefined
+              ? this.#firstChange(edit)
+              : drawChange(random, field, edit.number, value)
         this.#checks.made(this.device, calling, edit)
         return changed(value ?? blankValue(place.list, calling.version), edit.change, edit.mark)
       }
@@ -126,23 +179,35 @@ export class User {
     this.#call(page, edit, call, !isNoted)
   }
 
-  /** A user who is online saves a session shortly before its time. The edits of those who are offline then arrive late. */
+  /**
+   * A user who is online saves a session shortly before its time. The edits of those who are
+   * offline then arrive late.
+   */
   #liftsExpiryOf(session: Place): boolean {
     const [first] = this.#scene.edits.at(session)
     if (!isSession(session) || first === undefined) return false
     return this.device.outage === undefined && first.expiresAtMs - this.#scene.nowMs < liftsWithinMs
   }
 
-  /** The first value of an entry states all its registers. An update that leaves one at its default would not state it. */
+  /**
+   * The first value of an entry states all its registers. An update that leaves one at its default
+   * would not state it.
+   */
   #firstChange({ number, list, kind }: Edit): Change {
-    const registers = { title: `t${number}`, done: kind === 'update' || this.#random.below(2) === 0 }
-    return list === 'carts' ? { ...registers, amount: amountOf(number), addToCount: number } : { ...registers, amount: 0 }
+    const registers = {
+      title: `t${number}`,
+      done: kind === 'update' || this.#random.below(2) === 0
+    }
+    return list === 'carts'
+      ? { ...registers, amount: amountOf(number), addToCount: number }
+      : { ...registers, amount: 0 }
   }
 
   #begin(place: Place, kind: Edit['kind']): Edit {
     const { device } = this
     const edit = this.#scene.edits.add(device.name, place, kind, this.#scene.nowMs)
-    if (kind !== 'update') edit.saw = new Set(device.screensOf(place).flatMap(screen => screen.editsAt(place)))
+    if (kind !== 'update')
+      edit.saw = new Set(device.screensOf(place).flatMap(screen => screen.editsAt(place)))
     return edit
   }
 
@@ -156,14 +221,16 @@ export class User {
       const isRepeated = edit.fate !== 'under way'
       this.#forget(edit)
       this.hasFailedToRepeat ||= isRepeated && outcome.startsWith('ERR_')
-      // The failure of a repeated call says nothing about the first one, and an edit may be listed as refused before its call ends.
+      // The failure of a repeated call says nothing about the first one, and an edit may be listed
+      // as refused before its call ends.
       if (!isRepeated || (fate === 'accepted' && edit.fate !== 'refused')) edit.fate = fate
       scene.count(`${edit.kind} ${outcome}`)
       scene.note(name, () => `${outcome}: ${describeEdit(edit)}`)
     }
     const answered = (result: Awaited<ReturnType<Call>>): void => {
       ended(result === undefined ? 'left alone' : 'ok', result === undefined ? 'void' : 'accepted')
-      if (page.isAlive && result?.durable === true) this.#checks.confirmed([edit], 'its call says that it is durable')
+      if (page.isAlive && result?.durable === true)
+        this.#checks.confirmed([edit], 'its call says that it is durable')
     }
     const failed = (error: unknown): void => {
       if (!isStoreError(error)) throw error
@@ -178,7 +245,8 @@ export class User {
   #repeatNoted(page: Page): void {
     this.hasFailedToRepeat = false
     for (const [edit, call] of this.#noted) {
-      edit.isBeingRepeated = this.#scene.nowMs - edit.calledAtMs < repeatsWithinMs && edit.fate !== 'refused'
+      edit.isBeingRepeated =
+        this.#scene.nowMs - edit.calledAtMs < repeatsWithinMs && edit.fate !== 'refused'
       if (edit.isBeingRepeated) this.#call(page, edit, call, false)
       else this.#forget(edit)
     }
@@ -190,7 +258,10 @@ export class User {
   }
 }
 
-/** Two of the offers are put once and then only updated, so that they often outlive their first expiry. */
+/**
+ * Two of the offers are put once and then only updated, so that they often outlive their first
+ * expiry.
+ */
 function isSession({ list, id }: Place): boolean {
   return list === 'offers' && (id === sharedId(1) || id === sharedId(2))
 }

@@ -1,4 +1,7 @@
-/** The checks of one value of an entry, wherever it is seen: on a screen, in the function of an `update`, or at the owners in the end. */
+/**
+ * The checks of one value of an entry, wherever it is seen: on a screen, in the function of an
+ * `update`, or at the owners in the end.
+ */
 import type { Value } from './app.ts'
 import { keyOf, namesOf, newestOf, replaces, type Edit, type Place } from './edits.ts'
 import { fateOfExpired, isRevived } from './late-edits.ts'
@@ -23,7 +26,10 @@ export class ValueChecks {
     if (this.#judged.has(text)) return edits
     this.#judged.add(text)
     scene.count('checked: values')
-    const [problem] = [...this.#incomplete(place, value, edits), ...unexplained(value, edits, scene.profile.areClocksRight)]
+    const [problem] = [
+      ...this.#incomplete(place, value, edits),
+      ...unexplained(value, edits, scene.profile.areClocksRight)
+    ]
     if (problem !== undefined) scene.found('INVENTED', `${where}, ${problem}`, place, edits)
     return edits
   }
@@ -32,21 +38,44 @@ export class ValueChecks {
   finalState(place: Place, value: Value | undefined): void {
     const scene = this.#scene
     const edits = this.editsIn(place, value, 'at the owners')
-    const lost = scene.edits.at(place).filter(edit => !edits.includes(edit) && (this.mustCount(edit) || this.#mustOutlast(edit, edits)))
-    if (lost.length > 0) scene.found('VANISHED', `the owners end with ${namesOf(edits)}, without ${namesOf(lost)}`, place, lost)
+    const lost = scene.edits
+      .at(place)
+      .filter(
+        edit => !edits.includes(edit) && (this.mustCount(edit) || this.#mustOutlast(edit, edits))
+      )
+    if (lost.length > 0)
+      scene.found(
+        'VANISHED',
+        `the owners end with ${namesOf(edits)}, without ${namesOf(lost)}`,
+        place,
+        lost
+      )
     const unwanted = edits.filter(({ fate }) => fate === 'void')
-    if (unwanted.length > 0) scene.found('UNWANTED', `the owners end with ${namesOf(unwanted)}`, place, unwanted)
-    if (isOverdue(edits, scene.nowMs)) scene.found('OVERDUE', `the owners end with ${namesOf(edits)}`, place, edits)
+    if (unwanted.length > 0)
+      scene.found('UNWANTED', `the owners end with ${namesOf(unwanted)}`, place, unwanted)
+    if (isOverdue(edits, scene.nowMs))
+      scene.found('OVERDUE', `the owners end with ${namesOf(edits)}`, place, edits)
     const revived = edits.filter(edit => isRevived(scene, edit, edits))
-    if (revived.length > 0) scene.found('OVERDUE', `a new value has brought back ${namesOf(revived)}`, place, revived)
+    if (revived.length > 0)
+      scene.found('OVERDUE', `a new value has brought back ${namesOf(revived)}`, place, revived)
     for (const edit of newestOf(edits)) {
-      const by = scene.edits.at(place).find(other => replaces(other) && other.saw.has(edit) && this.#isBinding(other))
+      const by = scene.edits
+        .at(place)
+        .find(other => replaces(other) && other.saw.has(edit) && this.#isBinding(other))
       if (by !== undefined)
-        scene.found('UNDELETED', `the owners end with #${edit.number}, which the ${by.kind} #${by.number} had seen`, place, [edit, by])
+        scene.found(
+          'UNDELETED',
+          `the owners end with #${edit.number}, which the ${by.kind} #${by.number} had seen`,
+          place,
+          [edit, by]
+        )
     }
   }
 
-  /** True for an edit that the owners must have, or get: it was accepted, and nothing can have taken it away. */
+  /**
+   * True for an edit that the owners must have, or get: it was accepted, and nothing can have taken
+   * it away.
+   */
   mustCount(edit: Edit): boolean {
     return edit.kind !== 'delete' && this.#isBinding(edit) && !this.mayBeGone(edit)
   }
@@ -55,10 +84,15 @@ export class ValueChecks {
   mayBeGone(edit: Edit): boolean {
     const scene = this.#scene
     // An edit that failed was shown on its own device until then, so it counts here too.
-    return edit.expiresAtMs <= scene.nowMs + 1 || scene.edits.replacersOf(edit).some(other => other.fate !== 'void')
+    return (
+      edit.expiresAtMs <= scene.nowMs + 1 ||
+      scene.edits.replacersOf(edit).some(other => other.fate !== 'void')
+    )
   }
 
-  /** True for a missing edit that a renewal had to save. Those that it could not save are counted. */
+  /**
+   * True for a missing edit that a renewal had to save. Those that it could not save are counted.
+   */
   #mustOutlast(edit: Edit, final: readonly Edit[]): boolean {
     const fate = this.#isBinding(edit) ? fateOfExpired(this.#scene, edit, final) : undefined
     if (fate !== undefined) this.#scene.count(`expired though renewed: ${fate}`)
@@ -69,16 +103,26 @@ export class ValueChecks {
     return edit.fate === 'accepted' && !this.#scene.mayBeDestroyed(edit)
   }
 
-  /** A value is made of whole edits of its own entry, each with all that it was made to, unless a put has replaced that. */
+  /**
+   * A value is made of whole edits of its own entry, each with all that it was made to, unless a
+   * put has replaced that.
+   */
   #incomplete(place: Place, value: Value, edits: readonly Edit[]): readonly string[] {
-    if (edits.length === 0 || edits.length < value.marks.length || edits.some(edit => keyOf(edit) !== keyOf(place)))
+    if (
+      edits.length === 0 ||
+      edits.length < value.marks.length ||
+      edits.some(edit => keyOf(edit) !== keyOf(place))
+    )
       return [`nobody wrote ${JSON.stringify(value)}`]
-    const isReplaced = (edit: Edit): boolean => this.#scene.edits.replacersOf(edit).some(({ kind }) => kind !== 'delete')
+    const isReplaced = (edit: Edit): boolean =>
+      this.#scene.edits.replacersOf(edit).some(({ kind }) => kind !== 'delete')
     return edits
       .filter(({ kind }) => kind === 'update')
       .flatMap(edit => {
         const missing = [...edit.saw].filter(seen => !edits.includes(seen) && !isReplaced(seen))
-        return missing.length === 0 ? [] : [`#${edit.number} is there without ${namesOf(missing)}, to which it was made`]
+        return missing.length === 0
+          ? []
+          : [`#${edit.number} is there without ${namesOf(missing)}, to which it was made`]
       })
   }
 }

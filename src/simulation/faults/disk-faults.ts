@@ -1,5 +1,12 @@
 /** What goes wrong with a peer's disk. */
-import { drawRunning, shuffled, startAgain, undoLater, type FaultAction, type FaultScene } from './fault-kinds.ts'
+import {
+  drawRunning,
+  shuffled,
+  startAgain,
+  undoLater,
+  type FaultAction,
+  type FaultScene
+} from './fault-kinds.ts'
 import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
 import type { StorageSnapshot } from '../cluster/simulated-storage.ts'
 import { keyText } from '../run/trace.ts'
@@ -30,7 +37,8 @@ export const diskErrorLasting: FaultAction = scene =>
 /** One disk, or all of them at once: then a write has nowhere to go. */
 export const diskFull: FaultAction = scene => {
   const one = drawRunning(scene)
-  const full = scene.random.below(4) === 0 ? scene.cluster.running() : one === undefined ? [] : [one]
+  const full =
+    scene.random.below(4) === 0 ? scene.cluster.running() : one === undefined ? [] : [one]
   if (full.length === 0) return undefined
   for (const { storage } of full) storage.isFull = true
   const duration = undoLater(scene, () => {
@@ -48,8 +56,8 @@ export const diskLoss: FaultAction = scene =>
   })
 
 /**
- * The disk is taken away from under the running peer: site data is cleared, a folder deleted, or a disk unmounted, which comes back as it
- * was.
+ * The disk is taken away from under the running peer: site data is cleared, a folder deleted, or a
+ * disk unmounted, which comes back as it was.
  */
 export const diskGone: FaultAction = scene =>
   onVictim(scene, ({ storage }) => {
@@ -67,7 +75,8 @@ export const diskRollback: FaultAction = scene =>
     return undoLater(scene, () => {
       if (scene.isOver() || scene.cluster.departed.has(peer.peer)) return
       // A crash may have come first, and another start.
-      if (isStopped) void peer.stop().then(() => (peer.isRunning ? undefined : rollBack(scene, peer, before)))
+      if (isStopped)
+        void peer.stop().then(() => (peer.isRunning ? undefined : rollBack(scene, peer, before)))
       else {
         peer.crash()
         rollBack(scene, peer, before)
@@ -110,7 +119,10 @@ function onDisk(scene: FaultScene, act: (peer: SimulatedPeer) => string): string
   return peer === undefined ? undefined : `${peer.peer} ${act(peer)}`
 }
 
-function onVictim(scene: FaultScene, act: (peer: SimulatedPeer) => string | undefined): string | undefined {
+function onVictim(
+  scene: FaultScene,
+  act: (peer: SimulatedPeer) => string | undefined
+): string | undefined {
   const peer = scene.victim()
   const what = peer?.isRunning === true ? act(peer) : undefined
   return what === undefined ? undefined : `${peer?.peer} ${what}`

@@ -41,7 +41,10 @@ export const faultKinds = [
   'mixed-configuration'
 ] as const
 
-/** Faults of a member that lies. They happen only where they are asked for, in a run with its own checks (`lies/lying-run.ts`). */
+/**
+ * Faults of a member that lies. They happen only where they are asked for, in a run with its own
+ * checks (`lies/lying-run.ts`).
+ */
 export const lieKinds = [
   'forged-context',
   'equivocation',
@@ -99,16 +102,30 @@ export const linkFaultKinds: readonly FaultKind[] = [
   'slow-line'
 ]
 
-/** Faults that destroy acknowledged data. All of them hit the same peer of a run, whose clients ask for two copies at least. */
-export const damagingKinds: readonly FaultKind[] = ['disk-loss', 'disk-gone', 'disk-rollback', 'torn-write', 'bit-flip', 'vanish']
+/**
+ * Faults that destroy acknowledged data. All of them hit the same peer of a run, whose clients ask
+ * for two copies at least.
+ */
+export const damagingKinds: readonly FaultKind[] = [
+  'disk-loss',
+  'disk-gone',
+  'disk-rollback',
+  'torn-write',
+  'bit-flip',
+  'vanish'
+]
 
 /**
- * Effects that must occur at least once over many seeds: a member declared gone while it was absent, a stranger refused, a deleted key
- * forgotten, a copy discarded that others had forgotten meanwhile, short-lived peers that wrote one key.
+ * Effects that must occur at least once over many seeds: a member declared gone while it was
+ * absent, a stranger refused, a deleted key forgotten, a copy discarded that others had forgotten
+ * meanwhile, short-lived peers that wrote one key.
  */
 export const consequences = ['evicted', 'refused', 'reaped', 'discarded', 'visitors'] as const
 
-/** Faults that any message may meet, by rates that the seed draws; the schedule has no entries for them. */
+/**
+ * Faults that any message may meet, by rates that the seed draws; the schedule has no entries for
+ * them.
+ */
 export const messageFaults = ['lost', 'repeated', 'late'] as const
 
 export type MessageFault = (typeof messageFaults)[number]

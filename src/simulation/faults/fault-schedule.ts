@@ -1,6 +1,7 @@
 /**
- * The schedule of a run's faults: a list that the seed decides, entry by entry. Every entry draws from a generator of its own, so leaving
- * one out changes nothing about the others. That is what lets a failing run be reduced to the few faults that it takes (`shrink.ts`).
+ * The schedule of a run's faults: a list that the seed decides, entry by entry. Every entry draws
+ * from a generator of its own, so leaving one out changes nothing about the others. That is what
+ * lets a failing run be reduced to the few faults that it takes (`shrink.ts`).
  */
 import type { Prng } from '../../core/prng.ts'
 import type { FaultKind } from './fault-kinds.ts'
@@ -30,8 +31,16 @@ export class FaultSchedule {
   readonly #everyMs: number
   readonly #only: ReadonlySet<number> | undefined
 
-  /** Faults of `kinds`, `everyMs` apart on average. Of these, only those with a number in `only` happen. */
-  constructor(random: Prng, kinds: readonly FaultKind[], everyMs: number, only: ReadonlySet<number> | undefined) {
+  /**
+   * Faults of `kinds`, `everyMs` apart on average. Of these, only those with a number in `only`
+   * happen.
+   */
+  constructor(
+    random: Prng,
+    kinds: readonly FaultKind[],
+    everyMs: number,
+    only: ReadonlySet<number> | undefined
+  ) {
     this.#random = random
     this.#kinds = kinds
     this.#everyMs = everyMs

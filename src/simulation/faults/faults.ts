@@ -1,5 +1,6 @@
 /**
- * Injects the faults of a schedule into a cluster, one after the other. Every fault ends by itself, and all of them at {@link Faults.stop}.
+ * Injects the faults of a schedule into a cluster, one after the other. Every fault ends by itself,
+ * and all of them at {@link Faults.stop}.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { isGone } from '../../core/members/member-status.ts'
@@ -17,11 +18,47 @@ import {
   slowDisk,
   tornWrite
 } from './disk-faults.ts'
-import { startAgain, type FaultAction, type FaultKind, type faultKinds, type FaultProfile, isLie, isOfDevices } from './fault-kinds.ts'
+import {
+  startAgain,
+  type FaultAction,
+  type FaultKind,
+  type faultKinds,
+  type FaultProfile,
+  isLie,
+  isOfDevices
+} from './fault-kinds.ts'
 import type { FaultSchedule, FiredFault, ScheduledFault } from './fault-schedule.ts'
-import { absence, crashAtJoin, join, leave, leaveDeserted, longAbsence, mixedConfiguration, vanish } from './member-faults.ts'
-import { clog, flapping, oneWay, partitionBridge, partitionHalves, partitionOne, reset, slowLine } from './network-faults.ts'
-import { clockDrift, clockJump, crash, crashLoop, crashMidStep, lateTimers, mendPeer, pause, throttledTimers } from './peer-faults.ts'
+import {
+  absence,
+  crashAtJoin,
+  join,
+  leave,
+  leaveDeserted,
+  longAbsence,
+  mixedConfiguration,
+  vanish
+} from './member-faults.ts'
+import {
+  clog,
+  flapping,
+  oneWay,
+  partitionBridge,
+  partitionHalves,
+  partitionOne,
+  reset,
+  slowLine
+} from './network-faults.ts'
+import {
+  clockDrift,
+  clockJump,
+  crash,
+  crashLoop,
+  crashMidStep,
+  lateTimers,
+  mendPeer,
+  pause,
+  throttledTimers
+} from './peer-faults.ts'
 import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
 
 const actions: Readonly<Record<(typeof faultKinds)[number], FaultAction>> = {
@@ -101,7 +138,12 @@ export class Faults {
   stop(): void {
     this.#isOver = true
     const cluster = this.#cluster
-    cluster.network.quality = { ...cluster.network.quality, lossPerMille: 0, duplicatePerMille: 0, tailPerMille: 0 }
+    cluster.network.quality = {
+      ...cluster.network.quality,
+      lossPerMille: 0,
+      duplicatePerMille: 0,
+      tailPerMille: 0
+    }
     cluster.heal()
     for (const stranger of cluster.strangers) void stranger.stop()
     for (const name of cluster.peers) {
@@ -111,13 +153,18 @@ export class Faults {
       startAgain(cluster, name)
     }
     cluster.time.after(unheardMs, () => takeOutUnheard(cluster, this.#forgetful()))
-    // A lone peer evicts nobody, because it may be the one cut off. Add a peer so that the vanished member can be evicted.
+    // A lone peer evicts nobody, because it may be the one cut off. Add a peer so that the vanished
+    // member can be evicted.
     if (cluster.vanished.size > 0 && cluster.running().length === 1) cluster.add()
   }
 
   /** The peer whose disk lost its own member record. */
   #forgetful(): PeerId | undefined {
-    return (['disk-loss', 'disk-gone', 'disk-rollback'] as const).some(kind => this.#counts[kind] !== undefined) ? this.victim : undefined
+    return (['disk-loss', 'disk-gone', 'disk-rollback'] as const).some(
+      kind => this.#counts[kind] !== undefined
+    )
+      ? this.victim
+      : undefined
   }
 
   #await(number: number): void {
@@ -125,7 +172,8 @@ export class Faults {
     if (fault === undefined) return
     this.#cluster.time.after(fault.afterMs, () => {
       if (this.#isOver) return
-      if (this.#schedule.happens(number) && this.#profile.isSuspended?.() !== true) this.#fire(fault)
+      if (this.#schedule.happens(number) && this.#profile.isSuspended?.() !== true)
+        this.#fire(fault)
       this.#await(number + 1)
     })
   }
@@ -134,7 +182,10 @@ export class Faults {
   #victimOf(random: Prng): SimulatedPeer | undefined {
     const stores = this.#cluster
       .running()
-      .filter(({ peer, ringPeer }) => (ringPeer?.membership.record?.weight ?? 0) > 0 && this.#profile.isDevice?.(peer) !== true)
+      .filter(
+        ({ peer, ringPeer }) =>
+          (ringPeer?.membership.record?.weight ?? 0) > 0 && this.#profile.isDevice?.(peer) !== true
+      )
     const tabs = stores.filter(({ ringPeer }) => ringPeer?.membership.record?.durable === false)
     const likely = tabs.length > 0 && random.below(2) === 0 ? tabs : stores
     this.#victim ??= likely[random.below(Math.max(likely.length, 1))]
@@ -160,16 +211,18 @@ export class Faults {
 }
 
 /**
- * Evicts departed peers as an operator would. A departure goes unnoticed if no member answers for long, and joining peers then wait for
- * ever. Also, after a disk loss or rollback, a peer's older record may outrank its `left` record if it never met the holder of that older
- * record again. It then looks up but unreachable.
+ * Evicts departed peers as an operator would. A departure goes unnoticed if no member answers for
+ * long, and joining peers then wait for ever. Also, after a disk loss or rollback, a peer's older
+ * record may outrank its `left` record if it never met the holder of that older record again. It
+ * then looks up but unreachable.
  */
 function takeOutUnheard(cluster: Cluster, forgetful: PeerId | undefined): void {
   for (const peer of cluster.running()) {
     const { ringPeer } = peer
     for (const gone of cluster.departed) {
       const seen = ringPeer?.view.get(gone)?.status
-      const isAwaited = cluster.unheard.has(gone) && ringPeer?.status === 'joining' && seen === 'leaving'
+      const isAwaited =
+        cluster.unheard.has(gone) && ringPeer?.status === 'joining' && seen === 'leaving'
       if (isAwaited || (gone === forgetful && seen !== undefined && !isGone(seen))) peer.evict(gone)
     }
   }

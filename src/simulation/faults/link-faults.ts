@@ -1,4 +1,6 @@
-/** What is wrong with the links between peers: cut in one direction, cut off as a whole, or clogged. */
+/**
+ * What is wrong with the links between peers: cut in one direction, cut off as a whole, or clogged.
+ */
 import type { PeerId } from '../../core/identifiers.ts'
 
 export class LinkFaults {

@@ -2,7 +2,15 @@
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
-import { drawDuration, drawRunning, shuffled, startAgain, undoLater, type FaultAction, type FaultScene } from './fault-kinds.ts'
+import {
+  drawDuration,
+  drawRunning,
+  shuffled,
+  startAgain,
+  undoLater,
+  type FaultAction,
+  type FaultScene
+} from './fault-kinds.ts'
 import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
 
 /** Long enough for an isolated leaving peer to lose its successor and try to finish leaving. */
@@ -12,7 +20,8 @@ const evictionMarginMs = 60_000
 /** Peers vanish only if they would be evicted within the time that a run has to settle. */
 const vanishWithinMs = 100_000
 
-export const join: FaultAction = ({ cluster, profile }) => (cluster.peers.length >= profile.membersMax ? undefined : cluster.add())
+export const join: FaultAction = ({ cluster, profile }) =>
+  cluster.peers.length >= profile.membersMax ? undefined : cluster.add()
 
 /** A peer joins, and while copies move somebody crashes in the middle of a step. */
 export const crashAtJoin: FaultAction = scene => {
@@ -22,7 +31,10 @@ export const crashAtJoin: FaultAction = scene => {
   if (joined === undefined || peer === undefined) return undefined
   const [afterMs, effects, forMs] = [random.below(400), random.below(12), 1 + random.below(3000)]
   cluster.time.after(afterMs, () => {
-    if (!scene.isOver()) peer.crashBeforeEffect(effects, () => cluster.time.after(forMs, () => startAgain(cluster, peer.peer)))
+    if (!scene.isOver())
+      peer.crashBeforeEffect(effects, () =>
+        cluster.time.after(forMs, () => startAgain(cluster, peer.peer))
+      )
   })
   return `${joined}, and ${peer.peer} crashes ${afterMs} ms later`
 }
@@ -35,15 +47,20 @@ export const leave: FaultAction = scene => {
 }
 
 /**
- * A peer is cut off as it begins to leave, and its operator evicts all other members. It must not finish leaving before its successors are
- * back.
+ * A peer is cut off as it begins to leave, and its operator evicts all other members. It must not
+ * finish leaving before its successors are back.
  */
 export const leaveDeserted: FaultAction = scene => {
   const { cluster, random } = scene
-  const keepers = cluster.running().filter(({ ringPeer }) => ringPeer?.status === 'up' && (ringPeer.membership.record?.weight ?? 0) > 0)
+  const keepers = cluster
+    .running()
+    .filter(
+      ({ ringPeer }) => ringPeer?.status === 'up' && (ringPeer.membership.record?.weight ?? 0) > 0
+    )
   const [peer] = shuffled(random, keepers)
   if (peer === undefined || peer.isPaused) return undefined
-  // A peer with no data or no remaining successor may leave at once; the operator would have to tell the others.
+  // A peer with no data or no remaining successor may leave at once; the operator would have to
+  // tell the others.
   if (peer.storage.rows(prefixes.row).length === 0) return undefined
   if (!givesToOneThatStays(peer, keepers)) return undefined
   const durationMs = desertedAtLeastMs + drawDuration(scene)
@@ -51,7 +68,8 @@ export const leaveDeserted: FaultAction = scene => {
   cutOff(cluster, peer.peer, durationMs)
   cluster.time.after(random.below(desertedAtLeastMs), () => {
     if (scene.isOver()) return
-    for (const other of peer.ringPeer?.view.present ?? []) if (other !== peer.peer) peer.evict(other)
+    for (const other of peer.ringPeer?.view.present ?? [])
+      if (other !== peer.peer) peer.evict(other)
   })
   return `${peer.peer} for ${durationMs} ms`
 }
@@ -60,7 +78,9 @@ function drawLeaver({ cluster, random, profile }: FaultScene): SimulatedPeer | u
   const up = cluster
     .running()
     .filter(({ peer }) => profile.isDevice?.(peer) !== true)
-    .filter(({ ringPeer }) => ringPeer?.status === 'up' && (ringPeer.membership.record?.weight ?? 0) > 0)
+    .filter(
+      ({ ringPeer }) => ringPeer?.status === 'up' && (ringPeer.membership.record?.weight ?? 0) > 0
+    )
   const peer = up[random.below(Math.max(up.length, 1))]
   if (peer === undefined || up.length <= profile.membersMin || peer.isPaused) return undefined
   // A peer whose view has no remaining member may leave with its data, even if that view is stale.
@@ -68,13 +88,26 @@ function drawLeaver({ cluster, random, profile }: FaultScene): SimulatedPeer | u
 }
 
 /** True if the peer's own ring, which may be stale, has a member of `staying` to hand off to. */
-function givesToOneThatStays({ peer, ringPeer }: SimulatedPeer, staying: readonly SimulatedPeer[]): boolean {
-  return ringPeer?.ring().members.some(({ peerId }) => peerId !== peer && staying.some(other => other.peer === peerId)) === true
+function givesToOneThatStays(
+  { peer, ringPeer }: SimulatedPeer,
+  staying: readonly SimulatedPeer[]
+): boolean {
+  return (
+    ringPeer
+      ?.ring()
+      .members.some(
+        ({ peerId }) => peerId !== peer && staying.some(other => other.peer === peerId)
+      ) === true
+  )
 }
 
 /** A non-durable peer disappears silently, like a closed tab, and returns after it was evicted. */
 export const absence: FaultAction = ({ cluster, random, isOver }) => {
-  const tabs = cluster.running().filter(({ ringPeer }) => ringPeer?.status === 'up' && !(ringPeer.membership.record?.durable ?? true))
+  const tabs = cluster
+    .running()
+    .filter(
+      ({ ringPeer }) => ringPeer?.status === 'up' && !(ringPeer.membership.record?.durable ?? true)
+    )
   const tab = tabs[random.below(Math.max(tabs.length, 1))]
   // Skip a lone peer: no member would evict it, and clients would mostly wait.
   if (tab === undefined || tab.isPaused || cluster.running().length === 1) return undefined
@@ -89,15 +122,18 @@ export const absence: FaultAction = ({ cluster, random, isOver }) => {
 }
 
 /**
- * Any peer is off, frozen or cut off for longer than the tombstone grace period. A frozen one may find the same connections when it wakes
- * up.
+ * Any peer is off, frozen or cut off for longer than the tombstone grace period. A frozen one may
+ * find the same connections when it wakes up.
  */
 export const longAbsence: FaultAction = scene => {
   const { cluster, random, profile } = scene
   const peer = drawRunning(scene)
   if (peer === undefined || peer.isPaused) return undefined
   const durationMs = profile.longAbsenceMs + random.below(profile.longAbsenceMs)
-  const how = (['off', 'frozen', 'cut off', 'frozen and cut off', 'asleep and cut off'] as const)[random.below(5)] ?? 'off'
+  const how =
+    (['off', 'frozen', 'cut off', 'frozen and cut off', 'asleep and cut off'] as const)[
+      random.below(5)
+    ] ?? 'off'
   if (how.includes('frozen')) peer.pause(durationMs)
   if (how.includes('asleep')) peer.pause(durationMs, 'asleep')
   if (how.includes('cut off')) cutOff(cluster, peer.peer, durationMs)
@@ -114,12 +150,19 @@ function cutOff({ network, time }: Cluster, peer: PeerId, forMs: number): void {
   time.after(forMs, () => network.reconnect(peer))
 }
 
-/** A peer that is not durable is gone for good, disk and all: the others have to find out, and to do without it. */
+/**
+ * A peer that is not durable is gone for good, disk and all: the others have to find out, and to do
+ * without it.
+ */
 export const vanish: FaultAction = ({ cluster, victim }) => {
   const tab = victim()
   const isTab = tab?.ringPeer?.status === 'up' && tab.ringPeer.membership.record?.durable === false
-  if (tab === undefined || !isTab || tab.isPaused || cluster.evictAfterMs > vanishWithinMs) return undefined
-  if (cluster.running().every(({ peer, ringPeer }) => peer === tab.peer || ringPeer?.status !== 'up')) return undefined
+  if (tab === undefined || !isTab || tab.isPaused || cluster.evictAfterMs > vanishWithinMs)
+    return undefined
+  if (
+    cluster.running().every(({ peer, ringPeer }) => peer === tab.peer || ringPeer?.status !== 'up')
+  )
+    return undefined
   tab.crash()
   cluster.departed.add(tab.peer)
   cluster.vanished.add(tab.peer)
@@ -130,7 +173,10 @@ export const vanish: FaultAction = ({ cluster, victim }) => {
 export const mixedConfiguration: FaultAction = scene => {
   const { cluster, random } = scene
   const { partitions, replicas } = cluster.configuration
-  const other = random.below(2) === 0 ? { partitions: partitions * 2, replicas } : { partitions, replicas: replicas + 1 }
+  const other =
+    random.below(2) === 0
+      ? { partitions: partitions * 2, replicas }
+      : { partitions, replicas: replicas + 1 }
   const stranger = cluster.addStranger(other)
   return `${stranger.peer} with ${other.partitions} partitions, ${other.replicas} owners ${undoLater(scene, () => void stranger.stop())}`
 }

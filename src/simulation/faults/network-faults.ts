@@ -1,6 +1,16 @@
-/** What goes wrong between peers: partitions of every shape, and links that break, flap or stand still. */
+/**
+ * What goes wrong between peers: partitions of every shape, and links that break, flap or stand
+ * still.
+ */
 import type { PeerId } from '../../core/identifiers.ts'
-import { drawDuration, drawRunning, shuffled, undoLater, type FaultAction, type FaultScene } from './fault-kinds.ts'
+import {
+  drawDuration,
+  drawRunning,
+  shuffled,
+  undoLater,
+  type FaultAction,
+  type FaultScene
+} from './fault-kinds.ts'
 
 /** Any two groups. */
 export const partitionHalves: FaultAction = scene => {
@@ -55,7 +65,10 @@ export const clog: FaultAction = scene =>
     return `for ${durationMs} ms`
   })
 
-/** Gives a peer low bandwidth or high latency for a while. Most runs use small values, so the link is slower than any real one. */
+/**
+ * Gives a peer low bandwidth or high latency for a while. Most runs use small values, so the link
+ * is slower than any real one.
+ */
 export const slowLine: FaultAction = scene => {
   const peer = drawRunning(scene)?.peer
   if (peer === undefined) return undefined

@@ -1,9 +1,18 @@
 /** Faults within a peer: crashes, pauses, wrong clocks and late timers. */
-import { drawRunning, startAgain, undoLater, type FaultAction, type FaultScene } from './fault-kinds.ts'
+import {
+  drawRunning,
+  startAgain,
+  undoLater,
+  type FaultAction,
+  type FaultScene
+} from './fault-kinds.ts'
 import type { Prng } from '../../core/prng.ts'
 import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
 
-/** Pauses are long at the beginning of a run only: each one holds up the clients, and a run should end. */
+/**
+ * Pauses are long at the beginning of a run only: each one holds up the clients, and a run should
+ * end.
+ */
 const longPausesUntilMs = 600_000
 const pauseLaterMsMax = 5000
 
@@ -18,7 +27,9 @@ export const crash: FaultAction = scene =>
 export const crashMidStep: FaultAction = scene =>
   onPeer(scene, peer => {
     const effects = scene.random.below(40)
-    peer.crashBeforeEffect(effects, () => undoLater(scene, () => startAgain(scene.cluster, peer.peer)))
+    peer.crashBeforeEffect(effects, () =>
+      undoLater(scene, () => startAgain(scene.cluster, peer.peer))
+    )
     return `after ${effects} effects`
   })
 

@@ -1,4 +1,6 @@
-/** Floods: more hints, siblings and keys than a peer may hold. Honest writes must still find room. */
+/**
+ * Floods: more hints, siblings and keys than a peer may hold. Honest writes must still find room.
+ */
 import { heldSiblingsMax } from '../../core/limits.ts'
 import { repairMs, smallLimits, type LieScene } from './lie-scene.ts'
 
@@ -7,21 +9,33 @@ export async function hintFlood(scene: LieScene): Promise<void> {
   const { key, first, second, outsider } = await scene.target()
   const value = 'h'.repeat(4000)
   const count = Math.ceil((1.2 * smallLimits.hintBytesMax) / value.length)
-  const keys = Array.from({ length: 10 + random.below(20) }, () => scene.freshKey([second], outsider))
+  const keys = Array.from({ length: 10 + random.below(20) }, () =>
+    scene.freshKey([second], outsider)
+  )
   cluster.network.isolate(second)
   await cluster.run(5000)
-  for (let sent = 0; sent < count; sent++) liar.replicate(outsider, keys[sent % keys.length] ?? key, liar.record(1, value), [second])
+  for (let sent = 0; sent < count; sent++)
+    liar.replicate(outsider, keys[sent % keys.length] ?? key, liar.record(1, value), [second])
   await cluster.run(1000)
   const bytes = cluster.peer(outsider).ringPeer?.hints.targets.get(second)?.bytes ?? 0
-  scene.expect(bytes <= smallLimits.hintBytesMax, `${outsider} keeps more than ${smallLimits.hintBytesMax} bytes of hints for a peer`)
+  scene.expect(
+    bytes <= smallLimits.hintBytesMax,
+    `${outsider} keeps more than ${smallLimits.hintBytesMax} bytes of hints for a peer`
+  )
   const { hinted } = await cluster.put(first, key, value, { quorum: 3 })
-  scene.expect(hinted.includes(outsider), 'BLOCKED: after a flood of hints, the fallback takes no honest write')
+  scene.expect(
+    hinted.includes(outsider),
+    'BLOCKED: after a flood of hints, the fallback takes no honest write'
+  )
   scene.expectTold('hint-flood', 'via')
   cluster.network.reconnect(second)
   await cluster.run(repairMs)
 }
 
-/** Each honest owner gets other siblings, in large records and then one by one. A reader gets too many in one reply. */
+/**
+ * Each honest owner gets other siblings, in large records and then one by one. A reader gets too
+ * many in one reply.
+ */
 export async function siblingFlood(scene: LieScene): Promise<void> {
   const { cluster, liar } = scene
   const { key, first, second, outsider } = await scene.target()
@@ -30,7 +44,8 @@ export async function siblingFlood(scene: LieScene): Promise<void> {
       liar.handOff(owner, key, liar.record(Math.floor(smallLimits.heldSiblingsMax * share)))
       await cluster.run(100)
     }
-    for (let sent = 0; sent < smallLimits.heldSiblingsMax / 12; sent++) liar.replicate(owner, key, liar.record())
+    for (let sent = 0; sent < smallLimits.heldSiblingsMax / 12; sent++)
+      liar.replicate(owner, key, liar.record())
   }
   await cluster.run(100)
   scene.expectTold('sibling-flood', 'via')

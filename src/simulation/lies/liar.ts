@@ -1,6 +1,15 @@
-/** A member that lies: an ordinary peer, under whose name the simulator sends made-up messages and alters real ones. */
+/**
+ * A member that lies: an ordinary peer, under whose name the simulator sends made-up messages and
+ * alters real ones.
+ */
 import { encodeUtf8, Writer } from '../../core/codec.ts'
-import { actorOf, requestOf, type PeerId, type ReplicaId, type RequestId } from '../../core/identifiers.ts'
+import {
+  actorOf,
+  requestOf,
+  type PeerId,
+  type ReplicaId,
+  type RequestId
+} from '../../core/identifiers.ts'
 import { compareDots, type Dot } from '../../core/versions/dot.ts'
 import type { Sibling, StoredRecord } from '../../core/versions/record.ts'
 import { siblingsAlone } from '../../core/versions/record-values.ts'
@@ -37,12 +46,23 @@ export class Liar {
 
   /** Sends a record as a write of its own. */
   replicate(to: PeerId, key: string, record: StoredRecord, hintFor: readonly PeerId[] = []): void {
-    this.send(to, { type: 'replicate', id: this.nextId(), key: encodeUtf8(key), record, hintFor, isOwn: true })
+    this.send(to, {
+      type: 'replicate',
+      id: this.nextId(),
+      key: encodeUtf8(key),
+      record,
+      hintFor,
+      isOwn: true
+    })
   }
 
   /** Sends a record as if it only passed it on. */
   handOff(to: PeerId, key: string, record: StoredRecord): void {
-    this.send(to, { type: 'handoff', id: this.nextId(), entries: [{ key: encodeUtf8(key), record }] })
+    this.send(to, {
+      type: 'handoff',
+      id: this.nextId(),
+      entries: [{ key: encodeUtf8(key), record }]
+    })
   }
 
   nextId(): number {
@@ -56,11 +76,22 @@ export class Liar {
   sibling(text: string, dot: Dot = this.dot()): Sibling<Uint8Array> {
     const value = encodeUtf8(text)
     const request = requestOf(`${dot.actor}00000000` as RequestId, value)
-    return { dot, request, value, wallTime: Number.MAX_SAFE_INTEGER, clusterMs: Number.MAX_SAFE_INTEGER, superseded: [] }
+    return {
+      dot,
+      request,
+      value,
+      wallTime: Number.MAX_SAFE_INTEGER,
+      clusterMs: Number.MAX_SAFE_INTEGER,
+      superseded: []
+    }
   }
 
   /** A record of so many new concurrent values. */
   record(siblings = 1, text = 'lie'): StoredRecord {
-    return siblingsAlone(Array.from({ length: siblings }, () => this.sibling(text)).sort((a, b) => compareDots(a.dot, b.dot)))
+    return siblingsAlone(
+      Array.from({ length: siblings }, () => this.sibling(text)).sort((a, b) =>
+        compareDots(a.dot, b.dot)
+      )
+    )
   }
 }

@@ -1,4 +1,7 @@
-/** A cluster with one liar, and the checks of what no lie may do. The liar may supersede data, so the causal history is not checked. */
+/**
+ * A cluster with one liar, and the checks of what no lie may do. The liar may supersede data, so
+ * the causal history is not checked.
+ */
 import { assert } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Prng } from '../../core/prng.ts'
@@ -11,7 +14,11 @@ import { shuffled } from '../faults/fault-kinds.ts'
 import { Liar } from './liar.ts'
 
 /** Limits that a flood reaches cheaply. */
-export const smallLimits = { keysMax: 480, heldSiblingsMax: 1024, hintBytesMax: 512 * 1024 } as const
+export const smallLimits = {
+  keysMax: 480,
+  heldSiblingsMax: 1024,
+  hintBytesMax: 512 * 1024
+} as const
 
 /** Time in which anti-entropy has compared all owners, and repaired them. */
 export const repairMs = 30_000
@@ -32,7 +39,9 @@ export class LieScene {
   readonly problems: Set<string> = new Set()
   /** The keys that were lied about. */
   readonly targets: Target[] = []
-  /** False while other faults happen too. Any message may be lost then, so only safety is checked. */
+  /**
+   * False while other faults happen too. Any message may be lost then, so only safety is checked.
+   */
   isCalm = true
   /** Set it to lose real messages. */
   loses: ((message: Message, to: PeerId) => boolean) | undefined
@@ -46,15 +55,18 @@ export class LieScene {
     this.random = random
     this.liar = new Liar(cluster, peerName(random.below(cluster.peers.length)))
     cluster.withholds = ({ to, message }, from) =>
-      this.loses?.(message, to) === true || (from === this.liar.peer && this.liar.replaces(to, message))
+      this.loses?.(message, to) === true ||
+      (from === this.liar.peer && this.liar.replaces(to, message))
     cluster.observer = {
       reported: (peer, event) => this.#reported(peer, event),
-      threw: (peer, error) => this.found(`${peer} broke: ${error instanceof Error ? error.message : 'unknown'}`)
+      threw: (peer, error) =>
+        this.found(`${peer} broke: ${error instanceof Error ? error.message : 'unknown'}`)
     }
   }
 
   found(problem: string): void {
-    if (!this.problems.has(problem)) this.cluster.trace.add(this.cluster.time.nowMs, '', `PROBLEM ${problem}`)
+    if (!this.problems.has(problem))
+      this.cluster.trace.add(this.cluster.time.nowMs, '', `PROBLEM ${problem}`)
     this.problems.add(problem)
   }
 
@@ -63,11 +75,22 @@ export class LieScene {
     if (!holds && this.isCalm) this.found(problem)
   }
 
-  /** Since the last such check, an honest peer must have named the liar as the culprit, or as the peer that the lie came through. */
+  /**
+   * Since the last such check, an honest peer must have named the liar as the culprit, or as the
+   * peer that the lie came through.
+   */
   expectTold(kind: Misconduct['kind'], as: 'culprit' | 'via'): void {
-    const reports = this.cluster.running().flatMap(({ ringPeer }) => ringPeer?.witness.reports ?? [])
-    const count = reports.reduce((sum, each) => sum + (each.kind === kind && each[as] === this.liar.peer ? each.count : 0), 0)
-    this.expect(count > (this.#counted.get(kind + as) ?? 0), `UNTOLD: no report of ${kind} has the liar as its ${as}`)
+    const reports = this.cluster
+      .running()
+      .flatMap(({ ringPeer }) => ringPeer?.witness.reports ?? [])
+    const count = reports.reduce(
+      (sum, each) => sum + (each.kind === kind && each[as] === this.liar.peer ? each.count : 0),
+      0
+    )
+    this.expect(
+      count > (this.#counted.get(kind + as) ?? 0),
+      `UNTOLD: no report of ${kind} has the liar as its ${as}`
+    )
     this.#counted.set(kind + as, count)
   }
 
@@ -76,17 +99,30 @@ export class LieScene {
     for (let tries = 0; ; tries++) {
       const key = `key${this.#keys++}`
       const actual = this.cluster.owners(key, this.liar.peer)
-      if (owners.every(owner => actual.includes(owner)) && actual.every(owner => owner !== outsider)) return key
+      if (
+        owners.every(owner => actual.includes(owner)) &&
+        actual.every(owner => owner !== outsider)
+      )
+        return key
       assert(tries < 10_000, 'no key has such owners')
     }
   }
 
   /** A new key with an honest value. */
   async target(): Promise<Target> {
-    await this.cluster.runUntil(() => this.cluster.peer(this.liar.peer).ringPeer?.ring().members.length === this.cluster.peers.length)
+    await this.cluster.runUntil(
+      () =>
+        this.cluster.peer(this.liar.peer).ringPeer?.ring().members.length ===
+        this.cluster.peers.length
+    )
     const key = this.freshKey([this.liar.peer])
-    const [first, second, outsider] = this.cluster.preferenceList(key, this.liar.peer).filter(peer => peer !== this.liar.peer)
-    assert(first !== undefined && second !== undefined && outsider !== undefined, 'a run with lies needs four peers')
+    const [first, second, outsider] = this.cluster
+      .preferenceList(key, this.liar.peer)
+      .filter(peer => peer !== this.liar.peer)
+    assert(
+      first !== undefined && second !== undefined && outsider !== undefined,
+      'a run with lies needs four peers'
+    )
     const [one = first, other = second] = shuffled(this.random, [first, second])
     const target = { key, first: one, second: other, outsider }
     this.targets.push(target)
@@ -94,31 +130,46 @@ export class LieScene {
     return target
   }
 
-  /** Reads a key and writes it with the context. Both must succeed, but a flooded key is read in part. Returns the value. */
+  /**
+   * Reads a key and writes it with the context. Both must succeed, but a flooded key is read in
+   * part. Returns the value.
+   */
   async overwrite(peer: PeerId, key: string, when: string, r = 2): Promise<string> {
     const value = `later ${++this.#writes}`
     const read = await this.cluster.get(peer, key, { quorum: r })
     const written = await this.cluster.put(peer, key, value, { context: read.context })
-    const isRead = read.status === (read.values.length > smallLimits.heldSiblingsMax / 2 ? 'too-large' : 'ok')
-    this.expect(isRead && written.status === 'ok', `BLOCKED: ${when}, get is ${read.status} and put is ${written.status}`)
+    const isRead =
+      read.status === (read.values.length > smallLimits.heldSiblingsMax / 2 ? 'too-large' : 'ok')
+    this.expect(
+      isRead && written.status === 'ok',
+      `BLOCKED: ${when}, get is ${read.status} and put is ${written.status}`
+    )
     return value
   }
 
   /** The honest owners must hold the same values: only `value`, if it is given. */
   expectHeld({ key, first, second }: Target, when: string, value?: string): void {
-    const [one = '', other = ''] = [first, second].map(owner => this.cluster.copyValues(owner, key).join())
+    const [one = '', other = ''] = [first, second].map(owner =>
+      this.cluster.copyValues(owner, key).join()
+    )
     const held = `[${one.slice(0, 60)}] and [${other.slice(0, 60)}]`
-    this.expect(one === other && one === (value ?? one), `LASTING: ${when}, the honest owners of ${key} hold ${held}`)
+    this.expect(
+      one === other && one === (value ?? one),
+      `LASTING: ${when}, the honest owners of ${key} hold ${held}`
+    )
   }
 
   #reported(peer: PeerId, event: ProtocolEvent): void {
     if (event.type === 'misconduct') {
       const { culprit = this.liar.peer, kind } = event.report
-      if (culprit !== this.liar.peer) this.found(`ACCUSED: ${peer} accuses the honest ${culprit} of ${kind}`)
+      if (culprit !== this.liar.peer)
+        this.found(`ACCUSED: ${peer} accuses the honest ${culprit} of ${kind}`)
     } else if (event.type === 'key-changed') {
       const { heldSiblingsMax } = smallLimits
-      if (event.record.siblings.length > heldSiblingsMax) this.found(`${peer} keeps more than ${heldSiblingsMax} siblings of a key`)
-      if ((this.cluster.peer(peer).ringPeer?.index.keys ?? 0) > smallLimits.keysMax) this.found(`${peer} keeps more than keysMax keys`)
+      if (event.record.siblings.length > heldSiblingsMax)
+        this.found(`${peer} keeps more than ${heldSiblingsMax} siblings of a key`)
+      if ((this.cluster.peer(peer).ringPeer?.index.keys ?? 0) > smallLimits.keysMax)
+        this.found(`${peer} keeps more than keysMax keys`)
     }
   }
 }

@@ -1,6 +1,7 @@
 /**
- * A run in which one member lies. The seed decides the cluster, the liar, the order of its lies and their details. Other faults may happen
- * meanwhile. At the end every key must take a write that replaces all lies, and keys that were not lied about must be intact.
+ * A run in which one member lies. The seed decides the cluster, the liar, the order of its lies and
+ * their details. Other faults may happen meanwhile. At the end every key must take a write that
+ * replaces all lies, and keys that were not lied about must be intact.
  */
 import { prng } from '../../core/prng.ts'
 import { Cluster } from '../cluster/cluster.ts'
@@ -39,14 +40,33 @@ export async function simulateLies(options: SimulationOptions): Promise<Simulati
   const random = prng(`lies ${seed}`)
   const peers = Math.max(options.peers ?? peersMin + random.fork('peers').below(3), peersMin)
   const network = { delayMaxMs: 2 + random.below(40), duplicatePerMille: random.below(2) * 30 }
-  const cluster = new Cluster({ seed: `lies ${seed}`, peers, trace, network, partBytesMax: 65_536, profile: () => smallLimits })
+  const cluster = new Cluster({
+    seed: `lies ${seed}`,
+    peers,
+    trace,
+    network,
+    partBytesMax: 65_536,
+    profile: () => smallLimits
+  })
   const scene = new LieScene(cluster, random.fork('scene'))
   const only = options.only && new Set(options.only.filter(entry => typeof entry === 'number'))
   const others = kinds.filter(kind => !isLie(kind))
-  const profile = { longestMs: 5000, pauseMsMax: 5000, membersMin: peers, membersMax: peers, longAbsenceMs: 60_000 }
-  const faults = new Faults(cluster, new FaultSchedule(random.fork('faults'), others, 10_000, only), profile)
+  const profile = {
+    longestMs: 5000,
+    pauseMsMax: 5000,
+    membersMin: peers,
+    membersMax: peers,
+    longAbsenceMs: 60_000
+  }
+  const faults = new Faults(
+    cluster,
+    new FaultSchedule(random.fork('faults'), others, 10_000, only),
+    profile
+  )
   // After a flood of keys the other lies would find no room.
-  const order = shuffled(random, kinds.filter(isLie)).toSorted((a, b) => Number(a === 'key-flood') - Number(b === 'key-flood'))
+  const order = shuffled(random, kinds.filter(isLie)).toSorted(
+    (a, b) => Number(a === 'key-flood') - Number(b === 'key-flood')
+  )
   const told: FiredFault[] = []
   try {
     await cluster.comeUp()
@@ -56,7 +76,12 @@ export async function simulateLies(options: SimulationOptions): Promise<Simulati
     faults.start()
     for (const [index, kind] of order.entries()) {
       if (only?.has(index + 1) === false) continue
-      told.push({ number: index + 1, kind, atMs: cluster.time.nowMs, what: `by ${scene.liar.peer}` })
+      told.push({
+        number: index + 1,
+        kind,
+        atMs: cluster.time.nowMs,
+        what: `by ${scene.liar.peer}`
+      })
       cluster.trace.add(cluster.time.nowMs, '', `FAULT ${index + 1} ${kind} by ${scene.liar.peer}`)
       await lies[kind](scene)
       scene.liar.alters = undefined
@@ -67,7 +92,9 @@ export async function simulateLies(options: SimulationOptions): Promise<Simulati
     scene.expectHeld(spared, 'without a lie about it', 'honest')
     await overwriteAll(scene)
   } catch (error) {
-    scene.found(`the run broke: ${error instanceof Error ? (error.stack ?? error.message) : 'unknown'}`)
+    scene.found(
+      `the run broke: ${error instanceof Error ? (error.stack ?? error.message) : 'unknown'}`
+    )
   }
   const schedule = [...told, ...faults.events].sort((a, b) => a.atMs - b.atMs)
   return {
@@ -91,16 +118,23 @@ export async function simulateLies(options: SimulationOptions): Promise<Simulati
   }
 }
 
-/** A context forgets most actors of a flood, so a repair that crosses a write brings their values back. The next write replaces them. */
+/**
+ * A context forgets most actors of a flood, so a repair that crosses a write brings their values
+ * back. The next write replaces them.
+ */
 async function overwriteAll(scene: LieScene): Promise<void> {
   const values = new Map<string, string>()
   for (let round = 0; round < roundsMax; round++) {
     const left = scene.targets.filter(
-      ({ key, first, second }) => round === 0 || [first, second].some(owner => scene.cluster.copyValues(owner, key).length > siblingsMax)
+      ({ key, first, second }) =>
+        round === 0 ||
+        [first, second].some(owner => scene.cluster.copyValues(owner, key).length > siblingsMax)
     )
     if (left.length === 0) break
-    for (const { key, first } of left) values.set(key, await scene.overwrite(first, key, 'after all lies', 3))
+    for (const { key, first } of left)
+      values.set(key, await scene.overwrite(first, key, 'after all lies', 3))
     await scene.cluster.run(repairMs)
   }
-  for (const target of scene.targets) scene.expectHeld(target, 'after the last write', values.get(target.key))
+  for (const target of scene.targets)
+    scene.expectHeld(target, 'after the last write', values.get(target.key))
 }

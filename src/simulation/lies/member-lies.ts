@@ -5,20 +5,29 @@ import { encodeMember, evictionOf, signMember } from '../../core/members/member-
 import { simulatedSigner } from '../cluster/simulated-identity.ts'
 import { repairMs, type LieScene } from './lie-scene.ts'
 
-/** Replays an outdated record faster than gossip is processed. News must still get through, by gossip alone. */
+/**
+ * Replays an outdated record faster than gossip is processed. News must still get through, by
+ * gossip alone.
+ */
 export async function replayedGossip(scene: LieScene): Promise<void> {
   const { cluster, liar } = scene
   const { first, second } = await scene.target()
-  const sequenceAt = (peer: typeof first): number | undefined => cluster.peer(peer).ringPeer?.view.get(first)?.sequence
+  const sequenceAt = (peer: typeof first): number | undefined =>
+    cluster.peer(peer).ringPeer?.view.get(first)?.sequence
   const old = cluster.peer(second).ringPeer?.view.get(first)
   if (old === undefined) return
   await cluster.restart(first)
   await cluster.run(5000)
   const current = cluster.peer(second).ringPeer?.view.get(first) ?? old
   // The news is real: the record that the peer would publish next.
-  const news = signMember({ ...current, sequence: current.sequence + 1 }, cluster.configuration.cluster, simulatedSigner(first))
+  const news = signMember(
+    { ...current, sequence: current.sequence + 1 },
+    cluster.configuration.cluster,
+    simulatedSigner(first)
+  )
   for (const record of [old, current])
-    for (let sent = 0; sent < 2 * gossipPerSecondMax; sent++) cluster.peer(second).gossip(liar.peer, encodeMember(record), () => undefined)
+    for (let sent = 0; sent < 2 * gossipPerSecondMax; sent++)
+      cluster.peer(second).gossip(liar.peer, encodeMember(record), () => undefined)
   scene.expect(sequenceAt(second) === current.sequence, `${second} went back to an older record`)
   cluster.peer(second).gossip(first, encodeMember(news), () => undefined)
   scene.expect(sequenceAt(second) === news.sequence, 'BLOCKED: replayed gossip keeps news out')
@@ -26,22 +35,35 @@ export async function replayedGossip(scene: LieScene): Promise<void> {
   await cluster.run(5000)
 }
 
-/** Alters a member's record, and evicts the member in an incarnation that leaves no room for a refutation. */
+/**
+ * Alters a member's record, and evicts the member in an incarnation that leaves no room for a
+ * refutation.
+ */
 export async function forgedMember(scene: LieScene): Promise<void> {
   const { cluster, liar } = scene
   const { first, second } = await scene.target()
   const record = cluster.peer(second).ringPeer?.view.get(first)
   if (record === undefined) return
-  cluster.network.publish(liar.peer, encodeMember({ ...record, sequence: record.sequence + 1, weight: 0 }))
+  cluster.network.publish(
+    liar.peer,
+    encodeMember({ ...record, sequence: record.sequence + 1, weight: 0 })
+  )
   await cluster.run(1000)
   scene.expectTold('forged-member', 'culprit')
   // With wrong clocks, the refutation of an eviction at the ceiling waits for the slowest clock.
   const highest = scene.isCalm ? ceilingAt(cluster.peer(first).clock.wallMs()) : ceilingAt(0) / 2
   for (const incarnation of [Number.MAX_SAFE_INTEGER, forgedMin - 1, highest]) {
-    const eviction = signMember(evictionOf({ ...record, incarnation }, 1), cluster.configuration.cluster, simulatedSigner(liar.peer))
+    const eviction = signMember(
+      evictionOf({ ...record, incarnation }, 1),
+      cluster.configuration.cluster,
+      simulatedSigner(liar.peer)
+    )
     cluster.network.publish(liar.peer, encodeMember(eviction))
     await cluster.run(repairMs / 2)
-    scene.expect(cluster.peer(second).ringPeer?.view.get(first)?.status === 'up', 'BLOCKED: a member cannot refute a forged eviction')
+    scene.expect(
+      cluster.peer(second).ringPeer?.view.get(first)?.status === 'up',
+      'BLOCKED: a member cannot refute a forged eviction'
+    )
   }
   scene.expectTold('forged-member', 'culprit')
 }
@@ -55,7 +77,10 @@ export async function forgedTime(scene: LieScene): Promise<void> {
     await cluster.run(repairMs)
   }
   const { ringPeer, clock } = cluster.peer(first)
-  scene.expect((ringPeer?.time.latestMs ?? 0) <= ceilingAt(clock.wallMs()) + repairMs, 'BLOCKED: the cluster time can be used up')
+  scene.expect(
+    (ringPeer?.time.latestMs ?? 0) <= ceilingAt(clock.wallMs()) + repairMs,
+    'BLOCKED: the cluster time can be used up'
+  )
   await scene.overwrite(first, key, 'after a forged time')
   scene.expectTold('forged-time', 'culprit')
 }

@@ -1,9 +1,16 @@
-/** Lies in records. Each is told bluntly, so that it can be proved, and with care, so that honest peers pass it on. */
+/**
+ * Lies in records. Each is told bluntly, so that it can be proved, and with care, so that honest
+ * peers pass it on.
+ */
 import { actorOf, type Actor } from '../../core/identifiers.ts'
 import { contextActorsMax, counterMax, epochLeaseSize } from '../../core/limits.ts'
 import { encodeUtf8 } from '../../core/codec.ts'
 import { ceilingAt, forgedMin } from '../../core/ceiling.ts'
-import { emptyContext, joinContexts, type CausalContext } from '../../core/versions/causal-context.ts'
+import {
+  emptyContext,
+  joinContexts,
+  type CausalContext
+} from '../../core/versions/causal-context.ts'
 import { siblingsAlone } from '../../core/versions/record-values.ts'
 import { sizesOnly } from '../../core/versions/record-excerpts.ts'
 import { vectorOf } from '../../core/versions/version-vector.ts'
@@ -32,7 +39,10 @@ async function forgedCounters(scene: LieScene): Promise<void> {
   scene.expectHeld(target, 'after forged counters', value)
 }
 
-/** Claims to have seen the coordinator's future actors. If it skipped them one by one, its epochs could be used up. */
+/**
+ * Claims to have seen the coordinator's future actors. If it skipped them one by one, its epochs
+ * could be used up.
+ */
 async function forgedEpochs(scene: LieScene): Promise<void> {
   const { cluster, liar } = scene
   const { key, first } = await scene.target()
@@ -43,7 +53,12 @@ async function forgedEpochs(scene: LieScene): Promise<void> {
     actorOf(ringPeer.operations.mintingId, Math.max(before - epochLeaseSize, 0) + index)
   )
   const { value, request } = liar.sibling('lie')
-  const put = { key: encodeUtf8(key), seen: { context: claiming(actors, 1), writes: [] }, value, request }
+  const put = {
+    key: encodeUtf8(key),
+    seen: { context: claiming(actors, 1), writes: [] },
+    value,
+    request
+  }
   liar.send(first, {
     type: 'forward-put',
     id: liar.nextId(),
@@ -57,10 +72,16 @@ async function forgedEpochs(scene: LieScene): Promise<void> {
     series: []
   })
   await cluster.run(1000)
-  scene.expect(ringPeer.lease.next - before < epochLeaseSize, 'BLOCKED: one forged context uses up a lease of epochs')
+  scene.expect(
+    ringPeer.lease.next - before < epochLeaseSize,
+    'BLOCKED: one forged context uses up a lease of epochs'
+  )
 }
 
-/** Fills the context with actors that look recent, so that it forgets honest writes and superseded values return. */
+/**
+ * Fills the context with actors that look recent, so that it forgets honest writes and superseded
+ * values return.
+ */
 async function forgedStamps(scene: LieScene, stamp: number): Promise<void> {
   const { cluster, liar } = scene
   const target = await scene.target()
@@ -75,34 +96,51 @@ async function forgedStamps(scene: LieScene, stamp: number): Promise<void> {
   scene.loses = undefined
   await cluster.run(repairMs)
   scene.expectHeld(target, 'after forged stamps', value)
-  scene.expect(cluster.copy(first, key)?.siblings.length === 1, 'LASTING: after forged stamps, a superseded value is stored again')
+  scene.expect(
+    cluster.copy(first, key)?.siblings.length === 1,
+    'LASTING: after forged stamps, a superseded value is stored again'
+  )
 }
 
 function claiming(actors: readonly Actor[], stamp: number): CausalContext {
-  return { vector: vectorOf(actors.map(actor => [actor, { counter: counterMax, stamp }])), loose: [] }
+  return {
+    vector: vectorOf(actors.map(actor => [actor, { counter: counterMax, stamp }])),
+    loose: []
+  }
 }
 
-/** One dot with two values: told to one owner, to two owners, under one request id, and under the next dot of an honest peer. */
+/**
+ * One dot with two values: told to one owner, to two owners, under one request id, and under the
+ * next dot of an honest peer.
+ */
 export async function equivocation(scene: LieScene): Promise<void> {
   const { cluster, liar, random } = scene
   for (const how of ['one owner', 'two owners', 'one request', 'an honest dot'] as const) {
     const target = await scene.target()
     const { key, first, second } = target
     const honest = cluster.copy(first, key)?.siblings[0]?.dot
-    const dot = how === 'an honest dot' && honest !== undefined ? { ...honest, counter: honest.counter + 1 } : liar.dot()
+    const dot =
+      how === 'an honest dot' && honest !== undefined
+        ? { ...honest, counter: honest.counter + 1 }
+        : liar.dot()
     const length = how === 'one request' ? 1 : 1 + random.below(2) * 70_000
-    const [one, other] = [liar.sibling('a'.repeat(length), dot), liar.sibling('b'.repeat(length), dot)]
+    const [one, other] = [
+      liar.sibling('a'.repeat(length), dot),
+      liar.sibling('b'.repeat(length), dot)
+    ]
     liar.replicate(second, key, siblingsAlone([one]))
     await cluster.run(100)
     if (how === 'an honest dot') await cluster.put(first, key, 'honest too')
-    else if (how === 'one request') liar.replicate(first, key, siblingsAlone([{ ...other, request: one.request }]))
+    else if (how === 'one request')
+      liar.replicate(first, key, siblingsAlone([{ ...other, request: one.request }]))
     else liar.replicate(how === 'one owner' ? second : first, key, siblingsAlone([other]))
     await cluster.run(repairMs)
     // Hashes do not cover the bytes of values, so only a read finds these.
     if (how === 'one request') await cluster.get(first, key, { quorum: 3 })
     await cluster.run(1000)
     scene.expectHeld(target, `after two values for ${how}`)
-    if (how !== 'an honest dot') scene.expectTold('equivocation', how === 'one owner' ? 'culprit' : 'via')
+    if (how !== 'an honest dot')
+      scene.expectTold('equivocation', how === 'one owner' ? 'culprit' : 'via')
   }
 }
 
@@ -111,7 +149,10 @@ export async function withheldValue(scene: LieScene): Promise<void> {
   const { liar, random } = scene
   const { key, first, second, outsider } = await scene.target()
   const [same, isAlwaysNew] = [liar.record(), random.below(2) === 0]
-  liar.alters = message => (message.type === 'fetched' ? { ...message, record: sizesOnly(isAlwaysNew ? liar.record() : same) } : undefined)
+  liar.alters = message =>
+    message.type === 'fetched'
+      ? { ...message, record: sizesOnly(isAlwaysNew ? liar.record() : same) }
+      : undefined
   for (const reader of [first, outsider]) {
     // The liar's reply must be among the first two.
     scene.cluster.network.clog(second, reader, 200)

@@ -1,4 +1,7 @@
-/** False Merkle sums, in replies and in questions. Honest owners must still repair each other, at a bounded cost. */
+/**
+ * False Merkle sums, in replies and in questions. Honest owners must still repair each other, at a
+ * bounded cost.
+ */
 import { encodeUtf8 } from '../../core/codec.ts'
 import { comparedPrefixesMax } from '../../core/limits.ts'
 import { partitionOfKey } from '../../protocol/partition/routing.ts'
@@ -20,7 +23,11 @@ async function falseReplies(scene: LieScene, times: number): Promise<void> {
   const { cluster, liar, random } = scene
   await scene.target()
   const digests = Uint8Array.from({ length: 16 * digestBytes }, () => random.below(256))
-  const nodes = Array.from({ length: times }, () => ({ number: 0, digests, entries: new Uint8Array(0) }))
+  const nodes = Array.from({ length: times }, () => ({
+    number: 0,
+    digests,
+    entries: new Uint8Array(0)
+  }))
   const depths = new Map<number, number>()
   let trips = 0
   scene.loses = message => {
@@ -34,10 +41,13 @@ async function falseReplies(scene: LieScene, times: number): Promise<void> {
   }
   await cluster.run(repairMs)
   liar.alters = scene.loses = undefined
-  if (trips > tripsMax) scene.found(`BLOCKED: false sums keep comparisons going for more than ${tripsMax} round trips`)
+  if (trips > tripsMax)
+    scene.found(`BLOCKED: false sums keep comparisons going for more than ${tripsMax} round trips`)
 }
 
-/** Claims to have many more copies than a stale owner, which then waits for the liar to give them. */
+/**
+ * Claims to have many more copies than a stale owner, which then waits for the liar to give them.
+ */
 async function falseQuestions(scene: LieScene): Promise<void> {
   const { cluster, liar } = scene
   const target = await scene.target()
@@ -48,8 +58,11 @@ async function falseQuestions(scene: LieScene): Promise<void> {
   const partition = partitionOfKey(ring, encodeUtf8(target.key))
   let key = scene.freshKey([])
   while (partitionOfKey(ring, encodeUtf8(key)) !== partition) key = scene.freshKey([])
-  const prefixes = [{ depth: Math.log2(ring.partitions), prefix: partition, sum: { high: 1, low: 1, count: 1e6 } }]
-  liar.alters = message => (message.type === 'compare' ? { ...message, id: liar.nextId(), prefixes } : undefined)
+  const prefixes = [
+    { depth: Math.log2(ring.partitions), prefix: partition, sum: { high: 1, low: 1, count: 1e6 } }
+  ]
+  liar.alters = message =>
+    message.type === 'compare' ? { ...message, id: liar.nextId(), prefixes } : undefined
   liar.handOff(first, key, liar.record())
   for (let ms = 0; ms < 4 * repairMs && cluster.copy(second, key) === undefined; ms += 1000) {
     liar.send(second, { type: 'compare', id: liar.nextId(), ring: ring.digest, prefixes })

@@ -1,4 +1,7 @@
-/** The deprecated `get` and `put` of a simulated peer: the calls of `client-call.ts`, with bytes and the protocol's outcomes. */
+/**
+ * The deprecated `get` and `put` of a simulated peer: the calls of `client-call.ts`, with bytes and
+ * the protocol's outcomes.
+ */
 import type { RequestId } from '../../core/identifiers.ts'
 import type { CausalContext } from '../../core/versions/causal-context.ts'
 import { contextSeal } from '../../core/versions/context-token.ts'
@@ -28,15 +31,37 @@ export type CallOutcome =
   | PutOutcome
   | undefined
 
-export async function getOutcome(peer: CalledPeer, { cluster, replicas }: ClusterConfiguration, call: GetCall): Promise<CallOutcome> {
+export async function getOutcome(
+  peer: CalledPeer,
+  { cluster, replicas }: ClusterConfiguration,
+  call: GetCall
+): Promise<CallOutcome> {
   const options = { ...call, quorum: Math.min(call.r, replicas) }
-  const { answer, record = emptyRecord } = await readKey(peer, contextSeal(cluster), call.key, options)
+  const { answer, record = emptyRecord } = await readKey(
+    peer,
+    contextSeal(cluster),
+    call.key,
+    options
+  )
   const { status, replied, r, n } = answer
   return status === 'crashed' ? undefined : { kind: 'get', status, record, replied, r, n }
 }
 
-export async function putOutcome(peer: CalledPeer, { cluster, replicas }: ClusterConfiguration, call: PutCall): Promise<CallOutcome> {
-  const write = { ...call, request: requestFor(call.request, call.value), context: seenIn(call.context) }
-  const { status, ...outcome } = await writeKey(peer, contextSeal(cluster), write, { ...call, quorum: Math.min(call.w, replicas) })
-  return status === 'crashed' ? undefined : { ...outcome, status: status === 'nothing-to-delete' ? 'ok' : status }
+export async function putOutcome(
+  peer: CalledPeer,
+  { cluster, replicas }: ClusterConfiguration,
+  call: PutCall
+): Promise<CallOutcome> {
+  const write = {
+    ...call,
+    request: requestFor(call.request, call.value),
+    context: seenIn(call.context)
+  }
+  const { status, ...outcome } = await writeKey(peer, contextSeal(cluster), write, {
+    ...call,
+    quorum: Math.min(call.w, replicas)
+  })
+  return status === 'crashed'
+    ? undefined
+    : { ...outcome, status: status === 'nothing-to-delete' ? 'ok' : status }
 }

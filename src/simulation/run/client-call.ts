@@ -44,7 +44,10 @@ export interface PutInput extends CallOptions {
   readonly request?: RequestId
 }
 
-/** What a client has read. It also exposes the context's fields directly, because scripts inspect the vector. */
+/**
+ * What a client has read. It also exposes the context's fields directly, because scripts inspect
+ * the vector.
+ */
 export interface ReadContext extends Seen, CausalContext {}
 
 export interface GetAnswer {
@@ -82,7 +85,15 @@ export interface Shown {
   readonly record: WholeRecord | undefined
 }
 
-const nothing: GetAnswer = { status: 'crashed', values: [], context: readContext(nothingSeen), from: 'owners', replied: [], r: 0, n: 0 }
+const nothing: GetAnswer = {
+  status: 'crashed',
+  values: [],
+  context: readContext(nothingSeen),
+  from: 'owners',
+  replied: [],
+  r: 0,
+  n: 0
+}
 
 /** How a caller reads a list: pages of this many items, from the first on or from the last. */
 export interface ListCall extends CallOptions {
@@ -116,7 +127,10 @@ export async function readList(
       const page = await peer.call(asked => asked.range(list, options))
       if (page === undefined) return { status: 'crashed', items: [], replied: [] }
       for (const entry of page.entries)
-        items.push({ key: keyText(entry.key), record: recordOf(entry, openContext(seal, entry.key, entry.context).context) })
+        items.push({
+          key: keyText(entry.key),
+          record: recordOf(entry, openContext(seal, entry.key, entry.context).context)
+        })
       const answered: readonly string[] = page.from === 'kept' ? [] : page.replied
       replied = replied?.filter(each => answered.includes(each)) ?? answered
       ;({ next } = page)
@@ -141,20 +155,49 @@ export async function readKey(
     const context = readContext(openContext(seal, bytes, result.context))
     const record = recordOf(result, context.context)
     const { from, replied, r, n } = result
-    return { answer: { status: 'ok', values: valuesOf(record), context, from, replied: peerIds(replied), r, n }, record }
+    return {
+      answer: {
+        status: 'ok',
+        values: valuesOf(record),
+        context,
+        from,
+        replied: peerIds(replied),
+        r,
+        n
+      },
+      record
+    }
   } catch (error) {
     if (!isStoreError(error)) throw error
     const {
       replied = [],
       needed = 0,
       n = 0
-    } = error.details as { readonly replied?: readonly string[]; readonly needed?: number; readonly n?: number }
+    } = error.details as {
+      readonly replied?: readonly string[]
+      readonly needed?: number
+      readonly n?: number
+    }
     const values = (error.details['values'] ?? []) as readonly Uint8Array[]
     const texts = values.map(value => decodeUtf8(value) ?? '').sort()
     const status = readStatusOf(error.code)
     // The way out of too many siblings is to merge those that came, with their context.
-    const context = status === 'too-large' ? readContext(openContext(seal, bytes, error.details['context'] as Uint8Array)) : nothing.context
-    return { answer: { ...nothing, status, values: texts, context, replied: peerIds(replied), r: needed, n }, record: undefined }
+    const context =
+      status === 'too-large'
+        ? readContext(openContext(seal, bytes, error.details['context'] as Uint8Array))
+        : nothing.context
+    return {
+      answer: {
+        ...nothing,
+        status,
+        values: texts,
+        context,
+        replied: peerIds(replied),
+        r: needed,
+        n
+      },
+      record: undefined
+    }
   }
 }
 
@@ -193,12 +236,18 @@ export function requestFor(id: RequestId, value: Uint8Array | undefined): Reques
   return requestOf(id, value) === id ? id : storedRequest(id, value)
 }
 
-/** What a caller with this context has seen. The context of a record has events, and names no writes. */
+/**
+ * What a caller with this context has seen. The context of a record has events, and names no
+ * writes.
+ */
 export function seenIn(given: Seen | CausalContext | undefined | null): Seen {
   if (given === undefined || given === null) return nothingSeen
   const { context = given, writes = nothingSuperseded } = given as Partial<Seen>
   if ('vector' in Object(context)) return { context: context as CausalContext, writes }
-  throw new StoreError('ERR_CONTEXT_MALFORMED', 'In a simulation, a context is the `context` of an answer or of a record.')
+  throw new StoreError(
+    'ERR_CONTEXT_MALFORMED',
+    'In a simulation, a context is the `context` of an answer or of a record.'
+  )
 }
 
 /** Writes or deletes a key as a user of the peer does. */
@@ -212,22 +261,39 @@ export async function writeKey(
   const options = { w: quorum, sloppy, timeoutMs, requestId: retryIdOf(request) }
   const answerOf = (result: PutResult | DeleteResult): PutAnswer => {
     const outcome = peer.outcomeOf(request)
-    if (outcome === undefined) return { ...unanswered(request, context), status: 'nothing-to-delete', mayHaveHappened: false }
-    assert(outcome.status === 'ok', `a write that ended as ${outcome.status} was told to its caller as a success`)
+    if (outcome === undefined)
+      return {
+        ...unanswered(request, context),
+        status: 'nothing-to-delete',
+        mayHaveHappened: false
+      }
+    assert(
+      outcome.status === 'ok',
+      `a write that ended as ${outcome.status} was told to its caller as a success`
+    )
     return { ...outcome, context: readContext(openContext(seal, bytes, result.context)) }
   }
   try {
     const result = await peer.call<PutResult | DeleteResult>(asked =>
-      value === undefined ? asked.delete(bytes, token, options) : asked.put(bytes, token, value, options)
+      value === undefined
+        ? asked.delete(bytes, token, options)
+        : asked.put(bytes, token, value, options)
     )
     return result === undefined ? unanswered(request, context) : answerOf(result)
   } catch (error) {
     if (!isStoreError(error)) throw error
     const outcome = peer.outcomeOf(request)
     if (outcome === undefined)
-      return { ...unanswered(request, context), status: statusOf(error.code), mayHaveHappened: error.outcome !== 'none' }
+      return {
+        ...unanswered(request, context),
+        status: statusOf(error.code),
+        mayHaveHappened: error.outcome !== 'none'
+      }
     const isTold = outcome.mayHaveHappened === (error.outcome !== 'none')
-    assert(isTold && outcome.status !== 'ok', `a write that ended as ${outcome.status} was told as ${error.code}, ${error.outcome}`)
+    assert(
+      isTold && outcome.status !== 'ok',
+      `a write that ended as ${outcome.status} was told as ${error.code}, ${error.outcome}`
+    )
     return { ...outcome, context: readContext(context) }
   }
 }

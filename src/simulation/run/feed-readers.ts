@@ -1,8 +1,10 @@
 /**
- * Back ends that keep a copy of a list by following its feed, through one peer after the other. They crash between handling a page and
- * saving its cursor, and some stay away for longer than a grace period. Whatever happens, each must end with what the owners hold.
+ * Back ends that keep a copy of a list by following its feed, through one peer after the other.
+ * They crash between handling a page and saving its cursor, and some stay away for longer than a
+ * grace period. Whatever happens, each must end with what the owners hold.
  *
- * One follows the list of the clients. The others follow a quieter list, in which items come and go: only there can a sum return.
+ * One follows the list of the clients. The others follow a quieter list, in which items come and
+ * go: only there can a sum return.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
@@ -55,13 +57,23 @@ export class FeedReaders {
   #quietUntilMs = 0
   #phase: 'crashing' | 'catching up' | 'ended' = 'crashing'
 
-  constructor(cluster: Cluster, random: Prng, profile: Pick<RunProfile, 'workload' | 'tombstoneGraceMs'>) {
+  constructor(
+    cluster: Cluster,
+    random: Prng,
+    profile: Pick<RunProfile, 'workload' | 'tombstoneGraceMs'>
+  ) {
     this.#cluster = cluster
     this.#random = random
     this.#profile = profile
     this.#writesLeft = Math.floor(profile.workload.operations / callsPerWrite)
     const lists = [quietList, profile.workload.listItems > 0 ? busyList : quietList]
-    this.#backEnds = lists.map(list => ({ list, copy: new Map(), cursor: undefined, isCurrent: false, isAway: true }))
+    this.#backEnds = lists.map(list => ({
+      list,
+      copy: new Map(),
+      cursor: undefined,
+      isCurrent: false,
+      isAway: true
+    }))
   }
 
   start(): void {
@@ -85,15 +97,24 @@ export class FeedReaders {
 
   reported(event: ProtocolEvent): void {
     if (event.type !== 'tombstone-reaped') return
-    this.#reaped.set(toMapKey(event.key), [...(this.#reaped.get(toMapKey(event.key)) ?? []), event.record.context])
+    this.#reaped.set(toMapKey(event.key), [
+      ...(this.#reaped.get(toMapKey(event.key)) ?? []),
+      event.record.context
+    ])
   }
 
-  /** For a cluster at rest. Brings back those that are away, and lists what still differs after a while. */
+  /**
+   * For a cluster at rest. Brings back those that are away, and lists what still differs after a
+   * while.
+   */
   async problems(busyKeys: readonly string[]): Promise<readonly string[]> {
     const found = (): readonly string[] =>
-      this.#backEnds.flatMap(each => this.#problemsOf(each, each.list === busyList ? busyKeys : this.keys))
+      this.#backEnds.flatMap(each =>
+        this.#problemsOf(each, each.list === busyList ? busyKeys : this.keys)
+      )
     for (const backEnd of this.#backEnds) this.#returnAfter(backEnd, 0)
-    for (let ms = 0; ms < catchUpWithinMs && found().length > 0; ms += 1000) await this.#cluster.run(1000)
+    for (let ms = 0; ms < catchUpWithinMs && found().length > 0; ms += 1000)
+      await this.#cluster.run(1000)
     this.#phase = 'ended'
     return this.#cluster.running().length === 0 ? [] : found()
   }
@@ -107,9 +128,12 @@ export class FeedReaders {
       const due = maximalSiblings(record)
         .flatMap(({ dot, value }) => (value === undefined ? [] : [formatDot(dot)]))
         .sort()
-      // A feed reads one owner, so it can show a write that no other gets, and that is lost with that owner's disk.
+      // A feed reads one owner, so it can show a write that no other gets, and that is lost with
+      // that owner's disk.
       const known = [record.context, ...(this.#reaped.get(toMapKey(bytesOfKey(key))) ?? [])]
-      const hasLostWrite = siblings.some(({ dot }) => !known.some(context => covers(context, parseDot(dot))))
+      const hasLostWrite = siblings.some(
+        ({ dot }) => !known.some(context => covers(context, parseDot(dot)))
+      )
       return has.join() === due.join() || hasLostWrite
         ? []
         : [`FEED: a reader ends with ${key} = [${has.join()}] instead of [${due.join()}]`]
@@ -130,7 +154,8 @@ export class FeedReaders {
     const awayMs = await this.#call(peer, async asked => {
       for await (const page of asked.changes(backEnd.list, { cursor: backEnd.cursor })) {
         this.#apply(backEnd, peer, page)
-        if (this.#phase === 'crashing' && this.#random.below(crashesOneIn) === 0) return this.#crash(backEnd, page)
+        if (this.#phase === 'crashing' && this.#random.below(crashesOneIn) === 0)
+          return this.#crash(backEnd, page)
         backEnd.cursor = page.cursor
         backEnd.isCurrent = page.isCurrent
       }
@@ -143,38 +168,58 @@ export class FeedReaders {
 
   #apply({ list, copy }: BackEnd, peer: PeerId, { reset, changes, isCurrent }: ListChanges): void {
     const items = changes.map(
-      ({ itemText, siblings }) => `${itemText}=${siblings.map(({ dot, value }) => (value ? dot : `-${dot}`)).join()}`
+      ({ itemText, siblings }) =>
+        `${itemText}=${siblings.map(({ dot, value }) => (value ? dot : `-${dot}`)).join()}`
     )
     const flags = `${reset ? ', reset' : ''}${isCurrent ? ', current' : ''}`
-    this.#cluster.trace.add(this.#cluster.time.nowMs, peer, `feed of ${list}${flags}: ${items.join(' ')}`)
+    this.#cluster.trace.add(
+      this.#cluster.time.nowMs,
+      peer,
+      `feed of ${list}${flags}: ${items.join(' ')}`
+    )
     this.counts['feed page'] += 1
     if (reset) this.counts['feed reset'] += 1
     if (reset) copy.clear()
     for (const { itemText = '', siblings } of changes) copy.set(itemText, siblings)
   }
 
-  /** Returns how long the back end stays away. Often the passing items that it has just got are deleted, and nothing else happens. */
+  /**
+   * Returns how long the back end stays away. Often the passing items that it has just got are
+   * deleted, and nothing else happens.
+   */
   #crash({ list }: BackEnd, { changes }: ListChanges): number {
     const { tombstoneGraceMs: graceMs } = this.#profile
     const isLong = graceMs < tombstoneGraceMsDefault && this.#random.below(2) === 0
     const awayMs = isLong ? graceMs + this.#random.below(2 * graceMs) : this.#random.below(5000)
-    const passing = changes.filter(({ itemText, values }) => itemText?.startsWith('passing') === true && values.length > 0)
+    const passing = changes.filter(
+      ({ itemText, values }) => itemText?.startsWith('passing') === true && values.length > 0
+    )
     this.counts['feed crash'] += 1
-    if (list === quietList && passing.length > 0) this.#quietUntilMs = this.#cluster.time.nowMs + Math.min(awayMs, 10_000)
+    if (list === quietList && passing.length > 0)
+      this.#quietUntilMs = this.#cluster.time.nowMs + Math.min(awayMs, 10_000)
     for (const { itemText = '' } of passing) void this.#write(itemText, undefined)
     return awayMs
   }
 
   #think(): void {
     const { thinkMs, clients } = this.#profile.workload
-    this.#cluster.time.after(this.#random.below(Math.ceil((thinkMs * callsPerWrite) / clients) + 1), () => {
-      if (this.#phase !== 'crashing' || this.#writesLeft === 0) return
-      this.#think()
-      if (this.#cluster.time.nowMs < this.#quietUntilMs) return
-      const value = `f${this.#writesLeft--}`
-      const item = this.#random.below(2) === 0 ? `passing-${value}` : `lasting-${this.#random.below(lastingItems)}`
-      void this.#write(item, item.startsWith('lasting') && this.#random.below(4) === 0 ? undefined : value)
-    })
+    this.#cluster.time.after(
+      this.#random.below(Math.ceil((thinkMs * callsPerWrite) / clients) + 1),
+      () => {
+        if (this.#phase !== 'crashing' || this.#writesLeft === 0) return
+        this.#think()
+        if (this.#cluster.time.nowMs < this.#quietUntilMs) return
+        const value = `f${this.#writesLeft--}`
+        const item =
+          this.#random.below(2) === 0
+            ? `passing-${value}`
+            : `lasting-${this.#random.below(lastingItems)}`
+        void this.#write(
+          item,
+          item.startsWith('lasting') && this.#random.below(4) === 0 ? undefined : value
+        )
+      }
+    )
   }
 
   async #write(item: string, value: string | undefined): Promise<void> {
@@ -192,7 +237,10 @@ export class FeedReaders {
   }
 
   /** `undefined` when the call fails, or the peer ends. */
-  async #call<Answer>(peer: PeerId, ask: (peer: Peer) => Promise<Answer>): Promise<Answer | undefined> {
+  async #call<Answer>(
+    peer: PeerId,
+    ask: (peer: Peer) => Promise<Answer>
+  ): Promise<Answer | undefined> {
     try {
       return await this.#cluster.peer(peer).call(ask)
     } catch (error) {

@@ -1,9 +1,9 @@
 /**
  * Decides whether a run reaps tombstones, and adapts its faults and clients.
  *
- * The default grace period of a day outlasts any run, so these runs use a minute or two. In `reaping` runs all faults are much shorter than
- * that, so no deleted value may reappear. In `outliving` runs peers are away for longer, and return with values that were deleted
- * meanwhile.
+ * The default grace period of a day outlasts any run, so these runs use a minute or two. In
+ * `reaping` runs all faults are much shorter than that, so no deleted value may reappear. In
+ * `outliving` runs peers are away for longer, and return with values that were deleted meanwhile.
  */
 import { tombstoneGraceMsDefault } from '../../core/limits.ts'
 import type { Prng } from '../../core/prng.ts'
@@ -12,10 +12,16 @@ import type { WorkloadProfile } from './workload.ts'
 
 export type Forgetting = 'never' | 'reaping' | 'outliving'
 
-/** Grace period of `reaping` runs, and the longest client pause, chosen so that a run outlasts the grace period. */
+/**
+ * Grace period of `reaping` runs, and the longest client pause, chosen so that a run outlasts the
+ * grace period.
+ */
 const reapingGraceMs = 90_000
 const reapingThinkMs = 4000
-/** In `outliving` runs the calls of clients are spread over this many grace periods: time to be away, to come back and to be away again. */
+/**
+ * In `outliving` runs the calls of clients are spread over this many grace periods: time to be
+ * away, to come back and to be away again.
+ */
 const outlivedGraces = 4
 const outlivingDeletesPerCent = 30
 
@@ -39,7 +45,9 @@ export function drawForgetting(random: Prng): Forgetting {
   return random.fork('outlives').below(8) === 0 ? 'outliving' : 'never'
 }
 
-/** Extra loss of reap orders, per thousand. At a high rate, one owner reaps long before the next. */
+/**
+ * Extra loss of reap orders, per thousand. At a high rate, one owner reaps long before the next.
+ */
 export function drawOrderLoss(random: Prng, forgetting: Forgetting): number {
   return forgetting === 'never' || random.below(2) === 0 ? 0 : random.below(700)
 }
@@ -51,8 +59,9 @@ export function drawGrace(random: Prng, forgetting: Forgetting): number {
 }
 
 /**
- * True for a fault that this mode allows. With absences beyond the grace period, the guarantee needs equal monotonic clock rates and
- * punctual timers; wall clocks may be wrong. Disk damage is excluded, because other peers may have discarded the lost data.
+ * True for a fault that this mode allows. With absences beyond the grace period, the guarantee
+ * needs equal monotonic clock rates and punctual timers; wall clocks may be wrong. Disk damage is
+ * excluded, because other peers may have discarded the lost data.
  */
 export function isBearable(forgetting: Forgetting, kind: FaultKind): boolean {
   if (forgetting === 'reaping') return shorterThanGrace.has(kind)
@@ -61,7 +70,11 @@ export function isBearable(forgetting: Forgetting, kind: FaultKind): boolean {
 }
 
 /** Clients that act slowly enough, and delete enough. */
-export function forgettingWorkload(workload: WorkloadProfile, forgetting: Forgetting, graceMs: number): WorkloadProfile {
+export function forgettingWorkload(
+  workload: WorkloadProfile,
+  forgetting: Forgetting,
+  graceMs: number
+): WorkloadProfile {
   if (forgetting === 'never') return workload
   if (forgetting === 'reaping') return { ...workload, thinkMs: reapingThinkMs }
   const { clients, keys, operations } = workload
@@ -70,7 +83,17 @@ export function forgettingWorkload(workload: WorkloadProfile, forgetting: Forget
   return { ...workload, keys: keys * 3, deletesPerCent: outlivingDeletesPerCent, thinkMs }
 }
 
-/** Mean pause between two faults, usually `drawnMs`: where peers are away for long, a new absence begins about once per grace period. */
-export function faultPause(drawnMs: number, forgetting: Forgetting, graceMs: number, kinds: readonly FaultKind[]): number {
-  return forgetting === 'outliving' ? Math.max(drawnMs * 6, Math.ceil(graceMs / Math.max(kinds.length, 1))) : drawnMs
+/**
+ * Mean pause between two faults, usually `drawnMs`: where peers are away for long, a new absence
+ * begins about once per grace period.
+ */
+export function faultPause(
+  drawnMs: number,
+  forgetting: Forgetting,
+  graceMs: number,
+  kinds: readonly FaultKind[]
+): number {
+  return forgetting === 'outliving'
+    ? Math.max(drawnMs * 6, Math.ceil(graceMs / Math.max(kinds.length, 1)))
+    : drawnMs
 }

@@ -1,6 +1,6 @@
 /**
- * Chooses a run's repair mechanisms. Hinted handoff, read repair and anti-entropy can hide each other's bugs. So some runs drop the
- * messages of some mechanisms, and the rest must suffice.
+ * Chooses a run's repair mechanisms. Hinted handoff, read repair and anti-entropy can hide each
+ * other's bugs. So some runs drop the messages of some mechanisms, and the rest must suffice.
  */
 import type { Prng } from '../../core/prng.ts'
 import type { Effect } from '../../protocol/machine/effect.ts'
@@ -9,11 +9,18 @@ import { linkFaultKinds, type FaultKind } from '../faults/fault-kinds.ts'
 /** `hints`: hinted handoff only. `reads` adds read repair to it; `exchanges` adds anti-entropy. */
 export type Healing = 'everything' | 'exchanges' | 'reads' | 'hints'
 
-const choices: readonly Healing[] = ['everything', 'everything', 'everything', 'exchanges', 'reads', 'hints']
+const choices: readonly Healing[] = [
+  'everything',
+  'everything',
+  'everything',
+  'exchanges',
+  'reads',
+  'hints'
+]
 
 /**
- * Faults that hinted handoff alone must repair: no hint is lost or refused. Peers may leave but not join, because a write in flight may
- * miss a new owner and need anti-entropy.
+ * Faults that hinted handoff alone must repair: no hint is lost or refused. Peers may leave but not
+ * join, because a write in flight may miss a new owner and need anti-entropy.
  */
 const curedByHints: ReadonlySet<FaultKind> = new Set<FaultKind>([
   ...linkFaultKinds,
@@ -36,10 +43,17 @@ export function curable(healing: Healing, kinds: readonly FaultKind[]): readonly
 }
 
 /** True for a message that is lost in a run with this healing. */
-export function isWithheld(healing: Healing, { lane, message }: Extract<Effect, { kind: 'send' }>): boolean {
+export function isWithheld(
+  healing: Healing,
+  { lane, message }: Extract<Effect, { kind: 'send' }>
+): boolean {
   if (healing === 'everything') return false
   // Read repairs use the request lane.
   if (message.type === 'handoff') return lane === 'request' && healing !== 'reads'
   // Comparisons of co-owners begin at the root, those after a change of the ring at partitions.
-  return message.type === 'compare' && message.prefixes.some(({ depth }) => depth === 0) && healing !== 'exchanges'
+  return (
+    message.type === 'compare' &&
+    message.prefixes.some(({ depth }) => depth === 0) &&
+    healing !== 'exchanges'
+  )
 }

@@ -1,11 +1,29 @@
-/** What a seed decides about a run before it begins: the cluster, its network and disks, the clients, and which faults may happen. */
+/**
+ * What a seed decides about a run before it begins: the cluster, its network and disks, the
+ * clients, and which faults may happen.
+ */
 import { contextActorsMax } from '../../core/limits.ts'
 import { simulatedInFlightMax } from '../cluster/peer-parts.ts'
 import type { Prng } from '../../core/prng.ts'
-import { damagingKinds, faultKinds, messageFaults, type FaultKind, type FaultProfile, type MessageFault } from '../faults/fault-kinds.ts'
+import {
+  damagingKinds,
+  faultKinds,
+  messageFaults,
+  type FaultKind,
+  type FaultProfile,
+  type MessageFault
+} from '../faults/fault-kinds.ts'
 import { calmKinds } from '../checks/conduct-checks.ts'
 import { drawSkew } from '../faults/peer-faults.ts'
-import { drawForgetting, drawGrace, drawOrderLoss, faultPause, forgettingWorkload, isBearable, type Forgetting } from './forgetting.ts'
+import {
+  drawForgetting,
+  drawGrace,
+  drawOrderLoss,
+  faultPause,
+  forgettingWorkload,
+  isBearable,
+  type Forgetting
+} from './forgetting.ts'
 import { curable, drawHealing, type Healing } from './healing.ts'
 import type { Uplink } from '../cluster/uplinks.ts'
 import type { PeerProfile } from '../cluster/peer-parts.ts'
@@ -20,7 +38,10 @@ export type FaultSelection = readonly (number | MessageFault)[]
 /** The inputs that determine a run. */
 export interface RunInput {
   readonly seed: number | string
-  /** True runs an app on users' devices, with a user's checks, in place of callers of plain keys. @default false */
+  /**
+   * True runs an app on users' devices, with a user's checks, in place of callers of plain keys.
+   * @default false
+   */
   readonly devices?: boolean
   /** Peers at the start. @default drawn from the seed, 1..7 */
   readonly peers?: number
@@ -28,7 +49,11 @@ export interface RunInput {
   readonly operations?: number
   /** Kinds of faults that may happen. @default drawn from the seed */
   readonly faults?: readonly FaultKind[]
-  /** Of the faults drawn, those that happen: numbers of the schedule, and `lost`, `repeated`, `late` for messages. @default all */
+  /**
+   * Of the faults drawn, those that happen: numbers of the schedule, and `lost`, `repeated`, `late`
+   * for messages.
+   * @default all
+   */
   readonly only?: FaultSelection
 }
 
@@ -56,9 +81,15 @@ export interface RunProfile {
   readonly faults: FaultProfile
   /** Faults of messages that may happen. */
   readonly messageFaults: readonly MessageFault[]
-  /** Bytes of values in one part of a record, and the largest value; `undefined` where all records are small. */
+  /**
+   * Bytes of values in one part of a record, and the largest value; `undefined` where all records
+   * are small.
+   */
   readonly partBytesMax: number | undefined
-  /** Slow links of the first peers, in some calm runs: large values then take as long as their callers are willing to wait. */
+  /**
+   * Slow links of the first peers, in some calm runs: large values then take as long as their
+   * callers are willing to wait.
+   */
   readonly lines: readonly Uplink[]
   /** What the peer with this number says about itself. */
   peer(index: number): PeerProfile
@@ -75,22 +106,28 @@ export function drawRun(random: Prng, input: RunInput): RunProfile {
   const profile = drawUsual(random, input)
   if (!profile.isCalm || input.faults !== undefined) return profile
   const visitors = drawVisitors(random.fork('visitors'))
-  if (visitors > 0) return withVisitors(profile, visitors, 1 + 8 * random.fork('visited keys').below(6))
+  if (visitors > 0)
+    return withVisitors(profile, visitors, 1 + 8 * random.fork('visited keys').below(6))
   const lines = drawUplinks(random.fork('lines'), profile.peers)
   if (lines.length > 0) return withUplinks(profile, lines)
-  const onlyMoves = profile.kinds.length > 0 && profile.kinds.every(kind => movingKinds.includes(kind))
+  const onlyMoves =
+    profile.kinds.length > 0 && profile.kinds.every(kind => movingKinds.includes(kind))
   return onlyMoves ? withMoves(profile, random.fork('moves')) : profile
 }
 
 /** In a third of the calm runs some peers have home, mobile or long-distance links. */
 function drawUplinks(random: Prng, peers: number): readonly Uplink[] {
   if (random.below(3) > 0) return []
-  return Array.from({ length: 1 + random.below(peers) }, () => ({ bytesPerMs: 10 + random.below(40), distanceMs: random.below(400) }))
+  return Array.from({ length: 1 + random.below(peers) }, () => ({
+    bytesPerMs: 10 + random.below(40),
+    distanceMs: random.below(400)
+  }))
 }
 
 /**
- * Frequent reads of fresh writes, with uneven latencies: a bug in a ring change shows only while a message is in flight. Records are small,
- * because over slow links a large, busy record changes faster than its parts can be read.
+ * Frequent reads of fresh writes, with uneven latencies: a bug in a ring change shows only while a
+ * message is in flight. Records are small, because over slow links a large, busy record changes
+ * faster than its parts can be read.
  */
 function withMoves(profile: RunProfile, random: Prng): RunProfile {
   const busy = random.fork('workload')
@@ -103,7 +140,13 @@ function withMoves(profile: RunProfile, random: Prng): RunProfile {
       bytesPerMs: Number.POSITIVE_INFINITY,
       distanceMs: distances.below(2) * distances.below(100)
     })),
-    workload: { ...profile.workload, valueBytesMax: 0, clients: 4 + busy.below(5), keys: 1 + busy.below(3), thinkMs: 20 + busy.below(200) },
+    workload: {
+      ...profile.workload,
+      valueBytesMax: 0,
+      clients: 4 + busy.below(5),
+      keys: 1 + busy.below(3),
+      thinkMs: 20 + busy.below(200)
+    },
     faultsEveryMs: 100 + busy.below(1000)
   }
 }
@@ -121,18 +164,24 @@ function withUplinks(profile: RunProfile, lines: readonly Uplink[]): RunProfile 
   }
 }
 
-/** A few calm runs have more visitors than a context remembers, even if half of them write through another coordinator. */
+/**
+ * A few calm runs have more visitors than a context remembers, even if half of them write through
+ * another coordinator.
+ */
 function drawVisitors(random: Prng): number {
   return random.below(12) === 0 ? 2 * contextActorsMax + random.below(contextActorsMax) : 0
 }
 
 /**
- * A run with visitors and no faults. Permanent clients stay active throughout, and no durable peer coordinates all writes. With many keys,
- * a client returns to a key after its actor was truncated from the context.
+ * A run with visitors and no faults. Permanent clients stay active throughout, and no durable peer
+ * coordinates all writes. With many keys, a client returns to a key after its actor was truncated
+ * from the context.
  */
 function withVisitors(profile: RunProfile, visitors: number, keys: number): RunProfile {
   const { workload, peer } = profile
-  const thinkMs = Math.ceil((2 * visitMs * visitors * workload.clients) / Math.max(workload.operations, 1))
+  const thinkMs = Math.ceil(
+    (2 * visitMs * visitors * workload.clients) / Math.max(workload.operations, 1)
+  )
   return {
     ...profile,
     peers: Math.min(profile.peers, 2),
@@ -152,10 +201,16 @@ function drawUsual(random: Prng, input: RunInput): RunProfile {
   const isMoving = isCalm && input.faults === undefined && moving.below(2) === 0
   const replicas = isMoving ? 1 + moving.below(3) : drawnReplicas
   const kindsDrawn = (): readonly FaultKind[] =>
-    drawKinds(random.fork('kinds'), isCalm ? drawCalmKinds(random.fork('calm kinds')) : faultKinds, forgetting)
+    drawKinds(
+      random.fork('kinds'),
+      isCalm ? drawCalmKinds(random.fork('calm kinds')) : faultKinds,
+      forgetting
+    )
   const drawn = input.faults ?? (isMoving ? movingKinds : kindsDrawn())
   const tombstoneGraceMs = drawGrace(random.fork('grace'), forgetting)
-  const kinds = usableKinds(curable(healing, drawn), replicas, peers).filter(kind => isBearable(forgetting, kind))
+  const kinds = usableKinds(curable(healing, drawn), replicas, peers).filter(kind =>
+    isBearable(forgetting, kind)
+  )
   // With disk damage, every write needs two copies and every peer stores data.
   const takesDamage = kinds.some(kind => damagingKinds.includes(kind))
   const partBytesMax = drawPartBytes(random.fork('parts'))
@@ -169,9 +224,14 @@ function drawUsual(random: Prng, input: RunInput): RunProfile {
   const members = random.fork('members')
   const evictAfterMs = drawEviction(members, forgetting)
   // Eviction takes a minute or two, so slow clients are needed to keep the run going until then.
-  const isPatient = evictAfterMs < 600_000 && members.below(3) === 0 && kinds.some(kind => kind === 'absence' || kind === 'vanish')
+  const isPatient =
+    evictAfterMs < 600_000 &&
+    members.below(3) === 0 &&
+    kinds.some(kind => kind === 'absence' || kind === 'vanish')
   const neighboursMax = drawNeighbours(random.fork('neighbours'), peers)
-  const network = isCalm ? calmNetwork(random.fork('network')) : withOnly(drawNetwork(random.fork('network')), input.only)
+  const network = isCalm
+    ? calmNetwork(random.fork('network'))
+    : withOnly(drawNetwork(random.fork('network')), input.only)
   const profiles = random.fork('profiles')
   const isMixed = profiles.below(2) === 0 || forgetting === 'outliving'
   const peerDraw = { isMixed, hasSkew: profiles.below(2) === 0, takesDamage }
@@ -184,7 +244,11 @@ function drawUsual(random: Prng, input: RunInput): RunProfile {
     neighboursMax,
     disks: {},
     network: neighboursMax === undefined ? network : { ...network, gossip: 'mesh' },
-    workload: forgettingWorkload(isPatient ? { ...workload, thinkMs: workload.thinkMs * 8 } : workload, forgetting, tombstoneGraceMs),
+    workload: forgettingWorkload(
+      isPatient ? { ...workload, thinkMs: workload.thinkMs * 8 } : workload,
+      forgetting,
+      tombstoneGraceMs
+    ),
     set: {
       ...drawSet(random.fork('set'), workload, partBytesMax),
       takenBackAfterMs: kinds.includes('leave-deserted') ? tombstoneGraceMs / 2 : Infinity
@@ -196,7 +260,8 @@ function drawUsual(random: Prng, input: RunInput): RunProfile {
     faults: {
       longestMs: 200 + rates.below(10_000),
       // With few fault kinds pauses are frequent, so long ones would take up the whole run.
-      pauseMsMax: rates.below(8) === 0 && healing !== 'hints' ? 900_000 : 1000 + rates.below(20_000),
+      pauseMsMax:
+        rates.below(8) === 0 && healing !== 'hints' ? 900_000 : 1000 + rates.below(20_000),
       membersMin: replicas,
       membersMax: peers + 3,
       longAbsenceMs: tombstoneGraceMs
@@ -209,31 +274,61 @@ function drawUsual(random: Prng, input: RunInput): RunProfile {
 }
 
 /** What kind of run it is, which decides about much else. */
-function drawManner(random: Prng, { faults }: RunInput): Pick<RunProfile, 'healing' | 'isCalm'> & { readonly forgetting: Forgetting } {
-  if (faults?.includes('long-absence') === true) return { healing: 'everything', isCalm: false, forgetting: 'outliving' }
+function drawManner(
+  random: Prng,
+  { faults }: RunInput
+): Pick<RunProfile, 'healing' | 'isCalm'> & { readonly forgetting: Forgetting } {
+  if (faults?.includes('long-absence') === true)
+    return { healing: 'everything', isCalm: false, forgetting: 'outliving' }
   const healing = drawHealing(random.fork('healing'))
   const isCalm = random.fork('calm').below(10) === 0
-  return { healing, isCalm, forgetting: isCalm || healing !== 'everything' ? 'never' : drawForgetting(random) }
+  return {
+    healing,
+    isCalm,
+    forgetting: isCalm || healing !== 'everything' ? 'never' : drawForgetting(random)
+  }
 }
 
 /** Damage needs a second disk to repair it from, so then no peer is left alone either. */
-function usableKinds(kinds: readonly FaultKind[], replicas: number, peers: number): readonly FaultKind[] {
+function usableKinds(
+  kinds: readonly FaultKind[],
+  replicas: number,
+  peers: number
+): readonly FaultKind[] {
   const mayDamage = replicas > 1 && peers > 1 && kinds.some(kind => damagingKinds.includes(kind))
-  return kinds.filter(kind => (mayDamage ? kind !== 'leave-deserted' : !damagingKinds.includes(kind)))
+  return kinds.filter(kind =>
+    mayDamage ? kind !== 'leave-deserted' : !damagingKinds.includes(kind)
+  )
 }
 
-/** About half of all kinds: a run with everything at once finds less than many runs with different halves. */
-function drawKinds(random: Prng, all: readonly FaultKind[], forgetting: Forgetting): readonly FaultKind[] {
+/**
+ * About half of all kinds: a run with everything at once finds less than many runs with different
+ * halves.
+ */
+function drawKinds(
+  random: Prng,
+  all: readonly FaultKind[],
+  forgetting: Forgetting
+): readonly FaultKind[] {
   const sure = forgetting === 'outliving' ? 'long-absence' : undefined
   if (random.below(20) === 0) return sure === undefined ? [] : [sure]
   const takesDamage = random.below(3) === 0
-  return all.filter(kind => kind === sure || (random.fork(kind).below(2) === 0 && (takesDamage || !damagingKinds.includes(kind))))
+  return all.filter(
+    kind =>
+      kind === sure ||
+      (random.fork(kind).below(2) === 0 && (takesDamage || !damagingKinds.includes(kind)))
+  )
 }
 
-/** Absence after which members that are not durable are evicted. Short in `outliving` runs, or absent owners would block reaping. */
+/**
+ * Absence after which members that are not durable are evicted. Short in `outliving` runs, or
+ * absent owners would block reaping.
+ */
 function drawEviction(random: Prng, forgetting: Forgetting): number {
   const isLong = random.below(2) === 0
-  return forgetting === 'reaping' || (isLong && forgetting === 'never') ? 600_000 : 20_000 + random.below(60_000)
+  return forgetting === 'reaping' || (isLong && forgetting === 'never')
+    ? 600_000
+    : 20_000 + random.below(60_000)
 }
 
 /** In a third of the runs with many peers each is connected to a few of them only. */
@@ -241,7 +336,10 @@ function drawNeighbours(random: Prng, peers: number): number | undefined {
   return peers < manyPeers || random.below(3) > 0 ? undefined : 3 + random.below(3)
 }
 
-/** In a third of the runs a record is large with two or three siblings. Real sizes would show the same, a thousand times slower. */
+/**
+ * In a third of the runs a record is large with two or three siblings. Real sizes would show the
+ * same, a thousand times slower.
+ */
 function drawPartBytes(random: Prng): number | undefined {
   return random.below(3) === 0 ? 100 + random.below(400) : undefined
 }
@@ -273,7 +371,10 @@ function calmNetwork(random: Prng): Partial<NetworkQuality> {
 }
 
 /** The network without the faults of messages that `only` leaves out. */
-export function withOnly(drawn: Partial<NetworkQuality>, only: FaultSelection | undefined): Partial<NetworkQuality> {
+export function withOnly(
+  drawn: Partial<NetworkQuality>,
+  only: FaultSelection | undefined
+): Partial<NetworkQuality> {
   if (only === undefined) return drawn
   return {
     ...drawn,
@@ -286,7 +387,11 @@ export function withOnly(drawn: Partial<NetworkQuality>, only: FaultSelection | 
 function drawProfile(
   random: Prng,
   index: number,
-  { isMixed, hasSkew, takesDamage }: { readonly isMixed: boolean; readonly hasSkew: boolean; readonly takesDamage: boolean }
+  {
+    isMixed,
+    hasSkew,
+    takesDamage
+  }: { readonly isMixed: boolean; readonly hasSkew: boolean; readonly takesDamage: boolean }
 ): PeerProfile {
   const isClient = random.below(6) === 0 && !takesDamage && index > 0
   const weight = 1 + random.below(4)
@@ -315,7 +420,12 @@ function drawSet(
   return { updates: isThere ? Math.ceil(operations / 8) : 0, thinkMs, copiesMin: wMin }
 }
 
-function drawWorkload(random: Prng, operations: number, replicas: number, takesDamage: boolean): WorkloadProfile {
+function drawWorkload(
+  random: Prng,
+  operations: number,
+  replicas: number,
+  takesDamage: boolean
+): WorkloadProfile {
   return {
     clients: 1 + random.below(6),
     keys: 1 + random.below(6),
@@ -338,7 +448,10 @@ function drawList(random: Prng): number {
   return random.below(4) === 0 ? 2 + random.below(8) : 0
 }
 
-/** Rare, because it costs as much as five runs. More frequent with a single peer, which must refuse the excess writes itself. */
+/**
+ * Rare, because it costs as much as five runs. More frequent with a single peer, which must refuse
+ * the excess writes itself.
+ */
 function drawCrowd(random: Prng, peers: number): number {
   return random.below(peers === 1 ? 16 : 60) === 0 ? simulatedInFlightMax * 1.25 : 0
 }

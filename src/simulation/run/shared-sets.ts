@@ -1,8 +1,9 @@
 /**
- * A set that callers add to by `update`, several of them at once through one peer, and that others watch: the calls that most
- * applications are made of. Whatever happens, the set ends with every element whose update was acknowledged and with none whose update was
- * refused. No watcher sees an element disappear, unless its own peer has shown it early and then rejected its call. Some elements are also
- * items of a list, which is watched in the same way.
+ * A set that callers add to by `update`, several of them at once through one peer, and that others
+ * watch: the calls that most applications are made of. Whatever happens, the set ends with every
+ * element whose update was acknowledged and with none whose update was refused. No watcher sees an
+ * element disappear, unless its own peer has shown it early and then rejected its call. Some
+ * elements are also items of a list, which is watched in the same way.
  */
 import { isStoreError, type StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -49,14 +50,23 @@ export class SharedSet {
   /** The peer through which the call of an element was made, if it was rejected. */
   readonly #rejectedAt = new Map<string, PeerId>()
   /** Judged in the end, because a call may be rejected a moment after its element has gone. */
-  readonly #lostSights: { readonly peer: PeerId; readonly missing: Elements; readonly atMs: number }[] = []
+  readonly #lostSights: {
+    readonly peer: PeerId
+    readonly missing: Elements
+    readonly atMs: number
+  }[] = []
   /** The wall clock of each peer when an element was added. */
   readonly #addedAt = new Map<string, ReadonlyMap<PeerId, number>>()
   #begun = 0
   #open = 0
 
   /** `found` is called with each problem. */
-  constructor(cluster: Cluster, random: Prng, profile: SharedSetProfile, found: (problem: string) => void) {
+  constructor(
+    cluster: Cluster,
+    random: Prng,
+    profile: SharedSetProfile,
+    found: (problem: string) => void
+  ) {
     this.#cluster = cluster
     this.#random = random
     this.#profile = profile
@@ -87,15 +97,22 @@ export class SharedSet {
   finalState(): void {
     for (const { peer, missing, atMs } of this.#lostSights) {
       const lost = missing.filter(element => this.#rejectedAt.get(element) !== peer)
-      if (lost.length > 0) this.#found(`who watches ${name}:${id} at ${peer} lost sight of ${lost.join()} at ${Math.floor(atMs)} ms`)
+      if (lost.length > 0)
+        this.#found(
+          `who watches ${name}:${id} at ${peer} lost sight of ${lost.join()} at ${Math.floor(atMs)} ms`
+        )
     }
     for (const key of this.keys.slice(0, 1)) {
       const record = agreedRecord(this.#cluster, key)
-      const elements = new Set(record === undefined ? [] : valuesOf(record).flatMap(text => JSON.parse(text) as Elements))
+      const elements = new Set(
+        record === undefined ? [] : valuesOf(record).flatMap(text => JSON.parse(text) as Elements)
+      )
       for (const element of this.#added)
-        if (!elements.has(element)) this.#found(`LOST: the update that added ${element} to ${key} was acknowledged`)
+        if (!elements.has(element))
+          this.#found(`LOST: the update that added ${element} to ${key} was acknowledged`)
       for (const element of this.#refused)
-        if (elements.has(element)) this.#found(`${key} has ${element}, whose caller was told that nothing was written`)
+        if (elements.has(element))
+          this.#found(`${key} has ${element}, whose caller was told that nothing was written`)
     }
   }
 
@@ -112,12 +129,15 @@ export class SharedSet {
     this.#begun += 1
     this.#open += 1
     const element = `e${this.#begun}`
-    const wallsMs = new Map(this.#cluster.peers.map(each => [each, this.#cluster.peer(each).clock.wallMs()]))
+    const wallsMs = new Map(
+      this.#cluster.peers.map(each => [each, this.#cluster.peer(each).clock.wallMs()])
+    )
     for (const shown of [element, shownItem(element)]) this.#addedAt.set(shown, wallsMs)
     if (this.#begun % listedEvery === 0) void this.#list(peer, element)
     try {
       const result = await this.#cluster.peer(peer).call(asked => addToSet(asked, element))
-      if (result !== undefined && result.acknowledged.length >= this.#profile.copiesMin) this.#added.add(element)
+      if (result !== undefined && result.acknowledged.length >= this.#profile.copiesMin)
+        this.#added.add(element)
     } catch (error) {
       if (!isStoreError(error)) throw error
       this.#noteRejection(peer, element, error)
@@ -159,9 +179,13 @@ export class SharedSet {
         for await (const { value = [], from } of watch(asked)) {
           // The owners' answer replaces a kept copy.
           const before = shown.from === 'kept' && from === 'owners' ? [] : shown.value
-          const missing = before?.filter(element => !value.includes(element) && this.#isYoungAt(peer, element)) ?? []
-          // A peer that has evicted all others is the only owner, and a watch takes back what no owner has.
-          const isOnlyOwner = (): boolean => asked.members().every(({ peerId, status }) => peerId === peer || status === 'evicted')
+          const missing =
+            before?.filter(element => !value.includes(element) && this.#isYoungAt(peer, element)) ??
+            []
+          // A peer that has evicted all others is the only owner, and a watch takes back what no
+          // owner has.
+          const isOnlyOwner = (): boolean =>
+            asked.members().every(({ peerId, status }) => peerId === peer || status === 'evicted')
           if (missing.length > 0 && !(this.#cluster.peers.length > 1 && isOnlyOwner()))
             this.#lostSights.push({ peer, missing, atMs: this.#cluster.time.nowMs })
           shown = { value, from }
@@ -178,7 +202,10 @@ export class SharedSet {
   /** A watch goes by its peer's wall clock, which may jump. */
   #isYoungAt(peer: PeerId, shown: string): boolean {
     const nowMs = this.#cluster.peer(peer).clock.wallMs()
-    return Math.abs(nowMs - (this.#addedAt.get(shown)?.get(peer) ?? nowMs)) < this.#profile.takenBackAfterMs
+    return (
+      Math.abs(nowMs - (this.#addedAt.get(shown)?.get(peer) ?? nowMs)) <
+      this.#profile.takenBackAfterMs
+    )
   }
 
   #anyPeer(): PeerId | undefined {
@@ -197,13 +224,16 @@ async function* watchList(peer: Peer): AsyncIterable<Shown> {
 }
 
 async function* watchSet(peer: Peer): AsyncIterable<Shown> {
-  for await (const { values, from } of peer.watch(`${name}:${id}`)) yield { value: union(values), from }
+  for await (const { values, from } of peer.watch(`${name}:${id}`))
+    yield { value: union(values), from }
 }
 
 /** Adds the element in the first round only, so that a later round cannot hide its loss. */
 function addToSet(peer: Peer, element: string): Promise<PutResult> {
   const toAdd = [element]
-  return peer.update(`${name}:${id}`, values => JSON.stringify([...union(values), ...toAdd.splice(0)]))
+  return peer.update(`${name}:${id}`, values =>
+    JSON.stringify([...union(values), ...toAdd.splice(0)])
+  )
 }
 
 function union(values: readonly Uint8Array[]): Elements {

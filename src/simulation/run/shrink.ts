@@ -1,8 +1,9 @@
 /**
- * Makes a failing run small: fewer operations, fewer peers, fewer kinds of faults, and then single faults taken out one by one, for as long
- * as the run still fails. The result is a local minimum.
+ * Makes a failing run small: fewer operations, fewer peers, fewer kinds of faults, and then single
+ * faults taken out one by one, for as long as the run still fails. The result is a local minimum.
  *
- * Taking out halves first, then quarters, and so on, is delta debugging (Zeller and Hildebrandt, 2002).
+ * Taking out halves first, then quarters, and so on, is delta debugging (Zeller and Hildebrandt,
+ * 2002).
  */
 import type { FaultSelection } from './run-profile.ts'
 import { simulate } from './simulate.ts'
@@ -24,7 +25,11 @@ export interface ShrunkRun {
 }
 
 /** Reduces the failing run of `options`, which failed with `result`. */
-export async function shrink(options: SimulationOptions, result: SimulationResult, how: ShrinkOptions = {}): Promise<ShrunkRun> {
+export async function shrink(
+  options: SimulationOptions,
+  result: SimulationResult,
+  how: ShrinkOptions = {}
+): Promise<ShrunkRun> {
   const runs = shrinking(options, result, how)
   let next = runs.next()
   while (next.done !== true) next = runs.next(await (how.run?.(next.value) ?? simulate(next.value)))
@@ -35,7 +40,11 @@ export async function shrink(options: SimulationOptions, result: SimulationResul
 type Trying<Outcome = void> = Generator<SimulationOptions, Outcome, SimulationResult>
 
 /** {@link shrink} for a caller who makes the runs. */
-export function shrinking(options: SimulationOptions, result: SimulationResult, how: ShrinkOptions): Trying<ShrunkRun> {
+export function shrinking(
+  options: SimulationOptions,
+  result: SimulationResult,
+  how: ShrinkOptions
+): Trying<ShrunkRun> {
   return new Shrinker(options, result, how).shrink()
 }
 
@@ -45,7 +54,11 @@ class Shrinker {
   #result: SimulationResult
   #runs = 0
 
-  constructor(options: SimulationOptions, result: SimulationResult, { runsMax = 400 }: ShrinkOptions) {
+  constructor(
+    options: SimulationOptions,
+    result: SimulationResult,
+    { runsMax = 400 }: ShrinkOptions
+  ) {
     this.#options = options
     this.#result = result
     this.#runsMax = runsMax
@@ -85,18 +98,27 @@ class Shrinker {
   }
 
   *#fewerPeers(): Trying {
-    for (let peers = 1; peers < this.#result.peers; peers++) if (yield* this.#try({ peers, only: this.#selection() })) return
+    for (let peers = 1; peers < this.#result.peers; peers++)
+      if (yield* this.#try({ peers, only: this.#selection() })) return
   }
 
   /** A whole kind at a time. */
   *#fewerKinds(): Trying {
-    const kindOf = new Map<FaultSelection[number], string>(this.#result.schedule.map(({ number, kind }) => [number, kind]))
+    const kindOf = new Map<FaultSelection[number], string>(
+      this.#result.schedule.map(({ number, kind }) => [number, kind])
+    )
     for (const kind of new Set(this.#selection().map(entry => kindOf.get(entry) ?? entry)))
-      yield* this.#try({ only: this.#selection().filter(entry => (kindOf.get(entry) ?? entry) !== kind) })
+      yield* this.#try({
+        only: this.#selection().filter(entry => (kindOf.get(entry) ?? entry) !== kind)
+      })
   }
 
   *#fewerFaults(): Trying {
-    for (let size = Math.ceil(this.#selection().length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
+    for (
+      let size = Math.ceil(this.#selection().length / 2);
+      size >= 1;
+      size = size === 1 ? 0 : Math.ceil(size / 2)
+    ) {
       for (let from = 0; from < this.#selection().length;) {
         const without = this.#selection().toSpliced(from, size)
         if (!(yield* this.#try({ only: without }))) from += size

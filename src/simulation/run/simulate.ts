@@ -1,9 +1,10 @@
 /**
- * One run: a cluster, clients, faults and checkers, all drawn from one seed. Safety is checked all along; then faults stop, and the cluster
- * must converge within a bound of virtual time.
+ * One run: a cluster, clients, faults and checkers, all drawn from one seed. Safety is checked all
+ * along; then faults stop, and the cluster must converge within a bound of virtual time.
  *
- * The same options give the same run, event by event. Once faults have stopped nobody reads or writes: hints and anti-entropy alone must
- * make all owners equal; in some runs hints alone, or hints and reads (`healing.ts`).
+ * The same options give the same run, event by event. Once faults have stopped nobody reads or
+ * writes: hints and anti-entropy alone must make all owners equal; in some runs hints alone, or
+ * hints and reads (`healing.ts`).
  */
 import { prng } from '../../core/prng.ts'
 import { emptyRecord } from '../../core/versions/record.ts'
@@ -39,7 +40,10 @@ import type { SimulationOptions, SimulationResult } from './simulation-api.ts'
 
 /** Virtual time within which everything must have come to rest. */
 const restWithinMs = 300_000
-/** Virtual time within which hints and anti-entropy alone must have made all owners equal, and how often that is checked. */
+/**
+ * Virtual time within which hints and anti-entropy alone must have made all owners equal, and how
+ * often that is checked.
+ */
 const equalWithinMs = 300_000
 const lookEveryMs = 1000
 /** Grace periods within which deletes must be reaped. */
@@ -48,8 +52,11 @@ const problemsMax = 20
 
 /** Runs one simulation. Never throws: failures are listed in the result. */
 export function simulate(options: SimulationOptions): Promise<SimulationResult> {
-  if (options.devices === true || options.faults?.some(isOfDevices) === true) return simulateDevices(options)
-  return options.faults?.some(isLie) === true ? simulateLies(options) : new Simulation(options).run()
+  if (options.devices === true || options.faults?.some(isOfDevices) === true)
+    return simulateDevices(options)
+  return options.faults?.some(isLie) === true
+    ? simulateLies(options)
+    : new Simulation(options).run()
 }
 
 class Simulation {
@@ -94,41 +101,71 @@ class Simulation {
       found: problem => this.#found(problem)
     })
     const isMovingOnly = this.#profile.isCalm && !kinds.includes('crash')
-    this.#movedReads = isMovingOnly ? new MovedReadChecks(this.#cluster, this.#history, problem => this.#found(problem)) : undefined
-    this.#shown = ShownChecks.isFor(this.#profile) ? new ShownChecks(this.#cluster, problem => this.#found(problem)) : undefined
-    this.#lastWrites = ShownChecks.isFor(this.#profile) ? new LastWriteChecks(this.#cluster, problem => this.#found(problem)) : undefined
+    this.#movedReads = isMovingOnly
+      ? new MovedReadChecks(this.#cluster, this.#history, problem => this.#found(problem))
+      : undefined
+    this.#shown = ShownChecks.isFor(this.#profile)
+      ? new ShownChecks(this.#cluster, problem => this.#found(problem))
+      : undefined
+    this.#lastWrites = ShownChecks.isFor(this.#profile)
+      ? new LastWriteChecks(this.#cluster, problem => this.#found(problem))
+      : undefined
     this.#deletes = this.#createDeleteChecks()
-    this.#workload = new Workload(this.#cluster, random.fork('clients'), workload, this.#history, this.#checks)
-    this.#set = new SharedSet(this.#cluster, random.fork('shared set'), this.#profile.set, problem => this.#found(problem))
+    this.#workload = new Workload(
+      this.#cluster,
+      random.fork('clients'),
+      workload,
+      this.#history,
+      this.#checks
+    )
+    this.#set = new SharedSet(
+      this.#cluster,
+      random.fork('shared set'),
+      this.#profile.set,
+      problem => this.#found(problem)
+    )
     this.#feeds = new FeedReaders(this.#cluster, random.fork('feeds'), this.#profile)
     const numbers = options.only?.filter(entry => typeof entry === 'number')
     const only = numbers === undefined ? undefined : new Set(numbers)
-    this.#faults = new Faults(this.#cluster, new FaultSchedule(random.fork('faults'), kinds, faultsEveryMs, only), faults)
+    this.#faults = new Faults(
+      this.#cluster,
+      new FaultSchedule(random.fork('faults'), kinds, faultsEveryMs, only),
+      faults
+    )
   }
 
   async run(): Promise<SimulationResult> {
     try {
       await this.#cluster.comeUp()
       this.#options.prepare?.(this.#cluster)
-      for (const [number, line] of this.#profile.lines.entries()) this.#cluster.network.lines.set(peerName(number), line)
+      for (const [number, line] of this.#profile.lines.entries())
+        this.#cluster.network.lines.set(peerName(number), line)
       this.#workload.start()
       this.#set.start()
       this.#feeds.start()
       this.#faults.start()
       await this.#play()
     } catch (error) {
-      this.#problems.push(`the run broke: ${error instanceof Error ? (error.stack ?? error.message) : 'unknown'}`)
+      this.#problems.push(
+        `the run broke: ${error instanceof Error ? (error.stack ?? error.message) : 'unknown'}`
+      )
     }
     return this.#result()
   }
 
   async #play(): Promise<void> {
     const cluster = this.#cluster
-    if (!(await cluster.runUntil(() => this.#workload.isDone && this.#set.isDone && this.#feeds.isDone, 3_600_000)))
+    if (
+      !(await cluster.runUntil(
+        () => this.#workload.isDone && this.#set.isDone && this.#feeds.isDone,
+        3_600_000
+      ))
+    )
       this.#problems.push('some calls were never answered')
     this.#feeds.stop()
     this.#faults.stop()
-    if (!(await cluster.settle(restWithinMs))) this.#problems.push(`not at rest ${restWithinMs / 1000} s after the faults stopped`)
+    if (!(await cluster.settle(restWithinMs)))
+      this.#problems.push(`not at rest ${restWithinMs / 1000} s after the faults stopped`)
     else await this.#converge()
     for (const divergence of divergences(cluster, this.#keys)) this.#problems.push(divergence)
     for (const wrong of wrongSums(cluster)) this.#problems.push(wrong)
@@ -137,7 +174,12 @@ class Simulation {
     this.#problems.push(
       ...(await quietProblems(cluster)),
       ...(await this.#feeds.problems(this.#workload.listKeys)),
-      ...(await listProblems(cluster, list, this.#workload.listKeys, this.#profile.workload.timeoutMs))
+      ...(await listProblems(
+        cluster,
+        list,
+        this.#workload.listKeys,
+        this.#profile.workload.timeoutMs
+      ))
     )
     this.#checkFinalState()
   }
@@ -171,7 +213,12 @@ class Simulation {
     const [reader] = this.#cluster.running()
     for (const key of this.#keys)
       if (reader !== undefined)
-        this.#cluster.startGet(reader.peer, key, { quorum: replicas, timeoutMs: workload.timeoutMs }, () => undefined)
+        this.#cluster.startGet(
+          reader.peer,
+          key,
+          { quorum: replicas, timeoutMs: workload.timeoutMs },
+          () => undefined
+        )
   }
 
   #checkFinalState(): void {
@@ -195,8 +242,18 @@ class Simulation {
 
   #createCluster(): Cluster {
     const { seed, trace = false } = this.#options
-    const { peers, replicas, evictAfterMs, tombstoneGraceMs, neighboursMax, network, disks, peer, healing, orderLossPerMille } =
-      this.#profile
+    const {
+      peers,
+      replicas,
+      evictAfterMs,
+      tombstoneGraceMs,
+      neighboursMax,
+      network,
+      disks,
+      peer,
+      healing,
+      orderLossPerMille
+    } = this.#profile
     const { partBytesMax = partBytesMaxDefault } = this.#profile
     const losses = prng(`losses ${seed}`)
     const cluster = new Cluster({
@@ -214,7 +271,10 @@ class Simulation {
     })
     cluster.showsOwnPuts = prng(`own puts ${seed}`).below(3) === 0
     cluster.withholds = effect =>
-      isWithheld(healing, effect) || (effect.message.type === 'reap' && effect.message.isOrder && losses.below(1000) < orderLossPerMille)
+      isWithheld(healing, effect) ||
+      (effect.message.type === 'reap' &&
+        effect.message.isOrder &&
+        losses.below(1000) < orderLossPerMille)
     cluster.observer = {
       sent: (from, to, message) => {
         this.#conduct.sent(from, to, message)
@@ -233,7 +293,10 @@ class Simulation {
         this.#deletes?.reported(peer, event)
         this.#feeds.reported(event)
         if (event.type === 'key-changed') this.#checks.sawRecord(event.key, event.record)
-        if (event.type === 'misconduct') this.#found(`ACCUSED: ${peer} reports ${event.report.kind} by the honest ${event.report.via}`)
+        if (event.type === 'misconduct')
+          this.#found(
+            `ACCUSED: ${peer} reports ${event.report.kind} by the honest ${event.report.via}`
+          )
         if (event.type === 'members-changed') this.#noteEvicted(peer, event.peers)
       },
       asked: (peer, operation) => this.#parting.asked(peer, operation),
@@ -252,7 +315,8 @@ class Simulation {
         this.#movedReads?.wrote(call, answer)
         this.#lastWrites?.wrote(call, answer)
       },
-      threw: (peer, error) => this.#problems.push(`${peer} broke: ${error instanceof Error ? error.message : 'unknown'}`)
+      threw: (peer, error) =>
+        this.#problems.push(`${peer} broke: ${error instanceof Error ? error.message : 'unknown'}`)
     }
     return cluster
   }
@@ -303,7 +367,11 @@ class Simulation {
           discarded: this.#deletes?.counts.discarded ?? 0,
           visitors: this.#workload.visitors.seen
         },
-        outcomes: { ...this.#workload.statistics, ...this.#feeds.counts, 'update ok': this.#set.added },
+        outcomes: {
+          ...this.#workload.statistics,
+          ...this.#feeds.counts,
+          'update ok': this.#set.added
+        },
         events: this.#cluster.time.happened,
         virtualMs: this.#cluster.time.nowMs,
         messages: statistics.sent,

@@ -7,7 +7,9 @@ import type { WorkloadStatistics } from './workload.ts'
 export interface SimulationOptions extends RunInput {
   /** Keep the lines of the trace. @default false */
   readonly trace?: boolean
-  /** Called with the cluster before clients and faults begin, e.g. to break a part of it on purpose. */
+  /**
+   * Called with the cluster before clients and faults begin, e.g. to break a part of it on purpose.
+   */
   prepare?(cluster: Cluster): void
 }
 

@@ -1,4 +1,7 @@
-/** Sums over many runs: what they did, which faults happened, how calls ended. Plain data, so that workers can send it. */
+/**
+ * Sums over many runs: what they did, which faults happened, how calls ended. Plain data, so that
+ * workers can send it.
+ */
 import { consequences, faultKinds, messageFaults } from '../faults/fault-kinds.ts'
 import type { SimulationResult } from './simulation-api.ts'
 
@@ -20,7 +23,9 @@ export const noTotals: SimulationTotals = {
   messages: 0,
   virtualMs: 0,
   repeatedShown: 0,
-  faults: Object.fromEntries([...faultKinds, ...messageFaults, ...consequences].map(kind => [kind, 0])),
+  faults: Object.fromEntries(
+    [...faultKinds, ...messageFaults, ...consequences].map(kind => [kind, 0])
+  ),
   outcomes: {}
 }
 
@@ -46,7 +51,10 @@ export function neverHappened({ faults }: SimulationTotals): readonly string[] {
   return Object.keys(faults).filter(kind => faults[kind] === 0)
 }
 
-function addCounts(a: Readonly<Record<string, number>>, b: Readonly<Record<string, number>>): Readonly<Record<string, number>> {
+function addCounts(
+  a: Readonly<Record<string, number>>,
+  b: Readonly<Record<string, number>>
+): Readonly<Record<string, number>> {
   const sums = { ...a }
   for (const [name, count] of Object.entries(b)) sums[name] = (sums[name] ?? 0) + count
   return sums

@@ -1,4 +1,7 @@
-/** What happened in a run, as lines for people; and its fingerprint, so that two runs can be compared without keeping all lines. */
+/**
+ * What happened in a run, as lines for people; and its fingerprint, so that two runs can be
+ * compared without keeping all lines.
+ */
 import { toHex } from '../../core/bytes.ts'
 import { encodeUtf8 } from '../../core/codec.ts'
 import type { Dot } from '../../core/versions/dot.ts'
@@ -24,14 +27,17 @@ export class Trace {
     if (!this.isOn) return
     const line = `${nowMs.toFixed(3).padStart(12)} ${who.padEnd(5)} ${what}`
     this.#count += 1
-    for (let index = 0; index < line.length; index++) this.#state = Math.imul(this.#state ^ line.charCodeAt(index), 0x01000193)
+    for (let index = 0; index < line.length; index++)
+      this.#state = Math.imul(this.#state ^ line.charCodeAt(index), 0x01000193)
     this.#lines.push(line)
     if (this.#lines.length < linesMax * 2) return
     this.#dropped += this.#lines.splice(0, linesMax).length
   }
 
   get lines(): readonly string[] {
-    return this.#dropped === 0 ? this.#lines : [`(${this.#dropped} earlier lines are not kept)`, ...this.#lines]
+    return this.#dropped === 0
+      ? this.#lines
+      : [`(${this.#dropped} earlier lines are not kept)`, ...this.#lines]
   }
 
   /** Equal for equal traces, dropped lines included. */
@@ -104,7 +110,9 @@ export function describeRecord(record: StoredRecord): string {
     ({ dot, value }) =>
       `${shortDot(dot)}=${value === undefined ? 'deleted' : value instanceof Uint8Array ? keyText(value) : `${value.length} bytes`}`
   )
-  const vector = [...record.context.vector].map(([actor, { counter }]) => shortDot({ actor, counter }))
+  const vector = [...record.context.vector].map(([actor, { counter }]) =>
+    shortDot({ actor, counter })
+  )
   return `{${siblings.join(' ')}} knowing ${[...vector, ...record.context.loose.map(dot => `+${shortDot(dot)}`)].join(' ')}`
 }
 
@@ -123,6 +131,9 @@ export function keyText(bytes: Uint8Array): string {
   if (parts !== undefined) return parts.map(keyText).join('/')
   let text = ''
   for (const byte of bytes.subarray(0, 40))
-    text += byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : `\\x${byte.toString(16).padStart(2, '0')}`
+    text +=
+      byte >= 0x20 && byte < 0x7f
+        ? String.fromCharCode(byte)
+        : `\\x${byte.toString(16).padStart(2, '0')}`
   return text
 }

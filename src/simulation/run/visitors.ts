@@ -1,7 +1,8 @@
 /**
- * Short-lived peers that write one key, one after the other: each joins, reads the key, writes it with what it has read, and leaves. Before
- * and after them the peers that stay do the same. So the key is written by more peers than its context remembers, also by some that were
- * forgotten meanwhile.
+ * Short-lived peers that write one key, one after the other: each joins, reads the key, writes it
+ * with what it has read, and leaves. Before and after them the peers that stay do the same. So the
+ * key is written by more peers than its context remembers, also by some that were forgotten
+ * meanwhile.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Cluster } from '../cluster/cluster.ts'
@@ -30,7 +31,9 @@ export class Visitors {
   start(): void {
     if (this.isDone) return
     const staying = this.#cluster.peers
-    this.#visitAll(staying, () => this.#come(() => this.#visitAll(staying, () => (this.isDone = true))))
+    this.#visitAll(staying, () =>
+      this.#come(() => this.#visitAll(staying, () => (this.isDone = true)))
+    )
   }
 
   #visitAll([first, ...others]: readonly PeerId[], then: () => void): void {

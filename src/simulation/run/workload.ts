@@ -1,6 +1,7 @@
 /**
- * Clients that read and write a few keys through whatever peer runs, one call at a time each, with unique values: reads, updates of what
- * was read, chains of writes, blind writes, deletes, and retries with the same request id after an indeterminate outcome.
+ * Clients that read and write a few keys through whatever peer runs, one call at a time each, with
+ * unique values: reads, updates of what was read, chains of writes, blind writes, deletes, and
+ * retries with the same request id after an indeterminate outcome.
  */
 import { encodeUtf8 } from '../../core/codec.ts'
 import { requestOf, type PeerId, type RequestId } from '../../core/identifiers.ts'
@@ -71,7 +72,13 @@ export class Workload {
   readonly #sizes: Prng
   readonly visitors: Visitors
 
-  constructor(cluster: Cluster, random: Prng, profile: WorkloadProfile, history: CausalHistory, checks: SafetyChecks) {
+  constructor(
+    cluster: Cluster,
+    random: Prng,
+    profile: WorkloadProfile,
+    history: CausalHistory,
+    checks: SafetyChecks
+  ) {
     this.#cluster = cluster
     this.#random = random
     this.#sizes = random.fork('sizes')
@@ -79,24 +86,29 @@ export class Workload {
     this.#history = history
     this.#checks = checks
     this.#left = profile.operations
-    this.visitors = new Visitors(cluster, profile.visitors, (visitor, done) => new Client(this, random.fork(visitor)).visit(visitor, done))
+    this.visitors = new Visitors(cluster, profile.visitors, (visitor, done) =>
+      new Client(this, random.fork(visitor)).visit(visitor, done)
+    )
   }
 
   start(): void {
-    for (let client = 0; client < this.#profile.clients; client++) new Client(this, this.#random.fork(`client ${client}`)).think()
+    for (let client = 0; client < this.#profile.clients; client++)
+      new Client(this, this.#random.fork(`client ${client}`)).think()
     this.visitors.start()
     if (this.#profile.crowd > 0) this.later(this.#random.below(10_000), () => this.#crowd())
   }
 
   /**
-   * Sends a burst of writes to an uncached key. Some succeed; the rest must be refused without effect. It calls the coordinator directly,
-   * because the network would spread the burst out.
+   * Sends a burst of writes to an uncached key. Some succeed; the rest must be refused without
+   * effect. It calls the coordinator directly, because the network would spread the burst out.
    */
   #crowd(): void {
     const anyone = this.peer(undefined)
     if (anyone === undefined) return
     const owners = this.#cluster.owners(crowdedKey, anyone)
-    const peer = this.peer(owners.find(owner => this.#cluster.peer(owner).parts.profile.durable !== false)) ?? anyone
+    const peer =
+      this.peer(owners.find(owner => this.#cluster.peer(owner).parts.profile.durable !== false)) ??
+      anyone
     let served = 0
     const answered = ({ status }: PutAnswer): void => {
       if (status === 'overloaded' || status === 'crashed') return
@@ -114,7 +126,11 @@ export class Workload {
 
   get keys(): readonly string[] {
     const { visitors, crowd } = this.#profile
-    return [...this.ownKeys, ...(visitors === 0 ? [] : [visitedKey]), ...(crowd === 0 ? [] : [crowdedKey])]
+    return [
+      ...this.ownKeys,
+      ...(visitors === 0 ? [] : [visitedKey]),
+      ...(crowd === 0 ? [] : [crowdedKey])
+    ]
   }
 
   get listKeys(): readonly string[] {
@@ -123,7 +139,10 @@ export class Workload {
 
   /** Keys that all clients read and write. */
   get ownKeys(): readonly string[] {
-    return [...Array.from({ length: this.#profile.keys }, (_, index) => `key-${index}`), ...this.listKeys]
+    return [
+      ...Array.from({ length: this.#profile.keys }, (_, index) => `key-${index}`),
+      ...this.listKeys
+    ]
   }
 
   get statistics(): WorkloadStatistics {
@@ -148,7 +167,9 @@ export class Workload {
 
   /** A peer that runs, `home` if it does; `undefined` when none runs. */
   peer(home: PeerId | undefined): PeerId | undefined {
-    const running = this.#cluster.running().filter(({ ringPeer }) => ringPeer?.status === 'up' || ringPeer?.status === 'joining')
+    const running = this.#cluster
+      .running()
+      .filter(({ ringPeer }) => ringPeer?.status === 'up' || ringPeer?.status === 'joining')
     if (home !== undefined && running.some(({ peer }) => peer === home)) return home
     return running[this.#random.below(Math.max(running.length, 1))]?.peer
   }
@@ -167,12 +188,18 @@ export class Workload {
   ): void {
     const begunAtMs = this.#cluster.time.nowMs
     this.#busy += 1
-    this.#cluster.startGet(peer, key, { quorum, sloppy, timeoutMs: this.#profile.timeoutMs }, (answer, record) => {
-      this.#busy -= 1
-      this.#count(`get ${answer.status}`)
-      if (answer.status === 'ok' && record !== undefined) this.#checks.shown(key, record, answer.replied, begunAtMs)
-      done(answer, record)
-    })
+    this.#cluster.startGet(
+      peer,
+      key,
+      { quorum, sloppy, timeoutMs: this.#profile.timeoutMs },
+      (answer, record) => {
+        this.#busy -= 1
+        this.#count(`get ${answer.status}`)
+        if (answer.status === 'ok' && record !== undefined)
+          this.#checks.shown(key, record, answer.replied, begunAtMs)
+        done(answer, record)
+      }
+    )
   }
 
   /** Reads all items of the list, and checks each. */
@@ -182,7 +209,8 @@ export class Workload {
     this.#cluster.startList(peer, list, { ...call, timeoutMs: this.#profile.timeoutMs }, answer => {
       this.#busy -= 1
       this.#count(`range ${answer.status}`)
-      if (answer.status === 'ok') this.#checks.listed(this.listKeys, call.reverse, answer, begunAtMs)
+      if (answer.status === 'ok')
+        this.#checks.listed(this.listKeys, call.reverse, answer, begunAtMs)
       done()
     })
   }
@@ -195,24 +223,39 @@ export class Workload {
     quorum: number,
     done: (answer: PutAnswer, write: TrueWrite) => void
   ): void {
-    const request = requestOf(this.#cluster.nextRequest(peer), value === undefined ? undefined : encodeUtf8(value))
+    const request = requestOf(
+      this.#cluster.nextRequest(peer),
+      value === undefined ? undefined : encodeUtf8(value)
+    )
     const write = this.#history.begin(request, key, value, known.seen)
     this.attempt(peer, write, known, quorum, answer => done(answer, write))
   }
 
-  attempt(peer: PeerId, write: TrueWrite, known: Knowledge, quorum: number, done: (answer: PutAnswer) => void): void {
+  attempt(
+    peer: PeerId,
+    write: TrueWrite,
+    known: Knowledge,
+    quorum: number,
+    done: (answer: PutAnswer) => void
+  ): void {
     const { key, value, request } = write
     const sloppy = this.sloppy()
     const before = write.state
     write.state = before === 'refused' ? 'open' : before
     this.#busy += 1
     const { timeoutMs } = this.#profile
-    this.#cluster.startPut(peer, key, value, { context: known.context, quorum, sloppy, request, timeoutMs }, answer => {
-      this.#busy -= 1
-      this.#count(`put ${answer.status}`)
-      this.#judge(write, answer, before, quorum)
-      done(answer)
-    })
+    this.#cluster.startPut(
+      peer,
+      key,
+      value,
+      { context: known.context, quorum, sloppy, request, timeoutMs },
+      answer => {
+        this.#busy -= 1
+        this.#count(`put ${answer.status}`)
+        this.#judge(write, answer, before, quorum)
+        done(answer)
+      }
+    )
   }
 
   sloppy(): boolean {
@@ -225,12 +268,18 @@ export class Workload {
 
   #judge(write: TrueWrite, answer: PutAnswer, before: TrueWrite['state'], quorum: number): void {
     if (answer.status === 'ok') {
-      // Where the coordinator knew fewer peers, its few copies need not survive the damage of a disk.
-      if (before !== 'acknowledged') write.state = answer.w < this.#profile.wMin ? 'uncertain' : 'acknowledged'
+      // Where the coordinator knew fewer peers, its few copies need not survive the damage of a
+      // disk.
+      if (before !== 'acknowledged')
+        write.state = answer.w < this.#profile.wMin ? 'uncertain' : 'acknowledged'
       const { nowMs } = this.#cluster.time
-      write.acknowledgedBy = new Map([...answer.acknowledged.map(peer => [peer, nowMs] as const), ...write.acknowledgedBy])
+      write.acknowledgedBy = new Map([
+        ...answer.acknowledged.map(peer => [peer, nowMs] as const),
+        ...write.acknowledgedBy
+      ])
       this.#checks.acknowledged(write.key, answer, quorum)
-    } else if (before !== 'acknowledged') write.state = answer.mayHaveHappened || before === 'uncertain' ? 'uncertain' : 'refused'
+    } else if (before !== 'acknowledged')
+      write.state = answer.mayHaveHappened || before === 'uncertain' ? 'uncertain' : 'refused'
   }
 
   #count(what: string): void {
@@ -283,7 +332,8 @@ class Client {
     const workload = this.#workload
     if (dice < 20 && key.startsWith(list)) this.#readList(peer)
     else if (dice < 20) this.#read(peer, key, () => this.think())
-    else if (dice < 60) this.#read(peer, key, known => this.#write(peer, key, known, workload.freshValue()))
+    else if (dice < 60)
+      this.#read(peer, key, known => this.#write(peer, key, known, workload.freshValue()))
     else if (dice < 80) this.#write(peer, key, this.#known(key), workload.freshValue())
     else this.#write(peer, key, NOTHING, workload.freshValue())
   }
@@ -300,17 +350,27 @@ class Client {
 
   #readList(peer: PeerId): void {
     const quorum = 1 + this.#random.below(this.#workload.profile.replicas)
-    const call = { quorum, sloppy: this.#workload.sloppy(), limit: 1 + this.#random.below(pageMax), reverse: this.#random.below(2) === 0 }
+    const call = {
+      quorum,
+      sloppy: this.#workload.sloppy(),
+      limit: 1 + this.#random.below(pageMax),
+      reverse: this.#random.below(2) === 0
+    }
     this.#workload.getList(peer, call, () => this.think())
   }
 
   #write(peer: PeerId, key: string, known: Knowledge, value: string | undefined): void {
-    this.#workload.put(peer, key, value, known, this.#drawW(), (answer, write) => this.#written(write, known, answer, 0))
+    this.#workload.put(peer, key, value, known, this.#drawW(), (answer, write) =>
+      this.#written(write, known, answer, 0)
+    )
   }
 
   #written(write: TrueWrite, known: Knowledge, answer: PutAnswer, retries: number): void {
     if (answer.status === 'ok') {
-      this.#knowledge.set(write.key, { context: answer.context, seen: new Set([...known.seen, write.request]) })
+      this.#knowledge.set(write.key, {
+        context: answer.context,
+        seen: new Set([...known.seen, write.request])
+      })
       if (retries === 0 && this.#random.below(repeatedOneIn) === 0) this.#repeatLater(write, known)
       return this.think()
     }
@@ -318,18 +378,24 @@ class Client {
     this.#workload.later(this.#random.below(3000), () => this.#retry(write, known, retries + 1))
   }
 
-  /** Retries as if the answer had been lost: by then the write may have been superseded, and it must not come back. */
+  /**
+   * Retries as if the answer had been lost: by then the write may have been superseded, and it must
+   * not come back.
+   */
   #repeatLater(write: TrueWrite, known: Knowledge): void {
     this.#workload.later(this.#random.below(5000), () => {
       const peer = this.#workload.peer(undefined)
-      if (peer !== undefined) this.#workload.attempt(peer, write, known, this.#drawW(), () => undefined)
+      if (peer !== undefined)
+        this.#workload.attempt(peer, write, known, this.#drawW(), () => undefined)
     })
   }
 
   #retry(write: TrueWrite, known: Knowledge, retries: number): void {
     const peer = this.#workload.peer(undefined)
     if (peer === undefined) return this.think()
-    this.#workload.attempt(peer, write, known, this.#drawW(), answer => this.#written(write, known, answer, retries))
+    this.#workload.attempt(peer, write, known, this.#drawW(), answer =>
+      this.#written(write, known, answer, retries)
+    )
   }
 
   /** Each attempt draws its own W. */

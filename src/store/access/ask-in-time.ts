@@ -8,7 +8,12 @@ export const startWaitMs = 500
 const answerMsMax = 30_000
 
 /** Rejects, and aborts the function's signal, after 30 seconds or when `stopped` aborts. */
-export async function askInTime(source: TicketSource, peerId: string, clock: Clock, stopped: AbortSignal): Promise<unknown> {
+export async function askInTime(
+  source: TicketSource,
+  peerId: string,
+  clock: Clock,
+  stopped: AbortSignal
+): Promise<unknown> {
   if (stopped.aborted) throw new StoreError('ERR_ABORTED', 'the peer has stopped')
   const [asking, over] = [new AbortController(), new AbortController()]
   const late = Promise.withResolvers<never>()

@@ -23,7 +23,11 @@ interface Round<Answer> {
  * Asks `firstTab`, and then all others, also those that open meanwhile. It fills `answers`, and
  * skips the tabs that have one there already.
  */
-export async function askTabs<Answer>(round: Round<Answer>, firstTab: string, answers: Map<string, Answer>): Promise<void> {
+export async function askTabs<Answer>(
+  round: Round<Answer>,
+  firstTab: string,
+  answers: Map<string, Answer>
+): Promise<void> {
   const { clock, sources } = round
   const asked = new Set(answers.keys())
   let untilMs = Infinity

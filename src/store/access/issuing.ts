@@ -13,18 +13,42 @@ import { ticketText } from './ticket-text.ts'
 const clientTicketMsDefault = 3_600_000
 
 /** `options` are `TicketOptions`. Throws `ERR_OPTIONS`. */
-export function issuedTicket(key: Identity, options: unknown, wallMs: number, isPeerId: (text: string) => boolean): string {
-  const reader = new OptionReader('issueTicket options', options, ['cluster', 'peerId', 'role', 'grants', 'limits', 'lifetimeMs'])
-  const need = (holds: boolean, problem: string): void => (holds ? undefined : reader.problem('ERR_OPTIONS', problem))
-  const [pasted, named = 'client', grants = []] = ['peerId', 'role', 'grants'].map(name => reader.get(name))
+export function issuedTicket(
+  key: Identity,
+  options: unknown,
+  wallMs: number,
+  isPeerId: (text: string) => boolean
+): string {
+  const reader = new OptionReader('issueTicket options', options, [
+    'cluster',
+    'peerId',
+    'role',
+    'grants',
+    'limits',
+    'lifetimeMs'
+  ])
+  const need = (holds: boolean, problem: string): void =>
+    holds ? undefined : reader.problem('ERR_OPTIONS', problem)
+  const [pasted, named = 'client', grants = []] = ['peerId', 'role', 'grants'].map(name =>
+    reader.get(name)
+  )
   const peer = typeof pasted === 'string' ? pasted.trim() : pasted
   const role = roles.find(each => each === named) ?? 'client'
   const isClient = role === 'client'
   need(role === named, `role must be one of ${roles.join(', ')}`)
   need(reader.get('cluster') !== undefined, 'cluster is missing')
-  need(typeof peer === 'string' && isPeerId(peer), 'peerId must be the whole id of the peer that asks')
-  need(Array.isArray(grants) && grants.length <= grantsMax, `grants must be an array of at most ${grantsMax}`)
-  need(isClient || reader.get('grants') === undefined, 'grants are for clients: other roles may read and write every key')
+  need(
+    typeof peer === 'string' && isPeerId(peer),
+    'peerId must be the whole id of the peer that asks'
+  )
+  need(
+    Array.isArray(grants) && grants.length <= grantsMax,
+    `grants must be an array of at most ${grantsMax}`
+  )
+  need(
+    isClient || reader.get('grants') === undefined,
+    'grants are for clients: other roles may read and write every key'
+  )
   need(isClient || reader.get('limits') === undefined, 'limits are for clients')
   const cluster = reader.text('cluster', '', nameBytesMax)
   const lifetimeMs = reader.integer(
@@ -44,6 +68,12 @@ export function issuedTicket(key: Identity, options: unknown, wallMs: number, is
   }
   const ticket = issueTicket(cluster, peer as PeerId, [key], terms)
   if (ticket.length > ticketBytesMax)
-    throw new StoreError('ERR_OPTIONS', `A ticket has at most ${ticketBytesMax} bytes: shorten its grants.`)
-  return ticketText({ ticket, contextKey: isClient ? undefined : sha256(key.sign(utf8('dynamesh contexts'))) })
+    throw new StoreError(
+      'ERR_OPTIONS',
+      `A ticket has at most ${ticketBytesMax} bytes: shorten its grants.`
+    )
+  return ticketText({
+    ticket,
+    contextKey: isClient ? undefined : sha256(key.sign(utf8('dynamesh contexts')))
+  })
 }

@@ -15,12 +15,16 @@ export interface Candidate {
 }
 
 /** Counts the grants to read and the grants to write that `before` has and `after` lacks. */
-export function rightsLost(before: TicketTerms | undefined, after: TicketTerms | undefined): number {
+export function rightsLost(
+  before: TicketTerms | undefined,
+  after: TicketTerms | undefined
+): number {
   const lost = (right: Right): number => {
     const kept = asReading(after, right)
     // `keepsReading` is about keys, and passes over grants for rooms.
     const rooms = new Set(kept.filter(isForRooms).map(({ prefix }) => toMapKey(prefix)))
-    const isKept = (grant: Grant): boolean => (isForRooms(grant) ? rooms.has(toMapKey(grant.prefix)) : keepsReading([grant], kept))
+    const isKept = (grant: Grant): boolean =>
+      isForRooms(grant) ? rooms.has(toMapKey(grant.prefix)) : keepsReading([grant], kept)
     return asReading(before, right).filter(grant => !isKept(grant)).length
   }
   return lost('read') + lost('write')
@@ -39,9 +43,13 @@ export function nextBest<Ticket extends Candidate>(
   if (usual === undefined && held?.isValid === true) return undefined
   const lost = ({ terms }: Ticket): number => rightsLost(held?.terms, terms)
   // A ticket that has `user:ben` in place of `user:ada` would send her unsent writes in his name.
-  const ofSameUser = others.filter(other => lost(other) === 0 || rightsLost(other.terms, held?.terms) === 0)
+  const ofSameUser = others.filter(
+    other => lost(other) === 0 || rightsLost(other.terms, held?.terms) === 0
+  )
   const candidates = usual === undefined ? ofSameUser : [usual, ...ofSameUser]
-  return candidates.toSorted((a, b) => Number(b.isValid) - Number(a.isValid) || lost(a) - lost(b))[0]
+  return candidates.toSorted(
+    (a, b) => Number(b.isValid) - Number(a.isValid) || lost(a) - lost(b)
+  )[0]
 }
 
 /** The grants with this right, in the form that `keepsReading` compares. */

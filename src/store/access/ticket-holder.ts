@@ -1,6 +1,7 @@
 /**
- * This peer's ticket in a cluster with an authority. It is fetched at the start and when half of its time is left. The last one is stored,
- * so a peer that starts offline knows its role and grants.
+ * This peer's ticket in a cluster with an authority. It is fetched at the start and when half of
+ * its time is left. The last one is stored, so a peer that starts offline knows its role and
+ * grants.
  *
  * Tabs that share the peer each have a `ticket` function, and their logins may differ. A valid
  * ticket with all rights of the held one is taken from any tab, and so is whatever `renewTicket()`
@@ -37,7 +38,9 @@ interface HeldTicket extends TicketParts {
 }
 
 /** What the function of one tab gave. */
-type Answer = { readonly ticket: HeldTicket; readonly error?: never } | { readonly ticket?: never; readonly error: unknown }
+type Answer =
+  | { readonly ticket: HeldTicket; readonly error?: never }
+  | { readonly ticket?: never; readonly error: unknown }
 
 interface Listener {
   /** `readsLess` is true if the ticket lacks a right to read that the one before had. */
@@ -48,7 +51,10 @@ interface Listener {
 
 export class TicketHolder {
   held: HeldTicket | undefined
-  /** Fixed at the start, because the role decides what a peer owns. A device without a ticket starts as a client. */
+  /**
+   * Fixed at the start, because the role decides what a peer owns. A device without a ticket starts
+   * as a client.
+   */
   isClient = false
   /** Counts the new tickets of this run. */
   changes = 0
@@ -78,7 +84,13 @@ export class TicketHolder {
   #pauseMs: number = ticketMs.retry
   #cancel: () => void = () => undefined
 
-  constructor(platform: Platform, options: CheckedPeerOptions, storage: Storage, peerId: PeerId, sources: TicketSources) {
+  constructor(
+    platform: Platform,
+    options: CheckedPeerOptions,
+    storage: Storage,
+    peerId: PeerId,
+    sources: TicketSources
+  ) {
     this.#platform = platform
     this.#options = options
     this.#storage = storage
@@ -89,7 +101,9 @@ export class TicketHolder {
 
   get info(): TicketInfo | undefined {
     const terms = this.held?.terms
-    return terms && { role: terms.role, expiresAt: terms.expiresMs > 0 ? terms.expiresMs : undefined }
+    return (
+      terms && { role: terms.role, expiresAt: terms.expiresMs > 0 ? terms.expiresMs : undefined }
+    )
   }
 
   /** The grants under which this peer may read. */
@@ -103,7 +117,10 @@ export class TicketHolder {
     return this.#sources.hasFunction && (this.held === undefined || this.#leftMs <= 0)
   }
 
-  /** @throws `ERR_NOT_ADMITTED` for a wrong ticket text, and for a durable peer that has never had a ticket */
+  /**
+   * @throws `ERR_NOT_ADMITTED` for a wrong ticket text, and for a durable peer that has never had a
+   * ticket
+   */
   async load(isTakeover: boolean): Promise<void> {
     const { ticket, durable, timeoutMs } = this.#options
     try {
@@ -144,7 +161,9 @@ export class TicketHolder {
     if (ticket !== undefined && !this.#isValid(this.held)) await this.#fetch()
   }
 
-  /** A peer refused this one. The ticket may have expired while this device slept or was offline. */
+  /**
+   * A peer refused this one. The ticket may have expired while this device slept or was offline.
+   */
   doubt(): void {
     const nowMs = this.#platform.clock.monotonicMs()
     if (nowMs - this.#doubtedAtMs < ticketMs.retryMax) return
@@ -152,7 +171,10 @@ export class TicketHolder {
     void this.#fetch()
   }
 
-  /** An operator has ended the tickets that were issued until `atMs`. The ticket function is asked until it gives a later one. */
+  /**
+   * An operator has ended the tickets that were issued until `atMs`. The ticket function is asked
+   * until it gives a later one.
+   */
   cutOff(atMs: number = this.held?.terms.issuedMs ?? 0): void {
     const { clock } = this.#platform
     if (atMs <= this.#cutOffMs || this.#stopped.signal.aborted) return
@@ -171,12 +193,16 @@ export class TicketHolder {
     this.#cancel()
   }
 
-  /** False for what the owners would refuse. `list` stands for reading the list with this prefix. */
+  /**
+   * False for what the owners would refuse. `list` stands for reading the list with this prefix.
+   */
   grants(right: Right | 'list', key: Uint8Array): boolean {
     const terms = this.held?.terms
     if (terms?.role !== 'client') return true
     const isBesideFirstVersion = (): boolean => this.#listener?.hasMemberOfFirstVersion() === true
-    return right === 'list' ? grantsList(terms.grants, key) : allowsKey({ grants: terms.grants, isBesideFirstVersion }, right, key)
+    return right === 'list'
+      ? grantsList(terms.grants, key)
+      : allowsKey({ grants: terms.grants, isBesideFirstVersion }, right, key)
   }
 
   /** Refuses what the owners would refuse, also offline. */
@@ -189,11 +215,17 @@ export class TicketHolder {
     )
   }
 
-  /** Refuses a further watch of a peer that has so many. Past the default it is not refused, and polls. */
+  /**
+   * Refuses a further watch of a peer that has so many. Past the default it is not refused, and
+   * polls.
+   */
   mustAllowWatch(watches: number): void {
     const most = this.held?.terms.limits?.watches
     if (most !== undefined && watches >= most)
-      throw new StoreError('ERR_OVERLOADED', `The ticket of this peer allows ${most} watched keys and lists at a time. End one of them.`)
+      throw new StoreError(
+        'ERR_OVERLOADED',
+        `The ticket of this peer allows ${most} watched keys and lists at a time. End one of them.`
+      )
   }
 
   #fetch(): Promise<StoreError | undefined> {
@@ -211,7 +243,10 @@ export class TicketHolder {
     await this.#fetch()
   }
 
-  #outcomeOf(taking: Promise<void>, before: HeldTicket | undefined): Promise<StoreError | undefined> {
+  #outcomeOf(
+    taking: Promise<void>,
+    before: HeldTicket | undefined
+  ): Promise<StoreError | undefined> {
     return taking.then(
       () => this.#fetched(undefined, this.held !== before),
       (error: unknown) => this.#fetched(this.#failure(reasonOf(error), error))
@@ -238,20 +273,36 @@ export class TicketHolder {
     const taken = this.#taken
     const isOver = (): boolean => this.#taken !== taken
     // While the held ticket is valid, a slow usual tab gets as much time as if it were alone.
-    const mayDo = (tab: string, { ticket }: Answer): boolean => ticket !== undefined && (tab === usualTab || !this.#isValid(this.held))
-    await askTabs({ clock: this.#platform.clock, sources: this.#sources, ask: tab => this.#ask(tab), isOver, mayDo }, usualTab, answers)
+    const mayDo = (tab: string, { ticket }: Answer): boolean =>
+      ticket !== undefined && (tab === usualTab || !this.#isValid(this.held))
+    await askTabs(
+      {
+        clock: this.#platform.clock,
+        sources: this.#sources,
+        ask: tab => this.#ask(tab),
+        isOver,
+        mayDo
+      },
+      usualTab,
+      answers
+    )
     if (isOver()) return
     const judged = (ticket: HeldTicket | undefined): (HeldTicket & Candidate) | undefined =>
       ticket && { ...ticket, isValid: this.#isValid(ticket) }
-    const others = [...answers].flatMap(([tab, { ticket }]) => (tab === usualTab ? [] : (judged(ticket) ?? [])))
+    const others = [...answers].flatMap(([tab, { ticket }]) =>
+      tab === usualTab ? [] : (judged(ticket) ?? [])
+    )
     const best = nextBest(judged(this.held), judged(answers.get(usualTab)?.ticket), others)
     if (best !== undefined) return this.#take(best)
     const failed = [...answers.values()].find(({ ticket }) => ticket === undefined)
-    throw failed === undefined ? new StoreError('ERR_ABORTED', 'the ticket function did not answer in time') : failed.error
+    throw failed === undefined
+      ? new StoreError('ERR_ABORTED', 'the ticket function did not answer in time')
+      : failed.error
   }
 
   #ask(tab: string): Promise<Answer> {
-    const asking = this.#asking.get(tab) ?? this.#answerOf(tab).finally(() => this.#asking.delete(tab))
+    const asking =
+      this.#asking.get(tab) ?? this.#answerOf(tab).finally(() => this.#asking.delete(tab))
     this.#asking.set(tab, asking)
     return asking
   }
@@ -260,11 +311,25 @@ export class TicketHolder {
   async #answerOf(tab: string): Promise<Answer> {
     const renewal = this.#renewals.taken
     try {
-      const ticket = this.#checked(await askInTime(this.#sources.of(tab), this.#peerId, this.#platform.clock, this.#stopped.signal))
+      const ticket = this.#checked(
+        await askInTime(
+          this.#sources.of(tab),
+          this.#peerId,
+          this.#platform.clock,
+          this.#stopped.signal
+        )
+      )
       if (this.#hasStarted && this.isClient !== (ticket.terms.role === 'client'))
-        throw new StoreError('ERR_NOT_ADMITTED', `its new role ${ticket.terms.role} needs a restart`)
+        throw new StoreError(
+          'ERR_NOT_ADMITTED',
+          `its new role ${ticket.terms.role} needs a restart`
+        )
       // An answer from before a sign-out in another tab must not undo that sign-out.
-      if (renewal === this.#renewals.taken && this.#isValid(ticket) && rightsLost(this.held?.terms, ticket.terms) === 0) {
+      if (
+        renewal === this.#renewals.taken &&
+        this.#isValid(ticket) &&
+        rightsLost(this.held?.terms, ticket.terms) === 0
+      ) {
         this.#usualTab = tab
         await this.#take(ticket)
       }
@@ -276,15 +341,22 @@ export class TicketHolder {
 
   async #take(held: HeldTicket): Promise<void> {
     this.#taken += 1
-    if (this.#stopped.signal.aborted || (this.held !== undefined && ticketText(held) === ticketText(this.held))) return
+    if (
+      this.#stopped.signal.aborted ||
+      (this.held !== undefined && ticketText(held) === ticketText(this.held))
+    )
+      return
     const before = this.readGrants
     this.held = held
     this.changes += 1
     const readsLess = !keepsReading(before, this.readGrants)
     this.#listener?.renewed(held.ticket, readsLess)
     if (this.#listener !== undefined) this.#schedule()
-    const batch: StorageOperation[] = [{ type: 'put', key: ticketKey, value: utf8(ticketText(held)) }]
-    // That row would let the next page show what the earlier ticket could read. The leading tab writes a new one.
+    const batch: StorageOperation[] = [
+      { type: 'put', key: ticketKey, value: utf8(ticketText(held)) }
+    ]
+    // That row would let the next page show what the earlier ticket could read. The leading tab
+    // writes a new one.
     if (readsLess) batch.push({ type: 'delete', key: lastRunKey })
     // Without the ticket's row, the next start waits for a ticket.
     await this.#storage.write(batch).catch(() => undefined)
@@ -293,9 +365,11 @@ export class TicketHolder {
   #fetched(failure: StoreError | undefined, isFresh = false): StoreError | undefined {
     if (this.#stopped.signal.aborted) return failure
     // If this clock is ahead, fresh tickets look expired, or nearly so.
-    const pauseMsMax = failure === undefined ? Math.min(this.#leftMsAt(0) / 2, ticketMs.retryMax) : ticketMs.retryMax
+    const pauseMsMax =
+      failure === undefined ? Math.min(this.#leftMsAt(0) / 2, ticketMs.retryMax) : ticketMs.retryMax
     const counts = (this.held?.terms.issuedMs ?? 0) > this.#cutOffMs
-    if (failure === undefined && counts && this.#leftMs > (isFresh ? pauseMsMax : 0)) this.#pauseMs = 0
+    if (failure === undefined && counts && this.#leftMs > (isFresh ? pauseMsMax : 0))
+      this.#pauseMs = 0
     else this.#pauseMs = Math.min(Math.max(2 * this.#pauseMs, ticketMs.retry), pauseMsMax)
     if (failure !== undefined) this.#listener?.failed(failure)
     if (this.#listener !== undefined) this.#schedule()
@@ -305,7 +379,9 @@ export class TicketHolder {
   #isValid(ticket: HeldTicket | undefined): boolean {
     if (ticket === undefined) return false
     const { issuedMs, expiresMs } = ticket.terms
-    return issuedMs > this.#cutOffMs && (expiresMs === 0 || expiresMs > this.#platform.clock.wallMs())
+    return (
+      issuedMs > this.#cutOffMs && (expiresMs === 0 || expiresMs > this.#platform.clock.wallMs())
+    )
   }
 
   get #leftMs(): number {
@@ -321,21 +397,36 @@ export class TicketHolder {
   #schedule(): void {
     this.#cancel()
     if (!this.#sources.hasFunction) return
-    const delayMs = this.#pauseMs > 0 ? this.#pauseMs : Math.min(Math.max(this.#leftMs / 2, ticketMs.retry), ticketMs.sleep)
+    const delayMs =
+      this.#pauseMs > 0
+        ? this.#pauseMs
+        : Math.min(Math.max(this.#leftMs / 2, ticketMs.retry), ticketMs.sleep)
     this.#cancel = this.#platform.clock.schedule(delayMs, () => void this.#fetch())
   }
 
   #checked(text: unknown): HeldTicket {
     const { cluster, authorities: keys } = this.#options
     const parts = parseTicketText(text)
-    return { ...parts, terms: checkTicket(parts.ticket, this.#peerId, { cluster, keys, hasAuthority: true }, this.#platform.verifier) }
+    return {
+      ...parts,
+      terms: checkTicket(
+        parts.ticket,
+        this.#peerId,
+        { cluster, keys, hasAuthority: true },
+        this.#platform.verifier
+      )
+    }
   }
 
   #failure(why: string, cause?: unknown): StoreError {
     const peerId = this.#peerId
-    return new StoreError('ERR_NOT_ADMITTED', `The peer ${peerId} got no ticket: ${why.replace(/\.$/, '')}.`, {
-      details: { peerId },
-      cause
-    })
+    return new StoreError(
+      'ERR_NOT_ADMITTED',
+      `The peer ${peerId} got no ticket: ${why.replace(/\.$/, '')}.`,
+      {
+        details: { peerId },
+        cause
+      }
+    )
   }
 }

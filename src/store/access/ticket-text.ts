@@ -1,6 +1,7 @@
 /**
- * A ticket as applications pass it around: base64url. That of a replica or operator is followed by a dot and the key that seals contexts.
- * This key never goes on the wire, so clients and visitors cannot forge a context that a replica would believe.
+ * A ticket as applications pass it around: base64url. That of a replica or operator is followed by
+ * a dot and the key that seals contexts. This key never goes on the wire, so clients and visitors
+ * cannot forge a context that a replica would believe.
  */
 import { toBase64Url } from '../../core/bytes.ts'
 import { fromBase64Url } from '../../core/from-base64.ts'
@@ -24,11 +25,13 @@ export function ticketText({ ticket, contextKey }: TicketParts): string {
 
 /** Checks the form, not the signature. Throws `ERR_NOT_ADMITTED`. */
 export function parseTicketText(text: unknown): TicketParts {
-  const bare = typeof text === 'string' && text.length <= pastedLengthMax ? bareToken(text) : undefined
+  const bare =
+    typeof text === 'string' && text.length <= pastedLengthMax ? bareToken(text) : undefined
   const parts = bare !== undefined && bare.length <= 2 * ticketBytesMax ? bare.split('.') : []
   const [ticket, contextKey] = parts.map(part => fromBase64Url(part))
   const role = termsOf(ticket)?.role
-  const isWhole = role === 'client' ? parts.length === 1 : parts.length === 2 && contextKey?.length === 32
+  const isWhole =
+    role === 'client' ? parts.length === 1 : parts.length === 2 && contextKey?.length === 32
   if (ticket === undefined || role === undefined || !isWhole)
     throw new StoreError(
       'ERR_NOT_ADMITTED',
@@ -44,10 +47,15 @@ function flawOf(bare: string | undefined, ticket: Uint8Array | undefined): strin
   if (bare.startsWith('dynamesh-key-')) return 'it is the key of a cluster'
   if (ticket !== undefined && hasLaterField(ticket))
     return 'it is of a later format that needs a newer dynamesh, or has other text at its end'
-  return /[^\w.-]/.test(bare) ? 'it has other text in it' : 'it is cut short, changed, or has other text around it'
+  return /[^\w.-]/.test(bare)
+    ? 'it has other text in it'
+    : 'it is cut short, changed, or has other text around it'
 }
 
-/** Tickets have no number for their format. A later one begins with its role as this one does, and has a field that is unknown here. */
+/**
+ * Tickets have no number for their format. A later one begins with its role as this one does, and
+ * has a field that is unknown here.
+ */
 function hasLaterField(ticket: Uint8Array): boolean {
   try {
     readTicket(ticket)

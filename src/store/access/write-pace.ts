@@ -1,4 +1,7 @@
-/** Keeps a client's outbox below the rates of its ticket, so that it sends nothing that the servers would only turn away. */
+/**
+ * Keeps a client's outbox below the rates of its ticket, so that it sends nothing that the servers
+ * would only turn away.
+ */
 import { Allowance } from '../../core/allowance.ts'
 import { limitsOf, type TicketTerms } from '../../core/members/ticket.ts'
 

@@ -1,35 +1,61 @@
 /** The public types of tickets, grants and revocation. */
 import type { Role } from '../../core/members/ticket.ts'
 
-/** Fetches a ticket for this peer from your server. `signal` aborts when the peer has stopped waiting. */
-export type TicketSource = (request: { readonly peerId: string; readonly signal: AbortSignal }) => string | Promise<string>
+/**
+ * Fetches a ticket for this peer from your server. `signal` aborts when the peer has stopped
+ * waiting.
+ */
+export type TicketSource = (request: {
+  readonly peerId: string
+  readonly signal: AbortSignal
+}) => string | Promise<string>
 
 /** Rights to some keys. */
 export interface TicketGrant {
   /**
-   * Covers this key or list, and all that continue it with `/` or `:`. A two-part key counts as `list/item`. So `'user:4'` covers
-   * `'user:4/cart'`, `['user:4', 'cart']` and `collection('user').in('4')`, and nothing of `'user:42'`. `['cart', '4']` covers that item, and
-   * also `['cart', '4:x']`. `[]` covers every key. It covers rooms of such names too, and `':presence:hall'` covers only the room `'hall'`.
-   * Ids that users choose must contain neither `/` nor `:`.
+   * Covers this key or list, and all that continue it with `/` or `:`. A two-part key counts as
+   * `list/item`. So `'user:4'` covers `'user:4/cart'`, `['user:4', 'cart']` and
+   * `collection('user').in('4')`, and nothing of `'user:42'`. `['cart', '4']` covers that item, and
+   * also `['cart', '4:x']`. `[]` covers every key. It covers rooms of such names too, and
+   * `':presence:hall'` covers only the room `'hall'`. Ids that users choose must contain neither
+   * `/` nor `:`.
    */
   readonly prefix: string | readonly string[]
-  /** Covers only the key or item that `prefix` names, and no list. Servers and pages of 0.2.0 and earlier refuse the ticket. @default false */
+  /**
+   * Covers only the key or item that `prefix` names, and no list. Servers and pages of 0.2.0 and
+   * earlier refuse the ticket.
+   * @default false
+   */
   readonly exact?: boolean | undefined
   /** Get, range and watch. @default false */
   readonly read?: boolean | undefined
   /** Put. An update, a delete and a collection of a data type also need `read`. @default false */
   readonly write?: boolean | undefined
-  /** Items that each list under the prefix may have. A write that adds one more fails with `ERR_LIST_FULL`. @default only the servers' `keysMax` */
+  /**
+   * Items that each list under the prefix may have. A write that adds one more fails with
+   * `ERR_LIST_FULL`.
+   * @default only the servers' `keysMax`
+   */
   readonly itemsMax?: number | undefined
 }
 
-/** What a client may ask of the cluster. A rate allows a burst of two seconds' worth. Past a limit, calls fail with `ERR_OVERLOADED`. */
+/**
+ * What a client may ask of the cluster. A rate allows a burst of two seconds' worth. Past a limit,
+ * calls fail with `ERR_OVERLOADED`.
+ */
 export interface TicketLimits {
-  /** Reads, writes, and the messages of watches and rooms. Past it, a device keeps its writes and sends them more slowly. @default 20,000 */
+  /**
+   * Reads, writes, and the messages of watches and rooms. Past it, a device keeps its writes and
+   * sends them more slowly.
+   * @default 20,000
+   */
   readonly requestsPerSecond?: number | undefined
   /** Bytes of the keys and values that it writes. @default 32 MiB */
   readonly writtenBytesPerSecond?: number | undefined
-  /** Keys and lists that it watches at a time. @default 8,192, and further ones poll instead of failing */
+  /**
+   * Keys and lists that it watches at a time.
+   * @default 8,192, and further ones poll instead of failing
+   */
   readonly watches?: number | undefined
 }
 
@@ -39,13 +65,23 @@ export interface TicketOptions {
   readonly cluster: string
   /** The one peer that can use it. */
   readonly peerId: string
-  /** A `replica` keeps others' data and may read and write every key. An `operator` may also evict and revoke. @default 'client' */
+  /**
+   * A `replica` keeps others' data and may read and write every key. An `operator` may also evict
+   * and revoke.
+   * @default 'client'
+   */
   readonly role?: Role | undefined
   /** Up to 1,024, for a client only. @default none: it may touch no key */
   readonly grants?: readonly TicketGrant[] | undefined
-  /** For a client only. Servers and pages of 0.1.0 refuse a ticket that names a limit, or has a grant with `itemsMax`. */
+  /**
+   * For a client only. Servers and pages of 0.1.0 refuse a ticket that names a limit, or has a
+   * grant with `itemsMax`.
+   */
   readonly limits?: TicketLimits | undefined
-  /** Milliseconds until it expires: at least 1,000, for a client at most 30 days. @default an hour for a client, no expiry for others */
+  /**
+   * Milliseconds until it expires: at least 1,000, for a client at most 30 days.
+   * @default an hour for a client, no expiry for others
+   */
   readonly lifetimeMs?: number | undefined
 }
 
@@ -58,7 +94,11 @@ export interface TicketInfo {
 
 /** Options of `revoke`. */
 export interface RevokeOptions {
-  /** Rejects with `ERR_FORBIDDEN` if the peer is a member. A visitor can name any id to your ticket route, also a server's. @default false */
+  /**
+   * Rejects with `ERR_FORBIDDEN` if the peer is a member. A visitor can name any id to your ticket
+   * route, also a server's.
+   * @default false
+   */
   readonly onlyClient?: boolean | undefined
   /** Ends the wait early. */
   readonly signal?: AbortSignal | undefined
@@ -69,7 +109,10 @@ export interface RevokeResult {
   readonly peerId: string
   /** False if it was revoked already. */
   readonly changed: boolean
-  /** True once another member has it, or this peer is the only one. Otherwise it spreads when this peer next meets a member. */
+  /**
+   * True once another member has it, or this peer is the only one. Otherwise it spreads when this
+   * peer next meets a member.
+   */
   readonly confirmed: boolean
   /** What else must be done. With a secret, that is to replace it. */
   readonly warnings: readonly string[]
@@ -77,7 +120,11 @@ export interface RevokeResult {
 
 /** Options of `expireTickets`. */
 export interface ExpireTicketsOptions {
-  /** The longest `lifetimeMs` of the tickets that this client was issued. The servers remember the call for so long. @default 30 days */
+  /**
+   * The longest `lifetimeMs` of the tickets that this client was issued. The servers remember the
+   * call for so long.
+   * @default 30 days
+   */
   readonly lifetimeMs?: number | undefined
   /** Ends the wait early. */
   readonly signal?: AbortSignal | undefined
@@ -87,7 +134,10 @@ export interface ExpireTicketsOptions {
 export interface ExpireTicketsResult {
   /** The peer whose tickets have ended. */
   readonly peerId: string
-  /** True once another member knows of it, or this peer is the only one. Otherwise it spreads when this peer next meets a member. */
+  /**
+   * True once another member knows of it, or this peer is the only one. Otherwise it spreads when
+   * this peer next meets a member.
+   */
   readonly confirmed: boolean
   /** What else must be done. Members of release 0.1.0 must be upgraded. */
   readonly warnings: readonly string[]

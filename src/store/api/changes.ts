@@ -4,8 +4,9 @@ import type { RangeEntry } from './requests.ts'
 
 export interface ChangesOptions {
   /**
-   * The `cursor` of the last page that you have dealt with, or `'now'` for later changes only. Without one, and with one that is damaged,
-   * of another list or too old, the whole list comes first, as a reset.
+   * The `cursor` of the last page that you have dealt with, or `'now'` for later changes only.
+   * Without one, and with one that is damaged, of another list or too old, the whole list comes
+   * first, as a reset.
    */
   readonly cursor?: string | null | undefined
   /** Ends the iteration. */
@@ -15,15 +16,20 @@ export interface ChangesOptions {
 /** One page of a list's feed. */
 export interface ListChanges {
   /**
-   * The present state of items that have changed. A deleted item has no `values`. Versions in between may be left out, and one may come
-   * more than once.
+   * The present state of items that have changed. A deleted item has no `values`. Versions in
+   * between may be left out, and one may come more than once.
    */
   readonly changes: readonly RangeEntry[]
-  /** Where to resume. Save it when you have dealt with the page, and for every page, also an empty one. */
+  /**
+   * Where to resume. Save it when you have dealt with the page, and for every page, also an empty
+   * one.
+   */
   readonly cursor: string
   /** Forget all items first: the whole list follows, in this page and the next ones. */
   readonly reset: boolean
-  /** True when you have caught up with an owner. If the owners are lost, an empty page says false. */
+  /**
+   * True when you have caught up with an owner. If the owners are lost, an empty page says false.
+   */
   readonly isCurrent: boolean
 }
 
@@ -31,6 +37,9 @@ export interface ListChanges {
 export interface CollectionChanges<Value> extends Omit<ListChanges, 'changes'> {
   /** The present value of entries that have changed; `undefined` for a deleted one. */
   readonly changes: readonly { readonly id: string; readonly value: Value | undefined }[]
-  /** Changed entries with a value that this client cannot read. If none of its values can be read, an entry is not among the `changes`. */
+  /**
+   * Changed entries with a value that this client cannot read. If none of its values can be read,
+   * an entry is not among the `changes`.
+   */
   readonly unreadable: readonly { readonly id: string; readonly error: StoreError }[]
 }

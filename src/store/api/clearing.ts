@@ -5,13 +5,18 @@ import type { Source, WriteOptions } from './requests.ts'
 export type ClearOptions = Pick<WriteOptions, 'w' | 'timeoutMs' | 'signal'>
 
 export interface ClearCollectionOptions extends ClearOptions {
-  /** Groups to clear too, as `in` names them. A collection does not know which groups it has. @default none */
+  /**
+   * Groups to clear too, as `in` names them. A collection does not know which groups it has.
+   * @default none
+   */
   readonly groups?: readonly string[] | undefined
 }
 
 export interface ClearResult {
   /** The number of items that were deleted. */
   readonly deleted: number
-  /** `'kept'` if the owners did not answer. Only the items that this device knows were deleted then. */
+  /**
+   * `'kept'` if the owners did not answer. Only the items that this device knows were deleted then.
+   */
   readonly from: Source
 }

@@ -29,7 +29,10 @@ export interface Codec<Value> {
   decode(bytes: Uint8Array): Value
 }
 
-/** The result of `encrypted`. Its members are internal. It has no `encode`, so it cannot write plaintext by mistake. */
+/**
+ * The result of `encrypted`. Its members are internal. It has no `encode`, so it cannot write
+ * plaintext by mistake.
+ */
 export interface Encrypted<Inner> {
   readonly inner: Inner
   readonly wrap: unknown
@@ -39,32 +42,49 @@ export interface Encrypted<Inner> {
 export interface DataTypeCollectionOptions<Value> {
   /** The data type, e.g. `record({ title: text(), done: flag() })`. */
   readonly of: DataType<Value> | Encrypted<DataType<Value>>
-  /** A synchronous Standard Schema (zod, valibot, arktype). It checks what is written and read, and changes nothing. @default none */
+  /**
+   * A synchronous Standard Schema (zod, valibot, arktype). It checks what is written and read, and
+   * changes nothing.
+   * @default none
+   */
   readonly schema?: StandardSchemaV1 | undefined
   /** Stored with each entry. It never goes down when an older client edits the entry. @default 1 */
   readonly version?: number | undefined
   /**
-   * Fills in an entry of an older version when it is read. It is called again when an edit of the old app arrives late, so let it depend on
-   * its arguments alone.
+   * Fills in an entry of an older version when it is read. It is called again when an edit of the
+   * old app arrives late, so let it depend on its arguments alone.
    */
   readonly upgrade?: ((value: NoInfer<Value>, version: number) => NoInfer<Value>) | undefined
 }
 
 /** A collection with your own encoding and merge. */
-export interface CodecCollectionOptions<Value> extends Pick<DataTypeCollectionOptions<Value>, 'schema'> {
+export interface CodecCollectionOptions<Value> extends Pick<
+  DataTypeCollectionOptions<Value>,
+  'schema'
+> {
   /** Turns your values into bytes and back, e.g. `json()`. */
   readonly codec: Codec<Value> | Encrypted<Codec<Value>>
   /**
-   * Merges one or more siblings into one value; must not depend on their order. `writes[i]` has the writer and time of `values[i]`.
-   * `'last-write-wins'` takes the sibling with the latest hybrid time and loses concurrent writes. `docs/performance.md` says how many.
+   * Merges one or more siblings into one value; must not depend on their order. `writes[i]` has the
+   * writer and time of `values[i]`. `'last-write-wins'` takes the sibling with the latest hybrid
+   * time and loses concurrent writes. `docs/performance.md` says how many.
    */
-  readonly merge: ((values: readonly Value[], writes: readonly SiblingInfo[]) => Value) | 'last-write-wins'
-  /** Merges siblings in several orders, and reports `ERR_OPTIONS` if the results differ. @default true if NODE_ENV is 'development' */
+  readonly merge:
+    | ((values: readonly Value[], writes: readonly SiblingInfo[]) => Value)
+    | 'last-write-wins'
+  /**
+   * Merges siblings in several orders, and reports `ERR_OPTIONS` if the results differ.
+   * @default true if NODE_ENV is 'development'
+   */
   readonly checkMerge?: boolean | undefined
 }
 
-/** The options of either kind of collection: `of`, or else `codec` and `merge`. `collection` checks that when it is called. */
-export interface CollectionOptions<Value> extends Partial<DataTypeCollectionOptions<Value>>, Partial<CodecCollectionOptions<Value>> {}
+/**
+ * The options of either kind of collection: `of`, or else `codec` and `merge`. `collection` checks
+ * that when it is called.
+ */
+export interface CollectionOptions<Value>
+  extends Partial<DataTypeCollectionOptions<Value>>, Partial<CodecCollectionOptions<Value>> {}
 
 /** The result of reading one entry. */
 export interface Item<Value> {
@@ -96,7 +116,10 @@ export type EntriesOptions = RangeOptions
 export interface Known {
   /** False until the first read. Show "loading" then, not "empty". */
   readonly isKnown: boolean
-  /** Why it cannot be read or watched. A live value tries again by itself, unless the peer has stopped or an argument is wrong. */
+  /**
+   * Why it cannot be read or watched. A live value tries again by itself, unless the peer has
+   * stopped or an argument is wrong.
+   */
   readonly error: StoreError | undefined
 }
 
@@ -106,10 +129,14 @@ export type LiveEntry<Value> = Pick<Item<Value>, 'value' | 'from'> & Known
 /** The reading calls of a collection. They fail like {@link Peer.get}. */
 export interface CollectionReads<Value> {
   readonly peer: { readonly peerId: string }
-  /** An entry's key is `[list, id]`. An id that is empty, or just too long for that, has the plain key `list:id` and is not listed. */
+  /**
+   * An entry's key is `[list, id]`. An id that is empty, or just too long for that, has the plain
+   * key `list:id` and is not listed.
+   */
   readonly list: string
   /**
-   * Reads one entry. Fails with `ERR_VALUE_MALFORMED` or `ERR_DECRYPTION` if none of its values can be read.
+   * Reads one entry. Fails with `ERR_VALUE_MALFORMED` or `ERR_DECRYPTION` if none of its values can
+   * be read.
    *
    * @example const { value } = await items.get('milk')
    */
@@ -127,8 +154,8 @@ export interface CollectionReads<Value> {
    */
   keys(options?: EntriesOptions): Promise<readonly string[]>
   /**
-   * Yields the entries now and after every change on any peer. Without a `limit` it gives all of them. An entry that has not
-   * changed stays the same object.
+   * Yields the entries now and after every change on any peer. Without a `limit` it gives all of
+   * them. An entry that has not changed stays the same object.
    *
    * @example for await (const { entries } of items.watch()) render(entries)
    */
@@ -140,14 +167,16 @@ export interface CollectionReads<Value> {
    */
   watch(id: string, options?: WatchOptions): AsyncIterable<Item<Value>>
   /**
-   * Returns what `watch()` yields as a live value, to which a UI framework can subscribe. It shows this tab's edits within their calls.
-   * A live value with a larger `limit` takes over what another one shows, and loads only the rest.
+   * Returns what `watch()` yields as a live value, to which a UI framework can subscribe. It shows
+   * this tab's edits within their calls. A live value with a larger `limit` takes over what another
+   * one shows, and loads only the rest.
    *
    * @example items.live().subscribe(({ entries }) => render(entries))
    */
   live(options?: Omit<WatchRangeOptions, 'signal'>): Live<LiveEntries<Value>>
   /**
-   * Returns what `watch(id)` yields as a live value, to which a UI framework can subscribe. It shows this tab's edits within their calls.
+   * Returns what `watch(id)` yields as a live value, to which a UI framework can subscribe. It
+   * shows this tab's edits within their calls.
    *
    * @example items.liveEntry('milk').subscribe(({ value }) => render(value))
    */
@@ -161,11 +190,15 @@ export interface CollectionReads<Value> {
 }
 
 /**
- * Either kind of collection. Its type lets `put` and `delete` be called in both ways, and only the way of its own kind works. The compiler
- * checks that too if you name the kind: {@link DataTypeCollection} or {@link CodecCollection}.
+ * Either kind of collection. Its type lets `put` and `delete` be called in both ways, and only the
+ * way of its own kind works. The compiler checks that too if you name the kind:
+ * {@link DataTypeCollection} or {@link CodecCollection}.
  */
 export interface Collection<Value> extends CollectionReads<Value> {
-  /** The data type that was given as `of`, without its encryption. A collection with a codec has none. */
+  /**
+   * The data type that was given as `of`, without its encryption. A collection with a codec has
+   * none.
+   */
   readonly type?: DataType<Value>
   /**
    * See {@link DataTypeCollection.in}.
@@ -180,23 +213,36 @@ export interface Collection<Value> extends CollectionReads<Value> {
    */
   put(
     id: string,
-    ...write: [value: Value, options?: UpdateOptions | undefined] | [context: ContextInput, value: Value, options?: PutOptions | undefined]
+    ...write:
+      | [value: Value, options?: UpdateOptions | undefined]
+      | [context: ContextInput, value: Value, options?: PutOptions | undefined]
   ): Promise<PutResult>
   /**
-   * Calls `change` once and writes its result. If a live value of this tab shows the entry, and is current or the device is offline,
-   * `change` gets that value within the call. Otherwise, and with the option `r` or `requestId`, it is called when the entry has been read.
-   * Fails with `ERR_NOT_KNOWN_YET` offline if the entry was never read, and with `ERR_VALUE_MALFORMED` if it cannot be read.
-   * If the result is the value that the owners have of a data type, nothing is written, and the call answers with `w: 0`.
+   * Calls `change` once and writes its result. If a live value of this tab shows the entry, and is
+   * current or the device is offline, `change` gets that value within the call. Otherwise, and with
+   * the option `r` or `requestId`, it is called when the entry has been read. Fails with
+   * `ERR_NOT_KNOWN_YET` offline if the entry was never read, and with `ERR_VALUE_MALFORMED` if it
+   * cannot be read. If the result is the value that the owners have of a data type, nothing is
+   * written, and the call answers with `w: 0`.
    *
    * @example await likes.update('post', (count = 0) => count + 1)
    */
-  update(id: string, change: (value: Value | undefined) => Value, options?: UpdateOptions): Promise<PutResult>
+  update(
+    id: string,
+    change: (value: Value | undefined) => Value,
+    options?: UpdateOptions
+  ): Promise<PutResult>
   /**
-   * Here `change` may also answer `undefined`. That leaves the entry as it is, and is then the result of the call.
+   * Here `change` may also answer `undefined`. That leaves the entry as it is, and is then the
+   * result of the call.
    *
    * @example await items.update('milk', item => item && { ...item, done: true })
    */
-  update(id: string, change: (value: Value | undefined) => Value | undefined, options?: UpdateOptions): Promise<PutResult | undefined>
+  update(
+    id: string,
+    change: (value: Value | undefined) => Value | undefined,
+    options?: UpdateOptions
+  ): Promise<PutResult | undefined>
   /**
    * See {@link DataTypeCollection.delete} and {@link CodecCollection.delete}.
    *
@@ -204,16 +250,20 @@ export interface Collection<Value> extends CollectionReads<Value> {
    */
   delete(
     id: string,
-    ...write: [options?: WriteOptions | undefined] | [context: ContextInput, options?: DeleteOptions | undefined]
+    ...write:
+      | [options?: WriteOptions | undefined]
+      | [context: ContextInput, options?: DeleteOptions | undefined]
   ): Promise<DeleteResult>
   /**
-   * Deletes all entries, and those of the groups that you name, like {@link Peer.deleteList}. Entries that cannot be read go too.
+   * Deletes all entries, and those of the groups that you name, like {@link Peer.deleteList}.
+   * Entries that cannot be read go too.
    *
    * @example await items.clear({ groups: ['groceries', 'hardware'] })
    */
   clear(options?: ClearCollectionOptions): Promise<ClearResult>
   /**
-   * Yields the entries that change, in pages with a cursor to resume from, as `peer.changes` does for a list.
+   * Yields the entries that change, in pages with a cursor to resume from, as `peer.changes` does
+   * for a list.
    *
    * @example for await (const { changes } of items.changes()) for (const { id, value } of changes) console.log(id, value)
    */
@@ -225,19 +275,30 @@ export interface Collection<Value> extends CollectionReads<Value> {
    *
    * @example items.decode('milk', (await peer.get([items.list, 'milk'])).siblings).value
    */
-  decode(id: string, siblings: readonly SiblingInfo[]): Pick<Item<Value>, 'value' | 'values' | 'error'>
+  decode(
+    id: string,
+    siblings: readonly SiblingInfo[]
+  ): Pick<Item<Value>, 'value' | 'values' | 'error'>
 }
 
-/** Entries that merge by themselves. Writes fail like {@link Peer.put}, and with `ERR_VALUE_TYPE` for a value that does not fit. */
-export interface DataTypeCollection<Value> extends Omit<Collection<Value>, 'in' | 'put' | 'delete'> {
+/**
+ * Entries that merge by themselves. Writes fail like {@link Peer.put}, and with `ERR_VALUE_TYPE`
+ * for a value that does not fit.
+ */
+export interface DataTypeCollection<Value> extends Omit<
+  Collection<Value>,
+  'in' | 'put' | 'delete'
+> {
   /**
-   * Returns a separate list of the same type. Each list has its own N owners, so groups spread a large collection over the cluster.
+   * Returns a separate list of the same type. Each list has its own N owners, so groups spread a
+   * large collection over the cluster.
    *
    * @example const groceries = items.in('groceries')
    */
   in(group: string): DataTypeCollection<Value>
   /**
-   * States the whole value, also the fields that look unchanged. Offline, it is merged later with an entry that this device has never read.
+   * States the whole value, also the fields that look unchanged. Offline, it is merged later with
+   * an entry that this device has never read.
    *
    * @example await items.put('milk', { title: 'Milk', done: false })
    */

@@ -1,8 +1,9 @@
 /** The shape of a data type, and of the state that it reads and writes. */
 
 /**
- * A value as JSON text, with the edit that wrote it. A register that no map can remove needs no dot: its actor is empty.
- * Only a register has a time. Other nodes use that number for their own purposes, and mostly leave it 0.
+ * A value as JSON text, with the edit that wrote it. A register that no map can remove needs no
+ * dot: its actor is empty. Only a register has a time. Other nodes use that number for their own
+ * purposes, and mostly leave it 0.
  */
 export type Dotted = readonly [actor: string, counter: number, timeMs: number, json: string]
 
@@ -14,7 +15,10 @@ export interface DotNode {
 
 /** One write of an entry. */
 export interface Edit {
-  /** A put states the whole value, and an update only what it changes. An upgrade keeps no map entry from a concurrent removal. */
+  /**
+   * A put states the whole value, and an update only what it changes. An upgrade keeps no map entry
+   * from a concurrent removal.
+   */
   readonly kind: 'put' | 'update' | 'upgrade'
   readonly actor: string
   readonly counter: number
@@ -23,13 +27,19 @@ export interface Edit {
   readonly isNew: boolean
   /** For error messages. */
   readonly field?: string
-  /** The actor of a register's value. It is `undefined` inside a map, where the value has the edit's dot. */
+  /**
+   * The actor of a register's value. It is `undefined` inside a map, where the value has the edit's
+   * dot.
+   */
   readonly registerActor: string | undefined
   /** The actors that stand for upgrades. */
   readonly upgraders: ReadonlyMap<string, unknown>
 }
 
-/** How a value merges. Made by `record`, `map`, `set`, `counter`, `text`, `flag`, `number` and `register`; its members are internal. */
+/**
+ * How a value merges. Made by `record`, `map`, `set`, `counter`, `text`, `flag`, `number` and
+ * `register`; its members are internal.
+ */
 export interface DataType<Value> {
   readonly needsDots: boolean
   read(node: DotNode): Value

@@ -1,13 +1,17 @@
 /** The calls that take data out of a peer, bring it back, and delete it. */
 
-/** The bytes of a backup, in chunks of any size. A `File` is a `Blob`, and a stream of Node.js is an async iterable. */
+/**
+ * The bytes of a backup, in chunks of any size. A `File` is a `Blob`, and a stream of Node.js is an
+ * async iterable.
+ */
 export type BackupSource = Uint8Array | Blob | Iterable<Uint8Array> | AsyncIterable<Uint8Array>
 
 export interface ImportOptions {
   /**
-   * What to do with stale copies: those of a backup that is nearly as old as `tombstoneGraceMs`, and kept copies of values that old. They
-   * may have been deleted since, and their tombstones reaped. `'restore'` takes them, and so brings such values back. `'skip'` leaves
-   * them out. Writes that the exporting peer had not delivered are never left out.
+   * What to do with stale copies: those of a backup that is nearly as old as `tombstoneGraceMs`,
+   * and kept copies of values that old. They may have been deleted since, and their tombstones
+   * reaped. `'restore'` takes them, and so brings such values back. `'skip'` leaves them out.
+   * Writes that the exporting peer had not delivered are never left out.
    * @default an old backup is refused, and stale kept copies are skipped
    */
   readonly stale?: 'restore' | 'skip' | undefined
@@ -43,8 +47,9 @@ export interface ForgetResult {
 
 export interface DeviceCalls {
   /**
-   * Streams a backup of what this peer holds: replicas, deletes, unsent writes and kept copies. It has no key pair, secret or ticket, and
-   * is not encrypted. The peer keeps serving, so each key is saved as it is when it is read. Emits `backup:progress`.
+   * Streams a backup of what this peer holds: replicas, deletes, unsent writes and kept copies. It
+   * has no key pair, secret or ticket, and is not encrypted. The peer keeps serving, so each key is
+   * saved as it is when it is read. Emits `backup:progress`.
    *
    * @throws StoreError `ERR_IO`, `ERR_RECORD_CORRUPT` when a copy cannot be read; `ERR_CLOSED`
    *
@@ -52,21 +57,25 @@ export interface DeviceCalls {
    */
   export(): AsyncIterable<Uint8Array<ArrayBuffer>>
   /**
-   * Merges a backup into the cluster. Later writes and deletes stay, and a second import changes nothing. Each block is checked before it
-   * is used. Resolves when all copies are on this peer's disk or with their owners. Emits `backup:progress`.
+   * Merges a backup into the cluster. Later writes and deletes stay, and a second import changes
+   * nothing. Each block is checked before it is used. Resolves when all copies are on this peer's
+   * disk or with their owners. Emits `backup:progress`.
    *
-   * @throws StoreError `ERR_BACKUP_CORRUPT` (the blocks before the damage are merged), `ERR_BACKUP_STALE`, `ERR_STORE_CLUSTER` for a backup
-   * of another cluster, `ERR_FORBIDDEN` with a client's ticket, `ERR_QUOTA`, `ERR_MAX_KEYS`, `ERR_HINTS_FULL`, `ERR_IO`, `ERR_ABORTED`
+   * @throws StoreError `ERR_BACKUP_CORRUPT` (the blocks before the damage are merged),
+   * `ERR_BACKUP_STALE`, `ERR_STORE_CLUSTER` for a backup of another cluster, `ERR_FORBIDDEN` with a
+   * client's ticket, `ERR_QUOTA`, `ERR_MAX_KEYS`, `ERR_HINTS_FULL`, `ERR_IO`, `ERR_ABORTED`
    *
    * @example await peer.import(await (await fetch('/shop.backup')).blob())
    */
   import(backup: BackupSource, options?: ImportOptions): Promise<ImportResult>
   /**
-   * For a sign-out: delivers unsent writes, leaves the cluster, stops, and deletes this peer's data and key pair. It ends the peer in all
-   * tabs that share it, and does the same for the databases of closed tabs. With nothing unsent it works offline, too.
+   * For a sign-out: delivers unsent writes, leaves the cluster, stops, and deletes this peer's data
+   * and key pair. It ends the peer in all tabs that share it, and does the same for the databases
+   * of closed tabs. With nothing unsent it works offline, too.
    *
-   * @throws StoreError `ERR_UNSENT_WRITES` with `details.keys`, their number, and `details.refused`, the writes among them that the
-   * owners have refused: nothing is deleted, and the peer keeps running
+   * @throws StoreError `ERR_UNSENT_WRITES` with `details.keys`, their number, and
+   * `details.refused`, the writes among them that the owners have refused: nothing is deleted, and
+   * the peer keeps running
    *
    * @example await peer.forget({ force: true })
    */

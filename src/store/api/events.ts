@@ -10,15 +10,23 @@ import type { MisconductReport, RingInfo, JoinRefusal } from './status.ts'
 export interface PeerEvents {
   /** A member has begun to join the ring. It is receiving the copies of its partitions. */
   'member:joining': MemberInfo
-  /** A member has joined, and holds the copies of its partitions. `detail.self` is true if it is this peer. */
+  /**
+   * A member has joined, and holds the copies of its partitions. `detail.self` is true if it is
+   * this peer.
+   */
   'member:up': MemberInfo
   /** A member has begun to leave. It serves until it has handed off its copies. */
   'member:leaving': MemberInfo
   /** A member has handed off its copies, and has left the ring for good. */
   'member:left': MemberInfo
-  /** A member was taken out of the ring without a handoff, by an operator or after a long absence. */
+  /**
+   * A member was taken out of the ring without a handoff, by an operator or after a long absence.
+   */
   'member:evicted': MemberInfo
-  /** This peer cannot reach a member any more. The member keeps its place in the ring, and fallbacks take its writes. */
+  /**
+   * This peer cannot reach a member any more. The member keeps its place in the ring, and fallbacks
+   * take its writes.
+   */
   'member:suspect': MemberInfo
   /** A member that this peer could not reach answers now. */
   'member:reachable': MemberInfo
@@ -26,25 +34,47 @@ export interface PeerEvents {
   'members:changed': MemberInfo
   /** A peer was locked out. Clients hear only of members. */
   'peer:revoked': { readonly peer: string }
-  /** The `ticket` function gave no ticket. It is tried again, and writes stay on this device once the last ticket has expired. */
+  /**
+   * The `ticket` function gave no ticket. It is tried again, and writes stay on this device once
+   * the last ticket has expired.
+   */
   'ticket:failed': { readonly message: string }
   /**
-   * Views were exchanged with another member for the first time since the start: `members()` and `ring()` now include that member's view.
+   * Views were exchanged with another member for the first time since the start: `members()` and
+   * `ring()` now include that member's view.
    */
   'members:known': { readonly members: number }
   /** The ring has changed, because its members have. The detail is what `ring()` now returns. */
   'ring:changed': RingInfo
-  /** Progress of the moves after a ring change. Emitted at most a few times a second, and once at the end. */
+  /**
+   * Progress of the moves after a ring change. Emitted at most a few times a second, and once at
+   * the end.
+   */
   'moves:progress': MoveProgress
-  /** This peer's own copy of a key changed or was dropped, or a write of the key waits in its outbox or has left it. To follow a key wherever it is stored, use `watch`. */
+  /**
+   * This peer's own copy of a key changed or was dropped, or a write of the key waits in its outbox
+   * or has left it. To follow a key wherever it is stored, use `watch`.
+   */
   'key:changed': { readonly key: Uint8Array }
-  /** This peer has noted that it owes its copy of `key` to the owner `target`, as when that owner is away or this device has written offline. */
+  /**
+   * This peer has noted that it owes its copy of `key` to the owner `target`, as when that owner is
+   * away or this device has written offline.
+   */
   'hint:stored': { readonly target: string; readonly key: Uint8Array }
-  /** The owner `target` has stored the copy of `key` that this peer owed it. For an offline write, the owners have acknowledged it. */
+  /**
+   * The owner `target` has stored the copy of `key` that this peer owed it. For an offline write,
+   * the owners have acknowledged it.
+   */
   'hint:delivered': { readonly target: string; readonly key: Uint8Array }
-  /** A read found that the owner `target` has a stale copy of `key`, and this peer has sent it the merged one. */
+  /**
+   * A read found that the owner `target` has a stale copy of `key`, and this peer has sent it the
+   * merged one.
+   */
   'repair:sent': { readonly target: string; readonly key: Uint8Array }
-  /** Anti-entropy found copies that are missing or different at another owner of a partition. They are sent to that owner. */
+  /**
+   * Anti-entropy found copies that are missing or different at another owner of a partition. They
+   * are sent to that owner.
+   */
   'difference:found': { readonly peer: string; readonly partition: number; readonly copies: number }
   /**
    * Comes just before each `difference:found`.
@@ -55,7 +85,11 @@ export interface PeerEvents {
    * Follows each `difference:found`. `repaired` counts the copies that are now on their way.
    * @deprecated Listen to `difference:found`.
    */
-  'exchange:finished': { readonly peer: string; readonly partition: number; readonly repaired: number }
+  'exchange:finished': {
+    readonly peer: string
+    readonly partition: number
+    readonly repaired: number
+  }
   /** This peer is now connected to another peer, and each has admitted the other. */
   'connection:opened': ConnectionInfo
   /** This peer is no longer connected to `peer`. */
@@ -63,10 +97,20 @@ export interface PeerEvents {
   /** An outbound handshake was refused, by either side: see `refusal` in {@link PeerStatus}. */
   'join:refused': JoinRefusal
   /** An inbound handshake was refused by either side, hit a limit, or timed out. */
-  'peer:refused': { readonly peer: string | undefined; readonly code: string; readonly message: string }
-  /** A member lied or flooded this peer. Emitted for the 1st, 10th, 100th case and so on; `status().misconduct` has the counts. */
+  'peer:refused': {
+    readonly peer: string | undefined
+    readonly code: string
+    readonly message: string
+  }
+  /**
+   * A member lied or flooded this peer. Emitted for the 1st, 10th, 100th case and so on;
+   * `status().misconduct` has the counts.
+   */
   'peer:misconduct': MisconductReport
-  /** The owners have refused a write whose call had resolved. It has left the view, and `refused()` lists it under this `id`. */
+  /**
+   * The owners have refused a write whose call had resolved. It has left the view, and `refused()`
+   * lists it under this `id`.
+   */
   'write:refused': {
     readonly id: string
     readonly key: Uint8Array
@@ -74,24 +118,39 @@ export interface PeerEvents {
     readonly message: string
     readonly outcome: WriteOutcome
   }
-  /** The storage has refused a write for lack of room. Delete something, or raise `storageBytesMax`. */
+  /**
+   * The storage has refused a write for lack of room. Delete something, or raise `storageBytesMax`.
+   */
   'storage:full': { readonly message: string }
   /** A stored row was found damaged. It counts as lost, and the other owners refill it. */
   'storage:corrupt': { readonly message: string }
   /**
-   * The storage was deleted, unmounted or closed from under the peer, or site data was cleared. Nothing is served until `storage:reopened`.
+   * The storage was deleted, unmounted or closed from under the peer, or site data was cleared.
+   * Nothing is served until `storage:reopened`.
    */
   'storage:lost': { readonly code: ErrorCode; readonly message: string }
-  /** The storage is open again. If it was empty, it has a new `replicaId` and the other owners refill it. */
+  /**
+   * The storage is open again. If it was empty, it has a new `replicaId` and the other owners
+   * refill it.
+   */
   'storage:reopened': { readonly replicaId: string }
-  /** The browser has answered whether it will keep the data. It is asked after the first write; see `status().storage.persistent`. */
+  /**
+   * The browser has answered whether it will keep the data. It is asked after the first write; see
+   * `status().storage.persistent`.
+   */
   'storage:persistence': { readonly persistent: boolean }
-  /** `forget` has deleted this device's data, or a tab that was away finds it gone. The peer stops; every tab should sign out. */
+  /**
+   * `forget` has deleted this device's data, or a tab that was away finds it gone. The peer stops;
+   * every tab should sign out.
+   */
   'storage:forgotten': { readonly location: string }
   /** Progress of `export` or `import`, after each block. */
   'backup:progress': BackupProgress
   /** `cutNetwork` has cut or restored this peer's network. */
   'network:cut': { readonly cut: boolean }
-  /** Something failed that no call was waiting for, such as background work or one of your listeners. */
+  /**
+   * Something failed that no call was waiting for, such as background work or one of your
+   * listeners.
+   */
   error: { readonly code: ErrorCode; readonly message: string; readonly outcome: WriteOutcome }
 }

@@ -1,9 +1,17 @@
 /** Types that let the compiler refuse what JSON would change. */
 
 /** Any JSON value. */
-export type Json = string | number | boolean | null | readonly Json[] | { readonly [name: string]: Json | undefined }
+export type Json =
+  | string
+  | number
+  | boolean
+  | null
+  | readonly Json[]
+  | { readonly [name: string]: Json | undefined }
 
-/** `Value` with `never` for every part that JSON cannot hold. A Date or a Map fails by its methods. */
+/**
+ * `Value` with `never` for every part that JSON cannot hold. A Date or a Map fails by its methods.
+ */
 type JsonPart<Value> = Value extends Json | undefined
   ? Value
   : Value extends bigint | symbol | ((...parts: never) => unknown)

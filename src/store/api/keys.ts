@@ -1,16 +1,29 @@
 /** Keys, values and contexts, as callers pass them. */
 
-/** Keys and values are bytes; a text stands for its UTF-8 bytes and must be well formed. No normalisation takes place. */
+/**
+ * Keys and values are bytes; a text stands for its UTF-8 bytes and must be well formed. No
+ * normalisation takes place.
+ */
 export type KeyPart = string | Uint8Array
 /**
- * A plain key, or a two-part key `[list, item]`. `list` decides where it is stored; `item` orders it within the list, by bytes. So one
- * quorum can read a list: see {@link Peer.range}.
+ * A plain key, or a two-part key `[list, item]`. `list` decides where it is stored; `item` orders
+ * it within the list, by bytes. So one quorum can read a list: see {@link Peer.range}.
  */
 export type KeyInput = KeyPart | readonly [list: KeyPart, item: KeyPart]
 /** See {@link KeyPart}. */
 export type ValueInput = string | Uint8Array
 declare const contextBrand: unique symbol
-/** The opaque token of what a caller has read. Any bytes fit this type, so a context that a program has stored needs no cast. */
+/**
+ * The opaque token of what a caller has read. Any bytes fit this type, so a context that a program
+ * has stored needs no cast.
+ */
 export type Context = Uint8Array & { readonly [contextBrand]?: true }
-/** A context, as bytes or as their base64url text. `undefined` and `null` mean "I have read nothing". */
-export type ContextInput = Context | (string & { readonly [contextBrand]?: true }) | undefined | null
+/**
+ * A context, as bytes or as their base64url text. `undefined` and `null` mean "I have read
+ * nothing".
+ */
+export type ContextInput =
+  | Context
+  | (string & { readonly [contextBrand]?: true })
+  | undefined
+  | null

@@ -37,7 +37,10 @@ export interface EvictResult {
 
 /** A peer that does not exist yet. */
 export interface NewMember {
-  /** Its peer id, if known. The id decides which partitions it gets, but hardly how many. @default a made-up one */
+  /**
+   * Its peer id, if known. The id decides which partitions it gets, but hardly how many.
+   * @default a made-up one
+   */
   readonly peerId?: string
   /** @default 4 */
   readonly weight?: number
@@ -57,7 +60,10 @@ export interface MembershipChange {
 export interface MoveSize {
   readonly keys: number
   readonly bytes: number
-  /** True when this peer owns everything that moves, and has counted it. Otherwise the number is extrapolated from its own partitions. */
+  /**
+   * True when this peer owns everything that moves, and has counted it. Otherwise the number is
+   * extrapolated from its own partitions.
+   */
   readonly keysAreExact: boolean
 }
 
@@ -68,7 +74,10 @@ export interface ChangePlan extends RingChange {
   /** Members that would leave or be evicted, by their whole ids. */
   readonly leaving: readonly string[]
   readonly evicted: readonly string[]
-  /** Size of all copies that move. Bytes are estimated from this peer's mean size per key. `undefined` on a peer that stores nothing. */
+  /**
+   * Size of all copies that move. Bytes are estimated from this peer's mean size per key.
+   * `undefined` on a peer that stores nothing.
+   */
   readonly size: MoveSize | undefined
   /** Problems that the change would introduce, in plain sentences. */
   readonly warnings: readonly string[]

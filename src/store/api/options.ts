@@ -9,64 +9,87 @@ export interface PeerOptions {
   /** Name of the cluster, 1..64 UTF-8 bytes. Peers of another name refuse each other. */
   readonly cluster: string
   /**
-   * The shared secret that admits peers to the cluster. `npx dynamesh secret` makes one. In a list, the first is the new secret and the
-   * others are still accepted; `docs/operating/servers.md` says how to change it.
+   * The shared secret that admits peers to the cluster. `npx dynamesh secret` makes one. In a list,
+   * the first is the new secret and the others are still accepted; `docs/operating/servers.md` says
+   * how to change it.
    * @default none: the cluster stays on this machine
    */
   readonly secret?: string | readonly string[] | undefined
   /**
-   * In place of a secret: the public half of the key that signs this cluster's tickets, from `authorityOf(key)`. A list accepts several.
+   * In place of a secret: the public half of the key that signs this cluster's tickets, from
+   * `authorityOf(key)`. A list accepts several.
    * @default none
    */
   readonly authority?: string | readonly string[] | undefined
   /**
-   * With `authority`: this peer's ticket, or a function of `{ peerId, signal }` that fetches one. It is called at the start, when half of
-   * the ticket's time is left, and again after a failure. A client's ticket overrides `weight`, `durable`, `listen` and `relay`.
+   * With `authority`: this peer's ticket, or a function of `{ peerId, signal }` that fetches one.
+   * It is called at the start, when half of the ticket's time is left, and again after a failure. A
+   * client's ticket overrides `weight`, `durable`, `listen` and `relay`.
    * @default none
    */
   readonly ticket?: string | TicketSource | undefined
   /** True lets anyone who can reach a peer read and write everything. @default false */
   readonly open?: boolean | undefined
   /**
-   * Where to find the cluster: URLs of edge peers or of servers with a `dynamesh.json` (`https://shop.example`), or multiaddrs
-   * (`/ip4/127.0.0.1/tcp/4001/ws/p2p/12D3Koo…`).
+   * Where to find the cluster: URLs of edge peers or of servers with a `dynamesh.json`
+   * (`https://shop.example`), or multiaddrs (`/ip4/127.0.0.1/tcp/4001/ws/p2p/12D3Koo…`).
    * @default none; in a browser, the last ones given for this storage
    */
   readonly join?: string | readonly string[] | undefined
-  /** A folder under Node.js, the name of a database in a browser, `'memory'`, or a {@link Storage} of your own. */
+  /**
+   * A folder under Node.js, the name of a database in a browser, `'memory'`, or a {@link Storage}
+   * of your own.
+   */
   readonly storage: string | Storage
-  /** In a browser, with a named storage: all tabs of the origin share one peer, or `'each'` has a peer and a database of its own. @default 'shared' */
+  /**
+   * In a browser, with a named storage: all tabs of the origin share one peer, or `'each'` has a
+   * peer and a database of its own.
+   * @default 'shared'
+   */
   readonly tabs?: 'shared' | 'each' | undefined
-  /** Partitions of the ring (Q), a power of two; the same on all peers for the cluster's life. @default 1024 */
+  /**
+   * Partitions of the ring (Q), a power of two; the same on all peers for the cluster's life.
+   * @default 1024
+   */
   readonly partitions?: number | undefined
   /** Owners of each partition (N); the same on all peers. @default 3 */
   readonly replicas?: number | undefined
-  /** Replies that a `get` waits for (R). With fewer, it returns this peer's local copy and says so. @default 2, or N where N is less */
+  /**
+   * Replies that a `get` waits for (R). With fewer, it returns this peer's local copy and says so.
+   * @default 2, or N where N is less
+   */
   readonly r?: number | undefined
   /**
-   * Durable acknowledgements that a `put` waits for (W). With fewer it fails, unless `durable` is false.
+   * Durable acknowledgements that a `put` waits for (W). With fewer it fails, unless `durable` is
+   * false.
    * @default 2, or N where N is less
    */
   readonly w?: number | undefined
   /** Request timeout in milliseconds. @default 5000 */
   readonly timeoutMs?: number | undefined
-  /** Share of the ring relative to other peers; a peer with 0 holds no replicas and counts for no quorum. @default 4 under Node.js, 1 in a browser and with storage 'memory' */
+  /**
+   * Share of the ring relative to other peers; a peer with 0 holds no replicas and counts for no
+   * quorum.
+   * @default 4 under Node.js, 1 in a browser and with storage 'memory'
+   */
   readonly weight?: number | undefined
   /**
-   * True for a peer that is expected to keep its disk and come back. If false, as on a user's device, a `put` without an explicit `w`
-   * succeeds on the local disk alone while other peers are unreachable. The write is handed off to its owners later.
+   * True for a peer that is expected to keep its disk and come back. If false, as on a user's
+   * device, a `put` without an explicit `w` succeeds on the local disk alone while other peers are
+   * unreachable. The write is handed off to its owners later.
    * @default true under Node.js, false in a browser and with storage 'memory'
    */
   readonly durable?: boolean | undefined
   /**
-   * The failure domain: a rack, a data centre. Owners of a partition are in different zones while there are enough, and in every zone where
-   * N is enough for that.
+   * The failure domain: a rack, a data centre. Owners of a partition are in different zones while
+   * there are enough, and in every zone where N is enough for that.
    * @default none
    */
   readonly zone?: string | undefined
   /**
    * Addresses to listen on.
-   * @default TCP and WebSocket on free ports under Node.js, of all interfaces where there is a secret; relays and WebRTC in a browser
+   * @default TCP and WebSocket on free ports under Node.js, of all interfaces where there is a
+   * secret; relays and WebRTC in a browser
    */
   readonly listen?: readonly string[] | undefined
   /** Addresses to publish instead of the ones observed, e.g. behind a proxy. @default [] */
@@ -74,42 +97,52 @@ export interface PeerOptions {
   /** Forward connections for others. @default true under Node.js, false in a browser */
   readonly relay?: boolean | undefined
   /**
-   * STUN and TURN servers for WebRTC, e.g. `[{ urls: 'stun:edge.example' }]`. For credentials that expire, give a function that fetches
-   * the list. It is called for a new WebRTC connection, at most once a minute.
+   * STUN and TURN servers for WebRTC, e.g. `[{ urls: 'stun:edge.example' }]`. For credentials that
+   * expire, give a function that fetches the list. It is called for a new WebRTC connection, at
+   * most once a minute.
    * @default none: browsers in different networks talk through an edge peer
    */
-  readonly iceServers?: readonly IceServer[] | (() => readonly IceServer[] | Promise<readonly IceServer[]>) | undefined
+  readonly iceServers?:
+    | readonly IceServer[]
+    | (() => readonly IceServer[] | Promise<readonly IceServer[]>)
+    | undefined
   /**
-   * Addresses or networks of your reverse proxies, e.g. `['127.0.0.1', '10.0.0.0/8']`. The limits for strangers then count the client that
-   * `X-Forwarded-For` names, and not the proxy.
+   * Addresses or networks of your reverse proxies, e.g. `['127.0.0.1', '10.0.0.0/8']`. The limits
+   * for strangers then count the client that `X-Forwarded-For` names, and not the proxy.
    * @default none
    */
   readonly proxies?: readonly string[] | undefined
-  /** Absence in milliseconds after which this peer evicts a member that is not durable (a tab that was closed). @default 600,000 */
+  /**
+   * Absence in milliseconds after which this peer evicts a member that is not durable (a tab that
+   * was closed).
+   * @default 600,000
+   */
   readonly evictAfterMs?: number | undefined
   /**
-   * Milliseconds for which a new peer must stay connected before it owns partitions, so that short visits move no data. It reads and
-   * writes meanwhile. Where nobody else owns anything, it owns at once.
+   * Milliseconds for which a new peer must stay connected before it owns partitions, so that short
+   * visits move no data. It reads and writes meanwhile. Where nobody else owns anything, it owns at
+   * once.
    * @default 60,000 in a browser, 0 under Node.js
    */
   readonly settleMs?: number | undefined
   /**
-   * Time in milliseconds after which a deleted key is dropped, once all owners hold the delete. A small grave keeps its value from coming
-   * back. At least 60,000; best the same on all peers.
+   * Time in milliseconds after which a deleted key is dropped, once all owners hold the delete. A
+   * small grave keeps its value from coming back. At least 60,000; best the same on all peers.
    * @default 86,400,000 (24 hours)
    */
   readonly tombstoneGraceMs?: number | undefined
   /** Maximum number of bytes to store. @default unlimited under Node.js, 256 MiB in a browser */
   readonly storageBytesMax?: number | undefined
   /**
-   * Maximum number of keys to store. Handoff, repair and joins stop at 15/16 of it: raise it before then. A deleted key counts until
-   * `tombstoneGraceMs` has passed.
+   * Maximum number of keys to store. Handoff, repair and joins stop at 15/16 of it: raise it before
+   * then. A deleted key counts until `tombstoneGraceMs` has passed.
    * @default 10,000,000
    */
   readonly keysMax?: number | undefined
   /**
-   * Maximum bytes of kept copies: keys read or written through this peer that its replica does not hold, cached for offline reads. They
-   * count towards `storageBytesMax` and are evicted first. 0 keeps nothing.
+   * Maximum bytes of kept copies: keys read or written through this peer that its replica does not
+   * hold, cached for offline reads. They count towards `storageBytesMax` and are evicted first. 0
+   * keeps nothing.
    * @default 67,108,864 (64 MiB)
    */
   readonly keptBytesMax?: number | undefined

@@ -1,11 +1,25 @@
-/** The calls of a peer. The other files of this folder have the types of their arguments and results. */
+/**
+ * The calls of a peer. The other files of this folder have the types of their arguments and
+ * results.
+ */
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { StoreError } from '../../core/errors.ts'
 import type { ClearOptions, ClearResult } from './clearing.ts'
-import type { ExpireTicketsOptions, ExpireTicketsResult, RevokeOptions, RevokeResult } from './access.ts'
+import type {
+  ExpireTicketsOptions,
+  ExpireTicketsResult,
+  RevokeOptions,
+  RevokeResult
+} from './access.ts'
 import type { DeviceCalls } from './device.ts'
 import type { Live } from '../runtime/live.ts'
-import type { ChangePlan, EvictOptions, EvictResult, MemberInfo, MembershipChange } from './members.ts'
+import type {
+  ChangePlan,
+  EvictOptions,
+  EvictResult,
+  MemberInfo,
+  MembershipChange
+} from './members.ts'
 import type { KeyPart, KeyInput, ValueInput, ContextInput } from './keys.ts'
 import type {
   GetOptions,
@@ -43,8 +57,8 @@ export interface Peer extends EventTarget, DeviceCalls, OutboxCalls {
   readonly replicaId: string
   readonly cluster: string
   /**
-   * Reads the values of a key, and the context for the next write. Fails with `ERR_NOT_KNOWN_YET`, or `ERR_READ_QUORUM` for an explicit
-   * `r`.
+   * Reads the values of a key, and the context for the next write. Fails with `ERR_NOT_KNOWN_YET`,
+   * or `ERR_READ_QUORUM` for an explicit `r`.
    *
    * @example const { texts, context } = await peer.get('cart:42')
    */
@@ -56,46 +70,59 @@ export interface Peer extends EventTarget, DeviceCalls, OutboxCalls {
    */
   range(list: KeyPart, options?: RangeOptions): Promise<RangeResult>
   /**
-   * Writes a value that supersedes what `context` has seen. Fails with `ERR_WRITE_QUORUM`, `ERR_QUOTA` or `ERR_TOO_MANY_SIBLINGS`; the
-   * error's `outcome` says whether it may have been written.
+   * Writes a value that supersedes what `context` has seen. Fails with `ERR_WRITE_QUORUM`,
+   * `ERR_QUOTA` or `ERR_TOO_MANY_SIBLINGS`; the error's `outcome` says whether it may have been
+   * written.
    *
    * @example await peer.put('cart:42', context, 'milk')
    */
-  put(key: KeyInput, context: ContextInput, value: ValueInput, options?: PutOptions): Promise<PutResult>
+  put(
+    key: KeyInput,
+    context: ContextInput,
+    value: ValueInput,
+    options?: PutOptions
+  ): Promise<PutResult>
   /**
-   * Reads the key, passes its values to `change` and writes the result; `undefined` deletes. If another peer writes concurrently, `change`
-   * runs again with its own result among the values. So it must be idempotent (add to a set, not to a number).
+   * Reads the key, passes its values to `change` and writes the result; `undefined` deletes. If
+   * another peer writes concurrently, `change` runs again with its own result among the values. So
+   * it must be idempotent (add to a set, not to a number).
    *
-   * Updates of one key through one peer run one at a time, in call order. An explicit `timeoutMs` also limits the wait in that queue: the
-   * update then fails with `ERR_OVERLOADED` and has no effect. `change` must be synchronous. If it starts an update of the same key, that
-   * update runs afterwards.
+   * Updates of one key through one peer run one at a time, in call order. An explicit `timeoutMs`
+   * also limits the wait in that queue: the update then fails with `ERR_OVERLOADED` and has no
+   * effect. `change` must be synchronous. If it starts an update of the same key, that update runs
+   * afterwards.
    *
    * @example await peer.update('greeting', values => values[0] ?? 'hello')
    */
   update(key: KeyInput, change: UpdateChange, options?: UpdateOptions): Promise<PutResult>
   /**
-   * Deletes what `context` has seen. Fails like {@link put}, and with `ERR_CONTEXT_REQUIRED` without a context or `force`.
+   * Deletes what `context` has seen. Fails like {@link put}, and with `ERR_CONTEXT_REQUIRED`
+   * without a context or `force`.
    *
    * @example await peer.delete('cart:42', context)
    */
   delete(key: KeyInput, context: ContextInput, options?: DeleteOptions): Promise<DeleteResult>
   /**
-   * Deletes all items of a list, a page at a time. It is not atomic, and may also delete what others write while it runs. Your own
-   * later writes to the list wait for it. After an error you can call it again for the rest: `details.deleted` says how many are gone. Fails like {@link range} and {@link delete}.
+   * Deletes all items of a list, a page at a time. It is not atomic, and may also delete what
+   * others write while it runs. Your own later writes to the list wait for it. After an error you
+   * can call it again for the rest: `details.deleted` says how many are gone. Fails like
+   * {@link range} and {@link delete}.
    *
    * @example const { deleted } = await peer.deleteList('chat:42')
    */
   deleteList(list: KeyPart, options?: ClearOptions): Promise<ClearResult>
   /**
-   * Yields the key's siblings now, after every change that this peer learns of, and whenever `from` changes. If the owners do not answer,
-   * it starts with this peer's local copy, or yields nothing until the key is known.
+   * Yields the key's siblings now, after every change that this peer learns of, and whenever `from`
+   * changes. If the owners do not answer, it starts with this peer's local copy, or yields nothing
+   * until the key is known.
    *
    * @example for await (const { texts } of peer.watch('price')) console.log(texts)
    */
   watch(key: KeyInput, options?: WatchOptions): AsyncIterable<WatchChange>
   /**
-   * Yields a range of a list now, and again whenever an item in it is added, changed or deleted, or `from` changes. Like {@link watch}, it
-   * starts with what this device keeps if the owners do not answer. Each change of the list reads the range again, up to `limit` items.
+   * Yields a range of a list now, and again whenever an item in it is added, changed or deleted, or
+   * `from` changes. Like {@link watch}, it starts with what this device keeps if the owners do not
+   * answer. Each change of the list reads the range again, up to `limit` items.
    *
    * @throws `ERR_OPTIONS`, `ERR_KEY_*` for the list and the bounds, `ERR_CLOSED`
    *
@@ -103,9 +130,10 @@ export interface Peer extends EventTarget, DeviceCalls, OutboxCalls {
    */
   watchRange(list: KeyPart, options?: WatchRangeOptions): AsyncIterable<RangeChange>
   /**
-   * Yields the changes of a list, deletes included, in pages. A reader that applies every page and saves its `cursor` ends with what the
-   * owners have, whatever crashes meanwhile. It goes on at any owner, or else says `reset`, and never leaves a gap. It waits while no owner
-   * answers, and does not show writes that this device has not sent yet.
+   * Yields the changes of a list, deletes included, in pages. A reader that applies every page and
+   * saves its `cursor` ends with what the owners have, whatever crashes meanwhile. It goes on at
+   * any owner, or else says `reset`, and never leaves a gap. It waits while no owner answers, and
+   * does not show writes that this device has not sent yet.
    *
    * @throws `ERR_OPTIONS`, `ERR_KEY_*` for the list, `ERR_FORBIDDEN`, `ERR_CLOSED`
    *
@@ -119,11 +147,15 @@ export interface Peer extends EventTarget, DeviceCalls, OutboxCalls {
    */
   collection<Value>(name: string, options: CodecCollectionOptions<Value>): CodecCollection<Value>
   /**
-   * Returns a collection of typed entries that merge by themselves. Throws `ERR_OPTIONS` for a name that is empty or has a colon.
+   * Returns a collection of typed entries that merge by themselves. Throws `ERR_OPTIONS` for a name
+   * that is empty or has a colon.
    *
    * @example const items = peer.collection('items', { of: record({ title: text(), done: flag() }) })
    */
-  collection<Value>(name: string, options: DataTypeCollectionOptions<Value>): DataTypeCollection<Value>
+  collection<Value>(
+    name: string,
+    options: DataTypeCollectionOptions<Value>
+  ): DataTypeCollection<Value>
   /**
    * Returns either kind of collection, for options that have the type `CollectionOptions`.
    *
@@ -131,29 +163,35 @@ export interface Peer extends EventTarget, DeviceCalls, OutboxCalls {
    */
   collection<Value>(name: string, options: CollectionOptions<Value>): Collection<Value>
   /**
-   * Returns a live value of who is in a room. A visitor is gone when it unsubscribes, or about seven seconds after its tab closed.
+   * Returns a live value of who is in a room. A visitor is gone when it unsubscribes, or about
+   * seven seconds after its tab closed.
    *
    * @example peer.presence('kitchen').subscribe(visitors => render(visitors))
    */
   presence<State = undefined>(room: string): Presence<State>
   /**
-   * Returns a live value that says whether this device's writes are on a server: all of them, or those in `scope`. Writes are followed from
-   * the first call of `sync` or `collection` on; of earlier ones, those made offline count too.
+   * Returns a live value that says whether this device's writes are on a server: all of them, or
+   * those in `scope`. Writes are followed from the first call of `sync` or `collection` on; of
+   * earlier ones, those made offline count too.
    *
-   * A scope is `{ key }` or `{ list }`. After a call was rejected, the state is `'refused'` for five
-   * seconds, or until the next write begins.
+   * A scope is `{ key }` or `{ list }`. After a call was rejected, the state is `'refused'` for
+   * five seconds, or until the next write begins.
    *
    * @example peer.sync({ list: 'photos' }).subscribe(state => render(state))
    */
   sync(scope?: SyncScope): Live<SyncState>
   /**
-   * Yields the keys that this peer stores, in byte order. On a device, those with an unsent write are among them.
-   * The options are `prefix`, `limit`, and `after` for the last key of the page
+   * Yields the keys that this peer stores, in byte order. On a device, those with an unsent write
+   * are among them. The options are `prefix`, `limit`, and `after` for the last key of the page
    * before.
    *
    * @example for await (const { text } of peer.keys({ prefix: 'cart:' })) console.log(text)
    */
-  keys(options?: { readonly prefix?: KeyInput; readonly limit?: number; readonly after?: KeyInput }): AsyncIterable<KeyInfo>
+  keys(options?: {
+    readonly prefix?: KeyInput
+    readonly limit?: number
+    readonly after?: KeyInput
+  }): AsyncIterable<KeyInfo>
   /**
    * Returns the members that this peer knows, itself included.
    *
@@ -167,7 +205,8 @@ export interface Peer extends EventTarget, DeviceCalls, OutboxCalls {
    */
   ring(): RingInfo
   /**
-   * Returns where a key is stored: its partition, its owners, and the peers that would stand in for them.
+   * Returns where a key is stored: its partition, its owners, and the peers that would stand in for
+   * them.
    *
    * @example const { owners } = peer.place('cart:42')
    */
@@ -203,34 +242,39 @@ export interface Peer extends EventTarget, DeviceCalls, OutboxCalls {
    */
   planChange(change: MembershipChange): ChangePlan
   /**
-   * Leaves the ring for good, then stops. The peer keeps serving until it has handed off all its data. It does not wait for closed tabs
-   * once a durable member has the data. If no member is reachable, it waits for one. It also waits for absent durable members and logs
-   * their names: `evict` those that are gone for good. A second call joins the same wait. The signal aborts the wait, but the peer keeps
-   * leaving. A device first sends its outbox. Once it is leaving, it keeps no further write there, so a write fails unless a replica takes it.
+   * Leaves the ring for good, then stops. The peer keeps serving until it has handed off all its
+   * data. It does not wait for closed tabs once a durable member has the data. If no member is
+   * reachable, it waits for one. It also waits for absent durable members and logs their names:
+   * `evict` those that are gone for good. A second call joins the same wait. The signal aborts the
+   * wait, but the peer keeps leaving. A device first sends its outbox. Once it is leaving, it keeps
+   * no further write there, so a write fails unless a replica takes it.
    *
    * @example await peer.leave({ signal: AbortSignal.timeout(60_000) })
    */
   leave(options?: { readonly signal?: AbortSignal | undefined }): Promise<void>
   /**
-   * Declares another member gone for good. Use it for a durable member whose disk is lost: durable members are never evicted automatically.
-   * `peer` is its peer id, or a unique prefix or suffix of it (6 characters or more). Others take over its partitions at once. Should it
-   * come back after all, it becomes a member again. Resolves when this is durable here and the others were told.
+   * Declares another member gone for good. Use it for a durable member whose disk is lost: durable
+   * members are never evicted automatically. `peer` is its peer id, or a unique prefix or suffix of
+   * it (6 characters or more). Others take over its partitions at once. Should it come back after
+   * all, it becomes a member again. Resolves when this is durable here and the others were told.
    *
    * @example await peer.evict(lost.peerId)
    */
   evict(peer: string, options?: EvictOptions): Promise<EvictResult>
   /**
-   * Locks a peer out: all peers close their connections to it and refuse its tickets, and others take over its partitions. `peer` is a
-   * whole peer id, or names a member as in `evict`. With an authority this needs the role `operator` (`ERR_FORBIDDEN`). With a secret,
-   * replace the secret as well. For an id that a visitor told you, pass `onlyClient`.
+   * Locks a peer out: all peers close their connections to it and refuse its tickets, and others
+   * take over its partitions. `peer` is a whole peer id, or names a member as in `evict`. With an
+   * authority this needs the role `operator` (`ERR_FORBIDDEN`). With a secret, replace the secret
+   * as well. For an id that a visitor told you, pass `onlyClient`.
    *
    * @example await peer.revoke(lost.peerId)
    */
   revoke(peer: string, options?: RevokeOptions): Promise<RevokeResult>
   /**
-   * Ends the tickets that a client was issued until now. Call it when you have changed the user's grants: the device is told, calls its
-   * `ticket` function, and goes on with what that gives. A device that does not is locked out within seconds, until it has a new ticket.
-   * This needs the role `operator` (`ERR_FORBIDDEN`), and has no effect on a member.
+   * Ends the tickets that a client was issued until now. Call it when you have changed the user's
+   * grants: the device is told, calls its `ticket` function, and goes on with what that gives. A
+   * device that does not is locked out within seconds, until it has a new ticket. This needs the
+   * role `operator` (`ERR_FORBIDDEN`), and has no effect on a member.
    *
    * @example await peer.expireTickets(lost.peerId)
    */
@@ -243,7 +287,8 @@ export interface Peer extends EventTarget, DeviceCalls, OutboxCalls {
    */
   renewTicket(): Promise<void>
   /**
-   * Stops the peer. The data and the place in the ring stay. Calls in flight settle first. Stopping twice is fine.
+   * Stops the peer. The data and the place in the ring stay. Calls in flight settle first. Stopping
+   * twice is fine.
    *
    * @example await peer.stop()
    */
@@ -277,6 +322,9 @@ export interface Peer extends EventTarget, DeviceCalls, OutboxCalls {
    *
    * @example peer.removeEventListener('members:changed', listener)
    */
-  removeEventListener<Name extends keyof PeerEvents>(name: Name, listener: (event: CustomEvent<PeerEvents[Name]>) => void): void
+  removeEventListener<Name extends keyof PeerEvents>(
+    name: Name,
+    listener: (event: CustomEvent<PeerEvents[Name]>) => void
+  ): void
   removeEventListener(...parts: Parameters<EventTarget['removeEventListener']>): void
 }

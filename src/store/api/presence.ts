@@ -13,7 +13,9 @@ export interface Visitor<State> {
   readonly self: boolean
 }
 
-/** The visitors of a room, ordered by name. One that has not changed is the same object as before. */
+/**
+ * The visitors of a room, ordered by name. One that has not changed is the same object as before.
+ */
 export type Visitors<State> = readonly Visitor<State>[] & {
   /**
    * Set while the room refuses you: `ERR_FORBIDDEN` without a grant, `ERR_OVERLOADED` when it is
@@ -25,7 +27,8 @@ export type Visitors<State> = readonly Visitor<State>[] & {
 /** A room, as a live value of its visitors. */
 export interface Presence<State> extends Live<Visitors<State>> {
   /**
-   * Shows you to the others while you are subscribed; `undefined` hides you. Throws `ERR_VALUE_TOO_LARGE` beyond 1,024 bytes of JSON.
+   * Shows you to the others while you are subscribed; `undefined` hides you. Throws
+   * `ERR_VALUE_TOO_LARGE` beyond 1,024 bytes of JSON.
    *
    * @example room.set({ name: 'Ada', state: { typing: true } })
    */

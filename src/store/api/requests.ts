@@ -4,20 +4,26 @@ import type { KeyPart, ValueInput, Context } from './keys.ts'
 /** Options that every request takes. */
 export interface RequestOptions {
   /**
-   * Timeout in milliseconds, 1..600,000. An `update` or `delete` reads and then writes: each step gets the full timeout.
+   * Timeout in milliseconds, 1..600,000. An `update` or `delete` reads and then writes: each step
+   * gets the full timeout.
    * @default the peer's `timeoutMs`
    */
   readonly timeoutMs?: number | undefined
   /** Ends the wait early. */
   readonly signal?: AbortSignal | undefined
-  /** True counts fallbacks towards the quorum. False counts only owners, and fails without enough of them. @default true */
+  /**
+   * True counts fallbacks towards the quorum. False counts only owners, and fails without enough of
+   * them.
+   * @default true
+   */
   readonly sloppy?: boolean | undefined
 }
 
 export interface GetOptions extends RequestOptions {
   /**
-   * Replies to wait for, 1..N. An explicit 2 or more fails with `ERR_READ_QUORUM` if it is not met. With 1 or the default, the read falls
-   * back to this peer's local copy when the owners are unreachable. With 1 it often misses what another peer wrote in the last 25 ms.
+   * Replies to wait for, 1..N. An explicit 2 or more fails with `ERR_READ_QUORUM` if it is not met.
+   * With 1 or the default, the read falls back to this peer's local copy when the owners are
+   * unreachable. With 1 it often misses what another peer wrote in the last 25 ms.
    * @default the peer's `r`
    */
   readonly r?: number | undefined
@@ -41,11 +47,16 @@ export interface RangeOptions extends GetOptions {
 }
 
 export interface WriteOptions extends RequestOptions {
-  /** Durable acknowledgements to wait for, 1..N. With fewer, the write fails with `ERR_WRITE_QUORUM`. @default the peer's `w` */
+  /**
+   * Durable acknowledgements to wait for, 1..N. With fewer, the write fails with
+   * `ERR_WRITE_QUORUM`.
+   * @default the peer's `w`
+   */
   readonly w?: number | undefined
   /**
-   * Identifies the write across retries (32 lower-case hexadecimal digits, from an error's `details.requestId`). A `put` that is repeated
-   * with the same value counts once, and with another value it is a separate write. An `update` counts once whatever its function returns.
+   * Identifies the write across retries (32 lower-case hexadecimal digits, from an error's
+   * `details.requestId`). A `put` that is repeated with the same value counts once, and with
+   * another value it is a separate write. An `update` counts once whatever its function returns.
    * You may make your own ids: use a new one for each write, and the same for its repetitions.
    * @default a new one
    */
@@ -54,7 +65,8 @@ export interface WriteOptions extends RequestOptions {
 
 export interface PutOptions extends WriteOptions {
   /**
-   * When the value is deleted, in milliseconds since 1970, by the clock of a durable owner. `Infinity` for never.
+   * When the value is deleted, in milliseconds since 1970, by the clock of a durable owner.
+   * `Infinity` for never.
    * @default never for a `put`; an `update` keeps the expiry that it reads
    */
   readonly expiresAt?: number | undefined
@@ -70,8 +82,14 @@ export interface DeleteOptions extends WriteOptions {
 
 export interface UpdateOptions extends GetOptions, PutOptions {}
 
-/** Computes a key's new value from its concurrent values; `siblings` says who wrote each and when, deletes included. */
-export type UpdateChange = (values: readonly Uint8Array[], siblings: readonly SiblingInfo[]) => ValueInput | undefined
+/**
+ * Computes a key's new value from its concurrent values; `siblings` says who wrote each and when,
+ * deletes included.
+ */
+export type UpdateChange = (
+  values: readonly Uint8Array[],
+  siblings: readonly SiblingInfo[]
+) => ValueInput | undefined
 
 /** One of the concurrent values of a key. */
 export interface SiblingInfo {
@@ -89,7 +107,10 @@ export interface SiblingInfo {
   readonly hybridTime: number
   /** When it expires, in milliseconds since 1970. A delete has it if an expiry caused it. */
   readonly expiresAt: number | undefined
-  /** The request id of the write, as in its {@link PutResult}. Lets a writer recognise its own writes. */
+  /**
+   * The request id of the write, as in its {@link PutResult}. Lets a writer recognise its own
+   * writes.
+   */
   readonly requestId: string
   /** The write event, `actor:counter`. */
   readonly dot: string
@@ -103,14 +124,18 @@ export interface GetResult {
   readonly values: readonly Uint8Array[]
   /** The same values as text; `undefined` where one is not valid UTF-8. */
   readonly texts: readonly (string | undefined)[]
-  /** The values with who wrote each and when, deletes included: a key that was deleted has no values, and one sibling. */
+  /**
+   * The values with who wrote each and when, deletes included: a key that was deleted has no
+   * values, and one sibling.
+   */
   readonly siblings: readonly SiblingInfo[]
   /** To be given back to `put` or `delete`. */
   readonly context: Context
   /**
-   * Source of the result. `'owners'`: R owners or their fallbacks. `'kept'`: the owners are unreachable and this is the device's local
-   * copy, whether or not it is an owner. That copy may be stale; if it has no values, there were none at the last read. A key that the
-   * device never read fails with `ERR_NOT_KNOWN_YET`.
+   * Source of the result. `'owners'`: R owners or their fallbacks. `'kept'`: the owners are
+   * unreachable and this is the device's local copy, whether or not it is an owner. That copy may
+   * be stale; if it has no values, there were none at the last read. A key that the device never
+   * read fails with `ERR_NOT_KNOWN_YET`.
    */
   readonly from: Source
   /** Peers that answered before the result was given. */
@@ -134,13 +159,15 @@ export interface RangeResult extends Pick<GetResult, 'from' | 'r' | 'n'> {
   /** In the byte order of their items; without those that were deleted. */
   readonly entries: readonly RangeEntry[]
   /**
-   * Cursor for the next page: pass it as `from` (with `reverse`: as `to`). `undefined` on the last page, which with `from: 'kept'` is the
-   * last that this device knows. A short or empty page can still have a next one, if items were deleted or the owners stopped answering.
+   * Cursor for the next page: pass it as `from` (with `reverse`: as `to`). `undefined` on the last
+   * page, which with `from: 'kept'` is the last that this device knows. A short or empty page can
+   * still have a next one, if items were deleted or the owners stopped answering.
    */
   readonly next: Uint8Array | undefined
   /**
-   * True when no item is missing between the start of the range and `next`, or its end, as far as the owners last said. It is false only
-   * with `from: 'kept'`, on a device that has just a part of the range: it has read other items of the list, or only written some.
+   * True when no item is missing between the start of the range and `next`, or its end, as far as
+   * the owners last said. It is false only with `from: 'kept'`, on a device that has just a part of
+   * the range: it has read other items of the list, or only written some.
    */
   readonly isWhole: boolean
   /** Peers that answered for everything in it. */
@@ -161,8 +188,8 @@ export interface PutResult {
   /** The acknowledging peers that hold the write only as a hint for an owner. */
   readonly hinted: readonly string[]
   /**
-   * True when a durable peer acknowledged the write, so it survives the closing of all tabs. Otherwise the write is sent to a durable peer
-   * once one is reachable.
+   * True when a durable peer acknowledged the write, so it survives the closing of all tabs.
+   * Otherwise the write is sent to a durable peer once one is reachable.
    */
   readonly durable: boolean
   /** Peer that coordinated the write. */
@@ -171,7 +198,10 @@ export interface PutResult {
   readonly requestId: string
   /** The write event, `actor:counter`. */
   readonly dot: string
-  /** Siblings that the coordinator held after the write: more than 1 means that somebody wrote concurrently. */
+  /**
+   * Siblings that the coordinator held after the write: more than 1 means that somebody wrote
+   * concurrently.
+   */
   readonly siblings: number
   /** The W that the write waited for, capped at the number of peers. */
   readonly w: number
@@ -181,17 +211,23 @@ export interface PutResult {
 
 export interface DeleteResult {
   /**
-   * False when there was nothing to delete; then nothing was written. True also when the context covers a value that no responding replica
-   * has seen: the tombstone is written, so that the value cannot reappear.
+   * False when there was nothing to delete; then nothing was written. True also when the context
+   * covers a value that no responding replica has seen: the tombstone is written, so that the value
+   * cannot reappear.
    */
   readonly existed: boolean
-  /** True when a durable peer has the delete, as in {@link PutResult}, or when nothing was written. */
+  /**
+   * True when a durable peer has the delete, as in {@link PutResult}, or when nothing was written.
+   */
   readonly durable: boolean
   /** Covers what the caller had read and this delete. Pass it to the next write of the key. */
   readonly context: Context
 }
 
 /** Changes of one key. */
-export interface WatchChange extends Pick<GetResult, 'values' | 'texts' | 'siblings' | 'context' | 'from'> {
+export interface WatchChange extends Pick<
+  GetResult,
+  'values' | 'texts' | 'siblings' | 'context' | 'from'
+> {
   readonly key: Uint8Array
 }

@@ -53,7 +53,10 @@ export interface HintInfo {
 export interface JoinRefusal {
   /** The peer that refused. */
   readonly peer: string | undefined
-  /** `ERR_NOT_ADMITTED` where the secrets differ or one of the two has none, and `ERR_REVOKED` if this peer was revoked. */
+  /**
+   * `ERR_NOT_ADMITTED` where the secrets differ or one of the two has none, and `ERR_REVOKED` if
+   * this peer was revoked.
+   */
   readonly code: ErrorCode
   /** What differs, and what to do. */
   readonly message: string
@@ -69,11 +72,23 @@ export interface PeerStatus {
   /** Name of the cluster. */
   readonly cluster: string
   /**
-   * `isolated` while no other member can be reached though some are known or there is an address to join by; `storage-lost` while the
-   * storage is gone: nothing is served then, until it can be opened again. A peer that `createPeer` has returned is past `starting`.
+   * `isolated` while no other member can be reached though some are known or there is an address to
+   * join by; `storage-lost` while the storage is gone: nothing is served then, until it can be
+   * opened again. A peer that `createPeer` has returned is past `starting`.
    */
-  readonly state: 'starting' | 'joining' | 'up' | 'isolated' | 'leaving' | 'left' | 'storage-lost' | 'stopped'
-  /** Why other peers refuse this one, for example because the secret was rotated while it was away. `undefined` once a peer admits it. */
+  readonly state:
+    | 'starting'
+    | 'joining'
+    | 'up'
+    | 'isolated'
+    | 'leaving'
+    | 'left'
+    | 'storage-lost'
+    | 'stopped'
+  /**
+   * Why other peers refuse this one, for example because the secret was rotated while it was away.
+   * `undefined` once a peer admits it.
+   */
   readonly refusal: JoinRefusal | undefined
   /** Where tabs share a peer: whether this one runs it. A follower's status may be a second old. */
   readonly tab?: 'leader' | 'follower'
@@ -87,19 +102,31 @@ export interface PeerStatus {
   readonly joinFailures: readonly JoinFailure[]
   /** Where the data is, and how many bytes it takes. */
   readonly storage: StorageStatus
-  /** Keys stored. An estimate until the count after a start finishes, which takes seconds for a million keys. */
+  /**
+   * Keys stored. An estimate until the count after a start finishes, which takes seconds for a
+   * million keys.
+   */
   readonly keys: number
-  /** For each owner that this peer owes copies to: how many, and their bytes. A device's unsent writes count too. */
+  /**
+   * For each owner that this peer owes copies to: how many, and their bytes. A device's unsent
+   * writes count too.
+   */
   readonly hints: readonly HintInfo[]
   /** The `digest` of `ring()`, which is equal on peers with the same view. */
   readonly ringDigest: string
-  /** What the ring cannot do with its members, in plain sentences: too few members, durable ones or zones. */
+  /**
+   * What the ring cannot do with its members, in plain sentences: too few members, durable ones or
+   * zones.
+   */
   readonly warnings: readonly string[]
   /** How many members this peer knows, itself included. */
   readonly members: number
   /** Progress of the last ring change at this peer. */
   readonly moves: MoveProgress
-  /** Current rate limit for handoff, moves and repair. It drops while requests wait for this peer's disk. */
+  /**
+   * Current rate limit for handoff, moves and repair. It drops while requests wait for this peer's
+   * disk.
+   */
   readonly backgroundRecordsPerSecond: number
   /** True while `cutNetwork` has cut the network. */
   readonly networkCut: boolean
@@ -108,8 +135,9 @@ export interface PeerStatus {
   /** True while this peer owns nothing yet; see `settleMs`. */
   readonly settling: boolean
   /**
-   * Set if the storage was empty at the start: `emptied` under the running peer, or else `new`. A browser that was emptied while it was
-   * closed looks new. The other owners have refilled it once `state` is `up`.
+   * Set if the storage was empty at the start: `emptied` under the running peer, or else `new`. A
+   * browser that was emptied while it was closed looks new. The other owners have refilled it once
+   * `state` is `up`.
    */
   readonly startedEmpty: 'new' | 'emptied' | undefined
 }
@@ -117,7 +145,10 @@ export interface PeerStatus {
 /** How another member is reached. */
 export interface Link {
   readonly peer: string
-  /** `relayed`: through an edge peer or a TURN server. `on-demand`: in a large cluster, dialled when there is something to send. */
+  /**
+   * `relayed`: through an edge peer or a TURN server. `on-demand`: in a large cluster, dialled when
+   * there is something to send.
+   */
   readonly way: 'direct' | 'relayed' | 'on-demand' | 'none'
   /** Why it is not reached directly; `undefined` if it is, and until a first attempt has failed. */
   readonly obstacle: Obstacle | undefined

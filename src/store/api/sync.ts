@@ -1,31 +1,49 @@
-/** Whether a device's writes have reached a server, and what becomes of those that the owners refuse. */
+/**
+ * Whether a device's writes have reached a server, and what becomes of those that the owners
+ * refuse.
+ */
 import type { StoreError } from '../../core/errors.ts'
 import type { Live } from '../runtime/live.ts'
 import type { KeyPart, KeyInput } from './keys.ts'
 
 /**
- * Where this device's writes are. `'saving'`: a call is under way. `'saved here'`: stored, and on the way to a server if the cluster has
- * one. `'waiting for the network'`: stored, and no server can be reached. `'on the server'`: a durable peer has them all. `'refused'`: a
- * write is listed by `refused()`. Or no write has begun since one was lost with the storage, or since a call
- * was rejected in the last five seconds.
- * Or the peer has ended by other means than `stop()` or `leave()`, as after `forget`.
+ * Where this device's writes are. `'saving'`: a call is under way. `'saved here'`: stored, and on
+ * the way to a server if the cluster has one. `'waiting for the network'`: stored, and no server
+ * can be reached. `'on the server'`: a durable peer has them all. `'refused'`: a write is listed by
+ * `refused()`. Or no write has begun since one was lost with the storage, or since a call was
+ * rejected in the last five seconds. Or the peer has ended by other means than `stop()` or
+ * `leave()`, as after `forget`.
  */
-export type SyncState = 'saving' | 'saved here' | 'waiting for the network' | 'on the server' | 'refused'
+export type SyncState =
+  | 'saving'
+  | 'saved here'
+  | 'waiting for the network'
+  | 'on the server'
+  | 'refused'
 
 /** One key, or the items of one list. */
 export type SyncScope = { readonly key: KeyInput } | { readonly list: KeyPart }
 
-/** A write in this device's outbox. Edits that followed each other offline are one write, which has the value of the last. */
+/**
+ * A write in this device's outbox. Edits that followed each other offline are one write, which has
+ * the value of the last.
+ */
 export interface OutboxWrite {
   /** Names the write for as long as it is in the outbox, also after a reload. */
   readonly id: string
   /** The keys that it writes. A put, an update and a delete write one key. */
   readonly keys: readonly Uint8Array[]
-  /** The value for each key, or `undefined` for a delete. `readableValues` decodes that of a collection. */
+  /**
+   * The value for each key, or `undefined` for a delete. `readableValues` decodes that of a
+   * collection.
+   */
   readonly values: readonly (Uint8Array | undefined)[]
   /** The list or collection of the first key, as text. It is `undefined` for a key of one part. */
   readonly list: string | undefined
-  /** The item of the first key as text, which in a collection is the entry's id. For a key of one part it is the whole key. */
+  /**
+   * The item of the first key as text, which in a collection is the entry's id. For a key of one
+   * part it is the whole key.
+   */
   readonly item: string | undefined
   /** When the write was made, in milliseconds since 1970. */
   readonly madeAt: number
@@ -33,20 +51,28 @@ export interface OutboxWrite {
 
 /** A write that no server has yet. */
 export interface UnsentWrite extends OutboxWrite {
-  /** `'waiting'`: no peer has acknowledged it. `'held'`: only peers that are not durable have. `'refused'`: the owners do not take it. */
+  /**
+   * `'waiting'`: no peer has acknowledged it. `'held'`: only peers that are not durable have.
+   * `'refused'`: the owners do not take it.
+   */
   readonly state: 'waiting' | 'held' | 'refused'
 }
 
-/** A write that the owners refused after its call had resolved. It is not in the view, and is kept until the application decides. */
+/**
+ * A write that the owners refused after its call had resolved. It is not in the view, and is kept
+ * until the application decides.
+ */
 export interface RefusedWrite extends OutboxWrite {
   /**
-   * Why it was refused: `ERR_FORBIDDEN`, `ERR_LIST_FULL`, `ERR_MAX_KEYS` or `ERR_TOO_MANY_SIBLINGS`. Its `outcome` is `'indeterminate'` if an earlier
-   * attempt got no reply, and so may be stored.
+   * Why it was refused: `ERR_FORBIDDEN`, `ERR_LIST_FULL`, `ERR_MAX_KEYS` or
+   * `ERR_TOO_MANY_SIBLINGS`. Its `outcome` is `'indeterminate'` if an earlier attempt got no reply,
+   * and so may be stored.
    */
   readonly error: StoreError
   /**
-   * Puts the write back into the view, and sends it again. It counts once, and stands beside whatever was written meanwhile. Resolves when
-   * that is stored on this device. If the owners refuse it again, it is listed again.
+   * Puts the write back into the view, and sends it again. It counts once, and stands beside
+   * whatever was written meanwhile. Resolves when that is stored on this device. If the owners
+   * refuse it again, it is listed again.
    *
    * @example for (const write of peer.refused().snapshot()) await write.retry()
    */
@@ -73,8 +99,9 @@ export interface OutboxCalls {
    */
   outbox(): Promise<readonly UnsentWrite[]>
   /**
-   * The writes that the owners refused after their calls had resolved, oldest first. They survive a reload, and all tabs see the same.
-   * One that was refused for want of a grant is sent again by itself when the ticket has that grant.
+   * The writes that the owners refused after their calls had resolved, oldest first. They survive a
+   * reload, and all tabs see the same. One that was refused for want of a grant is sent again by
+   * itself when the ticket has that grant.
    *
    * @example peer.refused().subscribe(writes => console.log(writes.map(({ item, error }) => [item, error.code])))
    */

@@ -1,4 +1,7 @@
-/** Plans a membership change: resolves member names, computes the ring before and after, and estimates how much would move. */
+/**
+ * Plans a membership change: resolves member names, computes the ring before and after, and
+ * estimates how much would move.
+ */
 import { counted } from '../../core/counted.ts'
 import { ringChange, type RingChange } from '../../core/ring/change-plan.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -38,7 +41,8 @@ interface Change {
 /**
  * What `change` would do to the ring that this peer sees.
  *
- * @throws `ERR_OPTIONS` for an empty or contradictory change; `ERR_MEMBER_UNKNOWN`, `ERR_MEMBER_AMBIGUOUS`
+ * @throws `ERR_OPTIONS` for an empty or contradictory change; `ERR_MEMBER_UNKNOWN`,
+ * `ERR_MEMBER_AMBIGUOUS`
  */
 export function planChange(parts: PlanParts, change: unknown): ChangePlan {
   const { ringPeer, cluster } = parts
@@ -46,7 +50,11 @@ export function planChange(parts: PlanParts, change: unknown): ChangePlan {
   const before = ringPeer.ring()
   const goes = new Set([...leave, ...evict])
   const { partitions, replicas } = before
-  const after = createRing([...before.members.filter(({ peerId }) => !goes.has(peerId)), ...join], { cluster, partitions, replicas })
+  const after = createRing([...before.members.filter(({ peerId }) => !goes.has(peerId)), ...join], {
+    cluster,
+    partitions,
+    replicas
+  })
   const planned = ringChange(before, after, new Set(evict), ringPeer.rings().serving)
   return {
     ...planned,
@@ -63,33 +71,52 @@ function checkChange(ringPeer: Planner, change: unknown): Change {
   const leave = namedMembers(ringPeer, reader, 'leave')
   const evict = namedMembers(ringPeer, reader, 'evict')
   const join = newcomers(reader)
-  const twice = [...leave, ...evict, ...join.map(({ peerId }) => peerId)].find((peer, index, all) => all.indexOf(peer) !== index)
+  const twice = [...leave, ...evict, ...join.map(({ peerId }) => peerId)].find(
+    (peer, index, all) => all.indexOf(peer) !== index
+  )
   if (twice !== undefined) reader.problem('ERR_OPTIONS', `${twice} is named twice`)
   const present = join.find(({ peerId }) => ringPeer.ring().isMember(peerId))
   if (present !== undefined) reader.problem('ERR_OPTIONS', `${present.peerId} is a member already`)
-  if (leave.length + evict.length + join.length === 0) reader.problem('ERR_OPTIONS', 'nobody joins, leaves or is evicted')
+  if (leave.length + evict.length + join.length === 0)
+    reader.problem('ERR_OPTIONS', 'nobody joins, leaves or is evicted')
   reader.finish()
   return { join, leave, evict }
 }
 
-function namedMembers(ringPeer: Planner, reader: OptionReader, name: 'leave' | 'evict'): readonly PeerId[] {
+function namedMembers(
+  ringPeer: Planner,
+  reader: OptionReader,
+  name: 'leave' | 'evict'
+): readonly PeerId[] {
   return reader.texts(name, [], membersMax).map(text => {
     const { peerId, status } = memberNamed(ringPeer.view.all(), text)
-    if (isGone(status)) reader.problem('ERR_OPTIONS', `${peerId} has ${status === 'left' ? 'left' : 'been evicted'} already`)
+    if (isGone(status))
+      reader.problem(
+        'ERR_OPTIONS',
+        `${peerId} has ${status === 'left' ? 'left' : 'been evicted'} already`
+      )
     return peerId as PeerId
   })
 }
 
 function newcomers(reader: OptionReader): readonly RingMember[] {
   const given = reader.get('join')
-  const list = reader.check('join', () => (Array.isArray(given ?? []) ? Array.from((given ?? []) as readonly unknown[]) : undefined))
-  if (list !== undefined && list.length <= membersMax) return list.map((newcomer, index) => newMember(newcomer, index))
+  const list = reader.check('join', () =>
+    Array.isArray(given ?? []) ? Array.from((given ?? []) as readonly unknown[]) : undefined
+  )
+  if (list !== undefined && list.length <= membersMax)
+    return list.map((newcomer, index) => newMember(newcomer, index))
   reader.problem('ERR_OPTIONS', `join must be an array of at most ${membersMax} newcomers`)
   return []
 }
 
 function newMember(newcomer: unknown, index: number): RingMember {
-  const reader = new OptionReader(`join[${index}]`, newcomer ?? kindOf(newcomer), ['peerId', 'weight', 'durable', 'zone'])
+  const reader = new OptionReader(`join[${index}]`, newcomer ?? kindOf(newcomer), [
+    'peerId',
+    'weight',
+    'durable',
+    'zone'
+  ])
   const zone = reader.get('zone') === undefined ? undefined : reader.text('zone', '', nameBytesMax)
   const member = {
     peerId: reader.text('peerId', `newcomer-${index + 1}`, nameBytesMax * 2) as PeerId,
@@ -101,16 +128,24 @@ function newMember(newcomer: unknown, index: number): RingMember {
   return member
 }
 
-/** Estimates the data that moves. For partitions that this peer does not own, it uses the mean of its own. */
+/**
+ * Estimates the data that moves. For partitions that this peer does not own, it uses the mean of
+ * its own.
+ */
 function sizeOf({ ringPeer, bytes }: PlanParts, { moves }: RingChange): MoveSize | undefined {
   const ring = ringPeer.ring()
   const owned = ring.partitionsOf(ringPeer.self)
   if (owned.length === 0) return undefined
-  const mean = owned.reduce((keys, partition) => keys + ringPeer.index.sizeOf(partition), 0) / owned.length
+  const mean =
+    owned.reduce((keys, partition) => keys + ringPeer.index.sizeOf(partition), 0) / owned.length
   const counts = ringPeer.index
   const known = (partition: number): number | undefined =>
-    counts.isComplete && ring.isOwner(ringPeer.self, partition) ? counts.sizeOf(partition) : undefined
-  const keys = Math.round(moves.reduce((sum, { partition, to }) => sum + to.length * (known(partition) ?? mean), 0))
+    counts.isComplete && ring.isOwner(ringPeer.self, partition)
+      ? counts.sizeOf(partition)
+      : undefined
+  const keys = Math.round(
+    moves.reduce((sum, { partition, to }) => sum + to.length * (known(partition) ?? mean), 0)
+  )
   const stored = ringPeer.index.keys
   return {
     keys,
@@ -123,5 +158,8 @@ function sizeOf({ ringPeer, bytes }: PlanParts, { moves }: RingChange): MoveSize
 function warningsOf({ before, after, orphans }: RingChange): readonly string[] {
   const worse = after.warnings.filter(warning => !before.warnings.includes(warning))
   if (orphans === 0) return worse
-  return [`All owners of ${counted(orphans, 'partition')} would be evicted: what only they have is lost, unless they come back.`, ...worse]
+  return [
+    `All owners of ${counted(orphans, 'partition')} would be evicted: what only they have is lost, unless they come back.`,
+    ...worse
+  ]
 }

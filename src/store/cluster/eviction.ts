@@ -1,4 +1,7 @@
-/** The call `evict`. It refuses evictions that are clear mistakes: an unknown or ambiguous name, the peer itself, or a reachable member. */
+/**
+ * The call `evict`. It refuses evictions that are clear mistakes: an unknown or ambiguous name, the
+ * peer itself, or a reachable member.
+ */
 import { StoreError } from '../../core/errors.ts'
 import type { MemberRecord } from '../../core/members/member-record.ts'
 import { memberNamed } from '../../core/members/member-name.ts'
@@ -18,11 +21,16 @@ export async function evict(
   const member = evictable(ringPeer, name, isForced)
   const { peerId } = member
   if (isGone(member.status)) return { peerId, changed: false }
-  await calls.run({ kind: 'other', signal, bytes: 0, timeoutMs: Number.POSITIVE_INFINITY }, (call, failed) =>
-    driver.begin(
-      () => ringPeer.membership.evict(peerId, () => ringPeer.io.emit({ kind: 'settle', call, outcome: { kind: 'evict' } })),
-      failed
-    )
+  await calls.run(
+    { kind: 'other', signal, bytes: 0, timeoutMs: Number.POSITIVE_INFINITY },
+    (call, failed) =>
+      driver.begin(
+        () =>
+          ringPeer.membership.evict(peerId, () =>
+            ringPeer.io.emit({ kind: 'settle', call, outcome: { kind: 'evict' } })
+          ),
+        failed
+      )
   )
   return { peerId, changed: true }
 }
@@ -36,9 +44,13 @@ function evictable(ringPeer: RingPeer, name: string, isForced: boolean): MemberR
   const member = memberNamed(ringPeer.view.all(), name)
   const { peerId } = member
   if (peerId === ringPeer.self)
-    throw new StoreError('ERR_MEMBER_SELF', 'This is the peer that was asked: it cannot evict itself. It leaves for good by `leave`.', {
-      details: { peerId }
-    })
+    throw new StoreError(
+      'ERR_MEMBER_SELF',
+      'This is the peer that was asked: it cannot evict itself. It leaves for good by `leave`.',
+      {
+        details: { peerId }
+      }
+    )
   if (!isForced && !isGone(member.status) && ringPeer.isReachable(peerId))
     throw new StoreError(
       'ERR_MEMBER_REACHABLE',

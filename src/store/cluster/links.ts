@@ -6,21 +6,41 @@ import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { JoiningNetwork } from '../runtime/platform.ts'
 import type { Link, JoinFailure } from '../api/status.ts'
 
-const noAddress: Obstacle = { reason: 'no-relay', message: 'It has no address and no relay: it must reach an edge peer first.' }
+const noAddress: Obstacle = {
+  reason: 'no-relay',
+  message: 'It has no address and no relay: it must reach an edge peer first.'
+}
 
 export function links(ringPeer: RingPeer, network: JoiningNetwork): readonly Link[] {
-  const connections = new Map(network.connections().map(connection => [connection.peer, connection]))
-  const others = ringPeer.view.all().filter(({ peerId, status }) => peerId !== ringPeer.self && !isGone(status))
+  const connections = new Map(
+    network.connections().map(connection => [connection.peer, connection])
+  )
+  const others = ringPeer.view
+    .all()
+    .filter(({ peerId, status }) => peerId !== ringPeer.self && !isGone(status))
   return others.map(({ peerId: peer, addresses }) => {
     const [connection, obstacle] = [connections.get(peer), network.obstacle?.(peer)]
-    if (connection !== undefined) return { peer, way: connection.relayed || obstacle?.reason === 'turn' ? 'relayed' : 'direct', obstacle }
-    if (obstacle === undefined && addresses.length === 0) return { peer, way: 'none', obstacle: noAddress }
-    return { peer, way: obstacle === undefined && ringPeer.neighbourhood.isDistant(peer) ? 'on-demand' : 'none', obstacle }
+    if (connection !== undefined)
+      return {
+        peer,
+        way: connection.relayed || obstacle?.reason === 'turn' ? 'relayed' : 'direct',
+        obstacle
+      }
+    if (obstacle === undefined && addresses.length === 0)
+      return { peer, way: 'none', obstacle: noAddress }
+    return {
+      peer,
+      way: obstacle === undefined && ringPeer.neighbourhood.isDistant(peer) ? 'on-demand' : 'none',
+      obstacle
+    }
   })
 }
 
 /** Empty while any peer is connected: `join` has done its job then. */
-export function joinFailures(join: readonly string[], network: JoiningNetwork): readonly JoinFailure[] {
+export function joinFailures(
+  join: readonly string[],
+  network: JoiningNetwork
+): readonly JoinFailure[] {
   if (network.connections().length > 0) return []
   return join.flatMap(address => {
     const obstacle = network.obstacle?.(address)

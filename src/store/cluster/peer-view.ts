@@ -8,7 +8,11 @@ import type { MemberInfo } from '../api/members.ts'
 import type { Connectivity } from '../engine/connectivity.ts'
 
 /** One member as this peer sees it. */
-export function memberInfo(peer: RingPeer, record: MemberRecord, connections: readonly ConnectionInfo[]): MemberInfo {
+export function memberInfo(
+  peer: RingPeer,
+  record: MemberRecord,
+  connections: readonly ConnectionInfo[]
+): MemberInfo {
   return {
     peerId: record.peerId,
     self: record.peerId === peer.self,
@@ -33,7 +37,11 @@ export function peerState({ status }: RingPeer, connectivity: Connectivity): Pee
 }
 
 /** The member that a reachability or status event describes. */
-export function memberOf(peer: RingPeer, peerId: PeerId, connections: readonly ConnectionInfo[]): MemberInfo | undefined {
+export function memberOf(
+  peer: RingPeer,
+  peerId: PeerId,
+  connections: readonly ConnectionInfo[]
+): MemberInfo | undefined {
   const record = peer.view.get(peerId)
   return record === undefined ? undefined : memberInfo(peer, record, connections)
 }

@@ -8,15 +8,23 @@ import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { Run } from '../engine/run.ts'
 import type { ExpireTicketsResult, RevokeResult } from '../api/access.ts'
 
-const replaceSecret = 'The revoked peer still knows the secret, and can come back under another id. Replace the secret as well.'
-const upgradeMembers = 'Members of release 0.1.0 accept the earlier tickets until those expire. Upgrade them, or revoke the peer.'
+const replaceSecret =
+  'The revoked peer still knows the secret, and can come back under another id. Replace the secret as well.'
+const upgradeMembers =
+  'Members of release 0.1.0 accept the earlier tickets until those expire. Upgrade them, or revoke the peer.'
 
 /** @throws `ERR_FORBIDDEN` */
 export function mustBeOperator({ gate, membership }: RingPeer, call: string): void {
-  if (!gate.isOperator(membership.record?.ticket)) throw new StoreError('ERR_FORBIDDEN', `${call} needs a ticket with the role operator.`)
+  if (!gate.isOperator(membership.record?.ticket))
+    throw new StoreError('ERR_FORBIDDEN', `${call} needs a ticket with the role operator.`)
 }
 
-export async function revoke(run: Run, name: string, onlyClient: boolean, signal: AbortSignal | undefined): Promise<RevokeResult> {
+export async function revoke(
+  run: Run,
+  name: string,
+  onlyClient: boolean,
+  signal: AbortSignal | undefined
+): Promise<RevokeResult> {
   const { ringPeer, options, clock } = run
   const { revocations } = ringPeer
   if (ringPeer.gate.isOpen)
@@ -27,16 +35,24 @@ export async function revoke(run: Run, name: string, onlyClient: boolean, signal
   mustBeOperator(ringPeer, 'revoke')
   const peerId = isKeyId(name) ? (name as PeerId) : memberNamed(ringPeer.view.all(), name).peerId
   if (peerId === ringPeer.self)
-    throw new StoreError('ERR_MEMBER_SELF', 'A peer cannot revoke itself. Ask another one.', { details: { peerId } })
+    throw new StoreError('ERR_MEMBER_SELF', 'A peer cannot revoke itself. Ask another one.', {
+      details: { peerId }
+    })
   if (onlyClient && ringPeer.view.get(peerId) !== undefined)
-    throw new StoreError('ERR_FORBIDDEN', `${peerId} is a member, not a client. Nothing was revoked.`, { details: { peerId } })
+    throw new StoreError(
+      'ERR_FORBIDDEN',
+      `${peerId} is a member, not a client. Nothing was revoked.`,
+      { details: { peerId } }
+    )
   const changed = !revocations.has(peerId)
   if (changed && ringPeer.view.get(peerId) === undefined && !revocations.hasRoom(clock.wallMs()))
     throw new StoreError(
       'ERR_MEMBERS_FULL',
       `${revocationsMax} revocations are in force. Stop issuing tickets to this peer, and let its last one expire.`
     )
-  const confirmed = await published(run, signal, done => revocations.revoke(peerId, options.timeoutMs, done))
+  const confirmed = await published(run, signal, done =>
+    revocations.revoke(peerId, options.timeoutMs, done)
+  )
   return { peerId, changed, confirmed, warnings: options.secrets.length > 0 ? [replaceSecret] : [] }
 }
 
@@ -49,17 +65,25 @@ export async function expireTickets(
   const { ringPeer, options } = run
   const { cutoffs, gate, wireVersions } = ringPeer
   if (options.authorities.length === 0)
-    throw new StoreError('ERR_CONFIG', 'expireTickets needs a cluster with an authority: no other has clients with tickets.')
+    throw new StoreError(
+      'ERR_CONFIG',
+      'expireTickets needs a cluster with an authority: no other has clients with tickets.'
+    )
   mustBeOperator(ringPeer, 'expireTickets')
-  if (!isKeyId(name)) throw new StoreError('ERR_OPTIONS', 'expireTickets needs the whole peer id of a client.')
+  if (!isKeyId(name))
+    throw new StoreError('ERR_OPTIONS', 'expireTickets needs the whole peer id of a client.')
   const peerId = name as PeerId
   if (!cutoffs.hasRoomFor(peerId))
     throw new StoreError(
       'ERR_MEMBERS_FULL',
       `The tickets of ${cutoffsMax} clients were ended lately, and no more can be remembered. Pass lifetimeMs, so that they are forgotten sooner.`
     )
-  const confirmed = await published(run, signal, done => cutoffs.publish(peerId, lifetimeMs, options.timeoutMs, done))
-  const hasOldMembers = [...gate.members.keys()].some(member => wireVersions.with(member) < cutoffsVersion)
+  const confirmed = await published(run, signal, done =>
+    cutoffs.publish(peerId, lifetimeMs, options.timeoutMs, done)
+  )
+  const hasOldMembers = [...gate.members.keys()].some(
+    member => wireVersions.with(member) < cutoffsVersion
+  )
   return { peerId, confirmed, warnings: hasOldMembers ? [upgradeMembers] : [] }
 }
 
@@ -70,12 +94,15 @@ async function published(
   publish: (done: (isConfirmed: boolean) => void) => void
 ): Promise<boolean> {
   let confirmed = false
-  await calls.run({ kind: 'other', signal, bytes: 0, timeoutMs: Number.POSITIVE_INFINITY }, (call, failed) => {
-    const done = (isConfirmed: boolean): void => {
-      confirmed = isConfirmed
-      ringPeer.io.emit({ kind: 'settle', call, outcome: { kind: 'evict' } })
+  await calls.run(
+    { kind: 'other', signal, bytes: 0, timeoutMs: Number.POSITIVE_INFINITY },
+    (call, failed) => {
+      const done = (isConfirmed: boolean): void => {
+        confirmed = isConfirmed
+        ringPeer.io.emit({ kind: 'settle', call, outcome: { kind: 'evict' } })
+      }
+      driver.begin(() => publish(done), failed)
     }
-    driver.begin(() => publish(done), failed)
-  })
+  )
   return confirmed
 }

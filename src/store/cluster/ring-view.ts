@@ -11,7 +11,13 @@ export function ringInfo(ring: Ring): RingInfo {
   const known = rings.get(ring)
   if (known !== undefined) return known
   const owners = Array.from({ length: ring.partitions }, (_, partition) => ring.owners(partition))
-  const info = { digest: ring.digest, partitions: ring.partitions, replicas: ring.replicas, owners, warnings: ring.warnings }
+  const info = {
+    digest: ring.digest,
+    partitions: ring.partitions,
+    replicas: ring.replicas,
+    owners,
+    warnings: ring.warnings
+  }
   rings.set(ring, info)
   return info
 }
@@ -20,5 +26,11 @@ export function ringInfo(ring: Ring): RingInfo {
 export function placement(ring: Ring, key: Uint8Array): KeyPlacement {
   const at = position(key)
   const partition = partitionOf(at, ring.partitions)
-  return { key, position: toHex(at), partition, owners: ring.owners(partition), preferenceList: ring.preferenceList(partition) }
+  return {
+    key,
+    position: toHex(at),
+    partition,
+    owners: ring.owners(partition),
+    preferenceList: ring.preferenceList(partition)
+  }
 }

@@ -2,7 +2,12 @@
 import { compareBytes } from '../../core/bytes.ts'
 import { isGone } from '../../core/members/member-status.ts'
 import type { Ring } from '../../core/ring/ring.ts'
-import { emptyRecord, isDeleted, maximalSiblings, type StoredRecord } from '../../core/versions/record.ts'
+import {
+  emptyRecord,
+  isDeleted,
+  maximalSiblings,
+  type StoredRecord
+} from '../../core/versions/record.ts'
 import { valueBytes } from '../../core/versions/record-size.ts'
 import { recordHash } from '../../core/versions/record-hash.ts'
 import { decodeRow, keyOfRow, rowKey } from '../../protocol/machine/storage-layout.ts'
@@ -36,7 +41,11 @@ interface Life extends Pick<PeerStatus, 'startedEmpty' | 'networkCut'> {
   readonly phase: 'running' | 'storage-lost' | 'stopped'
 }
 
-export function statusOf(run: Run, unsent: Unsent, { phase, startedEmpty, networkCut }: Life): PeerStatus {
+export function statusOf(
+  run: Run,
+  unsent: Unsent,
+  { phase, startedEmpty, networkCut }: Life
+): PeerStatus {
   const { ringPeer, network, storage, options, connectivity, tickets, protocol } = run
   return {
     peerId: ringPeer.self,
@@ -70,7 +79,8 @@ function hintsOf({ ringPeer }: Run, unsent: Unsent): readonly HintInfo[] {
   for (const [partition, more] of unsent.byPartition) {
     for (const target of ringPeer.ring().owners(partition)) {
       const { count = 0, bytes = 0 } = hints.get(target) ?? {}
-      if (target !== ringPeer.self) hints.set(target, { target, count: count + more.count, bytes: bytes + more.bytes })
+      if (target !== ringPeer.self)
+        hints.set(target, { target, count: count + more.count, bytes: bytes + more.bytes })
     }
   }
   return [...hints.values()]
@@ -100,7 +110,11 @@ export function plannerOf({ ringPeer, options, storage }: Run): PlanParts {
 }
 
 /** The keys in this peer's replica and those with unsent writes, in byte order. */
-export async function* keysOf(run: Run, unsent: Unsent, listing: CheckedListing): AsyncGenerator<KeyInfo, void, undefined> {
+export async function* keysOf(
+  run: Run,
+  unsent: Unsent,
+  listing: CheckedListing
+): AsyncGenerator<KeyInfo, void, undefined> {
   let left = listing.limit ?? Number.POSITIVE_INFINITY
   for await (const [key, stored] of storedCopies(run, listing, unsent.keysIn(listing))) {
     const record = unsent.onTop(key, stored)
@@ -119,9 +133,15 @@ async function* storedCopies(
 ): AsyncGenerator<readonly [Uint8Array, StoredRecord], void, undefined> {
   const range = { prefix: rowKey(prefix), ...(after && { after: rowKey(after) }) }
   let next = 0
-  for await (const row of listedRows(run.storage, range, damaged => run.protocol.damaged(damaged))) {
+  for await (const row of listedRows(run.storage, range, damaged =>
+    run.protocol.damaged(damaged)
+  )) {
     const key = keyOfRow(row.key)
-    for (let other = others[next]; other !== undefined && compareBytes(other, key) <= 0; other = others[++next])
+    for (
+      let other = others[next];
+      other !== undefined && compareBytes(other, key) <= 0;
+      other = others[++next]
+    )
       if (compareBytes(other, key) < 0) yield [other, emptyRecord]
     yield [key, decodeRow(row.value).record]
   }

@@ -1,6 +1,7 @@
 /**
- * Keeps the order of clears and writes. The running peer deletes a list item by item (`service/clear.ts`), and a write that is called
- * meanwhile must not be deleted with them. So it waits until its list is cleared.
+ * Keeps the order of clears and writes. The running peer deletes a list item by item
+ * (`service/clear.ts`), and a write that is called meanwhile must not be deleted with them. So it
+ * waits until its list is cleared.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
@@ -25,14 +26,23 @@ export class Clearings {
     return this.#clear([list], { ...options })
   }
 
-  /** Deletes a collection's own entries, and those of the groups that `options` names. `listOf` gives the list of a group. */
+  /**
+   * Deletes a collection's own entries, and those of the groups that `options` names. `listOf`
+   * gives the list of a group.
+   */
   async clearCollection(
     list: string,
     listOf: (group: string) => string,
     options: ClearCollectionOptions | undefined
   ): Promise<ClearResult> {
-    const reader = new OptionReader('clear options', options, ['groups', 'w', 'timeoutMs', 'signal'])
-    if (!Array.isArray(reader.get('groups') ?? [])) reader.problem('ERR_OPTIONS', 'groups must be an array of names')
+    const reader = new OptionReader('clear options', options, [
+      'groups',
+      'w',
+      'timeoutMs',
+      'signal'
+    ])
+    if (!Array.isArray(reader.get('groups') ?? []))
+      reader.problem('ERR_OPTIONS', 'groups must be an array of names')
     reader.finish()
     const { groups, ...request } = options ?? {}
     return this.#clear([list, ...(groups ?? []).map(listOf)], request)
@@ -47,7 +57,9 @@ export class Clearings {
   inTurn<Result>(key: Uint8Array, write: () => Promise<Result>): Promise<Result> {
     if (!this.holdsBack(key)) return write()
     // In an array, so that the next write waits only until this one has begun.
-    return this.#after([listOfKey(key)], async () => [write()] as const).then(([writing]) => writing)
+    return this.#after([listOfKey(key)], async () => [write()] as const).then(
+      ([writing]) => writing
+    )
   }
 
   #clear(given: readonly KeyPart[], options: ClearOptions): Promise<ClearResult> {

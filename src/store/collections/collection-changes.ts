@@ -1,4 +1,7 @@
-/** Decodes the pages of a collection's feed. An entry that cannot be read stops no other, and is not taken for a deleted one. */
+/**
+ * Decodes the pages of a collection's feed. An entry that cannot be read stops no other, and is not
+ * taken for a deleted one.
+ */
 import type { CollectionChanges, ListChanges } from '../api/changes.ts'
 import { mapped } from '../runtime/mapped.ts'
 import type { Formats } from './formats.ts'
@@ -8,10 +11,14 @@ export function collectionChanges<Value>(
   formats: Formats<Value>
 ): AsyncIterable<CollectionChanges<Value>> {
   return mapped(pages, page => {
-    const read = page.changes.flatMap(({ itemText: id, siblings }) => (id === undefined ? [] : [{ id, ...formats(id).read(siblings) }]))
+    const read = page.changes.flatMap(({ itemText: id, siblings }) =>
+      id === undefined ? [] : [{ id, ...formats(id).read(siblings) }]
+    )
     return {
       ...page,
-      changes: read.flatMap(({ id, value, error }) => (value === undefined && error !== undefined ? [] : [{ id, value }])),
+      changes: read.flatMap(({ id, value, error }) =>
+        value === undefined && error !== undefined ? [] : [{ id, value }]
+      ),
       unreadable: read.flatMap(({ id, error }) => (error === undefined ? [] : [{ id, error }]))
     }
   })

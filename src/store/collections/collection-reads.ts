@@ -1,10 +1,28 @@
-/** Reads and watches a collection: one entry, or all in order. An entry that cannot be read stops no other. */
+/**
+ * Reads and watches a collection: one entry, or all in order. An entry that cannot be read stops no
+ * other.
+ */
 import { StoreError } from '../../core/errors.ts'
 import { keyBytesMax } from '../../core/limits.ts'
-import type { Collection, CollectionReads, Entries, EntriesOptions, Entry, Item, LiveEntries, LiveEntry } from '../api/collections.ts'
+import type {
+  Collection,
+  CollectionReads,
+  Entries,
+  EntriesOptions,
+  Entry,
+  Item,
+  LiveEntries,
+  LiveEntry
+} from '../api/collections.ts'
 import type { Context, ContextInput } from '../api/keys.ts'
 import type { Peer } from '../api/peer.ts'
-import type { GetResult, RangeOptions, Source, WatchOptions, WatchRangeOptions } from '../api/requests.ts'
+import type {
+  GetResult,
+  RangeOptions,
+  Source,
+  WatchOptions,
+  WatchRangeOptions
+} from '../api/requests.ts'
 import { checkSignal } from '../input/call-input.ts'
 import { keyBytes } from '../input/key-input.ts'
 import { checkRangeWatch } from '../input/watch-input.ts'
@@ -21,21 +39,33 @@ import { isSameData } from './same-data.ts'
 import { unknownEntries, unknownEntry } from './unknown.ts'
 
 /**
- * The key of an entry. An item of a list cannot be empty, and takes two bytes more than `list:id`, which was once the key of every entry.
- * So the few ids that fit only into that plain key still have it.
+ * The key of an entry. An item of a list cannot be empty, and takes two bytes more than `list:id`,
+ * which was once the key of every entry. So the few ids that fit only into that plain key still
+ * have it.
  */
-export function entryKey(list: string, given: unknown): string | readonly [list: string, id: string] {
+export function entryKey(
+  list: string,
+  given: unknown
+): string | readonly [list: string, id: string] {
   const id = checkedId(given)
   const plainBytes = utf8Bytes(list) + 1 + utf8Bytes(id)
-  return id === '' || (plainBytes <= keyBytesMax && plainBytes + 2 > keyBytesMax) ? `${list}:${id}` : [list, id]
+  return id === '' || (plainBytes <= keyBytesMax && plainBytes + 2 > keyBytesMax)
+    ? `${list}:${id}`
+    : [list, id]
 }
 
 export function checkedId(id: unknown): string {
   if (typeof id === 'string') return id
-  throw new StoreError('ERR_KEY_TYPE', `the id in a collection must be a string, got ${kindOf(id)}.`)
+  throw new StoreError(
+    'ERR_KEY_TYPE',
+    `the id in a collection must be a string, got ${kindOf(id)}.`
+  )
 }
 
-/** Stands for a context that covers a value which did not open. It is no valid token, so every write refuses a copy of it too. */
+/**
+ * Stands for a context that covers a value which did not open. It is no valid token, so every write
+ * refuses a copy of it too.
+ */
 export const withheldContext: Context = Uint8Array.of(0)
 
 export function usableContext(context: ContextInput): ContextInput {
@@ -58,7 +88,10 @@ export function collectionReads<Value>(
   list: string,
   formats: Formats<Value>
 ): CollectionReads<Value> & Pick<Collection<Value>, 'changes' | 'decode'> {
-  const itemOf = (id: string, { siblings, context }: Pick<GetResult, 'siblings' | 'context'>): Omit<Item<Value>, 'from'> => {
+  const itemOf = (
+    id: string,
+    { siblings, context }: Pick<GetResult, 'siblings' | 'context'>
+  ): Omit<Item<Value>, 'from'> => {
     const read = formats(id).read(siblings)
     return { ...read, context: read.error?.code === 'ERR_DECRYPTION' ? withheldContext : context }
   }
@@ -66,29 +99,55 @@ export function collectionReads<Value>(
   const watchOne = (id: string, options?: WatchOptions): AsyncIterable<Item<Value>> => {
     mustRun()
     const subject = keySubject(keyBytes(entryKey(list, id)))
-    return mirrors.watch(subject, { limit: 1, turn: row => ({ row }) }, checkSignal('watch', options), ({ rows: [only], from }) => ({
-      ...itemOf(id, only as ViewItem),
-      from
-    }))
+    return mirrors.watch(
+      subject,
+      { limit: 1, turn: row => ({ row }) },
+      checkSignal('watch', options),
+      ({ rows: [only], from }) => ({
+        ...itemOf(id, only as ViewItem),
+        from
+      })
+    )
   }
   const watchAll = (options?: WatchRangeOptions): AsyncIterable<Entries<Value>> => {
     mustRun()
     const { range, signal } = checkRangeWatch(list, options, Infinity)
-    return mirrors.watch(rangeSubject(range), { limit: range.limit, turn: entryOf }, signal, entriesOf)
+    return mirrors.watch(
+      rangeSubject(range),
+      { limit: range.limit, turn: entryOf },
+      signal,
+      entriesOf
+    )
   }
   const entries = async (options?: EntriesOptions): Promise<Entries<Value>> => {
     const read: Turned<Entry<Value>, Unreadable>[] = []
-    let [next, from, isWhole]: [Uint8Array | undefined, Source, boolean] = [undefined, 'owners', true]
+    let [next, from, isWhole]: [Uint8Array | undefined, Source, boolean] = [
+      undefined,
+      'owners',
+      true
+    ]
     do {
-      const cursor: RangeOptions | undefined = next && { [options?.reverse === true ? 'to' : 'from']: next }
-      const page = await peer.range(list, { ...options, limit: options?.limit ?? pageEntries, ...cursor })
+      const cursor: RangeOptions | undefined = next && {
+        [options?.reverse === true ? 'to' : 'from']: next
+      }
+      const page = await peer.range(list, {
+        ...options,
+        limit: options?.limit ?? pageEntries,
+        ...cursor
+      })
       for (const item of page.entries) read.push(entryOf(item, undefined))
       next = page.next
       if (page.from === 'kept') from = 'kept'
       isWhole &&= page.isWhole
       if (options?.limit !== undefined || options?.bytesMax !== undefined) break
     } while (next !== undefined)
-    return { entries: read.flatMap(({ row }) => row ?? []), unreadable: read.flatMap(({ fault }) => fault ?? []), next, from, isWhole }
+    return {
+      entries: read.flatMap(({ row }) => row ?? []),
+      unreadable: read.flatMap(({ fault }) => fault ?? []),
+      next,
+      from,
+      isWhole
+    }
   }
   return {
     peer,
@@ -103,13 +162,20 @@ export function collectionReads<Value>(
     entries,
     keys: async options => (await entries(options)).entries.map(({ id }) => id),
     watch: ((id?: string | WatchRangeOptions, options?: WatchOptions) =>
-      typeof id === 'object' || id === undefined ? watchAll(id) : watchOne(id, options)) as CollectionReads<Value>['watch'],
+      typeof id === 'object' || id === undefined
+        ? watchAll(id)
+        : watchOne(id, options)) as CollectionReads<Value>['watch'],
     changes: options => collectionChanges(peer.changes(list, options), formats),
     live: options =>
       following<LiveEntries<Value>, Entry<Value>, Unreadable>(peer.stopped(), unknownEntries, {
         follow: (signal, follower) => {
           const { range } = checkRangeWatch(list, options, Infinity)
-          mirrors.follow(rangeSubject(range), { limit: range.limit, turn: entryOf }, signal, follower)
+          mirrors.follow(
+            rangeSubject(range),
+            { limit: range.limit, turn: entryOf },
+            signal,
+            follower
+          )
         },
         stateOf: projected => ({ ...entriesOf(projected), error: undefined })
       }),
@@ -133,7 +199,10 @@ const pageEntries = 500
 
 type Unreadable = Entries<unknown>['unreadable'][number]
 
-/** Decodes each version of an item once for all readers of a collection. An entry whose value is as before stays the same object. */
+/**
+ * Decodes each version of an item once for all readers of a collection. An entry whose value is as
+ * before stays the same object.
+ */
 function entryDecoder<Value>(formats: Formats<Value>): Reading<Entry<Value>, Unreadable>['turn'] {
   const decoded = new WeakMap<ViewItem, Turned<Entry<Value>, Unreadable>>()
   return (item, before) => {
@@ -142,19 +211,36 @@ function entryDecoder<Value>(formats: Formats<Value>): Reading<Entry<Value>, Unr
     const id = textOf(item.item)
     if (id === undefined) return {}
     const { value, error } = formats(id).read(item.siblings)
-    const row = value === undefined ? undefined : before !== undefined && isSameData(before.value, value) ? before : { id, value }
+    const row =
+      value === undefined
+        ? undefined
+        : before !== undefined && isSameData(before.value, value)
+          ? before
+          : { id, value }
     const turned = { row, fault: error && { id, error } }
     decoded.set(item, turned)
     return turned
   }
 }
 
-function entriesOf<Value>({ rows, faults, next, from, isWhole }: Projected<Entry<Value>, Unreadable>): Entries<Value> {
+function entriesOf<Value>({
+  rows,
+  faults,
+  next,
+  from,
+  isWhole
+}: Projected<Entry<Value>, Unreadable>): Entries<Value> {
   return { entries: rows, unreadable: faults, next, from, isWhole }
 }
 
-/** The next state of one entry, with the same value object if that is as before. An edit keeps the context that it was made to. */
-function continued<State extends Omit<Item<unknown>, 'from'>>(before: State | undefined, now: State): State {
+/**
+ * The next state of one entry, with the same value object if that is as before. An edit keeps the
+ * context that it was made to.
+ */
+function continued<State extends Omit<Item<unknown>, 'from'>>(
+  before: State | undefined,
+  now: State
+): State {
   const value = isSameData(before?.value, now.value) ? before?.value : now.value
   return { ...now, value, context: now.context === noContext ? before?.context : now.context }
 }

@@ -1,4 +1,7 @@
-/** Collections: typed entries under the keys `[name, id]`, or `[name:group, id]`. This file has their options, and says what each write does. */
+/**
+ * Collections: typed entries under the keys `[name, id]`, or `[name:group, id]`. This file has
+ * their options, and says what each write does.
+ */
 import { toHex } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { requestOf, withoutValue, type RequestId } from '../../core/identifiers.ts'
@@ -11,15 +14,37 @@ import type {
   DataTypeCollection,
   DataTypeCollectionOptions
 } from '../api/collections.ts'
-import type { DeleteResult, PutResult, SiblingInfo, UpdateChange, UpdateOptions, WriteOptions } from '../api/requests.ts'
+import type {
+  DeleteResult,
+  PutResult,
+  SiblingInfo,
+  UpdateChange,
+  UpdateOptions,
+  WriteOptions
+} from '../api/requests.ts'
 import { validated } from './data-types/schema.ts'
 import { OptionReader } from '../input/option-reader.ts'
 import { noContext } from '../mirror/edits.ts'
 import { kindOf, utf8 } from '../runtime/text.ts'
 import type { Clearings } from './clearing.ts'
-import { checkedId, collectionReads, entryKey, usableContext, withheldContext, type ReadParts } from './collection-reads.ts'
+import {
+  checkedId,
+  collectionReads,
+  entryKey,
+  usableContext,
+  withheldContext,
+  type ReadParts
+} from './collection-reads.ts'
 import { AlreadyStored, type Editor, type Expected } from './editor.ts'
-import { codecFormat, dataTypeFormat, isEncrypted, jsonCopy, plain, type Format, type Formats } from './formats.ts'
+import {
+  codecFormat,
+  dataTypeFormat,
+  isEncrypted,
+  jsonCopy,
+  plain,
+  type Format,
+  type Formats
+} from './formats.ts'
 import type { ContextInput } from '../api/keys.ts'
 import type { Random } from '../../ports/random.ts'
 
@@ -44,19 +69,25 @@ export class Collections {
   }
 
   open<Value>(name: string, options: CollectionOptions<Value>): Collection<Value> {
-    const checked = checkOptions(name, options) as DataTypeCollectionOptions<Value> | CodecCollectionOptions<Value>
+    const checked = checkOptions(name, options) as
+      | DataTypeCollectionOptions<Value>
+      | CodecCollectionOptions<Value>
     return 'of' in checked ? this.#ofDataType(name, checked) : this.#ofCodec(name, checked)
   }
 
   #formats<Value>(list: string, codec: unknown, format: Format<Value>): Formats<Value> {
-    return id => (isEncrypted(codec) ? codec.wrap(format, this.#parts, [list, checkedId(id)]) : format)
+    return id =>
+      isEncrypted(codec) ? codec.wrap(format, this.#parts, [list, checkedId(id)]) : format
   }
 
   #keyToWrite(list: string, id: string): Key {
     return this.#parts.editor.preparing([list, id], () => entryKey(list, id))
   }
 
-  #ofDataType<Value>(list: string, given: DataTypeCollectionOptions<Value>): DataTypeCollection<Value> {
+  #ofDataType<Value>(
+    list: string,
+    given: DataTypeCollectionOptions<Value>
+  ): DataTypeCollection<Value> {
     const { editor, clearings } = this.#parts
     const formats = this.#formats(list, given.of, dataTypeFormat(given))
     return {
@@ -68,14 +99,20 @@ export class Collections {
         const key = this.#keyToWrite(list, id)
         const copy = editor.preparing(key, () => jsonCopy(value))
         const change = { isPut: true, valueAfter: () => copy }
-        return editor.write(key, formats(id), change, { ...options, expiresAt: options?.expiresAt ?? Infinity })
+        return editor.write(key, formats(id), change, {
+          ...options,
+          expiresAt: options?.expiresAt ?? Infinity
+        })
       },
       update: this.#updateOf(list, formats),
       delete: async (id, options) => {
         const [key, format] = [this.#keyToWrite(list, id), formats(id)]
         if (!isEncrypted(given.of)) return editor.delete(key, options)
-        const staying: Expected['staying'] = shown => (format.read(shown).error?.code === 'ERR_DECRYPTION' ? shown : [])
-        return editor.showing(key, { staying }, options, () => this.#deleteOpened(key, format, options))
+        const staying: Expected['staying'] = shown =>
+          format.read(shown).error?.code === 'ERR_DECRYPTION' ? shown : []
+        return editor.showing(key, { staying }, options, () =>
+          this.#deleteOpened(key, format, options)
+        )
       }
     }
   }
@@ -89,12 +126,17 @@ export class Collections {
       clear: options => clearings.clearCollection(list, group => groupOf(list, group), options),
       put: async (id, context, value, options) => {
         const [key, { sealed }] = [this.#keyToWrite(list, id), formats(id)]
-        const bytes = editor.preparing(key, () => plain(given.codec).encode(validated(given.schema, value, 'ERR_VALUE_TYPE')))
+        const bytes = editor.preparing(key, () =>
+          plain(given.codec).encode(validated(given.schema, value, 'ERR_VALUE_TYPE'))
+        )
         const put = (stored: Uint8Array, named: typeof options): Promise<PutResult> =>
-          editor.showing(key, { staying: stayingBeside(context), value: stored }, options, () => peer.put(key, context, stored, named))
+          editor.showing(key, { staying: stayingBeside(context), value: stored }, options, () =>
+            peer.put(key, context, stored, named)
+          )
         if (sealed === undefined) return put(bytes, options)
         editor.preparing(key, () => usableContext(context))
-        const requestId = (options?.requestId ?? retryIdOf((peer.replicaId + toHex(random.bytes(4))) as RequestId)) as RequestId
+        const requestId = (options?.requestId ??
+          retryIdOf((peer.replicaId + toHex(random.bytes(4))) as RequestId)) as RequestId
         return put(sealedFor(requestId, bytes, sealed), { ...options, requestId })
       },
       update: this.#updateOf(list, formats),
@@ -108,7 +150,11 @@ export class Collections {
   }
 
   /** A forced delete that is refused if a value does not open. */
-  async #deleteOpened(key: Key, format: Format<unknown>, options: WriteOptions | undefined): Promise<DeleteResult> {
+  async #deleteOpened(
+    key: Key,
+    format: Format<unknown>,
+    options: WriteOptions | undefined
+  ): Promise<DeleteResult> {
     let rounds = 0
     const round: UpdateChange = (_values, siblings) => {
       if (rounds++ > 0) return format.merge(siblings)
@@ -122,13 +168,24 @@ export class Collections {
       return { existed: true, durable, context }
     } catch (error) {
       if (!(error instanceof Unchanged)) throw error
-      const { values, context } = await this.#parts.peer.get(key, { signal: options?.signal, timeoutMs: options?.timeoutMs })
-      return { existed: false, durable: true, context: values.length === 0 ? context : withheldContext }
+      const { values, context } = await this.#parts.peer.get(key, {
+        signal: options?.signal,
+        timeoutMs: options?.timeoutMs
+      })
+      return {
+        existed: false,
+        durable: true,
+        context: values.length === 0 ? context : withheldContext
+      }
     }
   }
 
   #updateOf<Value>(list: string, formats: Formats<Value>): Collection<Value>['update'] {
-    const update = async (id: string, change: Change<Value>, options?: UpdateOptions): Promise<PutResult | undefined> =>
+    const update = async (
+      id: string,
+      change: Change<Value>,
+      options?: UpdateOptions
+    ): Promise<PutResult | undefined> =>
       this.#update(this.#keyToWrite(list, id), formats(id), change, options)
     // It answers `undefined` only if the change does.
     return update as Collection<Value>['update']
@@ -142,7 +199,10 @@ export class Collections {
   ): Promise<PutResult | undefined> {
     this.#parts.editor.preparing(key, () => {
       if (typeof change !== 'function')
-        throw new StoreError('ERR_OPTIONS', `update needs a function that makes the new value of the old one, got ${kindOf(change)}.`)
+        throw new StoreError(
+          'ERR_OPTIONS',
+          `update needs a function that makes the new value of the old one, got ${kindOf(change)}.`
+        )
     })
     const valueAfter = (siblings: readonly SiblingInfo[]): Value => {
       const { value, error } = format.read(siblings)
@@ -166,27 +226,61 @@ export class Collections {
     }
   }
 
-  /** The result of an update that had nothing to write. It names the write whose value the update has left as it was. */
-  async #resultOf(key: Key, { dot, requestId, writer }: SiblingInfo, options: UpdateOptions | undefined): Promise<PutResult> {
-    const read = await this.#parts.peer.get(key, { signal: options?.signal, timeoutMs: options?.timeoutMs })
-    const context = read.siblings.every(sibling => sibling.dot === dot || sibling.value === undefined) ? read.context : noContext
-    return { context, acknowledged: [], hinted: [], durable: true, coordinator: writer ?? '', requestId, dot, siblings: 1, w: 0, n: read.n }
+  /**
+   * The result of an update that had nothing to write. It names the write whose value the update
+   * has left as it was.
+   */
+  async #resultOf(
+    key: Key,
+    { dot, requestId, writer }: SiblingInfo,
+    options: UpdateOptions | undefined
+  ): Promise<PutResult> {
+    const read = await this.#parts.peer.get(key, {
+      signal: options?.signal,
+      timeoutMs: options?.timeoutMs
+    })
+    const context = read.siblings.every(
+      sibling => sibling.dot === dot || sibling.value === undefined
+    )
+      ? read.context
+      : noContext
+    return {
+      context,
+      acknowledged: [],
+      hinted: [],
+      durable: true,
+      coordinator: writer ?? '',
+      requestId,
+      dot,
+      siblings: 1,
+      w: 0,
+      n: read.n
+    }
   }
 }
 
-/** Only the running peer can look into a context. It is most likely that of what is shown, and a write without one supersedes nothing. */
+/**
+ * Only the running peer can look into a context. It is most likely that of what is shown, and a
+ * write without one supersedes nothing.
+ */
 function stayingBeside(context: ContextInput): Expected['staying'] {
   return shown => (context === undefined || context === null ? shown : [])
 }
 
 /**
- * A retry counts once only if it has the same bytes, so the name of the request is the salt. Whether `requestId` is a stored id, which has
- * its name already, shows only in the sealed bytes.
+ * A retry counts once only if it has the same bytes, so the name of the request is the salt.
+ * Whether `requestId` is a stored id, which has its name already, shows only in the sealed bytes.
  */
-function sealedFor(requestId: unknown, bytes: Uint8Array, seal: NonNullable<Format<unknown>['sealed']>): Uint8Array {
+function sealedFor(
+  requestId: unknown,
+  bytes: Uint8Array,
+  seal: NonNullable<Format<unknown>['sealed']>
+): Uint8Array {
   const id = String(requestId) as RequestId
   const sealed = seal(bytes, utf8(withoutValue(id)))
-  return folded(id) === id || requestOf(id, sealed) === id ? sealed : seal(bytes, utf8(withoutValue(folded(id))))
+  return folded(id) === id || requestOf(id, sealed) === id
+    ? sealed
+    : seal(bytes, utf8(withoutValue(folded(id))))
 }
 
 /** Colons are escaped, so that `in('a:b')` and `in('a').in('b')` are different lists. */
@@ -195,17 +289,32 @@ function groupOf(list: string, group: string): string {
 }
 
 function checkOptions<Options extends object>(name: unknown, options: Options): Options {
-  const reader = new OptionReader('collection options', options, ['of', 'version', 'upgrade', 'schema', 'codec', 'merge', 'checkMerge'])
-  const need = (holds: boolean, problem: string): void => (holds ? undefined : reader.problem('ERR_OPTIONS', problem))
+  const reader = new OptionReader('collection options', options, [
+    'of',
+    'version',
+    'upgrade',
+    'schema',
+    'codec',
+    'merge',
+    'checkMerge'
+  ])
+  const need = (holds: boolean, problem: string): void =>
+    holds ? undefined : reader.problem('ERR_OPTIONS', problem)
   const has = (option: string, ...methods: readonly string[]): boolean =>
-    reader.check(option, () => methods.every(each => typeof Reflect.get(Object(plain(reader.get(option))), each) === 'function')) === true
-  const lacks = (...names: readonly string[]): boolean => names.every(each => reader.get(each) === undefined)
+    reader.check(option, () =>
+      methods.every(
+        each => typeof Reflect.get(Object(plain(reader.get(option))), each) === 'function'
+      )
+    ) === true
+  const lacks = (...names: readonly string[]): boolean =>
+    names.every(each => reader.get(each) === undefined)
   need(
     typeof name === 'string' && name !== '' && !name.includes(':'),
     'the name of a collection must be a text of at least one character and without colons, so that no two collections share a key'
   )
   need(
-    lacks('schema') || reader.check('schema', () => '~standard' in Object(reader.get('schema'))) === true,
+    lacks('schema') ||
+      reader.check('schema', () => '~standard' in Object(reader.get('schema'))) === true,
     'schema must be a Standard Schema'
   )
   if (lacks('of')) {
@@ -220,7 +329,10 @@ function checkOptions<Options extends object>(name: unknown, options: Options): 
   } else {
     need(has('of', 'read', 'write'), 'of must be a data type, e.g. record({ title: text() })')
     need(lacks('codec', 'merge', 'checkMerge'), 'a data type (of) takes no codec and no merge')
-    need(lacks('upgrade') || typeof reader.get('upgrade') === 'function', 'upgrade must be a function')
+    need(
+      lacks('upgrade') || typeof reader.get('upgrade') === 'function',
+      'upgrade must be a function'
+    )
     need(lacks('upgrade') || !lacks('version'), 'upgrade needs a version')
     reader.integer('version', 1, 1, Number.MAX_SAFE_INTEGER)
   }

@@ -1,8 +1,10 @@
 /**
- * Makes the edits of entries. An edit is shown within its call (`mirror/edits.ts`), and then written by a call of the running peer.
+ * Makes the edits of entries. An edit is shown within its call (`mirror/edits.ts`), and then
+ * written by a call of the running peer.
  *
- * An edit is made to what this tab shows, if that is fit for it, and otherwise to what the running peer reads. Either way the application's
- * function runs once. What others have written meanwhile is merged with the result, like any concurrent write.
+ * An edit is made to what this tab shows, if that is fit for it, and otherwise to what the running
+ * peer reads. Either way the application's function runs once. What others have written meanwhile
+ * is merged with the result, like any concurrent write.
  */
 import { equalBytes, toMapKey } from '../../core/bytes.ts'
 import { withoutValue } from '../../core/identifiers.ts'
@@ -12,7 +14,11 @@ import { hybridTime, wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import { keptExpiryMs } from '../../core/versions/overdue.ts'
 import type { DeleteResult, PutResult, SiblingInfo, WriteOptions } from '../api/requests.ts'
 import { keyBytes } from '../input/key-input.ts'
-import { checkRequestOptions, type CheckedRequestOptions, type requestOptions } from '../input/options.ts'
+import {
+  checkRequestOptions,
+  type CheckedRequestOptions,
+  type requestOptions
+} from '../input/options.ts'
 import { Edit, type Edits, type Shown } from '../mirror/edits.ts'
 import type { PlannedWrite, ShownEdit, UpdateRound } from '../requests/update.ts'
 import { textOf } from '../runtime/text.ts'
@@ -40,7 +46,10 @@ export interface Expected {
   readonly value?: Uint8Array
 }
 
-/** Ends an update whose value the owners have already. Written again, it would win over a concurrent delete. */
+/**
+ * Ends an update whose value the owners have already. Written again, it would win over a concurrent
+ * delete.
+ */
 export class AlreadyStored extends Error {
   readonly sibling: SiblingInfo
 
@@ -50,7 +59,9 @@ export class AlreadyStored extends Error {
   }
 }
 
-/** Edits of an entry that follow each other within this time are one run, as when somebody types. */
+/**
+ * Edits of an entry that follow each other within this time are one run, as when somebody types.
+ */
 const runPauseMs = 5000
 /** An expiry that is further away than this comes after the end of its call. */
 const callMsMax = 3_600_000
@@ -62,7 +73,10 @@ export class Editor {
   readonly #edits: Edits
   readonly #clearings: Clearings
   readonly #actors: Actors
-  /** When an edit was last made to what is shown of an entry, by the wall clock, which also runs while a device sleeps. */
+  /**
+   * When an edit was last made to what is shown of an entry, by the wall clock, which also runs
+   * while a device sleeps.
+   */
   readonly #runs = new RecentMap<string, number>(runsMax)
 
   constructor(link: Link, edits: Edits, clearings: Clearings) {
@@ -73,20 +87,40 @@ export class Editor {
   }
 
   /** Writes the value that `change` makes. */
-  async write<Value>(key: Key, format: Format<Value>, change: Change<Value>, options: unknown): Promise<PutResult> {
+  async write<Value>(
+    key: Key,
+    format: Format<Value>,
+    change: Change<Value>,
+    options: unknown
+  ): Promise<PutResult> {
     const edit = this.#editOf(key)
     const request = this.#request(edit, 'update', options, change.isPut ? 'put' : 'update')
     const name = request.requestId && withoutValue(folded(request.requestId))
-    // A put may be made several times: for the screen, as a draft, and for the owners. It is one edit, so it has one writer.
+    // A put may be made several times: for the screen, as a draft, and for the owners. It is one
+    // edit, so it has one writer.
     let writer: Writer | undefined
     const bytesAfter = (siblings: Siblings, isKept?: boolean): Uint8Array =>
-      format.write(siblings, change.valueAfter(siblings), (writer ??= this.#actors.writer(key, this.#nowMs, change.isPut, name)), isKept)
+      format.write(
+        siblings,
+        change.valueAfter(siblings),
+        (writer ??= this.#actors.writer(key, this.#nowMs, change.isPut, name)),
+        isKept
+      )
     const make = (base: Siblings, isKept: boolean | undefined): Made => {
       const bytes = bytesAfter(base, isKept)
       const same = format.statesChanges && base.find(({ value }) => value === bytes)
       // A new expiry, or a `w` of its own, is a reason to write.
-      if (same && base.every(isAtOwners) && request.expiresAtMs === undefined && !request.named.includes('w')) throw new AlreadyStored(same)
-      const own = { ...this.#sibling(bytes, base), expiresAt: (request.expiresAtMs ?? keptExpiryMs(base)) || undefined }
+      if (
+        same &&
+        base.every(isAtOwners) &&
+        request.expiresAtMs === undefined &&
+        !request.named.includes('w')
+      )
+        throw new AlreadyStored(same)
+      const own = {
+        ...this.#sibling(bytes, base),
+        expiresAt: (request.expiresAtMs ?? keptExpiryMs(base)) || undefined
+      }
       edit.leadsTo(this.#leftMs(request) > 0 ? [own] : [], true)
       return { base, own }
     }
@@ -99,7 +133,8 @@ export class Editor {
       onScreen = made.own.value
     } else if (shown !== undefined && change.isPut) {
       try {
-        // The put is shown now. Its bytes will be made again, of the state that the running peer reads.
+        // The put is shown now. Its bytes will be made again, of the state that the running peer
+        // reads.
         onScreen = bytesAfter(shown.siblings)
         edit.leadsTo([this.#sibling(onScreen, shown.siblings)], false)
       } catch {
@@ -108,12 +143,19 @@ export class Editor {
     }
 
     let rounds = 0
-    const back = async ({ siblings, plan, isDraft, isKept }: UpdateRound): Promise<PlannedWrite> => {
-      // The value has an earlier attempt, which may not have reached its quorum. So it is written again as it is.
+    const back = async ({
+      siblings,
+      plan,
+      isDraft,
+      isKept
+    }: UpdateRound): Promise<PlannedWrite> => {
+      // The value has an earlier attempt, which may not have reached its quorum. So it is written
+      // again as it is.
       if (name !== undefined && writer === undefined && format.contains(siblings, name))
         return { ...plan, value: format.merge(siblings), isMergedByReaders: true }
       if (isDraft === true) return { ...plan, value: bytesAfter(siblings) }
-      // After a concurrent write the result is among the siblings of the next round, so those are only merged.
+      // After a concurrent write the result is among the siblings of the next round, so those are
+      // only merged.
       if (rounds++ > 0) return { ...plan, value: format.merge(siblings) }
       // The edit before this one may have failed just now, and the news may still be on its way.
       if (edit.failure === undefined && edit.previous?.isAmong(siblings) === false)
@@ -122,14 +164,27 @@ export class Editor {
       const value = this.#withUnseen(format, made ?? make(siblings, isKept), siblings)
       edit.isWrittenAs(plan.requestId)
       if (made === undefined) this.#edits.show(edit)
-      // Others may have written or deleted since the change saw the value. The result lasts as long as concurrent values would.
-      const expiresAtMs = made === undefined ? plan.expiresAtMs : (request.expiresAtMs ?? keptExpiryMs([...siblings, made.own]))
+      // Others may have written or deleted since the change saw the value. The result lasts as long
+      // as concurrent values would.
+      const expiresAtMs =
+        made === undefined
+          ? plan.expiresAtMs
+          : (request.expiresAtMs ?? keptExpiryMs([...siblings, made.own]))
       return { ...plan, value, isMergedByReaders: true, expiresAtMs }
     }
-    // An edit that is made already gains nothing by waiting for a connection, and a reload meanwhile would lose it.
+    // An edit that is made already gains nothing by waiting for a connection, and a reload
+    // meanwhile would lose it.
     const patience = made !== undefined ? 'never' : change.isPut ? 'if-known' : 'always'
     const asShown = shown && onScreen && shownEdit(onScreen, shown.siblings, request)
-    const call = (): Promise<PutResult> => this.#link.call('update', { signal: request.signal, back }, edit.key, patience, request, asShown)
+    const call = (): Promise<PutResult> =>
+      this.#link.call(
+        'update',
+        { signal: request.signal, back },
+        edit.key,
+        patience,
+        request,
+        asShown
+      )
     const result = await this.#during(edit, request, () => this.#clearings.inTurn(edit.key, call))
     writer?.answered()
     return result
@@ -140,26 +195,46 @@ export class Editor {
     return preparing(this.#link, key, prepare)
   }
 
-  /** Deletes whatever an entry has. One that is fit for an edit is deleted without waiting, or the edits behind it would wait too. */
+  /**
+   * Deletes whatever an entry has. One that is fit for an edit is deleted without waiting, or the
+   * edits behind it would wait too.
+   */
   async delete(key: Key, options: WriteOptions | undefined): Promise<DeleteResult> {
     const edit = this.#editOf(key)
     const request = this.#request(edit, 'delete', { ...options, force: true })
     const shown = this.#shown(edit, request)
     const isMade = shown !== undefined && hasValue(shown) && this.#isFit(edit, shown)
     return this.showing(key, { staying: () => [] }, options, () =>
-      this.#clearings.inTurn(edit.key, () => this.#link.call('delete', request, edit.key, undefined, { ...request, isMade }))
+      this.#clearings.inTurn(edit.key, () =>
+        this.#link.call('delete', request, edit.key, undefined, { ...request, isMade })
+      )
     )
   }
 
-  /** Makes a call whose value does not depend on what is stored, and shows what it is expected to leave. */
-  async showing<Result>(key: Key, { staying, value }: Expected, options: unknown, call: () => Promise<Result>): Promise<Result> {
+  /**
+   * Makes a call whose value does not depend on what is stored, and shows what it is expected to
+   * leave.
+   */
+  async showing<Result>(
+    key: Key,
+    { staying, value }: Expected,
+    options: unknown,
+    call: () => Promise<Result>
+  ): Promise<Result> {
     const edit = this.#editOf(key)
     const request = this.#request(edit, value === undefined ? 'delete' : 'put', options)
     const shown = this.#shown(edit, request)
-    // The running peer may not know an entry that shows no value. Its delete then fails, so no later edit is made to the result.
+    // The running peer may not know an entry that shows no value. Its delete then fails, so no
+    // later edit is made to the result.
     const isSure = value !== undefined || (shown !== undefined && hasValue(shown))
     if (shown !== undefined)
-      edit.leadsTo([...staying(shown.siblings), ...(value === undefined ? [] : [this.#sibling(value, shown.siblings)])], isSure)
+      edit.leadsTo(
+        [
+          ...staying(shown.siblings),
+          ...(value === undefined ? [] : [this.#sibling(value, shown.siblings)])
+        ],
+        isSure
+      )
     return this.#during(edit, request, call)
   }
 
@@ -168,7 +243,11 @@ export class Editor {
   }
 
   /** Shows an edit during its call, but not beyond the expiry that the call names. */
-  #during<Result>(edit: Edit, request: CheckedRequestOptions, call: () => Promise<Result>): Promise<Result> {
+  #during<Result>(
+    edit: Edit,
+    request: CheckedRequestOptions,
+    call: () => Promise<Result>
+  ): Promise<Result> {
     const writing = this.#edits.during(edit, call)
     const leftMs = this.#leftMs(request)
     if (leftMs > callMsMax) return writing
@@ -184,12 +263,20 @@ export class Editor {
     return (expiresAtMs || Infinity) - this.#nowMs
   }
 
-  /** The time by the servers' clocks. A device whose clock is ahead must not hide live values, or date edits so that later ones lose. */
+  /**
+   * The time by the servers' clocks. A device whose clock is ahead must not hide live values, or
+   * date edits so that later ones lose.
+   */
   get #nowMs(): number {
     return this.#link.clock.wallMs() - this.#link.clockLeadMs
   }
 
-  #request({ key }: Edit, kind: keyof typeof requestOptions, options: unknown, call = kind): CheckedRequestOptions {
+  #request(
+    { key }: Edit,
+    kind: keyof typeof requestOptions,
+    options: unknown,
+    call = kind
+  ): CheckedRequestOptions {
     return preparing(this.#link, key, () => {
       this.#link.mustRun()
       return checkRequestOptions(this.#link.options, kind, options, call)
@@ -197,35 +284,53 @@ export class Editor {
   }
 
   /**
-   * A retry is not shown ahead of the running peer, which alone knows whether its first attempt has counted. Nor is an edit of a list that is
-   * being cleared, because what is shown of it is about to go.
+   * A retry is not shown ahead of the running peer, which alone knows whether its first attempt has
+   * counted. Nor is an edit of a list that is being cleared, because what is shown of it is about
+   * to go.
    */
   #shown({ key }: Edit, { requestId, signal }: CheckedRequestOptions): Shown | undefined {
-    return requestId === undefined && signal?.aborted !== true && !this.#clearings.holdsBack(key) ? this.#edits.shown(key) : undefined
+    return requestId === undefined && signal?.aborted !== true && !this.#clearings.holdsBack(key)
+      ? this.#edits.shown(key)
+      : undefined
   }
 
   /**
-   * Whether an edit is made to what is shown. A run of edits that began on a fit view goes on through a reconnect or a change of the leading
-   * tab, because a text field that waits loses the letters that are typed meanwhile.
+   * Whether an edit is made to what is shown. A run of edits that began on a fit view goes on
+   * through a reconnect or a change of the leading tab, because a text field that waits loses the
+   * letters that are typed meanwhile.
    */
   #isFit({ key }: Edit, { isKnown, isEditable, siblings }: Shown): boolean {
     const entry = toMapKey(key)
     const nowMs = this.#nowMs
     // A tab that has just woken up may still show an overdue value. The running peer decides that.
     if ((keptExpiryMs(siblings) || Infinity) <= nowMs) return false
-    const isFit = isKnown && (isEditable || Math.abs(nowMs - (this.#runs.get(entry) ?? -Infinity)) < runPauseMs)
+    const isFit =
+      isKnown && (isEditable || Math.abs(nowMs - (this.#runs.get(entry) ?? -Infinity)) < runPauseMs)
     if (isFit) this.#runs.set(entry, nowMs)
     return isFit
   }
 
-  /** The write supersedes all of `siblings`, so it must contain those that the change did not see. */
-  #withUnseen(format: Format<unknown>, { base, own }: Made, siblings: Siblings): Uint8Array | undefined {
-    const isSeen = (value: Uint8Array): boolean => base.some(seen => seen.value !== undefined && equalBytes(seen.value, value))
-    const unseen = siblings === base ? [] : siblings.filter(({ value }) => value !== undefined && !isSeen(value))
-    return unseen.length === 0 ? own.value : format.merge([...unseen, this.#sibling(own.value, unseen)])
+  /**
+   * The write supersedes all of `siblings`, so it must contain those that the change did not see.
+   */
+  #withUnseen(
+    format: Format<unknown>,
+    { base, own }: Made,
+    siblings: Siblings
+  ): Uint8Array | undefined {
+    const isSeen = (value: Uint8Array): boolean =>
+      base.some(seen => seen.value !== undefined && equalBytes(seen.value, value))
+    const unseen =
+      siblings === base ? [] : siblings.filter(({ value }) => value !== undefined && !isSeen(value))
+    return unseen.length === 0
+      ? own.value
+      : format.merge([...unseen, this.#sibling(own.value, unseen)])
   }
 
-  /** A value of this tab as a merge gets it. Like a stored one, it is later than the siblings beside it. */
+  /**
+   * A value of this tab as a merge gets it. Like a stored one, it is later than the siblings beside
+   * it.
+   */
   #sibling(value: Uint8Array, beside: Siblings): Made['own'] {
     const { peerId, replicaId, clock } = this.#link
     const time = hybridTime(
@@ -246,8 +351,16 @@ export class Editor {
   }
 }
 
-function shownEdit(value: Uint8Array, base: Siblings, { expiresAtMs }: CheckedRequestOptions): ShownEdit {
-  return { value, base: base.map(sibling => sibling.value), expiresAtMs: expiresAtMs ?? keptExpiryMs(base) }
+function shownEdit(
+  value: Uint8Array,
+  base: Siblings,
+  { expiresAtMs }: CheckedRequestOptions
+): ShownEdit {
+  return {
+    value,
+    base: base.map(sibling => sibling.value),
+    expiresAtMs: expiresAtMs ?? keptExpiryMs(base)
+  }
 }
 
 function hasValue({ siblings }: Shown): boolean {

@@ -1,13 +1,33 @@
-/** The two ways from siblings to one value and back: a data type, or the application's codec and merge. */
+/**
+ * The two ways from siblings to one value and back: a data type, or the application's codec and
+ * merge.
+ */
 import { toHex } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { withoutValue, type Actor, type RequestId } from '../../core/identifiers.ts'
-import type { CodecCollectionOptions, DataTypeCollectionOptions, Encrypted, Item } from '../api/collections.ts'
+import type {
+  CodecCollectionOptions,
+  DataTypeCollectionOptions,
+  Encrypted,
+  Item
+} from '../api/collections.ts'
 import type { SiblingInfo } from '../api/requests.ts'
 import { hasAttempt, writtenBy } from './data-types/attempts.ts'
-import { decodeStore, encodeStore, isSameJson, sortedJson, type DotStore } from './data-types/dot-store.ts'
+import {
+  decodeStore,
+  encodeStore,
+  isSameJson,
+  sortedJson,
+  type DotStore
+} from './data-types/dot-store.ts'
 import { edited } from './data-types/edit.ts'
-import { mergeUpgraded, mergeWithOriginals, noOriginal, upgradeOf, withOriginal } from './data-types/originals.ts'
+import {
+  mergeUpgraded,
+  mergeWithOriginals,
+  noOriginal,
+  upgradeOf,
+  withOriginal
+} from './data-types/originals.ts'
 import { retired } from './data-types/retirement.ts'
 import { isProvisional } from '../outbox/nobody.ts'
 import { validated } from './data-types/schema.ts'
@@ -24,15 +44,27 @@ export interface Format<Value> {
   /** Merges the siblings that can be read. Never throws. */
   read(siblings: readonly SiblingInfo[]): Decoded<Value>
   /**
-   * The bytes that replace the siblings with `value`. For an update of a data type that has nothing to store, they are a sibling's own.
-   * With `isKept`, an upgrade alone is nothing to store: it would win over a delete or an edit that the kept copy lacks.
+   * The bytes that replace the siblings with `value`. For an update of a data type that has nothing
+   * to store, they are a sibling's own. With `isKept`, an upgrade alone is nothing to store: it
+   * would win over a delete or an edit that the kept copy lacks.
    */
-  write(siblings: readonly SiblingInfo[], value: Value, writer: Writer, isKept?: boolean): Uint8Array
+  write(
+    siblings: readonly SiblingInfo[],
+    value: Value,
+    writer: Writer,
+    isKept?: boolean
+  ): Uint8Array
   /** The bytes that replace the siblings with their merge. Throws if one cannot be read. */
   merge(siblings: readonly SiblingInfo[]): Uint8Array | undefined
-  /** True if the siblings say that they contain the request with this name. Only a data type can tell. Throws if one cannot be read. */
+  /**
+   * True if the siblings say that they contain the request with this name. Only a data type can
+   * tell. Throws if one cannot be read.
+   */
   contains(siblings: readonly SiblingInfo[], request: string): boolean
-  /** True for a data type. A codec may give a sibling's own bytes too, after the application has changed them in place. */
+  /**
+   * True for a data type. A codec may give a sibling's own bytes too, after the application has
+   * changed them in place.
+   */
   readonly statesChanges?: true
   /** Only in an encrypted format. The same salt and bytes give the same result. */
   readonly sealed?: (bytes: Uint8Array, salt: Uint8Array) => Uint8Array
@@ -48,7 +80,11 @@ export interface Sealer {
 export type Formats<Value> = (id: string) => Format<Value>
 
 export interface Wrapper<Inner> extends Encrypted<Inner> {
-  readonly wrap: <Value>(format: Format<Value>, sealer: Sealer, key: readonly [list: string, id: string]) => Format<Value>
+  readonly wrap: <Value>(
+    format: Format<Value>,
+    sealer: Sealer,
+    key: readonly [list: string, id: string]
+  ) => Format<Value>
 }
 
 export function isEncrypted<Inner>(given: Inner | Encrypted<Inner>): given is Wrapper<Inner> {
@@ -60,19 +96,31 @@ export function plain<Inner>(given: Inner | Encrypted<Inner>): Inner {
   return isEncrypted(given) ? given.inner : (given as Inner)
 }
 
-export function dataTypeFormat<Value>({ of: type, schema, version = 1, upgrade }: DataTypeCollectionOptions<Value>): Format<Value> {
+export function dataTypeFormat<Value>({
+  of: type,
+  schema,
+  version = 1,
+  upgrade
+}: DataTypeCollectionOptions<Value>): Format<Value> {
   const of = plain(type)
   const mergeStores = (stores: readonly DotStore[]): DotStore =>
     upgrade === undefined
       ? mergeWithOriginals(stores)
-      : mergeUpgraded(stores, version, (original, rival) => upgradeOf(of, original, valueOf(original), version, rival))
+      : mergeUpgraded(stores, version, (original, rival) =>
+          upgradeOf(of, original, valueOf(original), version, rival)
+        )
   const merged = (siblings: readonly SiblingInfo[]): DotStore | undefined => {
     const stores = storesOf(siblings)
     return stores.length === 0 ? undefined : mergeStores(stores)
   }
   const valueOf = (store: DotStore): Value =>
-    store.version < version && upgrade !== undefined ? upgrade(of.read(store.root), store.version) : of.read(store.root)
-  /** A sibling that `upgrade` cannot take is shown as it is, because the merge can be read without it. */
+    store.version < version && upgrade !== undefined
+      ? upgrade(of.read(store.root), store.version)
+      : of.read(store.root)
+  /**
+   * A sibling that `upgrade` cannot take is shown as it is, because the merge can be read without
+   * it.
+   */
   const valueOfSibling = (sibling: DotStore): Value => {
     const store = mergeStores([sibling])
     try {
@@ -91,14 +139,23 @@ export function dataTypeFormat<Value>({ of: type, schema, version = 1, upgrade }
     write: (siblings, given, writer, isKept = false) => {
       const value = jsonCopy(validated(schema, given, 'ERR_VALUE_TYPE'))
       let held = merged(siblings)
-      if (held !== undefined && held.version > version) validated(schema, valueOf(held), 'ERR_VALUE_MALFORMED')
+      if (held !== undefined && held.version > version)
+        validated(schema, valueOf(held), 'ERR_VALUE_MALFORMED')
       const [only, second] = siblings.flatMap(sibling => sibling.value ?? [])
       const mayStay = only !== undefined && second === undefined && !writer.isPut
-      if (mayStay && held !== undefined && (isKept || held.version >= version) && isSameJson(valueOf(held), value)) return only
+      if (
+        mayStay &&
+        held !== undefined &&
+        (isKept || held.version >= version) &&
+        isSameJson(valueOf(held), value)
+      )
+        return only
       if (held !== undefined && held.version < version)
-        held = upgrade === undefined ? { ...held, version } : upgradeOf(of, held, valueOf(held), version)
+        held =
+          upgrade === undefined ? { ...held, version } : upgradeOf(of, held, valueOf(held), version)
       const written = edited(of, held, version, value, writer)
-      const store = held === undefined && upgrade !== undefined ? withOriginal(written, noOriginal) : written
+      const store =
+        held === undefined && upgrade !== undefined ? withOriginal(written, noOriginal) : written
       return encodeStore(siblings.every(isAtOwners) ? retired(store, writer) : store)
     },
     merge: siblings => {
@@ -110,14 +167,19 @@ export function dataTypeFormat<Value>({ of: type, schema, version = 1, upgrade }
 }
 
 function storesOf(siblings: readonly SiblingInfo[]): readonly DotStore[] {
-  return siblings.flatMap(sibling => (sibling.value === undefined ? [] : storeOf(sibling.value, sibling)))
+  return siblings.flatMap(sibling =>
+    sibling.value === undefined ? [] : storeOf(sibling.value, sibling)
+  )
 }
 
 function storeOf(bytes: Uint8Array, { requestId }: SiblingInfo): DotStore {
   return writtenBy(withoutValue(requestId as RequestId), decodeStore(bytes))
 }
 
-/** False for a write that is still in the outbox, or only in this tab. The text of a dot begins with its actor. */
+/**
+ * False for a write that is still in the outbox, or only in this tab. The text of a dot begins with
+ * its actor.
+ */
 export function isAtOwners({ dot, requestId }: SiblingInfo): boolean {
   return requestId !== '' && !isProvisional({ actor: dot as Actor })
 }
@@ -131,12 +193,18 @@ export function jsonCopy<Value>(value: Value): Value {
 export function codecFormat<Value>(options: CodecCollectionOptions<Value>): Format<Value> {
   const { merge, schema, checkMerge = isDevelopment() } = options
   const codec = plain(options.codec)
-  const decode = (bytes: Uint8Array): Value => validated(schema, codec.decode(bytes), 'ERR_VALUE_MALFORMED')
+  const decode = (bytes: Uint8Array): Value =>
+    validated(schema, codec.decode(bytes), 'ERR_VALUE_MALFORMED')
   const read = (siblings: readonly SiblingInfo[]): Decoded<Value> =>
     readEach(siblings, decode, (values, writes) => {
       if (merge === 'last-write-wins') {
         // The delete of an expired value must not win over a concurrent value.
-        const last = lastWritten([...writes, ...siblings.filter(({ value, expiresAt }) => value === undefined && expiresAt === undefined)])
+        const last = lastWritten([
+          ...writes,
+          ...siblings.filter(
+            ({ value, expiresAt }) => value === undefined && expiresAt === undefined
+          )
+        ])
         return { value: last && values[writes.indexOf(last)], values }
       }
       if (checkMerge && writes.length > 1)
@@ -188,12 +256,21 @@ function readEach<Part, Value>(
 function unreadable(cause: unknown): StoreError {
   return isStoreError(cause)
     ? cause
-    : new StoreError('ERR_VALUE_MALFORMED', 'Your codec, merge or upgrade threw for a stored value. See the cause.', { cause })
+    : new StoreError(
+        'ERR_VALUE_MALFORMED',
+        'Your codec, merge or upgrade threw for a stored value. See the cause.',
+        { cause }
+      )
 }
 
 /** Tries three rotations, forwards and backwards: every order of up to three siblings. */
-function checkOrders(writes: readonly SiblingInfo[], merge: (order: readonly SiblingInfo[]) => Uint8Array): void {
-  const orders = [0, 1, 2].map(at => [...writes.slice(at), ...writes.slice(0, at)]).flatMap(order => [order, order.toReversed()])
+function checkOrders(
+  writes: readonly SiblingInfo[],
+  merge: (order: readonly SiblingInfo[]) => Uint8Array
+): void {
+  const orders = [0, 1, 2]
+    .map(at => [...writes.slice(at), ...writes.slice(0, at)])
+    .flatMap(order => [order, order.toReversed()])
   if (new Set(orders.map(order => canonical(merge(order)))).size > 1)
     throw new StoreError(
       'ERR_OPTIONS',

@@ -20,17 +20,26 @@ export function following<State extends Known, Row, Fault>(
   // What the user may no longer read leaves the screen. After another error, it is the best
   // that there is.
   const failed = (error: StoreError, shown: State): State =>
-    error.code === 'ERR_FORBIDDEN' || isForgotten(error) ? { ...unknown, error } : { ...shown, from: 'kept', error }
+    error.code === 'ERR_FORBIDDEN' || isForgotten(error)
+      ? { ...unknown, error }
+      : { ...shown, from: 'kept', error }
   const value: Live<State> = live(unknown, (set, signal) => {
     let shown: Projected<Row, Fault> | undefined
     const show = (projected: Projected<Row, Fault>): void => {
       const { isKnown, isUnavailable, rows } = projected
       const now = value.snapshot()
-      // While a read is on its way there are only this tab's edits. They replace neither an earlier read nor a refusal.
-      const isNoNews = now.isKnown || now.error?.code === 'ERR_FORBIDDEN' || (now === unknown && rows.length === 0)
+      // While a read is on its way there are only this tab's edits. They replace neither an earlier
+      // read nor a refusal.
+      const isNoNews =
+        now.isKnown || now.error?.code === 'ERR_FORBIDDEN' || (now === unknown && rows.length === 0)
       if (projected === shown || (!isKnown && !isUnavailable && isNoNews)) return
       shown = projected
-      set({ ...unknown, ...followed.stateOf(projected), isKnown, ...(isUnavailable && { error: unavailable() }) })
+      set({
+        ...unknown,
+        ...followed.stateOf(projected),
+        isKnown,
+        ...(isUnavailable && { error: unavailable() })
+      })
     }
     const fail = (error: StoreError): void => {
       const now = value.snapshot()

@@ -1,6 +1,7 @@
 /**
- * `peer.presence` in the calling tab. It shows the own visitor at once, and the others as the running peer tells them (`service/visit.ts`).
- * How rooms work between peers is in `protocol/presence/`.
+ * `peer.presence` in the calling tab. It shows the own visitor at once, and the others as the
+ * running peer tells them (`service/visit.ts`). How rooms work between peers is in
+ * `protocol/presence/`.
  */
 import { equalBytes, toHex } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
@@ -20,7 +21,8 @@ import type { RoomNews, VisitAnswer, VisitQuestion } from '../service/visit.ts'
 
 /**
  * - `alive`: the time between two signs of life to the running peer.
- * - `takeover`: how long the visitors that an earlier leading tab told of are shown, while the new one connects.
+ * - `takeover`: how long the visitors that an earlier leading tab told of are shown, while the new
+ *   one connects.
  */
 const visitMs = { alive: 1000, takeover: 5000 } as const
 
@@ -38,7 +40,11 @@ interface VisitParts {
 }
 
 export function presenceOf<State>(parts: VisitParts, room: string): Presence<State> {
-  if (typeof room !== 'string') throw new StoreError('ERR_KEY_TYPE', `the name of a room must be a string, got ${kindOf(room)}.`)
+  if (typeof room !== 'string')
+    throw new StoreError(
+      'ERR_KEY_TYPE',
+      `the name of a room must be a string, got ${kindOf(room)}.`
+    )
   // The name must fit into the room's key.
   keyBytes(presencePrefix + room)
   let own: Own | undefined
@@ -52,7 +58,11 @@ export function presenceOf<State>(parts: VisitParts, room: string): Presence<Sta
     ...untilStopped(parts.peer.stopped(), running, reason => withReason([], reason)),
     set: given => {
       const { name, state } = jsonCopy(given ?? { name: '', state: undefined })
-      if (typeof name !== 'string') throw new StoreError('ERR_VALUE_TYPE', `the name of a visitor must be a string, got ${kindOf(name)}.`)
+      if (typeof name !== 'string')
+        throw new StoreError(
+          'ERR_VALUE_TYPE',
+          `the name of a visitor must be a string, got ${kindOf(name)}.`
+        )
       if (utf8Bytes(JSON.stringify([name, state])) > presenceBytesMax)
         throw new StoreError(
           'ERR_VALUE_TOO_LARGE',
@@ -104,7 +114,9 @@ class Visit {
     signal.addEventListener('abort', () => this.#leave())
     this.#tick()
     try {
-      await this.#parts.call(utf8(this.#room), async question => ('after' in question ? this.#stay(question.after) : this.#take(question)))
+      await this.#parts.call(utf8(this.#room), async question =>
+        'after' in question ? this.#stay(question.after) : this.#take(question)
+      )
     } catch {
       // The peer does not run, so nobody is here.
     }
@@ -141,7 +153,12 @@ class Visit {
 
   async #stay(after: number): Promise<VisitAnswer> {
     if (this.#version <= after && !this.#hasLeft) await this.#due.promise
-    return { id: this.#stayId, version: this.#version, said: saidBy(this.#own), hasLeft: this.#hasLeft }
+    return {
+      id: this.#stayId,
+      version: this.#version,
+      said: saidBy(this.#own),
+      hasLeft: this.#hasLeft
+    }
   }
 
   #take({ isFirst, changed, gone, status }: RoomNews): undefined {
@@ -165,14 +182,19 @@ class Visit {
   /** A visitor that has not changed stays the same object, and so does the list. */
   #show(): void {
     if (this.#hasLeft) return
-    const self = this.#own === undefined ? [] : [{ id: this.#id, peerId: this.#parts.peer.peerId, ...this.#own }]
+    const self =
+      this.#own === undefined
+        ? []
+        : [{ id: this.#id, peerId: this.#parts.peer.peerId, ...this.#own }]
     const all = [...this.#earlier.values(), ...this.#others.values(), ...self]
     const before = new Map(this.#shown?.map(visitor => [visitor.id, visitor]))
     const visitors = [...new Map(all.map(each => [each.id, each])).values()]
       .map(each => visitorOf(each, each === self[0], before.get(each.id)))
       .sort((a, b) => compare(a.name, b.name) || compare(a.id, b.id))
     const error = this.#error()
-    const isSame = visitors.length === this.#shown?.length && visitors.every((visitor, index) => visitor === this.#shown?.[index])
+    const isSame =
+      visitors.length === this.#shown?.length &&
+      visitors.every((visitor, index) => visitor === this.#shown?.[index])
     if (isSame && error === this.#shown?.error) return
     this.#shown = error === undefined ? visitors : Object.assign(visitors, { error })
     this.#tell(this.#shown)
@@ -186,8 +208,14 @@ class Visit {
   }
 }
 
-function visitorOf({ id, peerId, name, state }: Somebody, self: boolean, known: Visitor<unknown> | undefined): Visitor<unknown> {
-  const isSame = known?.name === name && (known.state === state || JSON.stringify(known.state) === JSON.stringify(state))
+function visitorOf(
+  { id, peerId, name, state }: Somebody,
+  self: boolean,
+  known: Visitor<unknown> | undefined
+): Visitor<unknown> {
+  const isSame =
+    known?.name === name &&
+    (known.state === state || JSON.stringify(known.state) === JSON.stringify(state))
   return isSame ? known : { id, peerId, name, state, self }
 }
 
@@ -198,11 +226,25 @@ function refusalOf(
 ): readonly [code: 'ERR_FORBIDDEN' | 'ERR_OVERLOADED', message: string] | undefined {
   const name = JSON.stringify(room)
   if (status === 'forbidden')
-    return ['ERR_FORBIDDEN', `The ticket has no grant to read the room ${name}. Give it one that covers that name.`]
-  if (status === 'overloaded') return ['ERR_OVERLOADED', `The server of the room ${name} has no place left. It is asked again by itself.`]
+    return [
+      'ERR_FORBIDDEN',
+      `The ticket has no grant to read the room ${name}. Give it one that covers that name.`
+    ]
+  if (status === 'overloaded')
+    return [
+      'ERR_OVERLOADED',
+      `The server of the room ${name} has no place left. It is asked again by itself.`
+    ]
   if (!isShown) return undefined
-  if (status === 'read-only') return ['ERR_FORBIDDEN', `Others do not see you: the ticket has no grant to write to the room ${name}.`]
+  if (status === 'read-only')
+    return [
+      'ERR_FORBIDDEN',
+      `Others do not see you: the ticket has no grant to write to the room ${name}.`
+    ]
   if (status !== 'full') return undefined
   const limits = `A room takes ${visitorsMax} visitors, and ${visitorsOfPeerMax} of one peer.`
-  return ['ERR_OVERLOADED', `Others may not see you until somebody leaves the room ${name}. ${limits}`]
+  return [
+    'ERR_OVERLOADED',
+    `Others may not see you until somebody leaves the room ${name}. ${limits}`
+  ]
 }

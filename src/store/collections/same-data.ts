@@ -1,7 +1,13 @@
-/** Compares two decoded values. An own edit is decoded again when it is stored and when it is acknowledged, which must not redraw its row. */
+/**
+ * Compares two decoded values. An own edit is decoded again when it is stored and when it is
+ * acknowledged, which must not redraw its row.
+ */
 import { jsonDepthMax } from '../../core/limits.ts'
 
-/** True for equal trees of arrays and plain objects. Anything else that a codec may give is equal only to itself. */
+/**
+ * True for equal trees of arrays and plain objects. Anything else that a codec may give is equal
+ * only to itself.
+ */
 export function isSameData(a: unknown, b: unknown): boolean {
   const seen = new Set<object>()
   const isSame = (left: unknown, right: unknown, depth: number): boolean => {
@@ -12,12 +18,21 @@ export function isSameData(a: unknown, b: unknown): boolean {
     return (
       Array.isArray(left) === Array.isArray(right) &&
       names.length === others.length &&
-      names.every((name, index) => name === others[index] && isSame(Reflect.get(left, name), Reflect.get(right, name), depth + 1))
+      names.every(
+        (name, index) =>
+          name === others[index] &&
+          isSame(Reflect.get(left, name), Reflect.get(right, name), depth + 1)
+      )
     )
   }
   return isSame(a, b, 0)
 }
 
 function isPlain(value: unknown): value is object {
-  return Array.isArray(value) || (typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype)
+  return (
+    Array.isArray(value) ||
+    (typeof value === 'object' &&
+      value !== null &&
+      Object.getPrototypeOf(value) === Object.prototype)
+  )
 }

@@ -1,7 +1,12 @@
 /** What live values show before their first read, and on a server. */
 import type { LiveEntries, LiveEntry } from '../api/collections.ts'
 
-export const unknownEntry: LiveEntry<never> = { value: undefined, from: 'kept', isKnown: false, error: undefined }
+export const unknownEntry: LiveEntry<never> = {
+  value: undefined,
+  from: 'kept',
+  isKnown: false,
+  error: undefined
+}
 export const unknownEntries: LiveEntries<never> = {
   entries: [],
   unreadable: [],

@@ -1,17 +1,34 @@
 /**
- * The bytes of a backup: a line that names the format, a head, blocks, and an empty block as the end. In format 1 the blocks have only
- * copies. Format 2 adds blocks of revocations and of graves.
+ * The bytes of a backup: a line that names the format, a head, blocks, and an empty block as the
+ * end. In format 1 the blocks have only copies. Format 2 adds blocks of revocations and of graves.
  *
- * Head and blocks are frames: a length (4 bytes, big-endian), a protobuf message, and a SHA-256 that also covers all frames before. So
- * damage, and frames that are missing or out of order, are found before a copy is used. It does not protect against forgery.
+ * Head and blocks are frames: a length (4 bytes, big-endian), a protobuf message, and a SHA-256
+ * that also covers all frames before. So damage, and frames that are missing or out of order, are
+ * found before a copy is used. It does not protect against forgery.
  */
 import { concatBytes, equalBytes } from '../../core/bytes.ts'
 import { encodeUtf8 } from '../../core/codec.ts'
 import { StoreError } from '../../core/errors.ts'
 import { sha256 } from '../../core/hash.ts'
 import { backupBlockCopiesMax, frameBytesMax, nameBytesMax } from '../../core/limits.ts'
-import { bool, codecOf, list, needed, part, rowCodec, text, uint, word } from '../../protocol/wire/fields.ts'
-import { graveCodec, parts, type Grave, type KeyCopy, type Revocation } from '../../protocol/wire/messages.ts'
+import {
+  bool,
+  codecOf,
+  list,
+  needed,
+  part,
+  rowCodec,
+  text,
+  uint,
+  word
+} from '../../protocol/wire/fields.ts'
+import {
+  graveCodec,
+  parts,
+  type Grave,
+  type KeyCopy,
+  type Revocation
+} from '../../protocol/wire/messages.ts'
 import { chunksOf } from './backup-source.ts'
 import type { BackupSource } from '../api/device.ts'
 
@@ -39,7 +56,12 @@ export interface BackupBlock {
 const firstLine = encodeUtf8('dynamesh backup 2\n')
 const readableLines = [encodeUtf8('dynamesh backup 1\n'), firstLine]
 const emptyBlock: BackupBlock = { entries: [], revocations: [], graves: [] }
-const headCodec = rowCodec('a head', { cluster: needed(text(1, nameBytesMax)), wallMs: uint(2), clusterMs: uint(3), copies: uint(4) })
+const headCodec = rowCodec('a head', {
+  cluster: needed(text(1, nameBytesMax)),
+  wallMs: uint(2),
+  clusterMs: uint(3),
+  copies: uint(4)
+})
 const entryCodec = codecOf('a copy', {
   ...parts.KeyCopy,
   kind: word<BackupEntry['kind']>(3, ['replica', 'unsent', 'kept']),
@@ -47,7 +69,10 @@ const entryCodec = codecOf('a copy', {
 })
 const blockCodec = rowCodec('a block', {
   entries: list(part(1, 'Entry', entryCodec), backupBlockCopiesMax),
-  revocations: list(part(2, 'Revocation', codecOf('a revocation', parts.Revocation)), backupBlockCopiesMax),
+  revocations: list(
+    part(2, 'Revocation', codecOf('a revocation', parts.Revocation)),
+    backupBlockCopiesMax
+  ),
   graves: list(part(3, 'Grave', graveCodec), backupBlockCopiesMax)
 })
 
@@ -67,7 +92,10 @@ export class BackupWriter {
   }
 
   /** An empty block ends the backup. */
-  block(entries: readonly BackupEntry[], others: Partial<Omit<BackupBlock, 'entries'>> = {}): Uint8Array<ArrayBuffer> {
+  block(
+    entries: readonly BackupEntry[],
+    others: Partial<Omit<BackupBlock, 'entries'>> = {}
+  ): Uint8Array<ArrayBuffer> {
     return this.#frame(blockCodec.encode({ ...emptyBlock, ...others, entries }))
   }
 
@@ -84,15 +112,20 @@ export class BackupWriter {
 /**
  * The checked blocks of a backup, each with the head. The first is empty.
  *
- * @throws `ERR_BACKUP_CORRUPT`; `ERR_OPTIONS` for a source that gives no bytes; `ERR_IO` when it fails
+ * @throws `ERR_BACKUP_CORRUPT`; `ERR_OPTIONS` for a source that gives no bytes; `ERR_IO` when it
+ * fails
  */
-export async function* readBackup(source: BackupSource): AsyncGenerator<BackupBlock & { readonly head: BackupHead }> {
+export async function* readBackup(
+  source: BackupSource
+): AsyncGenerator<BackupBlock & { readonly head: BackupHead }> {
   const chunks = chunksOf(source)
   const input = new FrameReader(chunks)
   try {
     const start = await input.firstLine()
     if (!readableLines.some(line => equalBytes(start, line)))
-      throw new StoreError('ERR_BACKUP_CORRUPT', foreignStart(start), { details: { offset: start.length } })
+      throw new StoreError('ERR_BACKUP_CORRUPT', foreignStart(start), {
+        details: { offset: start.length }
+      })
     const head = headCodec.decode(await input.frame()) ?? input.fail('has a malformed head')
     yield { head, ...emptyBlock }
     for (let body = await input.frame(); body.length > 0; body = await input.frame())
@@ -105,8 +138,14 @@ export async function* readBackup(source: BackupSource): AsyncGenerator<BackupBl
 
 /** How files begin, with a character for each byte, and what then happened to the backup. */
 const FOREIGN_STARTS: readonly (readonly [RegExp, string])[] = [
-  [/^\x1f\x8b/, 'The backup is compressed with gzip. Unpack it first: with gunzip, or through a DecompressionStream.'],
-  [/^(PK\x03\x04|\x28\xb5\x2f\xfd|\xfd7zXZ|BZh|7z\xbc\xaf)/, 'The backup is compressed or in an archive. Unpack it first.'],
+  [
+    /^\x1f\x8b/,
+    'The backup is compressed with gzip. Unpack it first: with gunzip, or through a DecompressionStream.'
+  ],
+  [
+    /^(PK\x03\x04|\x28\xb5\x2f\xfd|\xfd7zXZ|BZh|7z\xbc\xaf)/,
+    'The backup is compressed or in an archive. Unpack it first.'
+  ],
   [
     /^dynamesh backup \d\r/,
     'The backup was copied as text, which changed its line ends to CRLF and damaged it. Copy the original again in binary mode; in git, mark it as binary.'
@@ -123,7 +162,10 @@ function foreignStart(start: Uint8Array): string {
   const format = /^dynamesh backup (\d+)/.exec(text)?.[1]
   if (found === undefined && format !== undefined)
     return `The backup has format ${format}, which this version does not read. Restore it with the version that wrote it.`
-  return found?.[1] ?? 'This is not a backup, or its start is damaged: it does not begin with "dynamesh backup". Use another copy.'
+  return (
+    found?.[1] ??
+    'This is not a backup, or its start is damaged: it does not begin with "dynamesh backup". Use another copy.'
+  )
 }
 
 class FrameReader {
@@ -180,6 +222,10 @@ class FrameReader {
 
   fail(what: string): never {
     const offset = this.#offset
-    throw new StoreError('ERR_BACKUP_CORRUPT', `The backup ${what} (near byte ${offset}). Use another copy.`, { details: { offset } })
+    throw new StoreError(
+      'ERR_BACKUP_CORRUPT',
+      `The backup ${what} (near byte ${offset}). Use another copy.`,
+      { details: { offset } }
+    )
   }
 }

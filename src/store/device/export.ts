@@ -1,4 +1,7 @@
-/** Writes a backup. It holds records, graves and revocations, and nothing of the peer's own state, so no restore can reuse an identity or a counter. */
+/**
+ * Writes a backup. It holds records, graves and revocations, and nothing of the peer's own state,
+ * so no restore can reuse an identity or a counter.
+ */
 import { equalBytes } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { backupBlockBytes, backupBlockCopiesMax } from '../../core/limits.ts'
@@ -21,14 +24,23 @@ import { backupDot } from '../outbox/backup-dots.ts'
 import { Receipt, type Entry } from '../outbox/entry.ts'
 import type { Outbox } from '../outbox/outbox.ts'
 
-export async function* exportBackup(run: Run, kept: KeptCopies, outbox: Outbox): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+export async function* exportBackup(
+  run: Run,
+  kept: KeptCopies,
+  outbox: Outbox
+): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
   const { protocol, options, clock, events } = run
   const writer = new BackupWriter()
   await kept.load()
   const copies = protocol.keys + kept.size + outbox.entries.undelivered().length
   // A closed peer has missed deletes already, so its backup is stale from the start.
   const clusterMs = protocol.isClosed ? 0 : protocol.clusterMs
-  yield writer.head({ cluster: options.cluster, wallMs: Math.max(Math.floor(clock.wallMs()), 0), clusterMs, copies })
+  yield writer.head({
+    cluster: options.cluster,
+    wallMs: Math.max(Math.floor(clock.wallMs()), 0),
+    clusterMs,
+    copies
+  })
   yield* stateBlocks(run.storage, writer)
   let [copiesDone, bytes] = [0, 0]
   const block: BackupEntry[] = []
@@ -38,7 +50,11 @@ export async function* exportBackup(run: Run, kept: KeptCopies, outbox: Outbox):
     if (block.push(entry) < backupBlockCopiesMax && bytes < backupBlockBytes) continue
     bytes = 0
     yield writer.block(block.splice(0))
-    events.emit('backup:progress', { direction: 'export', copiesDone, copies: Math.max(copies, copiesDone + 1) })
+    events.emit('backup:progress', {
+      direction: 'export',
+      copiesDone,
+      copies: Math.max(copies, copiesDone + 1)
+    })
     // Lets requests run between blocks, however fast the storage and the reader are.
     await pause(clock, 0)
   }
@@ -59,13 +75,20 @@ async function* entriesOf(run: Run, kept: KeptCopies, outbox: Outbox): AsyncGene
   for await (const { key, value } of intactRows(storage, { prefix: prefixes.row }, damaged))
     yield* replicaEntries(run, keyOfRow(key), value)
   await kept.written()
-  for await (const { key, value } of intactRows(storage, { prefix: prefixes.kept }, () => undefined)) {
+  for await (const { key, value } of intactRows(
+    storage,
+    { prefix: prefixes.kept },
+    () => undefined
+  )) {
     const record = decodeKept(value)?.record ?? emptyRecord
     if (record.siblings.length > 0) yield* partsOf(run, keyOfRow(key), record, 'kept')
   }
 }
 
-/** A key's entries are taken when its turn comes, because a later write may have replaced the one that was there at the start. */
+/**
+ * A key's entries are taken when its turn comes, because a later write may have replaced the one
+ * that was there at the start.
+ */
 async function* unsentEntries(run: Run, outbox: Outbox): AsyncGenerator<BackupEntry> {
   const { entries } = outbox
   const names = [...new Set(entries.undelivered().map(({ name }) => name))]
@@ -73,7 +96,9 @@ async function* unsentEntries(run: Run, outbox: Outbox): AsyncGenerator<BackupEn
   for (let from = 0; from < names.length; from += backupBlockCopiesMax) {
     const batch = names.slice(from, from + backupBlockCopiesMax)
     const noted = outbox.backedUp(batch)
-    const unsent = batch.flatMap(name => entries.of(name)).filter(entry => !deliveredBefore.has(entry))
+    const unsent = batch
+      .flatMap(name => entries.of(name))
+      .filter(entry => !deliveredBefore.has(entry))
     const copies = unsent.map(entry => ({ key: entry.key, record: recordOf(run, entry) }))
     // The next run must know every dot that a backup has.
     await noted
@@ -84,12 +109,19 @@ async function* unsentEntries(run: Run, outbox: Outbox): AsyncGenerator<BackupEn
 function recordOf({ protocol }: Run, entry: Entry): WholeRecord {
   if (entry.receipt !== undefined) return entry.recordWith(entry.receipt)
   const dot = backupDot(protocol.peerId, entry.request)
-  return entry.recordWith(new Receipt(dot, nextStamp(entry.seen.context), hybridTime(entry.madeAtMs, [])))
+  return entry.recordWith(
+    new Receipt(dot, nextStamp(entry.seen.context), hybridTime(entry.madeAtMs, []))
+  )
 }
 
 /** A large value may be superseded before it is read. Then the newer copy follows. */
-async function* replicaEntries(run: Run, key: Uint8Array, row: Uint8Array): AsyncGenerator<BackupEntry> {
-  if (yield* partsOf(run, key, decodeRow(row).record, mayBeUnsent(run, key) ? 'unsent' : 'replica')) return
+async function* replicaEntries(
+  run: Run,
+  key: Uint8Array,
+  row: Uint8Array
+): AsyncGenerator<BackupEntry> {
+  if (yield* partsOf(run, key, decodeRow(row).record, mayBeUnsent(run, key) ? 'unsent' : 'replica'))
+    return
   const [newer] = await run.storage.read([rowKey(key)])
   if (newer === undefined) return
   if (equalBytes(newer, row)) throw damagedCopy()
@@ -103,15 +135,28 @@ async function* partsOf(
   copy: StoredRecord,
   kind: BackupEntry['kind']
 ): AsyncGenerator<BackupEntry, boolean> {
-  for (const [index, { record, hasValues }] of missingParts(copy, emptyRecord, protocol.partBytesMax, Infinity).entries()) {
+  for (const [index, { record, hasValues }] of missingParts(
+    copy,
+    emptyRecord,
+    protocol.partBytesMax,
+    Infinity
+  ).entries()) {
     const rows = hasValues ? valueRowsOf(key, record) : []
     const values = rows.length === 0 ? [] : await storage.read(rows)
     if (values.includes(undefined)) return false
-    yield { key, record: hasValues ? withStoredValues(record, values) : record, kind, isContinued: index > 0 }
+    yield {
+      key,
+      record: hasValues ? withStoredValues(record, values) : record,
+      kind,
+      isContinued: index > 0
+    }
   }
   return true
 }
 
 function damagedCopy(): StoreError {
-  return new StoreError('ERR_RECORD_CORRUPT', 'A stored copy is damaged. Export again once the other owners have repaired it.')
+  return new StoreError(
+    'ERR_RECORD_CORRUPT',
+    'A stored copy is damaged. Export again once the other owners have repaired it.'
+  )
 }

@@ -1,7 +1,8 @@
 /**
- * Reads a backup into the cluster. Each copy is merged here with a hint for every other owner, and hinted handoff does the rest. No dot
- * is minted, so whatever superseded a value since still supersedes it. So does a delete that was reaped, while the owners have its
- * grave: see `ImportOptions.stale`.
+ * Reads a backup into the cluster. Each copy is merged here with a hint for every other owner, and
+ * hinted handoff does the rest. No dot is minted, so whatever superseded a value since still
+ * supersedes it. So does a delete that was reaped, while the owners have its grave: see
+ * `ImportOptions.stale`.
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { transferHintsMax } from '../../core/limits.ts'
@@ -9,17 +10,33 @@ import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import { copiesIn, readBackup, type BackupEntry, type BackupHead } from './backup-format.ts'
 import type { BackupSource, ImportOptions, ImportResult } from '../api/device.ts'
 import type { Run } from '../engine/run.ts'
-import { gravesDelivered, restoreGraves, restoreRevocations, unburied } from '../engine/backed-up-state.ts'
+import {
+  gravesDelivered,
+  restoreGraves,
+  restoreRevocations,
+  unburied
+} from '../engine/backed-up-state.ts'
 import { delivered, mergeAll } from '../engine/foreign-copies.ts'
 
-export async function importBackup(parts: Run, source: BackupSource, { stale, signal }: ImportOptions): Promise<ImportResult> {
+export async function importBackup(
+  parts: Run,
+  source: BackupSource,
+  { stale, signal }: ImportOptions
+): Promise<ImportResult> {
   if (parts.protocol.isClient)
-    throw new StoreError('ERR_FORBIDDEN', 'Owners take only its own writes from a client. Import the backup through a server.')
+    throw new StoreError(
+      'ERR_FORBIDDEN',
+      'Owners take only its own writes from a client. Import the backup through a server.'
+    )
   let [copies, skipped] = [0, 0]
   let hasBegun = false
   let isOld: boolean | undefined
   const tell = (total: number): void =>
-    parts.events.emit('backup:progress', { direction: 'import', copiesDone: copies + skipped, copies: total })
+    parts.events.emit('backup:progress', {
+      direction: 'import',
+      copiesDone: copies + skipped,
+      copies: total
+    })
   try {
     for await (const { head, entries, revocations, graves } of readBackup(source)) {
       isOld ??= checkHead(parts, head, stale)
@@ -29,14 +46,22 @@ export async function importBackup(parts: Run, source: BackupSource, { stale, si
       const taken = stale === 'restore' ? entries : withoutStale(parts, entries, isOld)
       copies += copiesIn(taken)
       skipped += copiesIn(entries) - copiesIn(taken)
-      await mergeAll(parts, stale === 'restore' ? await unburied(parts, taken, signal) : taken, signal)
+      await mergeAll(
+        parts,
+        stale === 'restore' ? await unburied(parts, taken, signal) : taken,
+        signal
+      )
       tell(Math.max(head.copies, copies + skipped + 1))
       await delivered(parts, transferHintsMax, signal)
     }
   } catch (error) {
     if (!isStoreError(error) || (copies === 0 && !hasBegun)) throw error
     const message = `${error.message} A part of the backup may have been merged; importing it again is safe.`
-    throw new StoreError(error.code, message, { outcome: 'indeterminate', details: error.details, cause: error })
+    throw new StoreError(error.code, message, {
+      outcome: 'indeterminate',
+      details: error.details,
+      cause: error
+    })
   }
   await delivered(parts, 0, signal)
   await gravesDelivered(parts, signal)
@@ -49,10 +74,20 @@ function isStale({ protocol }: Run, ageMs: number): boolean {
   return ageMs > (protocol.tombstoneGraceMs * 7) / 8
 }
 
-/** True for an old backup. The wall clock counts too: cluster time stops on a peer that is offline, and restarts in a rebuilt cluster. */
-function checkHead(parts: Run, { cluster, wallMs, clusterMs }: BackupHead, stale: ImportOptions['stale']): boolean {
+/**
+ * True for an old backup. The wall clock counts too: cluster time stops on a peer that is offline,
+ * and restarts in a rebuilt cluster.
+ */
+function checkHead(
+  parts: Run,
+  { cluster, wallMs, clusterMs }: BackupHead,
+  stale: ImportOptions['stale']
+): boolean {
   if (cluster !== parts.options.cluster)
-    throw new StoreError('ERR_STORE_CLUSTER', `The backup is of cluster ${JSON.stringify(cluster)}. Import it into a cluster of that name.`)
+    throw new StoreError(
+      'ERR_STORE_CLUSTER',
+      `The backup is of cluster ${JSON.stringify(cluster)}. Import it into a cluster of that name.`
+    )
   const ageMs = Math.max(parts.clock.wallMs() - wallMs, parts.protocol.clusterMs - clusterMs)
   if (stale !== undefined || !isStale(parts, ageMs)) return isStale(parts, ageMs)
   const message =
@@ -60,8 +95,19 @@ function checkHead(parts: Run, { cluster, wallMs, clusterMs }: BackupHead, stale
   throw new StoreError('ERR_BACKUP_STALE', message, { details: { ageMs } })
 }
 
-/** A kept copy may be of any age. But if its values are young, any delete of them is younger, and has not been reaped. */
-function withoutStale(parts: Run, entries: readonly BackupEntry[], isOld: boolean): readonly BackupEntry[] {
-  const isYoung = ({ wallTime }: { readonly wallTime: number }): boolean => !isStale(parts, parts.clock.wallMs() - wallTimeMs(wallTime))
-  return entries.filter(({ kind, record }) => kind === 'unsent' || (!isOld && (kind === 'replica' || record.siblings.every(isYoung))))
+/**
+ * A kept copy may be of any age. But if its values are young, any delete of them is younger, and
+ * has not been reaped.
+ */
+function withoutStale(
+  parts: Run,
+  entries: readonly BackupEntry[],
+  isOld: boolean
+): readonly BackupEntry[] {
+  const isYoung = ({ wallTime }: { readonly wallTime: number }): boolean =>
+    !isStale(parts, parts.clock.wallMs() - wallTimeMs(wallTime))
+  return entries.filter(
+    ({ kind, record }) =>
+      kind === 'unsent' || (!isOld && (kind === 'replica' || record.siblings.every(isYoung)))
+  )
 }

@@ -1,4 +1,7 @@
-/** Asks the browser to keep the data. Firefox asks its user, so the moment is the first write: then there is something to lose. */
+/**
+ * Asks the browser to keep the data. Firefox asks its user, so the moment is the first write: then
+ * there is something to lose.
+ */
 import { isRoomKey } from '../../core/room-key.ts'
 import type { Run } from '../engine/run.ts'
 import { untilAborted } from '../runtime/wait.ts'

@@ -1,4 +1,7 @@
-/** Format 2 kept a row for every counter, set and map that a device had ever edited. Nothing reads these rows any more. */
+/**
+ * Format 2 kept a row for every counter, set and map that a device had ever edited. Nothing reads
+ * these rows any more.
+ */
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
 import { intactRows } from './intact-rows.ts'
@@ -9,7 +12,11 @@ const batchRows = 1000
 export async function dropEditRows(storage: Storage): Promise<void> {
   for (;;) {
     const batch: StorageOperation[] = []
-    for await (const { key } of intactRows(storage, { prefix: prefixes.edit, limit: batchRows }, () => undefined))
+    for await (const { key } of intactRows(
+      storage,
+      { prefix: prefixes.edit, limit: batchRows },
+      () => undefined
+    ))
       batch.push({ type: 'delete', key: key.slice() })
     if (batch.length === 0) return
     await storage.write(batch)

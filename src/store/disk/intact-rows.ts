@@ -2,7 +2,10 @@
 import { isStoreError } from '../../core/errors.ts'
 import type { ScanRange, Storage, StorageRow } from '../../ports/storage.ts'
 
-/** The undamaged rows of a range, in order. Skipped rows are reported to `damaged` and do not count towards the limit. */
+/**
+ * The undamaged rows of a range, in order. Skipped rows are reported to `damaged` and do not count
+ * towards the limit.
+ */
 export async function* intactRows(
   storage: Pick<Storage, 'scan'>,
   range: ScanRange,
@@ -12,7 +15,12 @@ export async function* intactRows(
   let left = range.limit ?? Number.POSITIVE_INFINITY
   while (left > 0) {
     try {
-      const from = reached === undefined ? {} : range.isBackwards === true ? { before: reached } : { after: reached }
+      const from =
+        reached === undefined
+          ? {}
+          : range.isBackwards === true
+            ? { before: reached }
+            : { after: reached }
       const rest = { ...range, ...from, limit: left }
       for await (const row of storage.scan(rest)) {
         reached = row.key.slice()
@@ -35,7 +43,9 @@ export function intactValues(
   keys: readonly Uint8Array[],
   damaged: (key: Uint8Array) => void
 ): Promise<readonly (Uint8Array | undefined)[]> {
-  return storage.read(keys).catch((failure: unknown) => valuesAfter(failure, storage, keys, damaged))
+  return storage
+    .read(keys)
+    .catch((failure: unknown) => valuesAfter(failure, storage, keys, damaged))
 }
 
 /** The same after their read failed. A failure other than damage is thrown. */
@@ -71,7 +81,10 @@ export async function readOrDamaged(
 }
 
 /** The value of the first of these rows that is there and undamaged. */
-export async function firstIntact(storage: Pick<Storage, 'read'>, keys: readonly Uint8Array[]): Promise<Uint8Array | undefined> {
+export async function firstIntact(
+  storage: Pick<Storage, 'read'>,
+  keys: readonly Uint8Array[]
+): Promise<Uint8Array | undefined> {
   return (await intactValues(storage, keys, () => undefined)).find(value => value !== undefined)
 }
 

@@ -1,6 +1,7 @@
 /**
- * The replica rows that `peer.keys()` lists. A migration from the first format stores an entry under two keys. Until somebody writes the
- * new one, a list of all keys names the entry once, as it did before.
+ * The replica rows that `peer.keys()` lists. A migration from the first format stores an entry
+ * under two keys. Until somebody writes the new one, a list of all keys names the entry once, as it
+ * did before.
  */
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import { isCopiedEntry } from '../../core/versions/first-format.ts'
@@ -16,7 +17,12 @@ export async function* listedRows(
 ): AsyncGenerator<StorageRow, void, undefined> {
   const isAllKeys = keyOfRow(range.prefix).length === 0
   for await (const row of intactRows(storage, range, damaged)) {
-    if (isAllKeys && partsOf(keyOfRow(row.key)) !== undefined && isCopiedEntry(decodeRow(row.value).record.context)) continue
+    if (
+      isAllKeys &&
+      partsOf(keyOfRow(row.key)) !== undefined &&
+      isCopiedEntry(decodeRow(row.value).record.context)
+    )
+      continue
     yield row
   }
 }

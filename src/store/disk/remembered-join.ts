@@ -1,6 +1,7 @@
 /**
- * A page remembers its last `join`, because nobody can dial it. The stored member records are not enough: a page dials private addresses
- * only if `join` led to such a network, and an edge peer may be behind a proxy or have a new identity.
+ * A page remembers its last `join`, because nobody can dial it. The stored member records are not
+ * enough: a page dials private addresses only if `join` led to such a network, and an edge peer may
+ * be behind a proxy or have a new identity.
  */
 import { decodeUtf8, encodeUtf8 } from '../../core/codec.ts'
 import type { Storage } from '../../ports/storage.ts'
@@ -13,12 +14,21 @@ export function remembersJoin({ listen }: Pick<CheckedPeerOptions, 'listen'>): b
   return listen.includes('/p2p-circuit')
 }
 
-/** Stores and returns `given`; if that is empty, returns what was stored. Never rejects: a peer also works without this row. */
-export async function rememberedJoin(storage: Storage, given: readonly string[]): Promise<readonly string[]> {
+/**
+ * Stores and returns `given`; if that is empty, returns what was stored. Never rejects: a peer also
+ * works without this row.
+ */
+export async function rememberedJoin(
+  storage: Storage,
+  given: readonly string[]
+): Promise<readonly string[]> {
   const [row] = await storage.read([joinKey]).catch(() => [])
   const stored = row === undefined ? undefined : decodeUtf8(row)
   if (given.length === 0) return stored?.split('\n') ?? []
   const text = given.join('\n')
-  if (text !== stored) await storage.write([{ type: 'put', key: joinKey, value: encodeUtf8(text) }]).catch(() => undefined)
+  if (text !== stored)
+    await storage
+      .write([{ type: 'put', key: joinKey, value: encodeUtf8(text) }])
+      .catch(() => undefined)
   return given
 }

@@ -1,9 +1,10 @@
 /**
- * Gives the space of dropped copies back to the disk: a log-structured engine keeps deleted rows until it compacts them, which it may never
- * do in parts of the storage that nobody writes to.
+ * Gives the space of dropped copies back to the disk: a log-structured engine keeps deleted rows
+ * until it compacts them, which it may never do in parts of the storage that nobody writes to.
  *
- * Compaction starts after many rows were dropped and a quiet period has passed. It runs one key range at a time, and pauses three times as
- * long as the last range took, so requests have the disk most of the time. An interrupted pass is made up after the next drop.
+ * Compaction starts after many rows were dropped and a quiet period has passed. It runs one key
+ * range at a time, and pauses three times as long as the last range took, so requests have the disk
+ * most of the time. An interrupted pass is made up after the next drop.
  */
 import { reclaimAfterRows, reclaimStretchRows } from '../../core/limits.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -33,7 +34,8 @@ export class SpaceReclaimer {
   dropped(): void {
     if (this.#storage.reclaim === undefined) return
     this.#dropped += 1
-    if (this.#dropped < reclaimAfterRows || this.#isRunning || this.#dropped % reclaimAfterRows > 0) return
+    if (this.#dropped < reclaimAfterRows || this.#isRunning || this.#dropped % reclaimAfterRows > 0)
+      return
     this.#cancel()
     this.#cancel = this.#clock.schedule(quietMs, () => void this.#run())
   }

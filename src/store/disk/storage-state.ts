@@ -1,4 +1,7 @@
-/** A peer's persistent state: key pair, replica id, cluster, members, hints. It is loaded or created before the peer starts. */
+/**
+ * A peer's persistent state: key pair, replica id, cluster, members, hints. It is loaded or created
+ * before the peer starts.
+ */
 import { toHex } from '../../core/bytes.ts'
 import { decodeUtf8 } from '../../core/codec.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
@@ -89,29 +92,43 @@ const seedKeys = twoKeys('seed')
 const clusterKeys = twoKeys('cluster')
 
 /**
- * Loads the state of an open storage; a new one gets a key pair, a replica id and its cluster, durably. A storage that lost data gets a new
- * replica id: it might otherwise mint the same dots twice. Rows that are damaged are left out: they count as lost. An empty replacement for
- * a lost storage gets the `remembered` key pair and members: same peer, new replica. A damaged storage gets its key pair restored. One of an
- * earlier format is migrated first.
+ * Loads the state of an open storage; a new one gets a key pair, a replica id and its cluster,
+ * durably. A storage that lost data gets a new replica id: it might otherwise mint the same dots
+ * twice. Rows that are damaged are left out: they count as lost. An empty replacement for a lost
+ * storage gets the `remembered` key pair and members: same peer, new replica. A damaged storage
+ * gets its key pair restored. One of an earlier format is migrated first.
  *
  * @throws `ERR_STORE_VERSION` for a later format; `ERR_QUOTA` without room for a migration;
- * `ERR_STORE_CLUSTER` when the storage belongs to another cluster or configuration; `ERR_RECORD_CORRUPT` when both rows of its key
- * pair or its cluster are damaged, and `remembered` is not given
+ * `ERR_STORE_CLUSTER` when the storage belongs to another cluster or configuration;
+ * `ERR_RECORD_CORRUPT` when both rows of its key pair or its cluster are damaged, and `remembered`
+ * is not given
  */
 export async function loadStorageState(
   storage: Storage,
   configuration: ClusterConfiguration,
   random: Random,
-  { remembered, recordOf = decodeMember, issuers = [], mayBeUnguarded = true, logger }: LoadOptions = {}
+  {
+    remembered,
+    recordOf = decodeMember,
+    issuers = [],
+    mayBeUnguarded = true,
+    logger
+  }: LoadOptions = {}
 ): Promise<StorageState> {
   const damagedRows: Uint8Array[] = []
   const found = (key: Uint8Array): void => {
     if (damagedRows.length < mendsMax) damagedRows.push(key)
   }
   const made: StorageOperation[] = []
-  const description = utf8(JSON.stringify([configuration.cluster, configuration.partitions, configuration.replicas]))
+  const description = utf8(
+    JSON.stringify([configuration.cluster, configuration.partitions, configuration.replicas])
+  )
   const { format, ticketKeys, hasExpiries } = await loadMarks(storage)
-  await migrateFrom(format, storage, { description, checkCluster: stored => checkCluster(stored, configuration), logger })
+  await migrateFrom(format, storage, {
+    description,
+    checkCluster: stored => checkCluster(stored, configuration),
+    logger
+  })
   const seed = await loadTwice(storage, seedKeys, made, remembered?.seed)
   const cluster = await loadTwice(storage, clusterKeys, made, remembered && description)
   const { memory, made: minted } = await loadMemory(storage, random, found)
@@ -123,7 +140,8 @@ export async function loadStorageState(
   checkCluster(cluster ?? keepTwice(clusterKeys, description), configuration)
   const isNew = seed === undefined
   const keptSeed = seed ?? keepTwice(seedKeys, remembered?.seed ?? random.bytes(32))
-  const members = isNew && remembered !== undefined ? remembered.view : await loadView(storage, recordOf, found)
+  const members =
+    isNew && remembered !== undefined ? remembered.view : await loadView(storage, recordOf, found)
   const newKeys = changedKeys(ticketKeys, configuration, mayBeUnguarded)
   const view = newKeys === undefined ? members : withTickets(members, configuration, issuers)
   if (newKeys !== undefined) made.push(newKeys)
@@ -147,23 +165,37 @@ export async function loadStorageState(
   return { ...state, sums: await storedSums(storage) }
 }
 
-/** The secret bytes of the storage's key pair. A new storage gets them now, durably, and nothing else is written. */
+/**
+ * The secret bytes of the storage's key pair. A new storage gets them now, durably, and nothing
+ * else is written.
+ */
 export async function ensureSeed(storage: Storage, random: Random): Promise<Uint8Array> {
   // A later format is refused: it may keep its key pair elsewhere.
   const { format } = await loadMarks(storage)
-  const stored = await loadTwice(storage, format === 1 ? [metaKey('seed'), firstFormatSpareKey('seed')] : seedKeys, [], undefined)
+  const stored = await loadTwice(
+    storage,
+    format === 1 ? [metaKey('seed'), firstFormatSpareKey('seed')] : seedKeys,
+    [],
+    undefined
+  )
   if (stored !== undefined) return stored
   const seed = random.bytes(32)
   await storage.write(rowsOf(seedKeys, seed))
   return seed
 }
 
-/** A peer that nobody let in belongs to no cluster: it may start again with another name, and with or without a secret. */
+/**
+ * A peer that nobody let in belongs to no cluster: it may start again with another name, and with
+ * or without a secret.
+ */
 export async function forgetCluster(storage: Storage): Promise<void> {
   await storage.write([...clusterKeys, keysKey, joinKey].map(key => ({ type: 'delete', key })))
 }
 
-/** Counts up to two rows with a prefix. Shows whether any exist without waiting for the peer's own count. */
+/**
+ * Counts up to two rows with a prefix. Shows whether any exist without waiting for the peer's own
+ * count.
+ */
 export async function someRows(storage: Storage, prefix: Uint8Array): Promise<number> {
   let rows = 0
   for await (const _row of storage.scan({ prefix, limit: 2 })) rows += 1
@@ -174,13 +206,19 @@ export async function someRows(storage: Storage, prefix: Uint8Array): Promise<nu
 export async function describeStorage(
   storage: Storage,
   peerIdOf: (seed: Uint8Array) => string
-): Promise<{ readonly peerId: string | undefined; readonly cluster: string | undefined; readonly keys: number; readonly hints: number }> {
+): Promise<{
+  readonly peerId: string | undefined
+  readonly cluster: string | undefined
+  readonly keys: number
+  readonly hints: number
+}> {
   const count = async (prefix: Uint8Array): Promise<number> => {
     let rows = 0
     for await (const _row of intactRows(storage, { prefix }, () => undefined)) rows += 1
     return rows
   }
-  // The spares come first: during a migration the cluster's own row has a notice for earlier releases.
+  // The spares come first: during a migration the cluster's own row has a notice for earlier
+  // releases.
   const fixed = (name: string): Promise<Uint8Array | undefined> =>
     firstIntact(storage, [spareKey(name), firstFormatSpareKey(name), metaKey(name)])
   const [seed, cluster] = [await fixed('seed'), await fixed('cluster')]
@@ -204,19 +242,26 @@ function rowsOf(keys: TwoKeys, value: Uint8Array): readonly StorageOperation[] {
   return keys.map(key => ({ type: 'put', key, value }))
 }
 
-/** Loads a value stored in two rows, or uses `remembered` if neither is readable. Adds rewrites of missing or damaged rows to `made`. */
+/**
+ * Loads a value stored in two rows, or uses `remembered` if neither is readable. Adds rewrites of
+ * missing or damaged rows to `made`.
+ */
 async function loadTwice(
   storage: Storage,
   keys: TwoKeys,
   made: StorageOperation[],
   remembered: Uint8Array | undefined
 ): Promise<Uint8Array | undefined> {
-  const rows = [await readOrDamaged(storage, keys[0]), await readOrDamaged(storage, keys[1])] as const
+  const rows = [
+    await readOrDamaged(storage, keys[0]),
+    await readOrDamaged(storage, keys[1])
+  ] as const
   const isDamaged = rows.includes('damaged')
   const value = rows.find(row => row instanceof Uint8Array) ?? (isDamaged ? remembered : undefined)
   if (value === undefined && isDamaged) throw unknownPeerError(storage.status().location)
   for (const [index, key] of keys.entries())
-    if (value !== undefined && !(rows[index] instanceof Uint8Array)) made.push({ type: 'put', key, value })
+    if (value !== undefined && !(rows[index] instanceof Uint8Array))
+      made.push({ type: 'put', key, value })
   return value
 }
 
@@ -225,7 +270,10 @@ function unknownPeerError(location: string): StoreError {
   return new StoreError('ERR_RECORD_CORRUPT', message, { details: { location } })
 }
 
-type Memory = Pick<StorageState, 'replica' | 'epochLease' | 'settledRing' | 'contactRow' | 'mintingId'>
+type Memory = Pick<
+  StorageState,
+  'replica' | 'epochLease' | 'settledRing' | 'contactRow' | 'mintingId'
+>
 
 /** Loads the replica's bookkeeping. Discards all of it if any part was lost. */
 async function loadMemory(
@@ -236,10 +284,15 @@ async function loadMemory(
   const keys = [replicaIdKey, epochLeaseKey, settledRingKey, contactKey, mintingIdKey] as const
   const rows = await Promise.all(keys.map(key => readOrDamaged(storage, key, damaged)))
   const [replica, lease, settled, contact, mintingId] = rows
-  const isLost = storage.status().recovered > 0 || replica === 'damaged' || lease === 'damaged' || settled === 'damaged'
+  const isLost =
+    storage.status().recovered > 0 ||
+    replica === 'damaged' ||
+    lease === 'damaged' ||
+    settled === 'damaged'
   const contactRow = unless(contact)
   if (replica === undefined && !isLost) return newMemory(random, undefined, contactRow)
-  if (isLost || replica === undefined) return newMemory(random, await firstEpochBehindCopies(storage, damaged), contactRow)
+  if (isLost || replica === undefined)
+    return newMemory(random, await firstEpochBehindCopies(storage, damaged), contactRow)
   const memory: Memory = {
     replica: textOf(replica) as ReplicaId,
     epochLease: lease === undefined ? 1 : decodeNumber(lease),
@@ -270,17 +323,25 @@ function newMemory(
 }
 
 /**
- * First epoch of a new storage, in the lower half of the epoch range. After a long absence a peer recognises its own latest writes by
- * epoch, whatever id they were minted under. So different storages must use different epochs.
+ * First epoch of a new storage, in the lower half of the epoch range. After a long absence a peer
+ * recognises its own latest writes by epoch, whatever id they were minted under. So different
+ * storages must use different epochs.
  */
 function anyEpoch(replica: ReplicaId): number {
   return (Number.parseInt(replica.slice(0, 8), 16) >>> 1) + 1
 }
 
-/** Copies keep their epochs under the new replica id, so a re-created copy needs an epoch that none of them has. */
-async function firstEpochBehindCopies(storage: Storage, damaged: (key: Uint8Array) => void): Promise<number> {
+/**
+ * Copies keep their epochs under the new replica id, so a re-created copy needs an epoch that none
+ * of them has.
+ */
+async function firstEpochBehindCopies(
+  storage: Storage,
+  damaged: (key: Uint8Array) => void
+): Promise<number> {
   let most = 0
-  for await (const { value } of intactRows(storage, { prefix: prefixes.row }, damaged)) most = Math.max(most, epochOf(value))
+  for await (const { value } of intactRows(storage, { prefix: prefixes.row }, damaged))
+    most = Math.max(most, epochOf(value))
   return most + 1
 }
 
@@ -301,7 +362,12 @@ function unless(row: Uint8Array | 'damaged' | undefined): Uint8Array | undefined
 
 function checkCluster(stored: Uint8Array, configuration: ClusterConfiguration): void {
   const [cluster, partitions, replicas] = parseDescription(stored)
-  if (cluster === configuration.cluster && partitions === configuration.partitions && replicas === configuration.replicas) return
+  if (
+    cluster === configuration.cluster &&
+    partitions === configuration.partitions &&
+    replicas === configuration.replicas
+  )
+    return
   throw new StoreError(
     'ERR_STORE_CLUSTER',
     `This storage belongs to cluster ${JSON.stringify(cluster)} with ${String(partitions)} partitions and ${String(replicas)} replicas, ` +
@@ -329,8 +395,14 @@ async function loadMarks(storage: Storage): Promise<Marks> {
   const keys = [keysKey, expiryMark.key, ...formatKeys]
   const damaged: Uint8Array[] = []
   const values = await intactValues(storage, keys, key => void damaged.push(key))
-  const [ticketKeys, expiry, ...formatRows] = keys.map((key, index) => (damaged.includes(key) ? 'damaged' : values[index]))
-  return { format: await formatOf(storage, formatRows), ticketKeys: unless(ticketKeys), hasExpiries: expiry !== undefined }
+  const [ticketKeys, expiry, ...formatRows] = keys.map((key, index) =>
+    damaged.includes(key) ? 'damaged' : values[index]
+  )
+  return {
+    format: await formatOf(storage, formatRows),
+    ticketKeys: unless(ticketKeys),
+    hasExpiries: expiry !== undefined
+  }
 }
 
 /** The row that names the cluster's keys, if they changed since the last run. */
@@ -341,26 +413,41 @@ function changedKeys(
 ): StorageOperation | undefined {
   const keys = (configuration.keys ?? []).join(' ')
   const before = textOf(stored ?? new Uint8Array())
-  if (keys === '' && before !== '' && !mayBeUnguarded) throw new StoreError('ERR_SECRET_REQUIRED', secretMissing)
+  if (keys === '' && before !== '' && !mayBeUnguarded)
+    throw new StoreError('ERR_SECRET_REQUIRED', secretMissing)
   return keys === before ? undefined : { type: 'put', key: keysKey, value: utf8(keys) }
 }
 
 /** The ticket of a peer that knows the secret; `undefined` where there is none. */
-export function ownTicket(cluster: string, peer: PeerId, issuers: readonly Identity[]): Uint8Array | undefined {
+export function ownTicket(
+  cluster: string,
+  peer: PeerId,
+  issuers: readonly Identity[]
+): Uint8Array | undefined {
   return issuers.length === 0 ? undefined : issueTicket(cluster, peer, issuers)
 }
 
 /**
- * The stored members, with tickets reissued under the current keys. Otherwise members that have not restarted with a new secret would drop
- * out of the ring until they do.
+ * The stored members, with tickets reissued under the current keys. Otherwise members that have not
+ * restarted with a new secret would drop out of the ring until they do.
  */
-function withTickets(view: MembershipView, { cluster, hasAuthority }: ClusterConfiguration, issuers: readonly Identity[]): MembershipView {
+function withTickets(
+  view: MembershipView,
+  { cluster, hasAuthority }: ClusterConfiguration,
+  issuers: readonly Identity[]
+): MembershipView {
   if (hasAuthority === true) return view
-  return viewOf(view.all().map(record => ({ ...record, ticket: ownTicket(cluster, record.issuer, issuers) })))
+  return viewOf(
+    view.all().map(record => ({ ...record, ticket: ownTicket(cluster, record.issuer, issuers) }))
+  )
 }
 
 function memberRows(view: MembershipView | undefined): readonly StorageOperation[] {
-  return (view?.all() ?? []).map(member => ({ type: 'put', key: memberKey(member.peerId), value: encodeMember(member) }))
+  return (view?.all() ?? []).map(member => ({
+    type: 'put',
+    key: memberKey(member.peerId),
+    value: encodeMember(member)
+  }))
 }
 
 /** An operator's notes about peers. An open cluster has none. */

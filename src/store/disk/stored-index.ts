@@ -1,6 +1,6 @@
 /**
- * Builds the key index, one small row per key, for a storage that is new or lost data. It takes one pass over the replica rows, which a
- * crash may interrupt.
+ * Builds the key index, one small row per key, for a storage that is new or lost data. It takes one
+ * pass over the replica rows, which a crash may interrupt.
  */
 import { isStoreError } from '../../core/errors.ts'
 import { scanPageRows } from '../../core/limits.ts'
@@ -12,19 +12,30 @@ import { prefixes } from '../../protocol/machine/storage-layout.ts'
 import { tombstoneRowsOf } from '../../protocol/replica/tombstone-index.ts'
 import { intactRows, readOrDamaged } from './intact-rows.ts'
 
-/** Marks the index as invalid. Must be in the same batch that records the data loss, because a crash may follow. */
-export const distrustIndex: readonly StorageOperation[] = [indexedKey, summedKey].map(key => ({ type: 'delete', key }))
+/**
+ * Marks the index as invalid. Must be in the same batch that records the data loss, because a crash
+ * may follow.
+ */
+export const distrustIndex: readonly StorageOperation[] = [indexedKey, summedKey].map(key => ({
+  type: 'delete',
+  key
+}))
 
 /** Makes sure that every replica row has its index row. */
 export async function ensureIndexed(storage: Storage): Promise<void> {
-  if ((await readOrDamaged(storage, indexedKey)) instanceof Uint8Array && storage.status().recovered === 0) return
+  if (
+    (await readOrDamaged(storage, indexedKey)) instanceof Uint8Array &&
+    storage.status().recovered === 0
+  )
+    return
   const writer = new PagedWriter(storage)
   for (const operation of distrustIndex) await writer.add(operation)
   for await (const { key } of intactRows(storage, { prefix: prefixes.index }, ignore))
     await writer.add({ type: 'delete', key: key.slice() })
   await writer.flush()
   for await (const row of intactRows(storage, { prefix: prefixes.row }, ignore)) {
-    for (const operation of readable(() => [indexRowOf(row), ...tombstoneRowsOf(row)]) ?? []) await writer.add(operation)
+    for (const operation of readable(() => [indexRowOf(row), ...tombstoneRowsOf(row)]) ?? [])
+      await writer.add(operation)
   }
   await writer.add(indexedRow)
   await writer.flush()
@@ -34,12 +45,21 @@ export async function ensureIndexed(storage: Storage): Promise<void> {
 export async function storedSums(storage: Storage): Promise<StoredSums> {
   const damaged: Uint8Array[] = []
   const rows: StorageRow[] = []
-  for await (const { key, value } of intactRows(storage, { prefix: prefixes.sum }, key => damaged.push(key)))
+  for await (const { key, value } of intactRows(storage, { prefix: prefixes.sum }, key =>
+    damaged.push(key)
+  ))
     rows.push({ key: key.slice(), value: value.slice() })
-  return { isComplete: (await readOrDamaged(storage, summedKey)) instanceof Uint8Array, rows, damaged }
+  return {
+    isComplete: (await readOrDamaged(storage, summedKey)) instanceof Uint8Array,
+    rows,
+    damaged
+  }
 }
 
-/** Writes many operations, a page at a time. On a disk that is full it writes no more: the index is built again at the next start. */
+/**
+ * Writes many operations, a page at a time. On a disk that is full it writes no more: the index is
+ * built again at the next start.
+ */
 class PagedWriter {
   readonly #storage: Storage
   #operations: StorageOperation[] = []

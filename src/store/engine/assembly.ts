@@ -1,4 +1,7 @@
-/** Makes the protocol's state, the network and the seal of a run from the options and from what the storage holds. */
+/**
+ * Makes the protocol's state, the network and the seal of a run from the options and from what the
+ * storage holds.
+ */
 import { toHex } from '../../core/bytes.ts'
 import { contextSeal } from '../../core/versions/context-token.ts'
 import type { ContextSeal } from '../../core/versions/context-seal.ts'
@@ -35,14 +38,23 @@ export function createRingPeer(
   const ticket = tickets?.held?.ticket ?? ownTicket(configuration.cluster, identity.peerId, issuers)
   const { weight, durable, zone, keysMax, evictAfterMs, tombstoneGraceMs } = options
   const own = state.view.get(identity.peerId)
-  // A peer that is new, or was not up when it stopped, lacks its keys. Known members or `join` peers may have them.
+  // A peer that is new, or was not up when it stopped, lacks its keys. Known members or `join`
+  // peers may have them.
   const othersAreThere = state.view
     .all()
-    .some(({ peerId, status, weight: share }) => peerId !== identity.peerId && share > 0 && !isGone(status))
+    .some(
+      ({ peerId, status, weight: share }) =>
+        peerId !== identity.peerId && share > 0 && !isGone(status)
+    )
   const hasOthers = options.join.length > 0 || othersAreThere
   // No view has a client's records, so each of its runs is a first one.
-  const start = startOfRun(isClient ? undefined : own, { weight, durable, settleMs: isClient ? 0 : options.settleMs }, hasOthers)
-  const mustJoin = (state.isNew || own?.status !== 'up' || (own.weight === 0 && start.weight > 0)) && hasOthers
+  const start = startOfRun(
+    isClient ? undefined : own,
+    { weight, durable, settleMs: isClient ? 0 : options.settleMs },
+    hasOthers
+  )
+  const mustJoin =
+    (state.isNew || own?.status !== 'up' || (own.weight === 0 && start.weight > 0)) && hasOthers
   const ringPeer = new RingPeer({
     configuration,
     signer: { ...identity, ...(ticket === undefined ? {} : { ticket }) },
@@ -55,7 +67,12 @@ export function createRingPeer(
       zone,
       replica: state.replica
     },
-    mintingId: mintingIdOf(state.mintingId, own, platform.clock.wallMs(), toHex(platform.random.bytes(8)) as ReplicaId),
+    mintingId: mintingIdOf(
+      state.mintingId,
+      own,
+      platform.clock.wallMs(),
+      toHex(platform.random.bytes(8)) as ReplicaId
+    ),
     view: state.view,
     epochLease: state.epochLease,
     settledRing: state.settledRing,
@@ -74,7 +91,10 @@ export function createRingPeer(
     settling: { weight, settleMs: options.settleMs },
     tombstoneGraceMs,
     contactRow: state.contactRow,
-    gravesBytesMax: Math.min(gravesBytesMaxDefault, (options.storageBytesMax ?? Number.POSITIVE_INFINITY) / 8),
+    gravesBytesMax: Math.min(
+      gravesBytesMaxDefault,
+      (options.storageBytesMax ?? Number.POSITIVE_INFINITY) / 8
+    ),
     ...sharedWork(platform.inspection)
   })
   ringPeer.inspector = platform.inspector?.(ringPeer)
@@ -83,7 +103,12 @@ export function createRingPeer(
 }
 
 export function createNetwork(
-  { platform, options, metrics, ringPeer }: Pick<Run, 'platform' | 'options' | 'metrics' | 'ringPeer'>,
+  {
+    platform,
+    options,
+    metrics,
+    ringPeer
+  }: Pick<Run, 'platform' | 'options' | 'metrics' | 'ringPeer'>,
   seed: Uint8Array,
   join: readonly string[]
 ): ForwardingNetwork {
@@ -102,17 +127,30 @@ export function createNetwork(
     logger: options.logger,
     metrics
   })
-  return new ForwardingNetwork({ network, ringPeer, clock: platform.clock, random: platform.random })
+  return new ForwardingNetwork({
+    network,
+    ringPeer,
+    clock: platform.clock,
+    random: platform.random
+  })
 }
 
-/** Contexts are sealed with the oldest secret, which all peers know. During a rotation the other secrets are accepted too. */
+/**
+ * Contexts are sealed with the oldest secret, which all peers know. During a rotation the other
+ * secrets are accepted too.
+ */
 export function sealOf(cluster: string, issuers: readonly Identity[]): ContextSeal {
   const seals = issuers.map(issuer => contextSeal(cluster, issuer.sign(utf8('dynamesh contexts'))))
   const oldest = seals.at(-1)
   return oldest === undefined ? contextSeal(cluster) : { ...oldest, others: seals.slice(0, -1) }
 }
 
-function sharedWork(inspection: Inspection | undefined): Pick<RingPeerOptions, 'ringOf' | 'recordOf'> {
+function sharedWork(
+  inspection: Inspection | undefined
+): Pick<RingPeerOptions, 'ringOf' | 'recordOf'> {
   const { ringOf, recordOf } = inspection ?? {}
-  return { ...(ringOf === undefined ? {} : { ringOf }), ...(recordOf === undefined ? {} : { recordOf }) }
+  return {
+    ...(ringOf === undefined ? {} : { ringOf }),
+    ...(recordOf === undefined ? {} : { recordOf })
+  }
 }

@@ -1,10 +1,11 @@
 /**
- * Admission control for this peer's own callers. Excess calls wait here, where they cost almost nothing. In the cluster each would cost
- * several peers memory and time, and all would be late.
+ * Admission control for this peer's own callers. Excess calls wait here, where they cost almost
+ * nothing. In the cluster each would cost several peers memory and time, and all would be late.
  *
- * The concurrency limit follows latency, as in TCP: it grows while calls are fast, and shrinks when they take clearly longer than the
- * recent minimum. The queue alternates between its oldest and newest call, so a single call stays fast during a flood and none starves. A
- * full queue refuses its oldest call.
+ * The concurrency limit follows latency, as in TCP: it grows while calls are fast, and shrinks when
+ * they take clearly longer than the recent minimum. The queue alternates between its oldest and
+ * newest call, so a single call stays fast during a flood and none starves. A full queue refuses
+ * its oldest call.
  */
 import { InFlightMap } from '../../core/in-flight-map.ts'
 import { callsAtOnceMax, callsAtOnceMin, requestBytesInFlightMax } from '../../core/limits.ts'
@@ -42,7 +43,9 @@ const callBytes = 16_384
 const atFirst = 64
 /** Latency above the recent minimum that signals overload. */
 const slowerByMs = 400
-/** Age at which a call frees its slot: by then it is waiting for absent peers and causes no load. */
+/**
+ * Age at which a call frees its slot: by then it is waiting for absent peers and causes no load.
+ */
 const busyMs = 1000
 /** How long the quickest call is remembered at least. */
 const recentMs = 60_000
@@ -65,7 +68,12 @@ export class CallQueue {
   #reducedMs = Number.NEGATIVE_INFINITY
   /** Typical recent latency. */
   #usualMs = 0
-  readonly #quickest = { read: new Quickest(), range: new Quickest(), write: new Quickest(), other: new Quickest() }
+  readonly #quickest = {
+    read: new Quickest(),
+    range: new Quickest(),
+    write: new Quickest(),
+    other: new Quickest()
+  }
   #isLooking = false
 
   constructor(clock: Clock) {
@@ -107,7 +115,10 @@ export class CallQueue {
     this.#next(place.sinceMs)
   }
 
-  /** Removes a call that has ended, whether or not it ran. The latency of served calls adjusts the concurrency limit. */
+  /**
+   * Removes a call that has ended, whether or not it ran. The latency of served calls adjusts the
+   * concurrency limit.
+   */
   leave(place: Place, isServed: boolean): void {
     const { state, call, sinceMs } = place
     if (state === 'over') return
@@ -157,14 +168,19 @@ export class CallQueue {
 
   /** True for a call that has too little time left to be likely to finish. */
   #isLate({ sinceMs, call }: Place, nowMs: number): boolean {
-    return nowMs > sinceMs && nowMs - sinceMs + Math.min(this.#usualMs, call.timeoutMs / 2) >= call.timeoutMs
+    return (
+      nowMs > sinceMs &&
+      nowMs - sinceMs + Math.min(this.#usualMs, call.timeoutMs / 2) >= call.timeoutMs
+    )
   }
 
   /** Refuses calls that have timed out. */
   #look(): void {
     this.#isLooking = false
     const nowMs = this.#clock.monotonicMs()
-    const late = this.#waiting.filter(place => place.state === 'waiting' && this.#isLate(place, nowMs))
+    const late = this.#waiting.filter(
+      place => place.state === 'waiting' && this.#isLate(place, nowMs)
+    )
     for (const place of late) this.#refuse(place, true)
     this.#next(nowMs)
   }
@@ -192,7 +208,8 @@ export class CallQueue {
     const allowedMs = this.#quickest[kind].after(nowMs, tookMs) + slowerByMs
     if (tookMs <= allowedMs) {
       // Raise the limit only when it is in full use: otherwise it is untested.
-      if (this.#work >= this.#atOnce - 1) this.#atOnce = Math.min(this.#atOnce + 4 / this.#atOnce, callsAtOnceMax)
+      if (this.#work >= this.#atOnce - 1)
+        this.#atOnce = Math.min(this.#atOnce + 4 / this.#atOnce, callsAtOnceMax)
     } else if (nowMs - this.#reducedMs >= tookMs) {
       // Calls that began before the last reduction say nothing about the new limit.
       this.#atOnce = Math.max(this.#atOnce * 0.7, callsAtOnceMin)

@@ -1,4 +1,7 @@
-/** Callers that wait for an answer, by number. Each is answered exactly once, or refused before its call began. */
+/**
+ * Callers that wait for an answer, by number. Each is answered exactly once, or refused before its
+ * call began.
+ */
 import { StoreError, type WriteOutcome } from '../../core/errors.ts'
 import type { RequestId } from '../../core/identifiers.ts'
 import { InFlightMap } from '../../core/in-flight-map.ts'
@@ -20,9 +23,16 @@ export interface CallSubject {
 }
 
 /** Starts a call whose turn has come, `timeoutMs` before its caller gives up. */
-export type BeginCall = (call: number, failed: (error: StoreError) => void, timeoutMs: number) => void
+export type BeginCall = (
+  call: number,
+  failed: (error: StoreError) => void,
+  timeoutMs: number
+) => void
 
-/** A call from its place in the queue to its outcome. Not a literal: after a burst, V8 would allocate those in the old generation. */
+/**
+ * A call from its place in the queue to its outcome. Not a literal: after a burst, V8 would
+ * allocate those in the old generation.
+ */
 class Waiting implements QueuedCall {
   readonly kind: QueuedCall['kind']
   readonly bytes: number
@@ -36,7 +46,12 @@ class Waiting implements QueuedCall {
   release: (() => void) | undefined
   hasBegun = false
 
-  constructor(queue: CallQueue, subject: CallSubject, begin: QueuedCall['begin'], refuse: QueuedCall['refuse']) {
+  constructor(
+    queue: CallQueue,
+    subject: CallSubject,
+    begin: QueuedCall['begin'],
+    refuse: QueuedCall['refuse']
+  ) {
     this.kind = subject.kind
     this.bytes = subject.bytes
     this.timeoutMs = subject.timeoutMs
@@ -65,7 +80,9 @@ export class Calls {
   #operations = 0
   #last = 0
   #closed: StoreError | undefined
-  #refusal: { readonly reason: string; readonly atMs: number; readonly error: StoreError } | undefined
+  #refusal:
+    | { readonly reason: string; readonly atMs: number; readonly error: StoreError }
+    | undefined
 
   constructor(parts: CallsParts) {
     this.#parts = parts
@@ -78,7 +95,10 @@ export class Calls {
     return this.#operations
   }
 
-  /** Makes room for an operation. At the limit, it refuses the oldest queued call, here or in `others`. */
+  /**
+   * Makes room for an operation. At the limit, it refuses the oldest queued call, here or in
+   * `others`.
+   */
   mustHaveRoom(others?: { refuseOldest(error: StoreError): boolean }): void {
     if (this.#operations < this.#inFlightMax || this.#queue.refuseOldest()) return
     const error = this.#overloaded(tooMany(this.#inFlightMax))
@@ -95,24 +115,38 @@ export class Calls {
     if (this.#operations === 0) for (const resolve of this.#idle.splice(0)) resolve()
   }
 
-  /** Starts a call with a fresh number when its turn comes, and waits for its outcome, or for the signal. */
+  /**
+   * Starts a call with a fresh number when its turn comes, and waits for its outcome, or for the
+   * signal.
+   */
   run(subject: CallSubject, begin: BeginCall): Promise<CallOutcome> {
     const { signal, bytes, timeoutMs } = subject
     if (signal?.aborted === true) return Promise.reject(aborted(undefined, signal))
     if (this.#closed !== undefined) return Promise.reject(ended(this.#closed, undefined))
-    if (!this.#queue.hasRoom(bytes)) return Promise.reject(this.#overloaded(tooMany(this.#inFlightMax)))
+    if (!this.#queue.hasRoom(bytes))
+      return Promise.reject(this.#overloaded(tooMany(this.#inFlightMax)))
     this.#last += 1
     const call = this.#last
     const waiting: Waiting = new Waiting(
       this.#queue,
       subject,
       waitedMs => {
-        // Calls that share a signal hear of it one by one, and each frees a slot. Ending this one at once would recurse through the queue.
+        // Calls that share a signal hear of it one by one, and each frees a slot. Ending this one
+        // at once would recurse through the queue.
         if (signal?.aborted === true) return queueMicrotask(() => this.#abort(call, signal))
         waiting.hasBegun = true
-        begin(call, error => this.#take(call)?.reject(error), Math.max(Math.floor(timeoutMs - waitedMs), 1))
+        begin(
+          call,
+          error => this.#take(call)?.reject(error),
+          Math.max(Math.floor(timeoutMs - waitedMs), 1)
+        )
       },
-      isLate => this.#take(call)?.reject(isLate ? this.#overloaded(tooLate(timeoutMs)) : this.#overloaded(tooMany(this.#inFlightMax)))
+      isLate =>
+        this.#take(call)?.reject(
+          isLate
+            ? this.#overloaded(tooLate(timeoutMs))
+            : this.#overloaded(tooMany(this.#inFlightMax))
+        )
     )
     return new Promise((resolve, reject) => {
       waiting.resolve = resolve
@@ -136,7 +170,9 @@ export class Calls {
   close(reason: StoreError): void {
     this.#closed = reason
     // End queued calls first, or they would start in the slots that running calls free.
-    const open = [...this.#waiting].toSorted(([, a], [, b]) => Number(a.hasBegun) - Number(b.hasBegun))
+    const open = [...this.#waiting].toSorted(
+      ([, a], [, b]) => Number(a.hasBegun) - Number(b.hasBegun)
+    )
     for (const [call, waiting] of open) {
       const error = ended(reason, writeOf(waiting))
       this.#take(call)?.reject(error)
@@ -168,14 +204,22 @@ export class Calls {
     return waiting
   }
 
-  /** Calls refused together for the same reason share one error: creating it is the main cost of a refusal. */
+  /**
+   * Calls refused together for the same reason share one error: creating it is the main cost of a
+   * refusal.
+   */
   #overloaded(reason: string): StoreError {
     this.#parts.metrics.count('request.overloaded')
     const nowMs = this.#parts.clock.monotonicMs()
-    if (this.#refusal?.reason === reason && nowMs - this.#refusal.atMs < sharedMs) return this.#refusal.error
-    const error = new StoreError('ERR_OVERLOADED', `${reason} Nothing was done. Wait for some to finish, then try again.`, {
-      details: { inFlightMax: this.#inFlightMax, bytesInFlightMax: requestBytesInFlightMax }
-    })
+    if (this.#refusal?.reason === reason && nowMs - this.#refusal.atMs < sharedMs)
+      return this.#refusal.error
+    const error = new StoreError(
+      'ERR_OVERLOADED',
+      `${reason} Nothing was done. Wait for some to finish, then try again.`,
+      {
+        details: { inFlightMax: this.#inFlightMax, bytesInFlightMax: requestBytesInFlightMax }
+      }
+    )
     this.#refusal = { reason, atMs: nowMs, error }
     return error
   }
@@ -199,17 +243,27 @@ function writeOf(waiting: Waiting): RequestId | undefined {
 
 /** The error for an aborted call. It includes the request id if a write has started. */
 export function aborted(request: RequestId | undefined, signal: AbortSignal): StoreError {
-  const message = request === undefined ? 'The request was aborted.' : `The request was aborted; ${mayAppear}`
+  const message =
+    request === undefined ? 'The request was aborted.' : `The request was aborted; ${mayAppear}`
   return new StoreError('ERR_ABORTED', message, { ...known(request), cause: signal.reason })
 }
 
 function ended({ code, message }: StoreError, request: RequestId | undefined): StoreError {
-  return new StoreError(code, request === undefined ? message : `${message} The write was not acknowledged; ${mayAppear}`, known(request))
+  return new StoreError(
+    code,
+    request === undefined ? message : `${message} The write was not acknowledged; ${mayAppear}`,
+    known(request)
+  )
 }
 
 const mayAppear = 'it may still become visible. A retry with details.requestId cannot count twice.'
 
 /** The outcome of an interrupted call: its write may have been applied. */
-function known(requestId: RequestId | undefined): { readonly outcome: WriteOutcome; readonly details: Readonly<Record<string, unknown>> } {
-  return requestId === undefined ? { outcome: 'none', details: {} } : { outcome: 'indeterminate', details: { requestId } }
+function known(requestId: RequestId | undefined): {
+  readonly outcome: WriteOutcome
+  readonly details: Readonly<Record<string, unknown>>
+} {
+  return requestId === undefined
+    ? { outcome: 'none', details: {} }
+    : { outcome: 'indeterminate', details: { requestId } }
 }

@@ -11,7 +11,10 @@ export function hintedKeys({ ringPeer }: Parts): readonly Uint8Array[] {
 }
 
 /** Deletes the hints of these keys, and the copies that they stand for. */
-export function dropHints({ ringPeer, driver }: Parts, keys: readonly Uint8Array[]): Promise<unknown> {
+export function dropHints(
+  { ringPeer, driver }: Parts,
+  keys: readonly Uint8Array[]
+): Promise<unknown> {
   const dropAll = all(keys, key => ringPeer.hints.giveUp(key))
   return new Promise((resolve, reject) => driver.begin(() => spawn(dropAll, resolve), reject))
 }

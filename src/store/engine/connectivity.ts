@@ -1,6 +1,6 @@
 /**
- * The one answer to "is this peer connected?". Requests ask it so that they do not each wait for a timeout while nobody is there, a
- * starting peer asks it how long to wait, and `status()` shows it.
+ * The one answer to "is this peer connected?". Requests ask it so that they do not each wait for a
+ * timeout while nobody is there, a starting peer asks it how long to wait, and `status()` shows it.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { joinAddressesMax } from '../../core/limits.ts'
@@ -25,14 +25,25 @@ import type { PeerEventEmitter } from './peer-events.ts'
  */
 type ConnectivityState = 'connecting' | 'online' | 'offline' | 'refused'
 
-/** How long a peer is `connecting` after its start. Shorter on a device, where a user is waiting. */
+/**
+ * How long a peer is `connecting` after its start. Shorter on a device, where a user is waiting.
+ */
 const firstPatienceMs = { device: 250, server: waits.replyMs } as const
 
-/** The longest wait of an edit for a connection that is being dialled: one takes about eight round trips. And how often the dials are looked at. */
+/**
+ * The longest wait of an edit for a connection that is being dialled: one takes about eight round
+ * trips. And how often the dials are looked at.
+ */
 const diallingMs = { longest: 4000, look: 50 } as const
 
 /** Events after which a starting peer looks again whether it has waited enough. */
-const news = ['members:known', 'member:up', 'member:reachable', 'connection:opened', 'join:refused'] as const
+const news = [
+  'members:known',
+  'member:up',
+  'member:reachable',
+  'connection:opened',
+  'join:refused'
+] as const
 
 interface ConnectivityParts {
   readonly ringPeer: RingPeer
@@ -85,33 +96,52 @@ export class Connectivity {
     return state === 'offline' || state === 'refused'
   }
 
-  /** True while a request would get to a member: a connected one that answers, or this peer if it expects no other. */
+  /**
+   * True while a request would get to a member: a connected one that answers, or this peer if it
+   * expects no other.
+   */
   get isReaching(): boolean {
     const { ringPeer } = this.#parts
     const hasMetNobody = ringPeer.status === 'joining' && ringPeer.view.size <= 1
-    const isAlone = (): boolean => !ringPeer.gate.isClient && ringPeer.ring().members.every(({ peerId }) => peerId === ringPeer.self)
-    return !hasMetNobody && (this.#isReaching ??= isAlone() || ringPeer.detector.connectedPeers().some(peer => ringPeer.isReachable(peer)))
+    const isAlone = (): boolean =>
+      !ringPeer.gate.isClient &&
+      ringPeer.ring().members.every(({ peerId }) => peerId === ringPeer.self)
+    return (
+      !hasMetNobody &&
+      (this.#isReaching ??=
+        isAlone() || ringPeer.detector.connectedPeers().some(peer => ringPeer.isReachable(peer)))
+    )
   }
 
   /**
-   * True when this peer knows that it reaches nobody. It is more patient than {@link isOnItsOwn} while a dial is under way, because an edit
-   * that is made to a stale copy does harm, and a read of one does not. It is also true on a link that is open and silent.
+   * True when this peer knows that it reaches nobody. It is more patient than {@link isOnItsOwn}
+   * while a dial is under way, because an edit that is made to a stale copy does harm, and a read
+   * of one does not. It is also true on a link that is open and silent.
    */
   get isOffline(): boolean {
     if (this.isReaching) return false
     const { clock, network, ringPeer } = this.#parts
     if (this.#isCut || network.obstacle?.(ringPeer.self)?.reason === 'offline') return true
-    const isDialling = clock.monotonicMs() < this.#diallingUntilMs && this.#refusal === undefined && this.#hasHope()
+    const isDialling =
+      clock.monotonicMs() < this.#diallingUntilMs && this.#refusal === undefined && this.#hasHope()
     return !isDialling && this.state !== 'connecting'
   }
 
-  /** True while other members are expected and none answers. A connection to a client, or a silent one, does not change that. */
+  /**
+   * True while other members are expected and none answers. A connection to a client, or a silent
+   * one, does not change that.
+   */
   get isIsolated(): boolean {
     const { ringPeer } = this.#parts
-    const others = ringPeer.view.all().filter(({ peerId, status }) => peerId !== ringPeer.self && !isGone(status))
+    const others = ringPeer.view
+      .all()
+      .filter(({ peerId, status }) => peerId !== ringPeer.self && !isGone(status))
     // Servers often share one list of addresses, so a peer may find its own there.
     const namesAnother = this.addresses.some(address => !address.endsWith(`/p2p/${ringPeer.self}`))
-    return (others.length > 0 || namesAnother) && !others.some(({ peerId }) => ringPeer.isReachable(peerId))
+    return (
+      (others.length > 0 || namesAnother) &&
+      !others.some(({ peerId }) => ringPeer.isReachable(peerId))
+    )
   }
 
   /** The last refusal, while nobody has let this peer in. */
@@ -141,7 +171,10 @@ export class Connectivity {
     this.redialling()
   }
 
-  /** The app has cut the network, or restored it. While it is cut, no connection is on its way, so nothing waits for one. */
+  /**
+   * The app has cut the network, or restored it. While it is cut, no connection is on its way, so
+   * nothing waits for one.
+   */
   cut(isCut: boolean): void {
     this.#isCut = isCut
     if (isCut) for (const go of this.#waiting) go()
@@ -151,17 +184,24 @@ export class Connectivity {
   /** There are new addresses, or the network was cut or restored. */
   redialling(): void {
     const { clock, options } = this.#parts
-    if (!options.durable && !this.isReaching) this.#diallingUntilMs = clock.monotonicMs() + Math.min(diallingMs.longest, options.timeoutMs)
+    if (!options.durable && !this.isReaching)
+      this.#diallingUntilMs = clock.monotonicMs() + Math.min(diallingMs.longest, options.timeoutMs)
     this.changed()
   }
 
-  /** Calls `listener` soon after {@link isReaching} or {@link isOffline} may have changed. Returns a function that unsubscribes. */
+  /**
+   * Calls `listener` soon after {@link isReaching} or {@link isOffline} may have changed. Returns a
+   * function that unsubscribes.
+   */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => void this.#listeners.delete(listener)
   }
 
-  /** Resolves when `isSo`, which may depend on this object only, or when the signal aborts or the run ends. */
+  /**
+   * Resolves when `isSo`, which may depend on this object only, or when the signal aborts or the
+   * run ends.
+   */
   async when(isSo: () => boolean, signal: AbortSignal | undefined): Promise<void> {
     const isOver = (): boolean => this.#isStopped || signal?.aborted === true || isSo()
     if (isOver()) return
@@ -188,7 +228,9 @@ export class Connectivity {
 
   #bePatient(): void {
     const { clock, options } = this.#parts
-    if (!this.isOnline) this.#patientUntilMs = clock.monotonicMs() + firstPatienceMs[options.durable ? 'server' : 'device']
+    if (!this.isOnline)
+      this.#patientUntilMs =
+        clock.monotonicMs() + firstPatienceMs[options.durable ? 'server' : 'device']
   }
 
   #tell(): void {
@@ -206,8 +248,14 @@ export class Connectivity {
   /** True if some address or durable member has not failed to answer yet. */
   #hasHope(): boolean {
     const { network, ringPeer } = this.#parts
-    const servers = ringPeer.view.all().filter(({ peerId, status, durable }) => peerId !== ringPeer.self && durable && !isGone(status))
-    return [...this.addresses, ...servers.map(({ peerId }) => peerId)].some(target => network.obstacle?.(target) === undefined)
+    const servers = ringPeer.view
+      .all()
+      .filter(
+        ({ peerId, status, durable }) => peerId !== ringPeer.self && durable && !isGone(status)
+      )
+    return [...this.addresses, ...servers.map(({ peerId }) => peerId)].some(
+      target => network.obstacle?.(target) === undefined
+    )
   }
 
   /** The start is over, whether or not this peer was let in. */
@@ -228,11 +276,15 @@ export class Connectivity {
 
   disconnected(): void {
     const { clock, network } = this.#parts
-    if (network.connections().length === 0) this.#patientUntilMs = clock.monotonicMs() + waits.replyMs
+    if (network.connections().length === 0)
+      this.#patientUntilMs = clock.monotonicMs() + waits.replyMs
     this.changed()
   }
 
-  /** Records that a peer which this one dialled has refused it. Returns false for a refusal that will pass by itself. */
+  /**
+   * Records that a peer which this one dialled has refused it. Returns false for a refusal that
+   * will pass by itself.
+   */
   refused(peer: PeerId | undefined, refusal: Refusal): boolean {
     const lasting = joinRefusalOf(this.#parts.options, peer, refusal)
     if (lasting === undefined) return false
@@ -248,22 +300,34 @@ export class Connectivity {
     if (this.state !== 'connecting') return
     const { clock } = this.#parts
     let go = (): void => undefined
-    await within(clock, this.#patientUntilMs - clock.monotonicMs(), done => this.#waiting.add((go = done)))
+    await within(clock, this.#patientUntilMs - clock.monotonicMs(), done =>
+      this.#waiting.add((go = done))
+    )
     this.#waiting.delete(go)
   }
 
   /**
-   * For a peer that is new to the cluster: resolves when it can answer a first read, when all have refused it, or after its `timeoutMs`.
-   * It asks the owners, as a client does, so it does not wait for copies of its own.
+   * For a peer that is new to the cluster: resolves when it can answer a first read, when all have
+   * refused it, or after its `timeoutMs`. It asks the owners, as a client does, so it does not wait
+   * for copies of its own.
    */
   async firstReadable(): Promise<void> {
     const { ringPeer, options } = this.#parts
-    await this.#until(() => (this.isOnline || ringPeer.index.keys > 0) && canRead(ringPeer, options.r), options.timeoutMs)
+    await this.#until(
+      () => (this.isOnline || ringPeer.index.keys > 0) && canRead(ringPeer, options.r),
+      options.timeoutMs
+    )
   }
 
-  /** For a peer that believes it is the only member: resolves when it learns of others, or finds none. They may have come while it was stopped. */
+  /**
+   * For a peer that believes it is the only member: resolves when it learns of others, or finds
+   * none. They may have come while it was stopped.
+   */
   async firstMet(): Promise<void> {
-    await this.#until(() => this.isOnline && this.#parts.ringPeer.membership.knowsMembers, waits.replyMs)
+    await this.#until(
+      () => this.isOnline && this.#parts.ringPeer.membership.knowsMembers,
+      waits.replyMs
+    )
   }
 
   async #until(isReady: () => boolean, timeoutMs: number): Promise<void> {
@@ -272,7 +336,8 @@ export class Connectivity {
     if (isDecided()) return
     const over = new AbortController()
     await within(clock, timeoutMs, done => {
-      for (const name of news) events.addEventListener(name, () => isDecided() && done(), { signal: over.signal })
+      for (const name of news)
+        events.addEventListener(name, () => isDecided() && done(), { signal: over.signal })
     })
     over.abort()
   }
@@ -282,7 +347,8 @@ export class Connectivity {
   }
 
   #warn(): void {
-    if (this.refusal !== undefined) this.#parts.options.logger.warn('this peer is not let in', { ...this.refusal })
+    if (this.refusal !== undefined)
+      this.#parts.options.logger.warn('this peer is not let in', { ...this.refusal })
   }
 }
 
@@ -291,21 +357,27 @@ export function entryPeersOf(addresses: readonly string[]): readonly string[] {
   return [...new Set(addresses.map(address => /\/p2p\/([^/]+)$/.exec(address)?.[1] ?? address))]
 }
 
-/** True when a read with this R finds its owners, whatever the key. Closed tabs are not waited for while a durable peer is reachable. */
+/**
+ * True when a read with this R finds its owners, whatever the key. Closed tabs are not waited for
+ * while a durable peer is reachable.
+ */
 function canRead(ringPeer: RingPeer, r: number): boolean {
   if (ringPeer.status !== 'joining') return true
   if (!ringPeer.membership.knowsMembers) return false
   const ring = ringPeer.ring()
   const others = ring.members.filter(({ peerId }) => !ringPeer.isJoining(peerId))
   if (others.length === 0) return false
-  const reached = new Set(others.flatMap(({ peerId }) => (ringPeer.isReachable(peerId) ? [peerId] : [])))
+  const reached = new Set(
+    others.flatMap(({ peerId }) => (ringPeer.isReachable(peerId) ? [peerId] : []))
+  )
   if (reached.size === others.length) return true
   for (let partition = 0; partition < ring.partitions; partition++) {
     const owners = countedOf(
       ringPeer,
       ring.owners(partition).filter(owner => !ringPeer.isJoining(owner))
     )
-    if (owners.filter(owner => reached.has(owner)).length < Math.min(r, Math.max(owners.length, 1))) return false
+    if (owners.filter(owner => reached.has(owner)).length < Math.min(r, Math.max(owners.length, 1)))
+      return false
   }
   return true
 }

@@ -1,11 +1,13 @@
 /**
  * Which peers count for a default quorum.
  *
- * A closed tab keeps its place in the ring for minutes, and nobody knows whether it comes back. The writes it acknowledged are also on a
- * durable peer, unless none was reachable then. So absent tabs do not count while a durable peer is reachable: one server serves its
- * visitors, however many have come and gone.
+ * A closed tab keeps its place in the ring for minutes, and nobody knows whether it comes back. The
+ * writes it acknowledged are also on a durable peer, unless none was reachable then. So absent tabs
+ * do not count while a durable peer is reachable: one server serves its visitors, however many have
+ * come and gone.
  *
- * Of only two servers, one serves devices alone while the other is known to be gone. No peer could stand in, so waiting would gain nothing.
+ * Of only two servers, one serves devices alone while the other is known to be gone. No peer could
+ * stand in, so waiting would gain nothing.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { partitionOfKey, type Routing } from '../../protocol/partition/routing.ts'
@@ -22,18 +24,26 @@ interface Counting extends Routing {
   readonly detector: { isAwaited(peer: PeerId): boolean }
 }
 
-/** The same for a call. A server's own calls keep their quorum, because it was promised two disks for its writes. */
+/**
+ * The same for a call. A server's own calls keep their quorum, because it was promised two disks
+ * for its writes.
+ */
 function countedForCall(routing: Counting, peers: readonly PeerId[]): readonly PeerId[] {
   const counted = countedOf(routing, peers)
   const { members } = routing.ring()
-  const isMissing = (peer: PeerId): boolean => !routing.isReachable(peer) && !routing.detector.isAwaited(peer)
+  const isMissing = (peer: PeerId): boolean =>
+    !routing.isReachable(peer) && !routing.detector.isAwaited(peer)
   if (routing.isDurable(routing.self) || !counted.some(isMissing)) return counted
   const servers = members.map(({ peerId }) => peerId).filter(peer => routing.isDurable(peer))
-  const isOneOfTwo = servers.length === 2 && servers.some(server => counted.includes(server) && routing.isReachable(server))
+  const isOneOfTwo =
+    servers.length === 2 &&
+    servers.some(server => counted.includes(server) && routing.isReachable(server))
   return isOneOfTwo ? counted.filter(peer => !isMissing(peer)) : counted
 }
 
-/** The counted owners of a key, from whichever ring has fewer: the quorum must be met in both rings. */
+/**
+ * The counted owners of a key, from whichever ring has fewer: the quorum must be met in both rings.
+ */
 export function countedOwners(routing: Counting, key: Uint8Array): readonly PeerId[] {
   const { serving, next } = routing.rings()
   const partition = partitionOfKey(next, key)

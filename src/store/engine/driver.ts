@@ -1,11 +1,13 @@
 /**
- * Runs a {@link RingPeer}: feeds it messages, time and storage results, and performs the effects that it emits.
+ * Runs a {@link RingPeer}: feeds it messages, time and storage results, and performs the effects
+ * that it emits.
  *
- * Each step runs to completion. Messages to the peer itself and re-entrant calls (from a listener) are queued and run next, in order. The
- * effects of a write wait until the storage says that it is durable.
+ * Each step runs to completion. Messages to the peer itself and re-entrant calls (from a listener)
+ * are queued and run next, in order. The effects of a write wait until the storage says that it is
+ * durable.
  *
- * A step that throws is a bug. It is reported, the effects it had already produced are performed, and the peer continues: one failing key
- * must not affect the others.
+ * A step that throws is a bug. It is reported, the effects it had already produced are performed,
+ * and the peer continues: one failing key must not affect the others.
  */
 import { pooledCopy } from '../../core/pooled-bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
@@ -14,7 +16,14 @@ import { none } from '../../core/short-list.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Metrics } from '../../ports/metrics.ts'
 import type { ScanRange, Storage, StorageRow } from '../../ports/storage.ts'
-import type { CallOutcome, Drop, Effect, ProtocolEvent, StorageFailure, Then } from '../../protocol/machine/effect.ts'
+import type {
+  CallOutcome,
+  Drop,
+  Effect,
+  ProtocolEvent,
+  StorageFailure,
+  Then
+} from '../../protocol/machine/effect.ts'
 import type { Instant } from '../../protocol/machine/io.ts'
 import { readMessage, writeMessage } from '../../protocol/wire/messages.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
@@ -40,8 +49,15 @@ export interface DriverParts {
   readonly inspection: Inspection | undefined
 }
 
-/** Error codes of a lost storage: deleted, unmounted, closed by the browser, or taken over by another opener. */
-const goneCodes: ReadonlySet<string> = new Set(['ERR_STORE_EVICTED', 'ERR_STORE_LOCKED', 'ERR_IDB_CONNECTION_LOST'])
+/**
+ * Error codes of a lost storage: deleted, unmounted, closed by the browser, or taken over by
+ * another opener.
+ */
+const goneCodes: ReadonlySet<string> = new Set([
+  'ERR_STORE_EVICTED',
+  'ERR_STORE_LOCKED',
+  'ERR_IDB_CONNECTION_LOST'
+])
 
 /** Something for the peer to do. */
 export type Step<Answer> = () => Answer
@@ -64,7 +80,10 @@ export class Driver {
     this.#parts = parts
   }
 
-  /** Runs one step and performs its effects. Never throws; returns `undefined` if the step failed or was queued behind another. */
+  /**
+   * Runs one step and performs its effects. Never throws; returns `undefined` if the step failed or
+   * was queued behind another.
+   */
   step<Answer>(step: Step<Answer>): Answer | undefined {
     if (this.#stopped) return undefined
     if (this.#stepping) {
@@ -95,7 +114,10 @@ export class Driver {
     })
   }
 
-  /** Handles a frame from another peer. Copies the borrowed bytes, because records keep views of them. Throws if they are malformed. */
+  /**
+   * Handles a frame from another peer. Copies the borrowed bytes, because records keep views of
+   * them. Throws if they are malformed.
+   */
   frame(from: PeerId, frame: Uint8Array): void {
     const read = this.#parts.inspection?.readMessage ?? readMessage
     const message = read(pooledCopy(frame))
@@ -104,7 +126,8 @@ export class Driver {
 
   /** Takes an error of a storage call that was made outside the protocol. */
   checkGone(error: unknown): void {
-    if (!this.#stopped && isStoreError(error) && goneCodes.has(error.code)) this.#parts.storageGone(error)
+    if (!this.#stopped && isStoreError(error) && goneCodes.has(error.code))
+      this.#parts.storageGone(error)
   }
 
   /** Stops stepping; resolves when pending storage operations have finished. */
@@ -190,10 +213,18 @@ export class Driver {
     )
   }
 
-  async #readFailed({ keys, done, fail }: Extract<Effect, { kind: 'read' }>, failure: unknown): Promise<void> {
+  async #readFailed(
+    { keys, done, fail }: Extract<Effect, { kind: 'read' }>,
+    failure: unknown
+  ): Promise<void> {
     const damaged: Uint8Array[] = []
     try {
-      const values = await valuesAfter(failure, this.#parts.storage, keys, key => void damaged.push(key))
+      const values = await valuesAfter(
+        failure,
+        this.#parts.storage,
+        keys,
+        key => void damaged.push(key)
+      )
       this.#answered(damaged, () => done(values))
     } catch (error) {
       this.#answered(damaged, this.#failure(error, fail))
@@ -201,15 +232,34 @@ export class Driver {
   }
 
   async #scan(scan: Extract<Effect, { kind: 'scan' }>): Promise<void> {
-    const { prefix, from, after, before, isBackwards, bytesMax = Number.POSITIVE_INFINITY, limit, done, fail } = scan
+    const {
+      prefix,
+      from,
+      after,
+      before,
+      isBackwards,
+      bytesMax = Number.POSITIVE_INFINITY,
+      limit,
+      done,
+      fail
+    } = scan
     const damaged: Uint8Array[] = []
     this.#storageCalls += 1
     try {
       const found: StorageRow[] = []
       const bounds = { ...(from && { from }), ...(after && { after }), ...(before && { before }) }
-      const range: ScanRange = { prefix, limit, ...bounds, ...(isBackwards === true && { isBackwards }) }
+      const range: ScanRange = {
+        prefix,
+        limit,
+        ...bounds,
+        ...(isBackwards === true && { isBackwards })
+      }
       let bytes = 0
-      for await (const row of intactRows(this.#parts.storage, range, key => void damaged.push(key))) {
+      for await (const row of intactRows(
+        this.#parts.storage,
+        range,
+        key => void damaged.push(key)
+      )) {
         found.push(row)
         bytes += row.value.length
         if (bytes >= bytesMax) break
@@ -268,7 +318,8 @@ export class Driver {
   /** Handles a storage result. Damaged rows are reported to the peer first. Never throws. */
   #answered(damaged: readonly Uint8Array[], step: Step<void>): void {
     this.#storageCalls -= 1
-    if (this.#storageCalls === 0 && this.#stopped) for (const resolve of this.#idle.splice(0)) resolve()
+    if (this.#storageCalls === 0 && this.#stopped)
+      for (const resolve of this.#idle.splice(0)) resolve()
     if (damaged.length === 0) return this.step(step)
     this.step(() => {
       this.#parts.peer.damaged.found(damaged)
@@ -282,12 +333,18 @@ export class Driver {
     this.#parts.metrics.count(`storage.failed.${code}`)
     if (isStoreError(error) && goneCodes.has(code)) this.#parts.storageGone(error)
     return () => {
-      this.#parts.peer.io.report({ type: 'storage-failed', code: code === 'ERR_QUOTA' ? code : 'ERR_IO' })
+      this.#parts.peer.io.report({
+        type: 'storage-failed',
+        code: code === 'ERR_QUOTA' ? code : 'ERR_IO'
+      })
       fail?.(code === 'ERR_QUOTA' ? 'full' : 'failed')
     }
   }
 
-  /** Keeps one timer, for the earliest deadline. Steps come in batches, which share one check of the deadlines. */
+  /**
+   * Keeps one timer, for the earliest deadline. Steps come in batches, which share one check of the
+   * deadlines.
+   */
   async #schedule(): Promise<void> {
     this.#isScheduling = true
     await Promise.resolve()
@@ -312,8 +369,12 @@ export class Driver {
 /** Wraps an unexpected error for callers and listeners. */
 function internalError(error: unknown): StoreError {
   if (isStoreError(error)) return error
-  return new StoreError('ERR_INTERNAL', `Something inside dynamesh failed: ${reasonOf(error)}. Please report this.`, {
-    outcome: 'indeterminate',
-    cause: error
-  })
+  return new StoreError(
+    'ERR_INTERNAL',
+    `Something inside dynamesh failed: ${reasonOf(error)}. Please report this.`,
+    {
+      outcome: 'indeterminate',
+      cause: error
+    }
+  )
 }

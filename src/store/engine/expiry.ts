@@ -1,8 +1,10 @@
 /**
- * Deletes values whose `expiresAt` has come. One owner decides, by its own clock: the first durable one that it can reach.
+ * Deletes values whose `expiresAt` has come. One owner decides, by its own clock: the first durable
+ * one that it can reach.
  *
- * An expiry is an ordinary delete, once all siblings are due. So all peers agree whatever their clocks say, watchers are told, a clock that
- * is set back revives nothing, and the tombstone is reaped like any other. Readers do not wait for it (`core/versions/overdue.ts`).
+ * An expiry is an ordinary delete, once all siblings are due. So all peers agree whatever their
+ * clocks say, watchers are told, a clock that is set back revives nothing, and the tombstone is
+ * reaped like any other. Readers do not wait for it (`core/versions/overdue.ts`).
  */
 import { toHex } from '../../core/bytes.ts'
 import { requestOf, type RequestId } from '../../core/identifiers.ts'
@@ -15,10 +17,22 @@ import { parseTombstoneKey } from '../../protocol/replica/tombstone-index.ts'
 import { intactRows } from '../disk/intact-rows.ts'
 import type { Run } from './run.ts'
 
-/** The pause before a due value is looked at again; the least and the longest sleep; a jump of the clock, and how long it is distrusted. */
-const expiryMs = { retry: 2000, sleepMin: 50, sleepMax: 30_000, jump: 60_000, distrust: 600_000 } as const
+/**
+ * The pause before a due value is looked at again; the least and the longest sleep; a jump of the
+ * clock, and how long it is distrusted.
+ */
+const expiryMs = {
+  retry: 2000,
+  sleepMin: 50,
+  sleepMax: 30_000,
+  jump: 60_000,
+  distrust: 600_000
+} as const
 
-type ExpiryParts = Pick<Run, 'ringPeer' | 'protocol' | 'driver' | 'calls' | 'clock' | 'storage' | 'options' | 'random'>
+type ExpiryParts = Pick<
+  Run,
+  'ringPeer' | 'protocol' | 'driver' | 'calls' | 'clock' | 'storage' | 'options' | 'random'
+>
 
 export class Expiry {
   readonly #parts: ExpiryParts
@@ -66,7 +80,10 @@ export class Expiry {
     this.#dueMs = Math.min(this.#dueMs, atMs)
     if (this.#state !== 'idle' || this.#dueMs === Infinity) return
     this.#cancel()
-    const delayMs = Math.min(Math.max(this.#dueMs - this.#nowMs(), expiryMs.sleepMin), expiryMs.sleepMax)
+    const delayMs = Math.min(
+      Math.max(this.#dueMs - this.#nowMs(), expiryMs.sleepMin),
+      expiryMs.sleepMax
+    )
     this.#cancel = this.#parts.clock.schedule(delayMs, () => void this.#run())
   }
 
@@ -78,12 +95,17 @@ export class Expiry {
     this.#wakeAt(nextMs)
   }
 
-  /** Returns when to look again. A due row stays until its delete has arrived here, so failures are retried. */
+  /**
+   * Returns when to look again. A due row stays until its delete has arrived here, so failures are
+   * retried.
+   */
   async #sweep(): Promise<number> {
     const { storage, protocol } = this.#parts
     const batch: Promise<void>[] = []
     let nextMs = Infinity
-    for await (const row of intactRows(storage, { prefix: prefixes.expiry }, key => protocol.damaged(key))) {
+    for await (const row of intactRows(storage, { prefix: prefixes.expiry }, key =>
+      protocol.damaged(key)
+    )) {
       const rowName = row.key.slice()
       const due = parseTombstoneKey(rowName)
       if (due === undefined) continue
@@ -92,7 +114,8 @@ export class Expiry {
         break
       }
       nextMs = this.#nowMs() + expiryMs.retry
-      if (this.#decides(due.key)) batch.push(this.#expire(due.key, due.atMs, rowName).catch(() => undefined))
+      if (this.#decides(due.key))
+        batch.push(this.#expire(due.key, due.atMs, rowName).catch(() => undefined))
       if (batch.length === expiryBatchMax) await Promise.all(batch.splice(0))
     }
     await Promise.all(batch)
@@ -104,7 +127,9 @@ export class Expiry {
     const { ringPeer } = this.#parts
     const owners = ownersOf(ringPeer, key)
     const servers = owners.filter(owner => ringPeer.isDurable(owner))
-    const first = (servers.length > 0 ? servers : owners).find(owner => ringPeer.isReachable(owner) && !ringPeer.isJoining(owner))
+    const first = (servers.length > 0 ? servers : owners).find(
+      owner => ringPeer.isReachable(owner) && !ringPeer.isJoining(owner)
+    )
     return first === ringPeer.self && !ringPeer.isClosed()
   }
 
@@ -112,12 +137,25 @@ export class Expiry {
     const { storage, calls, protocol, random, options } = this.#parts
     const [row] = await storage.read([rowKey(key)])
     const record = row && decodeRow(row).record
-    if (record === undefined || recordExpiryMs(record) !== atMs) return this.#dropIfStale(key, atMs, rowName)
+    if (record === undefined || recordExpiryMs(record) !== atMs)
+      return this.#dropIfStale(key, atMs, rowName)
     const seen = seenOf(record)
     const request = requestOf(toHex(random.bytes(16)) as RequestId, undefined)
-    const put = { key, seen, value: undefined, request, w: 1, sloppy: true, isUpdate: false, madeAtMs: 0, series: [], expiresAtMs: atMs }
-    await calls.run({ kind: 'write', signal: undefined, bytes: key.length, timeoutMs: options.timeoutMs }, (call, failed, timeoutMs) =>
-      protocol.put(call, { ...put, timeoutMs }, failed)
+    const put = {
+      key,
+      seen,
+      value: undefined,
+      request,
+      w: 1,
+      sloppy: true,
+      isUpdate: false,
+      madeAtMs: 0,
+      series: [],
+      expiresAtMs: atMs
+    }
+    await calls.run(
+      { kind: 'write', signal: undefined, bytes: key.length, timeoutMs: options.timeoutMs },
+      (call, failed, timeoutMs) => protocol.put(call, { ...put, timeoutMs }, failed)
     )
   }
 
@@ -129,7 +167,10 @@ export class Expiry {
         from: undefined,
         apply: row => ({
           row,
-          operations: row !== undefined && recordExpiryMs(row.record) === atMs ? [] : [{ type: 'delete', key: rowName }]
+          operations:
+            row !== undefined && recordExpiryMs(row.record) === atMs
+              ? []
+              : [{ type: 'delete', key: rowName }]
         }),
         fail: () => undefined
       })

@@ -1,4 +1,7 @@
-/** Takes copies that come from no peer, as those of a backup: each is merged here with a hint for every other owner. */
+/**
+ * Takes copies that come from no peer, as those of a backup: each is merged here with a hint for
+ * every other owner.
+ */
 import { StoreError } from '../../core/errors.ts'
 import { all, spawn, wait, type Task } from '../../protocol/machine/task.ts'
 import { ownersOf } from '../../protocol/partition/routing.ts'
@@ -22,21 +25,29 @@ interface Copy {
   readonly record: StoredRecord
 }
 
-export async function mergeAll(parts: Run, entries: readonly Copy[], signal: AbortSignal | undefined): Promise<void> {
+export async function mergeAll(
+  parts: Run,
+  entries: readonly Copy[],
+  signal: AbortSignal | undefined
+): Promise<void> {
   const { calls, driver, ringPeer } = parts
   let code: keyof typeof refusals | undefined
   function* run(call: number): Task {
     code = (yield* all(entries, entry => merge(parts, entry))).find(found => found !== undefined)
     ringPeer.io.emit({ kind: 'settle', call, outcome: { kind: 'import' } })
   }
-  await calls.run({ kind: 'other', signal, bytes: 0, timeoutMs: Infinity }, (call, failed) => driver.begin(() => spawn(run(call)), failed))
+  await calls.run({ kind: 'other', signal, bytes: 0, timeoutMs: Infinity }, (call, failed) =>
+    driver.begin(() => spawn(run(call)), failed)
+  )
   if (code !== undefined) throw new StoreError(code, `${refusals[code]}, and try again.`)
 }
 
 function* merge({ ringPeer }: Run, { key, record }: Copy): Task<keyof typeof refusals | undefined> {
   const { self, hints, operations } = ringPeer
   const owners = ownersOf(ringPeer, key)
-  const targets = owners.filter(owner => owner !== self && (hints.targets.get(owner)?.bytes ?? 0) < hints.bytesMax)
+  const targets = owners.filter(
+    owner => owner !== self && (hints.targets.get(owner)?.bytes ?? 0) < hints.bytesMax
+  )
   // One owner is enough: anti-entropy brings the copy to the others.
   if (owners.length > 0 && targets.length === 0 && !owners.includes(self)) return 'ERR_HINTS_FULL'
   let refusal: keyof typeof refusals | undefined
@@ -45,19 +56,33 @@ function* merge({ ringPeer }: Run, { key, record }: Copy): Task<keyof typeof ref
       hints: merged => hints.store(targets, key, merged),
       refused: limit => (refusal = limit === 'max-keys' ? 'ERR_MAX_KEYS' : 'ERR_TOO_MANY_SIBLINGS'),
       settled: () => resume(refusal),
-      fail: failure => resume(failure === 'full' ? 'ERR_QUOTA' : failure === 'overloaded' ? 'ERR_OVERLOADED' : 'ERR_IO')
+      fail: failure =>
+        resume(
+          failure === 'full' ? 'ERR_QUOTA' : failure === 'overloaded' ? 'ERR_OVERLOADED' : 'ERR_IO'
+        )
     })
   )
 }
 
 /** Keeps the import from running ahead of the reachable owners, as long as they make progress. */
-export async function delivered({ ringPeer, clock, options }: Run, hintsMax: number, signal: AbortSignal | undefined): Promise<void> {
+export async function delivered(
+  { ringPeer, clock, options }: Run,
+  hintsMax: number,
+  signal: AbortSignal | undefined
+): Promise<void> {
   const { hints } = ringPeer
   await pause(clock, 0)
-  for (let [least, stalledMs] = [Infinity, 0]; stalledMs < options.timeoutMs; stalledMs += lookEveryMs) {
+  for (
+    let [least, stalledMs] = [Infinity, 0];
+    stalledMs < options.timeoutMs;
+    stalledMs += lookEveryMs
+  ) {
     const behind = hints
       .waiting()
-      .filter(({ target, count, bytes }) => ringPeer.isReachable(target) && (count > hintsMax || bytes > hints.bytesMax / 2))
+      .filter(
+        ({ target, count, bytes }) =>
+          ringPeer.isReachable(target) && (count > hintsMax || bytes > hints.bytesMax / 2)
+      )
     const left = behind.reduce((sum, { count }) => sum + count, 0)
     if (left === 0 || signal?.aborted === true) return
     if (left < least) [least, stalledMs] = [left, 0]

@@ -1,15 +1,25 @@
-/** Calls the application's `iceServers` function when WebRTC needs the servers, so that TURN credentials can be short-lived. */
+/**
+ * Calls the application's `iceServers` function when WebRTC needs the servers, so that TURN
+ * credentials can be short-lived.
+ */
 import type { Clock } from '../../ports/clock.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type { IceServer } from '../../ports/network.ts'
 import { iceServersIn, iceServersRule, type IceServersOption } from '../input/ice-servers.ts'
 import { atMost } from '../runtime/wait.ts'
 
-/** How long an answer is used, and how long a connection waits for the next. A dial by WebRTC has only four seconds in all. */
+/**
+ * How long an answer is used, and how long a connection waits for the next. A dial by WebRTC has
+ * only four seconds in all.
+ */
 const iceMs = { fresh: 60_000, wait: 2000 } as const
 
 /** The result never rejects. While the function fails, its last answer is used. */
-export function freshIceServers(option: IceServersOption, clock: Clock, logger: Logger): () => Promise<readonly IceServer[]> {
+export function freshIceServers(
+  option: IceServersOption,
+  clock: Clock,
+  logger: Logger
+): () => Promise<readonly IceServer[]> {
   if (typeof option !== 'function') return async () => option
   let servers: readonly IceServer[] = []
   let asked: { readonly atMs: number; readonly done: Promise<void> } | undefined
@@ -19,12 +29,14 @@ export function freshIceServers(option: IceServersOption, clock: Clock, logger: 
       .then(iceServersIn)
       // The error may quote credentials.
       .catch(() => undefined)
-    if (given === undefined) logger.warn('the function iceServers has failed', { expected: iceServersRule })
+    if (given === undefined)
+      logger.warn('the function iceServers has failed', { expected: iceServersRule })
     servers = given ?? servers
   }
   return async () => {
     // By the wall clock, which goes on while a device sleeps.
-    if (asked === undefined || Math.abs(clock.wallMs() - asked.atMs) > iceMs.fresh) asked = { atMs: clock.wallMs(), done: ask() }
+    if (asked === undefined || Math.abs(clock.wallMs() - asked.atMs) > iceMs.fresh)
+      asked = { atMs: clock.wallMs(), done: ask() }
     await atMost(clock, iceMs.wait, asked.done)
     return servers
   }

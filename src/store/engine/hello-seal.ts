@@ -1,9 +1,11 @@
 /**
- * The hello of a cluster with a secret is encrypted. An attacker who listens on a member's old address learns nothing, and one who dials
- * cannot make a peer check signatures, which takes milliseconds each. While one secret replaces another, a hello is sealed for both.
+ * The hello of a cluster with a secret is encrypted. An attacker who listens on a member's old
+ * address learns nothing, and one who dials cannot make a peer check signatures, which takes
+ * milliseconds each. While one secret replaces another, a hello is sealed for both.
  *
- * A sealed hello is the number of keys (1 byte), then for each key: nonce (24) | XChaCha20-Poly1305 of the hello, bound to the sender's
- * peer id. 0 stands for a plain hello. Release ab2b810 sent its hello without this wrapping, and is recognised by its first bytes.
+ * A sealed hello is the number of keys (1 byte), then for each key: nonce (24) | XChaCha20-Poly1305
+ * of the hello, bound to the sender's peer id. 0 stands for a plain hello. Release ab2b810 sent its
+ * hello without this wrapping, and is recognised by its first bytes.
  */
 import { xchacha20poly1305 } from '@noble/ciphers/chacha.js'
 import { concatBytes, equalBytes } from '../../core/bytes.ts'
@@ -17,7 +19,10 @@ import type { Random } from '../../ports/random.ts'
 
 const nonceBytes = 24
 const purpose = encodeUtf8('dynamesh hellos')
-/** How every hello of release ab2b810 begins: versions 1 to 1, then the cluster's name. A sealed hello cannot, for it never has 8 keys. */
+/**
+ * How every hello of release ab2b810 begins: versions 1 to 1, then the cluster's name. A sealed
+ * hello cannot, for it never has 8 keys.
+ */
 const firstReleaseStart = Uint8Array.of(0x08, 0x01, 0x10, 0x01, 0x1a)
 
 export interface HelloSeal {
@@ -26,7 +31,8 @@ export interface HelloSeal {
   /**
    * Decrypts the hello of `peer`.
    *
-   * @throws `ERR_NOT_ADMITTED` when it was sealed with no key of this cluster; `ERR_WIRE_UNSUPPORTED` when it is of release ab2b810
+   * @throws `ERR_NOT_ADMITTED` when it was sealed with no key of this cluster;
+   * `ERR_WIRE_UNSUPPORTED` when it is of release ab2b810
    */
   open(peer: PeerId, sealed: Uint8Array): Uint8Array
 }
@@ -43,10 +49,14 @@ export function helloSeal(issuers: readonly Identity[], random: Random): HelloSe
       return concatBytes(Uint8Array.of(keys.length), ...(keys.length === 0 ? [hello] : parts))
     },
     open: (peer, sealed) => {
-      if (equalBytes(sealed.subarray(0, firstReleaseStart.length), firstReleaseStart)) throw firstRelease()
+      if (equalBytes(sealed.subarray(0, firstReleaseStart.length), firstReleaseStart))
+        throw firstRelease()
       const [count = 0] = sealed
       if (count === 0 && keys.length === 0) return sealed.subarray(1)
-      if (count === 0) throw refused('the peer shows no ticket: this cluster has a secret, and that peer was given none')
+      if (count === 0)
+        throw refused(
+          'the peer shows no ticket: this cluster has a secret, and that peer was given none'
+        )
       if (keys.length === 0) throw refused('the peer was given a secret, and this cluster has none')
       const length = count > clusterKeysMax ? Number.NaN : (sealed.length - 1) / count
       for (let number = 0; number < count && Number.isInteger(length); number++) {
@@ -56,7 +66,9 @@ export function helloSeal(issuers: readonly Identity[], random: Random): HelloSe
           if (hello !== undefined) return hello
         }
       }
-      throw refused('the ticket of the peer is not of this cluster: another secret, or another cluster name')
+      throw refused(
+        'the ticket of the peer is not of this cluster: another secret, or another cluster name'
+      )
     }
   }
 }
@@ -64,7 +76,9 @@ export function helloSeal(issuers: readonly Identity[], random: Random): HelloSe
 function opened(key: Uint8Array, peer: PeerId, part: Uint8Array): Uint8Array | undefined {
   if (part.length <= nonceBytes) return undefined
   try {
-    return xchacha20poly1305(key, part.subarray(0, nonceBytes), encodeUtf8(peer)).decrypt(part.subarray(nonceBytes))
+    return xchacha20poly1305(key, part.subarray(0, nonceBytes), encodeUtf8(peer)).decrypt(
+      part.subarray(nonceBytes)
+    )
   } catch {
     return undefined
   }
@@ -74,7 +88,10 @@ function refused(why: string): StoreError {
   return new StoreError('ERR_NOT_ADMITTED', `Not admitted: ${why}.`)
 }
 
-/** Both peers log these words, so they do not say which of the two is "this" one. They tell a stranger nothing about the cluster. */
+/**
+ * Both peers log these words, so they do not say which of the two is "this" one. They tell a
+ * stranger nothing about the cluster.
+ */
 function firstRelease(): StoreError {
   return new StoreError(
     'ERR_WIRE_UNSUPPORTED',

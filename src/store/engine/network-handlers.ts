@@ -5,24 +5,56 @@ import { greetedPeersMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import type { Admission } from '../../ports/network.ts'
 import { refusalWords } from '../../protocol/access/gate.ts'
-import { encodeHello, judgeHello, type ClusterConfiguration, type Greeting } from '../../protocol/membership/hello.ts'
+import {
+  encodeHello,
+  judgeHello,
+  type ClusterConfiguration,
+  type Greeting
+} from '../../protocol/membership/hello.ts'
 import type { PeerHandlers } from './forwarding/parts.ts'
 import type { HelloSeal } from './hello-seal.ts'
 import type { Run } from './run.ts'
 
 /** The handlers of one run of a peer. */
-export function handlers(run: Omit<Run, 'seal'>, configuration: ClusterConfiguration, seal: HelloSeal): PeerHandlers {
-  const { platform, ringPeer, protocol, network, driver, events, metrics, options, connectivity, tickets } = run
-  // A greeting stays after its connection has opened: two handshakes may end before either connection is reported, and both need it.
+export function handlers(
+  run: Omit<Run, 'seal'>,
+  configuration: ClusterConfiguration,
+  seal: HelloSeal
+): PeerHandlers {
+  const {
+    platform,
+    ringPeer,
+    protocol,
+    network,
+    driver,
+    events,
+    metrics,
+    options,
+    connectivity,
+    tickets
+  } = run
+  // A greeting stays after its connection has opened: two handshakes may end before either
+  // connection is reported, and both need it.
   const admitted = new RecentMap<PeerId, Greeting>(greetedPeersMax)
   /** Sessions through a gateway are no connections to an application. */
   const announced = new Set<PeerId>()
   const admit = (peer: PeerId, hello: Uint8Array, isForwarded: boolean): Admission => {
     // A visitor's clock may be far behind, so it checks only the expiry, in its gate.
     const nowMs = ringPeer.gate.isClient ? 0 : platform.clock.wallMs()
-    const judged = judgeHello(configuration, peer, () => seal.open(peer, hello), platform.verifier, nowMs)
+    const judged = judgeHello(
+      configuration,
+      peer,
+      () => seal.open(peer, hello),
+      platform.verifier,
+      nowMs
+    )
     if ('refusal' in judged) return { admit: false, ...judged.refusal }
-    const refusal = ringPeer.gate.refusal(peer, judged.greeting, platform.clock.wallMs(), isForwarded)
+    const refusal = ringPeer.gate.refusal(
+      peer,
+      judged.greeting,
+      platform.clock.wallMs(),
+      isForwarded
+    )
     if (refusal !== undefined) return { admit: false, ...refusal }
     admitted.set(peer, judged.greeting)
     return { admit: true }
@@ -30,8 +62,12 @@ export function handlers(run: Omit<Run, 'seal'>, configuration: ClusterConfigura
   return {
     hello: () => {
       const [member, time] = [ringPeer.membership.record, ringPeer.time]
-      if (member === undefined) throw new StoreError('ERR_INTERNAL', 'The peer was asked for its hello before it started.')
-      return seal.close(ringPeer.self, encodeHello(configuration, { member, timeMs: time.latestMs }))
+      if (member === undefined)
+        throw new StoreError('ERR_INTERNAL', 'The peer was asked for its hello before it started.')
+      return seal.close(
+        ringPeer.self,
+        encodeHello(configuration, { member, timeMs: time.latestMs })
+      )
     },
     admit: (peer, hello) => admit(peer, hello, false),
     admitForwarded: (peer, hello) => admit(peer, hello, true),
@@ -41,12 +77,15 @@ export function handlers(run: Omit<Run, 'seal'>, configuration: ClusterConfigura
       connectivity.changed()
     },
     frame: (peer, _lane, frame) => driver.frame(peer, frame),
-    partMoved: peer => driver.step(() => ringPeer.gate.isMember(peer) && ringPeer.detector.partMoved(peer)),
+    partMoved: peer =>
+      driver.step(() => ringPeer.gate.isMember(peer) && ringPeer.detector.partMoved(peer)),
     connected: peer => {
       connectivity.connected()
       const greeting = admitted.get(peer)
       driver.step(() => ringPeer.connected(peer, greeting))
-      const connection = ringPeer.gate.forwarded.has(peer) ? undefined : network.connections().find(candidate => candidate.peer === peer)
+      const connection = ringPeer.gate.forwarded.has(peer)
+        ? undefined
+        : network.connections().find(candidate => candidate.peer === peer)
       if (connection === undefined) return
       announced.add(peer)
       events.emit('connection:opened', connection)
@@ -60,20 +99,31 @@ export function handlers(run: Omit<Run, 'seal'>, configuration: ClusterConfigura
       metrics.count('hello.refused')
       if (refusal.by === 'other' && refusal.message === refusalWords.cutOff) tickets?.cutOff()
       else if (refusal.by === 'other' && refusal.code === 'ERR_NOT_ADMITTED') tickets?.doubt()
-      // If this peer refuses members and has no other connection, the cluster has rotated its secret: this peer is the one locked out.
+      // If this peer refuses members and has no other connection, the cluster has rotated its
+      // secret: this peer is the one locked out.
       const isMember = peer !== undefined && ringPeer.view.get(peer) !== undefined
-      if ((!refusal.isGuest || (isMember && !connectivity.isOnline)) && connectivity.refused(peer, refusal)) return
+      if (
+        (!refusal.isGuest || (isMember && !connectivity.isOnline)) &&
+        connectivity.refused(peer, refusal)
+      )
+        return
       const { code, message } = refusal
       options.logger.warn('a peer was refused', { peer, code, message })
       events.emit('peer:refused', { peer, code, message })
     },
-    edgeAddresses: peer => (peer !== ringPeer.self && ringPeer.isDurable(peer) ? (ringPeer.view.get(peer)?.addresses ?? []) : []),
+    edgeAddresses: peer =>
+      peer !== ringPeer.self && ringPeer.isDurable(peer)
+        ? (ringPeer.view.get(peer)?.addresses ?? [])
+        : [],
     clients: ringPeer.gate.clients,
     isClient: ringPeer.gate.isClient,
-    distant: peer => (ringPeer.neighbourhood.isDistant(peer) ? ringPeer.view.get(peer)?.addresses : undefined),
+    distant: peer =>
+      ringPeer.neighbourhood.isDistant(peer) ? ringPeer.view.get(peer)?.addresses : undefined,
     unreachable: peer => driver.step(() => ringPeer.detector.unreachable(peer)),
     gossip: (peer, bytes) =>
-      driver.step(() => (ringPeer.gate.isMember(peer) ? ringPeer.membership.gossip(peer, bytes) : 'ignore')) ?? 'ignore',
+      driver.step(() =>
+        ringPeer.gate.isMember(peer) ? ringPeer.membership.gossip(peer, bytes) : 'ignore'
+      ) ?? 'ignore',
     addresses: addresses => protocol.announce(addresses)
   }
 }

@@ -1,5 +1,6 @@
 /**
- * Listeners by event name. A listener that throws, or whose promise rejects, hurts nobody else: the error is reported as an `error` event.
+ * Listeners by event name. A listener that throws, or whose promise rejects, hurts nobody else: the
+ * error is reported as an `error` event.
  */
 import { StoreError } from '../../core/errors.ts'
 import type { PeerEvents } from '../api/events.ts'
@@ -30,19 +31,27 @@ export class PeerEventEmitter {
     this.add(name, listener, options)
   }
 
-  /** Takes what `EventTarget.addEventListener` takes. A peer has no parent, so `capture` means nothing. */
+  /**
+   * Takes what `EventTarget.addEventListener` takes. A peer has no parent, so `capture` means
+   * nothing.
+   */
   add(name: string, listener: unknown, options: unknown): void {
     if (listener === null) return
     const { once, signal } = checkListening(name, listener, options)
     if (signal?.aborted === true) return
     const listeners = this.#listeners.get(name) ?? new Map<AnyListener, Registration>()
-    // A listener that is added twice takes the new options, and is still the one that a dispatch under way has found.
+    // A listener that is added twice takes the new options, and is still the one that a dispatch
+    // under way has found.
     const identity = listeners.get(listener as AnyListener)?.identity ?? Symbol(name)
     this.removeEventListener(name, listener)
     this.#listeners.set(name, listeners)
     const onAbort = (): void => this.removeEventListener(name, listener)
     signal?.addEventListener('abort', onAbort, { once: true })
-    listeners.set(listener as AnyListener, { identity, once, release: () => signal?.removeEventListener('abort', onAbort) })
+    listeners.set(listener as AnyListener, {
+      identity,
+      once,
+      release: () => signal?.removeEventListener('abort', onAbort)
+    })
   }
 
   removeEventListener(name: string, listener: unknown): void {
@@ -78,7 +87,8 @@ export class PeerEventEmitter {
     if (listeners === undefined) return
     const target = { value: this.target, configurable: true }
     Object.defineProperties(event, { target, currentTarget: target })
-    // As in the DOM, a listener that is added meanwhile does not run, and neither does one that is removed meanwhile.
+    // As in the DOM, a listener that is added meanwhile does not run, and neither does one that is
+    // removed meanwhile.
     for (const [listener, { identity, once }] of [...listeners]) {
       if (listeners.get(listener)?.identity !== identity) continue
       if (once) this.removeEventListener(name, listener)
@@ -88,8 +98,12 @@ export class PeerEventEmitter {
 
   #call(name: string, listener: AnyListener, event: Event): void {
     try {
-      const answer = typeof listener === 'function' ? listener.call(this.target, event) : listener.handleEvent(event)
-      if (typeof answer === 'object' && answer !== null) Promise.resolve(answer).catch((error: unknown) => this.#report(name, error))
+      const answer =
+        typeof listener === 'function'
+          ? listener.call(this.target, event)
+          : listener.handleEvent(event)
+      if (typeof answer === 'object' && answer !== null)
+        Promise.resolve(answer).catch((error: unknown) => this.#report(name, error))
     } catch (error) {
       this.#report(name, error)
     }
@@ -97,7 +111,11 @@ export class PeerEventEmitter {
 
   #report(name: string, error: unknown): void {
     if (name === 'error') return
-    this.emit('error', { code: 'ERR_INTERNAL', message: `A listener of ${name} failed: ${reasonOf(error)}`, outcome: 'none' })
+    this.emit('error', {
+      code: 'ERR_INTERNAL',
+      message: `A listener of ${name} failed: ${reasonOf(error)}`,
+      outcome: 'none'
+    })
   }
 }
 
@@ -105,7 +123,9 @@ export class PeerEventEmitter {
 function namedOptions(options: unknown): unknown {
   if (typeof options === 'boolean') return undefined
   try {
-    return Object.getOwnPropertySymbols(options ?? {}).length > 0 ? Object.fromEntries(Object.entries(options as object)) : options
+    return Object.getOwnPropertySymbols(options ?? {}).length > 0
+      ? Object.fromEntries(Object.entries(options as object))
+      : options
   } catch {
     return options
   }
@@ -124,10 +144,16 @@ function checkListening(
   listener: unknown,
   options: unknown
 ): { readonly once: boolean; readonly signal: AbortSignal | undefined } {
-  if (typeof name !== 'string') throw new StoreError('ERR_OPTIONS', `the name of an event must be a text, got ${kindOf(name)}.`)
+  if (typeof name !== 'string')
+    throw new StoreError('ERR_OPTIONS', `the name of an event must be a text, got ${kindOf(name)}.`)
   if (typeof listener !== 'function' && !hasHandler(listener))
     throw new StoreError('ERR_OPTIONS', `a listener must be a function, got ${kindOf(listener)}.`)
-  const reader = new OptionReader('addEventListener options', namedOptions(options), ['signal', 'once', 'capture', 'passive'])
+  const reader = new OptionReader('addEventListener options', namedOptions(options), [
+    'signal',
+    'once',
+    'capture',
+    'passive'
+  ])
   const checked = { once: reader.boolean('once', false), signal: reader.signal('signal') }
   reader.finish()
   return checked

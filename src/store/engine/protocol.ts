@@ -1,6 +1,6 @@
 /**
- * What the store asks of the protocol, by name. The folders that serve callers know the protocol only through this class, so its inner
- * parts can change without them.
+ * What the store asks of the protocol, by name. The folders that serve callers know the protocol
+ * only through this class, so its inner parts can change without them.
  */
 import { concatBytes } from '../../core/bytes.ts'
 import type { StoreError } from '../../core/errors.ts'
@@ -67,7 +67,10 @@ export class Protocol {
     return this.#peer.membership.knowsMembers
   }
 
-  /** True for a joining peer that has met no member yet. It sees itself as the whole cluster, so it must not report keys as absent. */
+  /**
+   * True for a joining peer that has met no member yet. It sees itself as the whole cluster, so it
+   * must not report keys as absent.
+   */
   get hasMetNobody(): boolean {
     return this.#peer.status === 'joining' && this.#peer.view.size <= 1
   }
@@ -86,7 +89,10 @@ export class Protocol {
     return this.#peer.time.graceMs
   }
 
-  /** How far this peer's wall clock is ahead of the servers'. The time less this lead decides whether a value is overdue. */
+  /**
+   * How far this peer's wall clock is ahead of the servers'. The time less this lead decides
+   * whether a value is overdue.
+   */
   get clockLeadMs(): number {
     return this.#peer.clocks.leadMs
   }
@@ -173,7 +179,10 @@ export class Protocol {
     return this.#peer.watches.isFollowed(watched)
   }
 
-  /** Begins to read the feed of the list with this prefix. The event `watched-changed` with this name tells of each page. */
+  /**
+   * Begins to read the feed of the list with this prefix. The event `watched-changed` with this
+   * name tells of each page.
+   */
   followList(prefix: Uint8Array, cursor: Cursor | 'now', name: string, r: number): Follower {
     const anyItem = concatBytes(prefix, Uint8Array.of(0))
     const isOneOwnerEnough = (): boolean => Math.min(r, this.countedOwners(anyItem).length) <= 1
@@ -230,7 +239,10 @@ export class Protocol {
     this.#driver.step(() => this.#peer.spares.releaseAll())
   }
 
-  /** Stores the sums of the partitions, and takes no further step. Resolves when the storage is idle. */
+  /**
+   * Stores the sums of the partitions, and takes no further step. Resolves when the storage is
+   * idle.
+   */
   stop(): Promise<void> {
     this.#driver.step(() => this.#peer.index.sums.rest())
     return this.#driver.stop()
@@ -238,6 +250,9 @@ export class Protocol {
 
   /** The last write of a run: it lets the next one mint its dots under the same id. */
   mintingIdRow(): StorageOperation {
-    return leaveMintingId({ mintingId: this.#peer.operations.mintingId, member: this.#peer.membership.record }, this.#startedWallMs)
+    return leaveMintingId(
+      { mintingId: this.#peer.operations.mintingId, member: this.#peer.membership.record },
+      this.#startedWallMs
+    )
   }
 }

@@ -1,4 +1,7 @@
-/** What a peer says when another one does not let it in. A wrong secret must not look like an empty network. */
+/**
+ * What a peer says when another one does not let it in. A wrong secret must not look like an empty
+ * network.
+ */
 import { StoreError, type ErrorCode } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Refusal } from '../../ports/network.ts'
@@ -10,11 +13,21 @@ import type { CheckedPeerOptions } from '../input/options.ts'
 const passing: ReadonlySet<string> = new Set(['ERR_OVERLOADED', 'ERR_WIRE_IDLE'])
 
 /** The refusal as users see it; `undefined` for one that will pass by itself. */
-export function joinRefusalOf(options: CheckedPeerOptions, peer: PeerId | undefined, refusal: Refusal): JoinRefusal | undefined {
-  return passing.has(refusal.code) ? undefined : { peer, code: codeOf(refusal), message: wordsOf(options, peer, refusal) }
+export function joinRefusalOf(
+  options: CheckedPeerOptions,
+  peer: PeerId | undefined,
+  refusal: Refusal
+): JoinRefusal | undefined {
+  return passing.has(refusal.code)
+    ? undefined
+    : { peer, code: codeOf(refusal), message: wordsOf(options, peer, refusal) }
 }
 
-function wordsOf({ cluster, secrets, authorities }: CheckedPeerOptions, peer: PeerId | undefined, { code, message, by }: Refusal): string {
+function wordsOf(
+  { cluster, secrets, authorities }: CheckedPeerOptions,
+  peer: PeerId | undefined,
+  { code, message, by }: Refusal
+): string {
   const name = `The peer ${peer ?? 'at an address to join by'}`
   if (code !== 'ERR_NOT_ADMITTED') return `${name} and this one cannot connect: ${message}`
   if (authorities.length > 0 || /revoked|no ticket\.$/.test(message))
@@ -26,15 +39,25 @@ function wordsOf({ cluster, secrets, authorities }: CheckedPeerOptions, peer: Pe
     : `${name} does not know the secret that was given here: it has none, or another one, or its cluster is not called ${JSON.stringify(cluster)}. Give both the same secret and the same name.`
 }
 
-/** What `createPeer` rejects with. Programs expect `ERR_NOT_ADMITTED` for a revoked peer too, so there its own code is the cause. */
+/**
+ * What `createPeer` rejects with. Programs expect `ERR_NOT_ADMITTED` for a revoked peer too, so
+ * there its own code is the cause.
+ */
 export function notAdmitted({ code, message, peer }: JoinRefusal): StoreError {
   const error = new StoreError(code, message, { details: { peer } })
-  return code === 'ERR_REVOKED' ? new StoreError('ERR_NOT_ADMITTED', message, { details: { peer }, cause: error }) : error
+  return code === 'ERR_REVOKED'
+    ? new StoreError('ERR_NOT_ADMITTED', message, { details: { peer }, cause: error })
+    : error
 }
 
 /** A remote peer can send any code. Unexpected ones become `ERR_CLUSTER_CONFIG_MISMATCH`. */
 function codeOf({ code, message, by }: Refusal): ErrorCode {
   if (by === 'other' && message === refusalWords.revoked) return 'ERR_REVOKED'
-  if (code === 'ERR_NOT_ADMITTED' || code === 'ERR_DUPLICATE_IDENTITY' || code === 'ERR_WIRE_UNSUPPORTED') return code
+  if (
+    code === 'ERR_NOT_ADMITTED' ||
+    code === 'ERR_DUPLICATE_IDENTITY' ||
+    code === 'ERR_WIRE_UNSUPPORTED'
+  )
+    return code
   return 'ERR_CLUSTER_CONFIG_MISMATCH'
 }

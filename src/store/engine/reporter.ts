@@ -1,4 +1,7 @@
-/** Turns the protocol's news into events, metrics and log lines, and passes it on to the parts of the store that follow it. */
+/**
+ * Turns the protocol's news into events, metrics and log lines, and passes it on to the parts of
+ * the store that follow it.
+ */
 import type { PeerId } from '../../core/identifiers.ts'
 import { isPassing, type MemberRecord } from '../../core/members/member-record.ts'
 import { RecentMap } from '../../core/recent-map.ts'
@@ -35,7 +38,8 @@ interface Audience {
 
 const hintsRefused =
   'An owner refuses copies that this peer holds for it. They are kept and offered again. Its disk may be full, or it may have reached keysMax.'
-const unheard = 'No member confirmed that this peer left: members that wait for it are blocked until it is evicted (dynamesh evict).'
+const unheard =
+  'No member confirmed that this peer left: members that wait for it are blocked until it is evicted (dynamesh evict).'
 
 export function reporter(
   { ringPeer, events, metrics, options, connectivity, tickets }: Omit<Run, 'seal'>,
@@ -46,16 +50,23 @@ export function reporter(
   type MemberEvent = `member:${MemberRecord['status'] | 'suspect' | 'reachable'}`
   // Build the event only if it has a listener: there may be thousands of members.
   const emitMember = (name: MemberEvent, peer: PeerId): void => {
-    const info = events.hears(name) || events.hears('members:changed') ? describe.member(peer) : undefined
+    const info =
+      events.hears(name) || events.hears('members:changed') ? describe.member(peer) : undefined
     if (info === undefined) return
     events.emit(name, info)
     events.emit('members:changed', info)
   }
-  const isPassingBy = (): boolean => ringPeer.membership.record !== undefined && isPassing(ringPeer.membership.record)
+  const isPassingBy = (): boolean =>
+    ringPeer.membership.record !== undefined && isPassing(ringPeer.membership.record)
   let hasLeft = false
   const memberChanged = (peer: PeerId): void => {
     const status = ringPeer.view.get(peer)?.status
-    if (status === undefined || statuses.get(peer) === status || (peer === ringPeer.self && status === 'left' && !hasLeft)) return
+    if (
+      status === undefined ||
+      statuses.get(peer) === status ||
+      (peer === ringPeer.self && status === 'left' && !hasLeft)
+    )
+      return
     statuses.set(peer, status)
     emitMember(`member:${status}`, peer)
   }
@@ -90,9 +101,12 @@ export function reporter(
         connectivity.changed()
         return events.emit('members:known', { members: ringPeer.view.size })
       case 'cluster-rebuilt':
-        return options.logger.warn('The servers that this device knew are gone, and it has joined the new cluster of that name.', {
-          forgottenMembers: event.forgotten
-        })
+        return options.logger.warn(
+          'The servers that this device knew are gone, and it has joined the new cluster of that name.',
+          {
+            forgottenMembers: event.forgotten
+          }
+        )
       case 'revoked':
         return events.emit('peer:revoked', { peer: event.peer })
       case 'cut-off':
@@ -100,7 +114,9 @@ export function reporter(
       case 'ring-changed':
         connectivity.changed()
         metrics.count('ring.changed')
-        return events.hears('ring:changed') ? events.emit('ring:changed', describe.ring()) : undefined
+        return events.hears('ring:changed')
+          ? events.emit('ring:changed', describe.ring())
+          : undefined
       case 'reachability':
         connectivity.changed()
         return emitMember(event.reachable ? 'member:reachable' : 'member:suspect', event.peer)
@@ -114,7 +130,11 @@ export function reporter(
         return events.emit('hint:delivered', { target: event.target, key: event.key.slice() })
       case 'hints-refused':
         options.logger.warn(hintsRefused, { owner: event.target, copies: event.count })
-        return events.emit('error', { code: 'ERR_WRITE_QUORUM', message: hintsRefused, outcome: 'indeterminate' })
+        return events.emit('error', {
+          code: 'ERR_WRITE_QUORUM',
+          message: hintsRefused,
+          outcome: 'indeterminate'
+        })
       case 'repair-sent':
         metrics.count('repair.sent')
         return events.emit('repair:sent', { target: event.target, key: event.key.slice() })
@@ -126,11 +146,17 @@ export function reporter(
         return metrics.count('tombstone.reaped')
       case 'difference-found':
         metrics.count('comparison.repaired', event.copies)
-        return events.emit('difference:found', { peer: event.peer, partition: event.partition, copies: event.copies })
+        return events.emit('difference:found', {
+          peer: event.peer,
+          partition: event.partition,
+          copies: event.copies
+        })
       case 'storage-failed':
         options.logger.warn('the storage failed', { code: event.code })
         return event.code === 'ERR_QUOTA'
-          ? events.emit('storage:full', { message: 'The storage is full: writes are refused until something is deleted.' })
+          ? events.emit('storage:full', {
+              message: 'The storage is full: writes are refused until something is deleted.'
+            })
           : undefined
       case 'row-damaged':
         metrics.count('storage.damaged-rows')
@@ -139,7 +165,9 @@ export function reporter(
           message: 'A stored row was damaged: it is treated as lost and refilled from other owners.'
         })
       case 'misconduct':
-        options.logger.warn('a member lies, or floods this peer', { ...describe.misconduct(event.report) })
+        options.logger.warn('a member lies, or floods this peer', {
+          ...describe.misconduct(event.report)
+        })
         return events.emit('peer:misconduct', describe.misconduct(event.report))
       case 'rolled-back':
         return rolledBack()
@@ -150,7 +178,8 @@ export function reporter(
         return
       case 'left':
         hasLeft = true
-        if (!event.isHeard && ringPeer.ring().members.length > 0 && !isPassingBy()) options.logger.warn(unheard)
+        if (!event.isHeard && ringPeer.ring().members.length > 0 && !isPassingBy())
+          options.logger.warn(unheard)
         return memberChanged(ringPeer.self)
       case 'counted':
         return metrics.count(event.name)
@@ -163,5 +192,6 @@ function countMoves(metrics: Metrics, { give, take }: MoveProgress): void {
     ['give', give],
     ['take', take]
   ] as const)
-    for (const [name, value] of Object.entries(count)) metrics.gauge(`moves.${direction}.${name}`, Number(value))
+    for (const [name, value] of Object.entries(count))
+      metrics.gauge(`moves.${direction}.${name}`, Number(value))
 }

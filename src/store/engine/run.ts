@@ -14,7 +14,10 @@ import type { Driver } from './driver.ts'
 import type { PeerEventEmitter } from './peer-events.ts'
 import type { Protocol } from './protocol.ts'
 
-/** A peer on an open storage. A peer that loses its storage begins a new run when it has reopened it. */
+/**
+ * A peer on an open storage. A peer that loses its storage begins a new run when it has reopened
+ * it.
+ */
 export interface Run {
   readonly platform: Platform
   readonly clock: Clock
@@ -26,7 +29,10 @@ export interface Run {
   readonly events: PeerEventEmitter
   readonly storage: Storage
   readonly network: JoiningNetwork
-  /** The protocol's own state. Only `engine/`, `cluster/`, `local/unsent.ts` and `operations/` read it; all others ask `protocol`. */
+  /**
+   * The protocol's own state. Only `engine/`, `cluster/`, `local/unsent.ts` and `operations/` read
+   * it; all others ask `protocol`.
+   */
   readonly ringPeer: RingPeer
   readonly protocol: Protocol
   readonly driver: Driver

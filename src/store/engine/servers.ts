@@ -15,17 +15,27 @@ export function hasServers({ ringPeer }: Parts): boolean {
 
 /** The durable owners of a key that answer. */
 export function reachableServers({ ringPeer }: Parts, key: Uint8Array): readonly PeerId[] {
-  return ownersOf(ringPeer, key).filter(owner => ringPeer.isDurable(owner) && ringPeer.isReachable(owner))
+  return ownersOf(ringPeer, key).filter(
+    owner => ringPeer.isDurable(owner) && ringPeer.isReachable(owner)
+  )
 }
 
-/** The copies that those owners hold, without their values. A read cannot tell this, because it merges them with the copies of tabs. */
+/**
+ * The copies that those owners hold, without their values. A read cannot tell this, because it
+ * merges them with the copies of tabs.
+ */
 export function serverCopies(parts: Parts, key: Uint8Array): Promise<readonly StoredRecord[]> {
   const { driver, ringPeer } = parts
-  const ask = (server: PeerId) => ringPeer.rpc.call(server, id => fetchOf(id, key, undefined, true), 'fetched', waits.replyMs)
+  const ask = (server: PeerId) =>
+    ringPeer.rpc.call(server, id => fetchOf(id, key, undefined, true), 'fetched', waits.replyMs)
   return new Promise((resolve, reject) => {
     const askAll = (): void =>
       spawn(all(reachableServers(parts, key), ask), replies =>
-        resolve(replies.flatMap(reply => (typeof reply === 'string' || reply.record === undefined ? [] : [reply.record])))
+        resolve(
+          replies.flatMap(reply =>
+            typeof reply === 'string' || reply.record === undefined ? [] : [reply.record]
+          )
+        )
       )
     driver.begin(askAll, reject)
   })

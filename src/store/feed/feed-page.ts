@@ -1,4 +1,7 @@
-/** What a reader of a list's feed gets inside the running peer. `docs/design/feed.md` says why it can be trusted. */
+/**
+ * What a reader of a list's feed gets inside the running peer. `docs/design/feed.md` says why it
+ * can be trusted.
+ */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
 
@@ -7,8 +10,9 @@ export interface FeedItem {
   /** The whole key: list and item. */
   readonly key: Uint8Array
   /**
-   * With all its values, dots and its context, so it can be written with. A lone sibling may lack superseded writes, which
-   * owners need: never hand such a record to a replica. It is `emptyRecord` for an item whose tombstone has been reaped.
+   * With all its values, dots and its context, so it can be written with. A lone sibling may lack
+   * superseded writes, which owners need: never hand such a record to a replica. It is
+   * `emptyRecord` for an item whose tombstone has been reaped.
    */
   readonly record: WholeRecord
   /** True when the item has no value. */
@@ -17,39 +21,62 @@ export interface FeedItem {
 
 /** Some changed items, or none: an empty page tells that the cursor or `isCurrent` has changed. */
 export interface FeedPage {
-  /** Each item at most once. They are states, not history: after a change of owner, one may be older than what the reader has. */
+  /**
+   * Each item at most once. They are states, not history: after a change of owner, one may be older
+   * than what the reader has.
+   */
   readonly items: readonly FeedItem[]
-  /** Where to resume once this page is applied. While a reset is under way it is empty, and resuming from it resets again. */
+  /**
+   * Where to resume once this page is applied. While a reset is under way it is empty, and resuming
+   * from it resets again.
+   */
   readonly cursor: Uint8Array
-  /** The whole list begins with this page, in key order and without deleted items. What it does not name is gone. */
+  /**
+   * The whole list begins with this page, in key order and without deleted items. What it does not
+   * name is gone.
+   */
   readonly reset: boolean
   /** True from the first page of a reset until, but not including, the page that ends it. */
   readonly isPartial: boolean
-  /** True when the reader has now caught up with an owner that will tell it of further changes. It holds until a page says otherwise. */
+  /**
+   * True when the reader has now caught up with an owner that will tell it of further changes. It
+   * holds until a page says otherwise.
+   */
   readonly isCurrent: boolean
   /**
-   * The owner's sum of `checkOf` over the whole list (`protocol/feed/list-sums.ts`), to compare with the reader's own. Only a page with
-   * which the reader has caught up has one. Under a stream of writes the two may differ for a page or two.
+   * The owner's sum of `checkOf` over the whole list (`protocol/feed/list-sums.ts`), to compare
+   * with the reader's own. Only a page with which the reader has caught up has one. Under a stream
+   * of writes the two may differ for a page or two.
    */
   readonly check: number | undefined
-  /** The owner that the page comes from; `undefined` where owners serve no feed, and a quorum of them was read. */
+  /**
+   * The owner that the page comes from; `undefined` where owners serve no feed, and a quorum of
+   * them was read.
+   */
   readonly owner: PeerId | undefined
   /** True if it only says that some item may have changed: see {@link FeedOptions.readsRanges}. */
   readonly isNotice?: boolean
 }
 
 export interface FeedOptions {
-  /** The cursor of a page; or `'now'`, for later changes only, from the first current page on. @default a reset */
+  /**
+   * The cursor of a page; or `'now'`, for later changes only, from the first current page on.
+   * @default a reset
+   */
   readonly cursor?: Uint8Array | 'now' | undefined
-  /** True for a reader that reads the ranges that it needs by itself. Where owners serve no feed, it gets notices in place of items. */
+  /**
+   * True for a reader that reads the ranges that it needs by itself. Where owners serve no feed, it
+   * gets notices in place of items.
+   */
   readonly readsRanges?: boolean | undefined
   /** Ends the feed. */
   readonly signal?: AbortSignal | undefined
 }
 
 /**
- * The pages of one list. Nothing is queued for a slow reader. It outlives lost owners, connections and storages, and ends when the signal
- * aborts, the reader returns or the peer stops. It throws only `ERR_FORBIDDEN`.
+ * The pages of one list. Nothing is queued for a slow reader. It outlives lost owners, connections
+ * and storages, and ends when the signal aborts, the reader returns or the peer stops. It throws
+ * only `ERR_FORBIDDEN`.
  *
  * A feed begins as not current, and gives no page until an owner answers.
  */

@@ -1,6 +1,7 @@
 /**
- * Follows the feed of a list from inside the running peer. The protocol's follower does the work (`protocol/feed/follower.ts`). This file
- * begins another one after a lost storage, reads the list again where owners serve no feed, and leaves out pages that say nothing new.
+ * Follows the feed of a list from inside the running peer. The protocol's follower does the work
+ * (`protocol/feed/follower.ts`). This file begins another one after a lost storage, reads the list
+ * again where owners serve no feed, and leaves out pages that say nothing new.
  */
 import { equalBytes } from '../../core/bytes.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
@@ -19,12 +20,22 @@ export interface FollowingPeer {
   readonly isStopped: boolean
 }
 
-const notCurrent = { items: [], reset: false, isCurrent: false, check: undefined, owner: undefined } as const
+const notCurrent = {
+  items: [],
+  reset: false,
+  isCurrent: false,
+  check: undefined,
+  owner: undefined
+} as const
 /** Tells the feeds of a process apart in the map of watchers. */
 let feeds = 0
 
 /** `list` is the name of the list, as in `CheckedRange.list`. */
-export function followList(peer: FollowingPeer, list: Uint8Array, options: FeedOptions = {}): ListFeed {
+export function followList(
+  peer: FollowingPeer,
+  list: Uint8Array,
+  options: FeedOptions = {}
+): ListFeed {
   return new Feed(peer, listPrefix(list), options)
 }
 
@@ -46,13 +57,21 @@ class Feed implements ListFeed {
   /** The last run whose storage was lost. */
   #lost: Run | undefined
 
-  constructor(peer: FollowingPeer, prefix: Uint8Array, { cursor = new Uint8Array(0), readsRanges = false, signal }: FeedOptions) {
+  constructor(
+    peer: FollowingPeer,
+    prefix: Uint8Array,
+    { cursor = new Uint8Array(0), readsRanges = false, signal }: FeedOptions
+  ) {
     this.#peer = peer
     this.#prefix = prefix
     this.#signal = signal
     this.#readsRanges = readsRanges
     this.#cursor = cursor === 'now' ? cursor : decodeCursor(prefix, cursor)
-    this.#told = { ...notCurrent, cursor: encodeCursor(prefix, this.#cursor === 'now' ? [] : this.#cursor), isPartial: false }
+    this.#told = {
+      ...notCurrent,
+      cursor: encodeCursor(prefix, this.#cursor === 'now' ? [] : this.#cursor),
+      isPartial: false
+    }
   }
 
   next(): Promise<IteratorResult<FeedPage, undefined>> {
@@ -118,7 +137,13 @@ class Feed implements ListFeed {
   async *#reread(run: Run): AsyncGenerator<FeedPage, boolean, undefined> {
     const scout = this.#followerOf(run, 'now')
     const first = this.#cursor === 'now' ? 'now' : 'reset'
-    const rereading = new Rereading(run, this.#peer.watchers, this.#prefix, this.#readsRanges ? 'notice' : first, this.#tell)
+    const rereading = new Rereading(
+      run,
+      this.#peer.watchers,
+      this.#prefix,
+      this.#readsRanges ? 'notice' : first,
+      this.#tell
+    )
     this.#releases.push(() => rereading.end())
     for (; this.#goesOn(run) && scout.page?.owner === undefined; await this.#news()) {
       if (scout.page !== undefined) run.protocol.proceed(scout)
@@ -133,22 +158,41 @@ class Feed implements ListFeed {
   *#say(followed: Page): Generator<FeedPage> {
     const { items, cursor, reset, isCurrent } = followed
     // A reader that crashes during a reset must not come back with its old cursor.
-    if (reset && this.#told.cursor.length > 0) yield* this.#say({ ...notCurrent, cursor: [], isPartial: false })
+    if (reset && this.#told.cursor.length > 0)
+      yield* this.#say({ ...notCurrent, cursor: [], isPartial: false })
     const told = this.#told
     const page: FeedPage = {
       ...followed,
-      items: items.map(({ key, record }) => ({ key, record, isDeleted: record.siblings.length === 0 || isDeleted(record) })),
+      items: items.map(({ key, record }) => ({
+        key,
+        record,
+        isDeleted: record.siblings.length === 0 || isDeleted(record)
+      })),
       cursor: encodeCursor(this.#prefix, cursor)
     }
     if (this.#cursor !== 'now' || cursor.length > 0 || isCurrent) this.#cursor = cursor
     this.#told = { ...page, items: [] }
-    const isSame = isCurrent === told.isCurrent && page.isPartial === told.isPartial && equalBytes(page.cursor, told.cursor)
-    if (!this.#hasEnded && (items.length > 0 || reset || page.isNotice === true || !isSame || (isCurrent && page.owner !== told.owner)))
+    const isSame =
+      isCurrent === told.isCurrent &&
+      page.isPartial === told.isPartial &&
+      equalBytes(page.cursor, told.cursor)
+    if (
+      !this.#hasEnded &&
+      (items.length > 0 ||
+        reset ||
+        page.isNotice === true ||
+        !isSame ||
+        (isCurrent && page.owner !== told.owner))
+    )
       yield page
   }
 
   #stalled(): FollowedPage {
-    return { ...notCurrent, cursor: this.#cursor === 'now' ? [] : this.#cursor, isPartial: this.#told.isPartial }
+    return {
+      ...notCurrent,
+      cursor: this.#cursor === 'now' ? [] : this.#cursor,
+      isPartial: this.#told.isPartial
+    }
   }
 
   /** @throws `ERR_FORBIDDEN` */

@@ -1,6 +1,7 @@
 /**
- * Stands in for the feed while a list has only owners of wire version 1. They say that a list has changed, and not how. So the list is read
- * again, and compared with what the reader was given. These pages have no cursor.
+ * Stands in for the feed while a list has only owners of wire version 1. They say that a list has
+ * changed, and not how. So the list is read again, and compared with what the reader was given.
+ * These pages have no cursor.
  */
 import { concatBytes, toMapKey } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
@@ -17,7 +18,10 @@ import type { Watchers } from '../engine/reporter.ts'
 import type { Run } from '../engine/run.ts'
 import type { FeedPage } from './feed-page.ts'
 
-/** Delays before reading again after a notice: the owners that answer first may not have the change yet. */
+/**
+ * Delays before reading again after a notice: the owners that answer first may not have the change
+ * yet.
+ */
 const confirmMs = [100, 1000] as const
 /** The pause between two reads without a lease, and with one. */
 const rereadMs = { poll: 1000, check: 60_000 } as const
@@ -34,14 +38,23 @@ export class Rereading {
   readonly #ended = new AbortController()
   /** What each item that the reader has adds to the check, by the item's key. */
   readonly #checks = new Map<string, { readonly key: Uint8Array; readonly check: number }>()
-  /** What the next read is: the start of a reset, a look at the state that `'now'` means, a search for changes, or left to the reader. */
+  /**
+   * What the next read is: the start of a reset, a look at the state that `'now'` means, a search
+   * for changes, or left to the reader.
+   */
   #next: 'reset' | 'now' | 'changes' | 'notice'
   #pausesMs: number[] = [...confirmMs]
   #isDue = true
   #cancelPause: () => void = () => undefined
 
   /** `tell` is called when {@link pages} has work to do. */
-  constructor(run: Run, watchers: Watchers, prefix: Uint8Array, first: 'reset' | 'now' | 'notice', tell: () => void) {
+  constructor(
+    run: Run,
+    watchers: Watchers,
+    prefix: Uint8Array,
+    first: 'reset' | 'now' | 'notice',
+    tell: () => void
+  ) {
     this.#run = run
     this.#watched = { key: prefix, isList: true }
     this.#tell = tell
@@ -71,14 +84,20 @@ export class Rereading {
     if (!this.#isDue) return
     this.#isDue = false
     this.#cancelPause()
-    const isRead = this.#run.connectivity.isOnline && (yield* this.#next === 'notice' ? notice() : this.#read())
+    const isRead =
+      this.#run.connectivity.isOnline && (yield* this.#next === 'notice' ? notice() : this.#read())
     if (!isRead) yield undefined
     const readMs = this.#run.clock.monotonicMs()
     const pause = (ms: number, isDue: () => boolean): void => {
-      if (!this.#ended.signal.aborted) this.#cancelPause = this.#run.clock.schedule(ms, () => (isDue() ? this.#due() : pause(ms, isDue)))
+      if (!this.#ended.signal.aborted)
+        this.#cancelPause = this.#run.clock.schedule(ms, () =>
+          isDue() ? this.#due() : pause(ms, isDue)
+        )
     }
     const soonMs = isRead ? this.#pausesMs.shift() : rereadMs.poll
-    const isStale = (): boolean => !this.#run.protocol.isFollowed(this.#watched) || this.#run.clock.monotonicMs() - readMs >= rereadMs.check
+    const isStale = (): boolean =>
+      !this.#run.protocol.isFollowed(this.#watched) ||
+      this.#run.clock.monotonicMs() - readMs >= rereadMs.check
     pause(soonMs ?? rereadMs.poll, () => soonMs !== undefined || isStale())
   }
 
@@ -90,7 +109,13 @@ export class Rereading {
   async *#read(): AsyncGenerator<Page, boolean, undefined> {
     const kind = this.#next
     const gone = new Map(this.#checks)
-    const page = { cursor: [], isPartial: kind === 'reset', isCurrent: kind === 'changes', check: undefined, owner: undefined }
+    const page = {
+      cursor: [],
+      isPartial: kind === 'reset',
+      isCurrent: kind === 'changes',
+      check: undefined,
+      owner: undefined
+    }
     if (kind !== 'changes') this.#checks.clear()
     for (let from: Uint8Array | undefined, reset = kind === 'reset'; ; reset = false) {
       const range = {
@@ -107,7 +132,8 @@ export class Rereading {
       const changed = await this.#changedAmong(found.entries)
       if (changed === undefined) return false
       const last = found.isEnd ? undefined : found.entries.at(-1)?.key
-      if (last === undefined && kind === 'changes') for (const { key } of gone.values()) changed.push({ key, record: emptyRecord })
+      if (last === undefined && kind === 'changes')
+        for (const { key } of gone.values()) changed.push({ key, record: emptyRecord })
       for (const { key, record } of changed) this.#note(key, checkOf(key, record))
       if (last === undefined) {
         this.#next = 'changes'
@@ -120,7 +146,10 @@ export class Rereading {
     }
   }
 
-  /** The items that the reader must be given, with their values; `undefined` if the owners did not answer. */
+  /**
+   * The items that the reader must be given, with their values; `undefined` if the owners did not
+   * answer.
+   */
   async #changedAmong(entries: readonly KeyCopy[]): Promise<Item[] | undefined> {
     const changed: Item[] = []
     for (const { key, record } of entries) {
@@ -143,17 +172,31 @@ export class Rereading {
 
   async #get(key: Uint8Array): Promise<WholeRecord | undefined> {
     const found = await this.#ask({ key })
-    return found?.kind === 'get' && (found.status === 'ok' || found.status === 'too-large') ? found.record : undefined
+    return found?.kind === 'get' && (found.status === 'ok' || found.status === 'too-large')
+      ? found.record
+      : undefined
   }
 
   /** A read that fails is made again later. */
   async #ask(subject: Subject<Parameters<Protocol['read']>[1]>): Promise<CallOutcome | undefined> {
     const { calls, protocol, options } = this.#run
-    const r = Math.max(Math.min(options.r, protocol.countedOwners(concatBytes(this.#watched.key, Uint8Array.of(0))).length), 1)
+    const r = Math.max(
+      Math.min(
+        options.r,
+        protocol.countedOwners(concatBytes(this.#watched.key, Uint8Array.of(0))).length
+      ),
+      1
+    )
     try {
       return await calls.run(
-        { kind: 'key' in subject ? 'read' : 'range', signal: this.#ended.signal, bytes: 0, timeoutMs },
-        (call, failed, leftMs) => protocol.read(call, { ...subject, r, sloppy: true, timeoutMs: leftMs }, failed)
+        {
+          kind: 'key' in subject ? 'read' : 'range',
+          signal: this.#ended.signal,
+          bytes: 0,
+          timeoutMs
+        },
+        (call, failed, leftMs) =>
+          protocol.read(call, { ...subject, r, sloppy: true, timeoutMs: leftMs }, failed)
       )
     } catch (error) {
       if (!isStoreError(error)) throw error
@@ -163,7 +206,16 @@ export class Rereading {
 }
 
 function* notice(): Generator<Page, boolean, undefined> {
-  yield { items: [], cursor: [], reset: false, isPartial: false, isCurrent: true, check: undefined, owner: undefined, isNotice: true }
+  yield {
+    items: [],
+    cursor: [],
+    reset: false,
+    isPartial: false,
+    isCurrent: true,
+    check: undefined,
+    owner: undefined,
+    isNotice: true
+  }
   return true
 }
 

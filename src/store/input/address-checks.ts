@@ -1,4 +1,7 @@
-/** The checks of addresses, which only the engine can make. They are apart from `options.ts`, which a page loads before the engine. */
+/**
+ * The checks of addresses, which only the engine can make. They are apart from `options.ts`, which
+ * a page loads before the engine.
+ */
 import { shownAddress } from '../../core/shown-address.ts'
 import type { Platform } from '../runtime/platform.ts'
 import { OptionReader } from './option-reader.ts'
@@ -11,7 +14,10 @@ export interface SortedAddresses {
 }
 
 /** Separates usable addresses from bad ones. A bad address is only logged if another is usable. */
-export function sortAddresses(platform: Pick<Platform, 'checkAddress'>, addresses: readonly string[]): SortedAddresses {
+export function sortAddresses(
+  platform: Pick<Platform, 'checkAddress'>,
+  addresses: readonly string[]
+): SortedAddresses {
   const usable: string[] = []
   const problems: string[] = []
   for (const address of addresses) {
@@ -28,31 +34,47 @@ export function addressCheck(
 ): (reader: OptionReader, checked: CheckedPeerOptions) => void {
   return (reader, checked) => {
     if (checked.isLocalOnly) {
-      const outside = [...checked.listen, ...checked.announce, ...checked.join].find(address => !platform.isLocal(address))
+      const outside = [...checked.listen, ...checked.announce, ...checked.join].find(
+        address => !platform.isLocal(address)
+      )
       if (outside !== undefined) reader.problem('ERR_SECRET_REQUIRED', beyond(outside))
     }
     const { usable, problems } = sortAddresses(platform, checked.join)
-    if (checked.join.length > 0 && usable.length === 0) reader.problem('ERR_BOOTSTRAP_ADDR', noneUsable(problems))
+    if (checked.join.length > 0 && usable.length === 0)
+      reader.problem('ERR_BOOTSTRAP_ADDR', noneUsable(problems))
     const announced = sortAddresses(platform, checked.announce)
     if (announced.usable.some(address => /^https?:/i.test(address)))
-      reader.problem('ERR_OPTIONS', 'announce takes multiaddrs like /dns4/edge.example/tcp/443/wss, not URLs')
+      reader.problem(
+        'ERR_OPTIONS',
+        'announce takes multiaddrs like /dns4/edge.example/tcp/443/wss, not URLs'
+      )
     if (announced.problems.length > 0)
-      reader.problem('ERR_OPTIONS', `announce has addresses that nobody can reach: ${announced.problems.join('; ')}`)
+      reader.problem(
+        'ERR_OPTIONS',
+        `announce has addresses that nobody can reach: ${announced.problems.join('; ')}`
+      )
   }
 }
 
 /**
  * Checks the addresses given to `join`. That takes libp2p, so only a running peer can do it.
  *
- * @throws `ERR_SECRET_REQUIRED` for an address beyond this machine in a cluster without a secret, `ERR_BOOTSTRAP_ADDR` when no address
- * can be used
+ * @throws `ERR_SECRET_REQUIRED` for an address beyond this machine in a cluster without a secret,
+ * `ERR_BOOTSTRAP_ADDR` when no address can be used
  */
-export function checkJoin(platform: Platform, addresses: readonly string[], { isLocalOnly }: CheckedPeerOptions): SortedAddresses {
+export function checkJoin(
+  platform: Platform,
+  addresses: readonly string[],
+  { isLocalOnly }: CheckedPeerOptions
+): SortedAddresses {
   const reader = new OptionReader('join', undefined, [])
   const sorted = sortAddresses(platform, addresses)
-  const outside = isLocalOnly ? sorted.usable.find(address => !platform.isLocal(address)) : undefined
+  const outside = isLocalOnly
+    ? sorted.usable.find(address => !platform.isLocal(address))
+    : undefined
   if (outside !== undefined) reader.problem('ERR_SECRET_REQUIRED', beyond(outside))
-  if (sorted.usable.length === 0 && sorted.problems.length > 0) reader.problem('ERR_BOOTSTRAP_ADDR', noneUsable(sorted.problems))
+  if (sorted.usable.length === 0 && sorted.problems.length > 0)
+    reader.problem('ERR_BOOTSTRAP_ADDR', noneUsable(sorted.problems))
   reader.finish()
   return sorted
 }

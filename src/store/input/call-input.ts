@@ -1,4 +1,7 @@
-/** Checks and copies the arguments of calls, beside the keys in `key-input.ts` and the options of requests in `options.ts`. */
+/**
+ * Checks and copies the arguments of calls, beside the keys in `key-input.ts` and the options of
+ * requests in `options.ts`.
+ */
 import { StoreError } from '../../core/errors.ts'
 import { clientTicketMsMax, timeoutMsMax } from '../../core/limits.ts'
 import type { ImportOptions } from '../api/device.ts'
@@ -15,12 +18,20 @@ interface Abortable {
 }
 
 /** How long a request may wait for its turn: only as long as an explicit `timeoutMs` says. */
-export function waitOf({ signal, named, timeoutMs }: CheckedRequestOptions): Abortable & { readonly timeoutMs: number | undefined } {
+export function waitOf({
+  signal,
+  named,
+  timeoutMs
+}: CheckedRequestOptions): Abortable & { readonly timeoutMs: number | undefined } {
   return { signal, timeoutMs: named.includes('timeoutMs') ? timeoutMs : undefined }
 }
 
 /** The signal among the options of `call`. `others` names the options that are read elsewhere. */
-export function checkSignal(call: string, options: unknown, others: readonly string[] = []): AbortSignal | undefined {
+export function checkSignal(
+  call: string,
+  options: unknown,
+  others: readonly string[] = []
+): AbortSignal | undefined {
   const reader = new OptionReader(`${call} options`, options, ['signal', ...others])
   const signal = reader.signal('signal')
   reader.finish()
@@ -36,14 +47,19 @@ export interface CheckedListing {
 export function checkListing(options: unknown): CheckedListing {
   const reader = new OptionReader('keys options', options, ['prefix', 'limit', 'after'])
   const limit = reader.integer('limit', undefined, 1, Number.MAX_SAFE_INTEGER)
-  const [prefix = new Uint8Array(0), after] = [boundOf(reader.get('prefix')), boundOf(reader.get('after'))]
+  const [prefix = new Uint8Array(0), after] = [
+    boundOf(reader.get('prefix')),
+    boundOf(reader.get('after'))
+  ]
   reader.finish()
   return { prefix, after, limit }
 }
 
 /** A bound that is missing or empty limits nothing. */
 function boundOf(key: unknown): Uint8Array | undefined {
-  return key === undefined || key === '' || (key instanceof Uint8Array && key.length === 0) ? undefined : keyBytes(key)
+  return key === undefined || key === '' || (key instanceof Uint8Array && key.length === 0)
+    ? undefined
+    : keyBytes(key)
 }
 
 /** Without a key or a list it stands for all writes. */
@@ -56,37 +72,62 @@ export function checkScope(scope: unknown): CheckedScope {
   const reader = new OptionReader('sync scope', scope, ['key', 'list'])
   reader.finish()
   const [key, list] = [reader.get('key'), reader.get('list')]
-  return { ...(key !== undefined && { key: keyBytes(key) }), ...(list !== undefined && { list: partBytes(list) }) }
+  return {
+    ...(key !== undefined && { key: keyBytes(key) }),
+    ...(list !== undefined && { list: partBytes(list) })
+  }
 }
 
-export function checkEviction(name: unknown, options: unknown): Abortable & { readonly name: string; readonly isForced: boolean } {
+export function checkEviction(
+  name: unknown,
+  options: unknown
+): Abortable & { readonly name: string; readonly isForced: boolean } {
   const reader = new OptionReader('evict options', options, ['force', 'signal'])
   const checked = { isForced: reader.boolean('force', false), signal: reader.signal('signal') }
   reader.finish()
-  if (typeof name !== 'string') throw new StoreError('ERR_OPTIONS', `evict needs the peer id of a member, got ${kindOf(name)}.`)
+  if (typeof name !== 'string')
+    throw new StoreError('ERR_OPTIONS', `evict needs the peer id of a member, got ${kindOf(name)}.`)
   return { name, ...checked }
 }
 
-export function checkRevocation(name: unknown, options: unknown): Abortable & { readonly name: string; readonly onlyClient: boolean } {
+export function checkRevocation(
+  name: unknown,
+  options: unknown
+): Abortable & { readonly name: string; readonly onlyClient: boolean } {
   const reader = new OptionReader('revoke options', options, ['signal', 'onlyClient'])
-  const checked = { signal: reader.signal('signal'), onlyClient: reader.boolean('onlyClient', false) }
+  const checked = {
+    signal: reader.signal('signal'),
+    onlyClient: reader.boolean('onlyClient', false)
+  }
   reader.finish()
-  if (typeof name !== 'string') throw new StoreError('ERR_OPTIONS', `revoke needs a peer id, got ${kindOf(name)}.`)
+  if (typeof name !== 'string')
+    throw new StoreError('ERR_OPTIONS', `revoke needs a peer id, got ${kindOf(name)}.`)
   return { name, ...checked }
 }
 
-export function checkCutoff(peerId: unknown, options: unknown): Abortable & { readonly lifetimeMs: number } {
+export function checkCutoff(
+  peerId: unknown,
+  options: unknown
+): Abortable & { readonly lifetimeMs: number } {
   const reader = new OptionReader('expireTickets options', options, ['signal', 'lifetimeMs'])
-  const checked = { signal: reader.signal('signal'), lifetimeMs: reader.integer('lifetimeMs', clientTicketMsMax, 1000, clientTicketMsMax) }
+  const checked = {
+    signal: reader.signal('signal'),
+    lifetimeMs: reader.integer('lifetimeMs', clientTicketMsMax, 1000, clientTicketMsMax)
+  }
   reader.finish()
-  if (typeof peerId !== 'string') throw new StoreError('ERR_OPTIONS', `expireTickets needs a peer id, got ${kindOf(peerId)}.`)
+  if (typeof peerId !== 'string')
+    throw new StoreError('ERR_OPTIONS', `expireTickets needs a peer id, got ${kindOf(peerId)}.`)
   return checked
 }
 
 export function checkImport(options: unknown): Abortable & Pick<ImportOptions, 'stale'> {
   const reader = new OptionReader('import options', options, ['stale', 'signal'])
-  const [stale, signal] = [(['restore', 'skip'] as const).find(word => word === reader.get('stale')), reader.signal('signal')]
-  if (stale !== reader.get('stale')) reader.problem('ERR_OPTIONS', "stale must be 'restore' or 'skip'")
+  const [stale, signal] = [
+    (['restore', 'skip'] as const).find(word => word === reader.get('stale')),
+    reader.signal('signal')
+  ]
+  if (stale !== reader.get('stale'))
+    reader.problem('ERR_OPTIONS', "stale must be 'restore' or 'skip'")
   reader.finish()
   return { stale, signal }
 }

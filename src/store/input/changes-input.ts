@@ -20,7 +20,10 @@ export function checkChanges(
   // A storage that has no cursor yet often answers with null.
   const cursor = reader.get('cursor') ?? undefined
   if (cursor !== undefined && typeof cursor !== 'string')
-    reader.problem('ERR_OPTIONS', `cursor must be the cursor of a page or 'now', got ${kindOf(cursor)}`)
+    reader.problem(
+      'ERR_OPTIONS',
+      `cursor must be the cursor of a page or 'now', got ${kindOf(cursor)}`
+    )
   reader.finish()
   const { list } = checkRange(name, undefined)
   // Throws for a name that leaves no room for an item.

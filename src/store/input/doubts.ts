@@ -1,4 +1,7 @@
-/** Secrets and zones that may not be what their user meant. Only a running peer warns of them, so a page does not need this before its engine. */
+/**
+ * Secrets and zones that may not be what their user meant. Only a running peer warns of them, so a
+ * page does not need this before its engine.
+ */
 import { exactMark } from '../../core/pasted-text.ts'
 import { eitherMeaning, nameDoubt, strayParts } from '../../core/stray-text.ts'
 import type { CheckedPeerOptions } from './options.ts'
@@ -6,13 +9,25 @@ import { groupLetters, groups, LETTERS, secretLengthMax } from './secret.ts'
 
 const GROUP = `[${LETTERS}]{${groupLetters}}`
 const CREATED = new RegExp(`^${GROUP}(-${GROUP}){${groups - 1}}$`)
-/** Output of `newSecret` between punctuation or after `name=`, perhaps with the dashes of a word processor. */
-const DECORATED = new RegExp(String.raw`^(\w+=)?[^\p{L}\p{N}]*${GROUP}(\p{Pd}${GROUP}){${groups - 1}}[^\p{L}\p{N}]*$`, 'u')
+/**
+ * Output of `newSecret` between punctuation or after `name=`, perhaps with the dashes of a word
+ * processor.
+ */
+const DECORATED = new RegExp(
+  String.raw`^(\w+=)?[^\p{L}\p{N}]*${GROUP}(\p{Pd}${GROUP}){${groups - 1}}[^\p{L}\p{N}]*$`,
+  'u'
+)
 
-/** A program's options are taken as they are written, because a cluster may run with them. Only files and flags are refused for this. */
+/**
+ * A program's options are taken as they are written, because a cluster may run with them. Only
+ * files and flags are refused for this.
+ */
 export function doubtsOf({ written: { secrets, zone } }: CheckedPeerOptions): readonly string[] {
   const zoneDoubt = zone === undefined ? undefined : nameDoubt(zone)
-  return [...secrets.flatMap(secret => secretDoubt(secret) ?? []), ...(zoneDoubt === undefined ? [] : [`zone ${zoneDoubt}`])]
+  return [
+    ...secrets.flatMap(secret => secretDoubt(secret) ?? []),
+    ...(zoneDoubt === undefined ? [] : [`zone ${zoneDoubt}`])
+  ]
 }
 
 /** True for a text of exactly the form that `newSecret` gives. */
@@ -20,16 +35,25 @@ export function isCreatedSecret(text: string): boolean {
   return CREATED.test(text)
 }
 
-/** Why a secret may not be what its user meant, and how to state either meaning; else `undefined`. The answer does not quote it. */
+/**
+ * Why a secret may not be what its user meant, and how to state either meaning; else `undefined`.
+ * The answer does not quote it.
+ */
 export function secretDoubt(given: string): string | undefined {
   const stray = strayInSecret(given.trim())
   return stray === undefined ? undefined : `the secret has ${stray}. ${eitherMeaning}`
 }
 
 function strayInSecret(text: string): string | undefined {
-  // No cluster runs with a secret that is too long or has several lines, so these have only one meaning.
-  if (text.startsWith(exactMark) || text.length > secretLengthMax || /[\r\n]/.test(text)) return undefined
+  // No cluster runs with a secret that is too long or has several lines, so these have only one
+  // meaning.
+  if (text.startsWith(exactMark) || text.length > secretLengthMax || /[\r\n]/.test(text))
+    return undefined
   const words = text.split(/\s+/)
-  const isDecorated = !isCreatedSecret(text) && [words.join(''), ...words].some(word => DECORATED.test(word))
-  return strayParts(text) ?? (isDecorated ? 'spaces, punctuation or words added to what "dynamesh secret" makes' : undefined)
+  const isDecorated =
+    !isCreatedSecret(text) && [words.join(''), ...words].some(word => DECORATED.test(word))
+  return (
+    strayParts(text) ??
+    (isDecorated ? 'spaces, punctuation or words added to what "dynamesh secret" makes' : undefined)
+  )
 }

@@ -1,4 +1,7 @@
-/** Checks the grants and limits that an application names, for a ticket or for a login over HTTP. Both functions throw `ERR_OPTIONS`. */
+/**
+ * Checks the grants and limits that an application names, for a ticket or for a login over HTTP.
+ * Both functions throw `ERR_OPTIONS`.
+ */
 import { keyBytesMax } from '../../core/limits.ts'
 import type { Grant } from '../../core/members/grants.ts'
 import { limitNames, type Limits } from '../../core/members/ticket.ts'
@@ -10,28 +13,46 @@ const limitMax = 2 ** 32
 
 export function limitsIn(given: unknown): Partial<Limits> {
   const reader = new OptionReader('limits', given, limitNames)
-  const limits = limitNames.map(name => [name, reader.integer(name, undefined, 1, limitMax)] as const)
+  const limits = limitNames.map(
+    name => [name, reader.integer(name, undefined, 1, limitMax)] as const
+  )
   reader.finish()
   return Object.fromEntries(limits.filter(([, limit]) => limit !== undefined))
 }
 
 export function grantOf(given: unknown): Grant {
-  const reader = new OptionReader('a grant', given, ['prefix', 'read', 'write', 'itemsMax', 'exact'])
+  const reader = new OptionReader('a grant', given, [
+    'prefix',
+    'read',
+    'write',
+    'itemsMax',
+    'exact'
+  ])
   const parts: readonly unknown[] = [reader.get('prefix')].flat()
   // An id that is empty by mistake must not grant the keys of all users.
-  const texts = parts.filter(part => typeof part === 'string').filter(part => part.isWellFormed() && /[^:]$/.test(part))
+  const texts = parts
+    .filter(part => typeof part === 'string')
+    .filter(part => part.isWellFormed() && /[^:]$/.test(part))
   const [exact, [list, item]] = [reader.boolean('exact', false), texts.map(text => utf8(text))]
-  const prefix = exact && list !== undefined && item !== undefined ? itemKey(list, item) : utf8(texts.join('/'))
-  const grant = { prefix, read: reader.boolean('read', false), write: reader.boolean('write', false) }
+  const prefix =
+    exact && list !== undefined && item !== undefined ? itemKey(list, item) : utf8(texts.join('/'))
+  const grant = {
+    prefix,
+    read: reader.boolean('read', false),
+    write: reader.boolean('write', false)
+  }
   if (texts.length < parts.length || parts.length > 2 || grant.prefix.length > keyBytesMax)
     reader.problem(
       'ERR_OPTIONS',
       `prefix must be a text of 1..${keyBytesMax} bytes that does not end in a colon, [list, item], or [] for every key`
     )
-  if (exact && parts.length === 0) reader.problem('ERR_OPTIONS', 'exact needs a prefix that names one key')
-  if (!grant.read && !grant.write) reader.problem('ERR_OPTIONS', 'it needs read: true, write: true, or both')
+  if (exact && parts.length === 0)
+    reader.problem('ERR_OPTIONS', 'exact needs a prefix that names one key')
+  if (!grant.read && !grant.write)
+    reader.problem('ERR_OPTIONS', 'it needs read: true, write: true, or both')
   const itemsMax = reader.integer('itemsMax', undefined, 1, limitMax)
-  if (itemsMax !== undefined && !grant.write) reader.problem('ERR_OPTIONS', 'itemsMax needs write: true')
+  if (itemsMax !== undefined && !grant.write)
+    reader.problem('ERR_OPTIONS', 'itemsMax needs write: true')
   reader.finish()
   return { ...grant, ...(itemsMax !== undefined && { itemsMax }), ...(exact && { exact }) }
 }

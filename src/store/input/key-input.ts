@@ -1,6 +1,6 @@
 /**
- * Validates and copies the keys, values and contexts that callers pass. A caller that later changes its buffer must not change what is
- * stored.
+ * Validates and copies the keys, values and contexts that callers pass. A caller that later changes
+ * its buffer must not change what is stored.
  */
 import { StoreError } from '../../core/errors.ts'
 import { contextTokenBytesMax, keyBytesMax, valueBytesMax } from '../../core/limits.ts'
@@ -11,12 +11,17 @@ import { kindOf, utf8, utf8Bytes } from '../runtime/text.ts'
 /**
  * Bytes of a plain key, or of a two-part key `[list, item]`.
  *
- * @throws `ERR_KEY_TYPE`, `ERR_KEY_EMPTY`, `ERR_KEY_NOT_UTF8` (a lone surrogate), `ERR_KEY_TOO_LARGE`
+ * @throws `ERR_KEY_TYPE`, `ERR_KEY_EMPTY`, `ERR_KEY_NOT_UTF8` (a lone surrogate),
+ * `ERR_KEY_TOO_LARGE`
  */
 export function keyBytes(key: unknown): Uint8Array {
   const parts = partsGiven(key)
   if (parts === undefined) return partBytes(key)
-  if (parts.length !== 2) throw new StoreError('ERR_KEY_TYPE', `a key that is an array has two parts, [list, item], got ${parts.length}.`)
+  if (parts.length !== 2)
+    throw new StoreError(
+      'ERR_KEY_TYPE',
+      `a key that is an array has two parts, [list, item], got ${parts.length}.`
+    )
   return partBytes(itemKey(partBytes(parts[0]), partBytes(parts[1])))
 }
 
@@ -38,12 +43,17 @@ export function partBytes(key: unknown): Uint8Array {
     )
   }
   const size = byteLength(key)
-  if (size === undefined) throw new StoreError('ERR_KEY_TYPE', `key must be a string or Uint8Array, got ${kindOf(key)}.`)
+  if (size === undefined)
+    throw new StoreError('ERR_KEY_TYPE', `key must be a string or Uint8Array, got ${kindOf(key)}.`)
   if (size === 0) throw new StoreError('ERR_KEY_EMPTY', 'key is empty; give at least one byte.')
   if (size > keyBytesMax) {
-    throw new StoreError('ERR_KEY_TOO_LARGE', `key has ${size} bytes; at most ${keyBytesMax} are allowed.`, {
-      details: { bytes: size, bytesMax: keyBytesMax }
-    })
+    throw new StoreError(
+      'ERR_KEY_TOO_LARGE',
+      `key has ${size} bytes; at most ${keyBytesMax} are allowed.`,
+      {
+        details: { bytes: size, bytesMax: keyBytesMax }
+      }
+    )
   }
   return copied(key as string | Uint8Array)
 }
@@ -62,7 +72,10 @@ export function valueBytes(value: unknown): Uint8Array {
   }
   const size = byteLength(value)
   if (size === undefined)
-    throw new StoreError('ERR_VALUE_TYPE', `value must be a string or Uint8Array, got ${kindOf(value)}${valueHint(value)}.`)
+    throw new StoreError(
+      'ERR_VALUE_TYPE',
+      `value must be a string or Uint8Array, got ${kindOf(value)}${valueHint(value)}.`
+    )
   mustFit(size)
   return copied(value as string | Uint8Array)
 }
@@ -70,9 +83,13 @@ export function valueBytes(value: unknown): Uint8Array {
 /** @throws `ERR_VALUE_TOO_LARGE` unless a value of this many bytes can be stored */
 export function mustFit(size: number): void {
   if (size <= valueBytesMax) return
-  throw new StoreError('ERR_VALUE_TOO_LARGE', `value has ${size} bytes; at most ${valueBytesMax} are allowed.`, {
-    details: { bytes: size, bytesMax: valueBytesMax }
-  })
+  throw new StoreError(
+    'ERR_VALUE_TOO_LARGE',
+    `value has ${size} bytes; at most ${valueBytesMax} are allowed.`,
+    {
+      details: { bytes: size, bytesMax: valueBytesMax }
+    }
+  )
 }
 
 /**
@@ -99,7 +116,8 @@ export function contextInput(context: unknown): Uint8Array | string | undefined 
 }
 
 /**
- * Returns `token`. It can show a reader that stored bytes, or their base64url text, are a context. The call that takes it checks it.
+ * Returns `token`. It can show a reader that stored bytes, or their base64url text, are a context.
+ * The call that takes it checks it.
  *
  * @example await peer.put('cart:42', asContext(form.context), form.value)
  */
@@ -117,7 +135,8 @@ function valueHint(value: unknown): string {
 /** Byte length of a string or Uint8Array, otherwise `undefined`. Never runs code of the input. */
 function byteLength(input: unknown): number | undefined {
   if (typeof input === 'string') return utf8Bytes(input)
-  if (typedArrayName.call(input) !== 'Uint8Array' || isDetached(input as Uint8Array)) return undefined
+  if (typedArrayName.call(input) !== 'Uint8Array' || isDetached(input as Uint8Array))
+    return undefined
   return lengthOf.call(input) as number
 }
 
@@ -126,8 +145,8 @@ function copied(input: string | Uint8Array): Uint8Array {
 }
 
 /**
- * The platform's own getters, which tell a real Uint8Array, a Buffer or one of another realm included, from anything that only looks like
- * one. They never run code of the input.
+ * The platform's own getters, which tell a real Uint8Array, a Buffer or one of another realm
+ * included, from anything that only looks like one. They never run code of the input.
  */
 const typedArray = Object.getPrototypeOf(Uint8Array.prototype) as object
 const typedArrayName: (this: unknown) => unknown = getterOf(Symbol.toStringTag)

@@ -1,8 +1,9 @@
 /**
  * Reads and copies an options object once, and reports all its problems together.
  *
- * Only own properties of a plain object count, so a class instance, a Map or a polluted prototype cannot supply options. A getter that
- * throws is reported as an invalid option, not as an internal error.
+ * Only own properties of a plain object count, so a class instance, a Map or a polluted prototype
+ * cannot supply options. A getter that throws is reported as an invalid option, not as an internal
+ * error.
  */
 import { didYouMean } from '../../core/did-you-mean.ts'
 import { StoreError, type ErrorCode } from '../../core/errors.ts'
@@ -16,12 +17,18 @@ interface Problem {
 
 export class OptionReader {
   readonly #what: string
-  /** Names and values of the given options, as parallel arrays: they are few, and are read for every request. */
+  /**
+   * Names and values of the given options, as parallel arrays: they are few, and are read for every
+   * request.
+   */
   readonly names: string[] = []
   readonly #values: unknown[] = []
   readonly #problems: Problem[] = []
 
-  /** Reads the properties of `options` that are in `known`, each once; others are reported with the nearest known name. */
+  /**
+   * Reads the properties of `options` that are in `known`, each once; others are reported with the
+   * nearest known name.
+   */
   constructor(what: string, options: unknown, known: readonly string[]) {
     this.#what = what
     if (options === undefined) return
@@ -36,13 +43,19 @@ export class OptionReader {
       for (const name of Reflect.ownKeys(options)) this.#read(options, name, known)
     } catch (error) {
       if (error instanceof StoreError) throw error
-      throw new StoreError('ERR_OPTIONS', `${what} could not be read: ${reasonOf(error)}.`, { cause: error })
+      throw new StoreError('ERR_OPTIONS', `${what} could not be read: ${reasonOf(error)}.`, {
+        cause: error
+      })
     }
   }
 
   #read(options: object, name: string | symbol, known: readonly string[]): void {
     if (typeof name === 'symbol') this.problem('ERR_OPTIONS', `${String(name)} is not an option`)
-    else if (!known.includes(name)) this.problem('ERR_OPTIONS', `${JSON.stringify(name)} is not an option${suggestion(name, known)}`)
+    else if (!known.includes(name))
+      this.problem(
+        'ERR_OPTIONS',
+        `${JSON.stringify(name)} is not an option${suggestion(name, known)}`
+      )
     else {
       const value = this.check<unknown>(name, () => Reflect.get(options, name))
       if (value === undefined) return
@@ -88,7 +101,8 @@ export class OptionReader {
   ): number | Fallback {
     const value = this.get(name)
     if (value === undefined) return fallback
-    if (typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max) return value
+    if (typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max)
+      return value
     const got = typeof value === 'number' ? String(value) : kindOf(value)
     this.problem(code, `${name} must be an integer in ${min}..${max}, got ${got}`)
     return fallback
@@ -104,7 +118,9 @@ export class OptionReader {
   texts(name: string, fallback: readonly string[], countMax: number): readonly string[] {
     const value = this.get(name)
     if (value === undefined) return fallback
-    const texts = this.check(name, () => (Array.isArray(value) && value.length <= countMax ? Array.from(value as unknown[]) : undefined))
+    const texts = this.check(name, () =>
+      Array.isArray(value) && value.length <= countMax ? Array.from(value as unknown[]) : undefined
+    )
     if (texts?.every(item => typeof item === 'string') === true) return texts
     this.problem('ERR_OPTIONS', `${name} must be an array of at most ${countMax} texts`)
     return fallback
@@ -114,7 +130,10 @@ export class OptionReader {
     const value = this.get(name)
     if (value === undefined) return undefined
     // Reading `aborted` fails for an object that only inherits from AbortSignal.
-    const isSignal = this.check(name, () => value instanceof AbortSignal && typeof value.aborted === 'boolean')
+    const isSignal = this.check(
+      name,
+      () => value instanceof AbortSignal && typeof value.aborted === 'boolean'
+    )
     if (isSignal === true) return value as AbortSignal
     this.problem('ERR_OPTIONS', `${name} must be an AbortSignal, got ${kindOf(value)}`)
     return undefined
@@ -124,7 +143,9 @@ export class OptionReader {
   parts<Value>(name: string, functions: readonly string[]): Value | undefined {
     const value = this.get(name)
     if (typeof value !== 'object' || value === null) return undefined
-    const complete = this.check(name, () => functions.every(part => typeof Reflect.get(value, part) === 'function'))
+    const complete = this.check(name, () =>
+      functions.every(part => typeof Reflect.get(value, part) === 'function')
+    )
     return complete === true ? (value as Value) : undefined
   }
 
@@ -133,7 +154,9 @@ export class OptionReader {
     const [first] = this.#problems
     if (first === undefined) return
     const messages = this.#problems.map(problem => problem.message)
-    throw new StoreError(first.code, `${this.#what}: ${messages.join('; ')}.`, { details: { problems: messages } })
+    throw new StoreError(first.code, `${this.#what}: ${messages.join('; ')}.`, {
+      details: { problems: messages }
+    })
   }
 }
 
@@ -141,7 +164,9 @@ export class OptionReader {
 function isPlain(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value)
   if (prototype === null || prototype === Object.prototype) return true
-  return Object.getPrototypeOf(prototype) === null && Object.hasOwn(prototype as object, 'isPrototypeOf')
+  return (
+    Object.getPrototypeOf(prototype) === null && Object.hasOwn(prototype as object, 'isPrototypeOf')
+  )
 }
 
 function suggestion(name: string, known: readonly string[]): string {

@@ -1,4 +1,7 @@
-/** The options of a peer and of its requests: read once, checked once, all problems reported together. */
+/**
+ * The options of a peer and of its requests: read once, checked once, all problems reported
+ * together.
+ */
 import { type RequestId, isKeyId, type PeerId } from '../../core/identifiers.ts'
 import {
   clusterKeysMax,
@@ -98,22 +101,30 @@ const PEER_OPTIONS = [
 const silent: Logger = { debug: () => undefined, info: () => undefined, warn: () => undefined }
 
 /**
- * Checks the options of a peer. Parsing addresses takes libp2p, so only the engine gives `checkAddresses` (`address-checks.ts`).
+ * Checks the options of a peer. Parsing addresses takes libp2p, so only the engine gives
+ * `checkAddresses` (`address-checks.ts`).
  *
- * @throws `ERR_OPTIONS`, `ERR_QUORUM_RANGE`, `ERR_TIMEOUT_RANGE`, `ERR_BOOTSTRAP_ADDR` (when no `join` address is usable): the code of the
- * first problem, with all problems in message and details
+ * @throws `ERR_OPTIONS`, `ERR_QUORUM_RANGE`, `ERR_TIMEOUT_RANGE`, `ERR_BOOTSTRAP_ADDR` (when no
+ * `join` address is usable): the code of the first problem, with all problems in message and
+ * details
  */
 export function checkPeerOptions(
   { defaults }: Pick<Platform, 'defaults'>,
   options: unknown,
   checkAddresses?: (reader: OptionReader, checked: CheckedPeerOptions) => void
 ): CheckedPeerOptions {
-  const reader = new OptionReader('createPeer options', options === undefined ? {} : options, PEER_OPTIONS)
-  if (reader.get('cluster') === undefined) reader.problem('ERR_OPTIONS', 'cluster is missing: name the cluster')
+  const reader = new OptionReader(
+    'createPeer options',
+    options === undefined ? {} : options,
+    PEER_OPTIONS
+  )
+  if (reader.get('cluster') === undefined)
+    reader.problem('ERR_OPTIONS', 'cluster is missing: name the cluster')
   const replicas = reader.integer('replicas', 3, 1, replicasMax)
   const secrets = secretsOption(reader)
   const authority = authorityOptions(reader)
-  const isLocalOnly = secrets.length + authority.authorities.length === 0 && !reader.boolean('open', false)
+  const isLocalOnly =
+    secrets.length + authority.authorities.length === 0 && !reader.boolean('open', false)
   // Other peers should not wait for a peer that loses its data on exit.
   const keepsData = reader.get('storage') !== 'memory'
   const checked: CheckedPeerOptions = {
@@ -131,7 +142,11 @@ export function checkPeerOptions(
     weight: reader.integer('weight', keepsData ? defaults.weight : 1, 0, weightMax),
     durable: reader.boolean('durable', keepsData && defaults.durable),
     zone: zoneOption(reader),
-    listen: reader.texts('listen', isLocalOnly ? defaults.listenLocally : defaults.listen, joinAddressesMax),
+    listen: reader.texts(
+      'listen',
+      isLocalOnly ? defaults.listenLocally : defaults.listen,
+      joinAddressesMax
+    ),
     announce: addressesIn(reader, 'announce', reader.texts('announce', [], joinAddressesMax)),
     relay: reader.boolean('relay', defaults.relay),
     proxies: proxiesOption(reader),
@@ -139,11 +154,24 @@ export function checkPeerOptions(
     storageBytesMax: storageBytesOption(reader, defaults.storageBytesMax),
     keysMax: reader.integer('keysMax', keysMaxDefault, 1, Number.MAX_SAFE_INTEGER),
     keptBytesMax: reader.integer('keptBytesMax', keptBytesMaxDefault, 0, Number.MAX_SAFE_INTEGER),
-    evictAfterMs: reader.integer('evictAfterMs', evictAfterMsDefault, 1000, Number.MAX_SAFE_INTEGER),
+    evictAfterMs: reader.integer(
+      'evictAfterMs',
+      evictAfterMsDefault,
+      1000,
+      Number.MAX_SAFE_INTEGER
+    ),
     settleMs: reader.integer('settleMs', defaults.settleMs ?? 0, 0, Number.MAX_SAFE_INTEGER),
-    tombstoneGraceMs: reader.integer('tombstoneGraceMs', tombstoneGraceMsDefault, tombstoneGraceMsMin, Number.MAX_SAFE_INTEGER),
+    tombstoneGraceMs: reader.integer(
+      'tombstoneGraceMs',
+      tombstoneGraceMsDefault,
+      tombstoneGraceMsMin,
+      Number.MAX_SAFE_INTEGER
+    ),
     logger: loggerOption(reader),
-    written: { secrets: [reader.get('secret') ?? []].flat() as string[], zone: reader.get('zone') as string | undefined }
+    written: {
+      secrets: [reader.get('secret') ?? []].flat() as string[],
+      zone: reader.get('zone') as string | undefined
+    }
   }
   if (![undefined, 'shared', 'each'].some(known => known === reader.get('tabs')))
     reader.problem('ERR_OPTIONS', "tabs must be 'shared' or 'each'")
@@ -154,32 +182,54 @@ export function checkPeerOptions(
 
 function joinOption(reader: OptionReader, name: string): readonly string[] {
   const given = reader.get(name)
-  return addressesIn(reader, name, typeof given === 'string' ? [given] : reader.texts(name, [], joinAddressesMax))
+  return addressesIn(
+    reader,
+    name,
+    typeof given === 'string' ? [given] : reader.texts(name, [], joinAddressesMax)
+  )
 }
 
-function addressesIn(reader: OptionReader, name: string, texts: readonly string[]): readonly string[] {
+function addressesIn(
+  reader: OptionReader,
+  name: string,
+  texts: readonly string[]
+): readonly string[] {
   const addresses = texts.flatMap(pastedAddresses)
-  if (addresses.length > joinAddressesMax) reader.problem('ERR_OPTIONS', `${name} must have at most ${joinAddressesMax} addresses`)
+  if (addresses.length > joinAddressesMax)
+    reader.problem('ERR_OPTIONS', `${name} must have at most ${joinAddressesMax} addresses`)
   return addresses.slice(0, joinAddressesMax)
 }
 
 function zoneOption(reader: OptionReader): string | undefined {
   const given = reader.get('zone')
   if (given === undefined) return undefined
-  return reader.text('zone', 'unnamed', nameBytesMax, typeof given === 'string' ? withoutExactMark(given) : given)
+  return reader.text(
+    'zone',
+    'unnamed',
+    nameBytesMax,
+    typeof given === 'string' ? withoutExactMark(given) : given
+  )
 }
 
 /** A wrong authority is not quoted: it may be the key. */
-function authorityOptions(reader: OptionReader): Pick<CheckedPeerOptions, 'authorities' | 'ticket'> {
+function authorityOptions(
+  reader: OptionReader
+): Pick<CheckedPeerOptions, 'authorities' | 'ticket'> {
   const [given, ticket] = [reader.get('authority'), reader.get('ticket')]
   if (given === undefined && ticket === undefined) return { authorities: [], ticket }
-  const authorities = (typeof given === 'string' ? [given] : reader.texts('authority', [], clusterKeysMax)).map(
-    text => bareToken(text) as PeerId
-  )
+  const authorities = (
+    typeof given === 'string' ? [given] : reader.texts('authority', [], clusterKeysMax)
+  ).map(text => bareToken(text) as PeerId)
   if (authorities.length === 0 || !authorities.every(isKeyId))
-    reader.problem('ERR_OPTIONS', 'authority must be what authorityOf(key) returns, and never the key itself')
+    reader.problem(
+      'ERR_OPTIONS',
+      'authority must be what authorityOf(key) returns, and never the key itself'
+    )
   if (typeof ticket !== 'string' && typeof ticket !== 'function')
-    reader.problem('ERR_OPTIONS', `ticket must be a text or a function that fetches one, got ${kindOf(ticket)}`)
+    reader.problem(
+      'ERR_OPTIONS',
+      `ticket must be a text or a function that fetches one, got ${kindOf(ticket)}`
+    )
   if (reader.get('secret') !== undefined || reader.get('open') === true)
     reader.problem('ERR_OPTIONS', 'a cluster with an authority has no secret and is not open')
   return { authorities, ticket: ticket as string | TicketSource }
@@ -244,7 +294,8 @@ export const requestOptions = {
 } as const
 
 /**
- * Checks the options of a request against the peer's. An error names the `call` that the application made.
+ * Checks the options of a request against the peer's. An error names the `call` that the
+ * application made.
  *
  * @throws `ERR_OPTIONS`, `ERR_QUORUM_RANGE`, `ERR_TIMEOUT_RANGE`
  */
@@ -264,7 +315,10 @@ export function checkRequestOptions(
     force: reader.boolean('force', false),
     signal: reader.signal('signal'),
     requestId: requestIdOption(reader),
-    expiresAtMs: reader.get('expiresAt') === Infinity ? 0 : reader.integer('expiresAt', undefined, expiresAtMsMin, Number.MAX_SAFE_INTEGER),
+    expiresAtMs:
+      reader.get('expiresAt') === Infinity
+        ? 0
+        : reader.integer('expiresAt', undefined, expiresAtMsMin, Number.MAX_SAFE_INTEGER),
     named: reader.names
   }
   reader.finish()
@@ -290,20 +344,25 @@ const rangeLimitDefault = 100
  */
 export function checkRange(list: unknown, options: unknown): CheckedRange {
   const reader = new OptionReader('range options', options, requestOptions.range)
-  const bound = (name: 'from' | 'to'): Uint8Array | undefined => (reader.get(name) === undefined ? undefined : partBytes(reader.get(name)))
+  const bound = (name: 'from' | 'to'): Uint8Array | undefined =>
+    reader.get(name) === undefined ? undefined : partBytes(reader.get(name))
   const checked = {
     list: partBytes(list),
     from: bound('from'),
     to: bound('to'),
     limit: reader.integer('limit', rangeLimitDefault, 1, rangeLimitMax),
-    ...(reader.get('bytesMax') !== undefined && { bytesMax: reader.integer('bytesMax', 1, 1, Number.MAX_SAFE_INTEGER) }),
+    ...(reader.get('bytesMax') !== undefined && {
+      bytesMax: reader.integer('bytesMax', 1, 1, Number.MAX_SAFE_INTEGER)
+    }),
     reverse: reader.boolean('reverse', false)
   }
   reader.finish()
   return checked
 }
 
-/** True for a strict quorum (`sloppy: false`), or an explicit one above 1. Any other is best effort. */
+/**
+ * True for a strict quorum (`sloppy: false`), or an explicit one above 1. Any other is best effort.
+ */
 export function mustBeMet(request: CheckedRequestOptions, quorum: 'r' | 'w'): boolean {
   return (request.named.includes(quorum) && request[quorum] > 1) || !request.sloppy
 }
@@ -315,7 +374,16 @@ function defaultRequest(peer: CheckedPeerOptions): CheckedRequestOptions {
   const known = defaultRequests.get(peer)
   if (known !== undefined) return known
   const { r, w, timeoutMs } = peer
-  const made = { r, w, timeoutMs, sloppy: true, force: false, signal: undefined, requestId: undefined, named: [] }
+  const made = {
+    r,
+    w,
+    timeoutMs,
+    sloppy: true,
+    force: false,
+    signal: undefined,
+    requestId: undefined,
+    named: []
+  }
   defaultRequests.set(peer, made)
   return made
 }
@@ -348,24 +416,42 @@ function storageOption(reader: OptionReader): string | Storage {
       : typeof given === 'object' && given !== null
         ? 'an object without all of open, close, read, write, scan, status'
         : kindOf(given)
-  reader.problem('ERR_OPTIONS', `storage must be a folder or database name, 'memory' or a Storage, got ${got}`)
+  reader.problem(
+    'ERR_OPTIONS',
+    `storage must be a folder or database name, 'memory' or a Storage, got ${got}`
+  )
   return 'memory'
 }
 
-function storageBytesOption(reader: OptionReader, fallback: number | undefined): number | undefined {
+function storageBytesOption(
+  reader: OptionReader,
+  fallback: number | undefined
+): number | undefined {
   const bytesMax = reader.integer('storageBytesMax', fallback, 1, Number.MAX_SAFE_INTEGER)
   if (reader.get('storageBytesMax') !== undefined && typeof reader.get('storage') === 'object') {
-    reader.problem('ERR_OPTIONS', 'storageBytesMax applies only to a storage given by name; set the limit on your own Storage directly')
+    reader.problem(
+      'ERR_OPTIONS',
+      'storageBytesMax applies only to a storage given by name; set the limit on your own Storage directly'
+    )
   }
   return bytesMax
 }
 
-/** Wraps the caller's logger, so that an exception in it cannot break the operation being logged. */
+/**
+ * Wraps the caller's logger, so that an exception in it cannot break the operation being logged.
+ */
 function loggerOption(reader: OptionReader): Logger {
   if (reader.get('logger') === undefined) return silent
   const logger = reader.parts<Logger>('logger', ['debug', 'info', 'warn'])
-  if (logger === undefined) reader.problem('ERR_OPTIONS', 'logger must have the functions debug, info and warn')
-  return logger === undefined ? silent : { debug: guarded(logger, 'debug'), info: guarded(logger, 'info'), warn: guarded(logger, 'warn') }
+  if (logger === undefined)
+    reader.problem('ERR_OPTIONS', 'logger must have the functions debug, info and warn')
+  return logger === undefined
+    ? silent
+    : {
+        debug: guarded(logger, 'debug'),
+        info: guarded(logger, 'info'),
+        warn: guarded(logger, 'warn')
+      }
 }
 
 function guarded(logger: Logger, level: keyof Logger): Logger['warn'] {

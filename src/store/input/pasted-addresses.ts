@@ -1,15 +1,26 @@
-/** Addresses as people paste them. This only takes off what is no part of an address; the platform checks what is left. */
+/**
+ * Addresses as people paste them. This only takes off what is no part of an address; the platform
+ * checks what is left.
+ */
 import { addressBytesMax, joinAddressesMax } from '../../core/limits.ts'
 import { isCommentLine, trimmedLines } from '../../core/pasted-text.ts'
 
-/** Between two addresses. A multiaddr that was wrapped never has one of these words at the start of its second line. */
+/**
+ * Between two addresses. A multiaddr that was wrapped never has one of these words at the start of
+ * its second line.
+ */
 const BETWEEN = /[\s,;](?=["'<(]?(?:\/(?:ip[46]|dns[46]?|dnsaddr)\/|(?:http|ws)s?:\/\/))/i
-/** Mail programs put a link behind its text, as in `text<url>`, and Markdown writes `[text](url)`. */
+/**
+ * Mail programs put a link behind its text, as in `text<url>`, and Markdown writes `[text](url)`.
+ */
 const LINK = /^(?:\S{1,300}<|\[[^\]]{0,300}\]\()((?:http|ws)s?:\/\/[^\s>)]+)[>)]/i
 const BEFORE = /^(?:(?:export\s+)?\w+\s*=)?[\s"'`“‘<([]*/
 const AFTER = /[\s"'`”’>),;/]/
 
-/** The addresses in `text`: usually one. A text in which none is found comes back as it is, so that an error can show it. */
+/**
+ * The addresses in `text`: usually one. A text in which none is found comes back as it is, so that
+ * an error can show it.
+ */
 export function pastedAddresses(text: string): readonly string[] {
   if (text.length > addressBytesMax * joinAddressesMax) return [text]
   const lines = trimmedLines(text.replace(/\p{Cf}/gu, ''))
@@ -26,9 +37,15 @@ export function pastedAddresses(text: string): readonly string[] {
 
 function bareAddress(text: string): string {
   let end = text.length
-  // A dot directly after a host name is a part of that name, and a bracket there closes an IPv6 address.
-  const isHostOnly = (): boolean => /^\w+:\/\/(?:[^/:]*\w\.|\[[^\]]*\])$/.test(text.slice(0, Math.min(end, addressBytesMax)))
-  while (end > 0 && (AFTER.test(text.charAt(end - 1)) || (/[.\]]/.test(text.charAt(end - 1)) && !isHostOnly()))) end--
+  // A dot directly after a host name is a part of that name, and a bracket there closes an IPv6
+  // address.
+  const isHostOnly = (): boolean =>
+    /^\w+:\/\/(?:[^/:]*\w\.|\[[^\]]*\])$/.test(text.slice(0, Math.min(end, addressBytesMax)))
+  while (
+    end > 0 &&
+    (AFTER.test(text.charAt(end - 1)) || (/[.\]]/.test(text.charAt(end - 1)) && !isHostOnly()))
+  )
+    end--
   const address = text.slice(0, end)
   if (address.startsWith('/')) return address.replace(/\s/g, '')
   // The WebSocket port of a peer also serves the list of its addresses.

@@ -4,7 +4,8 @@ import type { OptionReader } from './option-reader.ts'
 
 export function proxiesOption(reader: OptionReader): readonly string[] {
   const proxies = reader.texts('proxies', [], joinAddressesMax)
-  if (!proxies.every(isNetwork)) reader.problem('ERR_OPTIONS', 'proxies takes IP addresses and networks, such as 10.0.0.0/8')
+  if (!proxies.every(isNetwork))
+    reader.problem('ERR_OPTIONS', 'proxies takes IP addresses and networks, such as 10.0.0.0/8')
   return proxies
 }
 
@@ -13,6 +14,9 @@ function isNetwork(text: string): boolean {
   if (address.includes(':')) return URL.canParse(`http://[${address}]`) && Number(bits) <= 128
   // A URL also takes short and octal forms, and writes them differently.
   return (
-    /^[\d.]+$/.test(address) && URL.canParse(`http://${address}`) && new URL(`http://${address}`).hostname === address && Number(bits) <= 32
+    /^[\d.]+$/.test(address) &&
+    URL.canParse(`http://${address}`) &&
+    new URL(`http://${address}`).hostname === address &&
+    Number(bits) <= 32
   )
 }

@@ -21,8 +21,13 @@ export const secretLengthMax = 1024
 
 /** A new secret of 125 random bits, in five groups that can be read out. */
 export function newSecret(random: Random): string {
-  const letters = Array.from(random.bytes(groups * groupLetters), byte => LETTERS[byte % LETTERS.length] as string)
-  return Array.from({ length: groups }, (_, group) => letters.slice(group * groupLetters, (group + 1) * groupLetters).join('')).join('-')
+  const letters = Array.from(
+    random.bytes(groups * groupLetters),
+    byte => LETTERS[byte % LETTERS.length] as string
+  )
+  return Array.from({ length: groups }, (_, group) =>
+    letters.slice(group * groupLetters, (group + 1) * groupLetters).join('')
+  ).join('-')
 }
 
 /** The secret that a text stands for. Spaces around it have never counted. */
@@ -30,19 +35,29 @@ export function meantSecret(text: string): string {
   return withoutExactMark(text.trim()).trim()
 }
 
-/** Why what a user gave is not taken as a secret, and what to do; `undefined` when it is taken. The answer does not quote it. */
+/**
+ * Why what a user gave is not taken as a secret, and what to do; `undefined` when it is taken. The
+ * answer does not quote it.
+ */
 export function secretRefusal(given: unknown): string | undefined {
-  // A new secret would be the wrong advice: this is most likely the whole of a file with comments, or with an old secret.
+  // A new secret would be the wrong advice: this is most likely the whole of a file with comments,
+  // or with an old secret.
   if (typeof given === 'string' && /[\r\n]/.test(given.trim()))
     return 'the secret has more than one line. Leave out lines of comment, and give several secrets as a list'
   const problem = secretProblem(typeof given === 'string' ? meantSecret(given) : given)
-  return problem === undefined ? undefined : `the secret ${problem}: "npx dynamesh secret" makes a strong one`
+  return problem === undefined
+    ? undefined
+    : `the secret ${problem}: "npx dynamesh secret" makes a strong one`
 }
 
-/** Why a text cannot protect a cluster, or `undefined` when it may. The answer tells nothing of the text but its length or kind. */
+/**
+ * Why a text cannot protect a cluster, or `undefined` when it may. The answer tells nothing of the
+ * text but its length or kind.
+ */
 export function secretProblem(secret: unknown): string | undefined {
   if (typeof secret !== 'string' || !secret.isWellFormed()) return 'is no text'
-  if (secret.length > secretLengthMax) return `has ${secret.length} characters; the most is ${secretLengthMax}`
+  if (secret.length > secretLengthMax)
+    return `has ${secret.length} characters; the most is ${secretLengthMax}`
   if (/[\r\n]/.test(secret)) return 'has more than one line'
   if (isFewWords(secret)) return `is too easy to guess (fewer than ${wordsMin} plain words)`
   if (bitsOf(secret) >= bitsMin) return undefined
@@ -52,20 +67,29 @@ export function secretProblem(secret: unknown): string | undefined {
 function isFewWords(secret: string): boolean {
   if (MADE.test(secret) || /[^ -~]/.test(secret)) return false
   const words = secret.match(/[a-z]/.test(secret) ? /[A-Z][a-z]*|[a-z]+|\d+/g : /[A-Z]+|\d+/g) ?? []
-  const isPlain = (word: string): boolean => /^\d{1,4}$|^(?=.*[aeiouy])(?!.*[^aeiouy]{4}).{1,25}$/i.test(word)
+  const isPlain = (word: string): boolean =>
+    /^\d{1,4}$|^(?=.*[aeiouy])(?!.*[^aeiouy]{4}).{1,25}$/i.test(word)
   return words.length > 0 && words.length < wordsMin && words.every(isPlain)
 }
 
-/** An upper bound on entropy. Assumes that each character not predictable from earlier ones is random within the character classes used. */
+/**
+ * An upper bound on entropy. Assumes that each character not predictable from earlier ones is
+ * random within the character classes used.
+ */
 function bitsOf(secret: string): number {
   const kinds = [/\d/, /[a-z]/, /[A-Z]/, /[^\da-zA-Z]/]
-  const choice = [10, 26, 26, 32].reduce((sum, count, kind) => sum + (kinds[kind]?.test(secret) === true ? count : 0), 0)
-  const isStep = (place: number): boolean => Math.abs(secret.charCodeAt(place) - secret.charCodeAt(place - 1)) <= 1
+  const choice = [10, 26, 26, 32].reduce(
+    (sum, count, kind) => sum + (kinds[kind]?.test(secret) === true ? count : 0),
+    0
+  )
+  const isStep = (place: number): boolean =>
+    Math.abs(secret.charCodeAt(place) - secret.charCodeAt(place - 1)) <= 1
   let surprises = 0
   for (let place = 0; place < secret.length; place++) {
     // Require a run of three: two adjacent characters often occur by chance.
     const three = secret.slice(place - 2, place + 1)
-    const isRun = place >= 2 && ((isStep(place) && isStep(place - 1)) || WALKS.includes(three.toLowerCase()))
+    const isRun =
+      place >= 2 && ((isStep(place) && isStep(place - 1)) || WALKS.includes(three.toLowerCase()))
     const isRepeated = place >= 3 && secret.slice(0, place).includes(three)
     if (!isRun && !isRepeated) surprises += 1
   }

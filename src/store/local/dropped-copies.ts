@@ -1,4 +1,7 @@
-/** Turns the copies that the replica is about to drop into kept copies. The replica waits for that, so no crash falls between the two. */
+/**
+ * Turns the copies that the replica is about to drop into kept copies. The replica waits for that,
+ * so no crash falls between the two.
+ */
 import type { StoredRecord } from '../../core/versions/record.ts'
 import { valueBytes } from '../../core/versions/record-size.ts'
 import { isWhole } from '../../core/versions/record-values.ts'
@@ -14,7 +17,10 @@ export class DroppedCopies {
     this.#view = view
   }
 
-  /** Resolves when the disk has the kept copy, or no longer claims that the list is whole, or has failed to. */
+  /**
+   * Resolves when the disk has the kept copy, or no longer claims that the list is whole, or has
+   * failed to.
+   */
   async keep({ key, record, cause }: Drop): Promise<void> {
     const { kept } = this.#view
     if (cause === 'deleted') return

@@ -1,18 +1,26 @@
 /**
- * An on-disk cache of keys that were read or written through this peer and are not in its replica. It serves reads while the owners are
- * unreachable.
+ * An on-disk cache of keys that were read or written through this peer and are not in its replica.
+ * It serves reads while the owners are unreachable.
  *
- * A kept copy is not a replica. It serves only local callers and takes no part in anti-entropy or handoff, so it cannot resurrect deleted
- * values. The absence of a key is cached too. The least recently used copies are evicted at the byte limit and when the storage is full.
+ * A kept copy is not a replica. It serves only local callers and takes no part in anti-entropy or
+ * handoff, so it cannot resurrect deleted values. The absence of a key is cached too. The least
+ * recently used copies are evicted at the byte limit and when the storage is full.
  *
- * A list can have *marks*, which say that no item of a stretch is missing, and a cursor of its feed. It loses both with any of its items.
+ * A list can have *marks*, which say that no item of a stretch is missing, and a cursor of its
+ * feed. It loses both with any of its items.
  */
 import { equalBytes, toMapKey } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { InFlightMap } from '../../core/in-flight-map.ts'
 import { keptRowBytesMin } from '../../core/limits.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
-import { emptyRecord, isDeleted, maximalSiblings, mergeRecords, type WholeRecord } from '../../core/versions/record.ts'
+import {
+  emptyRecord,
+  isDeleted,
+  maximalSiblings,
+  mergeRecords,
+  type WholeRecord
+} from '../../core/versions/record.ts'
 import { recordHash } from '../../core/versions/record-hash.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
@@ -25,7 +33,9 @@ import { bytesOf, KeptWrites, operationOf } from './kept-writes.ts'
 import { withSpan, type Span } from './spans.ts'
 import { boundsOf } from './span-bounds.ts'
 
-/** A use rewrites the row only if it is older than this: the LRU order on disk need not be exact. */
+/**
+ * A use rewrites the row only if it is older than this: the LRU order on disk need not be exact.
+ */
 const usedEveryMs = 24 * 3_600_000
 /** Separate stretches of one list that are marked; past it the oldest is forgotten. */
 const marksMax = 32
@@ -43,7 +53,10 @@ interface Entry {
 }
 
 export class KeptCopies {
-  /** Told of a failed write. A device that owns nothing writes little else, so this is how it learns that its storage is gone. */
+  /**
+   * Told of a failed write. A device that owns nothing writes little else, so this is how it learns
+   * that its storage is gone.
+   */
   onFailure: ((error: unknown) => void) | undefined
   readonly #storage: Storage
   readonly #clock: Clock
@@ -53,7 +66,9 @@ export class KeptCopies {
   /** For each list, the keys of its items (except those cached as absent) and of its marks. */
   readonly #lists = new Map<string, Map<string, Uint8Array>>()
   #bytes = 0
-  /** The cursors of the lists that are kept whole. Each has the mark of its whole list beside it. */
+  /**
+   * The cursors of the lists that are kept whole. Each has the mark of its whole list beside it.
+   */
   readonly #cursors = new Map<string, Uint8Array>()
   readonly #writes: KeptWrites
   /** The latest change of each row among the batches that may be retried once there is room. */
@@ -88,18 +103,24 @@ export class KeptCopies {
     return this.#loading
   }
 
-  /** The copy of a key: an empty record if the key was absent, `undefined` if it is unknown or the storage fails. */
+  /**
+   * The copy of a key: an empty record if the key was absent, `undefined` if it is unknown or the
+   * storage fails.
+   */
   async find(key: Uint8Array): Promise<WholeRecord | undefined> {
     const unwritten = this.#writes.rows.get(toMapKey(key))
     try {
-      const value = unwritten === undefined ? (await this.#storage.read([keptKey(key)]))[0] : unwritten.value
+      const value =
+        unwritten === undefined ? (await this.#storage.read([keptKey(key)]))[0] : unwritten.value
       return value === undefined ? undefined : decodeKept(value)?.record
     } catch {
       return undefined
     }
   }
 
-  /** Keys of the items of a list that are kept here, by name. Complete once {@link load} has ended. */
+  /**
+   * Keys of the items of a list that are kept here, by name. Complete once {@link load} has ended.
+   */
   items(list: Uint8Array): ReadonlyMap<string, Uint8Array> {
     return this.#lists.get(toMapKey(list)) ?? noItems
   }
@@ -114,7 +135,10 @@ export class KeptCopies {
     return this.#cursors.get(toMapKey(list))
   }
 
-  /** Returns a check that is true for as long as the list loses no item, from now on. Only then may its reader make a claim. */
+  /**
+   * Returns a check that is true for as long as the list loses no item, from now on. Only then may
+   * its reader make a claim.
+   */
   guard(list: Uint8Array): () => boolean {
     const [name, before] = [toMapKey(list), this.#losses]
     return () => (this.#lastLosses.get(name)?.losses ?? this.#forgottenLosses) <= before
@@ -125,12 +149,16 @@ export class KeptCopies {
     const marks = withSpan(this.spans(list), span)
       .slice(-marksMax)
       .map(each => markOf(boundsOf(list, each)))
-    for (const mark of [...this.items(marksOf(list)).values()]) if (!marks.some(other => equalBytes(other, mark))) this.forget(mark)
+    for (const mark of [...this.items(marksOf(list)).values()])
+      if (!marks.some(other => equalBytes(other, mark))) this.forget(mark)
     const isIntact = this.guard(list)
     for (const mark of marks) if (isIntact()) this.keep(mark, emptyRecord)
   }
 
-  /** Stores the cursor of a list that is marked as whole, in one commit with the copies kept just before. `undefined` deletes it. */
+  /**
+   * Stores the cursor of a list that is marked as whole, in one commit with the copies kept just
+   * before. `undefined` deletes it.
+   */
   keepCursor(list: Uint8Array, cursor: Uint8Array | undefined): void {
     const [name, key] = [toMapKey(list), cursorKey(list)]
     if (cursor === undefined || !this.has(markOf({ list }))) {
@@ -141,7 +169,10 @@ export class KeptCopies {
     }
   }
 
-  /** Removes a copy that is damaged. Its list is then no longer whole, so the next reader fetches it again. */
+  /**
+   * Removes a copy that is damaged. Its list is then no longer whole, so the next reader fetches it
+   * again.
+   */
   lose(key: Uint8Array): void {
     this.distrust(key)
     this.forget(key)
@@ -176,7 +207,13 @@ export class KeptCopies {
       return this.forget(key)
     }
     this.#remove(mapKey)
-    this.#add(mapKey, { key, bytes: accounted(key, value), usedMs, hash, list: listOf({ key, hash }) })
+    this.#add(mapKey, {
+      key,
+      bytes: accounted(key, value),
+      usedMs,
+      hash,
+      list: listOf({ key, hash })
+    })
     this.#write(mapKey, { key, value })
     this.#evict(this.#bytes - this.#bytesMax)
   }
@@ -204,7 +241,10 @@ export class KeptCopies {
     this.keep(key, before === undefined ? record : mergeRecords(before, record))
   }
 
-  /** Keeps a copy that the replica drops, unless it is outdated or the cache is full. A tombstone only updates a key that is already kept. */
+  /**
+   * Keeps a copy that the replica drops, unless it is outdated or the cache is full. A tombstone
+   * only updates a key that is already kept.
+   */
   async dropped(key: Uint8Array, record: WholeRecord): Promise<void> {
     const known = this.#entries.get(toMapKey(key))
     if (known?.hash === absentHash && isOutdated(record, known.usedMs)) return
@@ -230,10 +270,13 @@ export class KeptCopies {
   async forgetIf(key: Uint8Array, isSpare: (copy: WholeRecord) => Promise<boolean>): Promise<void> {
     const entry = this.#entries.get(toMapKey(key))
     const copy = await this.find(key)
-    if (copy !== undefined && (await isSpare(copy)) && this.#entries.get(toMapKey(key)) === entry) this.forget(key)
+    if (copy !== undefined && (await isSpare(copy)) && this.#entries.get(toMapKey(key)) === entry)
+      this.forget(key)
   }
 
-  /** Wraps the storage for all other writers: when it is full, kept copies are evicted to make room. */
+  /**
+   * Wraps the storage for all other writers: when it is full, kept copies are evicted to make room.
+   */
   makingRoom(): Storage {
     const storage = this.#storage
     return {
@@ -243,13 +286,18 @@ export class KeptCopies {
       scan: range => storage.scan(range),
       status: () => storage.status(),
       write: batch =>
-        this.#isLoaded && this.#entries.size + this.#latest.size === 0 && this.#writes.writing === undefined
+        this.#isLoaded &&
+        this.#entries.size + this.#latest.size === 0 &&
+        this.#writes.writing === undefined
           ? storage.write(batch)
           : this.#writeWithRoom(batch)
     }
   }
 
-  /** Resolves when the disk has the latest change of this key, and has lost the claims that were removed, or a commit has failed to. */
+  /**
+   * Resolves when the disk has the latest change of this key, and has lost the claims that were
+   * removed, or a commit has failed to.
+   */
   stored(key: Uint8Array): Promise<void> | undefined {
     return this.#writes.committed(toMapKey(key))
   }
@@ -264,14 +312,23 @@ export class KeptCopies {
     const changes = new Map(batch.map(operation => [toMapKey(operation.key), operation]))
     for (const [name, operation] of changes) this.#latest.set(name, operation)
     try {
-      await this.#writeEvicting(batch, () => [...changes].some(([name, operation]) => !isSameChange(operation, this.#latest.get(name))))
+      await this.#writeEvicting(batch, () =>
+        [...changes].some(([name, operation]) => !isSameChange(operation, this.#latest.get(name)))
+      )
     } finally {
-      for (const [name, operation] of changes) if (this.#latest.get(name) === operation) this.#latest.delete(name)
+      for (const [name, operation] of changes)
+        if (this.#latest.get(name) === operation) this.#latest.delete(name)
     }
   }
 
-  /** Rows must change in the order of their batches, so a batch that `isOvertaken` by a later one is not retried. */
-  async #writeEvicting(batch: readonly StorageOperation[], isOvertaken: () => boolean): Promise<void> {
+  /**
+   * Rows must change in the order of their batches, so a batch that `isOvertaken` by a later one is
+   * not retried.
+   */
+  async #writeEvicting(
+    batch: readonly StorageOperation[],
+    isOvertaken: () => boolean
+  ): Promise<void> {
     // First as much as the batch needs, then everything.
     for (const bytes of [bytesOf(batch), Number.POSITIVE_INFINITY]) {
       try {
@@ -293,13 +350,24 @@ export class KeptCopies {
     const found: (readonly [mapKey: string, entry: Entry])[] = []
     const damaged: Uint8Array[] = []
     const breathe = breather(this.#clock)
-    for await (const row of intactRows(this.#storage, { prefix: prefixes.kept }, row => damaged.push(keyOfRow(row)))) {
+    for await (const row of intactRows(this.#storage, { prefix: prefixes.kept }, row =>
+      damaged.push(keyOfRow(row))
+    )) {
       const key = keyOfRow(row.key).slice()
       const kept = decodeKept(row.value)
       if (kept === undefined) damaged.push(key)
       else {
         const hash = hashOf(kept.record)
-        found.push([toMapKey(key), { key, bytes: accounted(key, row.value), usedMs: kept.usedMs, hash, list: listOf({ key, hash }) }])
+        found.push([
+          toMapKey(key),
+          {
+            key,
+            bytes: accounted(key, row.value),
+            usedMs: kept.usedMs,
+            hash,
+            list: listOf({ key, hash })
+          }
+        ])
       }
       await breathe()
     }
@@ -313,7 +381,8 @@ export class KeptCopies {
     this.#bytes = 0
     // Changes made since the scan began take precedence.
     const older = found.filter(([mapKey]) => !newer.has(mapKey) && !this.#writes.rows.has(mapKey))
-    for (const [mapKey, entry] of older.sort(([, a], [, b]) => a.usedMs - b.usedMs)) this.#add(mapKey, entry)
+    for (const [mapKey, entry] of older.sort(([, a], [, b]) => a.usedMs - b.usedMs))
+      this.#add(mapKey, entry)
     for (const [mapKey, entry] of newer) this.#add(mapKey, entry)
     for (const [list, cursor] of cursors) {
       this.#cursors.set(toMapKey(list), cursor)
@@ -335,7 +404,11 @@ export class KeptCopies {
     this.#entries.set(mapKey, entry)
     this.#bytes += entry.bytes
     const { list } = entry
-    if (list !== undefined) this.#lists.set(list, (this.#lists.get(list) ?? new Map<string, Uint8Array>()).set(mapKey, entry.key))
+    if (list !== undefined)
+      this.#lists.set(
+        list,
+        (this.#lists.get(list) ?? new Map<string, Uint8Array>()).set(mapKey, entry.key)
+      )
   }
 
   #remove(mapKey: string): void {
@@ -349,7 +422,10 @@ export class KeptCopies {
     if (items?.size === 0) this.#lists.delete(list)
   }
 
-  /** A list that has lost an item may wrongly look complete. The loss of a key that was absent does no harm. */
+  /**
+   * A list that has lost an item may wrongly look complete. The loss of a key that was absent does
+   * no harm.
+   */
   #lost(entry: Pick<Entry, 'key' | 'hash'>): void {
     if (listOfItem(entry) !== undefined) this.distrust(entry.key)
   }
@@ -360,8 +436,9 @@ export class KeptCopies {
   }
 
   /**
-   * Evicts at least `bytes` bytes, or everything if there is less. A list with a cursor goes as a whole, when its mark is the oldest: its
-   * reader uses the mark with every page, and an unchanged item never.
+   * Evicts at least `bytes` bytes, or everything if there is less. A list with a cursor goes as a
+   * whole, when its mark is the oldest: its reader uses the mark with every page, and an unchanged
+   * item never.
    */
   #evict(bytes: number): void {
     const bytesLeft = this.#bytes - bytes
@@ -392,8 +469,15 @@ export class KeptCopies {
     else this.#writes.write(mapKey, row)
   }
 
-  /** Forgets the copies that were not written. If the storage is full, older ones are evicted to make room for the next write. */
-  #failed(error: unknown, rows: readonly (readonly [mapKey: string, row: KeptRow])[], bytes: number): void {
+  /**
+   * Forgets the copies that were not written. If the storage is full, older ones are evicted to
+   * make room for the next write.
+   */
+  #failed(
+    error: unknown,
+    rows: readonly (readonly [mapKey: string, row: KeptRow])[],
+    bytes: number
+  ): void {
     this.onFailure?.(error)
     for (const [mapKey, { key, value }] of rows) {
       if (value !== undefined) this.distrust(key)

@@ -1,4 +1,7 @@
-/** Makes the rows of kept copies. A page only reads them before the engine has loaded (`kept-rows.ts`). */
+/**
+ * Makes the rows of kept copies. A page only reads them before the engine has loaded
+ * (`kept-rows.ts`).
+ */
 import { concatBytes } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { itemKey, listPrefix } from '../../core/ring/two-part-key.ts'
@@ -24,7 +27,10 @@ export function encodeKept(usedMs: number, record: WholeRecord): Uint8Array | un
 
 /** Key of a mark: an empty copy that records that no item of a stretch of a list is missing. */
 export function markOf({ list, from, to }: Bounds): Uint8Array {
-  return itemKey(marksOf(list), concatBytes(...[from, to].map(bound => listPrefix(bound ?? new Uint8Array(0)))))
+  return itemKey(
+    marksOf(list),
+    concatBytes(...[from, to].map(bound => listPrefix(bound ?? new Uint8Array(0))))
+  )
 }
 
 /** The row with the cursor of a list that is kept whole. */

@@ -16,14 +16,18 @@ export interface KeptRow {
 }
 
 /**
- * True if the replica's copy was deleted, given that the owners said at `absentMs` that its key is absent. A replica may hear of a delete
- * long after a reader has. A write that was young then may only have been on its way.
+ * True if the replica's copy was deleted, given that the owners said at `absentMs` that its key is
+ * absent. A replica may hear of a delete long after a reader has. A write that was young then may
+ * only have been on its way.
  */
 export function isOutdated({ siblings }: WholeRecord, absentMs: number): boolean {
   return siblings.every(({ wallTime }) => wallTimeMs(wallTime) < absentMs - tombstoneGraceMsMin / 2)
 }
 
-/** The stretch that a mark of `list` stands for. Each of its two bounds follows three bytes, of which the last two are its length. */
+/**
+ * The stretch that a mark of `list` stands for. Each of its two bounds follows three bytes, of
+ * which the last two are its length.
+ */
 export function spanOfMark(list: Uint8Array, mark: Uint8Array): Span {
   const bounds = mark.subarray(listPrefix(marksOf(list)).length)
   const fromEnd = 3 + ((bounds[1] ?? 0) << 8) + (bounds[2] ?? 0)
@@ -46,7 +50,9 @@ export function marksOf(list: Uint8Array): Uint8Array {
 export const MARKS = Uint8Array.of(0xff, ...encodeUtf8('marks'))
 
 /** `undefined` for malformed bytes: the copy counts as lost. */
-export function decodeKept(value: Uint8Array): { readonly usedMs: number; readonly record: WholeRecord } | undefined {
+export function decodeKept(
+  value: Uint8Array
+): { readonly usedMs: number; readonly record: WholeRecord } | undefined {
   try {
     const reader = new Reader(value)
     let usedMs = 0

@@ -1,8 +1,10 @@
 /**
- * Brings changes of kept copies to the disk, one commit at a time. Repeated changes of a key are written once.
+ * Brings changes of kept copies to the disk, one commit at a time. Repeated changes of a key are
+ * written once.
  *
- * Two kinds of rows make a *claim* about the others. A mark says that no item of a stretch of a list is missing, and a cursor says which
- * state of the whole list they have reached. So a claim is stored with the last of its rows, and deleted with the first.
+ * Two kinds of rows make a *claim* about the others. A mark says that no item of a stretch of a
+ * list is missing, and a cursor says which state of the whole list they have reached. So a claim is
+ * stored with the last of its rows, and deleted with the first.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { commitBytesMax } from '../../core/limits.ts'
@@ -15,7 +17,10 @@ const commitRowsMax = 1024
 
 type NamedRow = readonly [name: string, row: KeptRow]
 
-/** Is told of a failed commit, with those of its rows that have not changed again since, and its size. */
+/**
+ * Is told of a failed commit, with those of its rows that have not changed again since, and its
+ * size.
+ */
 type Failed = (error: unknown, rows: readonly NamedRow[], bytes: number) => void
 
 export class KeptWrites {
@@ -49,7 +54,10 @@ export class KeptWrites {
     this.writing ??= this.#writeAll()
   }
 
-  /** Resolves when the present change of this row, if any, and the present deletions of claims have had their commit. */
+  /**
+   * Resolves when the present change of this row, if any, and the present deletions of claims have
+   * had their commit.
+   */
   committed(name: string): Promise<void> | undefined {
     if (this.writing === undefined) return undefined
     const awaited = this.#awaited.get(name) ?? Promise.withResolvers<void>()
@@ -82,14 +90,19 @@ export class KeptWrites {
     const isLast = rows.length === this.#rows.size
     const claims = [...this.#claims].filter(([, { type }]) => isLast || type === 'delete')
     for (const [name] of claims) this.#claims.delete(name)
-    const batch = [...rows.map(([, row]) => operationOf(row)), ...claims.map(([, operation]) => operation)]
+    const batch = [
+      ...rows.map(([, row]) => operationOf(row)),
+      ...claims.map(([, operation]) => operation)
+    ]
     const isCurrent = ([name, row]: NamedRow): boolean => this.#rows.get(name) === row
     try {
       await this.#storage.write(batch)
     } catch (error) {
-      // A claim must not outlive its rows, and its deletion may have failed only because the others found no room.
+      // A claim must not outlive its rows, and its deletion may have failed only because the others
+      // found no room.
       const again = batch.some(({ type }) => type === 'put') ? claims : []
-      for (const [name, claim] of again) if (claim.type === 'delete' && !this.#claims.has(name)) this.claim(claim)
+      for (const [name, claim] of again)
+        if (claim.type === 'delete' && !this.#claims.has(name)) this.claim(claim)
       this.#failed(error, rows.filter(isCurrent), bytesOf(batch))
     }
     for (const row of rows) if (isCurrent(row)) this.#rows.delete(row[0])
@@ -108,9 +121,15 @@ export class KeptWrites {
 }
 
 export function operationOf({ key, value }: KeptRow): StorageOperation {
-  return value === undefined ? { type: 'delete', key: keptKey(key) } : { type: 'put', key: keptKey(key), value }
+  return value === undefined
+    ? { type: 'delete', key: keptKey(key) }
+    : { type: 'put', key: keptKey(key), value }
 }
 
 export function bytesOf(batch: readonly StorageOperation[]): number {
-  return batch.reduce((bytes, operation) => bytes + operation.key.length + (operation.type === 'put' ? operation.value.length : 0), 0)
+  return batch.reduce(
+    (bytes, operation) =>
+      bytes + operation.key.length + (operation.type === 'put' ? operation.value.length : 0),
+    0
+  )
 }

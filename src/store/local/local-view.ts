@@ -1,13 +1,20 @@
 /**
- * The one answer to "what does this device know of this key or range": the confirmed state, with its own writes on top.
+ * The one answer to "what does this device know of this key or range": the confirmed state, with
+ * its own writes on top.
  *
- * The confirmed state is what owners have said. It is on the disk, as kept copies or in the replica, and for what is watched also in
- * memory. Every answer of owners passes through here, so reads, watches and the outbox all see the same.
+ * The confirmed state is what owners have said. It is on the disk, as kept copies or in the
+ * replica, and for what is watched also in memory. Every answer of owners passes through here, so
+ * reads, watches and the outbox all see the same.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { itemKey, partsOf } from '../../core/ring/two-part-key.ts'
-import { emptyRecord, mergeRecords, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
+import {
+  emptyRecord,
+  mergeRecords,
+  type StoredRecord,
+  type WholeRecord
+} from '../../core/versions/record.ts'
 import { decodeRow, keyOfRow, prefixes, rowKey } from '../../protocol/machine/storage-layout.ts'
 import { hasAll } from '../../protocol/requests/quorum-read.ts'
 import type { Run } from '../engine/run.ts'
@@ -24,7 +31,10 @@ export interface Holder {
   confirmed(key: Uint8Array): WholeRecord | undefined
   /** True while it would hear of a change of the key, and has missed none. */
   isCurrent(key: Uint8Array): boolean
-  /** The owners have answered a read of the key. Returns what it makes of that, unless it does not hold the key. */
+  /**
+   * The owners have answered a read of the key. Returns what it makes of that, unless it does not
+   * hold the key.
+   */
   told(key: Uint8Array, record: WholeRecord): WholeRecord | undefined
   /** Some owner has these writes. */
   acknowledged(key: Uint8Array, record: WholeRecord): void
@@ -58,13 +68,23 @@ export class LocalView {
   readonly overlay: Overlay
   /** The watches that a key concerns. They outlive this run, and so they set it themselves. */
   holdersOf: (key: Uint8Array) => readonly Holder[] = () => nobody
-  /** These are called whenever more of a watched list may have become current, and with its key when the watch of a key has. */
+  /**
+   * These are called whenever more of a watched list may have become current, and with its key when
+   * the watch of a key has.
+   */
   readonly onCurrent = new Set<(key?: Uint8Array) => void>()
   readonly #parts: Pick<Run, 'protocol' | 'storage'>
-  /** The keys that are being read from the disk. A read that an answer of owners has overtaken is made again. */
+  /**
+   * The keys that are being read from the disk. A read that an answer of owners has overtaken is
+   * made again.
+   */
   readonly #finding = new Map<string, { readers: number; answers: number }>()
 
-  constructor(parts: Pick<Run, 'protocol' | 'storage' | 'clock'>, kept: KeptCopies, overlay: Overlay) {
+  constructor(
+    parts: Pick<Run, 'protocol' | 'storage' | 'clock'>,
+    kept: KeptCopies,
+    overlay: Overlay
+  ) {
     const { storage, clock, protocol } = parts
     const damaged = (row: Uint8Array): void => {
       if (row[0] === prefixes.kept[0]) kept.lose(keyOfRow(row))
@@ -87,11 +107,23 @@ export class LocalView {
   /** What is known of a key, without the network. `undefined` if that is nothing. */
   async find(key: Uint8Array): Promise<Found | undefined> {
     const stored = this.#held(key) === undefined ? await this.#fromDisk(key) : undefined
-    const confirmed = this.#held(key) ?? stored ?? (this.overlay.has(key) || this.#wasListed(key) ? emptyRecord : undefined)
-    return confirmed && { record: this.stored.shown(key, confirmed), confirmed, isCurrent: this.isCurrent(key) }
+    const confirmed =
+      this.#held(key) ??
+      stored ??
+      (this.overlay.has(key) || this.#wasListed(key) ? emptyRecord : undefined)
+    return (
+      confirmed && {
+        record: this.stored.shown(key, confirmed),
+        confirmed,
+        isCurrent: this.isCurrent(key)
+      }
+    )
   }
 
-  /** True for an item in a stretch of its list that was read whole. If no copy of it is kept, it was absent then. */
+  /**
+   * True for an item in a stretch of its list that was read whole. If no copy of it is kept, it was
+   * absent then.
+   */
   #wasListed(key: Uint8Array): boolean {
     const [list] = partsOf(key) ?? []
     return list !== undefined && this.kept.spans(list).some(span => isIn(span, toMapKey(key)))
@@ -103,20 +135,33 @@ export class LocalView {
   }
 
   /** What is known of a range, without the network. `undefined` if that is nothing. */
-  async range(range: CheckedRange, more: Omit<RangeParts, 'spans'>): Promise<StoredRange | undefined> {
+  async range(
+    range: CheckedRange,
+    more: Omit<RangeParts, 'spans'>
+  ): Promise<StoredRange | undefined> {
     await this.kept.load()
     const found = await this.stored.range(range, { ...more, spans: this.kept.spans(range.list) })
     // The spans are looked at again, because the scan may have met a damaged row.
-    return found && { ...found, isWhole: this.holdsList(range.list) || (found.isWhole && this.kept.spans(range.list).length > 0) }
+    return (
+      found && {
+        ...found,
+        isWhole:
+          this.holdsList(range.list) || (found.isWhole && this.kept.spans(range.list).length > 0)
+      }
+    )
   }
 
-  /** The items of a range that this device has shown or written, by name. Owners may no longer have them, or not yet. */
+  /**
+   * The items of a range that this device has shown or written, by name. Owners may no longer have
+   * them, or not yet.
+   */
   async keysIn(range: CheckedRange): Promise<ReadonlyMap<string, Uint8Array>> {
     await this.kept.load()
     const span = spanOf(range)
     const keys = new Map<string, Uint8Array>()
     for (const [name, key] of this.kept.items(range.list)) if (isIn(span, name)) keys.set(name, key)
-    for (const key of this.overlay.keys(range.list)) if (isIn(span, toMapKey(key))) keys.set(toMapKey(key), key)
+    for (const key of this.overlay.keys(range.list))
+      if (isIn(span, toMapKey(key))) keys.set(toMapKey(key), key)
     return keys
   }
 
@@ -125,7 +170,10 @@ export class LocalView {
     return this.#parts.protocol.holds(itemKey(list, Uint8Array.of(0)))
   }
 
-  /** Takes the owners' answer to a read. Returns the confirmed state, which is newer than the answer if a watch knows more. */
+  /**
+   * Takes the owners' answer to a read. Returns the confirmed state, which is newer than the answer
+   * if a watch knows more.
+   */
   told(key: Uint8Array, { record, owed, isHere }: Answer): WholeRecord {
     const told = owed === undefined ? record : mergeRecords(record, owed)
     let held: WholeRecord | undefined
@@ -139,10 +187,14 @@ export class LocalView {
     return confirmed
   }
 
-  /** Stores the confirmed state of a key, unless the replica has it. The replica has no row for an absent key. */
+  /**
+   * Stores the confirmed state of a key, unless the replica has it. The replica has no row for an
+   * absent key.
+   */
   keep(key: Uint8Array, record: WholeRecord, isInReplica: boolean): void {
     this.#overtake(key)
-    if (isInReplica && record.siblings.length > 0 && this.#parts.protocol.holds(key)) this.kept.forget(key)
+    if (isInReplica && record.siblings.length > 0 && this.#parts.protocol.holds(key))
+      this.kept.forget(key)
     else this.kept.keep(key, record)
   }
 
@@ -163,9 +215,15 @@ export class LocalView {
     await this.kept.add(key, record)
   }
 
-  /** Gives up the kept copy of a delete that the owners have reaped. It stays while it hides a value that the replica here still has. */
+  /**
+   * Gives up the kept copy of a delete that the owners have reaped. It stays while it hides a value
+   * that the replica here still has.
+   */
   forgetDelete(key: Uint8Array): void {
-    void this.kept.forgetIf(key, async copy => !hasValue(copy) && !hasValue((await this.stored.replica(key)) ?? emptyRecord))
+    void this.kept.forgetIf(
+      key,
+      async copy => !hasValue(copy) && !hasValue((await this.stored.replica(key)) ?? emptyRecord)
+    )
   }
 
   /** The own writes of a key have changed. */
@@ -184,12 +242,16 @@ export class LocalView {
   }
 
   /** For each of these items of one list, whether the replica here has all of its record. */
-  async areInReplica(items: readonly { readonly key: Uint8Array; readonly record: StoredRecord }[]): Promise<readonly boolean[]> {
+  async areInReplica(
+    items: readonly { readonly key: Uint8Array; readonly record: StoredRecord }[]
+  ): Promise<readonly boolean[]> {
     const list = items[0] && partsOf(items[0].key)?.[0]
     if (list === undefined || !this.holdsList(list)) return []
     try {
       const rows = await this.#parts.storage.read(items.map(({ key }) => rowKey(key)))
-      return items.map(({ record }, index) => hasAll(rows[index] && decodeRow(rows[index]).record, record))
+      return items.map(({ record }, index) =>
+        hasAll(rows[index] && decodeRow(rows[index]).record, record)
+      )
     } catch (error) {
       if (!isStoreError(error)) throw error
       return []
@@ -226,5 +288,8 @@ export class LocalView {
   }
 }
 
-/** A key that is answered without a pause must still be found. The last try is at most one answer behind. */
+/**
+ * A key that is answered without a pause must still be found. The last try is at most one answer
+ * behind.
+ */
 const findTriesMax = 3

@@ -1,4 +1,7 @@
-/** What the local view needs of this device's own writes, which it shows on top of the confirmed state. */
+/**
+ * What the local view needs of this device's own writes, which it shows on top of the confirmed
+ * state.
+ */
 import type { WholeRecord } from '../../core/versions/record.ts'
 
 export interface OwnWrites {
@@ -10,6 +13,9 @@ export interface OwnWrites {
 }
 
 export interface Overlay extends OwnWrites {
-  /** The owners have told this record, or with an empty one that the key is absent. The confirmed state has it already. */
+  /**
+   * The owners have told this record, or with an empty one that the key is absent. The confirmed
+   * state has it already.
+   */
   confirmed(key: Uint8Array, record: WholeRecord): void
 }

@@ -1,6 +1,6 @@
 /**
- * Stretches of a list, to say which of its items are known. Keys appear here as their names ({@link toMapKey}), which compare as the bytes
- * do.
+ * Stretches of a list, to say which of its items are known. Keys appear here as their names
+ * ({@link toMapKey}), which compare as the bytes do.
  */
 import { concatBytes, toMapKey } from '../../core/bytes.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
@@ -19,7 +19,10 @@ export const END = '\u0100'
 
 export function spanOf({ list, from, to }: Bounds): Span {
   const prefix = toMapKey(listPrefix(list))
-  return { from: prefix + (from === undefined ? '' : toMapKey(from)), before: prefix + (to === undefined ? END : toMapKey(to)) }
+  return {
+    from: prefix + (from === undefined ? '' : toMapKey(from)),
+    before: prefix + (to === undefined ? END : toMapKey(to))
+  }
 }
 
 /** Where the page after an item begins, or in reverse, where it ends. */
@@ -37,22 +40,38 @@ export function isIn({ from, before }: Span, name: string): boolean {
   return from <= name && name < before
 }
 
-/** Adds a span to others that neither overlap nor touch, and joins it with those that it meets. The result is last. */
+/**
+ * Adds a span to others that neither overlap nor touch, and joins it with those that it meets. The
+ * result is last.
+ */
 export function withSpan(spans: readonly Span[], added: Span): readonly Span[] {
   let { from, before } = added
   if (from >= before) return spans
   const others: Span[] = []
   for (const span of spans) {
     if (span.before < added.from || span.from > added.before) others.push(span)
-    else [from, before] = [span.from < from ? span.from : from, span.before > before ? span.before : before]
+    else
+      [from, before] = [
+        span.from < from ? span.from : from,
+        span.before > before ? span.before : before
+      ]
   }
   return [...others, { from, before }]
 }
 
-/** Splits `wanted` where `known` first has a hole, seen from its start, or in reverse from its end. `rest` begins with that hole. */
-export function splitAtHole(known: readonly Span[], wanted: Span, reverse: boolean): { readonly reached: Span; readonly rest?: Span } {
+/**
+ * Splits `wanted` where `known` first has a hole, seen from its start, or in reverse from its end.
+ * `rest` begins with that hole.
+ */
+export function splitAtHole(
+  known: readonly Span[],
+  wanted: Span,
+  reverse: boolean
+): { readonly reached: Span; readonly rest?: Span } {
   const { from, before } = wanted
-  const first = known.find(span => (reverse ? span.from < before && before <= span.before : isIn(span, from)))
+  const first = known.find(span =>
+    reverse ? span.from < before && before <= span.before : isIn(span, from)
+  )
   const hole = reverse ? (first?.from ?? before) : (first?.before ?? from)
   if (reverse ? hole <= from : hole >= before) return { reached: wanted }
   const [low, high] = [

@@ -1,19 +1,33 @@
 /**
- * What this device knows of a key or a range without asking anybody: its replica and its kept copies, with its own writes on top.
+ * What this device knows of a key or a range without asking anybody: its replica and its kept
+ * copies, with its own writes on top.
  *
- * It only reads rows, so a page uses it before the engine has loaded. A damaged row is reported, and hides nothing but itself.
+ * It only reads rows, so a page uses it before the engine has loaded. A damaged row is reported,
+ * and hides nothing but itself.
  */
 import { concatBytes, toMapKey } from '../../core/bytes.ts'
 import { readBytesMax } from '../../core/limits.ts'
 import { itemKey, listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import { withoutOverdue } from '../../core/versions/overdue.ts'
-import { emptyRecord, isDeleted, mergeRecords, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
+import {
+  emptyRecord,
+  isDeleted,
+  mergeRecords,
+  type StoredRecord,
+  type WholeRecord
+} from '../../core/versions/record.ts'
 import { valueBytes } from '../../core/versions/record-size.ts'
 import { isWhole, siblingsAlone, siblingsFrom } from '../../core/versions/record-values.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Storage } from '../../ports/storage.ts'
-import { decodeRow, keptKey, keyOfRow, prefixes, rowKey } from '../../protocol/machine/storage-layout.ts'
+import {
+  decodeRow,
+  keptKey,
+  keyOfRow,
+  prefixes,
+  rowKey
+} from '../../protocol/machine/storage-layout.ts'
 import { valueRowsOf, withStoredValues } from '../../protocol/replica/stored-values.ts'
 import { intactRows, intactValues } from '../disk/intact-rows.ts'
 import type { CheckedRange } from '../input/options.ts'
@@ -29,7 +43,10 @@ export interface StoredLayers {
   /** Changes of kept copies that are on their way to the disk, by the name of their key. */
   readonly unwritten: ReadonlyMap<string, KeptRow>
   readonly clock: Clock
-  /** How far this device's clock is ahead of the servers'. A value is overdue only when its time has come by both. */
+  /**
+   * How far this device's clock is ahead of the servers'. A value is overdue only when its time has
+   * come by both.
+   */
   readonly leadMs: () => number
   readonly own: OwnWrites
   readonly damaged: (row: Uint8Array) => void
@@ -70,7 +87,10 @@ export class StoredView {
     this.#layers = layers
   }
 
-  /** A confirmed record as callers see it: with own writes on top, and without overdue values. It must never be stored or merged. */
+  /**
+   * A confirmed record as callers see it: with own writes on top, and without overdue values. It
+   * must never be stored or merged.
+   */
   shown(key: Uint8Array, confirmed: WholeRecord): WholeRecord {
     const { own, clock, leadMs } = this.#layers
     return withoutOverdue(own.onTop(key, confirmed), clock.wallMs() - leadMs())
@@ -80,33 +100,61 @@ export class StoredView {
   async confirmed(key: Uint8Array): Promise<Confirmed | undefined> {
     const { rows, unwritten, damaged } = this.#layers
     const waiting = unwritten.get(toMapKey(key))
-    const [replica, kept] = await intactValues(rows, [rowKey(key), keptKey(key)], damaged).catch(() => [])
+    const [replica, kept] = await intactValues(rows, [rowKey(key), keptKey(key)], damaged).catch(
+      () => []
+    )
     return this.#merged(key, replica, waiting === undefined ? kept : waiting.value)
   }
 
   /** The replica's copy alone. */
   async replica(key: Uint8Array): Promise<WholeRecord | undefined> {
-    const [row] = await intactValues(this.#layers.rows, [rowKey(key)], this.#layers.damaged).catch(() => [])
+    const [row] = await intactValues(this.#layers.rows, [rowKey(key)], this.#layers.damaged).catch(
+      () => []
+    )
     return (await this.#merged(key, row, undefined))?.record
   }
 
-  /** The confirmed state of a range in its order, deletes included. Keys with own writes, and `others`, come even if they have none. */
-  async *items(range: Omit<CheckedRange, 'limit'>, others: readonly Uint8Array[] = []): AsyncGenerator<Confirmed, void, undefined> {
+  /**
+   * The confirmed state of a range in its order, deletes included. Keys with own writes, and
+   * `others`, come even if they have none.
+   */
+  async *items(
+    range: Omit<CheckedRange, 'limit'>,
+    others: readonly Uint8Array[] = []
+  ): AsyncGenerator<Confirmed, void, undefined> {
     const { unwritten, own, clock } = this.#layers
     const span = spanOf(range)
     const waiting = new Map([...unwritten].filter(([name]) => isIn(span, name)))
-    const keys = [...own.keys(range.list), ...others, ...[...waiting.values()].map(({ key }) => key)]
-    const sources = [this.#scan(prefixes.row, range), this.#scan(prefixes.kept, range), inOrder(keys, span, range.reverse)]
+    const keys = [
+      ...own.keys(range.list),
+      ...others,
+      ...[...waiting.values()].map(({ key }) => key)
+    ]
+    const sources = [
+      this.#scan(prefixes.row, range),
+      this.#scan(prefixes.kept, range),
+      inOrder(keys, span, range.reverse)
+    ]
     const breathe = breather(clock)
     for await (const { name, key, values } of zipped(sources, range.reverse)) {
-      const found = await this.#merged(key, values[0], waiting.has(name) ? waiting.get(name)?.value : values[1])
+      const found = await this.#merged(
+        key,
+        values[0],
+        waiting.has(name) ? waiting.get(name)?.value : values[1]
+      )
       yield found ?? { key, record: emptyRecord, learnedMs: 0 }
       await breathe()
     }
   }
 
-  /** `undefined` if nothing is known of the range. It is empty only if the owners once said so, or this device has deleted what it had. */
-  async range(range: CheckedRange, { spans, heard = [], untilMs = Infinity }: RangeParts): Promise<StoredRange | undefined> {
+  /**
+   * `undefined` if nothing is known of the range. It is empty only if the owners once said so, or
+   * this device has deleted what it had.
+   */
+  async range(
+    range: CheckedRange,
+    { spans, heard = [], untilMs = Infinity }: RangeParts
+  ): Promise<StoredRange | undefined> {
     const { own, clock } = this.#layers
     const said = new Map(heard.map(({ key, record }) => [toMapKey(key), record]))
     const items: StoredRange['items'][number][] = []
@@ -117,7 +165,10 @@ export class StoredView {
       range,
       heard.map(({ key }) => key)
     )) {
-      const record = this.shown(key, mergeRecords(confirmed, said.get(toMapKey(key)) ?? emptyRecord))
+      const record = this.shown(
+        key,
+        mergeRecords(confirmed, said.get(toMapKey(key)) ?? emptyRecord)
+      )
       hasWritten ||= own.has(key)
       if (!hasValue(record)) continue
       const last = items.at(-1)
@@ -133,25 +184,42 @@ export class StoredView {
     return items.length > 0 || isWhole || hasWritten ? { items, next, isWhole } : undefined
   }
 
-  async *#scan(prefix: Uint8Array, { list, from, to, reverse }: Omit<CheckedRange, 'limit'>): AsyncGenerator<NamedRow, void, undefined> {
+  async *#scan(
+    prefix: Uint8Array,
+    { list, from, to, reverse }: Omit<CheckedRange, 'limit'>
+  ): AsyncGenerator<NamedRow, void, undefined> {
     const rowOf = (item: Uint8Array): Uint8Array => concatBytes(prefix, itemKey(list, item))
     const bounds = { ...(from && { from: rowOf(from) }), ...(to && { before: rowOf(to) }) }
-    const scanned = { prefix: concatBytes(prefix, listPrefix(list)), ...bounds, isBackwards: reverse }
+    const scanned = {
+      prefix: concatBytes(prefix, listPrefix(list)),
+      ...bounds,
+      isBackwards: reverse
+    }
     for await (const row of intactRows(this.#layers.rows, scanned, this.#layers.damaged)) {
       const key = keyOfRow(row.key).slice()
       yield { name: toMapKey(key), key, value: row.value }
     }
   }
 
-  async #merged(key: Uint8Array, replicaRow: Uint8Array | undefined, keptRow: Uint8Array | undefined): Promise<Confirmed | undefined> {
+  async #merged(
+    key: Uint8Array,
+    replicaRow: Uint8Array | undefined,
+    keptRow: Uint8Array | undefined
+  ): Promise<Confirmed | undefined> {
     const kept = keptRow && decodeKept(keptRow)
     if (keptRow !== undefined && kept === undefined) this.#layers.damaged(keptKey(key))
     const copy = replicaRow && this.#decoded(key, replicaRow)
     const replica = copy === undefined || isWhole(copy) ? copy : await this.#withValues(key, copy)
-    if (replica === undefined || (kept?.record.siblings.length === 0 && isOutdated(replica, kept.usedMs)))
+    if (
+      replica === undefined ||
+      (kept?.record.siblings.length === 0 && isOutdated(replica, kept.usedMs))
+    )
       return kept && { key, record: kept.record, learnedMs: kept.usedMs }
     // A replica gets a write about when it is made.
-    const learnedMs = replica.siblings.reduce((ms, { wallTime }) => Math.max(ms, wallTimeMs(wallTime)), kept?.usedMs ?? 0)
+    const learnedMs = replica.siblings.reduce(
+      (ms, { wallTime }) => Math.max(ms, wallTimeMs(wallTime)),
+      kept?.usedMs ?? 0
+    )
     return { key, record: mergeRecords(replica, kept?.record ?? emptyRecord), learnedMs }
   }
 
@@ -159,7 +227,8 @@ export class StoredView {
     try {
       return decodeRow(row).record
     } catch {
-      // The replica reads the row again when it hears of this, and reports an error that is not due to the bytes.
+      // The replica reads the row again when it hears of this, and reports an error that is not due
+      // to the bytes.
       this.#layers.damaged(rowKey(key))
       return undefined
     }
@@ -169,7 +238,11 @@ export class StoredView {
   async #withValues(key: Uint8Array, copy: StoredRecord): Promise<WholeRecord | undefined> {
     const siblings = siblingsFrom(copy, undefined, readBytesMax)
     const record = siblings.length === copy.siblings.length ? copy : siblingsAlone(siblings)
-    const values = await intactValues(this.#layers.rows, valueRowsOf(key, record), this.#layers.damaged).catch(() => undefined)
+    const values = await intactValues(
+      this.#layers.rows,
+      valueRowsOf(key, record),
+      this.#layers.damaged
+    ).catch(() => undefined)
     return values && withStoredValues(record, values)
   }
 }
@@ -182,22 +255,38 @@ export function itemOf(key: Uint8Array): Uint8Array {
   return partsOf(key)?.[1] ?? key
 }
 
-async function* inOrder(keys: readonly Uint8Array[], span: Span, reverse: boolean): AsyncGenerator<NamedRow, void, undefined> {
+async function* inOrder(
+  keys: readonly Uint8Array[],
+  span: Span,
+  reverse: boolean
+): AsyncGenerator<NamedRow, void, undefined> {
   const named = new Map(keys.map(key => [toMapKey(key), key]))
   const names = [...named.keys()].filter(name => isIn(span, name)).sort()
-  for (const name of reverse ? names.reverse() : names) yield { name, key: named.get(name) as Uint8Array, value: undefined }
+  for (const name of reverse ? names.reverse() : names)
+    yield { name, key: named.get(name) as Uint8Array, value: undefined }
 }
 
-/** Goes through sources that are in the same order, and gives for each key the value that each source has. */
+/**
+ * Goes through sources that are in the same order, and gives for each key the value that each
+ * source has.
+ */
 async function* zipped(
   sources: readonly AsyncGenerator<NamedRow, void, undefined>[],
   reverse: boolean
-): AsyncGenerator<Omit<NamedRow, 'value'> & { readonly values: readonly (Uint8Array | undefined)[] }, void, undefined> {
+): AsyncGenerator<
+  Omit<NamedRow, 'value'> & { readonly values: readonly (Uint8Array | undefined)[] },
+  void,
+  undefined
+> {
   try {
-    const heads = await Promise.all(sources.map(async source => (await source.next()).value ?? undefined))
+    const heads = await Promise.all(
+      sources.map(async source => (await source.next()).value ?? undefined)
+    )
     for (;;) {
       let first: NamedRow | undefined
-      for (const head of heads) if (head !== undefined && (first === undefined || head.name < first.name !== reverse)) first = head
+      for (const head of heads)
+        if (head !== undefined && (first === undefined || head.name < first.name !== reverse))
+          first = head
       if (first === undefined) return
       const { name, key } = first
       yield { name, key, values: heads.map(head => (head?.name === name ? head.value : undefined)) }

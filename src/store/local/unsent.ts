@@ -1,37 +1,56 @@
 /**
- * Which copies in this device's replica are only there, as the protocol's hints and transfers show it. A member has such copies where it has
- * coordinated a write or stood in for an owner. `sync`, `forget` and `export` ask here, and then the outbox.
+ * Which copies in this device's replica are only there, as the protocol's hints and transfers show
+ * it. A member has such copies where it has coordinated a write or stood in for an owner. `sync`,
+ * `forget` and `export` ask here, and then the outbox.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { isRoomKey } from '../../core/room-key.ts'
-import { isInCharge, otherMembers, ownersOf, partitionOfKey } from '../../protocol/partition/routing.ts'
+import {
+  isInCharge,
+  otherMembers,
+  ownersOf,
+  partitionOfKey
+} from '../../protocol/partition/routing.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { SyncState } from '../api/sync.ts'
 import { peerState } from '../cluster/peer-view.ts'
 import type { Run } from '../engine/run.ts'
 
 /**
- * Whether the copies of the keys in `scope` have reached a server. A key has not while the device holds a hint for each of its
- * durable owners. Hints are on disk, so the answer is also right after a reload.
+ * Whether the copies of the keys in `scope` have reached a server. A key has not while the device
+ * holds a hint for each of its durable owners. Hints are on disk, so the answer is also right after
+ * a reload.
  */
 export function whereCopiesAre(run: Run, scope: (name: string) => boolean): SyncState {
   const { ringPeer, options, connectivity } = run
   if (options.durable) return 'on the server'
   // A peer that has just met the cluster may not have made its hints yet.
   if (serversOf(ringPeer).length === 0 || ringPeer.status === 'joining' || holdsUnhinted(ringPeer))
-    return peerState(ringPeer, connectivity) === 'isolated' ? 'waiting for the network' : 'saved here'
+    return peerState(ringPeer, connectivity) === 'isolated'
+      ? 'waiting for the network'
+      : 'saved here'
   for (const [, state] of hintedCopies(run, scope)) return state
   return 'on the server'
 }
 
-/** The keys in `scope` for which the device holds a hint for each durable owner, with their states. */
-export function* hintedCopies({ ringPeer, options }: Run, scope: (name: string) => boolean): Generator<readonly [Uint8Array, SyncState]> {
+/**
+ * The keys in `scope` for which the device holds a hint for each durable owner, with their states.
+ */
+export function* hintedCopies(
+  { ringPeer, options }: Run,
+  scope: (name: string) => boolean
+): Generator<readonly [Uint8Array, SyncState]> {
   for (const server of options.durable ? [] : serversOf(ringPeer)) {
     for (const [name, { key }] of ringPeer.hints.targets.get(server)?.hints ?? []) {
       if (!scope(name)) continue
       const owners = ownersOf(ringPeer, key).filter(owner => ringPeer.isDurable(owner))
       if (owners.every(owner => ringPeer.hints.find(owner, key) !== undefined))
-        yield [key, owners.some(owner => ringPeer.isReachable(owner)) ? 'saved here' : 'waiting for the network']
+        yield [
+          key,
+          owners.some(owner => ringPeer.isReachable(owner))
+            ? 'saved here'
+            : 'waiting for the network'
+        ]
     }
   }
 }
@@ -43,20 +62,28 @@ function serversOf(ringPeer: RingPeer): readonly PeerId[] {
     .filter(peer => ringPeer.isDurable(peer))
 }
 
-/** True while a settling device may hold writes from before it met the cluster, which have no hints. */
+/**
+ * True while a settling device may hold writes from before it met the cluster, which have no hints.
+ */
 function holdsUnhinted({ settling, transfer }: RingPeer): boolean {
-  return settling.isUnderWay && [...transfer.pass.owed.values()].some(({ sums }) => sums.length === 0)
+  return (
+    settling.isUnderWay && [...transfer.pass.owed.values()].some(({ sums }) => sums.length === 0)
+  )
 }
 
 /** True for a copy in the replica that a backup must not lose, however old the backup gets. */
-export function mayBeUnsent({ ringPeer, options }: Pick<Run, 'ringPeer' | 'options'>, key: Uint8Array): boolean {
+export function mayBeUnsent(
+  { ringPeer, options }: Pick<Run, 'ringPeer' | 'options'>,
+  key: Uint8Array
+): boolean {
   const isLoneDevice = !options.durable && otherMembers(ringPeer).length === 0
   return ringPeer.hints.holds(key) || !isInCharge(ringPeer, key) || isLoneDevice
 }
 
 /**
- * Keys with writes that no other owner is known to have. In doubt a key counts. Those that are named in `counted` do not. The copies of
- * `doomed` peers are about to be deleted, and make nothing safe.
+ * Keys with writes that no other owner is known to have. In doubt a key counts. Those that are
+ * named in `counted` do not. The copies of `doomed` peers are about to be deleted, and make nothing
+ * safe.
  */
 export function unsentKeys(
   { ringPeer }: Pick<Run, 'ringPeer'>,
@@ -72,25 +99,36 @@ export function unsentKeys(
     const partition = partitionOfKey(ring, key)
     const others = holders[partition] ?? []
     const isOwed = (peer: PeerId): boolean => hints.find(peer, key) !== undefined
-    // A hint for a former owner has not been readdressed yet, and says nothing about the current ones.
+    // A hint for a former owner has not been readdressed yet, and says nothing about the current
+    // ones.
     return others.length > 0 && (others.every(isOwed) || !ring.owners(partition).some(isOwed))
   }
   const hinted = new Map([...hints.targets.values()].flatMap(target => [...target.hints]))
   let count =
-    coordinator.open.size + [...hinted].filter(([name, { key }]) => !isRoomKey(key) && !counted.has(name) && isOnlyHere(key)).length
+    coordinator.open.size +
+    [...hinted].filter(
+      ([name, { key }]) => !isRoomKey(key) && !counted.has(name) && isOnlyHere(key)
+    ).length
   for (const [partition, others] of holders.entries())
-    if (others.length === 0 && !index.isSurelyEmpty(partition)) count += Math.max(index.sizeOf(partition), 1)
+    if (others.length === 0 && !index.isSurelyEmpty(partition))
+      count += Math.max(index.sizeOf(partition), 1)
   return count
 }
 
-/** Other owners that have all of this peer's copies of a partition, except those with a hint. Beside a durable owner no tab counts. */
+/**
+ * Other owners that have all of this peer's copies of a partition, except those with a hint. Beside
+ * a durable owner no tab counts.
+ */
 function holdersOf(ringPeer: RingPeer, partition: number): readonly PeerId[] {
   const { self, transfer, absence } = ringPeer
   const owners = ringPeer.ring().owners(partition)
   const others = owners.filter(owner => owner !== self)
   const durable = others.filter(owner => ringPeer.isDurable(owner))
-  const isGivenAway = !owners.includes(self) && (!transfer.isRunning || transfer.pass.isPlanned || ringPeer.status === 'left')
-  const hasConfirmed = (owner: PeerId): boolean => isGivenAway && transfer.pass.owed.get(partition)?.waiting.has(owner) !== true
+  const isGivenAway =
+    !owners.includes(self) &&
+    (!transfer.isRunning || transfer.pass.isPlanned || ringPeer.status === 'left')
+  const hasConfirmed = (owner: PeerId): boolean =>
+    isGivenAway && transfer.pass.owed.get(partition)?.waiting.has(owner) !== true
   return (durable.length > 0 ? durable : others).filter(
     owner => hasConfirmed(owner) || absence.vouchers.all.get(owner)?.has(partition) === true
   )

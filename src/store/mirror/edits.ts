@@ -1,9 +1,11 @@
 /**
- * The edits that this tab has made and its mirrors may not have yet. There is one rule: a live value shows the last edit of an entry in
- * place of the mirror's item, until the mirror has that edit or the edit has failed.
+ * The edits that this tab has made and its mirrors may not have yet. There is one rule: a live
+ * value shows the last edit of an entry in place of the mirror's item, until the mirror has that
+ * edit or the edit has failed.
  *
- * A mirror has an edit when it gets a sibling with the edit's request id. A delete leaves no such sibling, and neither does a write that is
- * superseded at once. So after the call has been answered, the mirrors are asked to catch up.
+ * A mirror has an edit when it gets a sibling with the edit's request id. A delete leaves no such
+ * sibling, and neither does a write that is superseded at once. So after the call has been
+ * answered, the mirrors are asked to catch up.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
@@ -44,7 +46,10 @@ export class Edit {
   previous: Edit | undefined
   /** Why it must not be written any more. */
   failure: StoreError | undefined
-  /** Is called when it gets a `failure`. It has left the screen then, so its caller must not be kept waiting. */
+  /**
+   * Is called when it gets a `failure`. It has left the screen then, so its caller must not be kept
+   * waiting.
+   */
   onFailure: (() => void) | undefined
   /** The mirrors that have it. */
   readonly mirrors = new WeakSet<Mirror>()
@@ -90,18 +95,31 @@ export class Edits {
       const siblings = (edit?.item ?? items.get(name))?.siblings
       const isReached = subject.order.isBefore(name, mirror.reach(Infinity))
       const isAbsent = isReached && state?.isWhole === true
-      const isKnown = edit !== undefined || (state?.isKnown === true && (siblings !== undefined || isAbsent))
+      const isKnown =
+        edit !== undefined || (state?.isKnown === true && (siblings !== undefined || isAbsent))
       const isEditable = isReached && state?.isEditable === true
-      return [{ siblings: siblings ?? [], edit, isKnown: isKnown && !isAnyWaiting, isEditable, isKept: state?.from !== 'owners' }]
+      return [
+        {
+          siblings: siblings ?? [],
+          edit,
+          isKnown: isKnown && !isAnyWaiting,
+          isEditable,
+          isKept: state?.from !== 'owners'
+        }
+      ]
     })
-    // A mirror that has the last edit may also have what others wrote since. Among equals, the first one wins.
-    const rank = ({ isKnown, isEditable, edit }: Shown): number => Number(isKnown) * 4 + Number(isEditable) * 2 + Number(edit === undefined)
+    // A mirror that has the last edit may also have what others wrote since. Among equals, the
+    // first one wins.
+    const rank = ({ isKnown, isEditable, edit }: Shown): number =>
+      Number(isKnown) * 4 + Number(isEditable) * 2 + Number(edit === undefined)
     return all.toSorted((a, b) => rank(b) - rank(a))[0]
   }
 
   /** What is shown in place of a mirror's item, if anything. */
   onTop(mirror: Mirror, name: string): ViewItem | undefined {
-    return this.#queues.size === 0 ? undefined : onTopOf(mirror, this.#queues.get(mirror.subject.prefix + name) ?? [])?.item
+    return this.#queues.size === 0
+      ? undefined
+      : onTopOf(mirror, this.#queues.get(mirror.subject.prefix + name) ?? [])?.item
   }
 
   /** The names in a mirror's range that have edits. */
@@ -124,7 +142,8 @@ export class Edits {
   }
 
   show({ key }: Edit): void {
-    for (const [mirror, name] of this.#mirrorsOf(key)) for (const reader of mirror.readers) if (reader.showsEdits) reader.showEdit(name)
+    for (const [mirror, name] of this.#mirrorsOf(key))
+      for (const reader of mirror.readers) if (reader.showsEdits) reader.showEdit(name)
   }
 
   /** A mirror has got these siblings. If they have an edit, they also have those before it. */
@@ -142,7 +161,10 @@ export class Edits {
     this.#remove(edit, (each, isEarlier) => isEarlier && each.isMade)
   }
 
-  /** A value contains the edits that it was made to. So those that build on a failed edit, and are not written yet, fail with it. */
+  /**
+   * A value contains the edits that it was made to. So those that build on a failed edit, and are
+   * not written yet, fail with it.
+   */
   #failed(edit: Edit, error: unknown): void {
     const failed = new Set<Edit | undefined>([edit])
     this.#remove(edit, each => {
@@ -171,6 +193,7 @@ function onTopOf(mirror: Mirror, queue: readonly Edit[]): Edit | undefined {
 }
 
 function followsFailure(cause: unknown): StoreError {
-  const message = 'This edit was made to the result of an earlier one, which has failed: see the cause. Nothing was written; make it again.'
+  const message =
+    'This edit was made to the result of an earlier one, which has failed: see the cause. Nothing was written; make it again.'
   return new StoreError(isStoreError(cause) ? cause.code : 'ERR_ABORTED', message, { cause })
 }

@@ -1,6 +1,6 @@
 /**
- * This tab's copy of one range of the running peer's view. One stream of patches keeps it up to date, however many readers it has.
- * It is as long as the largest limit among them.
+ * This tab's copy of one range of the running peer's view. One stream of patches keeps it up to
+ * date, however many readers it has. It is as long as the largest limit among them.
  */
 import { toHex, toMapKey } from '../../core/bytes.ts'
 import type { Context } from '../api/keys.ts'
@@ -31,7 +31,10 @@ export interface MirrorEvents {
   ended(): void
 }
 
-/** One version of an item. It stays the same object when the running peer tells it again, as a new leader does. */
+/**
+ * One version of an item. It stays the same object when the running peer tells it again, as a new
+ * leader does.
+ */
 class MirroredItem implements ViewItem {
   readonly item: Uint8Array
   readonly siblings: readonly SiblingInfo[]
@@ -89,9 +92,11 @@ export class Mirror {
     if (!this.readers.delete(reader)) return
     const shrink = (): void => {
       if (this.readers.size === 0) this.#end(undefined)
-      else if (reader.limit === this.#limit) this.#resize([...this.readers].reduce((most, { limit }) => Math.max(most, limit), 1))
+      else if (reader.limit === this.#limit)
+        this.#resize([...this.readers].reduce((most, { limit }) => Math.max(most, limit), 1))
     }
-    // A UI framework ends the subscription to one live value just before it begins the next, which is to find the mirror as it is.
+    // A UI framework ends the subscription to one live value just before it begins the next, which
+    // is to find the mirror as it is.
     if (reader.showsEdits) void Promise.resolve().then(shrink)
     else shrink()
   }
@@ -131,7 +136,8 @@ export class Mirror {
       // A view that knows nothing has no items either, whatever an earlier leader has told.
       if (patch.isFirst || patch.view?.isKnown === false) this.#beginListing()
       let isOver = false
-      for (const told of patch.changed) isOver = slice.isOverAfter(this.#put(told).siblings) || isOver
+      for (const told of patch.changed)
+        isOver = slice.isOverAfter(this.#put(told).siblings) || isOver
       for (const item of patch.removed) {
         this.#set(toMapKey(item), undefined)
         isOver = slice.isOverAfter() || isOver
@@ -151,7 +157,10 @@ export class Mirror {
   #put(told: ViewItem): MirroredItem {
     const name = toMapKey(told.item)
     const held = this.items.get(name)
-    const item = held !== undefined && isSameVersion(held.siblings, told.siblings) ? held : new MirroredItem(told)
+    const item =
+      held !== undefined && isSameVersion(held.siblings, told.siblings)
+        ? held
+        : new MirroredItem(told)
     item.told = told
     item.listing = this.#listing
     if (item !== held) this.#set(name, item)
@@ -170,7 +179,9 @@ export class Mirror {
   }
 
   #show(state: RangeState): void {
-    if (this.#isListing) for (const name of this.items.removeAll(({ listing }) => listing !== this.#listing)) this.#touch(name)
+    if (this.#isListing)
+      for (const name of this.items.removeAll(({ listing }) => listing !== this.#listing))
+        this.#touch(name)
     this.#isListing = false
     this.state = state
     for (const reader of this.readers) reader.refresh()
@@ -199,6 +210,8 @@ export class Mirror {
 /** A value that has expired keeps its dot, and shows as a delete. */
 function isSameVersion(a: readonly SiblingInfo[], b: readonly SiblingInfo[]): boolean {
   const isSame = (one: SiblingInfo, other: SiblingInfo | undefined): boolean =>
-    one.dot === other?.dot && one.requestId === other.requestId && (one.value === undefined) === (other.value === undefined)
+    one.dot === other?.dot &&
+    one.requestId === other.requestId &&
+    (one.value === undefined) === (other.value === undefined)
   return a.length === b.length && a.every((one, index) => isSame(one, b[index]))
 }

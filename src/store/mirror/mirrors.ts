@@ -1,4 +1,7 @@
-/** The mirrors of one tab, and the two ways to read them: a watch, which is pulled, and a live value, which tells its listeners. */
+/**
+ * The mirrors of one tab, and the two ways to read them: a watch, which is pulled, and a live
+ * value, which tells its listeners.
+ */
 import { toMapKey } from '../../core/bytes.ts'
 import { isStoreError, type StoreError } from '../../core/errors.ts'
 import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
@@ -8,7 +11,10 @@ import { Mirror } from './mirror.ts'
 import { Projection, type Projected, type ProjectionEvents, type Reading } from './projection.ts'
 import { isSameSubject, nameIn, type Subject } from './subjects.ts'
 
-/** How often a live value asks again after an error. A lost storage reopens, and the next ticket may have the grant. */
+/**
+ * How often a live value asks again after an error. A lost storage reopens, and the next ticket may
+ * have the grant.
+ */
 const retryMs = 1000
 
 export interface Follower<Row, Fault> {
@@ -26,7 +32,9 @@ export class Mirrors {
     this.#link = link
   }
 
-  /** Yields the latest state whenever it differs from the one before. It begins at the first `next`. */
+  /**
+   * Yields the latest state whenever it differs from the one before. It begins at the first `next`.
+   */
   watch<Row, Fault, Change>(
     subject: Subject,
     reading: Omit<Reading<Row, Fault>, 'showsEdits'>,
@@ -81,7 +89,8 @@ export class Mirrors {
     let wake = (): void => undefined
     const end: { isReached: boolean; error?: unknown } = { isReached: false }
     let shown: Projected<Row, Fault> | undefined
-    // A mirror that is there already may lack a write whose answer the caller has seen, or the rest of a larger limit.
+    // A mirror that is there already may lack a write whose answer the caller has seen, or the rest
+    // of a larger limit.
     const isShared = this.#find(subject) !== undefined
     let isBehind = false
     const ended = (error?: unknown): void => {
@@ -100,7 +109,10 @@ export class Mirrors {
     }
     if (isShared) catchUp()
     const isReady = (): boolean =>
-      !isBehind && !projection.isBusy && (shown !== undefined || (projection.snapshot().isKnown && !(isShared && projection.isGrowing)))
+      !isBehind &&
+      !projection.isBusy &&
+      (shown !== undefined ||
+        (projection.snapshot().isKnown && !(isShared && projection.isGrowing)))
     try {
       while (!end.isReached) {
         if (isReady() && projection.snapshot() !== shown) {
@@ -117,9 +129,17 @@ export class Mirrors {
     }
   }
 
-  #open<Row, Fault>(subject: Subject, reading: Reading<Row, Fault>, events: ProjectionEvents): Projection<Row, Fault> {
+  #open<Row, Fault>(
+    subject: Subject,
+    reading: Reading<Row, Fault>,
+    events: ProjectionEvents
+  ): Projection<Row, Fault> {
     const mirror = this.#find(subject) ?? this.#begin(subject)
-    const projection = new Projection({ mirror, edits: this.edits, clock: this.#link.clock }, reading, events)
+    const projection = new Projection(
+      { mirror, edits: this.edits, clock: this.#link.clock },
+      reading,
+      events
+    )
     mirror.add(projection)
     return projection
   }
@@ -130,16 +150,23 @@ export class Mirrors {
 
   #begin(subject: Subject): Mirror {
     const { prefix } = subject
-    const others = (): readonly Mirror[] => this.#mirrors.get(prefix)?.filter(each => each !== mirror) ?? []
+    const others = (): readonly Mirror[] =>
+      this.#mirrors.get(prefix)?.filter(each => each !== mirror) ?? []
     const mirror: Mirror = new Mirror(this.#link, subject, {
       told: (key, siblings) => this.edits.told(mirror, key, siblings),
-      ended: () => void (others().length > 0 ? this.#mirrors.set(prefix, others()) : this.#mirrors.delete(prefix))
+      ended: () =>
+        void (others().length > 0
+          ? this.#mirrors.set(prefix, others())
+          : this.#mirrors.delete(prefix))
     })
     this.#mirrors.set(prefix, [...others(), mirror])
     return mirror
   }
 
-  /** The mirrors in whose range a key lies, each with the name that it has there. Those of its list come first: they hear of a change first. */
+  /**
+   * The mirrors in whose range a key lies, each with the name that it has there. Those of its list
+   * come first: they hear of a change first.
+   */
   #of(key: Uint8Array): readonly (readonly [Mirror, name: string])[] {
     if (this.#mirrors.size === 0) return []
     const [whole, list] = [toMapKey(key), partsOf(key)?.[0]]

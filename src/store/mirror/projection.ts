@@ -1,6 +1,7 @@
 /**
- * What one watch or live value sees of a mirror: the items within its limit, each turned into a row. Only items that have changed are turned
- * again, so a change costs one copy of an array beside that. Many items are turned in slices.
+ * What one watch or live value sees of a mirror: the items within its limit, each turned into a
+ * row. Only items that have changed are turned again, so a change costs one copy of an array beside
+ * that. Many items are turned in slices.
  */
 import type { Clock } from '../../ports/clock.ts'
 import type { RangeChange } from '../api/requests.ts'
@@ -50,10 +51,20 @@ export class Projection<Row, Fault> implements Reader {
   #reach: string
   #filled: string
   #state: RangeState | undefined
-  #last: { readonly all: readonly Row[]; readonly next: string; readonly projected: Projected<Row, Fault> } | undefined
+  #last:
+    | {
+        readonly all: readonly Row[]
+        readonly next: string
+        readonly projected: Projected<Row, Fault>
+      }
+    | undefined
   #cancelSlice: (() => void) | undefined
 
-  constructor(parts: { mirror: Mirror; edits: Edits; clock: Clock }, reading: Reading<Row, Fault>, events: ProjectionEvents) {
+  constructor(
+    parts: { mirror: Mirror; edits: Edits; clock: Clock },
+    reading: Reading<Row, Fault>,
+    events: ProjectionEvents
+  ) {
     const { order } = parts.mirror.subject
     this.limit = reading.limit
     this.showsEdits = reading.showsEdits
@@ -72,26 +83,50 @@ export class Projection<Row, Fault> implements Reader {
     const { names, all } = this.#rows
     // An edit that adds an entry pushes the last one out of a full window.
     const isCut = names.length > this.limit
-    const next = isCut ? order.after(names[this.limit - 1] as string) : isKnown ? this.#reach : order.end
+    const next = isCut
+      ? order.after(names[this.limit - 1] as string)
+      : isKnown
+        ? this.#reach
+        : order.end
     const last = this.#last?.projected
     const projected: Projected<Row, Fault> = {
-      rows: last !== undefined && all === this.#last?.all ? last.rows : isCut ? all.slice(0, this.limit) : all,
+      rows:
+        last !== undefined && all === this.#last?.all
+          ? last.rows
+          : isCut
+            ? all.slice(0, this.limit)
+            : all,
       faults: this.#faults.all,
-      next: next === this.#last?.next ? last?.next : next === order.end ? undefined : Uint8Array.from(next, byte => byte.charCodeAt(0)),
+      next:
+        next === this.#last?.next
+          ? last?.next
+          : next === order.end
+            ? undefined
+            : Uint8Array.from(next, byte => byte.charCodeAt(0)),
       from,
       isWhole,
       isKnown,
       isUnavailable: !isKnown && this.#state !== undefined
     }
-    if (last !== undefined && Object.entries(projected).every(([name, value]) => Reflect.get(last, name) === value)) return last
+    if (
+      last !== undefined &&
+      Object.entries(projected).every(([name, value]) => Reflect.get(last, name) === value)
+    )
+      return last
     this.#last = { all, next, projected }
     return projected
   }
 
-  /** True while the owners have told a shorter range than this one, and the mirror is loading the rest. */
+  /**
+   * True while the owners have told a shorter range than this one, and the mirror is loading the
+   * rest.
+   */
   get isGrowing(): boolean {
     const { state, items } = this.#parts.mirror
-    return state?.from === 'owners' && !(state.isWhole && (state.next === undefined || items.names.length >= this.limit))
+    return (
+      state?.from === 'owners' &&
+      !(state.isWhole && (state.next === undefined || items.names.length >= this.limit))
+    )
   }
 
   /** True between two slices of a large change. */
@@ -111,7 +146,10 @@ export class Projection<Row, Fault> implements Reader {
     const slice = new Slice(clock)
     if (this.#turnTouched(slice) && this.#fill(slice)) {
       // A part must not pass for the whole range, or an app would show a wrong total.
-      this.#state = mirror.state && this.isGrowing ? { ...mirror.state, from: 'kept', isWhole: false } : mirror.state
+      this.#state =
+        mirror.state && this.isGrowing
+          ? { ...mirror.state, from: 'kept', isWhole: false }
+          : mirror.state
       this.#events.changed()
     } else this.#cancelSlice = clock.schedule(0, () => this.refresh())
   }
@@ -173,7 +211,9 @@ export class Projection<Row, Fault> implements Reader {
   #turn(name: string): ViewItem | undefined {
     const { mirror, edits } = this.#parts
     if (!mirror.subject.order.isBefore(name, this.#reach)) return undefined
-    const item = (this.showsEdits ? edits.onTop(mirror, name) : undefined) ?? (mirror.state && mirror.items.get(name))
+    const item =
+      (this.showsEdits ? edits.onTop(mirror, name) : undefined) ??
+      (mirror.state && mirror.items.get(name))
     const { row, fault } = item === undefined ? {} : this.#reading.turn(item, this.#rows.get(name))
     this.#rows.set(name, row)
     this.#faults.set(name, fault)

@@ -1,4 +1,7 @@
-/** `peer.watch` and `peer.watchRange`. Watches share a mirror, so each gets its own copies of the bytes. */
+/**
+ * `peer.watch` and `peer.watchRange`. Watches share a mirror, so each gets its own copies of the
+ * bytes.
+ */
 import { itemKey } from '../../core/ring/two-part-key.ts'
 import type { RangeChange, RangeEntry, WatchChange } from '../api/requests.ts'
 import type { CheckedRange } from '../input/options.ts'
@@ -7,15 +10,31 @@ import type { ViewItem } from '../watch/patches.ts'
 import type { Mirrors } from './mirrors.ts'
 import { keySubject, rangeSubject } from './subjects.ts'
 
-export function watchKey(mirrors: Mirrors, key: Uint8Array, signal: AbortSignal | undefined): AsyncIterable<WatchChange> {
-  return mirrors.watch(keySubject(key), { limit: 1, turn: row => ({ row }) }, signal, ({ rows: [only], from }) =>
-    Object.assign(contentsOf(only as ViewItem), { key: key.slice(), from })
+export function watchKey(
+  mirrors: Mirrors,
+  key: Uint8Array,
+  signal: AbortSignal | undefined
+): AsyncIterable<WatchChange> {
+  return mirrors.watch(
+    keySubject(key),
+    { limit: 1, turn: row => ({ row }) },
+    signal,
+    ({ rows: [only], from }) =>
+      Object.assign(contentsOf(only as ViewItem), { key: key.slice(), from })
   )
 }
 
-export function watchRange(mirrors: Mirrors, range: CheckedRange, signal: AbortSignal | undefined): AsyncIterable<RangeChange> {
+export function watchRange(
+  mirrors: Mirrors,
+  range: CheckedRange,
+  signal: AbortSignal | undefined
+): AsyncIterable<RangeChange> {
   const entryOf = (told: ViewItem): RangeEntry =>
-    Object.assign(contentsOf(told), { key: itemKey(range.list, told.item), item: told.item.slice(), itemText: textOf(told.item) })
+    Object.assign(contentsOf(told), {
+      key: itemKey(range.list, told.item),
+      item: told.item.slice(),
+      itemText: textOf(told.item)
+    })
   return mirrors.watch(
     rangeSubject(range),
     { limit: range.limit, turn: told => ({ row: entryOf(told) }) },

@@ -1,6 +1,7 @@
 /**
- * Rows in the order of a range. A row is known by its *name*: the bytes of its item as a text (`toMapKey`), which sorts like the bytes.
- * A *cursor* is a place between two names, in the form of a range's `next`.
+ * Rows in the order of a range. A row is known by its *name*: the bytes of its item as a text
+ * (`toMapKey`), which sorts like the bytes. A *cursor* is a place between two names, in the form of
+ * a range's `next`.
  */
 
 export interface Order {
@@ -98,7 +99,10 @@ export class SortedRows<Row> {
     return this.#count(each => this.#order.precedes(each, name))
   }
 
-  /** The number of names at the front for which `holds` is true. A load comes in order, so the last name is tried first. */
+  /**
+   * The number of names at the front for which `holds` is true. A load comes in order, so the last
+   * name is tried first.
+   */
   #count(holds: (name: string) => boolean): number {
     let [low, high] = [0, this.#names.length]
     for (let middle = high - 1; low < high; middle = (low + high) >> 1) {

@@ -1,4 +1,7 @@
-/** What can be mirrored: a range of a list, or one key. A key counts as a range with one item, so that one mirror serves both. */
+/**
+ * What can be mirrored: a range of a list, or one key. A key counts as a range with one item, so
+ * that one mirror serves both.
+ */
 import { toMapKey } from '../../core/bytes.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
 import type { CheckedRange } from '../input/options.ts'
@@ -23,7 +26,8 @@ export function rangeSubject(range: CheckedRange): Subject {
     from: range.from === undefined ? forwards.start : toMapKey(range.from),
     to: range.to === undefined ? forwards.end : toMapKey(range.to),
     order: range.reverse ? backwards : forwards,
-    patches: (link, id, limit, signal) => link.call('watchList', { signal }, { ...range, limit }, id)
+    patches: (link, id, limit, signal) =>
+      link.call('watchList', { signal }, { ...range, limit }, id)
   }
 }
 
@@ -44,7 +48,12 @@ export function keySubject(key: Uint8Array): Subject {
             return change.context
           }
         }
-        yield { isFirst: false, changed: [only], removed: [], view: { from, isWhole: isKnown, next: undefined, isKnown, isEditable, mark } }
+        yield {
+          isFirst: false,
+          changed: [only],
+          removed: [],
+          view: { from, isWhole: isKnown, next: undefined, isKnown, isEditable, mark }
+        }
       }
     }
   }

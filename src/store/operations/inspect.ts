@@ -12,9 +12,13 @@ const workMs = 15_000
 const pauseMs = 500
 const attemptsMax = 3
 
-type Question = Pick<MessageOf<'inspect'>, 'task'> & Partial<Pick<MessageOf<'inspect'>, 'after' | 'owners' | 'partitions'>>
+type Question = Pick<MessageOf<'inspect'>, 'task'> &
+  Partial<Pick<MessageOf<'inspect'>, 'after' | 'owners' | 'partitions'>>
 
-/** The reply of a member, or `undefined` if it does not serve the request. Throws `ERR_ABORTED` and `ERR_FORBIDDEN`. */
+/**
+ * The reply of a member, or `undefined` if it does not serve the request. Throws `ERR_ABORTED` and
+ * `ERR_FORBIDDEN`.
+ */
 export async function inspect(
   parts: Run,
   to: PeerId,
@@ -23,7 +27,11 @@ export async function inspect(
 ): Promise<MessageOf<'inspected'> | undefined> {
   const { driver, ringPeer } = parts
   // The members would drop the request without a reply.
-  if (ringPeer.gate.isClient) throw new StoreError('ERR_FORBIDDEN', 'top and repair need a ticket with the role operator or replica.')
+  if (ringPeer.gate.isClient)
+    throw new StoreError(
+      'ERR_FORBIDDEN',
+      'top and repair need a ticket with the role operator or replica.'
+    )
   const request = (id: number): MessageOf<'inspect'> => ({
     type: 'inspect',
     id,
@@ -34,8 +42,11 @@ export async function inspect(
   })
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     // The outer limit is for a peer that stops meanwhile: it takes no further step.
-    const reply = await unlessAborted<MessageOf<'inspected'> | string>(parts, 4 * workMs, signal, done =>
-      driver.step(() => spawn(ringPeer.rpc.call(to, request, 'inspected', workMs), done))
+    const reply = await unlessAborted<MessageOf<'inspected'> | string>(
+      parts,
+      4 * workMs,
+      signal,
+      done => driver.step(() => spawn(ringPeer.rpc.call(to, request, 'inspected', workMs), done))
     )
     if (typeof reply === 'object' && reply.status === 'ok') return reply
     if (reply === undefined || reply === 'silent') break
@@ -58,7 +69,9 @@ async function unlessAborted<Result>(
   const over = new AbortController()
   try {
     return await within<Result>(clock, ms, (done, failed) => {
-      signal.addEventListener('abort', () => failed(aborted(undefined, signal)), { signal: over.signal })
+      signal.addEventListener('abort', () => failed(aborted(undefined, signal)), {
+        signal: over.signal
+      })
       start(done)
     })
   } finally {

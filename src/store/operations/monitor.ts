@@ -1,4 +1,7 @@
-/** A peer's metrics and health. No label has a key or a peer id, so the number of series is bounded and nothing private is shown. */
+/**
+ * A peer's metrics and health. No label has a key or a peer id, so the number of series is bounded
+ * and nothing private is shown.
+ */
 import { Counts } from '../../core/counts.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
@@ -10,16 +13,32 @@ import { RequestTimes } from './request-times.ts'
 import { runOf } from '../service/direct-link.ts'
 
 /** Upper bounds of the age classes of hints, in seconds. */
-const hintAges = Object.entries({ under_1m: 60, '1m_to_10m': 600, '10m_to_1h': 3600, '1h_to_1d': 86_400, over_1d: Infinity })
-/** Counters that alerts use. They start at 0, because Prometheus sees no increase in the first sample of a series. */
-const alerting = { 'storage.damaged-rows': 0, 'storage.failed.ERR_IO': 0, 'storage.failed.ERR_QUOTA': 0, 'internal.errors': 0 }
+const hintAges = Object.entries({
+  under_1m: 60,
+  '1m_to_10m': 600,
+  '10m_to_1h': 3600,
+  '1h_to_1d': 86_400,
+  over_1d: Infinity
+})
+/**
+ * Counters that alerts use. They start at 0, because Prometheus sees no increase in the first
+ * sample of a series.
+ */
+const alerting = {
+  'storage.damaged-rows': 0,
+  'storage.failed.ERR_IO': 0,
+  'storage.failed.ERR_QUOTA': 0,
+  'internal.errors': 0
+}
 /** A disk that ends no write for so long hangs. */
 const stallMs = 60_000
 const GAUGES = /^(moves|background)\./
 
 export interface Health {
   readonly state: PeerStatus['state']
-  /** The peer runs on its storage. Other peers do not matter, so a network split restarts nobody. */
+  /**
+   * The peer runs on its storage. Other peers do not matter, so a network split restarts nobody.
+   */
   readonly healthy: boolean
   /** It has joined, serves its copies, and is not cut off from all other servers. */
   readonly ready: boolean
@@ -28,7 +47,10 @@ export interface Health {
 export class Monitor {
   readonly requests: RequestTimes
   readonly #peer: Peer
-  /** The count of ended writes, and since when checks have found it unchanged while writes were waiting. */
+  /**
+   * The count of ended writes, and since when checks have found it unchanged while writes were
+   * waiting.
+   */
   #waiting: { readonly ended: number; readonly sinceMs: number } | undefined
 
   constructor(peer: Peer) {
@@ -49,7 +71,11 @@ export class Monitor {
     const healthy = state !== 'storage-lost' && state !== 'stopped' && !this.#isStalled()
     const others = serversOf(ringPeer).filter(server => server !== ringPeer.self)
     const isCutOff = others.length > 0 && !others.some(server => ringPeer.isReachable(server))
-    return { state, healthy, ready: healthy && ringPeer.status === 'up' && !ringPeer.isClosed() && !isCutOff }
+    return {
+      state,
+      healthy,
+      ready: healthy && ringPeer.status === 'up' && !ringPeer.isClosed() && !isCutOff
+    }
   }
 
   #isStalled(): boolean {
@@ -65,16 +91,35 @@ export class Monitor {
     const { ringPeer, clock } = runOf(this.#peer)
     const { cluster, state, keys, storage, backgroundRecordsPerSecond } = this.#peer.status()
     const counted = this.#peer.metrics()
-    const repairs = { read_repair: 'repair.sent', anti_entropy: 'comparison.repaired', handoff: 'hint.delivered' }
-    const events = Object.entries({ ...alerting, ...counted }).filter(([name]) => !GAUGES.test(name))
-    const misconduct = events.reduce((sum, [name, count]) => sum + (name.startsWith('misconduct.') ? count : 0), 0)
+    const repairs = {
+      read_repair: 'repair.sent',
+      anti_entropy: 'comparison.repaired',
+      handoff: 'hint.delivered'
+    }
+    const events = Object.entries({ ...alerting, ...counted }).filter(
+      ([name]) => !GAUGES.test(name)
+    )
+    const misconduct = events.reduce(
+      (sum, [name, count]) => sum + (name.startsWith('misconduct.') ? count : 0),
+      0
+    )
     const versions = new Counts<number>()
     for (const version of ringPeer.wireVersions.values()) versions.add(version, 1)
-    const info = { cluster, state, wire_min: String(protocolVersions.min), wire_max: String(protocolVersions.max) }
+    const info = {
+      cluster,
+      state,
+      wire_min: String(protocolVersions.min),
+      wire_max: String(protocolVersions.max)
+    }
     return [
       metric('info', 'gauge', 'The cluster, state and wire versions of this peer.', [[info, 1]]),
       metric('ready', 'gauge', '1 while /ready answers 200.', Number(this.health().ready)),
-      metric('connections', 'gauge', 'Connected peers, by negotiated wire version.', by('wire_version', versions)),
+      metric(
+        'connections',
+        'gauge',
+        'Connected peers, by negotiated wire version.',
+        by('wire_version', versions)
+      ),
       this.requests.text(),
       ...ringMetrics(ringPeer),
       ...hintMetrics(ringPeer, clock.monotonicMs()),
@@ -87,10 +132,20 @@ export class Monitor {
           Object.entries(repairs).map(([kind, name]) => [kind, counted[name] ?? 0])
         )
       ),
-      metric('background_rate', 'gauge', 'Records a second that handoff and repair may move.', backgroundRecordsPerSecond),
+      metric(
+        'background_rate',
+        'gauge',
+        'Records a second that handoff and repair may move.',
+        backgroundRecordsPerSecond
+      ),
       metric('keys', 'gauge', 'Keys stored here.', keys),
       metric('storage_bytes', 'gauge', 'Bytes of the rows stored here.', storage.bytes),
-      metric('misconduct_total', 'counter', 'Forged or abusive messages that this peer has noticed.', misconduct),
+      metric(
+        'misconduct_total',
+        'counter',
+        'Forged or abusive messages that this peer has noticed.',
+        misconduct
+      ),
       metric('events_total', 'counter', 'The counters of peer.metrics().', by('event', events))
     ].join('')
   }
@@ -105,15 +160,37 @@ function ringMetrics(ringPeer: RingPeer): readonly string[] {
   const isThere = (peer: PeerId): boolean => ringPeer.isReachable(peer)
   const owners = Array.from({ length: ring.partitions }, (_, partition) => ring.owners(partition))
   const complete = owners.filter(all => all.length > 0 && all.every(isThere)).length
-  const orphaned = owners.filter(all => !all.some(owner => isThere(owner) && ringPeer.isDurable(owner))).length
+  const orphaned = owners.filter(
+    all => !all.some(owner => isThere(owner) && ringPeer.isDurable(owner))
+  ).length
   const servers = serversOf(ringPeer)
   return [
     metric('partitions', 'gauge', 'Partitions of the ring.', ring.partitions),
-    metric('partitions_with_all_owners', 'gauge', 'Partitions whose owners can all be reached, tabs included.', complete),
-    metric('partitions_without_server', 'gauge', 'Partitions with no durable owner that can be reached.', orphaned),
+    metric(
+      'partitions_with_all_owners',
+      'gauge',
+      'Partitions whose owners can all be reached, tabs included.',
+      complete
+    ),
+    metric(
+      'partitions_without_server',
+      'gauge',
+      'Partitions with no durable owner that can be reached.',
+      orphaned
+    ),
     metric('servers', 'gauge', 'Durable members that own partitions.', servers.length),
-    metric('servers_unreachable', 'gauge', 'Servers that do not answer.', servers.filter(server => !isThere(server)).length),
-    metric('ring_moving', 'gauge', '1 while members join or leave, or partitions move here or away.', Number(ringPeer.isMoving))
+    metric(
+      'servers_unreachable',
+      'gauge',
+      'Servers that do not answer.',
+      servers.filter(server => !isThere(server)).length
+    ),
+    metric(
+      'ring_moving',
+      'gauge',
+      '1 while members join or leave, or partitions move here or away.',
+      Number(ringPeer.isMoving)
+    )
   ]
 }
 

@@ -1,17 +1,31 @@
 /** The text format of Prometheus, version 0.0.4. */
-export type Sample = readonly [labels: Readonly<Record<string, string>>, value: number, suffix?: string]
+export type Sample = readonly [
+  labels: Readonly<Record<string, string>>,
+  value: number,
+  suffix?: string
+]
 
 /** One metric with its samples. `name` gets the prefix `dynamesh_`. */
-export function metric(name: string, type: 'counter' | 'gauge' | 'histogram', help: string, samples: number | readonly Sample[]): string {
+export function metric(
+  name: string,
+  type: 'counter' | 'gauge' | 'histogram',
+  help: string,
+  samples: number | readonly Sample[]
+): string {
   const all: readonly Sample[] = typeof samples === 'number' ? [[{}, samples]] : samples
   const lines = all.map(([labels, value, suffix = '']) => {
-    const pairs = Object.entries(labels).map(([label, text]) => `${label}="${text.replaceAll(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`)
+    const pairs = Object.entries(labels).map(
+      ([label, text]) => `${label}="${text.replaceAll(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`
+    )
     return `dynamesh_${name}${suffix}${pairs.length === 0 ? '' : `{${pairs.join()}}`} ${value}\n`
   })
   return `# HELP dynamesh_${name} ${help}\n# TYPE dynamesh_${name} ${type}\n${lines.join('')}`
 }
 
 /** A sample for each value of one label. */
-export function by(label: string, values: Iterable<readonly [string | number, number]>): readonly Sample[] {
+export function by(
+  label: string,
+  values: Iterable<readonly [string | number, number]>
+): readonly Sample[] {
   return Array.from(values, ([text, value]) => [{ [label]: String(text) }, value])
 }

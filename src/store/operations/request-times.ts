@@ -8,7 +8,23 @@ import type { Message } from '../../protocol/wire/messages.ts'
 import { PUT_ERRORS } from '../requests/results.ts'
 import { by, metric, type Sample } from './prometheus-text.ts'
 
-const boundsSeconds = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, Infinity]
+const boundsSeconds = [
+  0.0005,
+  0.001,
+  0.0025,
+  0.005,
+  0.01,
+  0.025,
+  0.05,
+  0.1,
+  0.25,
+  0.5,
+  1,
+  2.5,
+  5,
+  10,
+  Infinity
+]
 const operations = ['get', 'put', 'replica_read', 'replica_range', 'replica_write'] as const
 type Operation = (typeof operations)[number]
 
@@ -21,11 +37,23 @@ const operationOf: Partial<Record<Message['type'], Operation>> = {
 
 export class RequestTimes implements Traffic {
   readonly #clock: Clock
-  /** By message id. Each peer starts its ids at random, so they rarely collide, and that costs one measurement. */
-  readonly #open = new RecentMap<number, { readonly operation: Operation; readonly atMs: number }>(timedRequestsMax)
-  readonly #histograms = new Map(operations.map(operation => [operation, { sum: 0, counts: boundsSeconds.map(() => 0) }]))
-  /** The usual codes start at 0, because Prometheus sees no increase in the first sample of a series. */
-  readonly #errors = new Map<ErrorCode, number>(Object.values(PUT_ERRORS).map(([code]) => [code, 0]))
+  /**
+   * By message id. Each peer starts its ids at random, so they rarely collide, and that costs one
+   * measurement.
+   */
+  readonly #open = new RecentMap<number, { readonly operation: Operation; readonly atMs: number }>(
+    timedRequestsMax
+  )
+  readonly #histograms = new Map(
+    operations.map(operation => [operation, { sum: 0, counts: boundsSeconds.map(() => 0) }])
+  )
+  /**
+   * The usual codes start at 0, because Prometheus sees no increase in the first sample of a
+   * series.
+   */
+  readonly #errors = new Map<ErrorCode, number>(
+    Object.values(PUT_ERRORS).map(([code]) => [code, 0])
+  )
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -34,7 +62,8 @@ export class RequestTimes implements Traffic {
   received(message: Message): void {
     const operation = operationOf[message.type]
     const isWatch = message.type === 'fetch' && message.waitMs > 0
-    if (operation !== undefined && 'id' in message && !isWatch) this.#open.set(message.id, { operation, atMs: this.#clock.monotonicMs() })
+    if (operation !== undefined && 'id' in message && !isWatch)
+      this.#open.set(message.id, { operation, atMs: this.#clock.monotonicMs() })
   }
 
   sent(message: Message): void {
@@ -43,7 +72,11 @@ export class RequestTimes implements Traffic {
     if (request === undefined) return
     // Not-owner is the normal reply of a fallback, and makes a writer ask the next peer.
     const { status } = message
-    this.#observe(request.operation, request.atMs, status === 'ok' || status === 'not-owner' ? undefined : PUT_ERRORS[status][0])
+    this.#observe(
+      request.operation,
+      request.atMs,
+      status === 'ok' || status === 'not-owner' ? undefined : PUT_ERRORS[status][0]
+    )
   }
 
   /** Measures a call that is made at this peer. */
@@ -70,8 +103,18 @@ export class RequestTimes implements Traffic {
       return [...buckets, [{ operation }, sum, '_sum'], [{ operation }, total, '_count']]
     })
     return (
-      metric('request_duration_seconds', 'histogram', 'Time from the arrival of a request to its reply.', samples) +
-      metric('request_errors_total', 'counter', 'Requests that failed or were refused.', by('code', this.#errors))
+      metric(
+        'request_duration_seconds',
+        'histogram',
+        'Time from the arrival of a request to its reply.',
+        samples
+      ) +
+      metric(
+        'request_errors_total',
+        'counter',
+        'Requests that failed or were refused.',
+        by('code', this.#errors)
+      )
     )
   }
 

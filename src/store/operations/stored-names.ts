@@ -1,6 +1,7 @@
 /**
- * The lists and the keys of one part that a cluster has, a page at a time. No peer knows them all, so it asks the durable members, among
- * which every partition has an owner. The cost grows with the number of lists, and not with their length.
+ * The lists and the keys of one part that a cluster has, a page at a time. No peer knows them all,
+ * so it asks the durable members, among which every partition has an owner. The cost grows with the
+ * number of lists, and not with their length.
  */
 import { compareBytes, toMapKey } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -21,29 +22,53 @@ const beforeLists = Uint8Array.of(0xff)
 export type NameKind = 'lists' | 'keys'
 
 export interface StoredNames {
-  /** Keys are in byte order. Lists are ordered by the length of their names, and then by their bytes. */
+  /**
+   * Keys are in byte order. Lists are ordered by the length of their names, and then by their
+   * bytes.
+   */
   readonly names: readonly Uint8Array[]
-  /** The `after` of the next page, or `undefined` at the end. A page of nothing but deleted keys is empty, and has a next one. */
+  /**
+   * The `after` of the next page, or `undefined` at the end. A page of nothing but deleted keys is
+   * empty, and has a next one.
+   */
   readonly next: Uint8Array | undefined
   /** False if some partition has no owner that answered, so that names may be missing. */
   readonly isWhole: boolean
 }
 
-export async function storedNames(peer: Peer, kind: NameKind, after: Uint8Array | undefined, signal: AbortSignal): Promise<StoredNames> {
+export async function storedNames(
+  peer: Peer,
+  kind: NameKind,
+  after: Uint8Array | undefined,
+  signal: AbortSignal
+): Promise<StoredNames> {
   const run = runOf(peer)
   const { serving } = run.ringPeer.rings()
-  const replies = await askOwners(run, peer.peerId, after ?? (kind === 'lists' ? beforeLists : new Uint8Array()), signal)
+  const replies = await askOwners(
+    run,
+    peer.peerId,
+    after ?? (kind === 'lists' ? beforeLists : new Uint8Array()),
+    signal
+  )
   const found = [...replies.values()].flatMap(({ keys }) => keys.map(({ key }) => endOfName(key)))
   const ends = [...new Map(found.map(end => [toMapKey(end), end])).values()].sort(compareBytes)
   // Each member has read up to a key of its own. Only up to the lowest of them is nothing missing.
-  const stops = [...[...replies.values()].map(({ last }) => last), ...ends.slice(topKeysMax - 1, topKeysMax)]
+  const stops = [
+    ...[...replies.values()].map(({ last }) => last),
+    ...ends.slice(topKeysMax - 1, topKeysMax)
+  ]
   const [next] = stops.filter(stop => stop.length > 0).sort(compareBytes)
   const known = ends.filter(end => next === undefined || compareBytes(end, next) <= 0)
   const hasEnded = kind === 'keys' && next !== undefined && compareBytes(next, beforeLists) > 0
   return {
-    names: kind === 'lists' ? known.flatMap(end => partsOf(end)?.slice(0, 1) ?? []) : known.filter(end => partsOf(end) === undefined),
+    names:
+      kind === 'lists'
+        ? known.flatMap(end => partsOf(end)?.slice(0, 1) ?? [])
+        : known.filter(end => partsOf(end) === undefined),
     next: hasEnded ? undefined : next,
-    isWhole: new Set([...replies.keys()].flatMap(member => serving.partitionsOf(member))).size === serving.partitions
+    isWhole:
+      new Set([...replies.keys()].flatMap(member => serving.partitionsOf(member))).size ===
+      serving.partitions
   }
 }
 
@@ -57,9 +82,12 @@ async function askOwners(
   const replies = new Map<PeerId, MessageOf<'inspected'>>()
   const ask = async (member: PeerId): Promise<void> => {
     const knowsTask = (): boolean => member === self || ringPeer.wireVersions.with(member) >= 2
-    // A member's version is known once it is connected, and every version understands this question.
+    // A member's version is known once it is connected, and every version understands this
+    // question.
     if (!knowsTask()) await inspect(run, member, { task: 'hot' }, signal)
-    const reply = knowsTask() ? await inspect(run, member, { task: 'names', after }, signal) : undefined
+    const reply = knowsTask()
+      ? await inspect(run, member, { task: 'names', after }, signal)
+      : undefined
     if (reply !== undefined) replies.set(member, reply)
   }
   const members = ringPeer.rings().serving.members.map(({ peerId }) => peerId)

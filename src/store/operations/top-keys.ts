@@ -1,4 +1,7 @@
-/** The hottest, largest and most conflicting keys of the ring, and its heaviest clients. It asks the durable members, among which every partition has an owner. */
+/**
+ * The hottest, largest and most conflicting keys of the ring, and its heaviest clients. It asks the
+ * durable members, among which every partition has an owner.
+ */
 import type { PeerId } from '../../core/identifiers.ts'
 import { hotKeysMax } from '../../core/limits.ts'
 import { heaviest } from '../../protocol/inspection/client-stats.ts'
@@ -29,12 +32,20 @@ export interface TopKeys extends Rankings {
   readonly unfinished: readonly string[]
 }
 
-export async function topKeys(peer: Peer, { limit, timeoutMs }: TopOptions, signal: AbortSignal): Promise<TopKeys> {
+export async function topKeys(
+  peer: Peer,
+  { limit, timeoutMs }: TopOptions,
+  signal: AbortSignal
+): Promise<TopKeys> {
   const parts = runOf(peer)
   const { ringPeer, clock } = parts
   const { serving, next } = ringPeer.rings()
   const untilMs = clock.monotonicMs() + timeoutMs
-  const members = new Set([...serving.members, ...next.members].map(({ peerId }) => peerId).filter(each => ringPeer.isDurable(each)))
+  const members = new Set(
+    [...serving.members, ...next.members]
+      .map(({ peerId }) => peerId)
+      .filter(each => ringPeer.isDurable(each))
+  )
   const finished = new Set<PeerId>()
   let keys: readonly KeyStats[] = []
   const clients: ClientStats[] = []

@@ -1,8 +1,9 @@
 /**
  * The calls that wait for entries of the outbox.
  *
- * A call resolves with the owners' acknowledgement. If that does not come, it resolves as stored on this device: at once where the device
- * knows that it is offline, and otherwise when half of its time is over.
+ * A call resolves with the owners' acknowledgement. If that does not come, it resolves as stored on
+ * this device: at once where the device knows that it is offline, and otherwise when half of its
+ * time is over.
  */
 import { StoreError } from '../../core/errors.ts'
 import type { RequestId } from '../../core/identifiers.ts'
@@ -37,7 +38,13 @@ export class Caller {
   reject!: (error: StoreError) => void
   release: (() => void) | undefined
 
-  constructor(entry: Entry, request: RequestId, options: CheckedRequestOptions, isEdit: boolean, sinceMs: number) {
+  constructor(
+    entry: Entry,
+    request: RequestId,
+    options: CheckedRequestOptions,
+    isEdit: boolean,
+    sinceMs: number
+  ) {
     this.entry = entry
     this.request = request
     this.options = options
@@ -60,7 +67,10 @@ const nobody: readonly Caller[] = []
 export class Callers {
   readonly #parts: Pick<Run, 'clock' | 'connectivity'>
   readonly #answers: Answers
-  /** By the number of their entry. An entry that was replaced keeps its callers until its row is written. */
+  /**
+   * By the number of their entry. An entry that was replaced keeps its callers until its row is
+   * written.
+   */
   readonly #byEntry = new InFlightMap<number, readonly Caller[]>()
   #cancel: (() => void) | undefined
 
@@ -74,7 +84,12 @@ export class Callers {
   }
 
   /** `request` is that of the entry, or of a write that it has replaced. */
-  wait(entry: Entry, request: RequestId, options: CheckedRequestOptions, isEdit: boolean): Promise<PutOutcome> {
+  wait(
+    entry: Entry,
+    request: RequestId,
+    options: CheckedRequestOptions,
+    isEdit: boolean
+  ): Promise<PutOutcome> {
     const { clock, connectivity } = this.#parts
     const { signal } = options
     const caller = new Caller(entry, request, options, isEdit, clock.monotonicMs())
@@ -106,7 +121,8 @@ export class Callers {
   stored(entry: Entry, failure: StoreError | undefined): void {
     const callers = this.of(entry)
     for (const caller of callers)
-      if (caller.stored !== true && (failure === undefined || caller.entry === entry)) caller.stored = failure ?? true
+      if (caller.stored !== true && (failure === undefined || caller.entry === entry))
+        caller.stored = failure ?? true
     for (const caller of callers) this.#look(caller)
   }
 
@@ -128,7 +144,11 @@ export class Callers {
   /** Tells the entry's callers what the owners have answered. */
   acknowledged(entry: Entry, outcome: PutOutcome): void {
     for (const { request, resolve } of this.take(entry))
-      resolve(request === outcome.request ? outcome : { ...outcome, request, dot: provisionalDot(request), siblings: 1 })
+      resolve(
+        request === outcome.request
+          ? outcome
+          : { ...outcome, request, dot: provisionalDot(request), siblings: 1 }
+      )
   }
 
   lookAtAll(): void {
@@ -161,7 +181,10 @@ export class Callers {
     const { clock, connectivity } = this.#parts
     const { stored, options, patienceMs } = caller
     const waitedMs = clock.monotonicMs() - caller.sinceMs
-    if (stored === false) return waitedMs < options.timeoutMs ? undefined : this.#leave(caller, inDoubt('ERR_IO', diskHangs, caller))
+    if (stored === false)
+      return waitedMs < options.timeoutMs
+        ? undefined
+        : this.#leave(caller, inDoubt('ERR_IO', diskHangs, caller))
     // Without the disk, the network is the only hope, and gets all of the time.
     const isLate = waitedMs >= (stored === true ? options.timeoutMs / 2 : options.timeoutMs)
     const isCutOff = !connectivity.isReaching && (waitedMs >= patienceMs || connectivity.isOffline)
@@ -194,6 +217,10 @@ export class Callers {
 const diskHangs = 'The storage of this device did not answer in time, and no other peer did.'
 
 function inDoubt(code: StoreError['code'], message: string, { request }: Caller): StoreError {
-  const more = 'The write was not acknowledged; it may still become visible. A retry with details.requestId cannot count twice.'
-  return new StoreError(code, `${message} ${more}`, { outcome: 'indeterminate', details: { requestId: request } })
+  const more =
+    'The write was not acknowledged; it may still become visible. A retry with details.requestId cannot count twice.'
+  return new StoreError(code, `${message} ${more}`, {
+    outcome: 'indeterminate',
+    details: { requestId: request }
+  })
 }

@@ -1,8 +1,9 @@
 /**
  * Moves the offline writes that a client of 817c4ac stored into the outbox.
  *
- * They are copies in its replica, with hints for their owners. An owner that refuses a hint does not say why, so the write would be offered
- * for ever. As an entry it keeps its request id, and so counts once even if an owner has it already.
+ * They are copies in its replica, with hints for their owners. An owner that refuses a hint does
+ * not say why, so the write would be offered for ever. As an entry it keeps its request id, and so
+ * counts once even if an owner has it already.
  */
 import { seenWritesMax, transferPageRows } from '../../core/limits.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
@@ -22,10 +23,15 @@ export async function adoptEarlierWrites(
   const keys = run.protocol.isClient ? hintedKeys(run) : []
   const adopted = async (key: Uint8Array): Promise<readonly Uint8Array[]> => {
     const copy = await copyOf(key)
-    return copy !== undefined && (isRoomKey(key) || (await adoptCopy(outbox, key, copy))) ? [key] : []
+    return copy !== undefined && (isRoomKey(key) || (await adoptCopy(outbox, key, copy)))
+      ? [key]
+      : []
   }
   for (let first = 0; first < keys.length; first += transferPageRows)
-    await dropHints(run, (await Promise.all(keys.slice(first, first + transferPageRows).map(adopted))).flat())
+    await dropHints(
+      run,
+      (await Promise.all(keys.slice(first, first + transferPageRows).map(adopted))).flat()
+    )
 }
 
 async function adoptCopy(outbox: Outbox, key: Uint8Array, copy: WholeRecord): Promise<boolean> {
@@ -33,8 +39,14 @@ async function adoptCopy(outbox: Outbox, key: Uint8Array, copy: WholeRecord): Pr
   const stored = siblings.map(({ dot, request, value, superseded, wallTime, expiresAtMs = 0 }) => {
     // The copy's context covers all its siblings, and none of them has seen another.
     const others = siblings.flatMap(other => (other.dot === dot ? [] : [other.dot]))
-    const seen = { context: withoutDots(copy.context, others), writes: superseded.slice(0, seenWritesMax) }
-    return outbox.adopt({ key, seen, value, request, isUpdate: false, expiresAtMs }, Math.max(wallTimeMs(wallTime), 1))
+    const seen = {
+      context: withoutDots(copy.context, others),
+      writes: superseded.slice(0, seenWritesMax)
+    }
+    return outbox.adopt(
+      { key, seen, value, request, isUpdate: false, expiresAtMs },
+      Math.max(wallTimeMs(wallTime), 1)
+    )
   })
   return !(await Promise.all(stored)).includes(false)
 }

@@ -1,4 +1,7 @@
-/** The entries of an outbox in memory, and what they make of a confirmed record. It needs no running peer, so early reads use it too. */
+/**
+ * The entries of an outbox in memory, and what they make of a confirmed record. It needs no running
+ * peer, so early reads use it too.
+ */
 import { toMapKey } from '../../core/bytes.ts'
 import { InFlightMap } from '../../core/in-flight-map.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
@@ -21,11 +24,19 @@ class Shelf {
 }
 
 export class Entries implements OwnWrites {
-  readonly at: Readonly<Record<Stage, Shelf>> = { waiting: new Shelf(), held: new Shelf(), delivered: new Shelf(), refused: new Shelf() }
+  readonly at: Readonly<Record<Stage, Shelf>> = {
+    waiting: new Shelf(),
+    held: new Shelf(),
+    delivered: new Shelf(),
+    refused: new Shelf()
+  }
   readonly #byKey = new InFlightMap<string, readonly Entry[]>()
   readonly #isOutlived: (entry: Entry) => boolean
 
-  /** A delivered write that `isOutlived` is not shown any more: it may have been deleted, and its tombstone reaped. */
+  /**
+   * A delivered write that `isOutlived` is not shown any more: it may have been deleted, and its
+   * tombstone reaped.
+   */
   constructor(isOutlived: (entry: Entry) => boolean) {
     this.#isOutlived = isOutlived
   }
@@ -64,13 +75,16 @@ export class Entries implements OwnWrites {
 
   /** Shows this record in place of the entry's write, or with `undefined` the write again. */
   show(entry: Entry, readBack: WholeRecord | undefined): void {
-    if (this.contains(entry)) this.at[entry.stage].bytes += recordBytes(readBack) - recordBytes(entry.readBack)
+    if (this.contains(entry))
+      this.at[entry.stage].bytes += recordBytes(readBack) - recordBytes(entry.readBack)
     entry.readBack = readBack
   }
 
   /** The entries that are not delivered, oldest first. */
   undelivered(): readonly Entry[] {
-    return [this.at.waiting, this.at.held, this.at.refused].flatMap(({ entries }) => [...entries.values()]).sort(byNumber)
+    return [this.at.waiting, this.at.held, this.at.refused]
+      .flatMap(({ entries }) => [...entries.values()])
+      .sort(byNumber)
   }
 
   onTop(key: Uint8Array, confirmed: WholeRecord): WholeRecord {
@@ -89,12 +103,17 @@ export class Entries implements OwnWrites {
     return this.ofKey(key).some(entry => this.#isShown(entry))
   }
 
-  /** Also those whose writes are outlived: a watch may still show such a write, and drops it when the outbox is asked about its key. */
+  /**
+   * Also those whose writes are outlived: a watch may still show such a write, and drops it when
+   * the outbox is asked about its key.
+   */
   keys(list: Uint8Array): Iterable<Uint8Array> {
     const prefix = toMapKey(listPrefix(list))
     const keys: Uint8Array[] = []
     for (const [name, entries] of this.#byKey) {
-      const shown = name.startsWith(prefix) ? entries.find(({ stage }) => stage !== 'refused') : undefined
+      const shown = name.startsWith(prefix)
+        ? entries.find(({ stage }) => stage !== 'refused')
+        : undefined
       if (shown !== undefined) keys.push(shown.key)
     }
     return keys
@@ -102,7 +121,10 @@ export class Entries implements OwnWrites {
 
   /** An unread write stands in for the kept copy of its key, which is shown at any age too. */
   #isShown(entry: Entry): boolean {
-    return entry.stage !== 'refused' && (entry.isUnread || !(entry.stage === 'delivered' && this.#isOutlived(entry)))
+    return (
+      entry.stage !== 'refused' &&
+      (entry.isUnread || !(entry.stage === 'delivered' && this.#isOutlived(entry)))
+    )
   }
 
   #shelve(entry: Entry): void {

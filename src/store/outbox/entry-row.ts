@@ -8,7 +8,19 @@ import { writeSeen } from '../../core/versions/record-codec.ts'
 import { readSeen } from '../../core/versions/seen-reading.ts'
 import type { StorageRow } from '../../ports/storage.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
-import { bool, bytes, codecOf, hex, list, needed, nested, optionalBytes, rowCodec, uint, word } from '../../protocol/wire/fields.ts'
+import {
+  bool,
+  bytes,
+  codecOf,
+  hex,
+  list,
+  needed,
+  nested,
+  optionalBytes,
+  rowCodec,
+  uint,
+  word
+} from '../../protocol/wire/fields.ts'
 import { Entry, Receipt, refusalReasons, stages } from './entry.ts'
 
 const numberBytes = 6
@@ -37,17 +49,35 @@ const fields = {
 }
 const entryRow = rowCodec('an entry of the outbox', fields)
 /** Rows are encoded one at a time and then copied, so small ones share a buffer. */
-const scratch = { codec: codecOf('an entry of the outbox', fields), out: new Writer(), bytesMax: 64 * 1024 } as const
+const scratch = {
+  codec: codecOf('an entry of the outbox', fields),
+  out: new Writer(),
+  bytesMax: 64 * 1024
+} as const
 
 export function entryKey({ number }: Entry): Uint8Array {
   const key = pooledBytes(1 + numberBytes)
   key.set(prefixes.outbox)
-  for (let at = numberBytes, rest = number; rest > 0; at--, rest = Math.floor(rest / 256)) key[at] = rest % 256
+  for (let at = numberBytes, rest = number; rest > 0; at--, rest = Math.floor(rest / 256))
+    key[at] = rest % 256
   return key
 }
 
 export function encodeEntry(entry: Entry): Uint8Array {
-  const { key, seen, value, request, isUpdate, expiresAtMs, madeAtMs, follows, series, stage, mayBeStored, receipt } = entry
+  const {
+    key,
+    seen,
+    value,
+    request,
+    isUpdate,
+    expiresAtMs,
+    madeAtMs,
+    follows,
+    series,
+    stage,
+    mayBeStored,
+    receipt
+  } = entry
   const { stamp = 0, wallTime = 0, wallMs = 0, clusterMs = 0, isRepeated = false } = receipt ?? {}
   const reason = entry.reason === undefined ? 0 : refusalReasons.indexOf(entry.reason) + 1
   const row = {
@@ -82,7 +112,8 @@ export function decodeEntry({ key, value }: StorageRow): Entry | undefined {
   const row = entryRow.decode(value.slice())
   if (row === undefined || key.length !== 1 + numberBytes) return undefined
   const isAcknowledged = row.stage === 'held' || row.stage === 'delivered'
-  if (isAcknowledged !== (row.dot !== undefined) || (row.stage === 'refused') !== row.reason > 0) return undefined
+  if (isAcknowledged !== (row.dot !== undefined) || (row.stage === 'refused') !== row.reason > 0)
+    return undefined
   const number = key.subarray(1).reduce((sum, byte) => sum * 256 + byte, 0)
   const entry = new Entry(number, row, row.madeAtMs)
   entry.follows = row.follows

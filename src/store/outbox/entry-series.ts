@@ -10,15 +10,20 @@ export function seriesIn({ series, request }: Entry): readonly RequestId[] {
 }
 
 /**
- * A new entry takes the place of some that were never sent. It continues a series only once, and only one of this run. Another copy of the
- * folder could continue an older one too, and the owners would take one of the two writes for the other.
+ * A new entry takes the place of some that were never sent. It continues a series only once, and
+ * only one of this run. Another copy of the folder could continue an older one too, and the owners
+ * would take one of the two writes for the other.
  */
 export function continueSeries(entry: Entry, replaced: readonly Entry[]): void {
   entry.isEndOfSeries = true
   const last = replaced.at(-1)
   if (last === undefined) return
   const earlier = replaced.toReversed().flatMap(seriesIn)
-  const next = last.isEndOfSeries ? nextInSeries(earlier[0] as RequestId, entry.madeAtMs - last.madeAtMs) : undefined
+  const next = last.isEndOfSeries
+    ? nextInSeries(earlier[0] as RequestId, entry.madeAtMs - last.madeAtMs)
+    : undefined
   last.isEndOfSeries = false
-  entry.series = (next === undefined ? [seriesOf(entry.request), ...earlier] : earlier.with(0, next)).slice(0, seriesMax)
+  entry.series = (
+    next === undefined ? [seriesOf(entry.request), ...earlier] : earlier.with(0, next)
+  ).slice(0, seriesMax)
 }

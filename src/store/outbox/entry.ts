@@ -6,7 +6,14 @@ import { beginningFirst } from '../../core/versions/beginning.ts'
 import { covers, joinContexts } from '../../core/versions/causal-context.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
-import { expiring, mergeRecords, type Seen, type StoredRecord, type ValueSize, type WholeRecord } from '../../core/versions/record.ts'
+import {
+  expiring,
+  mergeRecords,
+  type Seen,
+  type StoredRecord,
+  type ValueSize,
+  type WholeRecord
+} from '../../core/versions/record.ts'
 import { writeOf } from '../../core/versions/order.ts'
 import { deltaOf, afterPut } from '../../core/versions/puts.ts'
 import { unknownDot } from '../../core/versions/unknown-dot.ts'
@@ -37,7 +44,10 @@ export interface Write {
   readonly expiresAtMs: number
 }
 
-/** What a coordinator has told of a write, and when. Not a literal, for the reason given in `core/in-flight-map.ts`. */
+/**
+ * What a coordinator has told of a write, and when. Not a literal, for the reason given in
+ * `core/in-flight-map.ts`.
+ */
 export class Receipt implements Dot {
   readonly actor: Dot['actor']
   readonly counter: number
@@ -49,7 +59,10 @@ export class Receipt implements Dot {
   atMs = Number.NEGATIVE_INFINITY
   /** How often this peer had been away for long. */
   absences = 0
-  /** True if the owners wrote nothing because they knew the write, until a read has shown what became of it. */
+  /**
+   * True if the owners wrote nothing because they knew the write, until a read has shown what
+   * became of it.
+   */
   isRepeated = false
 
   constructor({ actor, counter }: Dot, stamp: number, wallTime: number) {
@@ -82,7 +95,10 @@ export class Entry implements Write {
   seen: Seen
   /** The writes that its writer had seen before they had a dot, latest first. */
   follows = noRequests
-  /** The series of offline edits that it ends, and those that it has replaced (`entry-series.ts`). Empty if it has replaced no entry. */
+  /**
+   * The series of offline edits that it ends, and those that it has replaced (`entry-series.ts`).
+   * Empty if it has replaced no entry.
+   */
   series = noRequests
   /** True if it was made in this run, and no later entry has continued its series. */
   isEndOfSeries = false
@@ -93,21 +109,33 @@ export class Entry implements Write {
   isAccepted = false
   /** False for a delivered write that is remembered only briefly, and has no row. */
   isKept = true
-  /** True if its caller has chosen its request id, so that it may be a retry of a write that owners know. */
+  /**
+   * True if its caller has chosen its request id, so that it may be a retry of a write that owners
+   * know.
+   */
   hasCallersId = false
-  /** True if it was stored ahead of the owners' answer, in place of a write that had yet to be made. */
+  /**
+   * True if it was stored ahead of the owners' answer, in place of a write that had yet to be made.
+   */
   isDraft = false
   /** True if it was sent again because a read lacked it, until a read has it. */
   wasMissed = false
-  /** True if it is delivered, and was last shown on top of a confirmed state that lacks it, as when its kept copy was evicted. */
+  /**
+   * True if it is delivered, and was last shown on top of a confirmed state that lacks it, as when
+   * its kept copy was evicted.
+   */
   isShownAlone = false
   receipt: Receipt | undefined
   /**
-   * True if the dot of the receipt may be that of an earlier attempt, which was made to another value and so has other bytes. Whoever has
-   * seen only this entry must then supersede it by its name, which fits these bytes alone.
+   * True if the dot of the receipt may be that of an earlier attempt, which was made to another
+   * value and so has other bytes. Whoever has seen only this entry must then supersede it by its
+   * name, which fits these bytes alone.
    */
   mayBeOtherAttempt = false
-  /** Its dot, if owners have shown the write before they acknowledged it. A feed does not name it again once it is superseded. */
+  /**
+   * Its dot, if owners have shown the write before they acknowledged it. A feed does not name it
+   * again once it is superseded.
+   */
   echo: Dot | undefined
   /**
    * Shown in place of a retry that the owners knew already. Only they know what its first attempt
@@ -116,7 +144,11 @@ export class Entry implements Write {
   readBack: WholeRecord | undefined
   reason: RefusalReason | undefined
 
-  constructor(number: number, { key, seen, value, request, isUpdate, expiresAtMs }: Write, madeAtMs: number) {
+  constructor(
+    number: number,
+    { key, seen, value, request, isUpdate, expiresAtMs }: Write,
+    madeAtMs: number
+  ) {
     this.number = number
     this.key = key
     this.name = toMapKey(key)
@@ -133,33 +165,52 @@ export class Entry implements Write {
     return this.key.length + (this.value?.length ?? 0)
   }
 
-  /** True for a kept write that the confirmed state lacks, because the owners' answer to a repetition does not say what they hold. */
+  /**
+   * True for a kept write that the confirmed state lacks, because the owners' answer to a
+   * repetition does not say what they hold.
+   */
   get isUnread(): boolean {
     return this.isKept && this.receipt?.isRepeated === true
   }
 
   /** True if its writer had seen the other write, so that it supersedes it. */
   hasSeen({ request, receipt }: Entry): boolean {
-    if (this.follows.includes(request) || this.seen.writes.some(write => write.request === request)) return true
+    if (this.follows.includes(request) || this.seen.writes.some(write => write.request === request))
+      return true
     return receipt !== undefined && covers(this.seen.context, receipt)
   }
 
   /** Takes over what an earlier write had seen, and its dot if it has one. */
   inherit({ seen, request, receipt, mayBeOtherAttempt }: Entry): void {
     const joined = joinContexts(this.seen.context, seen.context)
-    const own = receipt === undefined ? [] : [{ request, dot: mayBeOtherAttempt ? unknownDot : receipt.dot }]
-    const names = new Map([...own, ...this.seen.writes, ...seen.writes].map(write => [write.request, write]))
-    const context = receipt === undefined || mayBeOtherAttempt ? joined : afterPut(joined, receipt.dot, receipt.stamp, Infinity)
+    const own =
+      receipt === undefined ? [] : [{ request, dot: mayBeOtherAttempt ? unknownDot : receipt.dot }]
+    const names = new Map(
+      [...own, ...this.seen.writes, ...seen.writes].map(write => [write.request, write])
+    )
+    const context =
+      receipt === undefined || mayBeOtherAttempt
+        ? joined
+        : afterPut(joined, receipt.dot, receipt.stamp, Infinity)
     this.seen = { context, writes: beginningFirst([...names.values()]).slice(0, seenWritesMax) }
   }
 
-  /** What owners are told that it has seen. Writes without a dot get at most half of the names, unless there is room. */
+  /**
+   * What owners are told that it has seen. Writes without a dot get at most half of the names,
+   * unless there is room.
+   */
   get told(): Seen {
     const { context, writes } = this.seen
     if (this.follows.length === 0) return this.seen
     const unnamed = this.follows.filter(request => !writes.some(write => write.request === request))
     const named = unnamed.slice(0, Math.max(seenWritesMax / 2, seenWritesMax - writes.length))
-    return { context, writes: [...writes.slice(0, seenWritesMax - named.length), ...named.map(request => ({ request, dot: unknownDot }))] }
+    return {
+      context,
+      writes: [
+        ...writes.slice(0, seenWritesMax - named.length),
+        ...named.map(request => ({ request, dot: unknownDot }))
+      ]
+    }
   }
 
   noteEcho(record: StoredRecord): void {
@@ -167,7 +218,10 @@ export class Entry implements Write {
     if (dot !== undefined && !isProvisional(dot)) this.echo = dot
   }
 
-  /** True if it still waits for its acknowledgement, and the context has it under the dot that owners have shown. */
+  /**
+   * True if it still waits for its acknowledgement, and the context has it under the dot that
+   * owners have shown.
+   */
   isEchoedIn(context: Seen['context']): boolean {
     return this.stage === 'waiting' && this.echo !== undefined && covers(context, this.echo)
   }
@@ -175,31 +229,64 @@ export class Entry implements Write {
   /** True if the record has this write, or one that superseded it. */
   isIn(record: StoredRecord): boolean {
     const dot = this.receipt ?? this.echo
-    return (dot !== undefined && covers(record.context, dot)) || writeOf(record, this.request) !== undefined
+    return (
+      (dot !== undefined && covers(record.context, dot)) ||
+      writeOf(record, this.request) !== undefined
+    )
   }
 
   /** True if the record has the delete of an expiry, and this write's time had come by then. */
   hasExpiredIn({ siblings }: StoredRecord): boolean {
-    return this.expiresAtMs > 0 && siblings.some(({ value, expiresAtMs = 0 }) => value === undefined && expiresAtMs >= this.expiresAtMs)
+    return (
+      this.expiresAtMs > 0 &&
+      siblings.some(
+        ({ value, expiresAtMs = 0 }) => value === undefined && expiresAtMs >= this.expiresAtMs
+      )
+    )
   }
 
   /** The write and what its writer had seen, as owners hold it. */
   recordWith({ dot, stamp, wallTime }: Receipt): WholeRecord {
     const { request, value, expiresAtMs, told } = this
-    const sibling = { dot, request, wallTime, clusterMs: 0, value, superseded: told.writes, ...expiring(expiresAtMs) }
+    const sibling = {
+      dot,
+      request,
+      wallTime,
+      clusterMs: 0,
+      value,
+      superseded: told.writes,
+      ...expiring(expiresAtMs)
+    }
     return { context: afterPut(told.context, dot, stamp), siblings: [sibling] }
   }
 
   /** The record after this write, which it does not have yet. */
-  onTopOf<Value extends ValueSize>(record: StoredRecord<Value | Uint8Array>): StoredRecord<Value | Uint8Array> {
+  onTopOf<Value extends ValueSize>(
+    record: StoredRecord<Value | Uint8Array>
+  ): StoredRecord<Value | Uint8Array> {
     const { request, value, expiresAtMs, seen, receipt, readBack } = this
     // A retry that nobody could read back is shown only where the key would otherwise look absent.
-    if (readBack !== undefined && readBack.siblings.length + record.siblings.length > 0) return mergeRecords(record, readBack)
-    if (receipt !== undefined && !this.mayBeOtherAttempt) return mergeRecords(record, this.recordWith(receipt))
+    if (readBack !== undefined && readBack.siblings.length + record.siblings.length > 0)
+      return mergeRecords(record, readBack)
+    if (receipt !== undefined && !this.mayBeOtherAttempt)
+      return mergeRecords(record, this.recordWith(receipt))
     const dot = provisionalDot(request)
     if (covers(record.context, dot)) return record
-    const writes = [...this.follows.map(earlier => ({ request: earlier, dot: provisionalDot(earlier) })), ...seen.writes]
-    const write = { dot, request, wallTime: hybridTime(this.madeAtMs, []), clusterMs: 0, value, expiresAtMs }
-    return mergeRecords(record, deltaOf(record, { context: seen.context, writes: beginningFirst(writes) }, write))
+    const writes = [
+      ...this.follows.map(earlier => ({ request: earlier, dot: provisionalDot(earlier) })),
+      ...seen.writes
+    ]
+    const write = {
+      dot,
+      request,
+      wallTime: hybridTime(this.madeAtMs, []),
+      clusterMs: 0,
+      value,
+      expiresAtMs
+    }
+    return mergeRecords(
+      record,
+      deltaOf(record, { context: seen.context, writes: beginningFirst(writes) }, write)
+    )
   }
 }

@@ -1,4 +1,7 @@
-/** Entries whose rows wait a moment, because they will probably be outdated by then. That saves a stream of puts most of its commits. */
+/**
+ * Entries whose rows wait a moment, because they will probably be outdated by then. That saves a
+ * stream of puts most of its commits.
+ */
 import { InFlightMap } from '../../core/in-flight-map.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Entry } from './entry.ts'
@@ -7,7 +10,10 @@ export class Lingering {
   readonly #clock: Clock
   readonly #waitMs: number
   readonly #due: (entry: Entry) => void
-  /** Those that came since the timer was set, and those that came before. One timer for all costs less than one for each. */
+  /**
+   * Those that came since the timer was set, and those that came before. One timer for all costs
+   * less than one for each.
+   */
   #young = new InFlightMap<number, Entry>()
   #old = new InFlightMap<number, Entry>()
   #cancel: (() => void) | undefined
@@ -38,7 +44,8 @@ export class Lingering {
     this.#old = this.#young
     this.#young = new InFlightMap()
     this.#cancel?.()
-    this.#cancel = this.#old.size === 0 ? undefined : this.#clock.schedule(this.#waitMs, () => this.#age())
+    this.#cancel =
+      this.#old.size === 0 ? undefined : this.#clock.schedule(this.#waitMs, () => this.#age())
     for (const entry of due.values()) this.#due(entry)
   }
 }

@@ -55,32 +55,44 @@ export class OfflineKeys implements Unsent {
     // A refused write has its own event.
     if (latest === undefined && entries.some(({ stage }) => stage === 'refused')) return
     this.#emit(latest === undefined ? 'hint:delivered' : 'hint:stored', () =>
-      protocol.owners(key).flatMap(target => (target === protocol.peerId ? [] : [{ target, key: key.slice() }]))
+      protocol
+        .owners(key)
+        .flatMap(target => (target === protocol.peerId ? [] : [{ target, key: key.slice() }]))
     )
   }
 
   keysIn({ prefix, after }: CheckedListing): readonly Uint8Array[] {
     const [start, last] = [toMapKey(prefix), after && toMapKey(after)]
     this.#sortedNames ??= [...this.#byName.keys()].sort()
-    const names = this.#sortedNames.filter(name => name.startsWith(start) && (last === undefined || name > last))
+    const names = this.#sortedNames.filter(
+      name => name.startsWith(start) && (last === undefined || name > last)
+    )
     return names.flatMap(name => this.#byName.get(name)?.latest.key ?? [])
   }
 
   onTop(key: Uint8Array, stored: StoredRecord): StoredRecord {
     const waiting = this.#entries.ofKey(key).filter(({ stage }) => stage === 'waiting')
-    return waiting.reduce((record, entry) => (entry.isIn(record) ? record : entry.onTopOf(record)), stored)
+    return waiting.reduce(
+      (record, entry) => (entry.isIn(record) ? record : entry.onTopOf(record)),
+      stored
+    )
   }
 
   /** A listener may write, so it must not run while the outbox is half-way through a change. */
-  #emit<Name extends keyof PeerEvents>(name: Name, details: () => readonly PeerEvents[Name][]): void {
+  #emit<Name extends keyof PeerEvents>(
+    name: Name,
+    details: () => readonly PeerEvents[Name][]
+  ): void {
     const { events } = this.#parts
-    if (events.hears(name)) for (const detail of details()) void Promise.resolve().then(() => events.emit(name, detail))
+    if (events.hears(name))
+      for (const detail of details()) void Promise.resolve().then(() => events.emit(name, detail))
   }
 
   #count({ latest, partition, isNew }: OfflineKey, sign: 1 | -1): void {
     const { count = 0, bytes = 0 } = this.byPartition.get(partition) ?? {}
     if (count + sign === 0) this.byPartition.delete(partition)
-    else this.byPartition.set(partition, { count: count + sign, bytes: bytes + sign * latest.bytes })
+    else
+      this.byPartition.set(partition, { count: count + sign, bytes: bytes + sign * latest.bytes })
     if (isNew) this.newKeys += sign
   }
 }

@@ -1,4 +1,7 @@
-/** Keeps the rows of the outbox in step with its entries. One commit is under way at a time, and all changes meanwhile share the next. */
+/**
+ * Keeps the rows of the outbox in step with its entries. One commit is under way at a time, and all
+ * changes meanwhile share the next.
+ */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { InFlightMap } from '../../core/in-flight-map.ts'
 import { commitBytesMax } from '../../core/limits.ts'
@@ -10,7 +13,10 @@ import { decodeEntry, encodeEntry, entryKey } from './entry-row.ts'
 import type { Entry } from './entry.ts'
 import { Lingering } from './lingering.ts'
 
-/** In a stream of puts: how long a first row waits for the acknowledgement, and the row of a delivered write for later writes to push it out. */
+/**
+ * In a stream of puts: how long a first row waits for the acknowledgement, and the row of a
+ * delivered write for later writes to push it out.
+ */
 const lingerMs = { sent: 50, delivered: 2000 } as const
 
 interface RowParts {
@@ -79,16 +85,21 @@ export class OutboxRows {
   update(entry: Entry): void {
     this.#sent.delete(entry)
     this.#delivered.delete(entry)
-    if (!this.#parts.needsRow(entry) && !this.isKnown(entry)) return void this.#changed.delete(entry.number)
+    if (!this.#parts.needsRow(entry) && !this.isKnown(entry))
+      return void this.#changed.delete(entry.number)
     this.#changed.set(entry.number, entry)
     this.#flushing ??= this.#flush()
   }
 
-  /** Like {@link update}, for an entry in a stream of puts. A row that is on the disk already must not stay outdated, so it does not wait. */
+  /**
+   * Like {@link update}, for an entry in a stream of puts. A row that is on the disk already must
+   * not stay outdated, so it does not wait.
+   */
   updateLater(entry: Entry): void {
     const isDelivered = entry.stage === 'delivered'
     const mayWait = isDelivered ? entry.isKept : entry.stage === 'waiting' && entry.mayBeStored
-    if (!mayWait || this.isKnown(entry) || this.#changed.get(entry.number) !== undefined) return this.update(entry)
+    if (!mayWait || this.isKnown(entry) || this.#changed.get(entry.number) !== undefined)
+      return this.update(entry)
     this.#sent.delete(entry)
     ;(isDelivered ? this.#delivered : this.#sent).add(entry)
   }
@@ -96,7 +107,9 @@ export class OutboxRows {
   /** Like {@link update}. Resolves when the row is as it should be, or the storage has failed. */
   save(entry: Entry): Promise<void> {
     this.update(entry)
-    return this.#flushing === undefined ? Promise.resolve() : new Promise(resolve => this.#waiting.push({ entry, resolve }))
+    return this.#flushing === undefined
+      ? Promise.resolve()
+      : new Promise(resolve => this.#waiting.push({ entry, resolve }))
   }
 
   /** Holds the next commit back until the returned function is called, or the next task begins. */
@@ -110,7 +123,11 @@ export class OutboxRows {
   /** The row of `earlier` stays until that of `later` is written. */
   replace(earlier: Entry, later: Entry): void {
     const isOnDisk = this.#stored.has(earlier.number) || this.#writing.has(earlier.number)
-    const all = [...this.takeReplaced(later), ...this.takeReplaced(earlier), ...(isOnDisk ? [earlier] : [])]
+    const all = [
+      ...this.takeReplaced(later),
+      ...this.takeReplaced(earlier),
+      ...(isOnDisk ? [earlier] : [])
+    ]
     this.#changed.delete(earlier.number)
     if (all.length > 0) this.#replaced.set(later.number, all)
   }
@@ -137,10 +154,12 @@ export class OutboxRows {
       const failure = changes.length === 0 ? undefined : await this.#write(changes)
       const failures = failure === undefined ? [] : await this.#writeEach(changes, failure)
       this.#writing.clear()
-      for (const [index, { entry }] of changes.entries()) this.#parts.written(entry, failures[index])
+      for (const [index, { entry }] of changes.entries())
+        this.#parts.written(entry, failures[index])
       const waiting = this.#waiting
       this.#waiting = waiting.filter(({ entry }) => this.#changed.get(entry.number) !== undefined)
-      for (const { entry, resolve } of waiting) if (this.#changed.get(entry.number) === undefined) resolve()
+      for (const { entry, resolve } of waiting)
+        if (this.#changed.get(entry.number) === undefined) resolve()
     }
     this.#flushing = undefined
   }
@@ -160,13 +179,24 @@ export class OutboxRows {
     this.#changed.delete(entry.number)
     this.#writing.add(entry.number)
     const [hasRow, replaced] = [this.#parts.needsRow(entry), this.#replaced.get(entry.number) ?? []]
-    const own: StorageOperation = hasRow ? { type: 'put', key: entryKey(entry), value: encodeEntry(entry) } : deletion(entry)
+    const own: StorageOperation = hasRow
+      ? { type: 'put', key: entryKey(entry), value: encodeEntry(entry) }
+      : deletion(entry)
     return { entry, hasRow, replaced, operations: [own, ...replaced.map(deletion)] }
   }
 
-  /** One large entry that finds no room must not fail the others, and neither must writes that are only kept as spares. */
-  async #writeEach(changes: readonly Change[], failure: StoreError): Promise<readonly (StoreError | undefined)[]> {
-    const spare = failure.code === 'ERR_QUOTA' ? this.#parts.makeRoom().filter(entry => this.isStored(entry)) : []
+  /**
+   * One large entry that finds no room must not fail the others, and neither must writes that are
+   * only kept as spares.
+   */
+  async #writeEach(
+    changes: readonly Change[],
+    failure: StoreError
+  ): Promise<readonly (StoreError | undefined)[]> {
+    const spare =
+      failure.code === 'ERR_QUOTA'
+        ? this.#parts.makeRoom().filter(entry => this.isStored(entry))
+        : []
     if (spare.length === 0 && changes.length === 1) return [failure]
     if (spare.length > 0) await this.#write(spare.map(entry => this.#changeOf(entry)))
     return Promise.all(changes.map(change => this.#write([change])))
@@ -176,7 +206,11 @@ export class OutboxRows {
     try {
       await this.#parts.storage.write(changes.flatMap(({ operations }) => operations))
     } catch (cause) {
-      return isStoreError(cause) ? cause : new StoreError('ERR_IO', 'The write could not be stored on this device. Try again.', { cause })
+      return isStoreError(cause)
+        ? cause
+        : new StoreError('ERR_IO', 'The write could not be stored on this device. Try again.', {
+            cause
+          })
     }
     for (const { entry, hasRow, replaced } of changes) {
       if (hasRow) this.#stored.add(entry.number)

@@ -1,4 +1,6 @@
-/** The outcomes that the outbox gives by itself, in the form of those that come from the protocol. */
+/**
+ * The outcomes that the outbox gives by itself, in the form of those that come from the protocol.
+ */
 import type { RequestId } from '../../core/identifiers.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
 import type { PutOutcome } from '../../protocol/machine/effect.ts'
@@ -12,19 +14,49 @@ import { provisionalDot } from './provisional.ts'
 type Parts = Omit<Run, 'seal'>
 
 /** The outcome of a write that no peer was asked to take. */
-export function unasked({ protocol, options }: Parts, { key, request }: Entry, status: PutOutcome['status']): PutOutcome {
-  const outcome = { kind: 'put', status, mayHaveHappened: false, coordinator: undefined, durable: false, request, w: options.w } as const
+export function unasked(
+  { protocol, options }: Parts,
+  { key, request }: Entry,
+  status: PutOutcome['status']
+): PutOutcome {
+  const outcome = {
+    kind: 'put',
+    status,
+    mayHaveHappened: false,
+    coordinator: undefined,
+    durable: false,
+    request,
+    w: options.w
+  } as const
   return { ...nothingWritten, ...outcome, n: protocol.owners(key).length }
 }
 
-/** The outcome of a write that a read has found at the owners. The view has that read, so the entry needs no dot and leaves. */
+/**
+ * The outcome of a write that a read has found at the owners. The view has that read, so the entry
+ * needs no dot and leaves.
+ */
 export function foundAtOwners(parts: Parts, entry: Entry): PutOutcome {
-  const found = { mayHaveHappened: true, dot: provisionalDot(entry.request), stamp: 1, siblings: 1, durable: hasServers(parts) }
+  const found = {
+    mayHaveHappened: true,
+    dot: provisionalDot(entry.request),
+    stamp: 1,
+    siblings: 1,
+    durable: hasServers(parts)
+  }
   return { ...unasked(parts, entry, 'ok'), ...found }
 }
 
-/** The outcome of a write that is on this device's disk. `request` is that of the entry, or of a write that the entry stands for. */
-export function storedHere(parts: Parts, entries: Entries, entry: Entry, request: RequestId, w: number): PutOutcome {
+/**
+ * The outcome of a write that is on this device's disk. `request` is that of the entry, or of a
+ * write that the entry stands for.
+ */
+export function storedHere(
+  parts: Parts,
+  entries: Entries,
+  entry: Entry,
+  request: RequestId,
+  w: number
+): PutOutcome {
   const { protocol } = parts
   const { key, name, receipt } = entry
   const [self, owners] = [protocol.peerId, protocol.owners(key)]

@@ -1,4 +1,7 @@
-/** Entries of the outbox as applications see them, and what the outbox tells an application's author. All of it can cross to another tab. */
+/**
+ * Entries of the outbox as applications see them, and what the outbox tells an application's
+ * author. All of it can cross to another tab.
+ */
 import { counted } from '../../core/counted.ts'
 import { StoreError, type ErrorCode, type WriteOutcome } from '../../core/errors.ts'
 import { outboxBytesMax, outboxWritesMax } from '../../core/limits.ts'
@@ -64,7 +67,9 @@ export function refusedEntry({ at }: Entries, id: string): Entry | undefined {
 }
 
 export function unsentWrites(entries: Entries): readonly UnsentWrite[] {
-  return entries.undelivered().map(entry => ({ ...described(entry), state: entry.stage as UnsentWrite['state'] }))
+  return entries
+    .undelivered()
+    .map(entry => ({ ...described(entry), state: entry.stage as UnsentWrite['state'] }))
 }
 
 /** Returns a function that tells what has changed since it was last called. */
@@ -77,7 +82,11 @@ export function refusalNews(entries: () => Entries, tell: (news: RefusalNews) =>
     const added = refused.filter(entry => before?.has(idOf(entry)) !== true)
     const removed = [...(before ?? [])].filter(id => !now.has(id))
     if (before !== undefined && added.length + removed.length === 0) return
-    const refusalOf = (entry: Entry): Refusal => ({ ...described(entry), error: reasonOf(entry), requestId: entry.request })
+    const refusalOf = (entry: Entry): Refusal => ({
+      ...described(entry),
+      error: reasonOf(entry),
+      requestId: entry.request
+    })
     tell({ isFirst: before === undefined, added: added.map(refusalOf), removed })
   }
 }

@@ -1,4 +1,6 @@
-/** The live value of `peer.refused()`, in the calling tab. A page loads this file before the engine. */
+/**
+ * The live value of `peer.refused()`, in the calling tab. A page loads this file before the engine.
+ */
 import { StoreError } from '../../core/errors.ts'
 import type { RefusedWrite } from '../api/sync.ts'
 import { live, type Live } from '../runtime/live.ts'
@@ -15,7 +17,11 @@ export function refusedWrites({ follow, decide }: RefusalCalls): Live<readonly R
   let byId = new Map<string, RefusedWrite>()
   let writes: readonly RefusedWrite[] = []
   let show: ((writes: readonly RefusedWrite[]) => void) | undefined
-  const writeOf = ({ error: { code, message, outcome }, requestId, ...write }: Refusal): RefusedWrite => ({
+  const writeOf = ({
+    error: { code, message, outcome },
+    requestId,
+    ...write
+  }: Refusal): RefusedWrite => ({
     ...write,
     error: new StoreError(code, message, { outcome, details: { requestId } }),
     retry: () => decide(write.id, 'retry'),

@@ -1,5 +1,11 @@
 /** How long, and how many, delivered writes stay in the outbox. */
-import { keptWriteBytesMax, keptWritesMax, recentWriteBytesMax, recentWritesMax, tombstoneGraceMsMin } from '../../core/limits.ts'
+import {
+  keptWriteBytesMax,
+  keptWritesMax,
+  recentWriteBytesMax,
+  recentWritesMax,
+  tombstoneGraceMsMin
+} from '../../core/limits.ts'
 import type { Run } from '../engine/run.ts'
 import type { Entries } from './entries.ts'
 import type { Entry, Receipt } from './entry.ts'
@@ -9,7 +15,10 @@ type Parts = Pick<Run, 'clock' | 'protocol'>
 /** How long every acknowledged write is shown. No tombstone can be reaped in that time. */
 const recentMs = tombstoneGraceMsMin / 2
 
-/** Notes when a write was acknowledged. Only one that `isKept` needs the times that hold over a reload. */
+/**
+ * Notes when a write was acknowledged. Only one that `isKept` needs the times that hold over a
+ * reload.
+ */
 export function date({ clock, protocol }: Parts, receipt: Receipt, isKept: boolean): void {
   receipt.atMs = clock.monotonicMs()
   receipt.absences = protocol.absences
@@ -19,23 +28,38 @@ export function date({ clock, protocol }: Parts, receipt: Receipt, isKept: boole
 }
 
 /**
- * True for a delivered write that may have been deleted and reaped since. For half a grace period that cannot have happened. The wall clock
- * may be set, and cluster time stands still on a device that is away, so both must agree that the write is young.
+ * True for a delivered write that may have been deleted and reaped since. For half a grace period
+ * that cannot have happened. The wall clock may be set, and cluster time stands still on a device
+ * that is away, so both must agree that the write is young.
  */
 export function isOutlived({ clock, protocol }: Parts, { receipt, isKept }: Entry): boolean {
   if (receipt === undefined) return false
-  if (clock.monotonicMs() - receipt.atMs < recentMs && receipt.absences === protocol.absences) return false
-  const ageMs = Math.max(Math.abs(clock.wallMs() - receipt.wallMs), protocol.clusterMs - receipt.clusterMs)
+  if (clock.monotonicMs() - receipt.atMs < recentMs && receipt.absences === protocol.absences)
+    return false
+  const ageMs = Math.max(
+    Math.abs(clock.wallMs() - receipt.wallMs),
+    protocol.clusterMs - receipt.clusterMs
+  )
   return !isKept || ageMs >= protocol.tombstoneGraceMs / 2
 }
 
-/** True for a write that is too young to have been deleted and reaped. One with a caller's id may repeat a write of any age. */
+/**
+ * True for a write that is too young to have been deleted and reaped. One with a caller's id may
+ * repeat a write of any age.
+ */
 export function isJustMade({ clock }: Parts, { madeAtMs, hasCallersId }: Entry): boolean {
   return !hasCallersId && Math.abs(clock.wallMs() - madeAtMs) < recentMs
 }
 
-/** Gives the oldest delivered writes to `forget`, a sixteenth at a time: a `Map` finds its oldest entry more slowly after each deletion. */
-export function trim({ at: { delivered } }: Entries, isDevice: boolean, forget: (entry: Entry) => void): void {
+/**
+ * Gives the oldest delivered writes to `forget`, a sixteenth at a time: a `Map` finds its oldest
+ * entry more slowly after each deletion.
+ */
+export function trim(
+  { at: { delivered } }: Entries,
+  isDevice: boolean,
+  forget: (entry: Entry) => void
+): void {
   const countMax = isDevice ? keptWritesMax : recentWritesMax
   const bytesMax = isDevice ? keptWriteBytesMax : recentWriteBytesMax
   if (delivered.size <= countMax && delivered.bytes <= bytesMax) return

@@ -10,7 +10,8 @@ export function withoutProvisional(seen: Seen): Seen {
   const { context, writes } = seen
   // Actors are in ascending order, so provisional ones come first.
   const first = context.vector.keys().next().value
-  if ((first === undefined || !isProvisional({ actor: first })) && !writes.some(isUndotted)) return seen
+  if ((first === undefined || !isProvisional({ actor: first })) && !writes.some(isUndotted))
+    return seen
   const vector = new Map([...context.vector].filter(([actor]) => !isProvisional({ actor })))
   const loose = context.loose.filter(dot => !isProvisional(dot))
   return { context: { vector, loose }, writes: writes.filter(write => !isUndotted(write)) }
@@ -28,10 +29,12 @@ export function withoutDots(context: CausalContext, dots: readonly Dot[]): Causa
   for (const { actor, counter } of dots) {
     const entry = vector.get(actor)
     if (entry === undefined || counterOf({ vector, loose }, actor) < counter) continue
-    for (let later = counter + 1; later <= entry.counter; later++) loose.push({ actor, counter: later })
+    for (let later = counter + 1; later <= entry.counter; later++)
+      loose.push({ actor, counter: later })
     vector.set(actor, { ...entry, counter: counter - 1 })
   }
   const kept = loose.filter(dot => !dots.some(other => compareDots(dot, other) === 0))
-  for (const [actor, { counter }] of vector) if (counter === 0 && !kept.some(dot => dot.actor === actor)) vector.delete(actor)
+  for (const [actor, { counter }] of vector)
+    if (counter === 0 && !kept.some(dot => dot.actor === actor)) vector.delete(actor)
   return withDots({ vector, loose: [] }, kept, 0)
 }

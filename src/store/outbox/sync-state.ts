@@ -1,4 +1,7 @@
-/** The live values of `peer.sync()`. They only look: a write travels the same way whether or not anybody asks. */
+/**
+ * The live values of `peer.sync()`. They only look: a write travels the same way whether or not
+ * anybody asks.
+ */
 import { toMapKey } from '../../core/bytes.ts'
 import { documentNamed, documentOf } from '../../core/document-log.ts'
 import { isStoreError } from '../../core/errors.ts'
@@ -23,7 +26,10 @@ import { scopesOf, scopesOfClear, type SyncNews } from './sync-scopes.ts'
 const checkEveryMs = 250
 /** A longer list of refused writes is compared only that often too. */
 const promptRefusalsMax = 2000
-/** Finding the states of all scopes takes a walk through the outbox. So the next walk waits this long for each scope that it has found. */
+/**
+ * Finding the states of all scopes takes a walk through the outbox. So the next walk waits this
+ * long for each scope that it has found.
+ */
 const pauseMsPerScope = 0.1
 
 /**
@@ -50,17 +56,28 @@ export class SyncStates {
   readonly #peer: SyncedPeer
   /** The keys of the calls under way. */
   readonly #saving = new InFlightMap<number, Uint8Array>()
-  /** For each clear under way, what the keys of its lists begin with, and the scopes that are saving. */
+  /**
+   * For each clear under way, what the keys of its lists begin with, and the scopes that are
+   * saving.
+   */
   readonly #clears = new Map<readonly string[], readonly string[]>()
-  /** The scopes in which a write has failed and none has begun since, and until when they say so. */
+  /**
+   * The scopes in which a write has failed and none has begun since, and until when they say so.
+   */
   readonly #failed = new RecentMap<string, number>(failedKeysMax)
   readonly #states = new Map<(state: SyncState) => void, Scope>()
   readonly #listeners = new Set<() => void>()
   /** The following tabs, and the states that they know. */
   readonly #followers = new Set<(news: SyncNews) => void>()
-  #told: { readonly rest: SyncState; readonly states: Map<string, SyncState> } = { rest: 'saving', states: new Map() }
+  #told: { readonly rest: SyncState; readonly states: Map<string, SyncState> } = {
+    rest: 'saving',
+    states: new Map()
+  }
   #nextWalkMs = 0
-  /** The Yjs documents whose edits may be in this outbox. Only for their keys must all entries be looked through. */
+  /**
+   * The Yjs documents whose edits may be in this outbox. Only for their keys must all entries be
+   * looked through.
+   */
   readonly #documents = new WeakMap<Outbox, Set<string>>()
   #calls = 0
   #cancel: (() => void) | undefined
@@ -84,7 +101,10 @@ export class SyncStates {
     return { subscribe, snapshot: () => this.#state(scope) }
   }
 
-  /** Tells a following tab the states of all scopes, and then each change. Returns a function that unsubscribes. */
+  /**
+   * Tells a following tab the states of all scopes, and then each change. Returns a function that
+   * unsubscribes.
+   */
   follow(tell: (news: SyncNews) => void): () => void {
     this.#tellChanges()
     this.#followers.add(tell)
@@ -93,7 +113,9 @@ export class SyncStates {
     return () => void this.#followers.delete(tell)
   }
 
-  /** Calls `listener` now, and whenever the outbox has news. Returns a function that unsubscribes. */
+  /**
+   * Calls `listener` now, and whenever the outbox has news. Returns a function that unsubscribes.
+   */
   onNews(listener: () => void): () => void {
     this.#listeners.add(listener)
     listener()
@@ -103,14 +125,17 @@ export class SyncStates {
   /** Resolves when other peers have all writes, or when one of the signals aborts. */
   async sent(signals: readonly (AbortSignal | undefined)[]): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
-    const unsubscribe = this.onNews(() => (this.#peer.outbox.entries.at.waiting.size === 0 ? resolve() : undefined))
+    const unsubscribe = this.onNews(() =>
+      this.#peer.outbox.entries.at.waiting.size === 0 ? resolve() : undefined
+    )
     await untilAborted(signals, () => promise)
     unsubscribe()
   }
 
   /** All news of one step are told together. */
   readonly news = (): void => {
-    if (this.#hasNews || this.#states.size + this.#listeners.size + this.#followers.size === 0) return
+    if (this.#hasNews || this.#states.size + this.#listeners.size + this.#followers.size === 0)
+      return
     this.#hasNews = true
     const { run, outbox } = this.#peer
     const isLong = outbox.entries.at.refused.size > promptRefusalsMax && !this.#isStopped
@@ -135,7 +160,10 @@ export class SyncStates {
     return this.#calls
   }
 
-  /** A clear of these lists begins, and their writes wait for it. Returns the function that says when it has ended. */
+  /**
+   * A clear of these lists begins, and their writes wait for it. Returns the function that says
+   * when it has ended.
+   */
   clearing(lists: readonly Uint8Array[]): () => void {
     const prefixes = lists.map(list => toMapKey(listPrefix(list)))
     const scopes = scopesOfClear(lists)
@@ -150,18 +178,25 @@ export class SyncStates {
     this.#saving.delete(call)
   }
 
-  /** A call that writes has failed. An error that the application's own function has thrown is its own affair. */
+  /**
+   * A call that writes has failed. An error that the application's own function has thrown is its
+   * own affair.
+   */
   failed(scope: CheckedScope, error: unknown): void {
     const { key } = scope
     if (!isStoreError(error) || (key !== undefined && isRoomKey(key))) return
-    // A write that its caller has called off has not failed, and neither has one that goes on from the outbox.
+    // A write that its caller has called off has not failed, and neither has one that goes on from
+    // the outbox.
     if (error.code === 'ERR_ABORTED' && error.outcome === 'none') return
     const entries = key === undefined ? [] : this.#peer.outbox.entries.ofKey(key)
     if (error.outcome !== 'none' && entries.some(({ stage }) => stage === 'waiting')) return
     this.rejected(scope)
   }
 
-  /** A call was rejected. The edits of a Yjs document are no calls of the application, which has had no error for them. */
+  /**
+   * A call was rejected. The edits of a Yjs document are no calls of the application, which has had
+   * no error for them.
+   */
   rejected(scope: CheckedScope): void {
     if (scope.key !== undefined && documentOf(scope.key) !== undefined) this.lost(scope)
     else this.#noteFailure(scope, this.#peer.run.clock.monotonicMs() + rejectedMs)
@@ -179,7 +214,8 @@ export class SyncStates {
 
   #noteFailure(scope: CheckedScope, untilMs: number): void {
     const scopes = scopesOf(scope)
-    for (const each of scopes) this.#failed.set(each, Math.max(untilMs, this.#failed.get(each) ?? 0))
+    for (const each of scopes)
+      this.#failed.set(each, Math.max(untilMs, this.#failed.get(each) ?? 0))
     this.#tellAtOnce(scopes, 'refused')
     this.news()
   }
@@ -201,16 +237,23 @@ export class SyncStates {
   #check(): void {
     const saving = this.#savingNames()
     for (const [set, scope] of [...this.#states]) set(this.#state(scope, saving))
-    if (this.#followers.size > 0 && this.#peer.run.clock.monotonicMs() >= this.#nextWalkMs) this.#tellChanges()
+    if (this.#followers.size > 0 && this.#peer.run.clock.monotonicMs() >= this.#nextWalkMs)
+      this.#tellChanges()
   }
 
-  /** A state that takes back `'on the server'` must reach a tab before the answer to its call does. The next walk corrects the rest. */
+  /**
+   * A state that takes back `'on the server'` must reach a tab before the answer to its call does.
+   * The next walk corrects the rest.
+   */
   #tellAtOnce(scopes: readonly string[], state: SyncState): void {
     if (this.#followers.size === 0) return
     const { rest, states } = this.#told
-    const changed = scopes.filter(name => states.get(name) !== state && states.get(name) !== 'saving')
+    const changed = scopes.filter(
+      name => states.get(name) !== state && states.get(name) !== 'saving'
+    )
     for (const name of changed) states.set(name, state)
-    if (changed.length > 0) for (const tell of this.#followers) tell({ rest, states: changed.map(name => [name, state]) })
+    if (changed.length > 0)
+      for (const tell of this.#followers) tell({ rest, states: changed.map(name => [name, state]) })
   }
 
   #tellChanges(): void {
@@ -218,25 +261,34 @@ export class SyncStates {
     const before = this.#told
     const rest = whereCopiesAre(run, () => false)
     const states = new Map<string, SyncState>()
-    for (const [scopes, state] of this.#reasons(rest)) for (const name of scopes) if (!states.has(name)) states.set(name, state)
+    for (const [scopes, state] of this.#reasons(rest))
+      for (const name of scopes) if (!states.has(name)) states.set(name, state)
     this.#told = { rest, states }
     this.#nextWalkMs = run.clock.monotonicMs() + states.size * pauseMsPerScope
-    const changed = [...new Set([...before.states.keys(), ...states.keys()])].filter(name => states.get(name) !== before.states.get(name))
+    const changed = [...new Set([...before.states.keys(), ...states.keys()])].filter(
+      name => states.get(name) !== before.states.get(name)
+    )
     if (changed.length === 0 && rest === before.rest) return
-    for (const tell of this.#followers) tell({ rest, states: changed.map(name => [name, states.get(name)]) })
+    for (const tell of this.#followers)
+      tell({ rest, states: changed.map(name => [name, states.get(name)]) })
   }
 
-  /** All that gives scopes another state than `rest`, in the order in which `#state` looks at it. */
+  /**
+   * All that gives scopes another state than `rest`, in the order in which `#state` looks at it.
+   */
   *#reasons(rest: SyncState): Generator<readonly [scopes: readonly string[], state: SyncState]> {
     const { run, outbox } = this.#peer
     const { refused, waiting, held } = outbox.entries.at
     for (const key of this.#saving.values()) yield [scopesOf({ key }), 'saving']
     for (const scopes of this.#clears.values()) yield [scopes, 'saving']
-    for (const [scope] of this.#failed.entries()) if (this.#hasFailed(scope)) yield [[scope], 'refused']
+    for (const [scope] of this.#failed.entries())
+      if (this.#hasFailed(scope)) yield [[scope], 'refused']
     for (const entry of refused.entries.values()) yield [scopesOf(entry), 'refused']
-    for (const { entries } of [waiting, held]) for (const entry of entries.values()) yield [scopesOf(entry), this.#stateOfUnsent(entry)]
+    for (const { entries } of [waiting, held])
+      for (const entry of entries.values()) yield [scopesOf(entry), this.#stateOfUnsent(entry)]
     if (rest !== 'on the server') return
-    for (const [key, state] of hintedCopies(run, name => !name.startsWith(presencePrefix))) yield [scopesOf({ key }), state]
+    for (const [key, state] of hintedCopies(run, name => !name.startsWith(presencePrefix)))
+      yield [scopesOf({ key }), state]
   }
 
   #savingNames(): readonly string[] {
@@ -245,17 +297,21 @@ export class SyncStates {
 
   #state(scope: Scope, saving = this.#savingNames()): SyncState {
     const { run } = this.#peer
-    const isCleared = (prefix: string): boolean => isIn(scope, prefix) || scope.name.startsWith(prefix)
-    if (saving.some(name => isIn(scope, name)) || [...this.#clears.keys()].flat().some(isCleared)) return 'saving'
+    const isCleared = (prefix: string): boolean =>
+      isIn(scope, prefix) || scope.name.startsWith(prefix)
+    if (saving.some(name => isIn(scope, name)) || [...this.#clears.keys()].flat().some(isCleared))
+      return 'saving'
     if (this.#hasFailed(scope.id) || this.#first(scope, 'refused') !== undefined) return 'refused'
     const unsent = this.#first(scope, 'waiting') ?? this.#first(scope, 'held')
-    if (unsent === undefined) return whereCopiesAre(run, name => isIn(scope, name) && !name.startsWith(presencePrefix))
+    if (unsent === undefined)
+      return whereCopiesAre(run, name => isIn(scope, name) && !name.startsWith(presencePrefix))
     return this.#stateOfUnsent(unsent)
   }
 
   #stateOfUnsent({ key }: Entry): SyncState {
     const { run } = this.#peer
-    const isOnItsWay = run.connectivity.isReaching && (!hasServers(run) || reachableServers(run, key).length > 0)
+    const isOnItsWay =
+      run.connectivity.isReaching && (!hasServers(run) || reachableServers(run, key).length > 0)
     return isOnItsWay ? 'saved here' : 'waiting for the network'
   }
 
@@ -269,14 +325,20 @@ export class SyncStates {
 
   #documentsInOutbox(): Set<string> {
     const { outbox } = this.#peer
-    const documents = this.#documents.get(outbox) ?? new Set(outbox.entries.undelivered().flatMap(({ name }) => documentNamed(name) ?? []))
+    const documents =
+      this.#documents.get(outbox) ??
+      new Set(outbox.entries.undelivered().flatMap(({ name }) => documentNamed(name) ?? []))
     this.#documents.set(outbox, documents)
     return documents
   }
 }
 
-/** An edit of a Yjs document is an item of its log, and also counts as a write of the document's key. */
+/**
+ * An edit of a Yjs document is an item of its log, and also counts as a write of the document's
+ * key.
+ */
 function isIn({ name, isKey }: Scope, key: string): boolean {
-  const matches = (each: string | undefined): boolean => (isKey ? each === name : each?.startsWith(name) === true)
+  const matches = (each: string | undefined): boolean =>
+    isKey ? each === name : each?.startsWith(name) === true
   return matches(key) || matches(documentNamed(key))
 }

@@ -1,7 +1,8 @@
 /**
  * The bytes of writes that the outbox may have under way: about what the link delivers in a second.
  *
- * More would only wait in front of a slow link. There they would time out, and be sent again while the first copies are still waiting.
+ * More would only wait in front of a slow link. There they would time out, and be sent again while
+ * the first copies are still waiting.
  */
 import { outboxBytesInFlightMax } from '../../core/limits.ts'
 

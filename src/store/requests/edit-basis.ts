@@ -1,12 +1,12 @@
 /**
  * What an edit is made to.
  *
- * An edit of a stale copy undoes what others did meanwhile, and an edit that waits for the network is lost by a reload. So a device edits
- * its view at once if that is current, or if it knows that it is offline. Otherwise it asks the owners, for as long as they can be
- * expected to answer.
+ * An edit of a stale copy undoes what others did meanwhile, and an edit that waits for the network
+ * is lost by a reload. So a device edits its view at once if that is current, or if it knows that
+ * it is offline. Otherwise it asks the owners, for as long as they can be expected to answer.
  *
- * The writes of a key take turns, so one that waits keeps those behind it off the disk too. If one of those is on the screen already, it
- * *hurries* the edits before it, and they take the view.
+ * The writes of a key take turns, so one that waits keeps those behind it off the disk too. If one
+ * of those is on the screen already, it *hurries* the edits before it, and they take the view.
  */
 import { equalBytes, toMapKey } from '../../core/bytes.ts'
 import { Counts } from '../../core/counts.ts'
@@ -31,7 +31,10 @@ import type { Reading, Reads } from './reads.ts'
  */
 export type Patience = 'always' | 'if-known' | 'if-online' | 'never'
 
-/** How long a write that is on the screen may stay off the disk for the owners' answer. On a quick link that answer comes first. */
+/**
+ * How long a write that is on the screen may stay off the disk for the owners' answer. On a quick
+ * link that answer comes first.
+ */
 export const unsavedMs = 20
 
 export class EditBasis {
@@ -39,7 +42,10 @@ export class EditBasis {
   readonly #reads: Reads
   readonly #view: LocalView
   readonly #outbox: Outbox
-  /** By key: the writes that hurry it, and the function that ends the wait of the edit whose turn it is. */
+  /**
+   * By key: the writes that hurry it, and the function that ends the wait of the edit whose turn it
+   * is.
+   */
   readonly #hurrying = new Counts<string>()
   readonly #waits = new Map<string, () => void>()
   #isEnding = false
@@ -56,7 +62,10 @@ export class EditBasis {
     return isDirect ? this.#reads.read(key, request) : this.#unlessHurried(key, request, patience)
   }
 
-  /** From `afterMs` on, and until the returned function is called, the edits of the key wait for no owner. */
+  /**
+   * From `afterMs` on, and until the returned function is called, the edits of the key wait for no
+   * owner.
+   */
   hurry(key: Uint8Array, afterMs: number): () => void {
     const name = toMapKey(key)
     let end = this.#run.clock.schedule(afterMs, () => {
@@ -81,8 +90,9 @@ export class EditBasis {
   }
 
   /**
-   * Stores a draft of a write if `read` is slow. A put or a delete means the same whatever the owners have, so a reload need not lose it.
-   * `drafted` makes it of what the view has. A failure to make or store it is left to the real write.
+   * Stores a draft of a write if `read` is slow. A put or a delete means the same whatever the
+   * owners have, so a reload need not lose it. `drafted` makes it of what the view has. A failure
+   * to make or store it is left to the real write.
    *
    * @throws `ERR_FORBIDDEN`, which the real write would meet only after the wait
    */
@@ -101,16 +111,30 @@ export class EditBasis {
   }
 
   /** What the view has, if the write goes through the outbox and `read` is slow. */
-  async localIfSlow(key: Uint8Array, request: CheckedRequestOptions, read: Promise<Reading>): Promise<Reading | undefined> {
+  async localIfSlow(
+    key: Uint8Array,
+    request: CheckedRequestOptions,
+    read: Promise<Reading>
+  ): Promise<Reading | undefined> {
     const isOver = (): boolean => true
-    const isSlow = this.#outbox.takes(key, request) && (await atMost(this.#run.clock, unsavedMs, read.then(isOver, isOver))) !== true
+    const isSlow =
+      this.#outbox.takes(key, request) &&
+      (await atMost(this.#run.clock, unsavedMs, read.then(isOver, isOver))) !== true
     return isSlow ? this.#local(key, request) : undefined
   }
 
-  /** Enters a write ahead of its call, which then repeats it. If it cannot be entered, that call tells why. */
+  /**
+   * Enters a write ahead of its call, which then repeats it. If it cannot be entered, that call
+   * tells why.
+   */
   enter(write: Write): void {
-    const isKnown = this.#outbox.entries.ofKey(write.key).some(({ request, follows }) => [request, ...follows].includes(write.request))
-    const draft = isKnown || this.#run.tickets?.grants('write', write.key) === false ? undefined : this.#stored(write)
+    const isKnown = this.#outbox.entries
+      .ofKey(write.key)
+      .some(({ request, follows }) => [request, ...follows].includes(write.request))
+    const draft =
+      isKnown || this.#run.tickets?.grants('write', write.key) === false
+        ? undefined
+        : this.#stored(write)
     if (draft !== undefined) this.#outbox.enterDraft(draft)
   }
 
@@ -123,13 +147,20 @@ export class EditBasis {
     }
   }
 
-  /** The call of a draft has ended. If that is because its tab has gone, the draft goes on, as it would had that tab run the peer. */
+  /**
+   * The call of a draft has ended. If that is because its tab has gone, the draft goes on, as it
+   * would had that tab run the peer.
+   */
   async endDraft(draft: Entry, { signal }: CheckedRequestOptions): Promise<void> {
     if (signal?.reason instanceof CallerGone) this.#outbox.enterDraft(draft)
     else await this.#outbox.dropDraft(draft)
   }
 
-  async #unlessHurried(key: Uint8Array, request: CheckedRequestOptions, patience: Patience): Promise<Reading> {
+  async #unlessHurried(
+    key: Uint8Array,
+    request: CheckedRequestOptions,
+    patience: Patience
+  ): Promise<Reading> {
     this.#run.tickets?.mustGrant('read', key)
     const name = toMapKey(key)
     // An update of a key that the view does not know would fail, so it waits on.
@@ -137,45 +168,71 @@ export class EditBasis {
     const local = this.isHurried(key) ? await this.#local(key, request) : undefined
     if (local !== undefined && willDo(local)) return local
     return new Promise<Reading>((resolve, reject) => {
-      this.#waits.set(name, () => void this.#local(key, request).then(found => willDo(found) && resolve(found), reject))
+      this.#waits.set(
+        name,
+        () => void this.#local(key, request).then(found => willDo(found) && resolve(found), reject)
+      )
       this.#onDevice(key, request, patience).then(resolve, reject)
     }).finally(() => this.#waits.delete(name))
   }
 
-  async #onDevice(key: Uint8Array, request: CheckedRequestOptions, patience: Patience): Promise<Reading> {
+  async #onDevice(
+    key: Uint8Array,
+    request: CheckedRequestOptions,
+    patience: Patience
+  ): Promise<Reading> {
     const { connectivity } = this.#run
     const { signal } = request
     const isDecided = (): boolean => connectivity.isReaching || connectivity.isOffline
-    if (!isDecided() && (patience === 'always' || (patience === 'if-known' && (await this.#wasWritten(key)))))
+    if (
+      !isDecided() &&
+      (patience === 'always' || (patience === 'if-known' && (await this.#wasWritten(key))))
+    )
       await connectivity.when(isDecided, signal)
     if (signal?.aborted === true) throw aborted(undefined, signal)
-    // An edit that the calling tab has made already is on the screen, so it must reach the disk whatever the link does.
+    // An edit that the calling tab has made already is on the screen, so it must reach the disk
+    // whatever the link does.
     const isSettled = patience === 'never' || this.#isFresh(key, request)
     const answer = connectivity.isReaching && !isSettled ? await this.#ask(key, request) : undefined
-    // A put needs no earlier value, so it must not fail because the owners are too busy for a read, or their value is late.
+    // A put needs no earlier value, so it must not fail because the owners are too busy for a read,
+    // or their value is late.
     const isLacking = answer?.status === 'overloaded' || answer?.status === 'unfinished'
     if (answer !== undefined && (!isLacking || patience === 'always')) return answer
     const reading = await this.#local(key, request)
     // An owner whose own word is enough can tell that a key is absent, also offline.
-    return reading.status === 'ok' || patience !== 'always' || connectivity.isOnline ? reading : this.#reads.read(key, request)
+    return reading.status === 'ok' || patience !== 'always' || connectivity.isOnline
+      ? reading
+      : this.#reads.read(key, request)
   }
 
-  /** A feed leaves out which requests a value has superseded, and only those tell whether a retry has counted already. */
+  /**
+   * A feed leaves out which requests a value has superseded, and only those tell whether a retry
+   * has counted already.
+   */
   #isFresh(key: Uint8Array, { named }: CheckedRequestOptions, hasCaughtUp = false): boolean {
-    return !named.includes('requestId') && (hasCaughtUp || this.#view.isCurrent(key) || this.#outbox.isBeingEdited(key))
+    return (
+      !named.includes('requestId') &&
+      (hasCaughtUp || this.#view.isCurrent(key) || this.#outbox.isBeingEdited(key))
+    )
   }
 
   async #wasWritten(key: Uint8Array): Promise<boolean> {
     return ((await this.#view.find(key))?.record.siblings.length ?? 0) > 0
   }
 
-  /** `undefined` if the link turns out to be silent, or the view becomes current. A read would wait on for a late reply. */
+  /**
+   * `undefined` if the link turns out to be silent, or the view becomes current. A read would wait
+   * on for a late reply.
+   */
   async #ask(key: Uint8Array, request: CheckedRequestOptions): Promise<Reading | undefined> {
     const { connectivity } = this.#run
     const needless = Promise.withResolvers<undefined>()
-    const unsubscribe = connectivity.onChange(() => (connectivity.isOffline ? needless.resolve(undefined) : undefined))
+    const unsubscribe = connectivity.onChange(() =>
+      connectivity.isOffline ? needless.resolve(undefined) : undefined
+    )
     const endIfCurrent = (caughtUp?: Uint8Array): void => {
-      if (this.#isFresh(key, request, caughtUp !== undefined && equalBytes(caughtUp, key))) needless.resolve(undefined)
+      if (this.#isFresh(key, request, caughtUp !== undefined && equalBytes(caughtUp, key)))
+        needless.resolve(undefined)
     }
     this.#view.onCurrent.add(endIfCurrent)
     try {
@@ -190,7 +247,19 @@ export class EditBasis {
   async #local(key: Uint8Array, { r }: CheckedRequestOptions): Promise<Reading> {
     const found = await this.#view.find(key)
     const { record = emptyRecord, confirmed = emptyRecord, isCurrent = false } = found ?? {}
-    const [status, n] = [found === undefined ? 'quorum' : 'ok', this.#run.protocol.owners(key).length] as const
-    return { kind: 'get', status, record, confirmed, from: isCurrent ? 'owners' : 'kept', replied: [], r: Math.min(r, Math.max(n, 1)), n }
+    const [status, n] = [
+      found === undefined ? 'quorum' : 'ok',
+      this.#run.protocol.owners(key).length
+    ] as const
+    return {
+      kind: 'get',
+      status,
+      record,
+      confirmed,
+      from: isCurrent ? 'owners' : 'kept',
+      replied: [],
+      r: Math.min(r, Math.max(n, 1)),
+      n
+    }
   }
 }

@@ -13,7 +13,9 @@ export function smallTextOf(value: Uint8Array): string | undefined {
 }
 
 /** Completes a result that was made with {@link smallTextOf}. */
-export function withLargeTexts<Result extends Pick<GetResult, 'siblings' | 'texts'>>(result: Result): Result {
+export function withLargeTexts<Result extends Pick<GetResult, 'siblings' | 'texts'>>(
+  result: Result
+): Result {
   for (const sibling of result.siblings) {
     if ((sibling.value?.length ?? 0) <= smallBytesMax) continue
     Object.defineProperty(sibling, 'text', textProperty)

@@ -1,4 +1,6 @@
-/** Reads the items of a list in order: from their owners, a page at a time, or from the local view. */
+/**
+ * Reads the items of a list in order: from their owners, a page at a time, or from the local view.
+ */
 import { concatBytes, toMapKey } from '../../core/bytes.ts'
 import { itemKey, listPrefix } from '../../core/ring/two-part-key.ts'
 import { rangeRowsMax } from '../../core/limits.ts'
@@ -53,11 +55,15 @@ export class Ranges {
     const { kept } = this.#view
     const isIntact = kept.guard(range.list)
     const reading = await this.#read(range, asked)
-    if (reading.status === 'ok' && reading.from === 'owners' && isIntact()) kept.mark(range.list, pageSpan(range, reading.next))
+    if (reading.status === 'ok' && reading.from === 'owners' && isIntact())
+      kept.mark(range.list, pageSpan(range, reading.next))
     return reading
   }
 
-  /** Skips deleted items. Pages grow with the number skipped, because a list used as a queue starts with a long run of tombstones. */
+  /**
+   * Skips deleted items. Pages grow with the number skipped, because a list used as a queue starts
+   * with a long run of tombstones.
+   */
   async #read(range: CheckedRange, asked: CheckedRequestOptions): Promise<RangeReading> {
     const isFirm = mustBeMet(asked, 'r')
     const anyItem = itemKey(range.list, ZERO)
@@ -74,28 +80,55 @@ export class Ranges {
     let bounds = first
     const own = await this.#view.keysIn(range)
     const ownNames = inOrder(own.keys(), range)
-    const page = ({ r, n }: Pick<Reading, 'r' | 'n'>, next: Uint8Array | undefined): RangeReading => {
+    const page = (
+      { r, n }: Pick<Reading, 'r' | 'n'>,
+      next: Uint8Array | undefined
+    ): RangeReading => {
       return { status: 'ok', from, items, next, isWhole: true, replied: replied ?? [], r, n }
     }
-    /** If the owners stop answering, return the items so far as a page. The next page resumes there. */
-    const unmet = async (quorum: Pick<Reading, 'replied' | 'r' | 'n'> & Partial<Page<Item>>): Promise<RangeReading> => {
+    /**
+     * If the owners stop answering, return the items so far as a page. The next page resumes there.
+     */
+    const unmet = async (
+      quorum: Pick<Reading, 'replied' | 'r' | 'n'> & Partial<Page<Item>>
+    ): Promise<RangeReading> => {
       if (bounds !== first) return page(quorum, startOf(range, bounds))
       const untilMs = Math.max(endsAtMs, this.#parts.clock.monotonicMs() + keptMs)
-      const heard = (quorum.entries ?? []).flatMap(({ key, record }) => (isWhole(record) ? [{ key, record }] : []))
+      const heard = (quorum.entries ?? []).flatMap(({ key, record }) =>
+        isWhole(record) ? [{ key, record }] : []
+      )
       if (!isFirm) await Promise.all(heard.map(({ key, record }) => this.#view.heard(key, record)))
       const kept = isFirm ? undefined : await this.#view.range(range, { heard, untilMs })
       const { replied, r, n } = quorum
-      return { status: kept === undefined ? 'quorum' : 'ok', from: 'kept', items, next: undefined, isWhole: false, replied, r, n, ...kept }
+      return {
+        status: kept === undefined ? 'quorum' : 'ok',
+        from: 'kept',
+        items,
+        next: undefined,
+        isWhole: false,
+        replied,
+        r,
+        n,
+        ...kept
+      }
     }
     for (let passed = 0, bytes = 0; ;) {
       // One extra item shows whether there is another page.
       const limit = Math.min(Math.max(range.limit + 1, passed), rangeRowsMax)
       const canAsk = await this.#reads.canAsk(anyItem, request.r, isFirm)
       const ownLeft = canAsk ? ownNames.filter(isWithin(bounds)) : []
-      const ownItems = await Promise.all(ownLeft.slice(0, limit).map(name => this.#withOwed(own.get(name) as Uint8Array)))
+      const ownItems = await Promise.all(
+        ownLeft.slice(0, limit).map(name => this.#withOwed(own.get(name) as Uint8Array))
+      )
       const outcome = canAsk ? await this.#page(range, { ...bounds, limit }, inTime()) : undefined
-      if (outcome?.status !== 'ok') return unmet(outcome ?? { replied: [], r: request.r, n: this.#parts.protocol.owners(anyItem).length })
-      const { entries, isEnd } = joined(range, outcome, { entries: ownItems, isEnd: ownLeft.length <= limit })
+      if (outcome?.status !== 'ok')
+        return unmet(
+          outcome ?? { replied: [], r: request.r, n: this.#parts.protocol.owners(anyItem).length }
+        )
+      const { entries, isEnd } = joined(range, outcome, {
+        entries: ownItems,
+        isEnd: ownLeft.length <= limit
+      })
       replied = inBoth(replied, outcome.replied)
       if (this.#reads.sourceOf(anyItem) === 'kept') from = 'kept'
       const breathe = breather(this.#parts.clock)
@@ -110,7 +143,11 @@ export class Ranges {
         if (reading.from === 'kept') from = 'kept'
         if (!hasValue(reading.record)) continue
         bytes += valueBytes(reading.record)
-        if (items.push({ key, record: reading.record }) < range.limit && bytes < (range.bytesMax ?? Infinity)) continue
+        if (
+          items.push({ key, record: reading.record }) < range.limit &&
+          bytes < (range.bytesMax ?? Infinity)
+        )
+          continue
         const isLast = isEnd && !entries.slice(index + 1).some(later => this.#mayHaveValue(later))
         return page(outcome, isLast ? undefined : nextAfter(itemOf(key), range.reverse))
       }
@@ -133,16 +170,30 @@ export class Ranges {
     { r, sloppy, timeoutMs, signal }: CheckedRequestOptions
   ): Promise<RangeOutcome> {
     const { calls, protocol } = this.#parts
-    const call: RangeCall = { list: listPrefix(range.list), ...page, isBackwards: range.reverse, isDigest: false, r, sloppy, timeoutMs }
-    const outcome = await calls.run({ kind: 'range', signal, bytes: 0, timeoutMs }, (id, failed, leftMs) =>
-      protocol.read(id, { ...call, timeoutMs: leftMs }, failed)
+    const call: RangeCall = {
+      list: listPrefix(range.list),
+      ...page,
+      isBackwards: range.reverse,
+      isDigest: false,
+      r,
+      sloppy,
+      timeoutMs
+    }
+    const outcome = await calls.run(
+      { kind: 'range', signal, bytes: 0, timeoutMs },
+      (id, failed, leftMs) => protocol.read(id, { ...call, timeoutMs: leftMs }, failed)
     )
     return outcome as RangeOutcome
   }
 
   /** Values that did not fit into the page are read by themselves, unless this device has them. */
-  async #reading({ key, record, owed, isHere }: Item, { replied, r, n }: RangeOutcome, request: CheckedRequestOptions): Promise<Reading> {
-    if (!isWhole(record)) return this.#reads.read(key, request, (await this.#view.find(key))?.confirmed)
+  async #reading(
+    { key, record, owed, isHere }: Item,
+    { replied, r, n }: RangeOutcome,
+    request: CheckedRequestOptions
+  ): Promise<Reading> {
+    if (!isWhole(record))
+      return this.#reads.read(key, request, (await this.#view.find(key))?.confirmed)
     return this.#reads.answered(
       key,
       { kind: 'get', status: 'ok', record, replied, r, n },
@@ -161,28 +212,40 @@ function inOrder(names: Iterable<string>, { reverse }: CheckedRange): readonly s
 }
 
 function isWithin({ from, before }: Bounds): (name: string) => boolean {
-  const [first, end] = [from, before].map(bound => (bound === undefined ? undefined : toMapKey(bound)))
+  const [first, end] = [from, before].map(bound =>
+    bound === undefined ? undefined : toMapKey(bound)
+  )
   return name => (first === undefined || name >= first) && (end === undefined || name < end)
 }
 
 /**
- * Merges a page from the owners with a local page, over the range that both cover. Items that only the device knows have not reached the
- * owners yet, or were deleted and reaped there.
+ * Merges a page from the owners with a local page, over the range that both cover. Items that only
+ * the device knows have not reached the owners yet, or were deleted and reaped there.
  */
 function joined(range: CheckedRange, told: Page<Item>, own: Page<OwnItem>): Page<Item> {
   const items = new Map(told.entries.map(entry => [toMapKey(entry.key), entry]))
-  for (const item of own.entries) items.set(toMapKey(item.key), { record: emptyRecord, ...items.get(toMapKey(item.key)), ...item })
+  for (const item of own.entries)
+    items.set(toMapKey(item.key), {
+      record: emptyRecord,
+      ...items.get(toMapKey(item.key)),
+      ...item
+    })
   const names = inOrder(items.keys(), range)
   const reach = ({ entries, isEnd }: Page<OwnItem | Item>): number =>
     isEnd ? names.length : names.indexOf(toMapKey(entries.at(-1)?.key ?? ZERO)) + 1
   return {
-    entries: names.slice(0, Math.min(reach(told), reach(own))).flatMap(name => items.get(name) ?? []),
+    entries: names
+      .slice(0, Math.min(reach(told), reach(own)))
+      .flatMap(name => items.get(name) ?? []),
     isEnd: told.isEnd && own.isEnd
   }
 }
 
 function boundsOf({ list, from, to }: CheckedRange): Bounds {
-  return { from: from === undefined ? undefined : itemKey(list, from), before: to === undefined ? undefined : itemKey(list, to) }
+  return {
+    from: from === undefined ? undefined : itemKey(list, from),
+    before: to === undefined ? undefined : itemKey(list, to)
+  }
 }
 
 /** The rest of a range after a key (in reverse: before it). */

@@ -14,7 +14,11 @@ interface Writers {
 }
 
 /** The siblings that callers see, deletes included. Values are copies. */
-export function siblingInfos(record: WholeRecord, view: Writers, toText = textOf): readonly SiblingInfo[] {
+export function siblingInfos(
+  record: WholeRecord,
+  view: Writers,
+  toText = textOf
+): readonly SiblingInfo[] {
   return maximalSiblings(record).map(sibling => siblingInfo(sibling, view, toText))
 }
 
@@ -38,12 +42,18 @@ function siblingInfo(
   }
 }
 
-/** Seals a context once, when it is asked for: most reads are never written back, and a seal costs more than the rest of the result. */
+/**
+ * Seals a context once, when it is asked for: most reads are never written back, and a seal costs
+ * more than the rest of the result.
+ */
 export type SealedContext = () => Uint8Array
 
 const seal = Symbol('seal')
 
-/** One getter for all results. A getter of its own would keep each result alive until the next full garbage collection. */
+/**
+ * One getter for all results. A getter of its own would keep each result alive until the next full
+ * garbage collection.
+ */
 const contextProperty = {
   enumerable: true,
   configurable: true,
@@ -52,10 +62,15 @@ const contextProperty = {
   }
 }
 
-export function withContext<Result>(result: Result, context: SealedContext): Result & { readonly context: Context } {
+export function withContext<Result>(
+  result: Result,
+  context: SealedContext
+): Result & { readonly context: Context } {
   let sealed: Uint8Array | undefined
   Object.defineProperty(result, seal, { value: () => (sealed ??= context()) })
-  return Object.defineProperty(result, 'context', contextProperty) as Result & { readonly context: Context }
+  return Object.defineProperty(result, 'context', contextProperty) as Result & {
+    readonly context: Context
+  }
 }
 
 /** What callers see of a key. */
@@ -68,7 +83,10 @@ export function getResult(
   toText = textOf
 ): GetResult {
   const { values, texts, siblings, from } = contents(outcome, view, toText)
-  return withContext({ values, texts, siblings, from, replied: outcome.replied, r: outcome.r, n: outcome.n }, context)
+  return withContext(
+    { values, texts, siblings, from, replied: outcome.replied, r: outcome.r, n: outcome.n },
+    context
+  )
 }
 
 export function contents(
@@ -78,5 +96,10 @@ export function contents(
 ): Pick<GetResult, 'values' | 'texts' | 'siblings' | 'from'> {
   const siblings = siblingInfos(record, view, toText)
   const live = siblings.filter(({ value }) => value !== undefined)
-  return { values: live.map(({ value }) => value as Uint8Array), texts: live.map(({ text }) => text), siblings, from }
+  return {
+    values: live.map(({ value }) => value as Uint8Array),
+    texts: live.map(({ text }) => text),
+    siblings,
+    from
+  }
 }

@@ -1,8 +1,9 @@
 /**
  * Reads a key from its owners, or from this peer's local copy while they are unreachable.
  *
- * Only the owners can report a key as absent, now or in a cached answer. Otherwise the key is unknown, which is an error and never an empty
- * result: an application must not show an empty list because the network is slow.
+ * Only the owners can report a key as absent, now or in a cached answer. Otherwise the key is
+ * unknown, which is an error and never an empty result: an application must not show an empty list
+ * because the network is slow.
  */
 import { emptyRecord, mergeRecords, type WholeRecord } from '../../core/versions/record.ts'
 import type { GetOutcome } from '../../protocol/machine/effect.ts'
@@ -11,12 +12,20 @@ import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import type { Answer, LocalView } from '../local/local-view.ts'
 import type { Run } from '../engine/run.ts'
 
-type ReadParts = Pick<Run, 'protocol' | 'calls' | 'metrics' | 'connectivity' | 'tickets' | 'options'>
+type ReadParts = Pick<
+  Run,
+  'protocol' | 'calls' | 'metrics' | 'connectivity' | 'tickets' | 'options'
+>
 
-/** The result of a read, with its source. Any status but `ok` means that the key's state is unknown. */
+/**
+ * The result of a read, with its source. Any status but `ok` means that the key's state is unknown.
+ */
 export interface Reading extends GetOutcome {
   readonly from: 'owners' | 'kept'
-  /** What the owners said, or what is kept of that. `record` is what callers see, with own writes on top. */
+  /**
+   * What the owners said, or what is kept of that. `record` is what callers see, with own writes on
+   * top.
+   */
   readonly confirmed: WholeRecord
 }
 
@@ -42,20 +51,33 @@ export class Reads {
       const { protocol, connectivity, options } = this.#parts
       // A device that knows that it is offline does not keep its user waiting for a connection.
       const isHopeless = protocol.hasMetNobody || (!options.durable && connectivity.isOffline)
-      if (kept !== undefined || isHopeless) return kept ?? { ...unasked, from: 'kept', confirmed: emptyRecord }
+      if (kept !== undefined || isHopeless)
+        return kept ?? { ...unasked, from: 'kept', confirmed: emptyRecord }
     }
-    // Read the hinted copy first: it may be handed off and dropped here during the read, after the owner has replied without it.
+    // Read the hinted copy first: it may be handed off and dropped here during the read, after the
+    // owner has replied without it.
     const owed = this.#parts.protocol.hasHint(key) ? await this.owed(key) : undefined
     const outcome = await this.#ask(key, request, known)
-    const reading = this.answered(key, outcome, { record: outcome.record, owed, isHere: outcome.isHere }, isFirm)
+    const reading = this.answered(
+      key,
+      outcome,
+      { record: outcome.record, owed, isHere: outcome.isHere },
+      isFirm
+    )
     if (outcome.status === 'ok' || outcome.status === 'too-large' || isFirm) return reading
     // If some values of a large key did not arrive, ignore the partial remote result.
-    return (await this.#kept(key, outcome.status === 'unfinished' ? this.#unasked(key, request.r) : outcome)) ?? reading
+    return (
+      (await this.#kept(
+        key,
+        outcome.status === 'unfinished' ? this.#unasked(key, request.r) : outcome
+      )) ?? reading
+    )
   }
 
   /**
-   * The copy that this peer still owes to an owner, if any. To be read before the owners are asked. A peer that is closed leaves it out,
-   * because it has yet to learn whether that write was deleted while it was away.
+   * The copy that this peer still owes to an owner, if any. To be read before the owners are asked.
+   * A peer that is closed leaves it out, because it has yet to learn whether that write was deleted
+   * while it was away.
    */
   async owed(key: Uint8Array): Promise<WholeRecord | undefined> {
     const { protocol } = this.#parts
@@ -63,19 +85,33 @@ export class Reads {
   }
 
   /**
-   * Gives the owners' answer to the local view, and returns what the caller sees. That is no older than what a watch shows, unless the
-   * read `isFirm`: then the caller wants the word of exactly that quorum.
+   * Gives the owners' answer to the local view, and returns what the caller sees. That is no older
+   * than what a watch shows, unless the read `isFirm`: then the caller wants the word of exactly
+   * that quorum.
    */
   answered(key: Uint8Array, outcome: GetOutcome, given: Answer, isFirm: boolean): Reading {
     // The peer may have learned of its absence during the read.
-    const answer = given.owed !== undefined && this.#parts.protocol.isClosed ? { ...given, owed: undefined } : given
+    const answer =
+      given.owed !== undefined && this.#parts.protocol.isClosed
+        ? { ...given, owed: undefined }
+        : given
     const from = this.sourceOf(key)
-    const confirmed = answer.owed === undefined ? answer.record : mergeRecords(answer.record, answer.owed)
-    const held = outcome.status === 'ok' && from === 'owners' ? this.#view.told(key, answer) : confirmed
-    return { from, ...outcome, confirmed, record: this.#view.stored.shown(key, isFirm ? confirmed : held) }
+    const confirmed =
+      answer.owed === undefined ? answer.record : mergeRecords(answer.record, answer.owed)
+    const held =
+      outcome.status === 'ok' && from === 'owners' ? this.#view.told(key, answer) : confirmed
+    return {
+      from,
+      ...outcome,
+      confirmed,
+      record: this.#view.stored.shown(key, isFirm ? confirmed : held)
+    }
   }
 
-  /** False if no owner can be queried: this peer has met nobody, or has no connection and none is about to open. */
+  /**
+   * False if no owner can be queried: this peer has met nobody, or has no connection and none is
+   * about to open.
+   */
   async canAsk(key: Uint8Array, r: number, isFirm: boolean): Promise<boolean> {
     const { connectivity } = this.#parts
     if (this.#parts.protocol.hasMetNobody) return false
@@ -91,27 +127,45 @@ export class Reads {
 
   /** The source to report. An owner that is cut off from the other owners may be stale. */
   sourceOf(key: Uint8Array): Reading['from'] {
-    return !this.#parts.connectivity.isOnline && this.#parts.protocol.countedOwners(key).length > 1 ? 'kept' : 'owners'
+    return !this.#parts.connectivity.isOnline && this.#parts.protocol.countedOwners(key).length > 1
+      ? 'kept'
+      : 'owners'
   }
 
-  #ask(key: Uint8Array, { r, timeoutMs, sloppy, signal }: CheckedRequestOptions, known: WholeRecord | undefined): Promise<GetOutcome> {
+  #ask(
+    key: Uint8Array,
+    { r, timeoutMs, sloppy, signal }: CheckedRequestOptions,
+    known: WholeRecord | undefined
+  ): Promise<GetOutcome> {
     const { calls, protocol, metrics } = this.#parts
     metrics.count('get.started')
-    const outcome = calls.run({ kind: 'read', signal, bytes: 0, timeoutMs }, (call, failed, leftMs) =>
-      protocol.read(call, { key, r, timeoutMs: leftMs, sloppy, known }, failed)
+    const outcome = calls.run(
+      { kind: 'read', signal, bytes: 0, timeoutMs },
+      (call, failed, leftMs) =>
+        protocol.read(call, { key, r, timeoutMs: leftMs, sloppy, known }, failed)
     )
     return outcome as Promise<GetOutcome>
   }
 
-  /** The local view, with what too few owners have said in `outcome`; `undefined` if the key is unknown. */
+  /**
+   * The local view, with what too few owners have said in `outcome`; `undefined` if the key is
+   * unknown.
+   */
   async #kept(key: Uint8Array, outcome: GetOutcome): Promise<Reading | undefined> {
     await this.#view.heard(key, outcome.record)
     const found = await this.#view.find(key)
     if (found === undefined && outcome.record.siblings.length === 0) return undefined
     this.#parts.metrics.count('get.kept')
-    // Of equal records the first is taken. That of the view may come from a feed, and lack the superseded writes.
+    // Of equal records the first is taken. That of the view may come from a feed, and lack the
+    // superseded writes.
     const confirmed = mergeRecords(outcome.record, found?.confirmed ?? emptyRecord)
-    return { ...outcome, status: 'ok', from: 'kept', confirmed, record: this.#view.stored.shown(key, confirmed) }
+    return {
+      ...outcome,
+      status: 'ok',
+      from: 'kept',
+      confirmed,
+      record: this.#view.stored.shown(key, confirmed)
+    }
   }
 
   /** True when this peer alone meets the read quorum. */
@@ -123,6 +177,13 @@ export class Reads {
   /** The outcome of a read that was sent to no peer. */
   #unasked(key: Uint8Array, r: number): GetOutcome {
     const n = this.#parts.protocol.owners(key).length
-    return { kind: 'get', status: 'quorum', record: emptyRecord, replied: [], r: Math.min(r, Math.max(n, 1)), n }
+    return {
+      kind: 'get',
+      status: 'quorum',
+      record: emptyRecord,
+      replied: [],
+      r: Math.min(r, Math.max(n, 1)),
+      n
+    }
   }
 }

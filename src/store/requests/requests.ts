@@ -1,4 +1,7 @@
-/** Lets callers' requests in, keeps those of one key in order, and counts them until they end. Their input has been checked. */
+/**
+ * Lets callers' requests in, keeps those of one key in order, and counts them until they end. Their
+ * input has been checked.
+ */
 import { openContext } from '../../core/versions/context-token.ts'
 import type { DeleteResult, GetResult, PutResult, RangeResult } from '../api/requests.ts'
 import { mustBeMet, type CheckedRange, type CheckedRequestOptions } from '../input/options.ts'
@@ -80,18 +83,29 @@ export class Requests {
     }
   }
 
-  async put(key: Uint8Array, context: ContextToken, value: Uint8Array, request: CheckedRequestOptions): Promise<PutResult> {
+  async put(
+    key: Uint8Array,
+    context: ContextToken,
+    value: Uint8Array,
+    request: CheckedRequestOptions
+  ): Promise<PutResult> {
     const call = this.#sync.began(key)
     let isAdmitted = false
     try {
       this.#admit(request)
-      const seen = seenForPut(this.#run, openContext(this.#run.seal, key, context), request.expiresAtMs)
+      const seen = seenForPut(
+        this.#run,
+        openContext(this.#run.seal, key, context),
+        request.expiresAtMs
+      )
       this.#run.calls.began()
       isAdmitted = true
       // The writes of a key enter the outbox in the order of their calls.
       const written =
         this.#turns.isTaken(key) && this.#outbox.takes(key, request)
-          ? this.#inTurn(key, request, turn => this.#writes.put(key, seen, value, request, { entered: turn.end }))
+          ? this.#inTurn(key, request, turn =>
+              this.#writes.put(key, seen, value, request, { entered: turn.end })
+            )
           : this.#writes.put(key, seen, value, request)
       return writeResult(this.#run, key, seen, await written)
     } catch (error) {
@@ -103,19 +117,35 @@ export class Requests {
     }
   }
 
-  delete(key: Uint8Array, context: ContextToken, request: CheckedRequestOptions): Promise<DeleteResult> {
+  delete(
+    key: Uint8Array,
+    context: ContextToken,
+    request: CheckedRequestOptions
+  ): Promise<DeleteResult> {
     return this.#editing(key, request, false, () => {
       const seen = openContext(this.#run.seal, key, context)
       const remove = (turn?: Turn): Promise<DeleteResult> =>
-        this.#writes.delete(key, seen, context === undefined, request, turn && { entered: turn.end })
+        this.#writes.delete(
+          key,
+          seen,
+          context === undefined,
+          request,
+          turn && { entered: turn.end }
+        )
       // A forced delete removes what it reads, as an update does.
-      return request.force || this.#outbox.takes(key, request) ? this.#inTurn(key, request, remove) : remove()
+      return request.force || this.#outbox.takes(key, request)
+        ? this.#inTurn(key, request, remove)
+        : remove()
     })
   }
 
   update(key: Uint8Array, change: Change, request: CheckedRequestOptions): Promise<PutResult> {
-    // A page may not live to see a second commit. So an edit that a tab has shown shares the commit of the one before it.
-    const entered = change.shown?.requestId !== undefined && this.#turns.isTaken(key) ? this.#outbox.expect() : undefined
+    // A page may not live to see a second commit. So an edit that a tab has shown shares the commit
+    // of the one before it.
+    const entered =
+      change.shown?.requestId !== undefined && this.#turns.isTaken(key)
+        ? this.#outbox.expect()
+        : undefined
     const update = (turn: Turn): Promise<PutResult> => {
       const end = (): void => {
         entered?.()
@@ -123,19 +153,28 @@ export class Requests {
       }
       return this.#updates.run(key, change, request, { ...turn, end })
     }
-    // An update that has yet to run is not on the screen, and must not cost the one before it the owners' answer.
+    // An update that has yet to run is not on the screen, and must not cost the one before it the
+    // owners' answer.
     const inTurn = (): Promise<PutResult> =>
-      change.patience === 'always' ? this.#turns.run(key, waitOf(request), update) : this.#inTurn(key, request, update)
+      change.patience === 'always'
+        ? this.#turns.run(key, waitOf(request), update)
+        : this.#inTurn(key, request, update)
     return this.#editing(key, request, this.#turns.isTaken(key), inTurn)
   }
 
   /**
-   * The page of a caller is about to end, so the edits of the key that have been called by now wait no longer for the owners. `made` is
-   * what it has made of an offer. That is stored at once, because the page may not live to be asked for it.
+   * The page of a caller is about to end, so the edits of the key that have been called by now wait
+   * no longer for the owners. `made` is what it has made of an offer. That is stored at once,
+   * because the page may not live to be asked for it.
    */
   hurry(key: Uint8Array, made: PlannedWrite | undefined): Promise<void> {
     if (made !== undefined) this.#basis.enter(plannedAsWrite(key, made, false))
-    return this.#hurrying(key, 0, { signal: undefined, timeoutMs: undefined }, async () => undefined)
+    return this.#hurrying(
+      key,
+      0,
+      { signal: undefined, timeoutMs: undefined },
+      async () => undefined
+    )
   }
 
   hurryAll(): void {
@@ -166,12 +205,23 @@ export class Requests {
   }
 
   /** For a write whose value is settled. On a device it belongs on the disk at once. */
-  #inTurn<Result>(key: Uint8Array, request: CheckedRequestOptions, action: (turn: Turn) => Promise<Result>): Promise<Result> {
+  #inTurn<Result>(
+    key: Uint8Array,
+    request: CheckedRequestOptions,
+    action: (turn: Turn) => Promise<Result>
+  ): Promise<Result> {
     const isBehind = this.#turns.isTaken(key) && this.#outbox.takes(key, request)
-    return isBehind ? this.#hurrying(key, unsavedMs, waitOf(request), action) : this.#turns.run(key, waitOf(request), action)
+    return isBehind
+      ? this.#hurrying(key, unsavedMs, waitOf(request), action)
+      : this.#turns.run(key, waitOf(request), action)
   }
 
-  #hurrying<Result>(key: Uint8Array, afterMs: number, limits: WaitLimits, action: (turn: Turn) => Promise<Result>): Promise<Result> {
+  #hurrying<Result>(
+    key: Uint8Array,
+    afterMs: number,
+    limits: WaitLimits,
+    action: (turn: Turn) => Promise<Result>
+  ): Promise<Result> {
     const end = this.#basis.hurry(key, afterMs)
     const begin = (turn: Turn): Promise<Result> => {
       end()
@@ -187,11 +237,16 @@ export class Requests {
     this.#run.calls.mustHaveRoom(wouldWait ? undefined : this.#turns)
   }
 
-  /** Warns once that read and write quorums do not overlap. That is a valid choice, not an error. */
+  /**
+   * Warns once that read and write quorums do not overlap. That is a valid choice, not an error.
+   */
   #warnOfGap({ r, w }: Pick<CheckedRequestOptions, 'r' | 'w'>): void {
     const { replicas, logger } = this.#run.options
     if (this.#hasWarnedOfGap || r + w > replicas) return
     this.#hasWarnedOfGap = true
-    logger.warn('a read may miss the latest write: r and w together are not more than the number of owners', { r, w, owners: replicas })
+    logger.warn(
+      'a read may miss the latest write: r and w together are not more than the number of owners',
+      { r, w, owners: replicas }
+    )
   }
 }

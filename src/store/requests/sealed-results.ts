@@ -1,4 +1,7 @@
-/** The results of a running peer. Each has a context that is sealed for its key, so that a caller cannot forge one or use it for another. */
+/**
+ * The results of a running peer. Each has a context that is sealed for its key, so that a caller
+ * cannot forge one or use it for another.
+ */
 import { afterEnd, seenByPut, seenByWriter } from '../../core/versions/beginning.ts'
 import { sealContext } from '../../core/versions/context-seal.ts'
 import type { Seen, WholeRecord } from '../../core/versions/record.ts'
@@ -34,25 +37,47 @@ function serversMs({ protocol, clock }: Sealer): number {
 /** What a read has found, whether or not it met its quorum. */
 export function resultOf(run: Sealer, key: Uint8Array, reading: Reading): GetResult {
   return withLargeTexts(
-    getResult(reading, run.protocol.members, () => sealContext(run.seal, key, seenIn(run, reading.record)), smallTextOf)
+    getResult(
+      reading,
+      run.protocol.members,
+      () => sealContext(run.seal, key, seenIn(run, reading.record)),
+      smallTextOf
+    )
   )
 }
 
 /** The result of a read that met its quorum. Otherwise throws its error. */
-export function readResult(run: Sealer, key: Uint8Array, reading: Reading, request: CheckedRequestOptions): GetResult {
+export function readResult(
+  run: Sealer,
+  key: Uint8Array,
+  reading: Reading,
+  request: CheckedRequestOptions
+): GetResult {
   const result = resultOf(run, key, reading)
   if (reading.status !== 'ok') throw getError(reading, result, mustBeMet(request, 'r'))
   return result
 }
 
 /** The result of an acknowledged write that had `seen` this much. */
-export function writeResult({ seal }: Sealer, key: Uint8Array, seen: Seen, outcome: PutOutcome): PutResult {
+export function writeResult(
+  { seal }: Sealer,
+  key: Uint8Array,
+  seen: Seen,
+  outcome: PutOutcome
+): PutResult {
   const { dot, stamp, request } = outcome
   if (dot === undefined) throw putError(outcome)
-  return putResult(outcome, () => sealContext(seal, key, seenAfterPut(seen, { request, dot }, stamp)))
+  return putResult(outcome, () =>
+    sealContext(seal, key, seenAfterPut(seen, { request, dot }, stamp))
+  )
 }
 
-export function deleteResult(run: Sealer, key: Uint8Array, seen: Seen, outcome: PutOutcome): PutResult {
+export function deleteResult(
+  run: Sealer,
+  key: Uint8Array,
+  seen: Seen,
+  outcome: PutOutcome
+): PutResult {
   return writeResult(run, key, afterEnd(seen, serversMs(run)), outcome)
 }
 
@@ -62,22 +87,38 @@ export function keyChange(run: Sealer, key: Uint8Array, shown: Shown): WatchChan
 
 /** The parts for a result that `withLargeTexts` completes. */
 export function withSmallTexts(run: Sealer, key: Uint8Array, shown: Shown): WatchChange {
-  return withContext({ key: key.slice(), ...contents(shown, run.protocol.members, smallTextOf) }, () =>
-    sealContext(run.seal, key, seenIn(run, shown.record))
+  return withContext(
+    { key: key.slice(), ...contents(shown, run.protocol.members, smallTextOf) },
+    () => sealContext(run.seal, key, seenIn(run, shown.record))
   )
 }
 
 /** An item of a list, without what a tab can make of its siblings by itself. */
-export function viewItem(run: Sealer, key: Uint8Array, record: WholeRecord): Pick<RangeEntry, 'item' | 'siblings' | 'context'> {
+export function viewItem(
+  run: Sealer,
+  key: Uint8Array,
+  record: WholeRecord
+): Pick<RangeEntry, 'item' | 'siblings' | 'context'> {
   const item = { item: itemOf(key).slice(), siblings: siblingInfos(record, run.protocol.members) }
   return withContext(item, () => sealContext(run.seal, key, seenIn(run, record)))
 }
 
-export function rangeChange(run: Sealer, { items, next, from, isWhole }: RangeReading): RangeChange {
+export function rangeChange(
+  run: Sealer,
+  { items, next, from, isWhole }: RangeReading
+): RangeChange {
   const entries = items.map(({ key, record }): RangeEntry => {
     const { values, texts, siblings, context } = withSmallTexts(run, key, { record, from })
     const item = itemOf(key).slice()
-    return withLargeTexts({ key: key.slice(), item, itemText: textOf(item), values, texts, siblings, context })
+    return withLargeTexts({
+      key: key.slice(),
+      item,
+      itemText: textOf(item),
+      values,
+      texts,
+      siblings,
+      context
+    })
   })
   return { entries, next, from, isWhole }
 }

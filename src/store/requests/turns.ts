@@ -1,6 +1,6 @@
 /**
- * Serialises the updates of a key in call order, so that each reads what the previous one wrote. Without that, a peer would conflict with
- * itself whenever its user is quicker than the network.
+ * Serialises the updates of a key in call order, so that each reads what the previous one wrote.
+ * Without that, a peer would conflict with itself whenever its user is quicker than the network.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
@@ -37,9 +37,14 @@ export class Turns {
   /**
    * Runs `action` once all earlier actions for the same key have ended their turns.
    *
-   * @throws `ERR_ABORTED`, or `ERR_OVERLOADED` when the turn did not come in time; then `action` was not begun
+   * @throws `ERR_ABORTED`, or `ERR_OVERLOADED` when the turn did not come in time; then `action`
+   * was not begun
    */
-  async run<Result>(key: Uint8Array, limits: WaitLimits, action: (turn: Turn) => Promise<Result>): Promise<Result> {
+  async run<Result>(
+    key: Uint8Array,
+    limits: WaitLimits,
+    action: (turn: Turn) => Promise<Result>
+  ): Promise<Result> {
     const mapKey = toMapKey(key)
     let isHeld = false
     const take = (): Promise<void> | undefined => {
@@ -94,7 +99,10 @@ export class Turns {
           reject(error)
         }
         queue.set(resolve, giveUp)
-        signal?.addEventListener('abort', () => giveUp(aborted(undefined, signal)), { once: true, signal: over.signal })
+        signal?.addEventListener('abort', () => giveUp(aborted(undefined, signal)), {
+          once: true,
+          signal: over.signal
+        })
         if (timeoutMs === undefined) return
         const cancel = this.#clock.schedule(timeoutMs, () => giveUp(tooLate(timeoutMs)))
         over.signal.addEventListener('abort', cancel, { once: true })

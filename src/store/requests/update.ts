@@ -1,8 +1,9 @@
 /**
- * An update: read the key, let the caller decide on a value, write it, and merge what others wrote meanwhile.
+ * An update: read the key, let the caller decide on a value, write it, and merge what others wrote
+ * meanwhile.
  *
- * The caller gets a plan for the write and answers with the whole write. So a tab whose leader went away can give the next one the same
- * write again, and its change counts once.
+ * The caller gets a plan for the write and answers with the whole write. So a tab whose leader went
+ * away can give the next one the same write again, and its change counts once.
  */
 import { equalBytes, toMapKey } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
@@ -13,7 +14,12 @@ import { storedRequest } from '../../core/stored-request.ts'
 import { indeterminateEditsMax, seenWritesMax } from '../../core/limits.ts'
 import { compareDots } from '../../core/versions/dot.ts'
 import { keptExpiryMs } from '../../core/versions/overdue.ts'
-import { maximalSiblings, nothingSeen, type Seen, type WholeRecord } from '../../core/versions/record.ts'
+import {
+  maximalSiblings,
+  nothingSeen,
+  type Seen,
+  type WholeRecord
+} from '../../core/versions/record.ts'
 import type { PutResult, SiblingInfo } from '../api/requests.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import type { Entry, Write } from '../outbox/entry.ts'
@@ -24,7 +30,14 @@ import type { EditBasis, Patience } from './edit-basis.ts'
 import type { Reading, Reads } from './reads.ts'
 import { earlierUpdate } from './retries.ts'
 import type { Run } from '../engine/run.ts'
-import { deleteResult, readResult, resultOf, seenForPut, seenIn, writeResult } from './sealed-results.ts'
+import {
+  deleteResult,
+  readResult,
+  resultOf,
+  seenForPut,
+  seenIn,
+  writeResult
+} from './sealed-results.ts'
 import type { Turn } from './turns.ts'
 import { isRepetition, type WriteParts, type Writes } from './write.ts'
 
@@ -42,12 +55,16 @@ export interface UpdateRound {
   readonly plan: WritePlan
   /** True if the siblings are from a kept copy. */
   readonly isKept?: boolean
-  /** The owners have not answered yet. The write of this round is only stored, in case the page ends before the real round. */
+  /**
+   * The owners have not answered yet. The write of this round is only stored, in case the page ends
+   * before the real round.
+   */
   readonly isDraft?: boolean
   /**
-   * Makes the round an *offer*, whose answer is ignored: the owners have not answered yet, and the caller keeps the round in case its page
-   * ends (`tabs/carried-updates.ts`). It is the sibling as which one of the caller's updates sees the result of the one before.
-   * That result is not written by itself, so it has no request id.
+   * Makes the round an *offer*, whose answer is ignored: the owners have not answered yet, and the
+   * caller keeps the round in case its page ends (`tabs/carried-updates.ts`). It is the sibling as
+   * which one of the caller's updates sees the result of the one before. That result is not written
+   * by itself, so it has no request id.
    */
   readonly standIn?: SiblingInfo | undefined
 }
@@ -55,11 +72,17 @@ export interface UpdateRound {
 export interface PlannedWrite extends WritePlan {
   /** `undefined` deletes. */
   readonly value: Uint8Array | undefined
-  /** True if every reader merges the key's siblings, so that a further round would only tidy them up. */
+  /**
+   * True if every reader merges the key's siblings, so that a further round would only tidy them
+   * up.
+   */
   readonly isMergedByReaders?: boolean
 }
 
-/** An edit as its caller's screen has it. It is written as it is if that tab has gone before it could be asked. */
+/**
+ * An edit as its caller's screen has it. It is written as it is if that tab has gone before it
+ * could be asked.
+ */
 export interface ShownEdit {
   readonly value: Uint8Array
   /** The values that it was made to. */
@@ -84,7 +107,10 @@ export class Updates {
   readonly #basis: EditBasis
   readonly #outbox: Outbox
   readonly #writes: Writes
-  /** Direct writes that may have been stored. They never entered the outbox, and a retry must still send the same bytes. */
+  /**
+   * Direct writes that may have been stored. They never entered the outbox, and a retry must still
+   * send the same bytes.
+   */
   readonly #inDoubt = new RecentMap<string, PlannedWrite>(indeterminateEditsMax)
 
   constructor({ run, reads, basis, outbox }: WriteParts, writes: Writes) {
@@ -95,17 +121,31 @@ export class Updates {
     this.#writes = writes
   }
 
-  /** Runs in the key's turn. On a device that ends when the write is in the outbox, so typing does not wait for round trips. */
-  async run(key: Uint8Array, change: Change, request: CheckedRequestOptions, turn: Turn): Promise<PutResult> {
+  /**
+   * Runs in the key's turn. On a device that ends when the write is in the outbox, so typing does
+   * not wait for round trips.
+   */
+  async run(
+    key: Uint8Array,
+    change: Change,
+    request: CheckedRequestOptions,
+    turn: Turn
+  ): Promise<PutResult> {
     const unsent = this.#repeatedInOutbox(key, request, turn)
     if (unsent !== undefined) return unsent
     const isPut = change.patience === 'if-known'
     // A put reads first, but its caller has asked to write.
     if (isPut) this.#run.tickets?.mustGrant('write', key)
     const read = this.#basis.read(key, request, change.patience)
-    const draft = isPut ? await this.#basis.draft(key, request, read, local => this.#drafted(key, local, change, request)) : undefined
-    // Only the owners can tell whether an update with a request id is a retry. Without an offer, the update is merely hurried.
-    if (change.takesOffer && request.requestId === undefined) this.#offer(key, read, change, request).catch(() => undefined)
+    const draft = isPut
+      ? await this.#basis.draft(key, request, read, local =>
+          this.#drafted(key, local, change, request)
+        )
+      : undefined
+    // Only the owners can tell whether an update with a request id is a retry. Without an offer,
+    // the update is merely hurried.
+    if (change.takesOffer && request.requestId === undefined)
+      this.#offer(key, read, change, request).catch(() => undefined)
     let isMergedByReaders = false
     const decide = async (round: UpdateRound): Promise<PlannedWrite> => {
       const write = await change.decide(round)
@@ -117,8 +157,10 @@ export class Updates {
       const reading = await read
       const repeated = this.#repeated(key, reading, request, turn)
       if (repeated !== undefined) return await repeated
-      // The draft may yet count: the next leading tab finds it, and a backup has it. So the write supersedes it, and must contain it.
-      const basis = draft === undefined ? reading : { ...reading, record: draft.onTopOf(reading.record) }
+      // The draft may yet count: the next leading tab finds it, and a backup has it. So the write
+      // supersedes it, and must contain it.
+      const basis =
+        draft === undefined ? reading : { ...reading, record: draft.onTopOf(reading.record) }
       written = await this.#round(key, basis, { ...change, decide }, request, turn, draft)
     } catch (error) {
       if (draft !== undefined && error instanceof CallerGone) this.#outbox.enterDraft(draft)
@@ -126,7 +168,8 @@ export class Updates {
     } finally {
       if (draft !== undefined) await this.#basis.endDraft(draft, request)
     }
-    // A tidying write is no edit, and yet it would win over a concurrent delete. A device's write may be under way for long.
+    // A tidying write is no edit, and yet it would win over a concurrent delete. A device's write
+    // may be under way for long.
     if (isMergedByReaders && this.#outbox.takes(key, request)) return written
     for (let round = 2; written.siblings > 1 && round <= updateRoundsMax; round++) {
       this.#run.metrics.count('update.conflict')
@@ -149,23 +192,49 @@ export class Updates {
   }
 
   /** The real write is made afterwards, because it must replace what the owners have. */
-  async #drafted(key: Uint8Array, local: Reading, { decide }: Change, request: CheckedRequestOptions): Promise<Write> {
+  async #drafted(
+    key: Uint8Array,
+    local: Reading,
+    { decide }: Change,
+    request: CheckedRequestOptions
+  ): Promise<Write> {
     const { siblings } = resultOf(this.#run, key, local)
-    const write = await decide({ siblings, plan: this.#plan(local, siblings, request), isDraft: true })
+    const write = await decide({
+      siblings,
+      plan: this.#plan(local, siblings, request),
+      isDraft: true
+    })
     return plannedAsWrite(key, write, request.requestId !== undefined)
   }
 
-  async #offer(key: Uint8Array, read: Promise<Reading>, { decide }: Change, request: CheckedRequestOptions): Promise<void> {
-    const local = mustBeMet(request, 'r') ? undefined : await this.#basis.localIfSlow(key, request, read)
+  async #offer(
+    key: Uint8Array,
+    read: Promise<Reading>,
+    { decide }: Change,
+    request: CheckedRequestOptions
+  ): Promise<void> {
+    const local = mustBeMet(request, 'r')
+      ? undefined
+      : await this.#basis.localIfSlow(key, request, read)
     if (local?.status !== 'ok') return
     const { siblings } = resultOf(this.#run, key, local)
     const plan = this.#plan(local, siblings, request)
-    const planned = this.#outbox.entryOf(plannedAsWrite(key, { ...plan, value: new Uint8Array(0) }, false))
-    const [standIn] = resultOf(this.#run, key, { ...local, record: planned.onTopOf(local.record) }).siblings
-    if (standIn !== undefined) await decide({ siblings, plan, isKept: true, standIn: { ...standIn, requestId: '' } })
+    const planned = this.#outbox.entryOf(
+      plannedAsWrite(key, { ...plan, value: new Uint8Array(0) }, false)
+    )
+    const [standIn] = resultOf(this.#run, key, {
+      ...local,
+      record: planned.onTopOf(local.record)
+    }).siblings
+    if (standIn !== undefined)
+      await decide({ siblings, plan, isKept: true, standIn: { ...standIn, requestId: '' } })
   }
 
-  #plan({ record }: Reading, siblings: readonly SiblingInfo[], { requestId, expiresAtMs }: CheckedRequestOptions): WritePlan {
+  #plan(
+    { record }: Reading,
+    siblings: readonly SiblingInfo[],
+    { requestId, expiresAtMs }: CheckedRequestOptions
+  ): WritePlan {
     return {
       seen: seenIn(this.#run, record),
       requestId: requestId ?? this.#writes.nextRequest(),
@@ -174,45 +243,76 @@ export class Updates {
   }
 
   /** `undefined` if a later write has merged the siblings already. */
-  async #merge(key: Uint8Array, change: Change, request: CheckedRequestOptions, turn: Turn): Promise<PutResult | undefined> {
+  async #merge(
+    key: Uint8Array,
+    change: Change,
+    request: CheckedRequestOptions,
+    turn: Turn
+  ): Promise<PutResult | undefined> {
     const wasPassedOn = await turn.takeAgain()
     const reading = await this.#reads.read(key, request)
-    return wasPassedOn && maximalSiblings(reading.record).length < 2 ? undefined : this.#round(key, reading, change, request, turn)
+    return wasPassedOn && maximalSiblings(reading.record).length < 2
+      ? undefined
+      : this.#round(key, reading, change, request, turn)
   }
 
   /** A retry of a write that the outbox has. Running the change again would count it twice. */
-  #repeatedInOutbox(key: Uint8Array, request: CheckedRequestOptions, turn: Turn): Promise<PutResult> | undefined {
+  #repeatedInOutbox(
+    key: Uint8Array,
+    request: CheckedRequestOptions,
+    turn: Turn
+  ): Promise<PutResult> | undefined {
     const { requestId } = request
     if (requestId === undefined || !this.#outbox.takes(key, request)) return undefined
     const name = withoutValue(folded(requestId))
-    const outcome = this.#outbox.repeat(key, stored => stored === requestId || withoutValue(stored) === name, request)
+    const outcome = this.#outbox.repeat(
+      key,
+      stored => stored === requestId || withoutValue(stored) === name,
+      request
+    )
     if (outcome === undefined) return undefined
     turn.end()
-    return this.#writes.answer(key, outcome, request).then(written => writeResult(this.#run, key, nothingSeen, written))
+    return this.#writes
+      .answer(key, outcome, request)
+      .then(written => writeResult(this.#run, key, nothingSeen, written))
   }
 
   /**
-   * Handles a retried update that was already applied, perhaps as part of a later value. That value is rewritten unchanged to reach the
-   * quorum.
+   * Handles a retried update that was already applied, perhaps as part of a later value. That value
+   * is rewritten unchanged to reach the quorum.
    */
-  #repeated(key: Uint8Array, { record, confirmed }: Reading, request: CheckedRequestOptions, turn: Turn): Promise<PutResult> | undefined {
+  #repeated(
+    key: Uint8Array,
+    { record, confirmed }: Reading,
+    request: CheckedRequestOptions,
+    turn: Turn
+  ): Promise<PutResult> | undefined {
     if (request.requestId === undefined) return undefined
     const { members } = this.#run.protocol
     // The view may have its record from a feed, which leaves out the superseded writes.
-    const earlier = earlierUpdate(record, request.requestId, members) ?? earlierUpdate(confirmed, request.requestId, members)
+    const earlier =
+      earlierUpdate(record, request.requestId, members) ??
+      earlierUpdate(confirmed, request.requestId, members)
     if (earlier?.current === undefined) {
       const inDoubt = this.#inDoubt.get(nameOf(key, request.requestId))
       return inDoubt && this.#write(key, inDoubt, request, request.requestId, turn)
     }
     const { current, dot } = earlier
-    // At a coordinator that lacks this write, it must supersede only what its original writer had seen.
+    // At a coordinator that lacks this write, it must supersede only what its original writer had
+    // seen.
     const seen = { ...nothingSeen, writes: current.superseded.slice(0, seenWritesMax) }
-    const again = { ...request, requestId: retryIdOf(current.request), expiresAtMs: current.expiresAtMs }
+    const again = {
+      ...request,
+      requestId: retryIdOf(current.request),
+      expiresAtMs: current.expiresAtMs
+    }
     const own = current.superseded.find(write => compareDots(write.dot, dot) === 0)
     // The caller has not seen a later value: its context covers its own write only.
     return this.#writes
       .put(key, seen, current.value, again, { entered: turn.end })
-      .then(written => writeResult(this.#run, key, own === undefined ? seen : nothingSeen, { ...written, ...own }))
+      .then(written =>
+        writeResult(this.#run, key, own === undefined ? seen : nothingSeen, { ...written, ...own })
+      )
   }
 
   async #round(
@@ -223,10 +323,17 @@ export class Updates {
     turn: Turn,
     draft?: Entry
   ): Promise<PutResult> {
-    const isBlind = change.patience !== 'always' && reading.status === 'quorum' && !mustBeMet(request, 'r')
-    const { siblings } = isBlind ? resultOf(this.#run, key, reading) : readResult(this.#run, key, reading, request)
+    const isBlind =
+      change.patience !== 'always' && reading.status === 'quorum' && !mustBeMet(request, 'r')
+    const { siblings } = isBlind
+      ? resultOf(this.#run, key, reading)
+      : readResult(this.#run, key, reading, request)
     const { shown } = change
-    const plan = this.#plan(reading, siblings, shown?.requestId === undefined ? request : { ...request, requestId: shown.requestId })
+    const plan = this.#plan(
+      reading,
+      siblings,
+      shown?.requestId === undefined ? request : { ...request, requestId: shown.requestId }
+    )
     const unsent = this.#outbox.entries.ofKey(key).filter(({ stage }) => stage === 'waiting')
     let write: PlannedWrite
     try {
@@ -238,16 +345,38 @@ export class Updates {
     }
     if (unsent.some(({ stage }) => stage === 'refused')) throw madeToRefused()
     // Another id than the plan's is that of an earlier attempt, which makes this write a retry.
-    return this.#write(key, write, request, write.requestId === plan.requestId ? request.requestId : write.requestId, turn, draft)
+    return this.#write(
+      key,
+      write,
+      request,
+      write.requestId === plan.requestId ? request.requestId : write.requestId,
+      turn,
+      draft
+    )
   }
 
-  /** Only the calling tab can merge. So the values that it had not seen stay beside the edit, and the readers merge them. */
-  #asShown({ value, base, expiresAtMs }: ShownEdit, record: WholeRecord, { requestId }: WritePlan): PlannedWrite {
-    const isSeen = (other: Uint8Array): boolean => base.some(seen => seen !== undefined && equalBytes(seen, other))
-    const unseen = maximalSiblings(record).filter(sibling => sibling.value !== undefined && !isSeen(sibling.value))
+  /**
+   * Only the calling tab can merge. So the values that it had not seen stay beside the edit, and
+   * the readers merge them.
+   */
+  #asShown(
+    { value, base, expiresAtMs }: ShownEdit,
+    record: WholeRecord,
+    { requestId }: WritePlan
+  ): PlannedWrite {
+    const isSeen = (other: Uint8Array): boolean =>
+      base.some(seen => seen !== undefined && equalBytes(seen, other))
+    const unseen = maximalSiblings(record).filter(
+      sibling => sibling.value !== undefined && !isSeen(sibling.value)
+    )
     const dots = unseen.map(({ dot }) => dot)
     const siblings = record.siblings.filter(sibling => !unseen.includes(sibling))
-    return { seen: seenIn(this.#run, { context: withoutDots(record.context, dots), siblings }), requestId, value, expiresAtMs }
+    return {
+      seen: seenIn(this.#run, { context: withoutDots(record.context, dots), siblings }),
+      requestId,
+      value,
+      expiresAtMs
+    }
   }
 
   async #write(
@@ -259,23 +388,45 @@ export class Updates {
     draft?: Entry
   ): Promise<PutResult> {
     const { value, requestId, expiresAtMs } = write
-    const options = { ...request, requestId: retryId, expiresAtMs: value === undefined ? 0 : expiresAtMs }
+    const options = {
+      ...request,
+      requestId: retryId,
+      expiresAtMs: value === undefined ? 0 : expiresAtMs
+    }
     const seen = seenForPut(this.#run, write.seen, options.expiresAtMs)
     const isEdit = !this.#basis.isHurried(key)
-    const origin = { isEdit, isUpdate: request.requestId !== undefined, firstId: requestId, draft, entered: turn.end }
+    const origin = {
+      isEdit,
+      isUpdate: request.requestId !== undefined,
+      firstId: requestId,
+      draft,
+      entered: turn.end
+    }
     try {
       const written = await this.#writes.put(key, seen, value, options, origin)
       const result = value === undefined ? deleteResult : writeResult
       return result(this.#run, key, isRepetition(request, written) ? nothingSeen : seen, written)
     } catch (error) {
-      if (isStoreError(error) && error.outcome !== 'none') this.#inDoubt.set(nameOf(key, requestId), write)
+      if (isStoreError(error) && error.outcome !== 'none')
+        this.#inDoubt.set(nameOf(key, requestId), write)
       throw error
     }
   }
 }
 
-export function plannedAsWrite(key: Uint8Array, { seen, value, requestId, expiresAtMs }: PlannedWrite, isUpdate: boolean): Write {
-  return { key, seen, value, request: storedRequest(requestId, value), isUpdate, expiresAtMs: value === undefined ? 0 : expiresAtMs }
+export function plannedAsWrite(
+  key: Uint8Array,
+  { seen, value, requestId, expiresAtMs }: PlannedWrite,
+  isUpdate: boolean
+): Write {
+  return {
+    key,
+    seen,
+    value,
+    request: storedRequest(requestId, value),
+    isUpdate,
+    expiresAtMs: value === undefined ? 0 : expiresAtMs
+  }
 }
 
 function nameOf(key: Uint8Array, id: RequestId): string {

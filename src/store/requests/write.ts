@@ -1,4 +1,7 @@
-/** Puts and deletes. A device's go through its outbox. Those of other peers, and those that name a `w`, go directly to the owners. */
+/**
+ * Puts and deletes. A device's go through its outbox. Those of other peers, and those that name a
+ * `w`, go directly to the owners.
+ */
 import { writeOf, descends } from '../../core/versions/order.ts'
 import { StoreError } from '../../core/errors.ts'
 import { toHex, toMapKey } from '../../core/bytes.ts'
@@ -62,18 +65,27 @@ export class Writes {
     this.#count = Number.parseInt(toHex(run.random.bytes(4)), 16)
   }
 
-  /** A request id: the writer's storage incarnation and a counter that starts at random in each run. */
+  /**
+   * A request id: the writer's storage incarnation and a counter that starts at random in each run.
+   */
   nextRequest(): RequestId {
     this.#count = (this.#count + 1) >>> 0
     return numberedRequest(this.#run.protocol.replicaId, this.#count)
   }
 
   /**
-   * Writes a value, or a delete. It resolves when that is acknowledged, or on a device when it is stored and no owner answers.
+   * Writes a value, or a delete. It resolves when that is acknowledged, or on a device when it is
+   * stored and no owner answers.
    *
    * It is not async: under overload most calls are refused, which must be cheap.
    */
-  put(key: Uint8Array, seen: Seen, value: Uint8Array | undefined, options: CheckedRequestOptions, origin = plain): Promise<PutOutcome> {
+  put(
+    key: Uint8Array,
+    seen: Seen,
+    value: Uint8Array | undefined,
+    options: CheckedRequestOptions,
+    origin = plain
+  ): Promise<PutOutcome> {
     const { signal, requestId, expiresAtMs = 0 } = options
     // The values of collections are made by their formats, and have not been measured yet.
     mustFit(value?.length ?? 0)
@@ -82,7 +94,8 @@ export class Writes {
       const request = storedRequest(requestId ?? origin.firstId ?? this.nextRequest(), value)
       return { key, seen, value, request, isUpdate: origin.isUpdate === true, expiresAtMs }
     }
-    if (!this.#outbox.takes(key, options)) return this.#direct(key, value?.length ?? 0, finished, options)
+    if (!this.#outbox.takes(key, options))
+      return this.#direct(key, value?.length ?? 0, finished, options)
     if (signal?.aborted === true) throw aborted(undefined, signal)
     const outcome = this.#outbox.put(finished(), options, origin)
     origin.entered?.()
@@ -90,17 +103,34 @@ export class Writes {
   }
 
   /** What the caller learns of the outcome that the outbox gives. */
-  answer(key: Uint8Array, outcome: Promise<PutOutcome>, options: CheckedRequestOptions): Promise<PutOutcome> {
-    return outcome.then(told => (told.status === 'ok' ? this.#succeeded(key, told, options) : this.#failed(key, told, options)))
+  answer(
+    key: Uint8Array,
+    outcome: Promise<PutOutcome>,
+    options: CheckedRequestOptions
+  ): Promise<PutOutcome> {
+    return outcome.then(told =>
+      told.status === 'ok' ? this.#succeeded(key, told, options) : this.#failed(key, told, options)
+    )
   }
 
   /** Deletes what the caller has `seen`. With `isBlind` the caller gave no context. */
-  async delete(key: Uint8Array, seen: Seen, isBlind: boolean, request: CheckedRequestOptions, origin = plain): Promise<DeleteResult> {
+  async delete(
+    key: Uint8Array,
+    seen: Seen,
+    isBlind: boolean,
+    request: CheckedRequestOptions,
+    origin = plain
+  ): Promise<DeleteResult> {
     // With a context, the read only tells whether there is anything to delete.
-    const read = this.#basis.read(key, request, request.isMade === true ? 'never' : isBlind || request.force ? 'always' : 'if-online')
+    const read = this.#basis.read(
+      key,
+      request,
+      request.isMade === true ? 'never' : isBlind || request.force ? 'always' : 'if-online'
+    )
     const draft = await this.#basis.draft(key, request, read, async ({ record }) => {
       const covered = request.force ? seenIn(this.#run, record, seen) : seen
-      // A retry must not cover what was written since its first attempt, and only the owners' answer can tell a retry.
+      // A retry must not cover what was written since its first attempt, and only the owners'
+      // answer can tell a retry.
       if (covered.context.vector.size === 0 || request.named.includes('requestId')) return undefined
       return {
         key,
@@ -128,10 +158,15 @@ export class Writes {
   ): Promise<DeleteResult> {
     const found = resultOf(this.#run, key, current)
     const { record, status, from } = current
-    // The values that the caller read existed. They are gone only if the replies cover its whole context and have no value.
-    const isUnmet = seen !== nothingSeen && (status !== 'ok' || from !== 'owners' || !descends(record.context, seen.context))
-    const requestId = request.requestId && deleteRequest(record, request.requestId, this.#run.protocol.members)
-    const isRepeated = requestId !== undefined && writeOf(record, storedRequest(requestId, undefined)) !== undefined
+    // The values that the caller read existed. They are gone only if the replies cover its whole
+    // context and have no value.
+    const isUnmet =
+      seen !== nothingSeen &&
+      (status !== 'ok' || from !== 'owners' || !descends(record.context, seen.context))
+    const requestId =
+      request.requestId && deleteRequest(record, request.requestId, this.#run.protocol.members)
+    const isRepeated =
+      requestId !== undefined && writeOf(record, storedRequest(requestId, undefined)) !== undefined
     const existed = found.values.length > 0 || isUnmet || isRepeated
     if (!existed && status !== 'ok') throw getError(current, found, mustBeMet(request, 'r'))
     if (!existed) return { existed: false, durable: true, context: found.context }
@@ -139,15 +174,26 @@ export class Writes {
     // A retry must not supersede writes made since the first attempt.
     const covered = request.force && !isRepeated ? seenIn(this.#run, record, seen) : seen
     const written = await this.put(key, covered, undefined, { ...request, requestId }, origin)
-    const { durable, context } = deleteResult(this.#run, key, isRepetition(request, written) ? seen : covered, written)
+    const { durable, context } = deleteResult(
+      this.#run,
+      key,
+      isRepetition(request, written) ? seen : covered,
+      written
+    )
     return { existed: true, durable, context }
   }
 
   /** Does no work until the call leaves the queue. */
-  #direct(key: Uint8Array, valueBytes: number, finished: () => Write, options: CheckedRequestOptions): Promise<PutOutcome> {
+  #direct(
+    key: Uint8Array,
+    valueBytes: number,
+    finished: () => Write,
+    options: CheckedRequestOptions
+  ): Promise<PutOutcome> {
     const { calls, protocol, metrics, connectivity } = this.#run
     const { timeoutMs, sloppy, signal } = options
-    // A device that is not durable accepts its user's writes even when the other peers are unreachable.
+    // A device that is not durable accepts its user's writes even when the other peers are
+    // unreachable.
     const mayStandAlone = !this.#run.options.durable && !mustBeMet(options, 'w')
     let entry: Entry
     let counted: number
@@ -160,26 +206,56 @@ export class Writes {
       const { told: seen, value, request, isUpdate, expiresAtMs } = entry
       protocol.put(
         call,
-        { key, seen, value, request, w, sloppy, timeoutMs: leftMs, isUpdate, expiresAtMs, madeAtMs: 0, series: none },
+        {
+          key,
+          seen,
+          value,
+          request,
+          w,
+          sloppy,
+          timeoutMs: leftMs,
+          isUpdate,
+          expiresAtMs,
+          madeAtMs: 0,
+          series: none
+        },
         failed
       )
     }
     const ended = (outcome: PutOutcome): PutOutcome | Promise<PutOutcome> => {
       const { status, acknowledged, n, request } = outcome
-      if (status !== 'ok' && !(status === 'quorum' && acknowledged.length > 0 && mayStandAlone)) return this.#failed(key, outcome, options)
+      if (status !== 'ok' && !(status === 'quorum' && acknowledged.length > 0 && mayStandAlone))
+        return this.#failed(key, outcome, options)
       entry.hasCallersId = options.requestId !== undefined
-      if (this.#run.platform.inspection?.hides(request) !== true) this.#outbox.acknowledged(entry, outcome, false)
+      if (this.#run.platform.inspection?.hides(request) !== true)
+        this.#outbox.acknowledged(entry, outcome, false)
       const w = Math.min(counted, Math.max(n, 1))
-      return this.#succeeded(key, status === 'ok' && w === outcome.w ? outcome : { ...outcome, status: 'ok', w }, options)
+      return this.#succeeded(
+        key,
+        status === 'ok' && w === outcome.w ? outcome : { ...outcome, status: 'ok', w },
+        options
+      )
     }
     metrics.count('put.started')
-    const subject = { kind: 'write', request: () => entry.request, signal, bytes: key.length + valueBytes, timeoutMs } as const
+    const subject = {
+      kind: 'write',
+      request: () => entry.request,
+      signal,
+      bytes: key.length + valueBytes,
+      timeoutMs
+    } as const
     return calls.run(subject, begin).then(outcome => ended(outcome as PutOutcome))
   }
 
-  #succeeded(key: Uint8Array, outcome: PutOutcome, options: CheckedRequestOptions): PutOutcome | Promise<PutOutcome> {
+  #succeeded(
+    key: Uint8Array,
+    outcome: PutOutcome,
+    options: CheckedRequestOptions
+  ): PutOutcome | Promise<PutOutcome> {
     this.#wrote(key)
-    return isRepetition(options, outcome) ? this.#readBack(key, outcome, options).then(() => outcome) : outcome
+    return isRepetition(options, outcome)
+      ? this.#readBack(key, outcome, options).then(() => outcome)
+      : outcome
   }
 
   #failed(key: Uint8Array, outcome: PutOutcome, options: CheckedRequestOptions): Promise<never> {
@@ -188,19 +264,34 @@ export class Writes {
     return this.#toMerge(key, options).then(details => Promise.reject(putError(outcome, details)))
   }
 
-  /** Only the owners know what the first attempt of a retry superseded, and whether its write is still current. */
-  async #readBack(key: Uint8Array, { acknowledged, n, request }: PutOutcome, options: CheckedRequestOptions): Promise<void> {
+  /**
+   * Only the owners know what the first attempt of a retry superseded, and whether its write is
+   * still current.
+   */
+  async #readBack(
+    key: Uint8Array,
+    { acknowledged, n, request }: PutOutcome,
+    options: CheckedRequestOptions
+  ): Promise<void> {
     const timeoutMs = Math.min(options.timeoutMs, waits.replyMs)
     // Enough replies to include a peer that has acknowledged.
     const r = Math.max(options.r, n - acknowledged.length + 1)
     const found = await this.#reads.read(key, { ...options, r, timeoutMs }).catch(() => undefined)
-    if (found?.status === 'ok' && found.from === 'owners') this.#outbox.readBack(key, request, found.confirmed)
+    if (found?.status === 'ok' && found.from === 'owners')
+      this.#outbox.readBack(key, request, found.confirmed)
   }
 
-  /** Reads the values to merge for a key with too many siblings. Writes that are refused together share one read. */
-  async #toMerge(key: Uint8Array, options: CheckedRequestOptions): Promise<Readonly<Record<string, unknown>>> {
+  /**
+   * Reads the values to merge for a key with too many siblings. Writes that are refused together
+   * share one read.
+   */
+  async #toMerge(
+    key: Uint8Array,
+    options: CheckedRequestOptions
+  ): Promise<Readonly<Record<string, unknown>>> {
     const name = toMapKey(key)
-    const reading = this.#readsToMerge.get(name) ?? this.#reads.read(key, { ...options, r: 1, signal: undefined })
+    const reading =
+      this.#readsToMerge.get(name) ?? this.#reads.read(key, { ...options, r: 1, signal: undefined })
     this.#readsToMerge.set(name, reading)
     try {
       const { values, context } = resultOf(this.#run, key, await reading)
@@ -214,8 +305,14 @@ export class Writes {
   }
 }
 
-/** True for a retry that was answered with the original write. That write has not superseded what the retry read. */
-export function isRepetition({ requestId }: CheckedRequestOptions, { wallTime }: PutOutcome): boolean {
+/**
+ * True for a retry that was answered with the original write. That write has not superseded what
+ * the retry read.
+ */
+export function isRepetition(
+  { requestId }: CheckedRequestOptions,
+  { wallTime }: PutOutcome
+): boolean {
   return requestId !== undefined && wallTime === 0
 }
 

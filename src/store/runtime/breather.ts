@@ -4,7 +4,10 @@ import { pause } from './wait.ts'
 
 const sliceMs = 12
 
-/** Returns a function to await after each small step. It pauses when a slice is used up, and otherwise costs next to nothing. */
+/**
+ * Returns a function to await after each small step. It pauses when a slice is used up, and
+ * otherwise costs next to nothing.
+ */
 export function breather(clock: Clock): () => Promise<void> | undefined {
   let untilMs = clock.monotonicMs() + sliceMs
   return () => {

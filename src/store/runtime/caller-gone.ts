@@ -1,4 +1,7 @@
-/** Why a call is aborted whose tab was closed, reloaded or frozen. Unlike an abort by the application, it takes no edit back. */
+/**
+ * Why a call is aborted whose tab was closed, reloaded or frozen. Unlike an abort by the
+ * application, it takes no edit back.
+ */
 import { StoreError } from '../../core/errors.ts'
 
 export class CallerGone extends StoreError {

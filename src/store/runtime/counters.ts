@@ -15,10 +15,16 @@ export function counters(): Metrics {
   return {
     count: (name, amount = 1) => values.set(name, (values.get(name) ?? 0) + amount),
     gauge: (name, value) => values.set(name, value),
-    snapshot: () => Object.fromEntries([...values].flatMap(withFormerName).sort(([a], [b]) => (a < b ? -1 : 1)))
+    snapshot: () =>
+      Object.fromEntries([...values].flatMap(withFormerName).sort(([a], [b]) => (a < b ? -1 : 1)))
   }
 }
 
-function withFormerName([name, value]: readonly [string, number]): readonly (readonly [string, number])[] {
-  return [name, formerNames.get(name)].flatMap(each => (each === undefined ? [] : [[each, value] as const]))
+function withFormerName([name, value]: readonly [string, number]): readonly (readonly [
+  string,
+  number
+])[] {
+  return [name, formerNames.get(name)].flatMap(each =>
+    each === undefined ? [] : [[each, value] as const]
+  )
 }

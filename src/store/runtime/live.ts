@@ -1,10 +1,14 @@
 /** Values that change, in the form that UI frameworks subscribe to. */
 import { StoreError } from '../../core/errors.ts'
 
-/** A Svelte store, a source for `from` of Solid 1, and the two arguments of React's `useSyncExternalStore`. */
+/**
+ * A Svelte store, a source for `from` of Solid 1, and the two arguments of React's
+ * `useSyncExternalStore`.
+ */
 export interface Live<Value> {
   /**
-   * Calls `listener` now and after every change. Returns a function that unsubscribes. Nothing is read while nobody is subscribed.
+   * Calls `listener` now and after every change. Returns a function that unsubscribes. Nothing is
+   * read while nobody is subscribed.
    *
    * @example const stop = items.live().subscribe(({ entries }) => render(entries))
    */
@@ -18,11 +22,15 @@ export interface Live<Value> {
 }
 
 export function mustBeListener(listener: unknown): void {
-  if (typeof listener !== 'function') throw new StoreError('ERR_OPTIONS', 'subscribe needs a function.')
+  if (typeof listener !== 'function')
+    throw new StoreError('ERR_OPTIONS', 'subscribe needs a function.')
 }
 
 /** Runs `follow` from the first subscriber on. Its signal aborts when the last one has gone. */
-export function live<Value>(first: Value, follow: (set: (value: Value) => void, signal: AbortSignal) => void): Live<Value> {
+export function live<Value>(
+  first: Value,
+  follow: (set: (value: Value) => void, signal: AbortSignal) => void
+): Live<Value> {
   const listeners = new Set<() => Promise<void>>()
   let current = first
   let following: AbortController | undefined
@@ -39,7 +47,8 @@ export function live<Value>(first: Value, follow: (set: (value: Value) => void, 
           for (const tell of listeners) void tell()
         }, signal)
       }
-      // Async, so that a listener's exception is reported by the platform and stops no other listener.
+      // Async, so that a listener's exception is reported by the platform and stops no other
+      // listener.
       const tell = async (): Promise<void> => listener(current)
       listeners.add(tell)
       void tell()

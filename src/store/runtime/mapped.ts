@@ -1,5 +1,11 @@
-/** Converts the items of an async iterable. It is no async generator, whose `return` would wait for the next item. */
-export function mapped<From, To>(source: AsyncIterable<From>, convert: (from: From) => To): AsyncIterableIterator<To> {
+/**
+ * Converts the items of an async iterable. It is no async generator, whose `return` would wait for
+ * the next item.
+ */
+export function mapped<From, To>(
+  source: AsyncIterable<From>,
+  convert: (from: From) => To
+): AsyncIterableIterator<To> {
   const items = source[Symbol.asyncIterator]()
   const end = async (): Promise<IteratorReturnResult<undefined>> => {
     await items.return?.()

@@ -1,4 +1,7 @@
-/** A peer's dependencies on its platform. The entry points build them from the adapters; the simulator and tests build their own. */
+/**
+ * A peer's dependencies on its platform. The entry points build them from the adapters; the
+ * simulator and tests build their own.
+ */
 import type { StoreError } from '../../core/errors.ts'
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -57,16 +60,20 @@ export interface PlatformDefaults {
   readonly neighboursMax?: number
   /**
    * Bytes of values in one part of a record.
-   * @default `partBytesMaxDefault`; the simulator's are smaller, so that large records cost it nothing
+   * @default `partBytesMaxDefault`; the simulator's are smaller, so that large records cost it
+   * nothing
    */
   readonly partBytesMax?: number
-  /** Requests of the peer's own callers that may be in flight. @default `requestsInFlightMax`; the simulator's are fewer */
+  /**
+   * Requests of the peer's own callers that may be in flight.
+   * @default `requestsInFlightMax`; the simulator's are fewer
+   */
   readonly inFlightMax?: number
 }
 
 /**
- * Hooks for the simulator. They observe peers, crash them between any two effects, and share computations among the many peers of one
- * process.
+ * Hooks for the simulator. They observe peers, crash them between any two effects, and share
+ * computations among the many peers of one process.
  */
 export interface Inspection extends Pick<RingPeerOptions, 'ringOf' | 'recordOf'> {
   readMessage(frame: Uint8Array): Message
@@ -74,7 +81,10 @@ export interface Inspection extends Pick<RingPeerOptions, 'ringOf' | 'recordOf'>
   starts(ringPeer: RingPeer): void
   /** Called before an effect is performed; `false` drops it. */
   performs(effect: Effect): boolean
-  /** True for a write that its peer must not serve from memory, so that reads show what the replicas hold. */
+  /**
+   * True for a write that its peer must not serve from memory, so that reads show what the replicas
+   * hold.
+   */
   hides(request: RequestId): boolean
   /** Something inside the peer failed. */
   threw(error: StoreError): void
@@ -104,7 +114,10 @@ export interface Platform {
   isLocal(address: string): boolean
   /** Why an address cannot be used, or `undefined` when it can. */
   checkAddress(address: string): string | undefined
-  /** Calls `goodbye` when the platform is about to end the process. Returns a function that unsubscribes. */
+  /**
+   * Calls `goodbye` when the platform is about to end the process. Returns a function that
+   * unsubscribes.
+   */
   onGoodbye(goodbye: () => void): () => void
   /** Makes the part that serves operators. A page does without it. */
   readonly inspector?: (ringPeer: RingPeer) => RingPeer['inspector']

@@ -1,4 +1,7 @@
-/** A rate-limited logger, so that strangers cannot flood the log: a few warnings of each kind a minute, and a count of the rest. */
+/**
+ * A rate-limited logger, so that strangers cannot flood the log: a few warnings of each kind a
+ * minute, and a count of the rest.
+ */
 import type { Clock } from '../../ports/clock.ts'
 import type { Logger } from '../../ports/logger.ts'
 
@@ -13,7 +16,8 @@ export function sparingLogger(logger: Logger, clock: Clock): Logger {
     counts = new Map()
     sinceMs = nowMs
     for (const [message, count] of before)
-      if (count > perMinuteMax) logger.warn('warnings were left out', { like: message, count: count - perMinuteMax })
+      if (count > perMinuteMax)
+        logger.warn('warnings were left out', { like: message, count: count - perMinuteMax })
   }
   return {
     debug: (message, details) => logger.debug(message, details),

@@ -43,11 +43,17 @@ export function isForgotten(reason: StoreError | undefined): boolean {
 export function unlessOrdinary(stopped: Stopped): Stopped {
   const told = (reason: StoreError | undefined): StoreError | undefined =>
     reason?.code === 'ERR_CLOSED' && !isForgotten(reason) ? undefined : reason
-  return { snapshot: () => told(stopped.snapshot()), subscribe: listener => stopped.subscribe(reason => listener(told(reason))) }
+  return {
+    snapshot: () => told(stopped.snapshot()),
+    subscribe: listener => stopped.subscribe(reason => listener(told(reason)))
+  }
 }
 
 /** The list with the field `error`, which is not enumerable: an empty room still equals `[]`. */
-export function withReason<Item>(items: readonly Item[], reason: StoreError): readonly Item[] & { readonly error?: StoreError } {
+export function withReason<Item>(
+  items: readonly Item[],
+  reason: StoreError
+): readonly Item[] & { readonly error?: StoreError } {
   return Object.defineProperty([...items], 'error', { value: reason })
 }
 
@@ -70,7 +76,9 @@ export function untilStopped<Value>(
     snapshot,
     subscribe: listener => {
       mustBeListener(listener)
-      const leaveRunning = isRunning() ? running.subscribe(value => (isRunning() ? listener(value) : undefined)) : undefined
+      const leaveRunning = isRunning()
+        ? running.subscribe(value => (isRunning() ? listener(value) : undefined))
+        : undefined
       const leaveStopped = stopped.subscribe(reason => {
         if (reason === undefined) return
         leaveRunning?.()

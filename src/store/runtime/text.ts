@@ -9,7 +9,10 @@ export function utf8(text: string): Uint8Array {
   return text.length <= 64 ? encodeUtf8(text) : ownBytes(encoder.encode(text))
 }
 
-/** jsdom replaces the global `Uint8Array`, but `TextEncoder` goes on making the other kind. A record would not take that for a value. */
+/**
+ * jsdom replaces the global `Uint8Array`, but `TextEncoder` goes on making the other kind. A record
+ * would not take that for a value.
+ */
 export function ownBytes(bytes: Uint8Array): Uint8Array {
   return bytes instanceof Uint8Array || !ArrayBuffer.isView(bytes) ? bytes : new Uint8Array(bytes)
 }
@@ -46,7 +49,11 @@ export function kindOf(value: unknown): string {
 /** The message of any thrown value. */
 export function reasonOf(error: unknown): string {
   try {
-    return error instanceof Error ? error.message : typeof error === 'string' ? error : `${kindOf(error)} was thrown`
+    return error instanceof Error
+      ? error.message
+      : typeof error === 'string'
+        ? error
+        : `${kindOf(error)} was thrown`
   } catch {
     return 'something unreadable was thrown'
   }

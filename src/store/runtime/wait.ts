@@ -1,4 +1,7 @@
-/** Waiting by a peer's clock. No timer outlives its wait, so none keeps a stopped peer's process alive. */
+/**
+ * Waiting by a peer's clock. No timer outlives its wait, so none keeps a stopped peer's process
+ * alive.
+ */
 import type { Clock } from '../../ports/clock.ts'
 
 type Timers = Pick<Clock, 'schedule'>
@@ -8,8 +11,9 @@ export function pause(clock: Timers, ms: number): Promise<void> {
 }
 
 /**
- * Waits until `begin` calls one of the two functions that it gets. Resolves with `undefined` if that has not happened after `timeoutMs`.
- * `begin` runs at once, and may keep the functions for later.
+ * Waits until `begin` calls one of the two functions that it gets. Resolves with `undefined` if
+ * that has not happened after `timeoutMs`. `begin` runs at once, and may keep the functions for
+ * later.
  */
 export function within<Value = void>(
   clock: Timers,
@@ -29,11 +33,18 @@ export function within<Value = void>(
 }
 
 /** The result of `work`, or `undefined` if it has none after `timeoutMs`. The work goes on then. */
-export function atMost<Value>(clock: Timers, timeoutMs: number, work: Promise<Value>): Promise<Value | undefined> {
+export function atMost<Value>(
+  clock: Timers,
+  timeoutMs: number,
+  work: Promise<Value>
+): Promise<Value | undefined> {
   return within<Value>(clock, timeoutMs, (resolve, reject) => work.then(resolve, reject))
 }
 
-/** The result of `begin`, or `undefined` as soon as one of the signals has aborted. Work that has begun goes on then. */
+/**
+ * The result of `begin`, or `undefined` as soon as one of the signals has aborted. Work that has
+ * begun goes on then.
+ */
 export async function untilAborted<Value>(
   signals: readonly (AbortSignal | undefined)[],
   begin: () => Promise<Value>

@@ -1,22 +1,34 @@
 /**
- * The list of calls, with what a link must know to carry each. A new call is a method in `peer.ts` that checks its arguments, a function
- * in `service.ts` that does its work, and a row here, which the compiler asks for. It then works in every tab.
+ * The list of calls, with what a link must know to carry each. A new call is a method in `peer.ts`
+ * that checks its arguments, a function in `service.ts` that does its work, and a row here, which
+ * the compiler asks for. It then works in every tab.
  */
 import type { Service } from './service.ts'
 
 export type CallName = keyof Service
 export type CallerOf<Name extends CallName> = Parameters<Service[Name]>[0]
-export type InputOf<Name extends CallName> = Parameters<Service[Name]> extends [unknown, ...infer Input] ? Input : never
+export type InputOf<Name extends CallName> =
+  Parameters<Service[Name]> extends [unknown, ...infer Input] ? Input : never
 export type AnswerOf<Name extends CallName> = ReturnType<Service[Name]>
 
 interface Traits<Answer> {
-  /** A `result` is a promise, and a `stream` an async iterable. A call that answers `nothing` is not awaited. */
-  readonly answer: Answer extends AsyncIterable<unknown> ? 'stream' : Answer extends Promise<unknown> ? 'result' : 'nothing'
+  /**
+   * A `result` is a promise, and a `stream` an async iterable. A call that answers `nothing` is not
+   * awaited.
+   */
+  readonly answer: Answer extends AsyncIterable<unknown>
+    ? 'stream'
+    : Answer extends Promise<unknown>
+      ? 'result'
+      : 'nothing'
   /** After any other call, the leader first tells a follower its new status. */
   readonly isFrequent: boolean
   /** It counts towards the limit of requests that a tab has in flight. */
   readonly isCounted: boolean
-  /** It lasts until its caller ends it. So it waits for a leader without a timeout, and `stop` does not wait for it. */
+  /**
+   * It lasts until its caller ends it. So it waits for a leader without a timeout, and `stop` does
+   * not wait for it.
+   */
   readonly isEndless: boolean
 }
 

@@ -22,14 +22,20 @@ export function listChanges(
   { list, cursor }: CheckedChanges,
   signal: AbortSignal | undefined
 ): AsyncIterable<ListChanges> {
-  const bytes = cursor?.startsWith(cursorMark) === true ? fromBase64Url(cursor.slice(cursorMark.length)) : undefined
-  return mapped(followList(peer, list, { cursor: cursor === 'now' ? cursor : bytes, signal }), page => ({
-    // The feed's generator keeps its last page until the next, so the items are taken out of it.
-    changes: (page.items as FeedItem[]).splice(0).map(item => entryOf(peer.run, item)),
-    cursor: cursorMark + toBase64Url(page.cursor),
-    reset: page.reset,
-    isCurrent: page.isCurrent
-  }))
+  const bytes =
+    cursor?.startsWith(cursorMark) === true
+      ? fromBase64Url(cursor.slice(cursorMark.length))
+      : undefined
+  return mapped(
+    followList(peer, list, { cursor: cursor === 'now' ? cursor : bytes, signal }),
+    page => ({
+      // The feed's generator keeps its last page until the next, so the items are taken out of it.
+      changes: (page.items as FeedItem[]).splice(0).map(item => entryOf(peer.run, item)),
+      cursor: cursorMark + toBase64Url(page.cursor),
+      reset: page.reset,
+      isCurrent: page.isCurrent
+    })
+  )
 }
 
 function entryOf(run: Run, { key, record }: FeedItem): RangeEntry {

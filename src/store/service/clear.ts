@@ -1,4 +1,7 @@
-/** Deletes all items of lists. Each delete has the context of its read, so a write that the read did not see stays. */
+/**
+ * Deletes all items of lists. Each delete has the context of its read, so a write that the read did
+ * not see stays.
+ */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { ClearResult } from '../api/clearing.ts'
 import type { RangeResult } from '../api/requests.ts'
@@ -9,9 +12,20 @@ import type { Lifecycle } from './lifecycle.ts'
 /** Items that are read, and then deleted together. */
 const pageItems = 256
 
-export async function clearLists(peer: Lifecycle, lists: readonly Uint8Array[], request: CheckedRequestOptions): Promise<ClearResult> {
-  const reading = checkRequestOptions(peer.run.options, 'range', { timeoutMs: request.timeoutMs, signal: request.signal })
-  const read = (list: Uint8Array, from: Uint8Array | undefined, limit: number): Promise<RangeResult> =>
+export async function clearLists(
+  peer: Lifecycle,
+  lists: readonly Uint8Array[],
+  request: CheckedRequestOptions
+): Promise<ClearResult> {
+  const reading = checkRequestOptions(peer.run.options, 'range', {
+    timeoutMs: request.timeoutMs,
+    signal: request.signal
+  })
+  const read = (
+    list: Uint8Array,
+    from: Uint8Array | undefined,
+    limit: number
+  ): Promise<RangeResult> =>
     peer.requests.range({ list, from, to: undefined, limit, reverse: false }, reading)
   const ended = peer.sync.clearing(lists)
   let [deleted, isKept] = [0, false]
@@ -26,7 +40,8 @@ export async function clearLists(peer: Lifecycle, lists: readonly Uint8Array[], 
         const deletes = page.entries.map(async ({ key, context }) => {
           if ((await peer.requests.delete(key, context, request)).existed) deleted++
         })
-        // All deletes of the page end before an error is thrown, so that nothing goes on behind the caller's back.
+        // All deletes of the page end before an error is thrown, so that nothing goes on behind the
+        // caller's back.
         await Promise.allSettled(deletes)
         await Promise.all(deletes)
         isKept ||= page.from === 'kept'
@@ -45,10 +60,17 @@ export async function clearLists(peer: Lifecycle, lists: readonly Uint8Array[], 
 
 function stoppedAt(list: string | undefined, deleted: number, cause: StoreError): StoreError {
   const { code, message, outcome, details } = cause
-  const why = code === 'ERR_NOT_KNOWN_YET' ? 'This device has never read that list. Try again when it is online.' : message
-  return new StoreError(code, `The list in details.list was not cleared, after ${deleted} deletes. ${why}`, {
-    cause,
-    outcome: deleted > 0 ? 'indeterminate' : outcome,
-    details: { ...details, list, deleted }
-  })
+  const why =
+    code === 'ERR_NOT_KNOWN_YET'
+      ? 'This device has never read that list. Try again when it is online.'
+      : message
+  return new StoreError(
+    code,
+    `The list in details.list was not cleared, after ${deleted} deletes. ${why}`,
+    {
+      cause,
+      outcome: deleted > 0 ? 'indeterminate' : outcome,
+      details: { ...details, list, deleted }
+    }
+  )
 }

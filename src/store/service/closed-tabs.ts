@@ -1,8 +1,10 @@
 /**
- * A tab's offline writes wait in its database. If the tab closes and no other tab reuses the database, the next connected tab hands them
- * off. It runs a second peer on that database, which owns nothing and stops once the owners have all writes.
+ * A tab's offline writes wait in its database. If the tab closes and no other tab reuses the
+ * database, the next connected tab hands them off. It runs a second peer on that database, which
+ * owns nothing and stops once the owners have all writes.
  *
- * A sign-out must leave none of these databases behind, so `forget` runs the peers of all closed tabs, and forgets them with its own.
+ * A sign-out must leave none of these databases behind, so `forget` runs the peers of all closed
+ * tabs, and forgets them with its own.
  */
 import { isStoreError } from '../../core/errors.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -21,11 +23,16 @@ import type { Lifecycle } from './lifecycle.ts'
 const lookEveryMs = 500
 /** Timeout for handing off one tab's writes. The rest waits for the next tab that opens. */
 const timeoutMs = 60_000
-/** A tab that has just been closed holds its lock a little longer. A sign-out must not take it for an open one. */
+/**
+ * A tab that has just been closed holds its lock a little longer. A sign-out must not take it for
+ * an open one.
+ */
 const closingMs = 1000
 
 /** Starts a peer with this tab's options, but for these. */
-type Start = (more: Pick<PeerOptions, 'storage' | 'storageBytesMax' | 'weight'>) => Promise<Lifecycle>
+type Start = (
+  more: Pick<PeerOptions, 'storage' | 'storageBytesMax' | 'weight'>
+) => Promise<Lifecycle>
 
 export class ClosedTabs {
   readonly #tabs: OtherTabs
@@ -40,7 +47,10 @@ export class ClosedTabs {
     this.#start = start
   }
 
-  /** Sends the pending writes of closed tabs in the background, once `peer` is connected and until it stops. */
+  /**
+   * Sends the pending writes of closed tabs in the background, once `peer` is connected and until
+   * it stops.
+   */
   send(peer: Lifecycle): void {
     this.#sending = new AbortController()
     const { signal } = this.#sending
@@ -49,7 +59,10 @@ export class ClosedTabs {
   }
 
   /** Runs each closed tab's peer while `use` lasts, as if the tab had been opened again. */
-  async reopened<Result>(peer: Lifecycle, use: (left: LeftBehind) => Promise<Result>): Promise<Result> {
+  async reopened<Result>(
+    peer: Lifecycle,
+    use: (left: LeftBehind) => Promise<Result>
+  ): Promise<Result> {
     this.#sending.abort()
     await this.#handoff
     const started: Lifecycle[] = []
@@ -60,7 +73,8 @@ export class ClosedTabs {
         started.push(await this.#startBeside(peer, { storage }))
       } catch (error) {
         if (isInUse(error)) return
-        // Its ticket or its cluster may be another one, or the disk may be full. It must be deleted all the same.
+        // Its ticket or its cluster may be another one, or the disk may be full. It must be deleted
+        // all the same.
         await storage.open()
         storages.push(storage)
         if (await isOwing(storage, refusalReasons)) inDoubt += 1
@@ -68,17 +82,23 @@ export class ClosedTabs {
     }
     const failed = (error: unknown): void => void (inDoubt += isInUse(error) ? 0 : 1)
     try {
-      await Promise.all((await this.#storagesBeside(peer, closingMs)).map(storage => reopen(storage).catch(failed)))
+      await Promise.all(
+        (await this.#storagesBeside(peer, closingMs)).map(storage => reopen(storage).catch(failed))
+      )
       return await use({ peers: started.map(each => each.forgetting()), storages, inDoubt })
     } finally {
-      await Promise.allSettled([...started.map(each => each.stop()), ...storages.map(storage => storage.close())])
+      await Promise.allSettled([
+        ...started.map(each => each.stop()),
+        ...storages.map(storage => storage.close())
+      ])
       if (!peer.isStopped) this.send(peer)
     }
   }
 
   async #send(peer: Lifecycle, mayGoOn: () => boolean): Promise<void> {
     if ((await this.#storagesBeside(peer)).length === 0) return
-    while (mayGoOn() && peer.run.network.connections().length === 0) await pause(this.#tabs.clock, lookEveryMs)
+    while (mayGoOn() && peer.run.network.connections().length === 0)
+      await pause(this.#tabs.clock, lookEveryMs)
     for (const storage of await this.#storagesBeside(peer)) {
       if (!mayGoOn()) return
       // The storage may be in use or unreadable. The next tab that opens it sends its writes.
@@ -95,15 +115,25 @@ export class ClosedTabs {
     } finally {
       await storage.close()
     }
-    await sendAll(await this.#startBeside(peer, { storage, weight: 0 }), storage, mayGoOn, this.#tabs.clock)
+    await sendAll(
+      await this.#startBeside(peer, { storage, weight: 0 }),
+      storage,
+      mayGoOn,
+      this.#tabs.clock
+    )
   }
 
   async #storagesBeside({ run }: Lifecycle, lockWaitMs = 0): Promise<readonly Storage[]> {
-    return (await this.#tabs.storages(lockWaitMs)).filter(storage => storage.status().location !== run.storage.status().location)
+    return (await this.#tabs.storages(lockWaitMs)).filter(
+      storage => storage.status().location !== run.storage.status().location
+    )
   }
 
   /** The further peer reaches the cluster as this tab's own does. */
-  async #startBeside(peer: Lifecycle, more: Pick<PeerOptions, 'storage' | 'weight'>): Promise<Lifecycle> {
+  async #startBeside(
+    peer: Lifecycle,
+    more: Pick<PeerOptions, 'storage' | 'weight'>
+  ): Promise<Lifecycle> {
     // The storage has its limit already.
     const other = await this.#start({ ...more, storageBytesMax: undefined })
     const { added } = peer.run.connectivity
@@ -117,20 +147,36 @@ function isInUse(error: unknown): boolean {
   return isStoreError(error) && error.code === 'ERR_STORE_LOCKED'
 }
 
-/** True if the storage has writes to hand off: entries of its outbox, hints, or writes made before the tab met any peer. */
+/**
+ * True if the storage has writes to hand off: entries of its outbox, hints, or writes made before
+ * the tab met any peer.
+ */
 async function isOwing(storage: Storage, refused: readonly RefusalReason[]): Promise<boolean> {
-  if ((await hasUnsentEntries(storage, refused)) || (await someRows(storage, prefixes.hint)) > 0) return true
-  return (await someRows(storage, prefixes.row)) > 0 && (await someRows(storage, prefixes.member)) < 2
+  if ((await hasUnsentEntries(storage, refused)) || (await someRows(storage, prefixes.hint)) > 0)
+    return true
+  return (
+    (await someRows(storage, prefixes.row)) > 0 && (await someRows(storage, prefixes.member)) < 2
+  )
 }
 
-/** A peer that owns nothing holds a copy until the owners have it. Check the disk, because a busy peer counts its keys only later. */
-async function sendAll(peer: Lifecycle, storage: Storage, mayGoOn: () => boolean, clock: Clock): Promise<void> {
+/**
+ * A peer that owns nothing holds a copy until the owners have it. Check the disk, because a busy
+ * peer counts its keys only later.
+ */
+async function sendAll(
+  peer: Lifecycle,
+  storage: Storage,
+  mayGoOn: () => boolean,
+  clock: Clock
+): Promise<void> {
   const untilMs = clock.monotonicMs() + timeoutMs
-  const hasWrites = async (): Promise<boolean> => (await someRows(storage, prefixes.row)) > 0 || hasUnsentEntries(storage)
+  const hasWrites = async (): Promise<boolean> =>
+    (await someRows(storage, prefixes.row)) > 0 || hasUnsentEntries(storage)
   try {
     // The peer may just be taking refused entries up again.
     await pause(clock, lookEveryMs)
-    while (mayGoOn() && clock.monotonicMs() < untilMs && (await hasWrites())) await pause(clock, lookEveryMs)
+    while (mayGoOn() && clock.monotonicMs() < untilMs && (await hasWrites()))
+      await pause(clock, lookEveryMs)
   } finally {
     await peer.stop()
   }

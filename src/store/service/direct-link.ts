@@ -1,4 +1,7 @@
-/** The link to a peer that runs in this thread. A call is a call of the service's function: nothing is copied, queued or repeated. */
+/**
+ * The link to a peer that runs in this thread. A call is a call of the service's function: nothing
+ * is copied, queued or repeated.
+ */
 import { StoreError } from '../../core/errors.ts'
 import type { Ring } from '../../core/ring/ring.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -26,7 +29,11 @@ const links = new WeakMap<Peer, DirectLink>()
 /** The current run of a peer of this thread, for operators' tools. */
 export function runOf(peer: Peer): Run {
   const link = links.get(peer)
-  if (link === undefined) throw new StoreError('ERR_USAGE', 'This needs a peer that runs in this process, not one that tabs share.')
+  if (link === undefined)
+    throw new StoreError(
+      'ERR_USAGE',
+      'This needs a peer that runs in this process, not one that tabs share.'
+    )
   return link.run
 }
 
@@ -81,8 +88,15 @@ export class DirectLink implements Link {
     this.#peer.mustRun()
   }
 
-  call<Name extends CallName>(name: Name, caller: CallerOf<Name>, ...input: InputOf<Name>): AnswerOf<Name> {
-    const serve = this.#service[name] as (caller: CallerOf<Name>, ...input: readonly unknown[]) => AnswerOf<Name>
+  call<Name extends CallName>(
+    name: Name,
+    caller: CallerOf<Name>,
+    ...input: InputOf<Name>
+  ): AnswerOf<Name> {
+    const serve = this.#service[name] as (
+      caller: CallerOf<Name>,
+      ...input: readonly unknown[]
+    ) => AnswerOf<Name>
     return serve(caller, ...input)
   }
 

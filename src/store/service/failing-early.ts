@@ -1,10 +1,16 @@
-/** A write can fail in the calling tab, before the running peer has heard of it. The sync state must still tell. */
+/**
+ * A write can fail in the calling tab, before the running peer has heard of it. The sync state must
+ * still tell.
+ */
 import { isStoreError } from '../../core/errors.ts'
 import type { CheckedScope } from '../input/call-input.ts'
 import { keyBytes, partBytes } from '../input/key-input.ts'
 import type { Link } from './link.ts'
 
-/** Runs `prepare`, which checks a write of `key` or makes its value. The key may be the very input that is bad. */
+/**
+ * Runs `prepare`, which checks a write of `key` or makes its value. The key may be the very input
+ * that is bad.
+ */
 export function preparing<Value>(link: Link, key: unknown, prepare: () => Value): Value {
   try {
     return prepare()
@@ -14,7 +20,10 @@ export function preparing<Value>(link: Link, key: unknown, prepare: () => Value)
   }
 }
 
-/** A write with a bad key has still failed in its list, if that has a good name, and in the whole peer. */
+/**
+ * A write with a bad key has still failed in its list, if that has a good name, and in the whole
+ * peer.
+ */
 function scopeOf(key: unknown): CheckedScope {
   let scope: CheckedScope = {}
   try {

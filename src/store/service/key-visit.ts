@@ -1,9 +1,11 @@
 /**
- * Presence while an owner speaks only wire version 1, and so can host no room. Visitors then meet as the pages of that version do: each
- * writes heartbeat counters into the room's key, as in the failure detector of van Renesse et al. (1998).
+ * Presence while an owner speaks only wire version 1, and so can host no room. Visitors then meet
+ * as the pages of that version do: each writes heartbeat counters into the room's key, as in the
+ * failure detector of van Renesse et al. (1998).
  *
- * A visitor is here while its counter keeps rising, timed on the reader's monotonic clock. Each write leaves out the silent ones, so there
- * are no tombstones. The cost grows with the square of the visitors, and whoever may write the key can name any peer id in it.
+ * A visitor is here while its counter keeps rising, timed on the reader's monotonic clock. Each
+ * write leaves out the silent ones, so there are no tombstones. The cost grows with the square of
+ * the visitors, and whoever may write the key can name any peer id in it.
  */
 import { equalBytes } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
@@ -13,7 +15,10 @@ import type { GetResult } from '../api/requests.ts'
 import { utf8Bytes } from '../runtime/text.ts'
 import { ownOf, saidBy, type Own } from './said.ts'
 
-/** The time between heartbeats, the least time between writes, and the silence after which a visitor is gone. */
+/**
+ * The time between heartbeats, the least time between writes, and the silence after which a visitor
+ * is gone.
+ */
 const presenceMs = { beat: 2000, tick: 200, silence: 7000 } as const
 /** Other visitors that are followed in the key. Further ones are not shown until some leave. */
 const othersMax = 128
@@ -52,7 +57,10 @@ export class KeyVisit {
   readonly #changed: () => void
   readonly #ended = new AbortController()
   /** A heartbeat that was seen only once may be days old, so its visitor is not alive yet. */
-  readonly #others = new Map<string, { readonly beat: Heartbeat; readonly atMs: number; readonly isAlive: boolean }>()
+  readonly #others = new Map<
+    string,
+    { readonly beat: Heartbeat; readonly atMs: number; readonly isAlive: boolean }
+  >()
   #said: Uint8Array = new Uint8Array()
   #saidAtMs = 0
   #count: number
@@ -67,12 +75,16 @@ export class KeyVisit {
     this.#key = key
     this.#id = id
     this.#changed = changed
-    // A visitor may meet in the key again during one stay, also by way of another leading tab. Its counter must go on rising.
+    // A visitor may meet in the key again during one stay, also by way of another leading tab. Its
+    // counter must go on rising.
     this.#count = Math.floor(key.clock.wallMs())
     this.#cancel = key.clock.schedule(0, () => this.#tick())
   }
 
-  /** To be called with each answer of the visitor's tab. A tab that no longer answers is taken to have left. */
+  /**
+   * To be called with each answer of the visitor's tab. A tab that no longer answers is taken to
+   * have left.
+   */
   say(said: Uint8Array): void {
     if (!equalBytes(said, this.#said)) this.#dueMs = 0
     this.#said = said
@@ -119,7 +131,12 @@ export class KeyVisit {
     this.#cancel = clock.schedule(presenceMs.tick, () => this.#tick())
     if (clock.monotonicMs() >= this.#watchDueMs) void this.#watch()
     this.#changed()
-    if (this.#writing !== undefined || clock.monotonicMs() < this.#dueMs || (this.#own === undefined && !this.#isListed)) return
+    if (
+      this.#writing !== undefined ||
+      clock.monotonicMs() < this.#dueMs ||
+      (this.#own === undefined && !this.#isListed)
+    )
+      return
     this.#dueMs = clock.monotonicMs() + presenceMs.beat
     this.#writing = this.#beat().finally(() => (this.#writing = undefined))
   }
@@ -129,9 +146,15 @@ export class KeyVisit {
       if (this.#key.isOffline()) return
       const read = await this.#key.get()
       this.#hear(read)
-      // A heartbeat that was seen only once is not passed on, or those of departed visitors would circulate for ever.
+      // A heartbeat that was seen only once is not passed on, or those of departed visitors would
+      // circulate for ever.
       const others = this.#alive()
-      const own: Heartbeat = { id: this.#id, peerId: this.#key.peerId, count: ++this.#count, ...this.#own }
+      const own: Heartbeat = {
+        id: this.#id,
+        peerId: this.#key.peerId,
+        count: ++this.#count,
+        ...this.#own
+      }
       this.#isListed = own.name !== undefined
       await this.#key.put(read.context, JSON.stringify([own, ...others]))
     } catch {
@@ -150,11 +173,17 @@ export class KeyVisit {
         .map(beat => [beat.id, beat])
     )
     beats.delete(this.#id)
-    for (const [id, { atMs }] of this.#others) if (!beats.has(id) && !this.#isRecent(atMs)) this.#others.delete(id)
+    for (const [id, { atMs }] of this.#others)
+      if (!beats.has(id) && !this.#isRecent(atMs)) this.#others.delete(id)
     for (const [id, beat] of beats) {
       const known = this.#others.get(id)
-      if (known === undefined ? this.#others.size >= othersMax : beat.count <= known.beat.count) continue
-      this.#others.set(id, { beat, atMs: this.#key.clock.monotonicMs(), isAlive: known !== undefined })
+      if (known === undefined ? this.#others.size >= othersMax : beat.count <= known.beat.count)
+        continue
+      this.#others.set(id, {
+        beat,
+        atMs: this.#key.clock.monotonicMs(),
+        isAlive: known !== undefined
+      })
       // Answer a newcomer at once, so that both soon see a counter rise.
       if (known?.isAlive !== true) this.#dueMs = 0
     }
@@ -166,7 +195,9 @@ export class KeyVisit {
   }
 
   #alive(): readonly Heartbeat[] {
-    return [...this.#others.values()].filter(({ isAlive, atMs }) => isAlive && this.#isRecent(atMs)).map(({ beat }) => beat)
+    return [...this.#others.values()]
+      .filter(({ isAlive, atMs }) => isAlive && this.#isRecent(atMs))
+      .map(({ beat }) => beat)
   }
 }
 
@@ -175,7 +206,9 @@ export function heartbeatsOf(text: string | undefined): readonly Heartbeat[] {
   try {
     return (JSON.parse(text ?? '') as readonly Heartbeat[]).filter(
       beat =>
-        [beat.id, beat.peerId, beat.name === undefined ? '' : beat.name].every(part => typeof part === 'string') &&
+        [beat.id, beat.peerId, beat.name === undefined ? '' : beat.name].every(
+          part => typeof part === 'string'
+        ) &&
         Number.isSafeInteger(beat.count) &&
         utf8Bytes(JSON.stringify(beat)) <= 2 * presenceBytesMax
     )

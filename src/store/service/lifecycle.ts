@@ -1,4 +1,7 @@
-/** A peer from its start to its end: one run after the other, for as long as a lost storage can be reopened. */
+/**
+ * A peer from its start to its end: one run after the other, for as long as a lost storage can be
+ * reopened.
+ */
 import { StoreError } from '../../core/errors.ts'
 import type { TicketSources } from '../access/ticket-sources.ts'
 import type { PeerStatus } from '../api/status.ts'
@@ -161,7 +164,10 @@ export class Lifecycle {
 
   async leave(signal: AbortSignal | undefined): Promise<void> {
     this.mustRun()
-    if (signal?.aborted === true) throw new StoreError('ERR_ABORTED', 'Leaving was given up before it began.', { cause: signal.reason })
+    if (signal?.aborted === true)
+      throw new StoreError('ERR_ABORTED', 'Leaving was given up before it began.', {
+        cause: signal.reason
+      })
     const heirs = heirsOf(this.run)
     // The application may write again just as the last write is acknowledged.
     while (this.outbox.entries.at.waiting.size > 0) await this.#deliver(signal)
@@ -175,10 +181,17 @@ export class Lifecycle {
     await this.sync.sent([signal, this.stopped])
     this.mustRun()
     if (signal?.aborted === true)
-      throw new StoreError('ERR_ABORTED', 'Leaving was given up while unsent writes waited for a server.', { cause: signal.reason })
+      throw new StoreError(
+        'ERR_ABORTED',
+        'Leaving was given up while unsent writes waited for a server.',
+        { cause: signal.reason }
+      )
   }
 
-  /** Calls take turns: one that follows a failure tries again, and one that follows a success gets its result. */
+  /**
+   * Calls take turns: one that follows a failure tries again, and one that follows a success gets
+   * its result.
+   */
   forget(options: CheckedForgetting): Promise<ForgetResult> {
     const forget = async (): Promise<ForgetResult> => {
       const own = this.forgetting()
@@ -202,7 +215,10 @@ export class Lifecycle {
   async #endForGood(erase: () => Promise<void>): Promise<void> {
     const { events, storage } = this.run
     this.#phase = 'storage-lost'
-    const erased = this.#end(new StoreError('ERR_CLOSED', 'The request was ended by forget().'), erase)
+    const erased = this.#end(
+      new StoreError('ERR_CLOSED', 'The request was ended by forget().'),
+      erase
+    )
     this.#returning = erased.then(
       () => false,
       () => this.#reopen()
@@ -227,12 +243,20 @@ export class Lifecycle {
     void storageGone.then(error => {
       if (this.#phase === 'running') this.#returning = this.#return(error)
     })
-    return new Requests({ run, view, outbox, reads, sync: this.sync, wrote: this.persistence.wrote, mustRun: () => this.mustRun() })
+    return new Requests({
+      run,
+      view,
+      outbox,
+      reads,
+      sync: this.sync,
+      wrote: this.persistence.wrote,
+      mustRun: () => this.mustRun()
+    })
   }
 
   /**
-   * Recovers from a lost storage. Nothing is served until it reopens. If it is empty then, the peer is the same member with a new replica,
-   * which the other owners refill.
+   * Recovers from a lost storage. Nothing is served until it reopens. If it is empty then, the peer
+   * is the same member with a new replica, which the other owners refill.
    */
   async #return(error: StoreError): Promise<boolean> {
     this.#phase = 'storage-lost'
@@ -251,14 +275,23 @@ export class Lifecycle {
   async #reopen(): Promise<boolean> {
     const { run, seed, outbox } = this.#started
     const { events, options, clock, protocol } = run
-    for (let waitMs = reopenMsMin; this.#phase === 'storage-lost'; waitMs = Math.min(waitMs * 2, reopenMsMax)) {
+    for (
+      let waitMs = reopenMsMin;
+      this.#phase === 'storage-lost';
+      waitMs = Math.min(waitMs * 2, reopenMsMax)
+    ) {
       try {
         const started = await this.#origin.restart({ seed, view: protocol.members })
         // A storage may be lost again while it is being refilled, and is not empty then.
-        this.#started = { ...started, startedEmpty: started.startedEmpty ?? this.#started.startedEmpty }
+        this.#started = {
+          ...started,
+          startedEmpty: started.startedEmpty ?? this.#started.startedEmpty
+        }
         this.#requests = this.#begin(this.#started)
-        // Writes that have gone with the storage are in no outbox now, and must not look as if they were on the server.
-        for (const { key } of outbox.entries.undelivered()) if (started.outbox.entries.ofKey(key).length === 0) this.sync.lost({ key })
+        // Writes that have gone with the storage are in no outbox now, and must not look as if they
+        // were on the server.
+        for (const { key } of outbox.entries.undelivered())
+          if (started.outbox.entries.ofKey(key).length === 0) this.sync.lost({ key })
         this.persistence.reopened()
         if (this.#isCut) this.#tellCut()
         if (this.#phase === 'storage-lost') this.#phase = 'running'
@@ -280,10 +313,14 @@ export class Lifecycle {
     for (const changed of [...this.#started.watchers.values()].flatMap(set => [...set])) changed()
     this.#endPause()
     this.#started.outbox.isEnding = true
-    // Edits that still wait for the owners then are stored as offline edits, while there is time for that.
+    // Edits that still wait for the owners then are stored as offline edits, while there is time
+    // for that.
     const cancel = this.run.clock.schedule(drainTimeoutMs / 2, () => this.#requests.hurryAll())
     try {
-      if (await this.#returning) await this.#end(new StoreError('ERR_CLOSED', 'The peer was stopped before the request was answered.'))
+      if (await this.#returning)
+        await this.#end(
+          new StoreError('ERR_CLOSED', 'The peer was stopped before the request was answered.')
+        )
     } finally {
       cancel()
     }
@@ -291,7 +328,10 @@ export class Lifecycle {
   }
 
   /** Ends the current run. Calls in flight get a grace period, then fail with `reason`. */
-  async #end(reason: StoreError, lastWrite = (): Promise<void> => this.#leaveMintingId()): Promise<void> {
+  async #end(
+    reason: StoreError,
+    lastWrite = (): Promise<void> => this.#leaveMintingId()
+  ): Promise<void> {
     this.#departure?.close()
     this.#departure = undefined
     const { run, view, outbox, release } = this.#started

@@ -1,4 +1,7 @@
-/** How `peer.ts` reaches a running peer: directly (`direct-link.ts`), or through whichever tab leads (`tabs/tab-link.ts`). */
+/**
+ * How `peer.ts` reaches a running peer: directly (`direct-link.ts`), or through whichever tab leads
+ * (`tabs/tab-link.ts`).
+ */
 import type { Ring } from '../../core/ring/ring.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Random } from '../../ports/random.ts'
@@ -26,7 +29,11 @@ export interface Link {
   attach(peer: Peer): void
   /** Throws if the link takes no calls. */
   mustRun(): void
-  call<Name extends CallName>(name: Name, caller: CallerOf<Name>, ...input: InputOf<Name>): AnswerOf<Name>
+  call<Name extends CallName>(
+    name: Name,
+    caller: CallerOf<Name>,
+    ...input: InputOf<Name>
+  ): AnswerOf<Name>
   /** Makes sure that the events of this name reach `events`. */
   listen(name: string): void
   sync(scope: CheckedScope): Live<SyncState>

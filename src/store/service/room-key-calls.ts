@@ -16,7 +16,8 @@ export function roomKeyCalls(peer: Lifecycle, watches: Watches, room: Uint8Array
     isOffline: () => peer.status().state === 'isolated',
     get: () => peer.requests.get(key, checkRequestOptions(options, 'get', undefined)),
     // A write that names `w` does not wait in the outbox.
-    put: (context, text) => peer.requests.put(key, context, utf8(text), checkRequestOptions(options, 'put', { w: 1 })),
+    put: (context, text) =>
+      peer.requests.put(key, context, utf8(text), checkRequestOptions(options, 'put', { w: 1 })),
     watch: signal => watches.key(key, toHex(random.bytes(8)), signal)
   }
 }

@@ -16,7 +16,9 @@ export function saidBy(own: Own | undefined): Uint8Array {
 export function ownOf(said: Uint8Array): Own | undefined {
   try {
     const parts: unknown = JSON.parse(textOf(said) ?? '')
-    return Array.isArray(parts) && typeof parts[0] === 'string' ? { name: parts[0], state: parts[1] } : undefined
+    return Array.isArray(parts) && typeof parts[0] === 'string'
+      ? { name: parts[0], state: parts[1] }
+      : undefined
   } catch {
     return undefined
   }

@@ -1,6 +1,6 @@
 /**
- * What each call does at the running peer. Its input has been checked by `peer.ts`. Inputs and answers must survive structured cloning,
- * because the caller may be in another tab.
+ * What each call does at the running peer. Its input has been checked by `peer.ts`. Inputs and
+ * answers must survive structured cloning, because the caller may be in another tab.
  */
 import { StoreError } from '../../core/errors.ts'
 import type { ImportOptions } from '../api/device.ts'
@@ -12,7 +12,12 @@ import { exportBackup } from '../device/export.ts'
 import { importBackup } from '../device/import.ts'
 import { rememberedJoin, remembersJoin } from '../disk/remembered-join.ts'
 import type { Run } from '../engine/run.ts'
-import type { CheckedForgetting, CheckedListing, CheckedScope, ContextToken } from '../input/call-input.ts'
+import type {
+  CheckedForgetting,
+  CheckedListing,
+  CheckedScope,
+  ContextToken
+} from '../input/call-input.ts'
 import type { CheckedChanges } from '../input/changes-input.ts'
 import { checkJoin, sortAddresses } from '../input/address-checks.ts'
 import type { CheckedRange, CheckedRequestOptions as Request } from '../input/options.ts'
@@ -48,16 +53,28 @@ export function serviceOf(peer: Lifecycle) {
     peer.mustRun()
     return peer.run
   }
-  /** A request from a tab comes without its signal, and with that tab's default timeout. The timeout of this peer counts. */
+  /**
+   * A request from a tab comes without its signal, and with that tab's default timeout. The timeout
+   * of this peer counts.
+   */
   const served = (request: Request, { signal }: Caller): Request => {
     const { timeoutMs } = request.named.includes('timeoutMs') ? request : peer.run.options
-    return signal === request.signal && timeoutMs === request.timeoutMs ? request : { ...request, signal, timeoutMs }
+    return signal === request.signal && timeoutMs === request.timeoutMs
+      ? request
+      : { ...request, signal, timeoutMs }
   }
   return {
-    get: (caller: Caller, key: Uint8Array, request: Request) => peer.requests.get(key, served(request, caller)),
-    range: (caller: Caller, range: CheckedRange, request: Request) => peer.requests.range(range, served(request, caller)),
-    put: (caller: Caller, key: Uint8Array, context: ContextToken, value: Uint8Array, request: Request) =>
-      peer.requests.put(key, context, value, served(request, caller)),
+    get: (caller: Caller, key: Uint8Array, request: Request) =>
+      peer.requests.get(key, served(request, caller)),
+    range: (caller: Caller, range: CheckedRange, request: Request) =>
+      peer.requests.range(range, served(request, caller)),
+    put: (
+      caller: Caller,
+      key: Uint8Array,
+      context: ContextToken,
+      value: Uint8Array,
+      request: Request
+    ) => peer.requests.put(key, context, value, served(request, caller)),
     delete: (caller: Caller, key: Uint8Array, context: ContextToken, request: Request) =>
       peer.requests.delete(key, context, served(request, caller)),
     update: (
@@ -67,9 +84,16 @@ export function serviceOf(peer: Lifecycle) {
       request: Request,
       shown?: ShownEdit,
       takesOffer?: boolean
-    ) => peer.requests.update(key, { decide: caller.back, patience, shown, takesOffer: takesOffer === true }, served(request, caller)),
-    clear: (caller: Caller, lists: readonly Uint8Array[], request: Request) => clearLists(peer, lists, served(request, caller)),
-    hurry: (_caller: Caller, key: Uint8Array, made: PlannedWrite | undefined) => peer.requests.hurry(key, made),
+    ) =>
+      peer.requests.update(
+        key,
+        { decide: caller.back, patience, shown, takesOffer: takesOffer === true },
+        served(request, caller)
+      ),
+    clear: (caller: Caller, lists: readonly Uint8Array[], request: Request) =>
+      clearLists(peer, lists, served(request, caller)),
+    hurry: (_caller: Caller, key: Uint8Array, made: PlannedWrite | undefined) =>
+      peer.requests.hurry(key, made),
     watch: ({ signal }: Caller, key: Uint8Array, id: string) => {
       peer.mustRun()
       return watches.key(key, id, signal)
@@ -95,7 +119,8 @@ export function serviceOf(peer: Lifecycle) {
         peer.run.events.add(name, listener, undefined)
         return () => peer.run.events.removeEventListener(name, listener)
       }),
-    sync: (caller: AskedCaller<SyncState>, scope: CheckedScope) => notifying(caller, peer.sync.live(scope).subscribe),
+    sync: (caller: AskedCaller<SyncState>, scope: CheckedScope) =>
+      notifying(caller, peer.sync.live(scope).subscribe),
     syncNews: (caller: AskedCaller<SyncNews>) => notifying(caller, tell => peer.sync.follow(tell)),
     writeFailed: (_caller: Caller, scope: CheckedScope) => peer.sync.rejected(scope),
     outbox: async (_caller: Caller) => {
@@ -116,14 +141,19 @@ export function serviceOf(peer: Lifecycle) {
         yield chunk
       }
     },
-    import: async (caller: AskedCaller<void, Uint8Array | undefined>, stale: ImportOptions['stale']) =>
-      importBackup(running(), chunksFrom(peer, caller), { stale, signal: caller.signal }),
-    offerToPersist: ({ back, signal }: AskedCaller<void, void>) => peer.persistence.offered(back, signal),
+    import: async (
+      caller: AskedCaller<void, Uint8Array | undefined>,
+      stale: ImportOptions['stale']
+    ) => importBackup(running(), chunksFrom(peer, caller), { stale, signal: caller.signal }),
+    offerToPersist: ({ back, signal }: AskedCaller<void, void>) =>
+      peer.persistence.offered(back, signal),
     forget: (_caller: Caller, options: CheckedForgetting) => peer.forget(options),
     join: (_caller: Caller, addresses: readonly string[]) => join(running(), addresses),
     cutNetwork: (_caller: Caller, isCut: boolean) => peer.cutNetwork(isCut),
-    revoke: async ({ signal }: Caller, name: string, onlyClient: boolean) => revoke(running(), name, onlyClient, signal),
-    expireTickets: async ({ signal }: Caller, peerId: string, lifetimeMs: number) => expireTickets(running(), peerId, lifetimeMs, signal),
+    revoke: async ({ signal }: Caller, name: string, onlyClient: boolean) =>
+      revoke(running(), name, onlyClient, signal),
+    expireTickets: async ({ signal }: Caller, peerId: string, lifetimeMs: number) =>
+      expireTickets(running(), peerId, lifetimeMs, signal),
     renewTicket: async (_caller: Caller, tab?: string) => running().tickets?.renew(tab),
     offerTickets: ({ back, signal }: AskedCaller<string, string>, tab: string) =>
       during(
@@ -131,23 +161,36 @@ export function serviceOf(peer: Lifecycle) {
         peer.ticketSources.add(tab, ({ peerId }) => back(peerId))
       ),
     tryTicket: async (_caller: Caller, tab: string) => peer.run.tickets?.try(tab),
-    evict: async ({ signal }: Caller, name: string, isForced: boolean) => evict(running(), name, isForced, signal),
+    evict: async ({ signal }: Caller, name: string, isForced: boolean) =>
+      evict(running(), name, isForced, signal),
     leave: ({ signal }: Caller) => peer.leave(signal)
   }
 }
 
-function join({ platform, connectivity, storage, options }: Run, addresses: readonly string[]): void {
+function join(
+  { platform, connectivity, storage, options }: Run,
+  addresses: readonly string[]
+): void {
   const { usable, problems } = checkJoin(platform, addresses, options)
-  for (const problem of problems) options.logger.warn('an address to join by cannot be used', { problem })
+  for (const problem of problems)
+    options.logger.warn('an address to join by cannot be used', { problem })
   connectivity.join(usable)
-  if (remembersJoin(options)) void rememberedJoin(storage, [...sortAddresses(platform, options.join).usable, ...usable])
+  if (remembersJoin(options))
+    void rememberedJoin(storage, [...sortAddresses(platform, options.join).usable, ...usable])
 }
 
-/** The chunks of a caller's backup. Its source may stall for ever, so the wait for each ends when the caller aborts or the peer stops. */
-async function* chunksFrom(peer: Lifecycle, { signal, back }: AskedCaller<void, Uint8Array | undefined>): AsyncGenerator<Uint8Array> {
+/**
+ * The chunks of a caller's backup. Its source may stall for ever, so the wait for each ends when
+ * the caller aborts or the peer stops.
+ */
+async function* chunksFrom(
+  peer: Lifecycle,
+  { signal, back }: AskedCaller<void, Uint8Array | undefined>
+): AsyncGenerator<Uint8Array> {
   for (;;) {
     const chunk = await untilAborted([signal, peer.stopped], back)
-    if (signal?.aborted === true) throw new StoreError('ERR_ABORTED', 'The import was aborted.', { cause: signal.reason })
+    if (signal?.aborted === true)
+      throw new StoreError('ERR_ABORTED', 'The import was aborted.', { cause: signal.reason })
     peer.mustRun()
     if (chunk === undefined) return
     yield chunk
@@ -155,7 +198,10 @@ async function* chunksFrom(peer: Lifecycle, { signal, back }: AskedCaller<void, 
 }
 
 /** Passes on notifications until the caller aborts. */
-function notifying<Value>({ signal, back }: AskedCaller<Value>, subscribe: (tell: (value: Value) => void) => () => void): Promise<void> {
+function notifying<Value>(
+  { signal, back }: AskedCaller<Value>,
+  subscribe: (tell: (value: Value) => void) => () => void
+): Promise<void> {
   return during(
     signal,
     subscribe(value => void back(value).catch(() => undefined))

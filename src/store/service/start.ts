@@ -34,7 +34,13 @@ import { Reads } from '../requests/reads.ts'
 import { rememberedJoin, remembersJoin } from '../disk/remembered-join.ts'
 import { sparingLogger } from '../runtime/sparing-logger.ts'
 import { SpaceReclaimer } from '../disk/space-reclaimer.ts'
-import { forgetCluster, loadStorageState, someRows, type RememberedPeer, type StorageState } from '../disk/storage-state.ts'
+import {
+  forgetCluster,
+  loadStorageState,
+  someRows,
+  type RememberedPeer,
+  type StorageState
+} from '../disk/storage-state.ts'
 import { createNetwork, createRingPeer, sealOf } from '../engine/assembly.ts'
 import { Protocol } from '../engine/protocol.ts'
 import { reporter, type Watchers } from '../engine/reporter.ts'
@@ -54,14 +60,20 @@ interface Occasion {
 }
 
 /**
- * Starts a peer on `platform`, and returns the link to it. With addresses to join by, a peer that is new to the cluster waits until it can answer a
- * first read, for `timeoutMs` at most: without an answer it starts isolated, and joins when it can. A refused peer without data of its own
- * does not start.
+ * Starts a peer on `platform`, and returns the link to it. With addresses to join by, a peer that
+ * is new to the cluster waits until it can answer a first read, for `timeoutMs` at most: without an
+ * answer it starts isolated, and joins when it can. A refused peer without data of its own does not
+ * start.
  *
- * @throws `ERR_OPTIONS` and related codes for bad options; `ERR_STORE_*`, `ERR_IO`, `ERR_IDB_*` when the storage cannot be opened;
- * `ERR_LISTEN` when an address cannot be listened on; `ERR_NOT_ADMITTED` and related codes when it is new and nobody lets it in
+ * @throws `ERR_OPTIONS` and related codes for bad options; `ERR_STORE_*`, `ERR_IO`, `ERR_IDB_*`
+ * when the storage cannot be opened; `ERR_LISTEN` when an address cannot be listened on;
+ * `ERR_NOT_ADMITTED` and related codes when it is new and nobody lets it in
  */
-export async function startPeer(platform: Platform, options: unknown, occasion: Occasion = {}): Promise<DirectLink> {
+export async function startPeer(
+  platform: Platform,
+  options: unknown,
+  occasion: Occasion = {}
+): Promise<DirectLink> {
   return new DirectLink(await startLifecycle(platform, options, occasion))
 }
 
@@ -73,10 +85,16 @@ async function startLifecycle(
   shared?: TicketSources
 ): Promise<Lifecycle> {
   const given = checkPeerOptions(platform, options, addressCheck(platform))
-  for (const doubt of doubtsOf(given)) given.logger.warn('an option may not be what was meant', { doubt })
+  for (const doubt of doubtsOf(given))
+    given.logger.warn('an option may not be what was meant', { doubt })
   const checked = { ...given, logger: sparingLogger(given.logger, platform.clock) }
-  const storage = typeof checked.storage === 'string' ? platform.storage(checked.storage, checked.storageBytesMax) : checked.storage
-  const issuers = Promise.all(checked.secrets.map(secret => platform.clusterKey(secret, checked.cluster)))
+  const storage =
+    typeof checked.storage === 'string'
+      ? platform.storage(checked.storage, checked.storageBytesMax)
+      : checked.storage
+  const issuers = Promise.all(
+    checked.secrets.map(secret => platform.clusterKey(secret, checked.cluster))
+  )
   const ticketSources = shared ?? new TicketSources(checked.ticket, tabId)
   const lasting: LastingParts = {
     metrics: counters(),
@@ -96,11 +114,24 @@ async function startLifecycle(
   const { otherTabs } = platform
   const closedTabs =
     otherTabs &&
-    new ClosedTabs(otherTabs, more => startLifecycle(otherTabs.platform(), { ...(options as PeerOptions), ...more }, {}, ticketSources))
+    new ClosedTabs(otherTabs, more =>
+      startLifecycle(
+        otherTabs.platform(),
+        { ...(options as PeerOptions), ...more },
+        {},
+        ticketSources
+      )
+    )
   const peer: Lifecycle = new Lifecycle(started, {
     ticketSources,
     restart: async remembered => {
-      started = await startRun(platform, checked, storage, { ...lasting, added: started.run.connectivity.added }, remembered)
+      started = await startRun(
+        platform,
+        checked,
+        storage,
+        { ...lasting, added: started.run.connectivity.added },
+        remembered
+      )
       started.run.connectivity.started()
       return started
     },
@@ -136,7 +167,10 @@ async function startLifecycle(
   throw notAdmitted(refusal)
 }
 
-/** Opens the storage and starts a peer on it. `remembered` is the in-memory state of a peer that lost its storage. */
+/**
+ * Opens the storage and starts a peer on it. `remembered` is the in-memory state of a peer that
+ * lost its storage.
+ */
 async function startRun(
   platform: Platform,
   options: CheckedPeerOptions,
@@ -194,12 +228,23 @@ async function startOn(
     logger
   })
   const tickets = hasAuthority
-    ? new TicketHolder(platform, given, storage, platform.identity(state.seed).peerId, lasting.ticketSources)
+    ? new TicketHolder(
+        platform,
+        given,
+        storage,
+        platform.identity(state.seed).peerId,
+        lasting.ticketSources
+      )
     : undefined
   if (tickets !== undefined) await tickets.load(lasting.isTakeover)
-  const options = tickets?.isClient === true ? { ...given, weight: 0, durable: false, relay: false, listen: [], announce: [] } : given
+  const options =
+    tickets?.isClient === true
+      ? { ...given, weight: 0, durable: false, relay: false, listen: [], announce: [] }
+      : given
   const ringPeer = createRingPeer(platform, options, configuration, state, issuers, tickets)
-  const { usable: join, problems } = sortAddresses(platform, [...new Set([...options.join, ...added])])
+  const { usable: join, problems } = sortAddresses(platform, [
+    ...new Set([...options.join, ...added])
+  ])
   for (const problem of problems) logger.warn('an address to join by cannot be used', { problem })
   const dialled = remembersJoin(options) ? await rememberedJoin(storage, join) : join
   const network = createNetwork({ platform, options, metrics, ringPeer }, state.seed, dialled)
@@ -209,7 +254,9 @@ async function startOn(
     inFlightMax: platform.defaults.inFlightMax,
     abandon: call => protocol.abandon(call)
   })
-  const reclaimer = new SpaceReclaimer(storage, platform.clock, () => metrics.count('storage.reclaimed'))
+  const reclaimer = new SpaceReclaimer(storage, platform.clock, () =>
+    metrics.count('storage.reclaimed')
+  )
   const kept = new KeptCopies(storage, platform.clock, options.keptBytesMax)
   // A new peer should say how many keys it holds, but a large store is not waited for.
   let hasIndexed = (): void => undefined
@@ -266,7 +313,13 @@ async function startOn(
   const dropped: DroppedCopies = new DroppedCopies(view)
   const reads = new Reads(parts, view)
   const expiry = new Expiry(parts)
-  const tell = reporter(parts, { watchers, reclaimer, expiry, copies: view, describe: describer(parts) })
+  const tell = reporter(parts, {
+    watchers,
+    reclaimer,
+    expiry,
+    copies: view,
+    describe: describer(parts)
+  })
   kept.onFailure = error => driver.checkGone(error)
   void kept.load()
   protocol.start()
@@ -276,7 +329,8 @@ async function startOn(
       network.redial?.()
       outbox.ticketChanged()
       // Each watch reads again, and so finds out whether it still may.
-      if (readsLess) for (const changed of [...watchers.values()].flatMap(each => [...each])) changed()
+      if (readsLess)
+        for (const changed of [...watchers.values()].flatMap(each => [...each])) changed()
     },
     failed: ({ message }) => {
       logger.warn('the ticket could not be renewed', { message })
@@ -302,7 +356,12 @@ async function startOn(
   if (state.hasExpiries) expiry.resume()
   protocol.announce(network.addresses())
   return {
-    run: { ...parts, seal: hasAuthority ? contextSeal(cluster, tickets?.held?.contextKey) : sealOf(cluster, issuers) },
+    run: {
+      ...parts,
+      seal: hasAuthority
+        ? contextSeal(cluster, tickets?.held?.contextKey)
+        : sealOf(cluster, issuers)
+    },
     view,
     outbox,
     reads,
@@ -321,7 +380,10 @@ async function startOn(
   }
 }
 
-function emptinessOf({ isNew }: StorageState, remembered: RememberedPeer | undefined): Started['startedEmpty'] {
+function emptinessOf(
+  { isNew }: StorageState,
+  remembered: RememberedPeer | undefined
+): Started['startedEmpty'] {
   if (!isNew) return undefined
   return remembered === undefined ? 'new' : 'emptied'
 }

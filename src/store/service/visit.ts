@@ -1,9 +1,10 @@
 /**
  * The call by which a tab stays in a room, and its work at the running peer.
  *
- * The peer asks the tab two things, each again as soon as it is answered: what its visitor says, and to take the news of the room. So
- * neither side queues anything for a slow other side, a tab that is closed or frozen simply stops answering, and a new leader that gets the
- * call again learns all that it needs.
+ * The peer asks the tab two things, each again as soon as it is answered: what its visitor says,
+ * and to take the news of the room. So neither side queues anything for a slow other side, a tab
+ * that is closed or frozen simply stops answering, and a new leader that gets the call again learns
+ * all that it needs.
  */
 import { equalBytes } from '../../core/bytes.ts'
 import { nameOf } from '../../protocol/presence/roster.ts'
@@ -21,7 +22,10 @@ export interface RoomNews extends Pick<RoomState, 'status'> {
   readonly gone: readonly string[]
 }
 
-/** The tab answers with its stay when that is newer than `after`, and within a second in any case. News need no answer. */
+/**
+ * The tab answers with its stay when that is newer than `after`, and within a second in any case.
+ * News need no answer.
+ */
 export type VisitQuestion = { readonly after: number } | RoomNews
 export type VisitAnswer = (Stay & { readonly hasLeft: boolean }) | undefined
 
@@ -49,7 +53,12 @@ export async function serveVisit(
       if (answer === undefined) return
       const { hasLeft, ...stay } = answer
       const { protocol } = peer.run
-      teller ??= new Teller(() => peer.run.protocol.roomState(room), nameOf(protocol.peerId, stay.id), key, back)
+      teller ??= new Teller(
+        () => peer.run.protocol.roomState(room),
+        nameOf(protocol.peerId, stay.id),
+        key,
+        back
+      )
       protocol.showVisitor(room, stay, teller.wake)
       if (hasLeft) return
       teller.heard(stay.said)
@@ -88,7 +97,8 @@ class Teller {
 
   /** The tab has answered what its visitor says. */
   heard(said: Uint8Array): void {
-    if (this.#state()?.hasOldHost === true && !this.#hasEnded) this.#inKey ??= new KeyVisit(this.#key, this.#self, this.wake)
+    if (this.#state()?.hasOldHost === true && !this.#hasEnded)
+      this.#inKey ??= new KeyVisit(this.#key, this.#self, this.wake)
     else this.#leaveKey()
     this.#inKey?.say(said)
     this.wake()
@@ -119,15 +129,21 @@ class Teller {
 
   #newsOf({ visitors, isHosted, status: hostStatus }: RoomState): RoomNews | undefined {
     const hosted = [...visitors].map(([id, { peer, said }]) => ({ id, peerId: peer, said }))
-    const others = new Map([...(this.#inKey?.others() ?? []), ...hosted].map(each => [each.id, each]))
+    const others = new Map(
+      [...(this.#inKey?.others() ?? []), ...hosted].map(each => [each.id, each])
+    )
     others.delete(this.#self)
     const status = this.#inKey?.isRefused === true && !isHosted ? 'forbidden' : hostStatus
     const gone = [...this.#told.keys()].filter(id => !others.has(id))
-    const changed = [...others.values()].filter(({ id, said }) => !isSame(this.#told.get(id)?.said, said))
+    const changed = [...others.values()].filter(
+      ({ id, said }) => !isSame(this.#told.get(id)?.said, said)
+    )
     const before = this.#toldStatus
     this.#told = others
     this.#toldStatus = status
-    return gone.length + changed.length === 0 && status === before ? undefined : { isFirst: before === undefined, changed, gone, status }
+    return gone.length + changed.length === 0 && status === before
+      ? undefined
+      : { isFirst: before === undefined, changed, gone, status }
   }
 }
 

@@ -1,14 +1,22 @@
-/** Carries a list's feed from the leader. The next leader goes on from the last page that arrived, and no page is left out. */
+/**
+ * Carries a list's feed from the leader. The next leader goes on from the last page that arrived,
+ * and no page is left out.
+ */
 import { isStoreError } from '../../core/errors.ts'
 import type { ListChanges } from '../api/changes.ts'
 import type { CheckedChanges } from '../input/changes-input.ts'
 import type { OpenCalls } from './open-calls.ts'
 import { pulled } from './pulled.ts'
 
-export function carriedChanges(calls: OpenCalls, asked: CheckedChanges, signal: AbortSignal | undefined): AsyncIterable<ListChanges> {
+export function carriedChanges(
+  calls: OpenCalls,
+  asked: CheckedChanges,
+  signal: AbortSignal | undefined
+): AsyncIterable<ListChanges> {
   return pulled<ListChanges>(signal, async (push, over) => {
     const rest = { ...asked }
-    // The first page of the next leader waits its turn, or it would replace one that the reader has not taken yet.
+    // The first page of the next leader waits its turn, or it would replace one that the reader has
+    // not taken yet.
     let taken = Promise.resolve()
     const next = (page: ListChanges): Promise<void> => {
       rest.cursor = page.cursor

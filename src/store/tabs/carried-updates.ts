@@ -1,10 +1,11 @@
 /**
- * Carries a tab's updates to the leader. The next leader gets the same write again: the same request id, context and value. So a change
- * does not count twice.
+ * Carries a tab's updates to the leader. The next leader gets the same write again: the same
+ * request id, context and value. So a change does not count twice.
  *
- * A function that has not run cannot be stored, and a page that is being left gets no more messages. So while an update waits for the
- * owners, the leader *offers* the kept copy in advance. If the user leaves, the tab makes the update to that, and needs no answer.
- * An edit that is on the screen needs no offer: its call has it, and the leader writes that if the tab has gone.
+ * A function that has not run cannot be stored, and a page that is being left gets no more
+ * messages. So while an update waits for the owners, the leader *offers* the kept copy in advance.
+ * If the user leaves, the tab makes the update to that, and needs no answer. An edit that is on the
+ * screen needs no offer: its call has it, and the leader writes that if the tab has gone.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import type { PutResult, SiblingInfo } from '../api/requests.ts'
@@ -20,7 +21,10 @@ type Decide = (round: UpdateRound) => Promise<PlannedWrite>
 interface OpenUpdate {
   readonly name: string
   readonly decide: Decide
-  /** True if it may share the write of the update before it, because it waits too and has no options of its own. */
+  /**
+   * True if it may share the write of the update before it, because it waits too and has no options
+   * of its own.
+   */
   readonly isPlain: boolean
   /** Its write, which every leader gets. */
   first?: Promise<PlannedWrite>
@@ -55,7 +59,11 @@ export class CarriedUpdates {
       return write
     }
     const mayWait = patience === 'always'
-    const update: OpenUpdate = { name: toMapKey(key), decide, isPlain: mayWait && request.named.length === 0 }
+    const update: OpenUpdate = {
+      name: toMapKey(key),
+      decide,
+      isPlain: mayWait && request.named.length === 0
+    }
     const asked = { ...sent }
     let attempts = 0
     const attempt = (): Decide => {
@@ -63,7 +71,10 @@ export class CarriedUpdates {
       if (attempts++ > 0) asked.requestId ??= shown?.requestId
       let rounds = 0
       return async round => {
-        if (round.standIn === undefined) return round.isDraft !== true && rounds++ === 0 ? (update.first ??= decide(round)) : decide(round)
+        if (round.standIn === undefined)
+          return round.isDraft !== true && rounds++ === 0
+            ? (update.first ??= decide(round))
+            : decide(round)
         update.offer = round
         return { ...round.plan, value: undefined }
       }
@@ -82,7 +93,10 @@ export class CarriedUpdates {
     }
   }
 
-  /** Makes an update to its offer, and those behind it on top. They become one write. Without an offer, the leader is asked to hurry. */
+  /**
+   * Makes an update to its offer, and those behind it on top. They become one write. Without an
+   * offer, the leader is asked to hurry.
+   */
   #leave(key: Uint8Array, head: OpenUpdate): void {
     if (head.first !== undefined) return
     const { offer } = head
@@ -92,7 +106,9 @@ export class CarriedUpdates {
     for (const update of queue.slice(queue.indexOf(head))) {
       if (offer === undefined || (update !== head && !update.isPlain)) break
       const before = last
-      const made = before.then(write => update.decide(write === undefined ? offer : after(write, offer)))
+      const made = before.then(write =>
+        update.decide(write === undefined ? offer : after(write, offer))
+      )
       last = made.catch(() => before)
       update.first = made.then(() => told.promise)
       // The error of a function reaches its caller when the leader asks for the write.
@@ -108,5 +124,8 @@ export class CarriedUpdates {
 /** The round of an update that follows this write. */
 function after(write: PlannedWrite, { standIn }: UpdateRound): UpdateRound {
   const { value } = write
-  return { plan: write, siblings: [{ ...(standIn as SiblingInfo), value, text: value && textOf(value) }] }
+  return {
+    plan: write,
+    siblings: [{ ...(standIn as SiblingInfo), value, text: value && textOf(value) }]
+  }
 }

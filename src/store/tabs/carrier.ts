@@ -1,7 +1,8 @@
 /**
- * Carries a tab's calls to the leader. Each new leader gets the open ones again, and most calls need nothing but their row in the call
- * table for that. This file has the care that the others need: a write must count once, a listing must go on where it was, and a read
- * may be answered from the database before any tab leads.
+ * Carries a tab's calls to the leader. Each new leader gets the open ones again, and most calls
+ * need nothing but their row in the call table for that. This file has the care that the others
+ * need: a write must count once, a listing must go on where it was, and a read may be answered from
+ * the database before any tab leads.
  */
 import { toHex } from '../../core/bytes.ts'
 import { isStoreError, StoreError, type WriteOutcome } from '../../core/errors.ts'
@@ -13,7 +14,13 @@ import { waitOf, type CheckedScope } from '../input/call-input.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import { scopesOf, scopesOfClear } from '../outbox/sync-scopes.ts'
 import { untilAborted } from '../runtime/wait.ts'
-import { callTable, type AnswerOf, type CallerOf, type CallName, type InputOf } from '../service/call-table.ts'
+import {
+  callTable,
+  type AnswerOf,
+  type CallerOf,
+  type CallName,
+  type InputOf
+} from '../service/call-table.ts'
 import type { Link } from '../service/link.ts'
 import type { AskedCaller } from '../service/service.ts'
 import { carriedChanges } from './carried-changes.ts'
@@ -33,18 +40,33 @@ type EarlyRead<Result> = (reads: EarlyReads) => Promise<Result | undefined>
 export function carrier(tab: Tab): Link['call'] {
   const careful = { ...reads(tab), ...writes(tab), ...others(tab) }
   return (name, caller, ...input) => {
-    const carry = careful[name] as ((caller: unknown, ...input: readonly unknown[]) => unknown) | undefined
-    return (carry === undefined ? plainly(tab, name, caller, input) : carry(caller, ...input)) as AnswerOf<typeof name>
+    const carry = careful[name] as
+      | ((caller: unknown, ...input: readonly unknown[]) => unknown)
+      | undefined
+    return (
+      carry === undefined ? plainly(tab, name, caller, input) : carry(caller, ...input)
+    ) as AnswerOf<typeof name>
   }
 }
 
 /** A stream cannot be rewound, so one that has begun fails at a takeover. */
-function plainly(tab: Tab, name: CallName, caller: Partial<AskedCaller<never>>, input: readonly unknown[]): unknown {
+function plainly(
+  tab: Tab,
+  name: CallName,
+  caller: Partial<AskedCaller<never>>,
+  input: readonly unknown[]
+): unknown {
   const run = ({ signal, back }: typeof caller, outcome: WriteOutcome): Promise<unknown> =>
-    tab.calls.run(name, input as [], { signal, ...(back && { attempt: oneAttempt(back, outcome) as () => never }) })
+    tab.calls.run(name, input as [], {
+      signal,
+      ...(back && { attempt: oneAttempt(back, outcome) as () => never })
+    })
   switch (callTable[name].answer) {
     case 'stream':
-      return pulled(caller.signal, async (back, signal) => void (await run({ signal, back }, 'none')))
+      return pulled(
+        caller.signal,
+        async (back, signal) => void (await run({ signal, back }, 'none'))
+      )
     case 'nothing':
       return tab.unawaited(run(caller, 'indeterminate'))
     case 'result':
@@ -53,12 +75,19 @@ function plainly(tab: Tab, name: CallName, caller: Partial<AskedCaller<never>>, 
 }
 
 /** Lets only the first attempt that calls `back` use it. */
-function oneAttempt<Question, Answer>(back: (question: Question) => Promise<Answer>, outcome: WriteOutcome): () => typeof back {
+function oneAttempt<Question, Answer>(
+  back: (question: Question) => Promise<Answer>,
+  outcome: WriteOutcome
+): () => typeof back {
   let first: unknown
   return () => {
     const attempt: typeof back = async question => {
       if ((first ??= attempt) === attempt) return back(question)
-      throw new StoreError('ERR_ABORTED', 'The tab that ran the peer went away in the middle of the backup. Start again.', { outcome })
+      throw new StoreError(
+        'ERR_ABORTED',
+        'The tab that ran the peer went away in the middle of the backup. Start again.',
+        { outcome }
+      )
     }
     return attempt
   }
@@ -68,9 +97,16 @@ type Careful = { readonly [Name in CallName]?: Carry<Name> }
 
 function reads(tab: Tab): Careful {
   /** The watches, by id. The next leader gets each with its latest limit and mark. */
-  const streams = new Map<string, { readonly window: { limit: number } | undefined; mark: number }>()
-  const early = async <Result>(request: CheckedRequestOptions, read: EarlyRead<Result>): Promise<Result | undefined> => {
-    const mayBeKept = !mustBeMet(request, 'r') && (await tab.isLoadingSlowly()) && request.signal?.aborted !== true
+  const streams = new Map<
+    string,
+    { readonly window: { limit: number } | undefined; mark: number }
+  >()
+  const early = async <Result>(
+    request: CheckedRequestOptions,
+    read: EarlyRead<Result>
+  ): Promise<Result | undefined> => {
+    const mayBeKept =
+      !mustBeMet(request, 'r') && (await tab.isLoadingSlowly()) && request.signal?.aborted !== true
     return mayBeKept ? tab.readEarly(read) : undefined
   }
   const watching = <Item>(
@@ -85,11 +121,13 @@ function reads(tab: Tab): Careful {
       streams.set(id, stream)
       const attempt = (): Push<Item> => {
         // The mark must arrive after the watch, which is sent once this function has returned.
-        if (stream.mark > 0) queueMicrotask(() => tab.unawaited(tab.calls.run('markWatch', [id, stream.mark])))
+        if (stream.mark > 0)
+          queueMicrotask(() => tab.unawaited(tab.calls.run('markWatch', [id, stream.mark])))
         return push
       }
       try {
-        // Each piece waits until the one before it was taken. The watch does not wait for the last, which its own first patch replaces.
+        // Each piece waits until the one before it was taken. The watch does not wait for the last,
+        // which its own first patch replaces.
         let taken: Promise<void> | undefined
         for (const piece of (await tab.readEarly(read)) ?? []) {
           await untilAborted([signal], async () => taken)
@@ -169,12 +207,21 @@ function writes(tab: Tab): Careful {
     tab.unawaited(noting.then(tab.sync.hold('refused', scopesOf(scope))))
   }
   /** Lets the sync state tell of a write that no leader may have got. */
-  const counted = async <Result>(scope: CheckedScope, writing: Promise<Result>, scopes?: readonly string[]): Promise<Result> => {
-    const release = tab.direct === undefined ? tab.sync.hold('saving', scopes ?? scopesOf(scope)) : undefined
+  const counted = async <Result>(
+    scope: CheckedScope,
+    writing: Promise<Result>,
+    scopes?: readonly string[]
+  ): Promise<Result> => {
+    const release =
+      tab.direct === undefined ? tab.sync.hold('saving', scopes ?? scopesOf(scope)) : undefined
     try {
       return await writing
     } catch (error) {
-      if (isStoreError(error) && ['ERR_OVERLOADED', 'ERR_NO_TAB', 'ERR_CLOSED'].includes(error.code)) failed(scope)
+      if (
+        isStoreError(error) &&
+        ['ERR_OVERLOADED', 'ERR_NO_TAB', 'ERR_CLOSED'].includes(error.code)
+      )
+        failed(scope)
       throw error
     } finally {
       release?.()
@@ -193,13 +240,30 @@ function writes(tab: Tab): Careful {
     delete: (_, key, context, request) => {
       const requestId = idOf(request)
       const options = { ...waitOf(request), requestId: () => requestId }
-      return counted({ key }, tab.calls.run('delete', [key, context, { ...sent(request), requestId }], options))
+      return counted(
+        { key },
+        tab.calls.run('delete', [key, context, { ...sent(request), requestId }], options)
+      )
     },
     update: ({ back }, key, patience, request, shown) =>
-      counted({ key }, updates.carry(back, key, patience, request, sent(request), shown && { ...shown, requestId: idOf(request) })),
+      counted(
+        { key },
+        updates.carry(
+          back,
+          key,
+          patience,
+          request,
+          sent(request),
+          shown && { ...shown, requestId: idOf(request) }
+        )
+      ),
     clear: (_, lists, request) => {
-      // A clear is a write, so it must not be repeated hours later. It has no request id of its own.
-      const clearing = tab.calls.run('clear', [lists, sent(request)], { ...waitOf(request), requestId: () => '' })
+      // A clear is a write, so it must not be repeated hours later. It has no request id of its
+      // own.
+      const clearing = tab.calls.run('clear', [lists, sent(request)], {
+        ...waitOf(request),
+        requestId: () => ''
+      })
       return counted({ list: lists[0] as Uint8Array }, clearing, scopesOfClear(lists))
     },
     writeFailed: (_, scope) => failed(scope)
@@ -210,8 +274,10 @@ function writes(tab: Tab): Careful {
 function others(tab: Tab): Careful {
   return {
     join: (caller, addresses) => {
-      const remember = (): void => void (tab.join = [...new Set([...tab.join, ...addresses])].slice(-joinAddressesMax))
-      if (tab.direct === undefined) return tab.unawaited(tab.calls.run('join', [addresses]).then(remember))
+      const remember = (): void =>
+        void (tab.join = [...new Set([...tab.join, ...addresses])].slice(-joinAddressesMax))
+      if (tab.direct === undefined)
+        return tab.unawaited(tab.calls.run('join', [addresses]).then(remember))
       // The leader's caller learns of a bad address at once.
       tab.direct.call('join', caller, addresses)
       remember()
@@ -229,7 +295,9 @@ function others(tab: Tab): Careful {
   }
 }
 
-/** A signal cannot cross to another tab. It travels beside the input, and the service puts it back. */
+/**
+ * A signal cannot cross to another tab. It travels beside the input, and the service puts it back.
+ */
 function sent(request: CheckedRequestOptions): CheckedRequestOptions {
   return request.signal === undefined ? request : { ...request, signal: undefined }
 }

@@ -6,25 +6,46 @@ import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { Mirror } from './route.ts'
 import type { CallName } from '../service/call-table.ts'
 
-/** The version in package.json. Only tabs of one version call each other, so a release may change the calls. */
+/**
+ * The version in package.json. Only tabs of one version call each other, so a release may change
+ * the calls.
+ */
 export const libraryVersion = '0.3.0'
 
-/** On the channel of all tabs. Every release must keep that channel's name, and `version` in each of its messages. */
+/**
+ * On the channel of all tabs. Every release must keep that channel's name, and `version` in each of
+ * its messages.
+ */
 export type Announcement =
   | { readonly type: 'hello' }
-  | { readonly type: 'leader'; readonly term: string; readonly fingerprints: readonly string[]; readonly isReady: boolean }
+  | {
+      readonly type: 'leader'
+      readonly term: string
+      readonly fingerprints: readonly string[]
+      readonly isReady: boolean
+    }
   | { readonly type: 'connect'; readonly term: string; readonly session: string }
   | { readonly type: 'ended'; readonly isForgotten: boolean }
 
 /** On the channel of one session. */
 export type FollowerMessage =
-  | { readonly type: 'call'; readonly id: number; readonly name: CallName; readonly input: readonly unknown[] }
+  | {
+      readonly type: 'call'
+      readonly id: number
+      readonly name: CallName
+      readonly input: readonly unknown[]
+    }
   | { readonly type: 'abort'; readonly id: number }
   | { readonly type: 'ping' | 'close' }
   | Settled
 
 export type LeaderMessage =
-  | { readonly type: 'back'; readonly id: number; readonly call: number; readonly question: unknown }
+  | {
+      readonly type: 'back'
+      readonly id: number
+      readonly call: number
+      readonly question: unknown
+    }
   | { readonly type: 'mirror'; readonly mirror: Mirror }
   | { readonly type: 'close' }
   | Settled
@@ -56,12 +77,21 @@ export class Channel<Out, In> {
 }
 
 /** Sends the result or the error of `work`. */
-export async function reply(channel: { post(message: Settled): void }, id: number, work: () => Promise<unknown>): Promise<void> {
+export async function reply(
+  channel: { post(message: Settled): void },
+  id: number,
+  work: () => Promise<unknown>
+): Promise<void> {
   try {
     channel.post({ type: 'result', id, result: await work() })
   } catch (thrown) {
     const error = isStoreError(thrown)
-      ? { code: thrown.code, message: thrown.message, outcome: thrown.outcome, details: thrown.details }
+      ? {
+          code: thrown.code,
+          message: thrown.message,
+          outcome: thrown.outcome,
+          details: thrown.details
+        }
       : undefined
     channel.post({ type: 'error', id, error })
   }
@@ -70,7 +100,11 @@ export async function reply(channel: { post(message: Settled): void }, id: numbe
 export function settle(waiting: PromiseWithResolvers<unknown> | undefined, message: Settled): void {
   if (message.type === 'result') return waiting?.resolve(message.result)
   const { error } = message
-  waiting?.reject(error === undefined ? new Error('A function in another tab threw.') : new StoreError(error.code, error.message, error))
+  waiting?.reject(
+    error === undefined
+      ? new Error('A function in another tab threw.')
+      : new StoreError(error.code, error.message, error)
+  )
 }
 
 /** Orders versions as semver does: a prerelease comes before its release. */

@@ -1,9 +1,18 @@
-/** Reads the local view straight from the database, while no tab runs the peer yet. Results say `from: 'kept'`. Nothing is written. */
+/**
+ * Reads the local view straight from the database, while no tab runs the peer yet. Results say
+ * `from: 'kept'`. Nothing is written.
+ */
 import { grantsKey, grantsList } from '../../core/members/grants.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
 import { sealContext } from '../../core/versions/context-seal.ts'
 import { isBeginning } from '../../core/versions/overdue.ts'
-import { emptyRecord, isDeleted, seenOf, type Seen, type WholeRecord } from '../../core/versions/record.ts'
+import {
+  emptyRecord,
+  isDeleted,
+  seenOf,
+  type Seen,
+  type WholeRecord
+} from '../../core/versions/record.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { keptKey, keyOfRow, prefixes } from '../../protocol/machine/storage-layout.ts'
 import { clockLeadKey, storedLeadMs } from '../../protocol/membership/clock-lead-row.ts'
@@ -19,7 +28,10 @@ import { textOf } from '../runtime/text.ts'
 import { pieceMax, type KeyPatch, type RangePatch } from '../watch/patches.ts'
 import type { LastRun } from './last-run.ts'
 
-/** The watch itself begins only after the early read. So a longer list is shown up to here, and the peer brings the rest. */
+/**
+ * The watch itself begins only after the early read. So a longer list is shown up to here, and the
+ * peer brings the rest.
+ */
 const listedMax = 20_000
 
 export interface EarlyParts {
@@ -29,9 +41,16 @@ export interface EarlyParts {
   readonly loadOutbox: () => Promise<typeof Outbox>
 }
 
-const noWrites: OwnWrites = { onTop: (_key, confirmed) => confirmed, has: () => false, keys: () => [] }
+const noWrites: OwnWrites = {
+  onTop: (_key, confirmed) => confirmed,
+  has: () => false,
+  keys: () => []
+}
 
-/** Each read gives `undefined` for what this device does not know, or may not read. That is left to the peer. */
+/**
+ * Each read gives `undefined` for what this device does not know, or may not read. That is left to
+ * the peer.
+ */
 export class EarlyReads {
   readonly run: LastRun
   readonly #rows: StoredRows
@@ -51,14 +70,24 @@ export class EarlyReads {
     const view = await this.#view(() => undefined)
     const confirmed = await view.confirmed(key)
     const record = view.shown(key, confirmed?.record ?? emptyRecord)
-    return confirmed === undefined && record.siblings.length === 0 ? undefined : this.#result(key, record)
+    return confirmed === undefined && record.siblings.length === 0
+      ? undefined
+      : this.#result(key, record)
   }
 
   async range(range: CheckedRange): Promise<RangeResult | undefined> {
     const found = await this.#range(range)
     if (found === undefined) return undefined
     const { items, next, isWhole } = found
-    return { entries: items.map(item => this.#entry(item)), next, isWhole, from: 'kept', replied: [], r: 0, n: 0 }
+    return {
+      entries: items.map(item => this.#entry(item)),
+      next,
+      isWhole,
+      from: 'kept',
+      replied: [],
+      r: 0,
+      n: 0
+    }
   }
 
   /** What a watch of the key shows first. */
@@ -76,7 +105,10 @@ export class EarlyReads {
   *#pieces({ items, next, isWhole }: StoredRange): Generator<RangePatch> {
     for (let start = 0; start === 0 || start < items.length; start += pieceMax.items) {
       const changed = items.slice(start, start + pieceMax.items).map(item => this.#entry(item))
-      const view = start + changed.length < items.length ? undefined : ({ from: 'kept', isWhole, next, ...standing } as const)
+      const view =
+        start + changed.length < items.length
+          ? undefined
+          : ({ from: 'kept', isWhole, next, ...standing } as const)
       yield { isFirst: start === 0, changed, removed: [], view }
     }
   }
@@ -86,7 +118,11 @@ export class EarlyReads {
     const damaged: Uint8Array[] = []
     const view = await this.#view(row => damaged.push(row))
     const marks: Uint8Array[] = []
-    for await (const { key } of intactRows(this.#rows, { prefix: keptKey(listPrefix(marksOf(range.list))) }, () => undefined))
+    for await (const { key } of intactRows(
+      this.#rows,
+      { prefix: keptKey(listPrefix(marksOf(range.list))) },
+      () => undefined
+    ))
       marks.push(keyOfRow(key).slice())
     const found = await view.range(range, { spans: markedSpans(range.list, marks) })
     if (found === undefined || damaged.length === 0) return found
@@ -97,7 +133,14 @@ export class EarlyReads {
     this.#layers ??= Promise.all([this.#ownWrites(), firstIntact(this.#rows, [clockLeadKey])])
     const [own, leadRow] = await this.#layers
     const lead = storedLeadMs(leadRow)
-    return new StoredView({ rows: this.#rows, unwritten: new Map(), clock: this.#clock, leadMs: () => lead, own, damaged })
+    return new StoredView({
+      rows: this.#rows,
+      unwritten: new Map(),
+      clock: this.#clock,
+      leadMs: () => lead,
+      own,
+      damaged
+    })
   }
 
   async #ownWrites(): Promise<OwnWrites> {
@@ -121,10 +164,16 @@ export class EarlyReads {
   }
 }
 
-/** The context of a value that is gone names only its beginning. That tells the peer that a put with it begins a new one (`beginning.ts`). */
+/**
+ * The context of a value that is gone names only its beginning. That tells the peer that a put with
+ * it begins a new one (`beginning.ts`).
+ */
 function seenEarly(record: WholeRecord): Seen {
   const { context, writes } = seenOf(record)
-  return { context, writes: isDeleted(record) && writes.some(isBeginning) ? writes.filter(isBeginning) : writes }
+  return {
+    context,
+    writes: isDeleted(record) && writes.some(isBeginning) ? writes.filter(isBeginning) : writes
+  }
 }
 
 const standing = { isKnown: true, isEditable: false, mark: 0 } as const

@@ -1,9 +1,11 @@
 /**
- * Which tab runs the peer: the one that holds the database's Web Lock. The browser passes the lock on when a tab closes or crashes. A tab
- * that hangs keeps it, so a follower that hears nothing steals it. Safety does not depend on any of this: the storage fences old leaders.
+ * Which tab runs the peer: the one that holds the database's Web Lock. The browser passes the lock
+ * on when a tab closes or crashes. A tab that hangs keeps it, so a follower that hears nothing
+ * steals it. Safety does not depend on any of this: the storage fences old leaders.
  *
- * After a site's data was cleared, tabs that were open before and tabs that are opened later no longer share their locks, so two tabs can
- * hold this one. The tab that is fenced then follows the other. It keeps its lock, so that no tab that waits for it starts a third peer.
+ * After a site's data was cleared, tabs that were open before and tabs that are opened later no
+ * longer share their locks, so two tabs can hold this one. The tab that is fenced then follows the
+ * other. It keeps its lock, so that no tab that waits for it starts a third peer.
  */
 import { toHex } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
@@ -99,7 +101,12 @@ export class Election {
   #announceTerm(): void {
     // A leader that is stopping must not turn away the next user, who may have another secret.
     if (this.#term !== undefined && !this.#isStopping)
-      this.#announce({ type: 'leader', term: this.#term, fingerprints: this.#tab.fingerprints, isReady: this.leader !== undefined })
+      this.#announce({
+        type: 'leader',
+        term: this.#term,
+        fingerprints: this.#tab.fingerprints,
+        isReady: this.leader !== undefined
+      })
   }
 
   #receive(message: Versioned): void {
@@ -116,7 +123,8 @@ export class Election {
       case 'leader':
         if (this.#term !== undefined) return this.leader?.doubt()
         this.#silentTicks = 0
-        if (!message.fingerprints.some(each => this.#tab.fingerprints.includes(each))) return this.#tab.refused(otherOptions())
+        if (!message.fingerprints.some(each => this.#tab.fingerprints.includes(each)))
+          return this.#tab.refused(otherOptions())
         if (message.term === this.#session?.term) return
         this.#disconnect()
         return message.isReady ? this.#connect(message.term) : this.#tab.starting()
@@ -171,7 +179,9 @@ export class Election {
     const steal = async (lock: Lock | null): Promise<void> => {
       if (lock === null || this.#term !== undefined || this.#silentTicks <= silentTicksMax) return
       this.#request(true)
-      await new Promise(resolve => AbortSignal.timeout(2 * tickMs).addEventListener('abort', resolve))
+      await new Promise(resolve =>
+        AbortSignal.timeout(2 * tickMs).addEventListener('abort', resolve)
+      )
     }
     await navigator.locks.request(`steal ${this.#tab.name}`, how, steal).catch(() => undefined)
   }
@@ -225,12 +235,17 @@ export class Election {
       if (lease.aborted) return
       this.#resign()
       this.#pauseTicks = Math.min(2 ** this.#failures++, 30)
-      this.#tab.failed(isStoreError(cause) ? cause : new StoreError('ERR_INTERNAL', 'The peer did not start. Reload the page.', { cause }))
+      this.#tab.failed(
+        isStoreError(cause)
+          ? cause
+          : new StoreError('ERR_INTERNAL', 'The peer did not start. Reload the page.', { cause })
+      )
     }
   }
 
   #standBy(): void {
-    // The lease ends first, so that the peer does not say goodbye in the name of the one that runs now.
+    // The lease ends first, so that the peer does not say goodbye in the name of the one that runs
+    // now.
     this.#lease?.abort()
     this.#endTerm()
     this.#isStandingBy = true
@@ -268,6 +283,7 @@ function otherOptions(): StoreError {
 }
 
 function denied(cause: unknown): StoreError {
-  const message = "The browser denies this page its storage. Allow site data, or run without keeping data: storage: 'memory'."
+  const message =
+    "The browser denies this page its storage. Allow site data, or run without keeping data: storage: 'memory'."
   return new StoreError('ERR_IDB_UNAVAILABLE', message, { cause })
 }

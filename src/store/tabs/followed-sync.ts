@@ -1,6 +1,7 @@
 /**
- * The sync states in a tab that does not run the peer. A snapshot cannot wait for an answer, so the leader tells the states of all scopes
- * in advance. It says that a write has begun before it answers the call, and until then the tab counts the write itself.
+ * The sync states in a tab that does not run the peer. A snapshot cannot wait for an answer, so the
+ * leader tells the states of all scopes in advance. It says that a write has begun before it
+ * answers the call, and until then the tab counts the write itself.
  */
 import { Counts } from '../../core/counts.ts'
 import type { SyncState } from '../api/sync.ts'
@@ -10,11 +11,15 @@ import type { OpenCalls } from './open-calls.ts'
 export class FollowedSync {
   /** Each is called when a state may have changed. */
   readonly listeners = new Set<() => void>()
-  /** The scopes of this tab's open writes, and of its failures that the leader has not noted yet. */
+  /**
+   * The scopes of this tab's open writes, and of its failures that the leader has not noted yet.
+   */
   readonly #own = { saving: new Counts<string>(), refused: new Counts<string>() }
   #told: { readonly rest: SyncState; readonly states: ReadonlyMap<string, SyncState> } | undefined
 
-  /** Follows one leader, until the signal aborts. What it has told stays until the next one tells. */
+  /**
+   * Follows one leader, until the signal aborts. What it has told stays until the next one tells.
+   */
   follow(calls: OpenCalls, signal: AbortSignal): Promise<void> {
     const states = new Map<string, SyncState>()
     const tell = async (news: SyncNews): Promise<void> => {
@@ -43,10 +48,18 @@ export class FollowedSync {
     return () => count(-1)
   }
 
-  /** `scopes` is what `scopesOf` gives. The state is `undefined` if neither this tab nor a leader has said anything. */
+  /**
+   * `scopes` is what `scopesOf` gives. The state is `undefined` if neither this tab nor a leader
+   * has said anything.
+   */
   state(scopes: readonly [string, ...string[]]): SyncState | undefined {
     const [[name], { saving, refused }, told] = [scopes, this.#own, this.#told]
-    if ([name, ...scopes.map(clearOf)].some(each => saving.has(each) || told?.states.get(each) === 'saving')) return 'saving'
+    if (
+      [name, ...scopes.map(clearOf)].some(
+        each => saving.has(each) || told?.states.get(each) === 'saving'
+      )
+    )
+      return 'saving'
     return refused.has(name) ? 'refused' : (told?.states.get(name) ?? told?.rest)
   }
 

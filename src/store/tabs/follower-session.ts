@@ -51,16 +51,24 @@ export class FollowerSession {
     }
     const abort = (): void => this.#channel.post({ type: 'abort', id })
     caller.signal?.addEventListener('abort', abort)
-    const call: OpenCall = { ...Promise.withResolvers(), caller, release: () => caller.signal?.removeEventListener('abort', abort) }
+    const call: OpenCall = {
+      ...Promise.withResolvers(),
+      caller,
+      release: () => caller.signal?.removeEventListener('abort', abort)
+    }
     this.#calls.set(id, call)
     try {
       return await call.promise
     } catch (error) {
       if ('thrown' in call) throw call.thrown
       if (isStoreError(error)) throw error
-      throw new StoreError('ERR_INTERNAL', `${name} failed in the tab that runs the peer. Please report this.`, {
-        outcome: 'indeterminate'
-      })
+      throw new StoreError(
+        'ERR_INTERNAL',
+        `${name} failed in the tab that runs the peer. Please report this.`,
+        {
+          outcome: 'indeterminate'
+        }
+      )
     } finally {
       this.#calls.delete(id)
       call.release()
@@ -73,7 +81,9 @@ export class FollowerSession {
       case 'mirror':
         return this.#mirror(message.mirror)
       case 'back':
-        return void reply(this.#channel, message.id, () => answer(this.#calls.get(message.call), message.question))
+        return void reply(this.#channel, message.id, () =>
+          answer(this.#calls.get(message.call), message.question)
+        )
       case 'close':
         return this.#events.closed()
       default:

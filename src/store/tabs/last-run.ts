@@ -1,6 +1,7 @@
 /**
- * A row that lets the next page start before the peer's code has arrived: who the peer is, whom it knew, what it may read, and the key that
- * seals contexts. It counts only for the same library version and options, which are then known to be good.
+ * A row that lets the next page start before the peer's code has arrived: who the peer is, whom it
+ * knew, what it may read, and the key that seals contexts. It counts only for the same library
+ * version and options, which are then known to be good.
  */
 import type { Grant } from '../../core/members/grants.ts'
 import { sealWithKey, type ContextSeal } from '../../core/versions/context-seal.ts'
@@ -23,10 +24,21 @@ export interface LastRunRow {
   readonly readable?: readonly (readonly number[])[]
 }
 
-export async function readLastRun(storage: Pick<Storage, 'read'>, runName: string): Promise<LastRun | undefined> {
+export async function readLastRun(
+  storage: Pick<Storage, 'read'>,
+  runName: string
+): Promise<LastRun | undefined> {
   const [bytes] = await storage.read([lastRunKey])
   const row = bytes && (JSON.parse(textOf(bytes) ?? '') as LastRunRow)
   if (row?.runName !== runName) return undefined
-  const grants = (row.readable ?? [[]]).map(prefix => ({ prefix: Uint8Array.from(prefix), read: true, write: false }))
-  return { mirror: row.mirror, grants, seal: sealWithKey(row.mirror.status.cluster, row.seal[0], Uint8Array.from(row.seal[1])) }
+  const grants = (row.readable ?? [[]]).map(prefix => ({
+    prefix: Uint8Array.from(prefix),
+    read: true,
+    write: false
+  }))
+  return {
+    mirror: row.mirror,
+    grants,
+    seal: sealWithKey(row.mirror.status.cluster, row.seal[0], Uint8Array.from(row.seal[1]))
+  }
 }

@@ -1,17 +1,26 @@
-/** The leader's end of its channel to one follower. A follower whose session was closed connects again and repeats its calls. */
+/**
+ * The leader's end of its channel to one follower. A follower whose session was closed connects
+ * again and repeats its calls.
+ */
 import { CallerGone } from '../runtime/caller-gone.ts'
 import { Channel, reply, settle, type FollowerMessage, type LeaderMessage } from './channel.ts'
 import type { Route } from './route.ts'
 import { callTable, frequentEvents, type CallName, type InputOf } from '../service/call-table.ts'
 
-/** Ticks of silence that end a session. Fewer while an update waits for the follower, because other updates of that key wait too. */
+/**
+ * Ticks of silence that end a session. Fewer while an update waits for the follower, because other
+ * updates of that key wait too.
+ */
 const silentTicksMax = { idle: 10, updating: 2 } as const
 
 export class LeaderSession {
   readonly #channel: Channel<LeaderMessage, FollowerMessage>
   readonly #route: Route
   readonly #closed: () => void
-  readonly #calls = new Map<number, { readonly controller: AbortController; readonly settledKey: Uint8Array | undefined }>()
+  readonly #calls = new Map<
+    number,
+    { readonly controller: AbortController; readonly settledKey: Uint8Array | undefined }
+  >()
   readonly #questions = new Map<number, PromiseWithResolvers<unknown> & { readonly name: string }>()
   #mirroring: Promise<void> | undefined
   #lastId = 0
@@ -36,9 +45,11 @@ export class LeaderSession {
     this.#isClosed = true
     for (const { controller, settledKey } of this.#calls.values()) {
       const abort = (): void => controller.abort(new CallerGone())
-      // The tab may have shown such a write. So it gets its turn, and is in the outbox before its call ends.
+      // The tab may have shown such a write. So it gets its turn, and is in the outbox before its
+      // call ends.
       if (settledKey === undefined) abort()
-      else this.#route.call('hurry', [settledKey], { back: async () => undefined }).then(abort, abort)
+      else
+        this.#route.call('hurry', [settledKey], { back: async () => undefined }).then(abort, abort)
     }
     for (const question of this.#questions.values()) question.reject(new CallerGone())
     this.#closed()
@@ -48,7 +59,9 @@ export class LeaderSession {
     this.#silentTicks = 0
     switch (message.type) {
       case 'call':
-        return void reply(this.#channel, message.id, () => this.#serve(message.id, message.name, message.input))
+        return void reply(this.#channel, message.id, () =>
+          this.#serve(message.id, message.name, message.input)
+        )
       case 'abort':
         return this.#calls.get(message.id)?.controller.abort()
       case 'ping':
@@ -64,7 +77,8 @@ export class LeaderSession {
   async #serve(call: number, name: CallName, input: readonly unknown[]): Promise<unknown> {
     const controller = new AbortController()
     const { signal } = controller
-    const isFrequent = name === 'listen' ? frequentEvents.test(String(input[0])) : callTable[name].isFrequent
+    const isFrequent =
+      name === 'listen' ? frequentEvents.test(String(input[0])) : callTable[name].isFrequent
     const back = async (question: unknown): Promise<unknown> => {
       // A listener may call `members()`, and must see what the event announced.
       if (!isFrequent) await this.#sendMirror()
@@ -96,5 +110,7 @@ export class LeaderSession {
 /** The key of a write that can be made without its caller. */
 function settledKeyOf(name: CallName, input: readonly unknown[]): Uint8Array | undefined {
   const [key, , , shown] = input as InputOf<'update'>
-  return name === 'put' || name === 'delete' || (name === 'update' && shown !== undefined) ? key : undefined
+  return name === 'put' || name === 'delete' || (name === 'update' && shown !== undefined)
+    ? key
+    : undefined
 }

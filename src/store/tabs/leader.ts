@@ -53,7 +53,10 @@ export class Leader {
     this.#term = term
     this.#goodbye = goodbye
     this.route = routeOver(link)
-    link.events.addEventListener('storage:lost', ({ detail }) => detail.code === 'ERR_STORE_LOCKED' && queueMicrotask(term.fenced))
+    link.events.addEventListener(
+      'storage:lost',
+      ({ detail }) => detail.code === 'ERR_STORE_LOCKED' && queueMicrotask(term.fenced)
+    )
     this.#save()
   }
 
@@ -93,7 +96,9 @@ export class Leader {
     await this.link.stop().catch(() => undefined)
   }
 
-  /** Ends the term without waiting: the page is going away, or another tab already runs this peer. */
+  /**
+   * Ends the term without waiting: the page is going away, or another tab already runs this peer.
+   */
   abandon(): void {
     if (!this.#term.lease.aborted) this.#goodbye()
     this.link.run.network.cut(true)
@@ -106,10 +111,12 @@ export class Leader {
     const version = `${replicaId} ${ringDigest} ${seal.tag} ${tickets?.changes}`
     if (version === this.#saved || state === 'stopped' || state === 'storage-lost') return
     this.#saved = version
-    storage.write([lastRunRow(this.#term.runName, this.route.mirror, this.link.run)]).catch((error: unknown) => {
-      // After any other failure, the next page only has to wait for the peer.
-      if (isStoreError(error) && error.code === 'ERR_STORE_LOCKED') this.#term.fenced()
-    })
+    storage
+      .write([lastRunRow(this.#term.runName, this.route.mirror, this.link.run)])
+      .catch((error: unknown) => {
+        // After any other failure, the next page only has to wait for the peer.
+        if (isStoreError(error) && error.code === 'ERR_STORE_LOCKED') this.#term.fenced()
+      })
   }
 }
 
@@ -156,7 +163,11 @@ function mirrorOf(link: DirectLink): Mirror {
     },
     get rings() {
       const { partitions, replicas, members } = link.ring()
-      return { options: { cluster: link.options.cluster, partitions, replicas }, next: members, serving: servingRingOf(link.run).members }
+      return {
+        options: { cluster: link.options.cluster, partitions, replicas },
+        next: members,
+        serving: servingRingOf(link.run).members
+      }
     }
   }
 }

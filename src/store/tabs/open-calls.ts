@@ -1,11 +1,27 @@
-/** A tab's calls that have no answer yet. Each new leader gets all of them again, in the order in which they were made. */
+/**
+ * A tab's calls that have no answer yet. Each new leader gets all of them again, in the order in
+ * which they were made.
+ */
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import { requestBytesInFlightMax, requestsInFlightMax, tombstoneGraceMsMin } from '../../core/limits.ts'
+import {
+  requestBytesInFlightMax,
+  requestsInFlightMax,
+  tombstoneGraceMsMin
+} from '../../core/limits.ts'
 import { tickMs, type Route } from './route.ts'
 import type { AskedCaller } from '../service/service.ts'
-import { callTable, type AnswerOf, type CallerOf, type CallName, type InputOf } from '../service/call-table.ts'
+import {
+  callTable,
+  type AnswerOf,
+  type CallerOf,
+  type CallName,
+  type InputOf
+} from '../service/call-table.ts'
 
-/** How long a call without its own `timeoutMs` waits for a leader. A hanging one is replaced well within it. */
+/**
+ * How long a call without its own `timeoutMs` waits for a leader. A hanging one is replaced well
+ * within it.
+ */
 export const leaderWaitMs = 30_000
 
 /** The function by which a call reaches its caller. For a stream it takes the items. */
@@ -25,7 +41,10 @@ interface CallOptions<Back> {
   readonly bytes?: number
   /** Makes the caller's function for one attempt. */
   readonly attempt?: () => Back
-  /** The write that an attempt may have made; empty if it may have made many. `isLeft` is true if a leader was left alone with the call. */
+  /**
+   * The write that an attempt may have made; empty if it may have made many. `isLeft` is true if a
+   * leader was left alone with the call.
+   */
   readonly requestId?: (isLeft: boolean) => string | undefined
 }
 
@@ -56,14 +75,31 @@ export class OpenCalls {
     if (this.#refusal !== undefined) throw this.#refusal
   }
 
-  async run<Name extends CallName>(name: Name, input: InputOf<Name>, options: CallOptions<BackOf<Name>> = {}): Promise<ResultOf<Name>> {
+  async run<Name extends CallName>(
+    name: Name,
+    input: InputOf<Name>,
+    options: CallOptions<BackOf<Name>> = {}
+  ): Promise<ResultOf<Name>> {
     const requests = callTable[name].isCounted ? 1 : 0
     this.mustBeOpen()
     const { signal, bytes = 0 } = options
     if (signal?.aborted === true) throw aborted(signal)
-    if (this.#requests + requests > requestsInFlightMax || this.#bytes + bytes > requestBytesInFlightMax)
-      throw new StoreError('ERR_OVERLOADED', 'This tab has as many requests in flight as it may. Wait for some to finish, then try again.')
-    const call: OpenCall = { ...Promise.withResolvers(), name, input, options: options as OpenCall['options'], attempts: 0, waitedMs: 0 }
+    if (
+      this.#requests + requests > requestsInFlightMax ||
+      this.#bytes + bytes > requestBytesInFlightMax
+    )
+      throw new StoreError(
+        'ERR_OVERLOADED',
+        'This tab has as many requests in flight as it may. Wait for some to finish, then try again.'
+      )
+    const call: OpenCall = {
+      ...Promise.withResolvers(),
+      name,
+      input,
+      options: options as OpenCall['options'],
+      attempts: 0,
+      waitedMs: 0
+    }
     const abort = (): void => this.#fail(call, aborted(signal), call.attempts)
     signal?.addEventListener('abort', abort)
     this.#calls.add(call)
@@ -90,7 +126,8 @@ export class OpenCalls {
   waited(): void {
     for (const call of this.#calls) {
       if (callTable[call.name].isEndless) continue
-      if (call.waitedMs >= (call.options.timeoutMs ?? leaderWaitMs)) this.#fail(call, noTab(), call.attempts)
+      if (call.waitedMs >= (call.options.timeoutMs ?? leaderWaitMs))
+        this.#fail(call, noTab(), call.attempts)
       call.waitedMs += tickMs
     }
   }
@@ -98,7 +135,9 @@ export class OpenCalls {
   /** Refuses new calls, and resolves when the requests under way have settled. */
   async drain(reason: StoreError): Promise<void> {
     this.#refusal ??= reason
-    await Promise.allSettled([...this.#calls].flatMap(({ name, promise }) => (callTable[name].isEndless ? [] : [promise])))
+    await Promise.allSettled(
+      [...this.#calls].flatMap(({ name, promise }) => (callTable[name].isEndless ? [] : [promise]))
+    )
   }
 
   close(reason: StoreError): void {
@@ -111,8 +150,12 @@ export class OpenCalls {
     if (route === undefined) return
     const earlier = call.attempts++
     call.sentMs ??= this.#wallMs()
-    // A frozen tab may wake after hours. By then its request id may be forgotten, and a repeated write would undo later ones.
-    if (this.#wallMs() - call.sentMs > tombstoneGraceMsMin && call.options.requestId?.(true) !== undefined)
+    // A frozen tab may wake after hours. By then its request id may be forgotten, and a repeated
+    // write would undo later ones.
+    if (
+      this.#wallMs() - call.sentMs > tombstoneGraceMsMin &&
+      call.options.requestId?.(true) !== undefined
+    )
       return this.#fail(call, aborted(undefined), earlier)
     const isCurrent = (): boolean => this.#route === route && this.#calls.has(call)
     const answer = call.options.attempt?.()
@@ -132,10 +175,15 @@ export class OpenCalls {
   #fail(call: OpenCall, error: unknown, unanswered: number): void {
     this.#calls.delete(call)
     const requestId = unanswered > 0 ? call.options.requestId?.(call.isLeft === true) : undefined
-    if (requestId === undefined || !isStoreError(error) || error.outcome !== 'none') return call.reject(error)
+    if (requestId === undefined || !isStoreError(error) || error.outcome !== 'none')
+      return call.reject(error)
     const message = `${error.message} An unanswered attempt may still become visible${requestId && '; a retry with details.requestId cannot count twice'}.`
     call.reject(
-      new StoreError(error.code, message, { outcome: 'indeterminate', details: { ...error.details, requestId }, cause: error.cause })
+      new StoreError(error.code, message, {
+        outcome: 'indeterminate',
+        details: { ...error.details, requestId },
+        cause: error.cause
+      })
     )
   }
 }
@@ -145,5 +193,8 @@ function aborted(signal: AbortSignal | undefined): StoreError {
 }
 
 export function noTab(): StoreError {
-  return new StoreError('ERR_NO_TAB', 'No tab of this site runs the peer at the moment. Open or reload the site, and try again.')
+  return new StoreError(
+    'ERR_NO_TAB',
+    'No tab of this site runs the peer at the moment. Open or reload the site, and try again.'
+  )
 }

@@ -1,4 +1,7 @@
-/** Turns a call that pushes items into an iterator. The producer waits for the reader, so a slow reader of a watch gets the latest state. */
+/**
+ * Turns a call that pushes items into an iterator. The producer waits for the reader, so a slow
+ * reader of a watch gets the latest state.
+ */
 
 /** Resolves when the reader wants another item. An item that was not taken yet is replaced. */
 export type Push<Item> = (item: Item) => Promise<void>

@@ -1,4 +1,7 @@
-/** How a tab reaches the peer during one leader's term: calls by name, which may call back. A follower's route is a channel. */
+/**
+ * How a tab reaches the peer during one leader's term: calls by name, which may call back. A
+ * follower's route is a channel.
+ */
 import type { RingMember, RingOptions } from '../../core/ring/ring.ts'
 import type { PeerStatus } from '../api/status.ts'
 import type { SyncState } from '../api/sync.ts'
@@ -13,12 +16,19 @@ export interface Mirror {
   readonly status: PeerStatus
   readonly members: readonly MemberInfo[]
   readonly metrics: Readonly<Record<string, number>>
-  /** The state of the whole peer. It stands for every scope only until a leader has told their states (`followed-sync.ts`). */
+  /**
+   * The state of the whole peer. It stands for every scope only until a leader has told their
+   * states (`followed-sync.ts`).
+   */
   readonly sync: SyncState
   readonly hasRefused: boolean
   readonly clockLeadMs: number
   /** The inputs of the ring function, which are far smaller than its result. */
-  readonly rings: { readonly options: RingOptions; readonly next: readonly RingMember[]; readonly serving: readonly RingMember[] }
+  readonly rings: {
+    readonly options: RingOptions
+    readonly next: readonly RingMember[]
+    readonly serving: readonly RingMember[]
+  }
 }
 
 export interface Route {

@@ -1,4 +1,7 @@
-/** The link of a tab, whether or not that tab runs the peer. Calls go to whichever tab leads, and the rest is answered from the mirror. */
+/**
+ * The link of a tab, whether or not that tab runs the peer. Calls go to whichever tab leads, and
+ * the rest is answered from the mirror.
+ */
 import { createRing, type Ring } from '../../core/ring/ring.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -26,7 +29,11 @@ export class TabLink implements Link {
   readonly random: Random
   readonly events: PeerEventEmitter
   readonly stopped: Stopped
-  readonly call: <Name extends CallName>(name: Name, caller: CallerOf<Name>, ...input: InputOf<Name>) => AnswerOf<Name>
+  readonly call: <Name extends CallName>(
+    name: Name,
+    caller: CallerOf<Name>,
+    ...input: InputOf<Name>
+  ) => AnswerOf<Name>
   readonly #tab: Tab
   /** The events that the leader sends to this tab. */
   readonly #listening = new Set<string>()
@@ -77,20 +84,24 @@ export class TabLink implements Link {
       this.#listening.delete(name)
       unheard.abort()
     }
-    this.#tab.unawaited(this.#tab.calls.run('listen', [name], { signal: unheard.signal, attempt: () => tell }))
+    this.#tab.unawaited(
+      this.#tab.calls.run('listen', [name], { signal: unheard.signal, attempt: () => tell })
+    )
   }
 
   sync(scope: CheckedScope): Live<SyncState> {
     const tab = this.#tab
     const scopes = scopesOf(scope)
-    const snapshot = (): SyncState => tab.direct?.sync(scope).snapshot() ?? tab.sync.state(scopes) ?? tab.mirror.sync
+    const snapshot = (): SyncState =>
+      tab.direct?.sync(scope).snapshot() ?? tab.sync.state(scopes) ?? tab.mirror.sync
     const { subscribe } = live<SyncState>('saving', (set, signal) => {
       const look = (): void => set(snapshot())
       look()
       tab.sync.listeners.add(look)
       signal.addEventListener('abort', () => tab.sync.listeners.delete(look))
       // This call is for the time in which this tab leads.
-      const tell = async (state: SyncState): Promise<void> => (tab.direct === undefined ? undefined : set(state))
+      const tell = async (state: SyncState): Promise<void> =>
+        tab.direct === undefined ? undefined : set(state)
       tab.unawaited(tab.calls.run('sync', [scope], { signal, attempt: () => tell }))
     })
     return { subscribe, snapshot }
@@ -106,7 +117,11 @@ export class TabLink implements Link {
 
   status(): PeerStatus {
     const { mirror, isStopped, direct } = this.#tab
-    return { ...mirror.status, tab: direct === undefined ? 'follower' : 'leader', ...(isStopped && { state: 'stopped' }) }
+    return {
+      ...mirror.status,
+      tab: direct === undefined ? 'follower' : 'leader',
+      ...(isStopped && { state: 'stopped' })
+    }
   }
 
   members(): readonly MemberInfo[] {
@@ -120,7 +135,8 @@ export class TabLink implements Link {
   ring(): Ring {
     const { direct, mirror } = this.#tab
     if (direct !== undefined) return direct.ring()
-    if (this.#ring?.digest !== mirror.status.ringDigest) this.#ring = createRing(mirror.rings.next, mirror.rings.options)
+    if (this.#ring?.digest !== mirror.status.ringDigest)
+      this.#ring = createRing(mirror.rings.next, mirror.rings.options)
     return this.#ring
   }
 
@@ -131,8 +147,18 @@ export class TabLink implements Link {
     const { members, rings, status } = mirror
     const [ring, serving] = [this.ring(), createRing(rings.serving, rings.options)]
     const self = this.peerId as PeerId
-    const index = { keys: status.keys, isComplete: false, sizeOf: () => status.keys / ring.partitionsOf(self).length }
-    const ringPeer = { self, index, view: { all: () => members }, ring: () => ring, rings: () => ({ serving }) }
+    const index = {
+      keys: status.keys,
+      isComplete: false,
+      sizeOf: () => status.keys / ring.partitionsOf(self).length
+    }
+    const ringPeer = {
+      self,
+      index,
+      view: { all: () => members },
+      ring: () => ring,
+      rings: () => ({ serving })
+    }
     return { ringPeer, cluster: this.options.cluster, bytes: status.storage.bytes }
   }
 }

@@ -1,4 +1,7 @@
-/** One tab's use of the shared peer, from `createPeer` to `stop`: it joins the election, the open calls and the early reads. */
+/**
+ * One tab's use of the shared peer, from `createPeer` to `stop`: it joins the election, the open
+ * calls and the early reads.
+ */
 import { toHex } from '../../core/bytes.ts'
 import { isStoreError, type StoreError } from '../../core/errors.ts'
 import { sha256 } from '../../core/hash.ts'
@@ -41,13 +44,22 @@ export interface TabPlatform {
   readonly random: Random
   readonly rows: StoredRows
   readonly loadOutbox: EarlyParts['loadOutbox']
-  /** Fetches the code of the peer. `undefined` in a service worker, which the browser ends too often to run one. */
+  /**
+   * Fetches the code of the peer. `undefined` in a service worker, which the browser ends too often
+   * to run one.
+   */
   readonly load: (() => Promise<Lead>) | undefined
   /** Asks the browser to keep the site's data. `undefined` in a worker, which cannot ask. */
   readonly persist?: (() => Promise<void>) | undefined
-  /** Reports when the user hides the page, or begins to leave or reload it, and it can still write. Returns a function that unsubscribes. */
+  /**
+   * Reports when the user hides the page, or begins to leave or reload it, and it can still write.
+   * Returns a function that unsubscribes.
+   */
   readonly onLeaving?: (leaving: () => void) => () => void
-  /** Reports when the page is frozen or left, and when it is back. Returns a function that ends the platform. */
+  /**
+   * Reports when the page is frozen or left, and when it is back. Returns a function that ends the
+   * platform.
+   */
   onLifecycle(away: () => void, back: () => void): () => void
 }
 
@@ -92,7 +104,12 @@ export class Tab {
         (async term => {
           const lead = await this.#load(load)
           if (this.#source !== undefined) await this.#mustBeStored()
-          return lead({ ...term, isTakeover: this.#wasLinked, tabId: this.id, runName: this.#runName })
+          return lead({
+            ...term,
+            isTakeover: this.#wasLinked,
+            tabId: this.id,
+            runName: this.#runName
+          })
         }),
       linked: route => this.#linked(route),
       starting: () => void (this.#early ??= this.#startEarly()),
@@ -148,13 +165,18 @@ export class Tab {
   }
 
   /** Reads from the database; `undefined` if the peer has to answer. */
-  async readEarly<Result>(read: (reads: EarlyReads) => Promise<Result | undefined>): Promise<Result | undefined> {
+  async readEarly<Result>(
+    read: (reads: EarlyReads) => Promise<Result | undefined>
+  ): Promise<Result | undefined> {
     const reads = this.isEarly ? await this.#early : undefined
-    // The read may wait for a script, and must not keep its caller from a peer that is there by then.
+    // The read may wait for a script, and must not keep its caller from a peer that is there by
+    // then.
     return reads && Promise.race([read(reads).catch(() => undefined), this.#firstLink.promise])
   }
 
-  /** True if the peer's code is slow to arrive. Otherwise a read had better wait and ask the owners. */
+  /**
+   * True if the peer's code is slow to arrive. Otherwise a read had better wait and ask the owners.
+   */
   isLoadingSlowly(): Promise<boolean> {
     return this.#isSlow.promise
   }
@@ -184,9 +206,14 @@ export class Tab {
     return stopping
   }
 
-  /** A tab that was frozen or in the back-forward cache has missed `forget`. It must not create the database again. */
+  /**
+   * A tab that was frozen or in the back-forward cache has missed `forget`. It must not create the
+   * database again.
+   */
   async #mustBeStored(): Promise<void> {
-    const rows = await this.platform.rows.read([metaKey('seed'), metaKey('cluster')]).catch(() => undefined)
+    const rows = await this.platform.rows
+      .read([metaKey('seed'), metaKey('cluster')])
+      .catch(() => undefined)
     if (rows === undefined || rows.some(Boolean)) return
     void this.forgotten()
     throw forgottenError()
@@ -212,10 +239,12 @@ export class Tab {
   #linked(route: Route | undefined): void {
     const before = this.#source?.mirror
     // The next user has started a new peer meanwhile, which must not get this tab's calls.
-    if (route !== undefined && before !== undefined && route.mirror.peerId !== before.peerId) return void this.forgotten()
+    if (route !== undefined && before !== undefined && route.mirror.peerId !== before.peerId)
+      return void this.forgotten()
     // The mirror of a peer that has resigned would say that it is stopped.
     this.#source = route ?? (before && { mirror: { ...before } })
-    if (route !== undefined && before?.status.networkCut === true) this.direct?.call('cutNetwork', {}, true)
+    if (route !== undefined && before?.status.networkCut === true)
+      this.direct?.call('cutNetwork', {}, true)
     this.#following?.abort()
     this.calls.linked(route)
     if (route === undefined) return
@@ -223,8 +252,10 @@ export class Tab {
     else this.sync.forget()
     // Followers fetch the code too, so that a takeover is quick and works offline.
     const { load, clock, persist } = this.platform
-    if (!this.#wasLinked && load !== undefined) clock.schedule(tickMs / 2, () => void this.#load(load))
-    if (!this.#wasLinked && persist !== undefined) this.unawaited(this.calls.run('offerToPersist', [], { attempt: () => persist }))
+    if (!this.#wasLinked && load !== undefined)
+      clock.schedule(tickMs / 2, () => void this.#load(load))
+    if (!this.#wasLinked && persist !== undefined)
+      this.unawaited(this.calls.run('offerToPersist', [], { attempt: () => persist }))
     this.#wasLinked = true
     this.#firstLink.resolve(undefined)
     this.#isSlow.resolve(false)
@@ -239,7 +270,10 @@ export class Tab {
     if (self !== undefined) this.events.emit('members:changed', self)
   }
 
-  /** Snapshots must be right from the first on. These calls are answered before the join, for which the start waits. */
+  /**
+   * Snapshots must be right from the first on. These calls are answered before the join, for which
+   * the start waits.
+   */
   #follow(): void {
     this.#following = new AbortController()
     this.unawaited(this.sync.follow(this.calls, this.#following.signal))
@@ -254,20 +288,26 @@ export class Tab {
     await atMost(this.platform.clock, startWaitMs, Promise.allSettled([trying]))
   }
 
-  /** The leader may be reopening a storage that was lost. That takes a moment, so it does not fail the start. */
+  /**
+   * The leader may be reopening a storage that was lost. That takes a moment, so it does not fail
+   * the start.
+   */
   async #join(): Promise<void> {
     for (let waitedMs = 0; ; waitedMs += reopenWaitMs) {
       try {
         return await this.calls.run('join', [this.join])
       } catch (error) {
-        if (!isStoreError(error) || error.code !== 'ERR_STORE_EVICTED' || waitedMs >= leaderWaitMs) throw error
+        if (!isStoreError(error) || error.code !== 'ERR_STORE_EVICTED' || waitedMs >= leaderWaitMs)
+          throw error
       }
       await pause(this.platform.clock, reopenWaitMs)
     }
   }
 
   async #startEarly(): Promise<EarlyReads | undefined> {
-    const run = this.isEarly ? await readLastRun(this.platform.rows, this.#runName).catch(() => undefined) : undefined
+    const run = this.isEarly
+      ? await readLastRun(this.platform.rows, this.#runName).catch(() => undefined)
+      : undefined
     if (run === undefined || !this.isEarly) return undefined
     this.#source = run
     this.#ready.resolve()
@@ -279,8 +319,12 @@ export class Tab {
     if (this.platform.load !== undefined || this.#source !== undefined) return
     // A service worker would wait for ever.
     const check = (lock: Lock | null): void =>
-      lock === null && ++this.#lonelyTicks * tickMs < leaderWaitMs ? undefined : this.#refused(noTab())
-    navigator.locks.request(this.platform.name, { ifAvailable: true }, check).catch(() => this.#refused(noTab()))
+      lock === null && ++this.#lonelyTicks * tickMs < leaderWaitMs
+        ? undefined
+        : this.#refused(noTab())
+    navigator.locks
+      .request(this.platform.name, { ifAvailable: true }, check)
+      .catch(() => this.#refused(noTab()))
   }
 
   async #failed(error: StoreError): Promise<void> {
@@ -296,11 +340,16 @@ export class Tab {
   }
 }
 
-/** One for each secret or authority, so that tabs still share during a rotation. Secrets are too strong to be guessed from a hash. */
+/**
+ * One for each secret or authority, so that tabs still share during a rotation. Secrets are too
+ * strong to be guessed from a hash.
+ */
 function fingerprintsOf(options: CheckedPeerOptions): readonly string[] {
   const { cluster, isLocalOnly, partitions, replicas, r, w, durable } = options
   const keys = [...options.secrets, ...options.authorities]
-  return (keys.length > 0 ? keys : ['']).map(key => digest([cluster, key, isLocalOnly, partitions, replicas, r, w, durable]))
+  return (keys.length > 0 ? keys : ['']).map(key =>
+    digest([cluster, key, isLocalOnly, partitions, replicas, r, w, durable])
+  )
 }
 
 function digest(value: unknown): string {

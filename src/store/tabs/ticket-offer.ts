@@ -15,7 +15,10 @@ interface OfferingTab {
 }
 
 /** Lasts until the tab stops. Its login may change then, so its function is called no more. */
-export function offerTickets({ id, calls, stopped, platform }: OfferingTab, source: TicketSource): Promise<void> {
+export function offerTickets(
+  { id, calls, stopped, platform }: OfferingTab,
+  source: TicketSource
+): Promise<void> {
   const over = new AbortController()
   stopped.subscribe(reason => (reason === undefined ? undefined : over.abort()))
   const ask = async (peerId: string): Promise<string> => {

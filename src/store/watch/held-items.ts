@@ -1,12 +1,20 @@
 /**
  * The confirmed state of watched keys in memory, and what is shown of each.
  *
- * What an owner says replaces what is here, unless that would take something back. The owner may lag, or it may know better: a write can
- * be lost, and a delete leaves no trace once its tombstone is reaped. Such a key is *in doubt* until `doubts.ts` has asked the others.
+ * What an owner says replaces what is here, unless that would take something back. The owner may
+ * lag, or it may know better: a write can be lost, and a delete leaves no trace once its tombstone
+ * is reaped. Such a key is *in doubt* until `doubts.ts` has asked the others.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { DeadlineQueue } from '../../core/deadline-queue.ts'
-import { emptyRecord, isSameWrite, maximalSiblings, mergeRecords, type Sibling, type WholeRecord } from '../../core/versions/record.ts'
+import {
+  emptyRecord,
+  isSameWrite,
+  maximalSiblings,
+  mergeRecords,
+  type Sibling,
+  type WholeRecord
+} from '../../core/versions/record.ts'
 import { compareRecords } from '../../core/versions/order.ts'
 import { checkOf, minus, plus } from '../../protocol/feed/list-sums.ts'
 import { hiding } from '../local/hiding.ts'
@@ -17,7 +25,9 @@ import type { WatchedPeer } from './watched-peer.ts'
 const reviewEveryMs = 30_000
 
 export interface Held extends Confirmed {
-  /** What the source of the watch said last; `undefined` if only this device has spoken of the key. */
+  /**
+   * What the source of the watch said last; `undefined` if only this device has spoken of the key.
+   */
   readonly said: WholeRecord | undefined
   /** What callers see. It stays the same object until they could tell the difference. */
   readonly shown: WholeRecord
@@ -33,7 +43,10 @@ type Item = { -readonly [Field in keyof Held]: Held[Field] } & {
 
 export interface HeldItemsParts {
   readonly peer: WatchedPeer
-  /** True lets go of keys that are absent, or were deleted so long ago that no owner can have their values. */
+  /**
+   * True lets go of keys that are absent, or were deleted so long ago that no owner can have their
+   * values.
+   */
   readonly forgets: boolean
   /** What is shown of a key has changed. */
   readonly changed: (name: string, shown: WholeRecord) => void
@@ -72,22 +85,31 @@ export class HeldItems {
     this.#show(item)
   }
 
-  /** Takes the word of owners, and returns the confirmed state. `isSource` is false for a read beside the feed that is followed. */
+  /**
+   * Takes the word of owners, and returns the confirmed state. `isSource` is false for a read
+   * beside the feed that is followed.
+   */
   told(key: Uint8Array, record: WholeRecord, isSource: boolean): WholeRecord {
     const item = this.#itemOf(key)
     const order = compareRecords(item.record, record)
-    // A key begins with a fresh history after a reap, so an earlier state of the same history is no news at any age.
+    // A key begins with a fresh history after a reap, so an earlier state of the same history is no
+    // news at any age.
     const isEarlier = order === 'equal' || (order === 'newer' && record.siblings.length > 0)
-    if (order !== 'older' && !isEarlier && this.#cannotBeReaped(item)) item.record = mergeRecords(item.record, hiding(record, item.record))
+    if (order !== 'older' && !isEarlier && this.#cannotBeReaped(item))
+      item.record = mergeRecords(item.record, hiding(record, item.record))
     else if (!isEarlier) this.#learn(item, record)
-    // A feed tells a lone sibling without the writes that it has superseded. Beside a second dot of one of those, that list hides it.
+    // A feed tells a lone sibling without the writes that it has superseded. Beside a second dot of
+    // one of those, that list hides it.
     else if (order === 'equal' && record.siblings.length > 1) item.record = record
     if (isSource) this.#say(item, record)
     this.#show(item)
     return item.record
   }
 
-  /** Adds writes that are known to be stored: one that was acknowledged, or what the replica here has got. */
+  /**
+   * Adds writes that are known to be stored: one that was acknowledged, or what the replica here
+   * has got.
+   */
   add(key: Uint8Array, record: WholeRecord): void {
     const item = this.#itemOf(key)
     const merged = mergeRecords(item.record, record)
@@ -142,12 +164,17 @@ export class HeldItems {
     item.said = record
   }
 
-  /** True if no delete of what is here can have been reaped yet. Then an owner that does not know of it lags, or has lost it. */
+  /**
+   * True if no delete of what is here can have been reaped yet. Then an owner that does not know of
+   * it lags, or has lost it.
+   */
   #cannotBeReaped({ key, learnedMs }: Item): boolean {
     const { protocol, clock } = this.#parts.peer.run
     if (protocol.absences !== this.#absences) this.#returnedMs = clock.wallMs()
     this.#absences = protocol.absences
-    const isRecent = learnedMs >= this.#returnedMs && Math.abs(clock.wallMs() - learnedMs) <= protocol.tombstoneGraceMs / 2
+    const isRecent =
+      learnedMs >= this.#returnedMs &&
+      Math.abs(clock.wallMs() - learnedMs) <= protocol.tombstoneGraceMs / 2
     return isRecent || protocol.hasHint(key)
   }
 
@@ -158,17 +185,25 @@ export class HeldItems {
     const isInDoubt = (hasValue(record) || hasValue(said)) && !isSameState(record, said)
     doubted(name, isInDoubt)
     const isGone = forgets && !isInDoubt && !hasValue(record) && !peer.view.overlay.has(key)
-    const forgetAtMs = record.siblings.length === 0 ? 0 : item.learnedMs + peer.run.protocol.tombstoneGraceMs
+    const forgetAtMs =
+      record.siblings.length === 0 ? 0 : item.learnedMs + peer.run.protocol.tombstoneGraceMs
     if (isGone && forgetAtMs <= peer.run.clock.wallMs()) {
       this.drop(name)
       if (record.siblings.length > 0) peer.view.forgetDelete(key)
     } else this.#reviewAt(item, isGone ? forgetAtMs : this.#expiryMs(record, shown))
-    if (isSameState(item.shown, shown) && maximalSiblings(item.shown).length === maximalSiblings(shown).length) return
+    if (
+      isSameState(item.shown, shown) &&
+      maximalSiblings(item.shown).length === maximalSiblings(shown).length
+    )
+      return
     item.shown = shown
     changed(name, shown)
   }
 
-  /** When a value may next become overdue, by this device's clock. One that is hidden already comes back if that clock proves wrong. */
+  /**
+   * When a value may next become overdue, by this device's clock. One that is hidden already comes
+   * back if that clock proves wrong.
+   */
   #expiryMs(record: WholeRecord, shown: WholeRecord): number {
     const { clock, protocol } = this.#parts.peer.run
     let nextMs = Infinity
@@ -192,15 +227,18 @@ export class HeldItems {
     const { clock } = this.#parts.peer.run
     this.#cancelReview?.()
     if (this.#isClosed || this.#reviews.next() === Infinity) return
-    this.#cancelReview = clock.schedule(Math.min(Math.max(this.#reviews.next() - clock.wallMs(), 0), reviewEveryMs), () => {
-      for (let left = reviewsAtOnce; left > 0; left--) {
-        const item = this.#reviews.takeDue(clock.wallMs())
-        if (item === undefined) break
-        item.reviewAtMs = Infinity
-        if (this.#items.get(item.name) === item) this.#show(item)
+    this.#cancelReview = clock.schedule(
+      Math.min(Math.max(this.#reviews.next() - clock.wallMs(), 0), reviewEveryMs),
+      () => {
+        for (let left = reviewsAtOnce; left > 0; left--) {
+          const item = this.#reviews.takeDue(clock.wallMs())
+          if (item === undefined) break
+          item.reviewAtMs = Infinity
+          if (this.#items.get(item.name) === item) this.#show(item)
+        }
+        this.#scheduleReview()
       }
-      this.#scheduleReview()
-    })
+    )
   }
 }
 
@@ -218,6 +256,8 @@ const unknownItem: Omit<Item, 'name' | 'key'> = {
 
 function isSameState({ siblings }: WholeRecord, { siblings: others }: WholeRecord): boolean {
   return (
-    siblings === others || (siblings.length === others.length && siblings.every((one, index) => isSameWrite(one, others[index] as Sibling)))
+    siblings === others ||
+    (siblings.length === others.length &&
+      siblings.every((one, index) => isSameWrite(one, others[index] as Sibling)))
   )
 }

@@ -1,4 +1,7 @@
-/** The part of a watched list that is in memory: its items in order, and which stretches of it are complete. */
+/**
+ * The part of a watched list that is in memory: its items in order, and which stretches of it are
+ * complete.
+ */
 import { toMapKey } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { isIn, withSpan, type Span } from '../local/spans.ts'
@@ -29,7 +32,10 @@ export class HeldList {
   /** True once the disk has given an item that shows a value. */
   hasStoredItems = false
   readonly #peer: WatchedPeer
-  /** Stretches that count as loaded although the disk failed, so that the owners can fill them meanwhile. */
+  /**
+   * Stretches that count as loaded although the disk failed, so that the owners can fill them
+   * meanwhile.
+   */
   #unread: readonly Span[] = []
 
   constructor(list: Uint8Array, { peer, changed, doubted }: Omit<HeldItemsParts, 'forgets'>) {
@@ -67,7 +73,8 @@ export class HeldList {
         read = reverse ? { ...span, from: name } : { ...span, before: `${name}\0` }
         break
       }
-      for (const marked of clipped(view.kept.spans(this.list), [read])) this.known = withSpan(this.known, marked)
+      for (const marked of clipped(view.kept.spans(this.list), [read]))
+        this.known = withSpan(this.known, marked)
     } catch (error) {
       if (!isStoreError(error)) throw error
       this.#unread = withSpan(this.#unread, span)
@@ -87,7 +94,10 @@ export class HeldList {
     this.loaded = withSpan(this.loaded, span)
     this.known = withSpan(this.known, span)
     this.followed = withSpan(this.followed, span)
-    if (this.hasFailedToLoad) this.#unread = this.#unread.filter(({ from, before }) => from < span.from || before > span.before)
+    if (this.hasFailedToLoad)
+      this.#unread = this.#unread.filter(
+        ({ from, before }) => from < span.from || before > span.before
+      )
   }
 
   /** Lets go of all items outside these stretches. */

@@ -2,8 +2,15 @@
 import type { Clock } from '../../ports/clock.ts'
 import { breather } from '../runtime/breather.ts'
 
-/** Runs the steps of a generator, and pauses only where a slice is used up. So short work is done at once, before anything else can run. */
-export async function inSlices(clock: Clock, steps: Iterator<undefined>, signal: AbortSignal): Promise<void> {
+/**
+ * Runs the steps of a generator, and pauses only where a slice is used up. So short work is done at
+ * once, before anything else can run.
+ */
+export async function inSlices(
+  clock: Clock,
+  steps: Iterator<undefined>,
+  signal: AbortSignal
+): Promise<void> {
   const breathe = breather(clock)
   while (!signal.aborted && steps.next().done !== true) {
     const paused = breathe()

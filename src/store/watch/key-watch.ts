@@ -1,8 +1,9 @@
 /**
  * The one watch of a key at a running peer, for all its readers in all tabs.
  *
- * It holds a lease at an owner, and reads the key when that owner says that it has changed. Without a lease it reads once a second. An
- * item of a list that is followed anyway needs neither: it rides on the list's feed.
+ * It holds a lease at an owner, and reads the key when that owner says that it has changed. Without
+ * a lease it reads once a second. An item of a list that is followed anyway needs neither: it rides
+ * on the list's feed.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { emptyRecord, type WholeRecord } from '../../core/versions/record.ts'
@@ -70,8 +71,14 @@ export class KeyWatch implements Holder {
     this.#reads = new WatchReads(peer, signal)
     const isCurrent = (): boolean => this.#ride === undefined && this.#from === 'owners'
     const doubts = new Doubts({ peer, signal, failed, items: () => this.#items, isCurrent })
-    this.#items = new HeldItems({ peer, forgets: false, doubted: doubts.note, changed: () => this.#tell() })
-    if (firstWaitOf(peer) > 0) this.#cancelWait = peer.run.clock.schedule(firstWaitOf(peer), () => this.#endWait())
+    this.#items = new HeldItems({
+      peer,
+      forgets: false,
+      doubted: doubts.note,
+      changed: () => this.#tell()
+    })
+    if (firstWaitOf(peer) > 0)
+      this.#cancelWait = peer.run.clock.schedule(firstWaitOf(peer), () => this.#endWait())
     signal.addEventListener('abort', () => this.#close())
     Promise.all([this.#load(), this.#run()]).catch(failed)
   }
@@ -84,7 +91,8 @@ export class KeyWatch implements Holder {
       take: () => {
         const { peer, key } = this.#parts
         const [from, isKnown, { isOffline }] = [this.#from, this.#isKnown, peer.run.connectivity]
-        const isEarly = from === 'kept' && (!this.#isLoaded || (this.#cancelWait !== undefined && !isOffline))
+        const isEarly =
+          from === 'kept' && (!this.#isLoaded || (this.#cancelWait !== undefined && !isOffline))
         if (told === undefined && (isEarly || !(isKnown || isOffline))) return undefined
         const shown = this.#held?.shown ?? emptyRecord
         const standing = { isKnown, isEditable: from === 'owners' || isOffline, mark: reader.mark }
@@ -119,7 +127,12 @@ export class KeyWatch implements Holder {
   isCurrent(): boolean {
     const { protocol, connectivity } = this.#parts.peer.run
     const isQuiet = this.#from === 'owners' && !this.#isReading && !this.#notices.isThere
-    return this.#ride === undefined && isQuiet && connectivity.isReaching && protocol.isFollowed(this.#watched)
+    return (
+      this.#ride === undefined &&
+      isQuiet &&
+      connectivity.isReaching &&
+      protocol.isFollowed(this.#watched)
+    )
   }
 
   told(key: Uint8Array, record: WholeRecord): WholeRecord | undefined {
@@ -148,7 +161,10 @@ export class KeyWatch implements Holder {
   }
 
   get #isKnown(): boolean {
-    return this.#held !== undefined && (this.#held.said !== undefined || this.#held.shown.siblings.length > 0)
+    return (
+      this.#held !== undefined &&
+      (this.#held.said !== undefined || this.#held.shown.siblings.length > 0)
+    )
   }
 
   async #load(): Promise<void> {
@@ -184,8 +200,15 @@ export class KeyWatch implements Holder {
       const { protocol } = peer.run
       if (this.#listToRide() !== undefined) return true
       if (isCutOff(peer, this.#parts.key)) return this.#from !== 'kept'
-      if (absences !== protocol.absences || this.#from === 'kept' || !protocol.isFollowed(this.#watched)) return true
-      return clock.monotonicMs() - startMs >= Math.min(readEveryMs.leased, protocol.tombstoneGraceMs / 4)
+      if (
+        absences !== protocol.absences ||
+        this.#from === 'kept' ||
+        !protocol.isFollowed(this.#watched)
+      )
+        return true
+      return (
+        clock.monotonicMs() - startMs >= Math.min(readEveryMs.leased, protocol.tombstoneGraceMs / 4)
+      )
     }
     do await this.#notices.within(clock, readEveryMs.unleased)
     while (!this.#notices.isThere && !isDue())
@@ -196,9 +219,14 @@ export class KeyWatch implements Holder {
   /** The answer of the owners comes back through the local view, as that of any read does. */
   async #read(notifier: string | undefined): Promise<void> {
     const { key, peer } = this.#parts
-    const cancel = notifier === undefined ? undefined : peer.run.clock.schedule(lapseMs, () => this.#setFrom('kept'))
+    const cancel =
+      notifier === undefined
+        ? undefined
+        : peer.run.clock.schedule(lapseMs, () => this.#setFrom('kept'))
     this.#isReading = true
-    const found = await this.#reads.key(key, () => this.#held?.record, including(notifier)).finally(cancel)
+    const found = await this.#reads
+      .key(key, () => this.#held?.record, including(notifier))
+      .finally(cancel)
     this.#isReading = false
     if (found?.from === 'kept' || found?.status === 'too-large') {
       this.#items.load({ key, record: found.confirmed, learnedMs: 0 })
@@ -214,7 +242,9 @@ export class KeyWatch implements Holder {
     const list = this.#parts.list()
     if (list === undefined) return undefined
     if (list === this.#ride) return list.isWhole || list.isCurrent(key) ? list : undefined
-    return list.isCurrent(key) && hasAll(list.confirmed(key), this.#held?.record ?? emptyRecord) ? list : undefined
+    return list.isCurrent(key) && hasAll(list.confirmed(key), this.#held?.record ?? emptyRecord)
+      ? list
+      : undefined
   }
 
   #rideOnList(): boolean {
@@ -228,7 +258,10 @@ export class KeyWatch implements Holder {
     return true
   }
 
-  /** Runs in the step in which the list changes, so that a write leaves the outbox only after its echo has arrived here too. */
+  /**
+   * Runs in the step in which the list changes, so that a write leaves the outbox only after its
+   * echo has arrived here too.
+   */
   #copyFrom(list: ListWatch): void {
     const { key } = this.#parts
     if (list !== this.#listToRide()) return this.#notices.tell()

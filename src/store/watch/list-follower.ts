@@ -1,11 +1,13 @@
 /**
  * Keeps a watched list up to date with its feed, in one of two ways.
  *
- * A list that is wanted whole, or is small, is followed from its cursor. Its pages and the cursor are kept, so after a reload only the
- * changes travel. The owner's check shows whether the copy here is right.
+ * A list that is wanted whole, or is small, is followed from its cursor. Its pages and the cursor
+ * are kept, so after a reload only the changes travel. The owner's check shows whether the copy
+ * here is right.
  *
- * Of any other list only the windows are held. The feed then begins now, ranges are read to fill the windows, and changes of other items
- * are passed over. Nothing proves such a part right, so it is read again whenever the feed has lost its owner.
+ * Of any other list only the windows are held. The feed then begins now, ranges are read to fill
+ * the windows, and changes of other items are passed over. Nothing proves such a part right, so it
+ * is read again whenever the feed has lost its owner.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -15,7 +17,15 @@ import { emptyRecord, type WholeRecord } from '../../core/versions/record.ts'
 import { hasAll } from '../../protocol/requests/quorum-read.ts'
 import type { FeedPage, ListFeed } from '../feed/feed-page.ts'
 import { followList } from '../feed/list-feed.ts'
-import { isCovered, isIn, pageSpan, spanOf, splitAtHole, withSpan, type Span } from '../local/spans.ts'
+import {
+  isCovered,
+  isIn,
+  pageSpan,
+  spanOf,
+  splitAtHole,
+  withSpan,
+  type Span
+} from '../local/spans.ts'
 import { boundsOf, clipped } from '../local/span-bounds.ts'
 import { hasValue } from '../local/stored-view.ts'
 import { inSlices } from './in-slices.ts'
@@ -26,13 +36,24 @@ import type { Source } from './range-window.ts'
 import { including, WatchReads } from './watch-reads.ts'
 import { isCutOff, type WatchedPeer } from './watched-peer.ts'
 
-/** A list with up to so many items is held whole once it is known whole, even if only windows of it are watched. */
+/**
+ * A list with up to so many items is held whole once it is known whole, even if only windows of it
+ * are watched.
+ */
 export const smallListMax = 1024
-/** How long the checks may differ before the list is read again. It doubles for as long as that does not help. */
+/**
+ * How long the checks may differ before the list is read again. It doubles for as long as that does
+ * not help.
+ */
 const checkMs = { first: 3000, longest: 600_000 } as const
-/** The pause before a failed read is made again, and between two looks at a peer that is cut off. */
+/**
+ * The pause before a failed read is made again, and between two looks at a peer that is cut off.
+ */
 const retryMs = 1000
-/** How often the outbox hears what a current list has of its keys. It waits for some of them to be safe. */
+/**
+ * How often the outbox hears what a current list has of its keys. It waits for some of them to be
+ * safe.
+ */
 const remindEveryMs = 60_000
 
 export interface FollowerParts {
@@ -74,10 +95,18 @@ export class ListFollower implements Source {
   #cursor: Uint8Array | undefined
   /** True while the disk has every item that was kept, so that it may get the cursor too. */
   #isKept: () => boolean
-  /** During a read that fills a window: the items that it has named, and those that pages have named meanwhile. */
-  #fill: { readonly span: Span; readonly read: Set<string>; readonly paged: Set<string> } | undefined
+  /**
+   * During a read that fills a window: the items that it has named, and those that pages have named
+   * meanwhile.
+   */
+  #fill:
+    | { readonly span: Span; readonly read: Set<string>; readonly paged: Set<string> }
+    | undefined
   #isFilling = false
-  /** Followed stretches that must be read again, because owners without a feed have said that something has changed. */
+  /**
+   * Followed stretches that must be read again, because owners without a feed have said that
+   * something has changed.
+   */
   #outdated: readonly Span[] = []
   #ownersCheck: number | undefined
   #checkMs: number = checkMs.first
@@ -143,7 +172,11 @@ export class ListFollower implements Source {
   async #run(): Promise<void> {
     const { peer, held, signal, loaded, wantsAll } = this.#parts
     await peer.view.kept.load()
-    if (peer.view.kept.cursor(held.list) !== undefined && peer.view.kept.items(held.list).size <= smallListMax) await this.#takeWhole()
+    if (
+      peer.view.kept.cursor(held.list) !== undefined &&
+      peer.view.kept.items(held.list).size <= smallListMax
+    )
+      await this.#takeWhole()
     while (!signal.aborted) {
       this.#news.forget()
       await loaded()
@@ -160,7 +193,8 @@ export class ListFollower implements Source {
     const { peer, held, signal, loaded, changed } = this.#parts
     this.#isKept = this.#guard()
     await loaded()
-    if (!isCovered(held.loaded, this.#all)) await held.load({ span: this.#all, count: Infinity, reverse: false }, signal)
+    if (!isCovered(held.loaded, this.#all))
+      await held.load({ span: this.#all, count: Infinity, reverse: false }, signal)
     // A damaged row has taken the cursor with it by now.
     this.#cursor = held.hasFailedToLoad ? undefined : peer.view.kept.cursor(held.list)
     this.isWhole = true
@@ -179,8 +213,10 @@ export class ListFollower implements Source {
     const attempt: Attempt = { ended, feed, source: undefined, named: undefined }
     this.#attempt = attempt
     for await (const page of feed) {
-      const hasLostOwner = attempt.source !== undefined && (page.owner !== attempt.source.owner || !hasSource(page))
-      // A list that has become whole since its feed began reads no ranges, so it needs a feed that has the items.
+      const hasLostOwner =
+        attempt.source !== undefined && (page.owner !== attempt.source.owner || !hasSource(page))
+      // A list that has become whole since its feed began reads no ranges, so it needs a feed that
+      // has the items.
       if (this.isWhole ? page.isNotice === true : page.reset || hasLostOwner) break
       await this.#apply(attempt, page)
     }
@@ -208,8 +244,14 @@ export class ListFollower implements Source {
     }
     const endsReset = attempt.named !== undefined && !page.isPartial && hasSource(page)
     const isOwn = page.owner === peer.run.protocol.peerId
-    const areInReplica = isOwn ? page.items.map(() => true) : await peer.view.areInReplica(page.items)
-    await inSlices(peer.run.clock, this.#take(attempt, page, areInReplica, endsReset), attempt.ended.signal)
+    const areInReplica = isOwn
+      ? page.items.map(() => true)
+      : await peer.view.areInReplica(page.items)
+    await inSlices(
+      peer.run.clock,
+      this.#take(attempt, page, areInReplica, endsReset),
+      attempt.ended.signal
+    )
     if (endsReset && attempt === this.#attempt) await doubts.askQuorum()
     if (attempt !== this.#attempt) return
     if (this.isWhole && (endsReset || page.isCurrent)) this.held.follow(this.#all)
@@ -219,8 +261,16 @@ export class ListFollower implements Source {
     this.supply()
   }
 
-  /** The items of a page and its cursor are kept in one go, and so in one commit. Only after a large page does the cursor come later. */
-  *#take(attempt: Attempt, page: FeedPage, areInReplica: readonly boolean[], endsReset: boolean): Generator<undefined> {
+  /**
+   * The items of a page and its cursor are kept in one go, and so in one commit. Only after a large
+   * page does the cursor come later.
+   */
+  *#take(
+    attempt: Attempt,
+    page: FeedPage,
+    areInReplica: readonly boolean[],
+    endsReset: boolean
+  ): Generator<undefined> {
     const { peer, held, isHeld } = this.#parts
     const { view } = peer
     const { named } = attempt
@@ -261,14 +311,25 @@ export class ListFollower implements Source {
     const { kept } = this.#parts.peer.view
     const { list } = this.held
     const cursor = this.#isKept() && this.#cursor?.length !== 0 ? this.#cursor : undefined
-    if (this.#isKept() && named === undefined && source !== undefined && (cursor !== undefined || source.owner === undefined))
+    if (
+      this.#isKept() &&
+      named === undefined &&
+      source !== undefined &&
+      (cursor !== undefined || source.owner === undefined)
+    )
       kept.mark(list, this.#all)
     kept.keepCursor(list, cursor)
   }
 
-  /** False while the owner's check differs from that of the copy here. If it keeps differing, the list is read again. */
+  /**
+   * False while the owner's check differs from that of the copy here. If it keeps differing, the
+   * list is read again.
+   */
   #judge(): boolean {
-    const agrees = !this.isWhole || this.#ownersCheck === undefined || this.#ownersCheck === this.held.items.check
+    const agrees =
+      !this.isWhole ||
+      this.#ownersCheck === undefined ||
+      this.#ownersCheck === this.held.items.check
     if (agrees) {
       this.#cancelReset?.()
       this.#cancelReset = undefined
@@ -297,7 +358,8 @@ export class ListFollower implements Source {
     if (!this.isLive) return
     this.#cancelReminder = run.clock.schedule(remindEveryMs, () => this.#remind())
     for (const key of [...view.overlay.keys(this.held.list)])
-      if (this.#isFollowed(toMapKey(key))) view.overlay.confirmed(key, this.held.items.all.get(toMapKey(key))?.said ?? emptyRecord)
+      if (this.#isFollowed(toMapKey(key)))
+        view.overlay.confirmed(key, this.held.items.all.get(toMapKey(key))?.said ?? emptyRecord)
   }
 
   async #fillAll(): Promise<void> {
@@ -308,11 +370,15 @@ export class ListFollower implements Source {
     signal.addEventListener('abort', ended.tell)
     while (this.#attempt?.source !== undefined && !this.isWhole) {
       const [outdated, ...others] = clipped(this.#outdated, this.held.followed)
-      const next = outdated === undefined ? this.#parts.lack() : { span: outdated, count: Infinity, reverse: false }
+      const next =
+        outdated === undefined
+          ? this.#parts.lack()
+          : { span: outdated, count: Infinity, reverse: false }
       this.#outdated = others
       if (next === undefined) break
       const rest = await this.#fillOnce(this.#attempt, reads, next)
-      if (outdated !== undefined && rest !== undefined) this.#outdated = withSpan(this.#outdated, rest)
+      if (outdated !== undefined && rest !== undefined)
+        this.#outdated = withSpan(this.#outdated, rest)
       this.#parts.changed()
       if (rest === next.span) await ended.within(peer.run.clock, retryMs)
     }
@@ -320,10 +386,21 @@ export class ListFollower implements Source {
     this.#isFilling = false
   }
 
-  /** Returns what is left of the stretch. That is the very same span if the owners have not answered. */
-  async #fillOnce(attempt: Attempt, reads: WatchReads, { span, count, reverse }: Lack): Promise<Span | undefined> {
+  /**
+   * Returns what is left of the stretch. That is the very same span if the owners have not
+   * answered.
+   */
+  async #fillOnce(
+    attempt: Attempt,
+    reads: WatchReads,
+    { span, count, reverse }: Lack
+  ): Promise<Span | undefined> {
     const { peer, held } = this.#parts
-    const range = { ...boundsOf(held.list, span), limit: Math.min(count, rangeRowsMax - 1), reverse }
+    const range = {
+      ...boundsOf(held.list, span),
+      limit: Math.min(count, rangeRowsMax - 1),
+      reverse
+    }
     const fill = (this.#fill = { span, read: new Set<string>(), paged: new Set<string>() })
     const isEnough = including(attempt.source?.owner)
     // An owner that is cut off from the others still has something to show.

@@ -1,6 +1,7 @@
 /**
- * The one watch of a list at a running peer, for all its ranges in all tabs. It holds what their windows need: first from the disk, and
- * then from the owners, whose changes come by the feed (`list-follower.ts`).
+ * The one watch of a list at a running peer, for all its ranges in all tabs. It holds what their
+ * windows need: first from the disk, and then from the owners, whose changes come by the feed
+ * (`list-follower.ts`).
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { emptyRecord, type WholeRecord } from '../../core/versions/record.ts'
@@ -27,12 +28,27 @@ export class ListWatch implements Holder {
   #isSupplyDue = false
 
   /** It runs until the signal aborts. `failed` is called with an error that ends it. */
-  constructor(peer: WatchedPeer, list: Uint8Array, signal: AbortSignal, failed: (error: unknown) => void) {
+  constructor(
+    peer: WatchedPeer,
+    list: Uint8Array,
+    signal: AbortSignal,
+    failed: (error: unknown) => void
+  ) {
     this.#peer = peer
     this.#signal = signal
     this.#failed = failed
-    const doubts = new Doubts({ peer, signal, failed, items: () => this.held.items, isCurrent: name => this.#follower.isCurrent(name) })
-    this.held = new HeldList(list, { peer, doubted: doubts.note, changed: (name, shown) => this.#changed(name, shown) })
+    const doubts = new Doubts({
+      peer,
+      signal,
+      failed,
+      items: () => this.held.items,
+      isCurrent: name => this.#follower.isCurrent(name)
+    })
+    this.held = new HeldList(list, {
+      peer,
+      doubted: doubts.note,
+      changed: (name, shown) => this.#changed(name, shown)
+    })
     this.#follower = new ListFollower({
       peer,
       held: this.held,
@@ -43,7 +59,8 @@ export class ListWatch implements Holder {
       wantsAll: () => this.#wantsAll(),
       lack: () => this.#lack('followed'),
       isHeld: name => this.#isHeld(name),
-      // The item's own watch may not ride on this feed yet. It must not lag behind, or an edit would show and take back what it lacks.
+      // The item's own watch may not ride on this feed yet. It must not lag behind, or an edit
+      // would show and take back what it lacks.
       paged: (key, record) => {
         for (const holder of peer.view.holdersOf(key)) if (holder !== this) holder.told(key, record)
       },
@@ -105,7 +122,9 @@ export class ListWatch implements Holder {
   confirmed(key: Uint8Array): WholeRecord | undefined {
     const name = toMapKey(key)
     const held = this.held.items.all.get(name)
-    return held?.said !== undefined || this.#follower.isCurrent(name) ? (held?.record ?? emptyRecord) : undefined
+    return held?.said !== undefined || this.#follower.isCurrent(name)
+      ? (held?.record ?? emptyRecord)
+      : undefined
   }
 
   isCurrent(key: Uint8Array): boolean {
@@ -114,7 +133,9 @@ export class ListWatch implements Holder {
 
   told(key: Uint8Array, record: WholeRecord): WholeRecord | undefined {
     const name = toMapKey(key)
-    return this.#isHeld(name) ? this.held.items.told(key, record, this.#follower.isFilledBy(name)) : undefined
+    return this.#isHeld(name)
+      ? this.held.items.told(key, record, this.#follower.isFilledBy(name))
+      : undefined
   }
 
   acknowledged(key: Uint8Array, record: WholeRecord): void {
@@ -131,7 +152,8 @@ export class ListWatch implements Holder {
     const { view } = this.#peer
     // The item's own watch must not lag behind here either.
     const add = (record: WholeRecord | undefined): void => {
-      if (record !== undefined) for (const holder of view.holdersOf(key)) holder.acknowledged(key, record)
+      if (record !== undefined)
+        for (const holder of view.holdersOf(key)) holder.acknowledged(key, record)
     }
     view.stored.replica(key).then(add).catch(this.#failed)
   }
@@ -144,10 +166,18 @@ export class ListWatch implements Holder {
     }
   }
 
-  /** While a stretch is being read, it is not known yet where it ends, so no change of any item may be missed. */
+  /**
+   * While a stretch is being read, it is not known yet where it ends, so no change of any item may
+   * be missed.
+   */
   #isHeld(name: string): boolean {
     const { items, loaded } = this.held
-    return this.#loading !== undefined || this.#follower.isDownloading || items.all.has(name) || loaded.some(span => isIn(span, name))
+    return (
+      this.#loading !== undefined ||
+      this.#follower.isDownloading ||
+      items.all.has(name) ||
+      loaded.some(span => isIn(span, name))
+    )
   }
 
   #changed(name: string, shown: WholeRecord): void {
@@ -163,7 +193,10 @@ export class ListWatch implements Holder {
 
   #wantsAll(): boolean {
     const all = spanOf({ list: this.held.list })
-    return [...this.#windows].some(({ limit, span }) => limit === Infinity && span.from === all.from && span.before === all.before)
+    return [...this.#windows].some(
+      ({ limit, span }) =>
+        limit === Infinity && span.from === all.from && span.before === all.before
+    )
   }
 
   #lack(spans: 'loaded' | 'followed'): Lack | undefined {
@@ -181,19 +214,36 @@ export class ListWatch implements Holder {
   }
 
   async #loadAll(): Promise<void> {
-    for (let lack = this.#lack('loaded'); lack !== undefined && !this.#signal.aborted; lack = this.#lack('loaded')) {
+    for (
+      let lack = this.#lack('loaded');
+      lack !== undefined && !this.#signal.aborted;
+      lack = this.#lack('loaded')
+    ) {
       await this.held.load(lack, this.#signal)
       this.#review()
     }
     this.#loading = undefined
   }
 
-  /** Items pass through a window, as in a chat. They are let go in batches, so that each costs little. */
+  /**
+   * Items pass through a window, as in a chat. They are let go in batches, so that each costs
+   * little.
+   */
   #trim(): void {
     const { names } = this.held
-    if (names.size <= smallListMax || this.#loading !== undefined || this.#follower.isFilling || this.#wantsAll()) return
+    if (
+      names.size <= smallListMax ||
+      this.#loading !== undefined ||
+      this.#follower.isFilling ||
+      this.#wantsAll()
+    )
+      return
     const needed = [...this.#windows].map(window => window.needed)
-    if (names.size <= smallListMax + 2 * needed.reduce((count, span) => count + names.count(span), 0)) return
+    if (
+      names.size <=
+      smallListMax + 2 * needed.reduce((count, span) => count + names.count(span), 0)
+    )
+      return
     for (const window of this.#windows) window.letGoBeyondLimit()
     this.held.keepOnly(needed)
     this.#follower.trimmed()

@@ -1,4 +1,7 @@
-/** What the watch of a range sends to the tab that asked for it: changes, and never the whole list again. */
+/**
+ * What the watch of a range sends to the tab that asked for it: changes, and never the whole list
+ * again.
+ */
 import type { RangeChange, RangeEntry, WatchChange } from '../api/requests.ts'
 
 /** Bounds of one patch. The tab that takes it must be able to draw before the next. */
@@ -11,9 +14,15 @@ export type ViewItem = Pick<RangeEntry, 'item' | 'siblings' | 'context'>
 interface Standing {
   /** False on a device that knows that it is offline, and has nothing of the key or the range. */
   readonly isKnown: boolean
-  /** True if an edit may be made to it at once: it is current, or the device knows that it is offline. */
+  /**
+   * True if an edit may be made to it at once: it is current, or the device knows that it is
+   * offline.
+   */
   readonly isEditable: boolean
-  /** The view has every write that was answered before `markWatch` was called with this number. It is 0 at first. */
+  /**
+   * The view has every write that was answered before `markWatch` was called with this number. It
+   * is 0 at first.
+   */
   readonly mark: number
 }
 
@@ -23,12 +32,20 @@ export type KeyPatch = WatchChange & Standing
 export type RangeState = Omit<RangeChange, 'entries'> & Standing
 
 export interface RangePatch {
-  /** True when a full listing begins. Whatever is not named from here up to the next `view` is gone. */
+  /**
+   * True when a full listing begins. Whatever is not named from here up to the next `view` is gone.
+   */
   readonly isFirst: boolean
-  /** Items that are new or have changed. A full listing has them in the order of the range, and later patches in any order. */
+  /**
+   * Items that are new or have changed. A full listing has them in the order of the range, and
+   * later patches in any order.
+   */
   readonly changed: readonly ViewItem[]
   /** Items that were deleted, or have left the window. */
   readonly removed: readonly Uint8Array[]
-  /** `undefined` while more pieces of the same change follow. Nothing of it is to be shown before the last one. */
+  /**
+   * `undefined` while more pieces of the same change follow. Nothing of it is to be shown before
+   * the last one.
+   */
   readonly view: RangeState | undefined
 }

@@ -1,6 +1,7 @@
 /**
- * One reader's range of a watched list. It notes which of its items have changed since the reader last asked, and makes the next patch of
- * those alone. So a slow reader has no queue, and a change costs the same in a list of any length.
+ * One reader's range of a watched list. It notes which of its items have changed since the reader
+ * last asked, and makes the next patch of those alone. So a slow reader has no queue, and a change
+ * costs the same in a list of any length.
  */
 import { equalBytes, toMapKey } from '../../core/bytes.ts'
 import { emptyRecord, type WholeRecord } from '../../core/versions/record.ts'
@@ -15,7 +16,9 @@ import { News } from './news.ts'
 import { pieceMax, type RangePatch, type RangeState, type ViewItem } from './patches.ts'
 import { firstWaitOf, type WatchedPeer } from './watched-peer.ts'
 
-/** Items that are held beyond the limit, so that most deletes need no read to fill the window again. */
+/**
+ * Items that are held beyond the limit, so that most deletes need no read to fill the window again.
+ */
 const spareItems = 8
 /** A change of owner takes less than this, and is not worth showing as "kept". */
 const lapseMs = 1000
@@ -45,7 +48,10 @@ export class RangeWindow {
   /** What the reader was told last; `undefined` also between two pieces. */
   #state: RangeState | undefined
   #isCurrent = false
-  /** Is set while the window waits for the owners: at its start, and after it has ceased to be current. */
+  /**
+   * Is set while the window waits for the owners: at its start, and after it has ceased to be
+   * current.
+   */
   #cancelWait: (() => void) | undefined
 
   constructor(peer: WatchedPeer, source: Source, range: CheckedRange) {
@@ -57,12 +63,17 @@ export class RangeWindow {
     if (firstWaitOf(peer) > 0) this.#wait(firstWaitOf(peer))
   }
 
-  /** What the window lacks beyond these stretches, if anything. One more item than its limit shows that there is a `next`. */
+  /**
+   * What the window lacks beyond these stretches, if anything. One more item than its limit shows
+   * that there is a `next`.
+   */
   lack(spans: readonly Span[]): Lack | undefined {
     const { reverse } = this.#range
     const { reached, rest } = splitAtHole(spans, this.span, reverse)
     const count = rest === undefined ? Infinity : this.#source.held.names.count(reached)
-    return rest === undefined || count > this.limit ? undefined : { span: rest, count: this.limit + spareItems - count, reverse }
+    return rest === undefined || count > this.limit
+      ? undefined
+      : { span: rest, count: this.limit + spareItems - count, reverse }
   }
 
   /** The stretch that must stay in memory for this window. */
@@ -70,7 +81,10 @@ export class RangeWindow {
     return this.#first(this.#source.held.loaded, this.limit + spareItems)
   }
 
-  /** Items beyond the limit are about to leave the memory. Those that the reader still has must be removed there. */
+  /**
+   * Items beyond the limit are about to leave the memory. Those that the reader still has must be
+   * removed there.
+   */
   letGoBeyondLimit(): void {
     if (this.#stretch !== undefined) this.#moveTo(this.#first([this.#stretch], this.limit))
   }
@@ -83,7 +97,10 @@ export class RangeWindow {
     this.news.tell()
   }
 
-  /** The feed has caught up or fallen behind, or a stretch has been filled. A window that grows stays current while it is filled. */
+  /**
+   * The feed has caught up or fallen behind, or a stretch has been filled. A window that grows
+   * stays current while it is filled.
+   */
   review(): void {
     const { held, isLive } = this.#source
     const wasCurrent = this.#isCurrent
@@ -97,13 +114,19 @@ export class RangeWindow {
     const { held } = this.#source
     const stretch = this.#first(this.#isCurrent ? held.followed : held.loaded, this.limit)
     const isFirst = this.#stretch === undefined
-    if (isFirst && !this.#isCurrent && (this.#isWaiting || this.lack(held.loaded) !== undefined)) return undefined
+    if (isFirst && !this.#isCurrent && (this.#isWaiting || this.lack(held.loaded) !== undefined))
+      return undefined
     if (isFirst && !this.#isKnown(stretch)) return this.#unknown()
     if (this.#isDrained(stretch)) return undefined
     this.#moveTo(stretch)
     const { changed, removed } = this.#piece(stretch)
     const state = this.#dirty.size > 0 ? undefined : this.#stateOf(stretch)
-    if (changed.length + removed.length === 0 && state !== undefined && isSameState(state, this.#state)) return undefined
+    if (
+      changed.length + removed.length === 0 &&
+      state !== undefined &&
+      isSameState(state, this.#state)
+    )
+      return undefined
     this.#state = state
     return { isFirst, changed, removed, view: state }
   }
@@ -116,10 +139,17 @@ export class RangeWindow {
     return this.#cancelWait !== undefined && !this.#peer.run.connectivity.isOffline
   }
 
-  /** True while items have left, and those that take their place are on their way. The reader gets both in one change. */
+  /**
+   * True while items have left, and those that take their place are on their way. The reader gets
+   * both in one change.
+   */
   #isDrained(stretch: Span): boolean {
     const { held, isDownloading } = this.#source
-    return isDownloading && held.names.count(stretch) < Math.min(this.limit, this.#sent.size) && this.lack(held.followed) !== undefined
+    return (
+      isDownloading &&
+      held.names.count(stretch) < Math.min(this.limit, this.#sent.size) &&
+      this.lack(held.followed) !== undefined
+    )
   }
 
   #wait(ms: number): void {
@@ -133,22 +163,37 @@ export class RangeWindow {
   /** The stretch of the first `count` items, as far as `spans` have no hole. */
   #first(spans: readonly Span[], count: number): Span {
     const { reverse } = this.#range
-    return this.#source.held.names.first(splitAtHole(spans, this.span, reverse).reached, count, reverse)
+    return this.#source.held.names.first(
+      splitAtHole(spans, this.span, reverse).reached,
+      count,
+      reverse
+    )
   }
 
-  /** An empty list is shown only if it is known to be empty, and a first download only when it is complete. */
+  /**
+   * An empty list is shown only if it is known to be empty, and a first download only when it is
+   * complete.
+   */
   #isKnown(stretch: Span): boolean {
     const { held, isDownloading } = this.#source
     if (isCovered(held.known, stretch)) return true
     if (held.names.count(stretch) > 0 && (held.hasStoredItems || !isDownloading)) return true
-    for (const key of this.#peer.view.overlay.keys(held.list)) if (isIn(this.span, toMapKey(key))) return true
+    for (const key of this.#peer.view.overlay.keys(held.list))
+      if (isIn(this.span, toMapKey(key))) return true
     return false
   }
 
   /** Offline, the reader is told that no answer is on its way. */
   #unknown(): RangePatch | undefined {
     const isEditable = this.#peer.run.connectivity.isOffline
-    const state = { from: 'kept', isWhole: false, next: undefined, isKnown: false, isEditable, mark: this.mark } as const
+    const state = {
+      from: 'kept',
+      isWhole: false,
+      next: undefined,
+      isKnown: false,
+      isEditable,
+      mark: this.mark
+    } as const
     if (this.#state === undefined ? !isEditable : isSameState(state, this.#state)) return undefined
     this.#state = state
     return { isFirst: false, changed: [], removed: [], view: state }
@@ -159,8 +204,12 @@ export class RangeWindow {
     const { reverse } = this.#range
     const edgeOf = (span: Span): string => (reverse ? span.from : span.before)
     const start = reverse ? this.span.before : this.span.from
-    const [from, before] = [this.#stretch === undefined ? start : edgeOf(this.#stretch), edgeOf(stretch)].sort() as [string, string]
-    for (const name of this.#source.held.names.within({ from, before }, reverse)) this.#dirty.add(name)
+    const [from, before] = [
+      this.#stretch === undefined ? start : edgeOf(this.#stretch),
+      edgeOf(stretch)
+    ].sort() as [string, string]
+    for (const name of this.#source.held.names.within({ from, before }, reverse))
+      this.#dirty.add(name)
     this.#stretch = stretch
   }
 
@@ -189,7 +238,9 @@ export class RangeWindow {
     const { held } = this.#source
     const { reverse } = this.#range
     const isCurrent = this.#isCurrent || (this.#state?.from === 'owners' && this.#isWaiting)
-    const [edge, end] = reverse ? [stretch.from, this.span.from] : [stretch.before, this.span.before]
+    const [edge, end] = reverse
+      ? [stretch.from, this.span.from]
+      : [stretch.before, this.span.before]
     return {
       from: isCurrent ? 'owners' : 'kept',
       isWhole: isCovered(held.known, stretch) || this.#peer.view.holdsList(held.list),
@@ -202,6 +253,12 @@ export class RangeWindow {
 }
 
 function isSameState(a: RangeState, b: RangeState | undefined): boolean {
-  const isSameNext = a.next === undefined || b?.next === undefined ? a.next === b?.next : equalBytes(a.next, b.next)
-  return isSameNext && (['from', 'isWhole', 'isKnown', 'isEditable', 'mark'] as const).every(field => a[field] === b?.[field])
+  const isSameNext =
+    a.next === undefined || b?.next === undefined ? a.next === b?.next : equalBytes(a.next, b.next)
+  return (
+    isSameNext &&
+    (['from', 'isWhole', 'isKnown', 'isEditable', 'mark'] as const).every(
+      field => a[field] === b?.[field]
+    )
+  )
 }

@@ -1,4 +1,7 @@
-/** The names of a list's items in order, so that a window finds its edge without going through the list. */
+/**
+ * The names of a list's items in order, so that a window finds its edge without going through the
+ * list.
+ */
 import type { Span } from '../local/spans.ts'
 
 export class SortedNames {
@@ -29,11 +32,18 @@ export class SortedNames {
     return reverse ? names.reverse() : names
   }
 
-  /** The start of a span, or in reverse its end, that has `count` names. It is the span itself if that has no more than those. */
+  /**
+   * The start of a span, or in reverse its end, that has `count` names. It is the span itself if
+   * that has no more than those.
+   */
   first(span: Span, count: number, reverse: boolean): Span {
     if (this.count(span) <= count) return span
-    if (reverse) return { ...span, from: this.#names[this.#countBefore(span.before) - count] as string }
-    return { ...span, before: `${this.#names[this.#countBefore(span.from) + count - 1] as string}\0` }
+    if (reverse)
+      return { ...span, from: this.#names[this.#countBefore(span.before) - count] as string }
+    return {
+      ...span,
+      before: `${this.#names[this.#countBefore(span.from) + count - 1] as string}\0`
+    }
   }
 
   #countBefore(name: string): number {

@@ -1,17 +1,26 @@
 /**
- * The reads that a watch makes by itself. A read that fails gives `undefined` and is made again later: only a missing grant ends a watch.
+ * The reads that a watch makes by itself. A read that fails gives `undefined` and is made again
+ * later: only a missing grant ends a watch.
  *
- * A watch hears of changes from one owner. A quorum without that owner may lack a write that it has announced already, and nobody would
- * announce it again. So a read can ask for ever more replies, until those that it needs are among them.
+ * A watch hears of changes from one owner. A quorum without that owner may lack a write that it has
+ * announced already, and nobody would announce it again. So a read can ask for ever more replies,
+ * until those that it needs are among them.
  */
 import { isStoreError } from '../../core/errors.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
-import { checkRequestOptions, type CheckedRange, type CheckedRequestOptions } from '../input/options.ts'
+import {
+  checkRequestOptions,
+  type CheckedRange,
+  type CheckedRequestOptions
+} from '../input/options.ts'
 import { Ranges, type RangeReading } from '../requests/ranges.ts'
 import type { Reading } from '../requests/reads.ts'
 import type { WatchedPeer } from './watched-peer.ts'
 
-/** A read may take three times as long as the one before, within these bounds: a watch has no timeout option, and a link may be slow. */
+/**
+ * A read may take three times as long as the one before, within these bounds: a watch has no
+ * timeout option, and a link may be slow.
+ */
 const readTimeoutMs = { least: 4000, most: 300_000 } as const
 
 /** Says whether these replies will do. */
@@ -32,12 +41,20 @@ export class WatchReads {
   }
 
   /** The values of `known` are not transferred again. */
-  key(key: Uint8Array, known: () => WholeRecord | undefined, isEnough: IsEnough): Promise<Reading | undefined> {
-    return this.#read(this.#peer.run.options.r, isEnough, request => this.#peer.reads.read(key, request, known()))
+  key(
+    key: Uint8Array,
+    known: () => WholeRecord | undefined,
+    isEnough: IsEnough
+  ): Promise<Reading | undefined> {
+    return this.#read(this.#peer.run.options.r, isEnough, request =>
+      this.#peer.reads.read(key, request, known())
+    )
   }
 
   range(range: CheckedRange, r: number, isEnough: IsEnough): Promise<RangeReading | undefined> {
-    return this.#read(r, isEnough, request => new Ranges(this.#peer.run, this.#peer.view, this.#peer.reads).read(range, request))
+    return this.#read(r, isEnough, request =>
+      new Ranges(this.#peer.run, this.#peer.view, this.#peer.reads).read(range, request)
+    )
   }
 
   /** Gives the answer with the most replies, even if they were not enough. */
@@ -63,13 +80,23 @@ export class WatchReads {
     const { clock, options } = this.#peer.run
     const startMs = clock.monotonicMs()
     try {
-      const found = await read({ ...checkRequestOptions(options, 'get', undefined), r, timeoutMs: this.#timeoutMs, signal: this.#signal })
+      const found = await read({
+        ...checkRequestOptions(options, 'get', undefined),
+        r,
+        timeoutMs: this.#timeoutMs,
+        signal: this.#signal
+      })
       return found.status === 'ok' || found.status === 'too-large' ? found : undefined
     } catch (error) {
       if (!isStoreError(error) || error.code === 'ERR_FORBIDDEN') throw error
       return undefined
     } finally {
-      this.#timeoutMs = Math.ceil(Math.min(Math.max(3 * (clock.monotonicMs() - startMs), readTimeoutMs.least), readTimeoutMs.most))
+      this.#timeoutMs = Math.ceil(
+        Math.min(
+          Math.max(3 * (clock.monotonicMs() - startMs), readTimeoutMs.least),
+          readTimeoutMs.most
+        )
+      )
     }
   }
 }

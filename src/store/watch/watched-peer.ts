@@ -1,4 +1,7 @@
-/** What watches need of a running peer. They outlive the loss of a storage, so they ask for the parts of the current run each time. */
+/**
+ * What watches need of a running peer. They outlive the loss of a storage, so they ask for the
+ * parts of the current run each time.
+ */
 import type { FollowingPeer } from '../feed/list-feed.ts'
 import type { LocalView } from '../local/local-view.ts'
 import type { Reads } from '../requests/reads.ts'
@@ -18,7 +21,14 @@ export function firstWaitOf({ run }: WatchedPeer): number {
   return run.connectivity.isOnline || run.options.durable ? firstWaitMs : 0
 }
 
-/** True while this peer has no connection, and other owners of the key may take writes without it. */
-export function isCutOff({ run: { connectivity, protocol } }: WatchedPeer, key: Uint8Array): boolean {
-  return !connectivity.isOnline && protocol.countedOwners(key).some(owner => owner !== protocol.peerId)
+/**
+ * True while this peer has no connection, and other owners of the key may take writes without it.
+ */
+export function isCutOff(
+  { run: { connectivity, protocol } }: WatchedPeer,
+  key: Uint8Array
+): boolean {
+  return (
+    !connectivity.isOnline && protocol.countedOwners(key).some(owner => owner !== protocol.peerId)
+  )
 }

@@ -1,4 +1,7 @@
-/** The watches of a running peer. There is one for each key and one for each list, however many readers in however many tabs they have. */
+/**
+ * The watches of a running peer. There is one for each key and one for each list, however many
+ * readers in however many tabs they have.
+ */
 import { toMapKey } from '../../core/bytes.ts'
 import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
 import type { CheckedRange } from '../input/options.ts'
@@ -57,19 +60,33 @@ export class Watches {
     const list = (): ListWatch | undefined => this.#listOf(key)
     return this.#stream(id, signal, () => {
       peer.run.tickets?.mustGrant('read', key)
-      if (!this.#keys.has(toMapKey(key))) peer.run.tickets?.mustAllowWatch(this.#keys.size + this.#lists.size)
-      const shared = share(this.#keys, toMapKey(key), (signal, failed) => new KeyWatch({ peer, key, list, signal, failed }))
+      if (!this.#keys.has(toMapKey(key)))
+        peer.run.tickets?.mustAllowWatch(this.#keys.size + this.#lists.size)
+      const shared = share(
+        this.#keys,
+        toMapKey(key),
+        (signal, failed) => new KeyWatch({ peer, key, list, signal, failed })
+      )
       const reader = shared.watch.open()
       return { reader, shared, leave: () => shared.watch.close(reader) }
     })
   }
 
-  range(range: CheckedRange, id: string, signal: AbortSignal | undefined): AsyncIterable<RangePatch> {
+  range(
+    range: CheckedRange,
+    id: string,
+    signal: AbortSignal | undefined
+  ): AsyncIterable<RangePatch> {
     const peer = this.#peer
     return this.#stream(id, signal, () => {
       peer.run.tickets?.mustGrant('list', listPrefix(range.list))
-      if (!this.#lists.has(toMapKey(range.list))) peer.run.tickets?.mustAllowWatch(this.#keys.size + this.#lists.size)
-      const shared = share(this.#lists, toMapKey(range.list), (signal, failed) => new ListWatch(peer, range.list, signal, failed))
+      if (!this.#lists.has(toMapKey(range.list)))
+        peer.run.tickets?.mustAllowWatch(this.#keys.size + this.#lists.size)
+      const shared = share(
+        this.#lists,
+        toMapKey(range.list),
+        (signal, failed) => new ListWatch(peer, range.list, signal, failed)
+      )
       const reader = shared.watch.open(range)
       const resize = (limit: number): void => {
         reader.limit = limit
@@ -86,7 +103,10 @@ export class Watches {
     stream?.reader.news.tell()
   }
 
-  /** Makes a stream send a patch with this mark. Every write is in the view before it is answered, so that patch has them all. */
+  /**
+   * Makes a stream send a patch with this mark. Every write is in the view before it is answered,
+   * so that patch has them all.
+   */
   mark(id: string, mark: number): void {
     const { reader } = this.#streams.get(id) ?? {}
     if (reader === undefined) return
@@ -108,7 +128,9 @@ export class Watches {
 
   #holdersOf(key: Uint8Array): readonly Holder[] {
     if (this.#lists.size + this.#keys.size === 0) return nobody
-    return [this.#listOf(key), this.#keys.get(toMapKey(key))?.watch].filter(watch => watch !== undefined)
+    return [this.#listOf(key), this.#keys.get(toMapKey(key))?.watch].filter(
+      watch => watch !== undefined
+    )
   }
 
   #listOf(key: Uint8Array): ListWatch | undefined {
@@ -116,10 +138,21 @@ export class Watches {
     return list && this.#lists.get(toMapKey(list))?.watch
   }
 
-  /** The reader joins when it first asks. It leaves at once when its signal aborts or it returns, even while it waits for a patch. */
-  #stream<Patch>(id: string, signal: AbortSignal | undefined, join: () => Joined<Patch>): AsyncIterableIterator<Patch> {
+  /**
+   * The reader joins when it first asks. It leaves at once when its signal aborts or it returns,
+   * even while it waits for a patch.
+   */
+  #stream<Patch>(
+    id: string,
+    signal: AbortSignal | undefined,
+    join: () => Joined<Patch>
+  ): AsyncIterableIterator<Patch> {
     const returned = new AbortController()
-    const patches = this.#patches(id, signal === undefined ? [returned.signal] : [returned.signal, signal], join)
+    const patches = this.#patches(
+      id,
+      signal === undefined ? [returned.signal] : [returned.signal, signal],
+      join
+    )
     return {
       next: () => patches.next(),
       return: () => {
@@ -132,7 +165,11 @@ export class Watches {
     }
   }
 
-  async *#patches<Patch>(id: string, signals: readonly AbortSignal[], join: () => Joined<Patch>): AsyncGenerator<Patch, undefined> {
+  async *#patches<Patch>(
+    id: string,
+    signals: readonly AbortSignal[],
+    join: () => Joined<Patch>
+  ): AsyncGenerator<Patch, undefined> {
     if (this.#peer.isStopped || signals.some(({ aborted }) => aborted)) return undefined
     const joined = join()
     const { reader, shared } = joined

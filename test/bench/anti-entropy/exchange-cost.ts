@@ -1,4 +1,7 @@
-/** The encoded messages that two replicas exchange until each knows which of its copies are missing or different at the other. */
+/**
+ * The encoded messages that two replicas exchange until each knows which of its copies are missing
+ * or different at the other.
+ */
 import { Writer } from '../../../src/core/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import type { MerkleTrie } from '../../../src/core/merkle/merkle-trie.ts'
@@ -17,7 +20,10 @@ export interface ExchangeCost {
 
 const names = ['one', 'two'] as PeerId[] as [PeerId, PeerId]
 
-export function exchangeCost(tries: readonly [MerkleTrie, MerkleTrie], frameBytes: number): ExchangeCost {
+export function exchangeCost(
+  tries: readonly [MerkleTrie, MerkleTrie],
+  frameBytes: number
+): ExchangeCost {
   const [there, back] = [asked(tries, 0, frameBytes), asked(tries, 1, frameBytes)]
   return {
     bytes: there.bytes + back.bytes,
@@ -28,7 +34,11 @@ export function exchangeCost(tries: readonly [MerkleTrie, MerkleTrie], frameByte
 }
 
 /** One side asks the other. */
-function asked(tries: readonly [MerkleTrie, MerkleTrie], side: 0 | 1, frameBytes: number): Omit<ExchangeCost, 'trips'> {
+function asked(
+  tries: readonly [MerkleTrie, MerkleTrie],
+  side: 0 | 1,
+  frameBytes: number
+): Omit<ExchangeCost, 'trips'> {
   const other = side === 0 ? 1 : 0
   const cost = { bytes: 0, messages: 0 }
   const { lacking } = compare(

@@ -13,8 +13,12 @@ const rounds = 100_000
 
 export function printPutCost(sizes: readonly number[]): void {
   console.log('\n## What a put adds, in microseconds\n')
-  console.log('Whole: hashes of the position and of both records, index row, mark, path in the trie. Path: the trie alone.\n')
-  console.log('keys held | entries in memory | whole: processor, mean | clock, p50 | clock, p99 | path: processor, mean | memory per key')
+  console.log(
+    'Whole: hashes of the position and of both records, index row, mark, path in the trie. Path: the trie alone.\n'
+  )
+  console.log(
+    'keys held | entries in memory | whole: processor, mean | clock, p50 | clock, p99 | path: processor, mean | memory per key'
+  )
   console.log('--- | --- | --- | --- | --- | --- | ---')
   for (const size of sizes) {
     for (const isHeld of [true, false]) printOne(size, isHeld)
@@ -25,10 +29,13 @@ function printOne(size: number, isHeld: boolean): void {
   const before = heapBytes()
   const index = new KeyIndex(new Io(0), partitions, { isComplete: true, rows: [], damaged: [] })
   for (let key = 0; key < size; key++) index.trie.set(md5(keyOf(key)), sha256(keyOf(key)))
-  if (!isHeld) for (let partition = 0; partition < partitions; partition++) index.trie.release(partition)
+  if (!isHeld)
+    for (let partition = 0; partition < partitions; partition++) index.trie.release(partition)
   const perKey = Math.max(heapBytes() - before, 0) / size
   const places = Array.from({ length: rounds }, (_, round) => md5(keyOf((round * 7919) % size)))
-  const pathUs = perRound(round => index.trie.replace(places[round] as Uint8Array, places[round], places[round]))
+  const pathUs = perRound(round =>
+    index.trie.replace(places[round] as Uint8Array, places[round], places[round])
+  )
   const puts = putsOf(size)
   const put = ({ key, old, row }: Put): void => index.change(key, old, row).settle(true)
   const wholeUs = perRound(round => put(puts[round] as Put))
@@ -45,7 +52,10 @@ interface Put {
   readonly row: LocalRow
 }
 
-/** Puts of keys whose rows were just read, so that the hashes of the old records are not known either. */
+/**
+ * Puts of keys whose rows were just read, so that the hashes of the old records are not known
+ * either.
+ */
 function putsOf(size: number): readonly Put[] {
   return Array.from({ length: rounds }, (_, round) => {
     const number = (round * 7919) % size
@@ -60,7 +70,10 @@ function perRound(act: (round: number) => void): number {
   return (cpuUs() - startUs) / rounds
 }
 
-/** Elapsed microseconds of each put, ascending. The highest values include time lost to other processes. */
+/**
+ * Elapsed microseconds of each put, ascending. The highest values include time lost to other
+ * processes.
+ */
 function clocked(puts: readonly Put[], put: (put: Put) => void): Float64Array {
   return Float64Array.from(puts, each => {
     const startMs = performance.now()

@@ -1,10 +1,12 @@
 /**
- * The baseline: range-based set reconciliation (Meyer 2022) as specified by negentropy, protocol version 1: fan-out 16, fingerprints of 16
- * bytes, ids of 32 bytes, lists of ids below 32 items, skipped ranges joined, bounds cut to the shortest id prefix. Written here to count
- * its bytes in the same run; all timestamps are 0, which makes its bounds as short as they can be.
+ * The baseline: range-based set reconciliation (Meyer 2022) as specified by negentropy, protocol
+ * version 1: fan-out 16, fingerprints of 16 bytes, ids of 32 bytes, lists of ids below 32 items,
+ * skipped ranges joined, bounds cut to the shortest id prefix. Written here to count its bytes in
+ * the same run; all timestamps are 0, which makes its bounds as short as they can be.
  *
- * An item is a key in one version, so a key that both have in two versions is two items. It compares once, and ends when the initiator
- * knows what each side lacks; asking for items and sending them is not counted.
+ * An item is a key in one version, so a key that both have in two versions is two items. It
+ * compares once, and ends when the initiator knows what each side lacks; asking for items and
+ * sending them is not counted.
  */
 import { createHash } from 'node:crypto'
 
@@ -34,27 +36,50 @@ export interface RangeCost {
   readonly found: number
 }
 
-/** A whole reconciliation of two sets, through encoded messages, each with `frameBytes` around it. */
+/**
+ * A whole reconciliation of two sets, through encoded messages, each with `frameBytes` around it.
+ */
 export function reconcileRanges(client: Items, server: Items, frameBytes: number): RangeCost {
   let [bytes, messages, found] = [0, 0, 0]
   const count = (items: number): void => void (found += items)
   let message = encode(split(client, 0, client.length, undefined))
-  for (let side: 'server' | 'client' = 'server'; message.length > 1; side = side === 'server' ? 'client' : 'server') {
+  for (
+    let side: 'server' | 'client' = 'server';
+    message.length > 1;
+    side = side === 'server' ? 'client' : 'server'
+  ) {
     bytes += message.length + frameBytes
     messages += 1
-    message = encode(answer(side === 'server' ? server : client, decode(message), side === 'client' ? count : undefined))
+    message = encode(
+      answer(
+        side === 'server' ? server : client,
+        decode(message),
+        side === 'client' ? count : undefined
+      )
+    )
   }
   return { bytes, messages, found }
 }
 
-/** One side's reply to ranges. The client counts the differences and does not reply to id lists: by then it knows both sides. */
-function answer(items: Items, ranges: readonly Range[], count: ((items: number) => void) | undefined): readonly Range[] {
+/**
+ * One side's reply to ranges. The client counts the differences and does not reply to id lists: by
+ * then it knows both sides.
+ */
+function answer(
+  items: Items,
+  ranges: readonly Range[],
+  count: ((items: number) => void) | undefined
+): readonly Range[] {
   const out: Range[] = []
   let from = 0
   for (const range of ranges) {
     const to = range.upper === undefined ? items.length : lowerBound(items, range.upper)
-    if (range.mode === modes.list && count === undefined) out.push(listOf(items, from, to, range.upper))
-    else if (range.mode === modes.fingerprint && !same(range.fingerprint, fingerprint(items, from, to)))
+    if (range.mode === modes.list && count === undefined)
+      out.push(listOf(items, from, to, range.upper))
+    else if (
+      range.mode === modes.fingerprint &&
+      !same(range.fingerprint, fingerprint(items, from, to))
+    )
       out.push(...split(items, from, to, range.upper))
     else {
       if (range.mode === modes.list) count?.(differing(items.slice(from, to), range.ids))
@@ -71,8 +96,16 @@ function split(items: Items, from: number, to: number, upper: Bound): readonly R
   const ranges: Range[] = []
   for (let bucket = 0, at = from; bucket < buckets; bucket++) {
     const next = at + Math.floor(size / buckets) + (bucket < size % buckets ? 1 : 0)
-    const bound = bucket === buckets - 1 ? upper : between(items[next - 1] as Uint8Array, items[next] as Uint8Array)
-    ranges.push({ upper: bound, mode: modes.fingerprint, fingerprint: fingerprint(items, at, next), ids: [] })
+    const bound =
+      bucket === buckets - 1
+        ? upper
+        : between(items[next - 1] as Uint8Array, items[next] as Uint8Array)
+    ranges.push({
+      upper: bound,
+      mode: modes.fingerprint,
+      fingerprint: fingerprint(items, at, next),
+      ids: []
+    })
     at = next
   }
   return ranges
@@ -110,7 +143,8 @@ function fingerprint(items: Items, from: number, to: number): Uint8Array {
   for (let index = from; index < to; index++) {
     const id = items[index] as Uint8Array
     for (let word = 0; word < 16; word++)
-      words[word] = (words[word] as number) + (id[word * 2] as number) + (id[word * 2 + 1] as number) * 256
+      words[word] =
+        (words[word] as number) + (id[word * 2] as number) + (id[word * 2 + 1] as number) * 256
   }
   const sum = new Uint8Array(idBytes)
   let carry = 0
@@ -122,7 +156,11 @@ function fingerprint(items: Items, from: number, to: number): Uint8Array {
   }
   const length: number[] = []
   writeVarint(length, to - from)
-  return createHash('sha256').update(sum).update(Uint8Array.from(length)).digest().subarray(0, fingerprintBytes)
+  return createHash('sha256')
+    .update(sum)
+    .update(Uint8Array.from(length))
+    .digest()
+    .subarray(0, fingerprintBytes)
 }
 
 function encode(ranges: readonly Range[]): Uint8Array {

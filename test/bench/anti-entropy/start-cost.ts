@@ -1,4 +1,7 @@
-/** How long a peer with a large storage waits until it can compare itself with others, and what it reads meanwhile. */
+/**
+ * How long a peer with a large storage waits until it can compare itself with others, and what it
+ * reads meanwhile.
+ */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -23,14 +26,18 @@ export async function printStart(keys: number): Promise<void> {
   const storage = filesystemStorage(folder, { reserveBytes: 0 })
   try {
     await storage.open()
-    for (let from = 0; from < keys; from += 1000) await storage.write(pageOf(from, Math.min(from + 1000, keys)))
+    for (let from = 0; from < keys; from += 1000)
+      await storage.write(pageOf(from, Math.min(from + 1000, keys)))
     console.log(`\n## Start with ${keys.toLocaleString('en')} keys on disk, values of 100 bytes\n`)
     console.log('until all partitions can be compared | ms | processor ms | rows read | bytes read')
     console.log('--- | --- | --- | --- | ---')
     await reopen(storage)
     await printOne('after a repair, without sums: index rows', storage)
     await reopen(storage)
-    await printOne('after a stop in good order, or a crash while nothing was written: sums', storage)
+    await printOne(
+      'after a stop in good order, or a crash while nothing was written: sums',
+      storage
+    )
     await writeToEveryPartition(storage, keys)
     await reopen(storage)
     await printOne('after a crash with writes to every partition: marks and index rows', storage)
@@ -41,7 +48,9 @@ export async function printStart(keys: number): Promise<void> {
   }
 }
 
-/** Rewrites keys until every partition is dirty, like a peer that is killed before it saves any sum. */
+/**
+ * Rewrites keys until every partition is dirty, like a peer that is killed before it saves any sum.
+ */
 async function writeToEveryPartition(storage: Storage, keys: number): Promise<void> {
   const index = new KeyIndex(new Io(0), partitions, await storedSums(storage))
   const written = new Set<number>()
@@ -129,6 +138,9 @@ function pageOf(from: number, to: number): readonly StorageOperation[] {
   return Array.from({ length: to - from }, (_, offset) => from + offset).flatMap(index => {
     const key = keyOf(index)
     const row = rowOf(index, 1)
-    return [{ type: 'put' as const, key: rowKey(key), value: encodeRow(row) }, indexOperation(key, recordHashBytes(row.record))]
+    return [
+      { type: 'put' as const, key: rowKey(key), value: encodeRow(row) },
+      indexOperation(key, recordHashBytes(row.record))
+    ]
   })
 }

@@ -1,6 +1,7 @@
 /**
- * Two replicas that differ in some keys: a third are missing on one side, a third on the other, and a third differ in version. They are
- * built once per size; the differences are applied and then undone.
+ * Two replicas that differ in some keys: a third are missing on one side, a third on the other, and
+ * a third differ in version. They are built once per size; the differences are applied and then
+ * undone.
  */
 import { concatBytes } from '../../../src/core/bytes.ts'
 import { md5, sha256 } from '../../../src/core/hash.ts'
@@ -34,11 +35,18 @@ export class TwoSides {
       for (const trie of this.#tries) trie.set(position, hash)
       bytes.set(itemOf(index, 1), index * itemBytes)
     }
-    this.#items = sorted(Array.from({ length: size }, (_, index) => bytes.subarray(index * itemBytes, (index + 1) * itemBytes)))
+    this.#items = sorted(
+      Array.from({ length: size }, (_, index) =>
+        bytes.subarray(index * itemBytes, (index + 1) * itemBytes)
+      )
+    )
   }
 
   /** Applies `count` differences and calls `use` with the tries and the baseline's items. */
-  with<Answer>(count: number, use: (tries: Tries, items: () => readonly [Items, Items]) => Answer): Answer {
+  with<Answer>(
+    count: number,
+    use: (tries: Tries, items: () => readonly [Items, Items]) => Answer
+  ): Answer {
     const chosen = this.#choose(count)
     this.#set(chosen)
     const answer = use(this.#tries, () => [this.#itemsOf(chosen, 0), this.#itemsOf(chosen, 1)])

@@ -1,6 +1,7 @@
 /**
- * Chromium with no observer. Playwright has every WebSocket frame of a page reported to it, which slows the peer down and leaves the
- * baselines alone. Here no domain of the DevTools protocol is enabled.
+ * Chromium with no observer. Playwright has every WebSocket frame of a page reported to it, which
+ * slows the peer down and leaves the baselines alone. Here no domain of the DevTools protocol is
+ * enabled.
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -21,13 +22,26 @@ export interface BareBrowser {
 interface Reply {
   readonly id?: number
   readonly error?: unknown
-  readonly result: { targetId?: string; sessionId?: string; result?: { value: unknown }; exceptionDetails?: unknown }
+  readonly result: {
+    targetId?: string
+    sessionId?: string
+    result?: { value: unknown }
+    exceptionDetails?: unknown
+  }
 }
 
 /** Starts Chromium with its profile in `folder`. */
 export function bareBrowser(folder: string): BareBrowser {
-  const flags = [...chromiumFlags, '--headless', '--remote-debugging-pipe', '--disable-renderer-backgrounding', `--user-data-dir=${folder}`]
-  const child = spawn(ensureBrowser(), flags, { stdio: ['ignore', 'ignore', 'ignore', 'pipe', 'pipe'] })
+  const flags = [
+    ...chromiumFlags,
+    '--headless',
+    '--remote-debugging-pipe',
+    '--disable-renderer-backgrounding',
+    `--user-data-dir=${folder}`
+  ]
+  const child = spawn(ensureBrowser(), flags, {
+    stdio: ['ignore', 'ignore', 'ignore', 'pipe', 'pipe']
+  })
   const exited = once(child, 'exit')
   const [input, output] = child.stdio.slice(3) as [Writable, Readable]
   const waiting: ((reply: Reply) => void)[] = []
@@ -35,9 +49,14 @@ export function bareBrowser(folder: string): BareBrowser {
   output.setEncoding('utf8').on('data', (chunk: string) => {
     const texts = (rest + chunk).split('\0')
     rest = texts.pop() ?? ''
-    for (const reply of texts.map(text => JSON.parse(text) as Reply)) waiting[reply.id ?? -1]?.(reply)
+    for (const reply of texts.map(text => JSON.parse(text) as Reply))
+      waiting[reply.id ?? -1]?.(reply)
   })
-  const send = async (method: string, params: object, sessionId?: string): Promise<Reply['result']> => {
+  const send = async (
+    method: string,
+    params: object,
+    sessionId?: string
+  ): Promise<Reply['result']> => {
     input.write(`${JSON.stringify({ id: waiting.length, method, params, sessionId })}\0`)
     const { error, result } = await new Promise<Reply>(resolve => waiting.push(resolve))
     const failure = error ?? result.exceptionDetails
@@ -51,7 +70,13 @@ export function bareBrowser(folder: string): BareBrowser {
       await send('Page.navigate', { url }, sessionId)
       return {
         evaluate: async expression =>
-          (await send('Runtime.evaluate', { expression, awaitPromise: true, returnByValue: true }, sessionId)).result?.value,
+          (
+            await send(
+              'Runtime.evaluate',
+              { expression, awaitPromise: true, returnByValue: true },
+              sessionId
+            )
+          ).result?.value,
         close: () => send('Target.closeTarget', { targetId })
       }
     },

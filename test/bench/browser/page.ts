@@ -1,4 +1,7 @@
-/** What runs in a tab of the benchmark: a peer, a data channel to another tab, and IndexedDB, each measured in the same way. */
+/**
+ * What runs in a tab of the benchmark: a peer, a data channel to another tab, and IndexedDB, each
+ * measured in the same way.
+ */
 import { createPeer, type Peer } from '../../../src/entry/browser.ts'
 
 export interface Rate {
@@ -17,7 +20,11 @@ const links: { readonly connection: RTCPeerConnection; readonly channel: RTCData
 const STORE = 255
 
 /** Runs `act` repeatedly, `atOnce` at a time. */
-async function measure(atOnce: number, durationMs: number, act: (worker: number) => Promise<unknown>): Promise<Rate> {
+async function measure(
+  atOnce: number,
+  durationMs: number,
+  act: (worker: number) => Promise<unknown>
+): Promise<Rate> {
   const times: number[] = []
   const startMs = performance.now()
   const work = async (_: unknown, worker: number): Promise<void> => {
@@ -43,7 +50,9 @@ const ready = (): Peer => {
 /** Resolves once the connection knows all its addresses, so that one message each way is enough. */
 async function described(of: RTCPeerConnection): Promise<RTCSessionDescriptionInit> {
   while (of.iceGatheringState !== 'complete')
-    await new Promise(resolve => of.addEventListener('icegatheringstatechange', resolve, { once: true }))
+    await new Promise(resolve =>
+      of.addEventListener('icegatheringstatechange', resolve, { once: true })
+    )
   return of.localDescription?.toJSON() as RTCSessionDescriptionInit
 }
 
@@ -88,11 +97,17 @@ export const benchmark = {
     peer = await createPeer({ cluster, join, storage: cluster, tabs: 'each', settleMs: 0 })
   },
   /** Milliseconds from `createPeer` until a key that others hold has been read. */
-  async firstRead(cluster: string, join: readonly string[], secret: string, key: string): Promise<number> {
+  async firstRead(
+    cluster: string,
+    join: readonly string[],
+    secret: string,
+    key: string
+  ): Promise<number> {
     const startMs = performance.now()
     peer = await createPeer({ cluster, join, secret, storage: cluster, tabs: 'each', settleMs: 0 })
     const { values, from } = await peer.get(key)
-    if (values.length !== 1 || from !== 'owners') throw new Error(`the first read found ${values.length} values, from ${from}`)
+    if (values.length !== 1 || from !== 'owners')
+      throw new Error(`the first read found ${values.length} values, from ${from}`)
     return performance.now() - startMs
   },
   leave: (): Promise<void> => ready().leave(),
@@ -107,7 +122,8 @@ export const benchmark = {
   put: (atOnce: number, durationMs: number): Promise<Rate> =>
     measure(atOnce, durationMs, () => ready().put(`key-${writes++}`, null, value)),
   /** Goes on where the last call ended, so that the keys are not the cached ones. */
-  get: (atOnce: number, durationMs: number): Promise<Rate> => measure(atOnce, durationMs, () => ready().get(`key-${reads++ % writes}`)),
+  get: (atOnce: number, durationMs: number): Promise<Rate> =>
+    measure(atOnce, durationMs, () => ready().get(`key-${reads++ % writes}`)),
   /** A record for each write. */
   async indexedDb(atOnce: number, durationMs: number): Promise<Rate> {
     const database = await openDatabase()
@@ -116,7 +132,10 @@ export const benchmark = {
   },
   async offer(): Promise<RTCSessionDescriptionInit> {
     const connection = new RTCPeerConnection()
-    links.push({ connection, channel: Object.assign(connection.createDataChannel('alone'), { binaryType: 'arraybuffer' }) })
+    links.push({
+      connection,
+      channel: Object.assign(connection.createDataChannel('alone'), { binaryType: 'arraybuffer' })
+    })
     await connection.setLocalDescription()
     return described(connection)
   },
@@ -128,7 +147,8 @@ export const benchmark = {
       channel.binaryType = 'arraybuffer'
       channel.addEventListener('message', ({ data }: MessageEvent<ArrayBuffer>) => {
         const message = new Uint8Array(data)
-        if (message[0] === STORE) void store(database, [message]).then(() => channel.send(message.slice(0, 2)))
+        if (message[0] === STORE)
+          void store(database, [message]).then(() => channel.send(message.slice(0, 2)))
         else channel.send(data)
       })
     })
@@ -147,7 +167,8 @@ export const benchmark = {
   dataChannel(atOnce: number, durationMs: number): Promise<Rate> {
     const { channel } = links[0] as (typeof links)[number]
     const waiting = new Map<number, () => void>()
-    channel.onmessage = ({ data }: MessageEvent<ArrayBuffer>) => waiting.get(new Uint8Array(data)[0] ?? 0)?.()
+    channel.onmessage = ({ data }: MessageEvent<ArrayBuffer>) =>
+      waiting.get(new Uint8Array(data)[0] ?? 0)?.()
     return measure(atOnce, durationMs, worker => {
       const message = value.slice()
       message[0] = worker
@@ -157,7 +178,10 @@ export const benchmark = {
       })
     })
   },
-  /** The guarantee of a put and nothing else: all waiting values go to three tabs as one record, and two have stored it. Nothing is indexed. */
+  /**
+   * The guarantee of a put and nothing else: all waiting values go to three tabs as one record, and
+   * two have stored it. Nothing is indexed.
+   */
   async limit(atOnce: number, durationMs: number): Promise<Rate> {
     const database = await openDatabase()
     let batch = 0
@@ -166,7 +190,8 @@ export const benchmark = {
       message.set([STORE, ++batch])
       const acknowledged = new Promise<void>(resolve => {
         for (const { channel } of links) {
-          channel.onmessage = ({ data }: MessageEvent<ArrayBuffer>) => void (new Uint8Array(data)[1] === message[1] && resolve())
+          channel.onmessage = ({ data }: MessageEvent<ArrayBuffer>) =>
+            void (new Uint8Array(data)[1] === message[1] && resolve())
           channel.send(message)
         }
       })

@@ -26,7 +26,11 @@ export const visitor = {
       void timed('get', () => peer.get(`key-${count % 1000}`))
     }, 100)
   },
-  takeTimes: (): typeof timesMs => ({ put: timesMs.put.splice(0), get: timesMs.get.splice(0), failed: timesMs.failed.splice(0) })
+  takeTimes: (): typeof timesMs => ({
+    put: timesMs.put.splice(0),
+    get: timesMs.get.splice(0),
+    failed: timesMs.failed.splice(0)
+  })
 }
 
 Object.assign(globalThis, { visitor })

@@ -1,4 +1,7 @@
-/** A process with many clients. Each is a whole peer with its own key, ticket and WebSocket, and watches and edits a list. */
+/**
+ * A process with many clients. Each is a whole peer with its own key, ticket and WebSocket, and
+ * watches and edits a list.
+ */
 import { setTimeout as pause } from 'node:timers/promises'
 import { nodejsTransports } from '../../../src/adapters/libp2p/transports.nodejs.ts'
 import { authorityOf, issueTicket, json, type Peer } from '../../../src/entry/nodejs.ts'
@@ -26,15 +29,31 @@ let lost: readonly Client[] = []
 // Like pages on the internet, these clients cannot dial the inner addresses of the edge peers.
 Object.assign(nodejsTransports, {
   barrier: ({ text }: { readonly text: string }) =>
-    text.includes(`/tcp/${new URL(join).port}/`) ? undefined : { reason: 'not-dialable', message: 'Its address is private.' }
+    text.includes(`/tcp/${new URL(join).port}/`)
+      ? undefined
+      : { reason: 'not-dialable', message: 'Its address is private.' }
 })
 
 async function start(number: number): Promise<Client> {
   const group = String(Math.floor(number / clientsOfList))
   const grants = [{ prefix: `board:${group}`, read: true, write: true }]
-  const ticket = ({ peerId }: { readonly peerId: string }): string => issueTicket(key, { cluster, peerId, grants })
-  const peer = await startClient({ cluster, authority, ticket, join, storage: 'memory', listen: [], durable: false })
-  const board = peer.collection('board', { codec: json<{ round: number; text: string }>(), merge: 'last-write-wins' }).in(group)
+  const ticket = ({ peerId }: { readonly peerId: string }): string =>
+    issueTicket(key, { cluster, peerId, grants })
+  const peer = await startClient({
+    cluster,
+    authority,
+    ticket,
+    join,
+    storage: 'memory',
+    listen: [],
+    durable: false
+  })
+  const board = peer
+    .collection('board', {
+      codec: json<{ round: number; text: string }>(),
+      merge: 'last-write-wins'
+    })
+    .in(group)
   const live = board.live()
   live.subscribe(() => {})
   const write = () => board.update(String(number), () => ({ round, text: 'x'.repeat(100) }))
@@ -45,7 +64,10 @@ async function start(number: number): Promise<Client> {
   }
 }
 
-/** A call may fail on a machine that is this busy. That is counted, and the call is made again, since the watches wait for it. */
+/**
+ * A call may fail on a machine that is this busy. That is counted, and the call is made again,
+ * since the watches wait for it.
+ */
 async function untilDone(call: () => Promise<unknown>): Promise<void> {
   for (;;) {
     try {
@@ -58,7 +80,12 @@ async function untilDone(call: () => Promise<unknown>): Promise<void> {
 }
 
 async function allShowRound(): Promise<void> {
-  for (let left = clients; left.length > 0; left = left.filter(client => client.shows(round) < clientsOfList)) await pause(200)
+  for (
+    let left = clients;
+    left.length > 0;
+    left = left.filter(client => client.shows(round) < clientsOfList)
+  )
+    await pause(200)
 }
 
 async function startAll(): Promise<void> {
@@ -74,10 +101,17 @@ async function startAll(): Promise<void> {
   await allShowRound()
 }
 
-/** Every client edits once, at its own moment of the round. Resolves when every watch shows all those edits. */
+/**
+ * Every client edits once, at its own moment of the round. Resolves when every watch shows all
+ * those edits.
+ */
 async function editRound(): Promise<void> {
   round++
-  await Promise.all(clients.map((client, index) => pause((roundMs * index) / clients.length).then(() => client.edit())))
+  await Promise.all(
+    clients.map((client, index) =>
+      pause((roundMs * index) / clients.length).then(() => client.edit())
+    )
+  )
   await allShowRound()
 }
 
@@ -97,7 +131,8 @@ async function obey(order: Order): Promise<Report> {
   const before = process.cpuUsage()
   if (order.to === 'start') await startAll()
   if (order.to === 'edit') await editRound()
-  if (order.to === 'note') lost = clients.filter(({ peer }) => peer.status().connections[0]?.peer === order.gateway)
+  if (order.to === 'note')
+    lost = clients.filter(({ peer }) => peer.status().connections[0]?.peer === order.gateway)
   const backAtMs = order.to === 'come back' ? await Promise.all(lost.map(comeBack)) : []
   const { user, system } = process.cpuUsage(before)
   return { errors, backAtMs, cpuSeconds: (user + system) / 1e6 }

@@ -6,7 +6,9 @@ export interface CrowdSettings {
   readonly key: string
   readonly cluster: string
   readonly join: string
-  /** The number of the first client, and how many there are. Both are multiples of `clientsOfList`. */
+  /**
+   * The number of the first client, and how many there are. Both are multiples of `clientsOfList`.
+   */
   readonly first: number
   readonly count: number
   readonly clientsOfList: number
@@ -15,7 +17,9 @@ export interface CrowdSettings {
 }
 
 /** `note` picks the clients of one gateway, and `come back` waits for them after it was killed. */
-export type Order = { readonly to: 'start' | 'edit' | 'come back' } | { readonly to: 'note'; readonly gateway: string }
+export type Order =
+  | { readonly to: 'start' | 'edit' | 'come back' }
+  | { readonly to: 'note'; readonly gateway: string }
 
 export interface Report {
   /** Of all calls so far. */
@@ -33,7 +37,11 @@ export class Crowd {
   constructor(settings: Omit<CrowdSettings, 'first'>, certificateFile: string) {
     const most = listsOfProcessMax * settings.clientsOfList
     for (let first = 0; first < settings.count; first += most) {
-      const own: CrowdSettings = { ...settings, first, count: Math.min(most, settings.count - first) }
+      const own: CrowdSettings = {
+        ...settings,
+        first,
+        count: Math.min(most, settings.count - first)
+      }
       const child = fork(new URL('crowd-process.ts', import.meta.url), {
         // A large young generation spares most collections of a heap that holds a thousand peers.
         execArgv: ['--max-semi-space-size=128', '--max-old-space-size=4096'],

@@ -1,6 +1,7 @@
 /**
- * Starts clients that cost their process less than `createPeer` would. They share the results of two pure functions: the ring, and the
- * check of a signature. What they send, and so what they cost the edge peers, is the same.
+ * Starts clients that cost their process less than `createPeer` would. They share the results of
+ * two pure functions: the ring, and the check of a signature. What they send, and so what they cost
+ * the edge peers, is the same.
  */
 import { nodejsPlatform, type Peer, type PeerOptions } from '../../../src/entry/nodejs.ts'
 import { readMessage } from '../../../src/protocol/wire/messages.ts'
@@ -21,7 +22,14 @@ const platform: Platform = {
       return isGood
     }
   },
-  inspection: { ringOf: sharedWork().ringOf, readMessage, starts: () => {}, performs: () => true, hides: () => false, threw: console.error }
+  inspection: {
+    ringOf: sharedWork().ringOf,
+    readMessage,
+    starts: () => {},
+    performs: () => true,
+    hides: () => false,
+    threw: console.error
+  }
 }
 
 export async function startClient(options: PeerOptions): Promise<Peer> {

@@ -51,7 +51,10 @@ export class Flow {
     for (const node of waiting) {
       isWaiting.delete(node)
       for (let edge = this.#first[node] as number; edge >= 0; edge = this.#next[edge] as number) {
-        const [to, distance] = [this.#to[edge] as number, (distances[node] as number) + (this.#cost[edge] as number)]
+        const [to, distance] = [
+          this.#to[edge] as number,
+          (distances[node] as number) + (this.#cost[edge] as number)
+        ]
         if (this.#room[edge] === 0 || distance >= (distances[to] as number)) continue
         distances[to] = distance
         if (!isWaiting.has(to)) waiting.push(to)
@@ -62,14 +65,35 @@ export class Flow {
   }
 
   /** Sends up to `most` along cheapest paths, through no node twice. */
-  #push(node: number, sink: number, most: number, distances: readonly number[], seen: Set<number>): number {
+  #push(
+    node: number,
+    sink: number,
+    most: number,
+    distances: readonly number[],
+    seen: Set<number>
+  ): number {
     if (node === sink) return most
     seen.add(node)
     let sent = 0
-    for (let edge = this.#first[node] as number; edge >= 0 && sent < most; edge = this.#next[edge] as number) {
+    for (
+      let edge = this.#first[node] as number;
+      edge >= 0 && sent < most;
+      edge = this.#next[edge] as number
+    ) {
       const to = this.#to[edge] as number
-      if (this.#room[edge] === 0 || seen.has(to) || distances[to] !== (distances[node] as number) + (this.#cost[edge] as number)) continue
-      const pushed = this.#push(to, sink, Math.min(most - sent, this.#room[edge] as number), distances, seen)
+      if (
+        this.#room[edge] === 0 ||
+        seen.has(to) ||
+        distances[to] !== (distances[node] as number) + (this.#cost[edge] as number)
+      )
+        continue
+      const pushed = this.#push(
+        to,
+        sink,
+        Math.min(most - sent, this.#room[edge] as number),
+        distances,
+        seen
+      )
       this.#room[edge] = (this.#room[edge] as number) - pushed
       this.#room[edge ^ 1] = (this.#room[edge ^ 1] as number) + pushed
       sent += pushed

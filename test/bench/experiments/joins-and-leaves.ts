@@ -1,9 +1,11 @@
 /**
- * Joins and leaves under causal read-modify-write load (basho/riak_kv issue 1754, 2020): forty clients update ten keys with what they have
- * read, R and W a quorum, while two further peers join a cluster of five, receive what they own, and leave again. Riak lost acknowledged
- * writes here until an acknowledgement could no longer be counted twice.
+ * Joins and leaves under causal read-modify-write load (basho/riak_kv issue 1754, 2020): forty
+ * clients update ten keys with what they have read, R and W a quorum, while two further peers join
+ * a cluster of five, receive what they own, and leave again. Riak lost acknowledged writes here
+ * until an acknowledgement could no longer be counted twice.
  *
- * Each key holds the set of all updates made to it, siblings are joined by union, so an update that is missing at the end was lost.
+ * Each key holds the set of all updates made to it, siblings are joined by union, so an update that
+ * is missing at the end was lost.
  */
 import { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { agreedRecord, divergences } from '../../../src/simulation/checks/convergence.ts'
@@ -71,7 +73,9 @@ class JoinsAndLeaves {
     for (let round = 0; round < rounds; round++) {
       const before = this.#owners()
       const guests = [cluster.add(), cluster.add()]
-      await cluster.runUntil(() => guests.every(guest => cluster.peer(guest).ringPeer?.status === 'up'))
+      await cluster.runUntil(() =>
+        guests.every(guest => cluster.peer(guest).ringPeer?.status === 'up')
+      )
       await cluster.run(calmMs)
       const between = this.#owners()
       for (const guest of guests) cluster.peer(guest).leave()
@@ -150,13 +154,33 @@ function moved(before: readonly string[], after: readonly string[]): number {
 
 export async function printJoinsAndLeaves(): Promise<void> {
   const settings: readonly [string, JoinsAndLeavesSetting][] = [
-    ['as published: two join, two minutes, they leave', { rounds: 1, calmMs: 120_000, clients: 40 }],
+    [
+      'as published: two join, two minutes, they leave',
+      { rounds: 1, calmMs: 120_000, clients: 40 }
+    ],
     ['ten times in a row, without a pause', { rounds: 10, calmMs: 1000, clients: 40 }]
   ]
   printTable(
-    ['what happens', 'updates acknowledged', 'lost', 'made again', 'joined', 'left', 'keys that changed owners', 'converged'],
+    [
+      'what happens',
+      'updates acknowledged',
+      'lost',
+      'made again',
+      'joined',
+      'left',
+      'keys that changed owners',
+      'converged'
+    ],
     await inTurn(settings, async ([what, setting]) => {
-      const { acknowledged, lost, repeated, joined, left, keysMoved, divergences: found } = await joinsAndLeaves(setting)
+      const {
+        acknowledged,
+        lost,
+        repeated,
+        joined,
+        left,
+        keysMoved,
+        divergences: found
+      } = await joinsAndLeaves(setting)
       return [
         what,
         `${acknowledged}`,

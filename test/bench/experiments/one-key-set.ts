@@ -1,10 +1,11 @@
 /**
- * Jepsen's one-key set on Riak (Kyle Kingsbury, "Call me maybe: Riak", 2013): five peers, five clients, one key that holds a set, 2,000
- * adds.
+ * Jepsen's one-key set on Riak (Kyle Kingsbury, "Call me maybe: Riak", 2013): five peers, five
+ * clients, one key that holds a set, 2,000 adds.
  *
- * A client reads the set at its own peer, adds an element, and writes it back with the context of its read. Clients do this at the same
- * time, so reads show siblings. How a client resolves siblings decides what survives: their union loses nothing, whatever R, W and the
- * network; last-write-wins loses what was written at the same time, even without any fault and with quorums.
+ * A client reads the set at its own peer, adds an element, and writes it back with the context of
+ * its read. Clients do this at the same time, so reads show siblings. How a client resolves
+ * siblings decides what survives: their union loses nothing, whatever R, W and the network;
+ * last-write-wins loses what was written at the same time, even without any fault and with quorums.
  */
 import { formatDot } from '../../../src/core/versions/dot.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
@@ -79,7 +80,9 @@ class OneKeySet {
       lost: [...this.#acknowledged].filter(element => !survivors.has(element)).length,
       siblingsMost: this.#siblingsMost,
       repeated: this.#repeated,
-      bothSidesWrote: [ada, ben].some(peer => this.#duringCut.has(peer)) && others.some(peer => this.#duringCut.has(peer))
+      bothSidesWrote:
+        [ada, ben].some(peer => this.#duringCut.has(peer)) &&
+        others.some(peer => this.#duringCut.has(peer))
     }
   }
 
@@ -120,7 +123,11 @@ class OneKeySet {
     const siblings = maximalSiblings(record)
     this.#siblingsMost = Math.max(this.#siblingsMost, siblings.length)
     if (this.#setting.merge === 'union') return unionOf(textsOf(record))
-    const dated = siblings.map((sibling, index) => ({ hybridTime: sibling.wallTime, dot: formatDot(sibling.dot), index }))
+    const dated = siblings.map((sibling, index) => ({
+      hybridTime: sibling.wallTime,
+      dot: formatDot(sibling.dot),
+      index
+    }))
     return elementsOf(textsOf(record)[lastWritten(dated)?.index ?? 0] ?? '')
   }
 
@@ -140,7 +147,12 @@ export async function printOneKeySet(): Promise<void> {
     [false, true].flatMap(partition => [1, 2].map(quorum => ({ merge, partition, quorum })))
   )
   const rows = await inTurn(settings, async ({ merge, partition, quorum }) => {
-    const { acknowledged, lost, siblingsMost, repeated } = await oneKeySet({ merge, quorum, partition, adds: 2000 })
+    const { acknowledged, lost, siblingsMost, repeated } = await oneKeySet({
+      merge,
+      quorum,
+      partition,
+      adds: 2000
+    })
     const riak = merge === 'union' ? published.union : partition ? '91 %' : '71.7 %'
     return [
       merge,

@@ -1,12 +1,13 @@
 /**
- * The paper's shopping cart, section 4.4: an "add to cart" is never forgotten or rejected, through partitions, and deleted items can
- * resurface.
+ * The paper's shopping cart, section 4.4: an "add to cart" is never forgotten or rejected, through
+ * partitions, and deleted items can resurface.
  *
- * Each cart has two devices at different peers, which add new items and remove some they see; both are a put of the whole cart, with the
- * context of the read before. Where the cart cannot be read, because all its owners are on the other side, an item is added to whatever can
- * be read, which may be an empty cart. Divergent carts are merged by union, as the paper's application does. The union cannot tell "not
- * added yet" from "removed there", so an item removed on one side of a partition is back when the sides meet. The experiment counts how
- * often that happens.
+ * Each cart has two devices at different peers, which add new items and remove some they see; both
+ * are a put of the whole cart, with the context of the read before. Where the cart cannot be read,
+ * because all its owners are on the other side, an item is added to whatever can be read, which may
+ * be an empty cart. Divergent carts are merged by union, as the paper's application does. The union
+ * cannot tell "not added yet" from "removed there", so an item removed on one side of a partition
+ * is back when the sides meet. The experiment counts how often that happens.
  */
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { Cluster } from '../../../src/simulation/cluster/cluster.ts'
@@ -96,7 +97,9 @@ class Shop {
     this.#cuts += 1
     const { peers: all, random } = this.#cluster
     const first = random.below(peers)
-    const pair = [first, (first + 1 + random.below(peers - 1)) % peers].flatMap(index => all.slice(index, index + 1))
+    const pair = [first, (first + 1 + random.below(peers - 1)) % peers].flatMap(index =>
+      all.slice(index, index + 1)
+    )
     this.#cluster.partition(
       pair,
       all.filter(peer => !pair.includes(peer))
@@ -110,7 +113,9 @@ class Shop {
     }
     const { time, random } = this.#cluster
     const item = random.below(3) === 0 ? undefined : `item-${++this.#items}`
-    time.after(random.below(pauseMs + 1), () => this.#change(peer, cart, item, () => this.#think(peer, cart, changesLeft - 1)))
+    time.after(random.below(pauseMs + 1), () =>
+      this.#change(peer, cart, item, () => this.#think(peer, cart, changesLeft - 1))
+    )
   }
 
   /** Adds `item`, or removes one that is seen. */
@@ -120,7 +125,9 @@ class Shop {
       if (read !== 'ok') this.#unread += 1
       const seen = unionOf(values)
       const removed = item === undefined ? this.#anyOf(seen) : undefined
-      const items = new Set([...seen, ...(item === undefined ? [] : [item])].filter(each => each !== removed))
+      const items = new Set(
+        [...seen, ...(item === undefined ? [] : [item])].filter(each => each !== removed)
+      )
       this.#cluster.startPut(peer, cart, setText(items), { quorum, context }, ({ status }) => {
         if (status !== 'ok') {
           this.#rejected += 1
@@ -161,7 +168,9 @@ class Shop {
 }
 
 export async function printShoppingCart(): Promise<void> {
-  const settings = [false, true].flatMap(partitions => [1, 2].map(quorum => ({ partitions, quorum })))
+  const settings = [false, true].flatMap(partitions =>
+    [1, 2].map(quorum => ({ partitions, quorum }))
+  )
   const rows = await inTurn(settings, async ({ partitions, quorum }) => {
     const found = await shoppingCart({ carts: 40, changes: 50, quorum, partitions })
     const { adds, rejected, unread, lost, removals, resurfaced, cuts } = found

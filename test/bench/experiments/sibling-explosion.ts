@@ -1,9 +1,11 @@
 /**
- * Sibling explosion (Almeida et al., "Dotted version vectors", 2012, and many a user of Riak): two clients write one key in turn, each with
- * the context returned by its own previous write. Two values are current at any time: the last one of each client.
+ * Sibling explosion (Almeida et al., "Dotted version vectors", 2012, and many a user of Riak): two
+ * clients write one key in turn, each with the context returned by its own previous write. Two
+ * values are current at any time: the last one of each client.
  *
- * With one version vector for the whole record, a server cannot say that. It sees a context that lacks the other client's write, keeps all
- * it has, and every write adds a sibling. Dots name each write, so only the client's own previous value is superseded.
+ * With one version vector for the whole record, a server cannot say that. It sees a context that
+ * lacks the other client's write, keeps all it has, and every write adds a sibling. Dots name each
+ * write, so only the client's own previous value is superseded.
  */
 import { nothingSeen, type Seen } from '../../../src/core/versions/record.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
@@ -13,15 +15,23 @@ import { printTable } from '../../setup/table.ts'
 
 const key = 'k'
 
-/** The number of siblings left after two clients alternate for `writes` writes, through the same peer or one peer each. */
-export async function siblingsWithDots(writes: number, through: 'one peer' | 'two peers'): Promise<number> {
+/**
+ * The number of siblings left after two clients alternate for `writes` writes, through the same
+ * peer or one peer each.
+ */
+export async function siblingsWithDots(
+  writes: number,
+  through: 'one peer' | 'two peers'
+): Promise<number> {
   const cluster = await simulateCluster({ peers: 3, trace: false })
   const [ada, ben] = cluster.peers as [PeerId, PeerId]
   const known: [Seen, Seen] = [nothingSeen, nothingSeen]
   for (let write = 0; write < writes; write++) {
     const client = write % 2 === 0 ? 0 : 1
     const peer = through === 'two peers' && client === 1 ? ben : ada
-    known[client] = (await cluster.put(peer, key, `${write}`, { quorum: 3, context: known[client] })).context
+    known[client] = (
+      await cluster.put(peer, key, `${write}`, { quorum: 3, context: known[client] })
+    ).context
   }
   return (await cluster.get(ada, key, { quorum: 3 })).values.length
 }

@@ -1,4 +1,7 @@
-/** A set of words as a value of the store: sorted, joined by commas. What the experiments' applications keep, and merge by union. */
+/**
+ * A set of words as a value of the store: sorted, joined by commas. What the experiments'
+ * applications keep, and merge by union.
+ */
 import { decodeUtf8 } from '../../../src/core/codec.ts'
 import { maximalSiblings, type WholeRecord } from '../../../src/core/versions/record.ts'
 
@@ -18,5 +21,7 @@ export function unionOf(texts: readonly string[]): Elements {
 
 /** The values of a record as callers see them, in the order of its siblings. */
 export function textsOf(record: WholeRecord): readonly string[] {
-  return maximalSiblings(record).map(({ value }) => (value === undefined ? '' : (decodeUtf8(value) ?? '')))
+  return maximalSiblings(record).map(({ value }) =>
+    value === undefined ? '' : (decodeUtf8(value) ?? '')
+  )
 }

@@ -1,6 +1,6 @@
 /**
- * Other ways to give partitions their owners, each in its plainest form, as baselines for ours. Members are equal here; owners are indices
- * into the given list of peer names.
+ * Other ways to give partitions their owners, each in its plainest form, as baselines for ours.
+ * Members are equal here; owners are indices into the given list of peer names.
  */
 import { prng } from '../../../src/core/prng.ts'
 
@@ -12,7 +12,10 @@ const CIRCLE = 2 ** 32
 export const SAMPLED_PLACES = 16_384
 
 /** Random tokens on one circle, in ascending order of place. */
-function circle(peers: readonly string[], tokens: number): { readonly place: number; readonly peer: number }[] {
+function circle(
+  peers: readonly string[],
+  tokens: number
+): { readonly place: number; readonly peer: number }[] {
   const all = peers.flatMap((name, peer) => {
     const random = prng(`token ${name}`)
     return Array.from({ length: tokens }, () => ({ place: random.uint32(), peer }))
@@ -21,15 +24,23 @@ function circle(peers: readonly string[], tokens: number): { readonly place: num
 }
 
 /**
- * Every peer in the order in which a clockwise walk from each of `partitions` equally spaced places meets it, at most `peersMax` of them.
+ * Every peer in the order in which a clockwise walk from each of `partitions` equally spaced places
+ * meets it, at most `peersMax` of them.
  */
-export function clockwiseWalks(peers: readonly string[], partitions: number, tokens: number, peersMax: number = peers.length): number[][] {
+export function clockwiseWalks(
+  peers: readonly string[],
+  partitions: number,
+  tokens: number,
+  peersMax: number = peers.length
+): number[][] {
   const ring = circle(peers, tokens)
   let start = 0
   return Array.from({ length: partitions }, (_, partition) => {
-    while (start < ring.length && (ring[start]?.place ?? 0) < (partition * CIRCLE) / partitions) start++
+    while (start < ring.length && (ring[start]?.place ?? 0) < (partition * CIRCLE) / partitions)
+      start++
     const met = new Set<number>()
-    for (let step = 0; step < ring.length && met.size < peersMax; step++) met.add(ring[(start + step) % ring.length]?.peer ?? 0)
+    for (let step = 0; step < ring.length && met.size < peersMax; step++)
+      met.add(ring[(start + step) % ring.length]?.peer ?? 0)
     return [...met]
   })
 }
@@ -42,7 +53,9 @@ export function rendezvousScores(peers: readonly string[], partitions: number): 
 
 /** Peers of each partition in order of their scores. */
 export function inOrder(scores: readonly (readonly number[])[]): number[][] {
-  return scores.map(row => row.map((_, peer) => peer).sort((a, b) => (row[a] ?? 0) - (row[b] ?? 0) || a - b))
+  return scores.map(row =>
+    row.map((_, peer) => peer).sort((a, b) => (row[a] ?? 0) - (row[b] ?? 0) || a - b)
+  )
 }
 
 /** The first N of each walk, whatever the load. */
@@ -50,8 +63,15 @@ export function firstOf(walks: readonly (readonly number[])[], replicas: number)
   return walks.map(walk => walk.slice(0, replicas))
 }
 
-/** Consistent hashing with bounded loads (Mirrokni et al. 2018): partitions in turn take the first N peers that are not full. */
-export function boundedWalk(walks: readonly (readonly number[])[], replicas: number, capacity: number): Owners {
+/**
+ * Consistent hashing with bounded loads (Mirrokni et al. 2018): partitions in turn take the first N
+ * peers that are not full.
+ */
+export function boundedWalk(
+  walks: readonly (readonly number[])[],
+  replicas: number,
+  capacity: number
+): Owners {
   const load: number[] = []
   return walks.map(walk => {
     const free = walk.filter(peer => (load[peer] ?? 0) < capacity)
@@ -61,7 +81,10 @@ export function boundedWalk(walks: readonly (readonly number[])[], replicas: num
   })
 }
 
-/** Deferred acceptance in its plainest form: `rank(partition, peer)` says how much a peer likes a partition, the lower the better. */
+/**
+ * Deferred acceptance in its plainest form: `rank(partition, peer)` says how much a peer likes a
+ * partition, the lower the better.
+ */
 export function deferredAcceptance(
   walks: readonly (readonly number[])[],
   replicas: number,
@@ -77,7 +100,9 @@ export function deferredAcceptance(
     const peer = mine.size < replicas ? walks[partition]?.[next[partition] ?? 0] : undefined
     if (peer === undefined) continue
     next[partition] = (next[partition] ?? 0) + 1
-    const proposals = [...(held.get(peer) ?? []), partition].sort((a, b) => rank(a, peer) - rank(b, peer) || a - b)
+    const proposals = [...(held.get(peer) ?? []), partition].sort(
+      (a, b) => rank(a, peer) - rank(b, peer) || a - b
+    )
     mine.add(peer)
     waiting.push(partition)
     if (proposals.length > capacity) {
@@ -92,18 +117,29 @@ export function deferredAcceptance(
 
 /** A canonical table: all N x Q places dealt round-robin to the peers in sorted order. */
 export function dealtTable(peers: readonly string[], partitions: number, replicas: number): Owners {
-  const sorted = peers.map((_, peer) => peer).sort((a, b) => ((peers[a] ?? '') < (peers[b] ?? '') ? -1 : 1))
+  const sorted = peers
+    .map((_, peer) => peer)
+    .sort((a, b) => ((peers[a] ?? '') < (peers[b] ?? '') ? -1 : 1))
   return Array.from({ length: partitions }, (_, partition) =>
-    Array.from({ length: Math.min(replicas, peers.length) }, (_, place) => sorted[(partition * replicas + place) % sorted.length] ?? 0)
+    Array.from(
+      { length: Math.min(replicas, peers.length) },
+      (_, place) => sorted[(partition * replicas + place) % sorted.length] ?? 0
+    )
   )
 }
 
-/** The paper's strategy 1: random tokens that are also the borders of the ranges. Returns the share of the ring that each peer owns. */
+/**
+ * The paper's strategy 1: random tokens that are also the borders of the ranges. Returns the share
+ * of the ring that each peer owns.
+ */
 export function strategyOne(peers: readonly string[], tokens: number, replicas: number): number[] {
   const ring = circle(peers, tokens)
   const load = peers.map(() => 0)
   for (const [index, token] of ring.entries()) {
-    const width = index === 0 ? token.place + CIRCLE - (ring.at(-1)?.place ?? 0) : token.place - (ring[index - 1]?.place ?? 0)
+    const width =
+      index === 0
+        ? token.place + CIRCLE - (ring.at(-1)?.place ?? 0)
+        : token.place - (ring[index - 1]?.place ?? 0)
     for (const peer of successors(
       ring.map(each => each.peer),
       index,
@@ -114,8 +150,16 @@ export function strategyOne(peers: readonly string[], tokens: number, replicas: 
   return load
 }
 
-/** The paper's strategy 3: Q/S partitions dealt to each peer in random order; replicas on the next distinct peers. */
-export function strategyThree(peers: readonly string[], partitions: number, replicas: number, seed: number): Owners {
+/**
+ * The paper's strategy 3: Q/S partitions dealt to each peer in random order; replicas on the next
+ * distinct peers.
+ */
+export function strategyThree(
+  peers: readonly string[],
+  partitions: number,
+  replicas: number,
+  seed: number
+): Owners {
   const random = prng(`deal ${seed}`)
   const table = Array.from({ length: partitions }, (_, partition) => partition % peers.length)
   for (let last = table.length - 1; last > 0; last--) {
@@ -129,6 +173,7 @@ export function strategyThree(peers: readonly string[], partitions: number, repl
 
 function successors(ring: readonly number[], from: number, replicas: number): number[] {
   const met = new Set<number>()
-  for (let step = 0; step < ring.length && met.size < replicas; step++) met.add(ring[(from + step) % ring.length] ?? 0)
+  for (let step = 0; step < ring.length && met.size < replicas; step++)
+    met.add(ring[(from + step) % ring.length] ?? 0)
   return [...met]
 }

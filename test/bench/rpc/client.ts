@@ -3,7 +3,15 @@ import { connect } from 'node:net'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { quietHandlers } from '../../setup/network-peers.ts'
-import { MessagePipe, bareHost, meshNetwork, messageBytes, protocol, streamPipe, type Way } from './wire.ts'
+import {
+  MessagePipe,
+  bareHost,
+  meshNetwork,
+  messageBytes,
+  protocol,
+  streamPipe,
+  type Way
+} from './wire.ts'
 
 export interface Client {
   readonly way: Way
@@ -19,7 +27,11 @@ export async function openClient(way: Way, address: string): Promise<Client> {
   const exchange = new Exchange()
   const opened = await open(way, address, message => exchange.receive(message))
   exchange.send = opened.send
-  return { way, run: (inFlight, durationMs) => exchange.run(inFlight, durationMs), close: opened.close }
+  return {
+    way,
+    run: (inFlight, durationMs) => exchange.run(inFlight, durationMs),
+    close: opened.close
+  }
 }
 
 /** Requests that are matched to their replies by number. */
@@ -55,29 +67,53 @@ class Exchange {
   }
 }
 
-async function open(way: Way, address: string, receive: Send): Promise<{ send: Send; close: () => Promise<void> }> {
+async function open(
+  way: Way,
+  address: string,
+  receive: Send
+): Promise<{ send: Send; close: () => Promise<void> }> {
   if (way === 'node:net') return openSocket(Number(address), receive)
   return way.startsWith('libp2p') ? openStream(address, receive) : openMesh(address, receive)
 }
 
-async function openSocket(port: number, receive: Send): Promise<{ send: Send; close: () => Promise<void> }> {
+async function openSocket(
+  port: number,
+  receive: Send
+): Promise<{ send: Send; close: () => Promise<void> }> {
   const socket = connect({ port, host: '127.0.0.1', noDelay: true })
-  await new Promise<void>((resolve, reject) => socket.once('connect', resolve).once('error', reject))
+  await new Promise<void>((resolve, reject) =>
+    socket.once('connect', resolve).once('error', reject)
+  )
   const pipe = new MessagePipe(bytes => void socket.write(bytes), receive)
   socket.on('data', chunk => pipe.data(chunk))
   return { send: message => pipe.send(message), close: async () => void socket.destroy() }
 }
 
-async function openStream(address: string, receive: Send): Promise<{ send: Send; close: () => Promise<void> }> {
+async function openStream(
+  address: string,
+  receive: Send
+): Promise<{ send: Send; close: () => Promise<void> }> {
   const host = await bareHost([])
   const pipe = streamPipe(await host.dialProtocol(multiaddr(address), protocol), receive)
   return { send: message => pipe.send(message), close: async () => host.stop() }
 }
 
-async function openMesh(address: string, receive: Send): Promise<{ send: Send; close: () => Promise<void> }> {
+async function openMesh(
+  address: string,
+  receive: Send
+): Promise<{ send: Send; close: () => Promise<void> }> {
   const network = meshNetwork([], [address])
   const peer = await new Promise<PeerId>((resolve, reject) => {
-    network.start({ ...quietHandlers, connected: resolve, frame: (_peer, _lane, frame) => receive(frame) }).catch(reject)
+    network
+      .start({
+        ...quietHandlers,
+        connected: resolve,
+        frame: (_peer, _lane, frame) => receive(frame)
+      })
+      .catch(reject)
   })
-  return { send: message => void network.send(peer, 'request', out => out.raw(message)), close: () => network.stop() }
+  return {
+    send: message => void network.send(peer, 'request', out => out.raw(message)),
+    close: () => network.stop()
+  }
 }

@@ -1,7 +1,15 @@
 /** The server process of the request benchmark. */
 import { createServer, type AddressInfo } from 'node:net'
 import { quietHandlers } from '../../setup/network-peers.ts'
-import { MessagePipe, bareHost, listenAddress, meshNetwork, protocol, streamPipe, type Way } from './wire.ts'
+import {
+  MessagePipe,
+  bareHost,
+  listenAddress,
+  meshNetwork,
+  protocol,
+  streamPipe,
+  type Way
+} from './wire.ts'
 
 /** Answers until the parent process disconnects. */
 export async function serve(way: Way, ready: (address: string) => void): Promise<void> {

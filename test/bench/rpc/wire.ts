@@ -1,4 +1,7 @@
-/** What client and server of the request benchmark share: the ways to carry a message, and a bare batched message pipe. */
+/**
+ * What client and server of the request benchmark share: the ways to carry a message, and a bare
+ * batched message pipe.
+ */
 import { randomBytes } from 'node:crypto'
 import { noise } from '@libp2p/noise'
 import { tcp } from '@libp2p/tcp'
@@ -12,14 +15,23 @@ import { nodejsIdentity } from '../../../src/adapters/identity/ed25519-identity.
 import { nodejsTransports } from '../../../src/adapters/libp2p/transports.nodejs.ts'
 import { testClock, testRandom } from '../../setup/network-peers.ts'
 
-export const ways = ['node:net', 'libp2p tcp', 'dynamesh tcp', 'libp2p websocket', 'dynamesh websocket'] as const
+export const ways = [
+  'node:net',
+  'libp2p tcp',
+  'dynamesh tcp',
+  'libp2p websocket',
+  'dynamesh websocket'
+] as const
 export type Way = (typeof ways)[number]
 
 /** Bytes of a request and of a reply; the first 4 are its number. */
 export const messageBytes = 100
 export const protocol = '/bench/1'
 
-/** Sends and receives messages of {@link messageBytes} over a byte stream, those of a turn in one write. */
+/**
+ * Sends and receives messages of {@link messageBytes} over a byte stream, those of a turn in one
+ * write.
+ */
 export class MessagePipe {
   readonly #write: (bytes: Uint8Array) => void
   readonly #receive: (message: Uint8Array) => void
@@ -42,7 +54,8 @@ export class MessagePipe {
   data(chunk: Uint8Array): void {
     const bytes = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk])
     let offset = 0
-    for (; bytes.length - offset >= messageBytes; offset += messageBytes) this.#receive(bytes.subarray(offset, offset + messageBytes))
+    for (; bytes.length - offset >= messageBytes; offset += messageBytes)
+      this.#receive(bytes.subarray(offset, offset + messageBytes))
     this.#rest = bytes.subarray(offset)
   }
 
@@ -80,7 +93,14 @@ export function bareHost(listen: readonly string[]): Promise<Libp2p> {
 }
 
 export function meshNetwork(listen: readonly string[], join: readonly string[]): Libp2pNetwork {
-  const fixed = { cluster: 'bench', announce: [], relay: false, transports: nodejsTransports, clock: testClock, random: testRandom }
+  const fixed = {
+    cluster: 'bench',
+    announce: [],
+    relay: false,
+    transports: nodejsTransports,
+    clock: testClock,
+    random: testRandom
+  }
   const seed = new Uint8Array(randomBytes(32))
   return libp2pNetwork({ ...fixed, seed, peerId: nodejsIdentity(seed).peerId, listen, join })
 }

@@ -57,5 +57,7 @@ export class NewsWatch {
 }
 
 function isOlder(a: MemberRecord, b: MemberRecord): boolean {
-  return a.incarnation < b.incarnation || (a.incarnation === b.incarnation && a.sequence < b.sequence)
+  return (
+    a.incarnation < b.incarnation || (a.incarnation === b.incarnation && a.sequence < b.sequence)
+  )
 }

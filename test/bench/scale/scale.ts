@@ -1,18 +1,27 @@
 /**
- * A large cluster under virtual time: what it costs each peer to know the others while some come, go and crash.
+ * A large cluster under virtual time: what it costs each peer to know the others while some come,
+ * go and crash.
  *
- * All peers start from storages that know everybody, as after a power cut, within a minute. Then the cluster rests, then it churns. It
- * holds no data: what is measured is membership, not transfers.
+ * All peers start from storages that know everybody, as after a power cut, within a minute. Then
+ * the cluster rests, then it churns. It holds no data: what is measured is membership, not
+ * transfers.
  */
 import type { PeerId, ReplicaId } from '../../../src/core/identifiers.ts'
-import { encodeMember, signMember, type MemberRecord } from '../../../src/core/members/member-record.ts'
+import {
+  encodeMember,
+  signMember,
+  type MemberRecord
+} from '../../../src/core/members/member-record.ts'
 import { prng, type Prng } from '../../../src/core/prng.ts'
 import type { Message } from '../../../src/protocol/wire/messages.ts'
 import { memberKey } from '../../../src/protocol/machine/storage-layout.ts'
 import { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { NewsWatch } from './news-watch.ts'
 import { peerName, simulatedSigner } from '../../../src/simulation/cluster/simulated-identity.ts'
-import { SimulatedStorage, type StorageSnapshot } from '../../../src/simulation/cluster/simulated-storage.ts'
+import {
+  SimulatedStorage,
+  type StorageSnapshot
+} from '../../../src/simulation/cluster/simulated-storage.ts'
 
 export interface ScaleOptions {
   readonly seed: number | string
@@ -64,13 +73,19 @@ export class ScaleRun {
     this.cluster.observer = {
       framed: (_peer, message, bytes) => this.#framed(message, bytes),
       reported: (peer, event) => {
-        if (event.type === 'members-changed') for (const about of event.peers) this.#heard(peer, about)
+        if (event.type === 'members-changed')
+          for (const about of event.peers) this.#heard(peer, about)
         else if (event.type === 'left') this.#news.stopped(this.cluster.time.nowMs, peer)
       }
     }
     const names = Array.from({ length: peers }, (_, index) => peerName(index))
     const storage = new SimulatedStorage(this.cluster.time, this.#random, { readMs: 0, writeMs: 0 })
-    for (const name of names) storage.tamper({ type: 'put', key: memberKey(name), value: encodeMember(this.#recordOf(name)) })
+    for (const name of names)
+      storage.tamper({
+        type: 'put',
+        key: memberKey(name),
+        value: encodeMember(this.#recordOf(name))
+      })
     for (const name of names) this.#startLater(name, storage.snapshot())
   }
 
@@ -90,9 +105,12 @@ export class ScaleRun {
     let [most, events] = [0, 0]
     const perTenSeconds = (peers * churnPerMinute * churn) / 6
     for (let step = 1; step <= minutes * 6; step++) {
-      for (; events < step * perTenSeconds; events++) this.cluster.time.after(this.#random.below(10_000), () => this.#change())
+      for (; events < step * perTenSeconds; events++)
+        this.cluster.time.after(this.#random.below(10_000), () => this.#change())
       await this.cluster.run(10_000)
-      const connections = this.cluster.running().map(({ peer }) => this.cluster.network.connectionsOf(peer).length)
+      const connections = this.cluster
+        .running()
+        .map(({ peer }) => this.cluster.network.connectionsOf(peer).length)
       samples.push(connections.reduce((sum, count) => sum + count, 0) / connections.length)
       most = Math.max(most, ...connections)
     }
@@ -100,11 +118,15 @@ export class ScaleRun {
     return this.#figures(minutes * 60, before, samples, most)
   }
 
-  #figures(seconds: number, before: readonly number[], samples: readonly number[], most: number): ScalePhase {
+  #figures(
+    seconds: number,
+    before: readonly number[],
+    samples: readonly number[],
+    most: number
+  ): ScalePhase {
     const share = seconds * this.cluster.running().length
-    const [gossip = 0, gossipBytes = 0, digests = 0, digestBytes = 0, others = 0, dials = 0] = this.#counts().map(
-      (count, index) => count - (before[index] ?? 0)
-    )
+    const [gossip = 0, gossipBytes = 0, digests = 0, digestBytes = 0, others = 0, dials = 0] =
+      this.#counts().map((count, index) => count - (before[index] ?? 0))
     return {
       seconds,
       gossipPerSecond: gossip / share,
@@ -124,15 +146,26 @@ export class ScaleRun {
   #counts(): readonly number[] {
     const { gossipStatistics: gossip, statistics } = this.cluster.network
     const { messages = 0, control = 0, messageBytes = 0, controlBytes = 0 } = gossip ?? {}
-    return [messages + control, messageBytes + controlBytes, this.#digests.count, this.#digests.bytes, this.#others, statistics.dials]
+    return [
+      messages + control,
+      messageBytes + controlBytes,
+      this.#digests.count,
+      this.#digests.bytes,
+      this.#others,
+      statistics.dials
+    ]
   }
 
   #startLater(name: PeerId, stored: StorageSnapshot): void {
-    this.cluster.time.after(this.#random.below(60_000), () => this.cluster.add(undefined, storage => storage.restore(stored), name))
+    this.cluster.time.after(this.#random.below(60_000), () =>
+      this.cluster.add(undefined, storage => storage.restore(stored), name)
+    )
   }
 
   #recordOf(peerId: PeerId): MemberRecord {
-    const replica = Array.from({ length: 4 }, () => this.#random.below(65_536).toString(16).padStart(4, '0')).join('') as ReplicaId
+    const replica = Array.from({ length: 4 }, () =>
+      this.#random.below(65_536).toString(16).padStart(4, '0')
+    ).join('') as ReplicaId
     const said = {
       peerId,
       incarnation: 1,

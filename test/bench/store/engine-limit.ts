@@ -1,4 +1,7 @@
-/** What the disk can do: rows written durably by the storage engine alone, all that are in flight in one synced batch. */
+/**
+ * What the disk can do: rows written durably by the storage engine alone, all that are in flight in
+ * one synced batch.
+ */
 import { randomBytes } from 'node:crypto'
 import { ClassicLevel } from 'classic-level'
 import type { Sample } from './sample.ts'
@@ -9,7 +12,10 @@ export interface EngineLimit {
 }
 
 export async function engineLimit(folder: string, valueBytes: number): Promise<EngineLimit> {
-  const level = new ClassicLevel<Uint8Array, Uint8Array>(folder, { keyEncoding: 'view', valueEncoding: 'view' })
+  const level = new ClassicLevel<Uint8Array, Uint8Array>(folder, {
+    keyEncoding: 'view',
+    valueEncoding: 'view'
+  })
   await level.open()
   return {
     run: async (concurrency, durationMs) => {
@@ -23,7 +29,12 @@ export async function engineLimit(folder: string, valueBytes: number): Promise<E
         }))
         await level.batch(batch, { sync: true })
       }
-      return { rate: (rows / (performance.now() - startMs)) * 1000, p50Ms: undefined, p99Ms: undefined, cpuUs: undefined }
+      return {
+        rate: (rows / (performance.now() - startMs)) * 1000,
+        p50Ms: undefined,
+        p99Ms: undefined,
+        cpuUs: undefined
+      }
     },
     close: () => level.close()
   }

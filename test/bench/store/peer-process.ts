@@ -1,6 +1,7 @@
 /**
- * One peer of the store benchmark: `peer-process.ts <folder> [address to join by]`. Reports its address, then runs measurements on request
- * until the parent process disconnects. With `memory` in place of a folder it is a client, which owns nothing.
+ * One peer of the store benchmark: `peer-process.ts <folder> [address to join by]`. Reports its
+ * address, then runs measurements on request until the parent process disconnects. With `memory` in
+ * place of a folder it is a client, which owns nothing.
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import { createPeer, isStoreError, type Peer } from '../../../src/entry/nodejs.ts'
@@ -53,7 +54,8 @@ async function ready(of: Peer): Promise<string> {
     of
       .members()
       .filter(
-        ({ status, reachability, weight }) => weight > 0 && status === 'up' && reachability !== 'suspect' && reachability !== 'unknown'
+        ({ status, reachability, weight }) =>
+          weight > 0 && status === 'up' && reachability !== 'suspect' && reachability !== 'unknown'
       ).length === 3
   await new Promise<void>(resolve => {
     const check = (): void => (isReady() ? resolve() : undefined)
@@ -65,7 +67,10 @@ async function ready(of: Peer): Promise<string> {
 }
 
 /** Puts arrive every 10 ms, however many are in flight. */
-async function flood(of: Peer, { perSecond, durationMs, valueBytes, timeoutMs }: Flood): Promise<Flooded> {
+async function flood(
+  of: Peer,
+  { perSecond, durationMs, valueBytes, timeoutMs }: Flood
+): Promise<Flooded> {
   const value = new Uint8Array(valueBytes).fill(7)
   const startMs = performance.now()
   const open: Promise<void>[] = []
@@ -73,7 +78,8 @@ async function flood(of: Peer, { perSecond, durationMs, valueBytes, timeoutMs }:
   for (let nowMs = startMs; nowMs - startMs < durationMs; nowMs = performance.now()) {
     for (const due = ((nowMs - startMs) / 1000) * perSecond; asked < due; asked++) {
       const put = of.put(`key:${keys++}`, undefined, value, { timeoutMs })
-      const failed = (error: unknown): void => void (isStoreError(error) && error.code === 'ERR_OVERLOADED' ? refused++ : undefined)
+      const failed = (error: unknown): void =>
+        void (isStoreError(error) && error.code === 'ERR_OVERLOADED' ? refused++ : undefined)
       open.push(put.then(() => void succeeded++, failed))
     }
     await pause(10)
@@ -82,9 +88,13 @@ async function flood(of: Peer, { perSecond, durationMs, valueBytes, timeoutMs }:
   return { asked, succeeded, refused }
 }
 
-function measure(of: Peer, { operation, concurrency, durationMs, valueBytes }: Measurement): Promise<Sample> {
+function measure(
+  of: Peer,
+  { operation, concurrency, durationMs, valueBytes }: Measurement
+): Promise<Sample> {
   const value = new Uint8Array(valueBytes).fill(7)
-  const put = (): Promise<unknown> => of.put(`key:${keys++}`, undefined, value, { timeoutMs: 60_000 })
+  const put = (): Promise<unknown> =>
+    of.put(`key:${keys++}`, undefined, value, { timeoutMs: 60_000 })
   const get = (): Promise<unknown> => of.get(`key:${Math.floor(Math.random() * keys)}`)
   return sample(concurrency, durationMs, operation === 'put' ? put : get)
 }

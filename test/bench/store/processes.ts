@@ -41,7 +41,10 @@ export interface Peers {
   stop(): Promise<void>
 }
 
-/** Three peers that know each other; the last one measures. With `profile`, each writes a CPU profile into that folder. */
+/**
+ * Three peers that know each other; the last one measures. With `profile`, each writes a CPU
+ * profile into that folder.
+ */
 export async function startPeers(folder: string, profile: string | undefined): Promise<Peers> {
   const script = fileURLToPath(new URL('peer-process.ts', import.meta.url))
   const execArgv = profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profile}`]
@@ -63,18 +66,31 @@ export async function startPeers(folder: string, profile: string | undefined): P
       const client = start('memory')
       await answer(client)
       await ask(client, 'ready')
-      return { measure: measurement => measureAt(client, [...children, client], measurement), stop: () => end(client) }
+      return {
+        measure: measurement => measureAt(client, [...children, client], measurement),
+        stop: () => end(client)
+      }
     },
     measureAll: async measurement => {
-      const samples = (await Promise.all(children.map(child => ask(child, measurement)))) as readonly Sample[]
+      const samples = (await Promise.all(
+        children.map(child => ask(child, measurement))
+      )) as readonly Sample[]
       return samples.reduce((sum, { rate }) => sum + rate, 0)
     },
     flood: async flood => {
       const beforeUs = await cpuUs(children)
-      const ends = (await Promise.all(children.map(child => ask(child, flood)))) as readonly Flooded[]
-      const sum = (of: (end: Flooded) => number): number => ends.reduce((total, end) => total + of(end), 0)
+      const ends = (await Promise.all(
+        children.map(child => ask(child, flood))
+      )) as readonly Flooded[]
+      const sum = (of: (end: Flooded) => number): number =>
+        ends.reduce((total, end) => total + of(end), 0)
       const cpuSeconds = ((await cpuUs(children)) - beforeUs) / 1e6
-      return { asked: sum(end => end.asked), succeeded: sum(end => end.succeeded), refused: sum(end => end.refused), cpuSeconds }
+      return {
+        asked: sum(end => end.asked),
+        succeeded: sum(end => end.succeeded),
+        refused: sum(end => end.refused),
+        cpuSeconds
+      }
     },
     stop: async () => {
       await Promise.all(children.map(end))
@@ -82,7 +98,11 @@ export async function startPeers(folder: string, profile: string | undefined): P
   }
 }
 
-async function measureAt(caller: ChildProcess, all: readonly ChildProcess[], measurement: Measurement): Promise<Sample> {
+async function measureAt(
+  caller: ChildProcess,
+  all: readonly ChildProcess[],
+  measurement: Measurement
+): Promise<Sample> {
   const beforeUs = await cpuUs(all)
   const measured = (await ask(caller, measurement)) as Sample
   const operations = (measured.rate * measurement.durationMs) / 1000
@@ -105,16 +125,24 @@ async function cpuUs(children: readonly ChildProcess[]): Promise<number> {
 }
 
 /** The server of the request benchmark, as a process of its own. */
-export async function startRpcServer(): Promise<{ readonly address: string; stop(): Promise<void> }> {
-  const child = fork(fileURLToPath(new URL('../rpc.ts', import.meta.url)), ['--serve', 'dynamesh tcp'], {
-    stdio: ['ignore', 'inherit', 'inherit', 'ipc']
-  })
+export async function startRpcServer(): Promise<{
+  readonly address: string
+  stop(): Promise<void>
+}> {
+  const child = fork(
+    fileURLToPath(new URL('../rpc.ts', import.meta.url)),
+    ['--serve', 'dynamesh tcp'],
+    {
+      stdio: ['ignore', 'inherit', 'inherit', 'ipc']
+    }
+  )
   return { address: String(await answer(child)), stop: () => end(child) }
 }
 
 function answer(child: ChildProcess): Promise<unknown> {
   return new Promise((resolve, reject) => {
-    const onExit = (code: number | null): void => reject(new Error(`a process of the benchmark ended with ${code}`))
+    const onExit = (code: number | null): void =>
+      reject(new Error(`a process of the benchmark ended with ${code}`))
     child.once('exit', onExit)
     child.once('message', message => {
       child.off('exit', onExit)

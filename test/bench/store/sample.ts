@@ -10,7 +10,11 @@ export interface Sample {
 }
 
 /** Keeps `concurrency` operations in flight for `durationMs`. */
-export async function sample(concurrency: number, durationMs: number, operation: () => Promise<unknown>): Promise<Sample> {
+export async function sample(
+  concurrency: number,
+  durationMs: number,
+  operation: () => Promise<unknown>
+): Promise<Sample> {
   const startMs = performance.now()
   const times: number[] = []
   const worker = async (): Promise<void> => {
@@ -24,5 +28,10 @@ export async function sample(concurrency: number, durationMs: number, operation:
   await Promise.all(Array.from({ length: concurrency }, worker))
   const rate = (times.length / (performance.now() - startMs)) * 1000
   times.sort((a, b) => a - b)
-  return { rate, p50Ms: times[Math.floor(times.length * 0.5)], p99Ms: times[Math.floor(times.length * 0.99)], cpuUs: undefined }
+  return {
+    rate,
+    p50Ms: times[Math.floor(times.length * 0.5)],
+    p99Ms: times[Math.floor(times.length * 0.99)],
+    cpuUs: undefined
+  }
 }

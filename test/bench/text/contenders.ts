@@ -1,4 +1,7 @@
-/** dynamesh and y-websocket behind one interface. Each device reaches its server through a proxy of its own, which counts the bytes. */
+/**
+ * dynamesh and y-websocket behind one interface. Each device reaches its server through a proxy of
+ * its own, which counts the bytes.
+ */
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs'
@@ -10,7 +13,13 @@ import { pathToFileURL } from 'node:url'
 import * as ownYjs from 'yjs'
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import { logOf } from '../../../src/core/document-log.ts'
-import { authorityOf, createKey, createPeer, issueTicket, type TicketOptions } from '../../../src/entry/nodejs.ts'
+import {
+  authorityOf,
+  createKey,
+  createPeer,
+  issueTicket,
+  type TicketOptions
+} from '../../../src/entry/nodejs.ts'
 import { syncDoc } from '../../../src/entry/yjs.ts'
 
 export interface Device {
@@ -39,7 +48,8 @@ export async function startDynamesh(folder: string): Promise<Contender> {
   const access = (terms: Partial<TicketOptions>) => ({
     cluster: 'bench',
     authority: authorityOf(key),
-    ticket: ({ peerId }: { readonly peerId: string }) => issueTicket(key, { cluster: 'bench', peerId, ...terms })
+    ticket: ({ peerId }: { readonly peerId: string }) =>
+      issueTicket(key, { cluster: 'bench', peerId, ...terms })
   })
   const [port = 0, closedPort = 0] = await freePorts('127.0.0.1', 2)
   const address = (at: number): string => `/ip4/127.0.0.1/tcp/${at}/ws`
@@ -54,7 +64,11 @@ export async function startDynamesh(folder: string): Promise<Contender> {
     open: async () => {
       const proxy = await countingProxy(port)
       const grants = [{ prefix: name, read: true, write: true }]
-      const peer = await createPeer({ ...access({ grants }), storage: 'memory', join: `${address(proxy.port)}/p2p/${server.peerId}` })
+      const peer = await createPeer({
+        ...access({ grants }),
+        storage: 'memory',
+        join: `${address(proxy.port)}/p2p/${server.peerId}`
+      })
       const doc = new ownYjs.Doc()
       const note = syncDoc(peer, name, doc, { onError: error => console.error(error) })
       await note.loaded
@@ -69,10 +83,18 @@ export async function startDynamesh(folder: string): Promise<Contender> {
         await syncDoc(peer, name, again).loaded
         return again
       }
-      return { ...editing(ownYjs, doc), saved: () => note.saved(), reopen, bytes: proxy.bytes, close }
+      return {
+        ...editing(ownYjs, doc),
+        saved: () => note.saved(),
+        reopen,
+        bytes: proxy.bytes,
+        close
+      }
     },
     stop: async () => {
-      const { entries } = await server.range(logOf(new TextEncoder().encode(name)), { limit: 10_000 })
+      const { entries } = await server.range(logOf(new TextEncoder().encode(name)), {
+        limit: 10_000
+      })
       await server.stop()
       return bytesOf(entries.flatMap(({ values }) => values))
     }
@@ -83,7 +105,9 @@ interface Rival {
   readonly Y: typeof ownYjs
   readonly WebSocket: unknown
   readonly WebSocketServer: new (options: object) => import('node:net').Server
-  readonly WebsocketProvider: new (...parts: [url: string, room: string, doc: ownYjs.Doc, options: object]) => {
+  readonly WebsocketProvider: new (
+    ...parts: [url: string, room: string, doc: ownYjs.Doc, options: object]
+  ) => {
     once(event: 'sync', listener: () => void): void
     destroy(): void
   }
@@ -91,23 +115,36 @@ interface Rival {
 
 interface RivalServer {
   readonly setupWSConnection: (...parts: unknown[]) => void
-  readonly getPersistence: () => { readonly provider: { getYDoc(name: string): Promise<ownYjs.Doc>; destroy(): Promise<void> } }
+  readonly getPersistence: () => {
+    readonly provider: { getYDoc(name: string): Promise<ownYjs.Doc>; destroy(): Promise<void> }
+  }
 }
 
 export async function startYWebsocket(folder: string): Promise<Contender> {
   const installed = pathToFileURL(installRival())
-  const { Y, WebSocket, WebSocketServer, WebsocketProvider } = (await import(`${installed.href}/index.mjs`)) as Rival
+  const { Y, WebSocket, WebSocketServer, WebsocketProvider } = (await import(
+    `${installed.href}/index.mjs`
+  )) as Rival
   // The server takes its folder when its module is loaded, so each folder gets a module of its own.
   process.env['YPERSISTENCE'] = folder
   const utils = `${installed.href}/node_modules/@y/websocket-server/src/utils.js?${encodeURIComponent(folder)}`
   const { setupWSConnection, getPersistence } = (await import(utils)) as RivalServer
-  const server = new WebSocketServer({ host: '127.0.0.1', port: 0 }).on('connection', setupWSConnection)
+  const server = new WebSocketServer({ host: '127.0.0.1', port: 0 }).on(
+    'connection',
+    setupWSConnection
+  )
   await once(server, 'listening')
   return {
     open: async () => {
-      const [proxy, doc] = [await countingProxy((server.address() as AddressInfo).port), new Y.Doc()]
+      const [proxy, doc] = [
+        await countingProxy((server.address() as AddressInfo).port),
+        new Y.Doc()
+      ]
       const connected = async (each: ownYjs.Doc) => {
-        const made = new WebsocketProvider(`ws://127.0.0.1:${proxy.port}`, name, each, { WebSocketPolyfill: WebSocket, disableBc: true })
+        const made = new WebsocketProvider(`ws://127.0.0.1:${proxy.port}`, name, each, {
+          WebSocketPolyfill: WebSocket,
+          disableBc: true
+        })
         await new Promise<void>(resolve => made.once('sync', resolve))
         return made
       }
@@ -140,7 +177,8 @@ export async function startYWebsocket(folder: string): Promise<Contender> {
 function editing(Y: typeof ownYjs, doc: ownYjs.Doc): Pick<Device, 'doc' | 'has' | 'edit'> {
   return {
     doc,
-    has: stateVector => [...stateVector].every(([client, clock]) => Y.getState(doc.store, client) >= clock),
+    has: stateVector =>
+      [...stateVector].every(([client, clock]) => Y.getState(doc.store, client) >= clock),
     edit: update => Y.applyUpdate(doc, update)
   }
 }
@@ -151,29 +189,45 @@ function bytesOf(values: readonly Uint8Array[]): number {
 
 /** The folder is kept for the next run. */
 function installRival(): string {
-  const dependencies = { yjs: '13.6.33', 'y-websocket': '3.1.0', '@y/websocket-server': '0.1.1', ws: '8.23.4' }
+  const dependencies = {
+    yjs: '13.6.33',
+    'y-websocket': '3.1.0',
+    '@y/websocket-server': '0.1.1',
+    ws: '8.23.4'
+  }
   const folder = join(tmpdir(), `dynamesh-y-websocket-${Object.values(dependencies).join('-')}`)
   if (existsSync(folder)) return folder
   const draft = `${folder}.${process.pid}`
-  const index = ["* as Y from 'yjs'", "{ WebSocket, WebSocketServer } from 'ws'", "{ WebsocketProvider } from 'y-websocket'"]
+  const index = [
+    "* as Y from 'yjs'",
+    "{ WebSocket, WebSocketServer } from 'ws'",
+    "{ WebsocketProvider } from 'y-websocket'"
+  ]
   mkdirSync(draft)
   writeFileSync(join(draft, 'package.json'), JSON.stringify({ private: true, dependencies }))
   writeFileSync(join(draft, 'index.mjs'), index.map(line => `export ${line}\n`).join(''))
-  execFileSync('npm', ['install', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'], {
-    cwd: draft,
-    stdio: ['ignore', 2, 2]
-  })
+  execFileSync(
+    'npm',
+    ['install', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'],
+    {
+      cwd: draft,
+      stdio: ['ignore', 2, 2]
+    }
+  )
   renameSync(draft, folder)
   return folder
 }
 
-async function countingProxy(to: number): Promise<{ readonly port: number; readonly bytes: () => number; readonly close: () => void }> {
+async function countingProxy(
+  to: number
+): Promise<{ readonly port: number; readonly bytes: () => number; readonly close: () => void }> {
   const sockets: Socket[] = []
   const server = createServer({ noDelay: true }, near => {
     const far = connect({ port: to, host: '127.0.0.1', noDelay: true })
     sockets.push(near)
     near.pipe(far).pipe(near)
-    for (const socket of [near, far]) socket.on('error', () => undefined).on('close', () => [near, far].map(each => each.destroy()))
+    for (const socket of [near, far])
+      socket.on('error', () => undefined).on('close', () => [near, far].map(each => each.destroy()))
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   return {

@@ -1,4 +1,7 @@
-/** The kinds of fault that a run injects. Each one describes what it did to which peer, and returns a function that undoes it. */
+/**
+ * The kinds of fault that a run injects. Each one describes what it did to which peer, and returns
+ * a function that undoes it.
+ */
 import type { Prng } from '../../../src/core/prng.ts'
 import type { ChaosCluster } from './chaos-cluster.ts'
 import type { Party } from './loopback-proxy.ts'
@@ -43,13 +46,31 @@ export const faultKinds: Readonly<Record<FaultKind, FaultKindInfo>> = {
   stop: { lastsMs: [500, 8000], begin: (cluster, random) => onProcess(cluster, random, pause) },
   wipe: { lastsMs: [500, 3000], begin: (cluster, random) => onProcess(cluster, random, wipe) },
   'relay restart': { lastsMs: [200, 2000], begin: restartRelay },
-  halves: { lastsMs: [3000, 8000], begin: async (cluster, random) => partition(cluster, shuffled(cluster.parties, random), 0.5) },
-  isolate: { lastsMs: [3000, 8000], begin: async (cluster, random) => partition(cluster, shuffled(cluster.parties, random), 0) },
-  'one-way': { lastsMs: [3000, 8000], begin: async (cluster, random) => oneWay(cluster, shuffled(cluster.parties, random)) },
+  halves: {
+    lastsMs: [3000, 8000],
+    begin: async (cluster, random) => partition(cluster, shuffled(cluster.parties, random), 0.5)
+  },
+  isolate: {
+    lastsMs: [3000, 8000],
+    begin: async (cluster, random) => partition(cluster, shuffled(cluster.parties, random), 0)
+  },
+  'one-way': {
+    lastsMs: [3000, 8000],
+    begin: async (cluster, random) => oneWay(cluster, shuffled(cluster.parties, random))
+  },
   delay: { lastsMs: [4000, 10_000], begin: async (cluster, random) => delay(cluster, random) },
-  reset: { lastsMs: [0, 0], begin: async (cluster, random) => reset(cluster, shuffled(cluster.parties, random)) },
-  'tab close': { lastsMs: [500, 4000], begin: (cluster, random) => onTab(cluster, random, tab => tab.close()) },
-  'tab crash': { lastsMs: [500, 4000], begin: (cluster, random) => onTab(cluster, random, tab => tab.crash()) },
+  reset: {
+    lastsMs: [0, 0],
+    begin: async (cluster, random) => reset(cluster, shuffled(cluster.parties, random))
+  },
+  'tab close': {
+    lastsMs: [500, 4000],
+    begin: (cluster, random) => onTab(cluster, random, tab => tab.close())
+  },
+  'tab crash': {
+    lastsMs: [500, 4000],
+    begin: (cluster, random) => onTab(cluster, random, tab => tab.crash())
+  },
   'tab reload': { lastsMs: [0, 0], begin: reloadTab }
 }
 
@@ -87,7 +108,8 @@ async function restartRelay(cluster: ChaosCluster, random: Prng): Promise<Fault 
   if (tab === undefined || serving.length < cluster.processes.length - awayMax + 1) return undefined
   const { addresses } = await tab.status()
   const relays = serving.filter(
-    ({ isServing, peerId }) => isServing && addresses.some(address => address.includes(`/p2p/${peerId}/p2p-circuit`))
+    ({ isServing, peerId }) =>
+      isServing && addresses.some(address => address.includes(`/p2p/${peerId}/p2p-circuit`))
   )
   const relay = relays[random.below(Math.max(relays.length, 1))]
   if (relay === undefined) return undefined
@@ -98,7 +120,9 @@ async function restartRelay(cluster: ChaosCluster, random: Prng): Promise<Fault 
 /** Cuts the first parties of `order` off from the others. */
 function partition(cluster: ChaosCluster, order: readonly Party[], share: number): Fault {
   const minority = order.slice(0, Math.max(1, Math.floor(order.length * share)))
-  const end = cluster.proxy.interfere({ isBlocked: (from, to) => minority.includes(from) !== minority.includes(to) })
+  const end = cluster.proxy.interfere({
+    isBlocked: (from, to) => minority.includes(from) !== minority.includes(to)
+  })
   return { what: `${minority.join(', ')} cut off from the others`, end: async () => end() }
 }
 
@@ -106,14 +130,18 @@ function partition(cluster: ChaosCluster, order: readonly Party[], share: number
 function oneWay(cluster: ChaosCluster, order: readonly Party[]): Fault {
   const [mute = '', ...others] = order
   const deaf = others.slice(0, Math.ceil(others.length / 2))
-  const end = cluster.proxy.interfere({ isBlocked: (from, to) => from === mute && deaf.includes(to) })
+  const end = cluster.proxy.interfere({
+    isBlocked: (from, to) => from === mute && deaf.includes(to)
+  })
   return { what: `${mute} is not heard by ${deaf.join(', ')}`, end: async () => end() }
 }
 
 function delay(cluster: ChaosCluster, random: Prng): Fault {
   const ms = delaysMs.least + random.below(delaysMs.most - delaysMs.least)
   const [slow = ''] = shuffled(cluster.parties, random)
-  const end = cluster.proxy.interfere({ delayMs: (from, to) => (from === slow || to === slow ? ms : 0) })
+  const end = cluster.proxy.interfere({
+    delayMs: (from, to) => (from === slow || to === slow ? ms : 0)
+  })
   return { what: `${ms} ms to and from ${slow}`, end: async () => end() }
 }
 
@@ -122,7 +150,11 @@ function reset(cluster: ChaosCluster, [hit = '']: readonly Party[]): Fault {
   return { what: `${count} connections of ${hit}`, end: over }
 }
 
-async function onTab(cluster: ChaosCluster, random: Prng, harm: (tab: TabPeer) => Promise<void>): Promise<Fault | undefined> {
+async function onTab(
+  cluster: ChaosCluster,
+  random: Prng,
+  harm: (tab: TabPeer) => Promise<void>
+): Promise<Fault | undefined> {
   const serving = cluster.tabs.filter(({ isServing }) => isServing)
   const tab = serving[random.below(Math.max(serving.length, 1))]
   if (tab === undefined) return undefined

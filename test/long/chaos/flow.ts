@@ -1,8 +1,10 @@
 /**
- * One direction of a proxied connection: bytes in order, held back while the direction is blocked, late while it is delayed.
+ * One direction of a proxied connection: bytes in order, held back while the direction is blocked,
+ * late while it is delayed.
  *
- * A blocked direction behaves like TCP under packet loss: nothing arrives, not even the news that the other end is gone, and what was sent
- * meanwhile arrives afterwards. The queue is bounded: past the bound the sender is not read, so its own buffers fill as on a real network.
+ * A blocked direction behaves like TCP under packet loss: nothing arrives, not even the news that
+ * the other end is gone, and what was sent meanwhile arrives afterwards. The queue is bounded: past
+ * the bound the sender is not read, so its own buffers fill as on a real network.
  */
 import type { Socket } from 'node:net'
 
@@ -12,7 +14,10 @@ export interface Passage {
   readonly delayMs: number
 }
 
-type Item = { readonly dueMs: number } & ({ readonly bytes: Buffer } | { readonly last: 'end' | 'reset' })
+type Item = { readonly dueMs: number } & (
+  | { readonly bytes: Buffer }
+  | { readonly last: 'end' | 'reset' }
+)
 
 const waitingBytesMax = 256 * 1024
 
@@ -57,7 +62,11 @@ export class Flow {
   #pass(): void {
     clearTimeout(this.#timer)
     const now = performance.now()
-    for (let item = this.#waiting[0]; item !== undefined && !this.#isDraining; item = this.#waiting[0]) {
+    for (
+      let item = this.#waiting[0];
+      item !== undefined && !this.#isDraining;
+      item = this.#waiting[0]
+    ) {
       if (item.dueMs > now) {
         this.#timer = setTimeout(() => this.review(), item.dueMs - now)
         return

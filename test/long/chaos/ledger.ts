@@ -1,21 +1,30 @@
 /**
- * What was written and acknowledged, and what each write had seen: the ground truth that the cluster is checked against at the end.
+ * What was written and acknowledged, and what each write had seen: the ground truth that the
+ * cluster is checked against at the end.
  *
- * A read names the writes that it shows, because each value begins with the name of its write; so what a write has seen follows from values
- * that were shown, never from a context. Deletes are different: a read of a deleted key does not show which delete it was. So a delete is
- * checked by its effect: nothing that it had seen may be there at the end.
+ * A read names the writes that it shows, because each value begins with the name of its write; so
+ * what a write has seen follows from values that were shown, never from a context. Deletes are
+ * different: a read of a deleted key does not show which delete it was. So a delete is checked by
+ * its effect: nothing that it had seen may be there at the end.
  */
 import { randomBytes } from 'node:crypto'
 import { emptyContext } from '../../../src/core/versions/causal-context.ts'
 import { encodeUtf8 } from '../../../src/core/codec.ts'
 import { formatDot } from '../../../src/core/versions/dot.ts'
 import { requestOf, type Actor, type RequestId } from '../../../src/core/identifiers.ts'
-import { nothingSuperseded, type Sibling, type WholeRecord } from '../../../src/core/versions/record.ts'
+import {
+  nothingSuperseded,
+  type Sibling,
+  type WholeRecord
+} from '../../../src/core/versions/record.ts'
 import { CausalHistory, type TrueWrite } from '../../../src/simulation/checks/causal-history.ts'
 import { SafetyChecks } from '../../../src/simulation/checks/safety-checks.ts'
 import type { SiblingInfo } from '../../../src/entry/nodejs.ts'
 
-/** Digits at the start of a value that name its write. The other digits of the request id are derived from the value. */
+/**
+ * Digits at the start of a value that name its write. The other digits of the request id are
+ * derived from the value.
+ */
 const nameDigits = 24
 
 export class Ledger {
@@ -32,7 +41,10 @@ export class Ledger {
   acknowledged = 0
   /** Acknowledged writes that are missing, and deletes whose values are back. */
   lost = 0
-  /** Missing acknowledged writes that only an unanswered delete had seen. The ledger cannot tell whether they were lost or deleted. */
+  /**
+   * Missing acknowledged writes that only an unanswered delete had seen. The ledger cannot tell
+   * whether they were lost or deleted.
+   */
   unknowable = 0
 
   /** `found` is called for each problem. */
@@ -71,9 +83,14 @@ export class Ledger {
   }
 
   /** A read was answered; returns all writes that its reader has seen by it. */
-  shown(key: string, { siblings }: { readonly siblings: readonly Pick<SiblingInfo, 'text' | 'dot'>[] }): ReadonlySet<RequestId> {
+  shown(
+    key: string,
+    { siblings }: { readonly siblings: readonly Pick<SiblingInfo, 'text' | 'dot'>[] }
+  ): ReadonlySet<RequestId> {
     const values = siblings.flatMap(({ text, dot }) =>
-      text === undefined ? [] : [siblingOf(requestNamed(text.slice(0, nameDigits), text), dot, text)]
+      text === undefined
+        ? []
+        : [siblingOf(requestNamed(text.slice(0, nameDigits), text), dot, text)]
     )
     for (const sibling of values) this.#sawDot(key, sibling)
     this.#checks.shown(key, { context: emptyContext, siblings: values })
@@ -93,12 +110,18 @@ export class Ledger {
       if (write.state !== 'acknowledged') continue
       if (past.has(write.request)) this.#checkResurrected(write, present)
       else if (perhaps.has(write.request)) this.unknowable++
-      else this.#lose(`LOST: ${key}, write ${write.request} was acknowledged, is not there at the end, and no later write had seen it`)
+      else
+        this.#lose(
+          `LOST: ${key}, write ${write.request} was acknowledged, is not there at the end, and no later write had seen it`
+        )
     }
     for (const write of answered) this.#checkResurrected(write, present)
   }
 
-  /** Values that an acknowledged write had seen must be gone, unless their request was coordinated twice and only one dot was seen. */
+  /**
+   * Values that an acknowledged write had seen must be gone, unless their request was coordinated
+   * twice and only one dot was seen.
+   */
   #checkResurrected(write: TrueWrite, present: readonly RequestId[]): void {
     for (const request of present) {
       if (!write.seen.has(request) || (this.#dots.get(request)?.size ?? 0) > 1) continue
@@ -121,7 +144,10 @@ export class Ledger {
 }
 
 function requestNamed(name: string, text: string | undefined): RequestId {
-  return requestOf(name.padEnd(32, '0') as RequestId, text === undefined ? undefined : encodeUtf8(text))
+  return requestOf(
+    name.padEnd(32, '0') as RequestId,
+    text === undefined ? undefined : encodeUtf8(text)
+  )
 }
 
 function siblingOf(request: RequestId, dot: string, text?: string): Sibling<Uint8Array> {

@@ -1,6 +1,7 @@
 /**
- * Clients that read and write continuously, one call at a time each, through whatever peer serves: reads, read-modify-writes, chains of
- * writes, blind writes, deletes, and retries with the same request id after an indeterminate outcome. No value is written twice.
+ * Clients that read and write continuously, one call at a time each, through whatever peer serves:
+ * reads, read-modify-writes, chains of writes, blind writes, deletes, and retries with the same
+ * request id after an indeterminate outcome. No value is written twice.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isStoreError } from '../../../src/core/errors.ts'
@@ -67,7 +68,10 @@ export class Load {
     this.#over.abort()
     const patience = new AbortController()
     const isOver = Promise.all(this.#clients).then(() => patience.abort())
-    await Promise.race([isOver, sleep(endlessMs, undefined, { signal: patience.signal }).catch(ignore)])
+    await Promise.race([
+      isOver,
+      sleep(endlessMs, undefined, { signal: patience.signal }).catch(ignore)
+    ])
     return [...this.#underWay]
   }
 
@@ -88,7 +92,8 @@ export class Load {
     const startedAt = performance.now()
     const name = `${kind} ${where}, since ${Math.round(startedAt)} ms`
     this.#underWay.add(name)
-    const note = (outcome: Outcome): void => void this.operations.push({ kind, outcome, durationMs: performance.now() - startedAt })
+    const note = (outcome: Outcome): void =>
+      void this.operations.push({ kind, outcome, durationMs: performance.now() - startedAt })
     try {
       const answer = await call()
       note('ok')
@@ -118,7 +123,10 @@ class Client {
   async run(over: AbortSignal): Promise<void> {
     while (!over.aborted) {
       await sleep(this.#random.below(this.#load.profile.thinkMs + 1))
-      this.#home = this.#load.peer(this.#random.below(4) === 0 ? undefined : this.#home, this.#random)
+      this.#home = this.#load.peer(
+        this.#random.below(4) === 0 ? undefined : this.#home,
+        this.#random
+      )
       if (this.#home !== undefined) await this.#act(this.#home)
     }
   }
@@ -138,7 +146,12 @@ class Client {
   async #read(peer: TestPeer, key: string): Promise<Knowledge | undefined> {
     const { timeoutMs } = this.#load.profile
     const r = 1 + this.#random.below(replicas)
-    const answer = await this.#load.perform('get', `${key} through ${peer.name}`, () => peer.get(key, { r, timeoutMs }), ignore)
+    const answer = await this.#load.perform(
+      'get',
+      `${key} through ${peer.name}`,
+      () => peer.get(key, { r, timeoutMs }),
+      ignore
+    )
     if (answer === undefined) return undefined
     const known = { context: answer.context, seen: this.#load.ledger.shown(key, answer) }
     this.#knowledge.set(key, known)
@@ -151,12 +164,18 @@ class Client {
     if (known !== undefined && known.seen.size > 0) await this.#write(peer, key, known, undefined)
   }
 
-  async #write(peer: TestPeer, key: string, known: Knowledge, filler: string | undefined): Promise<void> {
+  async #write(
+    peer: TestPeer,
+    key: string,
+    known: Knowledge,
+    filler: string | undefined
+  ): Promise<void> {
     const write = this.#load.ledger.begin(key, filler, known.seen)
     const w = 2 + this.#random.below(replicas - 1)
     let isDone = await this.#attempt(peer, write, known, w)
     for (let retry = 0; !isDone && write.state === 'uncertain' && retry < retriesMax; retry++) {
-      // Half of the indeterminate puts are abandoned. Deletes are always retried, or the ledger could not judge the key.
+      // Half of the indeterminate puts are abandoned. Deletes are always retried, or the ledger
+      // could not judge the key.
       if (filler !== undefined && this.#random.below(2) === 0) return
       await sleep(this.#random.below(1000))
       const other = this.#load.peer(undefined, this.#random)
@@ -167,8 +186,13 @@ class Client {
   async #attempt(peer: TestPeer, write: TrueWrite, known: Knowledge, w: number): Promise<boolean> {
     const { ledger, profile } = this.#load
     const { key, value, request } = write
-    // The ledger knows a write by its stored id. A delete has no value to show that an id is a stored one, so it needs the retry id.
-    const options = { w, timeoutMs: profile.timeoutMs, requestId: value === undefined ? retryIdOf(request) : request }
+    // The ledger knows a write by its stored id. A delete has no value to show that an id is a
+    // stored one, so it needs the retry id.
+    const options = {
+      w,
+      timeoutMs: profile.timeoutMs,
+      requestId: value === undefined ? retryIdOf(request) : request
+    }
     const failed = (mayHaveHappened: boolean): void => ledger.failed(write, mayHaveHappened)
     if (value === undefined) return this.#attemptDelete(peer, write, known, options)
     const answer = await this.#load.perform(
@@ -198,7 +222,8 @@ class Client {
     )
     if (answer === undefined) return false
     this.#knowledge.delete(write.key)
-    // If the key is absent, another client or an earlier attempt deleted it, and this attempt wrote nothing.
+    // If the key is absent, another client or an earlier attempt deleted it, and this attempt wrote
+    // nothing.
     if (answer.existed) ledger.succeeded(write, undefined)
     else ledger.failed(write, false)
     return true

@@ -1,9 +1,10 @@
 /**
- * The network between the processes. Each peer announces addresses of this proxy instead of its own, so every connection to it passes here,
- * and the proxy can do to each pair of parties what a network does: block both directions or one, delay, reset.
+ * The network between the processes. Each peer announces addresses of this proxy instead of its
+ * own, so every connection to it passes here, and the proxy can do to each pair of parties what a
+ * network does: block both directions or one, delay, reset.
  *
- * A party is a peer process, or the browser with all its tabs, which share one network process. What tabs tell each other directly (WebRTC)
- * does not pass here.
+ * A party is a peer process, or the browser with all its tabs, which share one network process.
+ * What tabs tell each other directly (WebRTC) does not pass here.
  */
 import { once } from 'node:events'
 import { connect, createServer, type Server, type Socket } from 'node:net'
@@ -48,7 +49,10 @@ export class LoopbackProxy {
 
   /** Opens a port that leads to `port` of `target`, and returns it. */
   async expose(target: Party, port: number): Promise<number> {
-    const server = createServer({ allowHalfOpen: true, pauseOnConnect: true, noDelay: true }, client => this.#accept(client, target, port))
+    const server = createServer(
+      { allowHalfOpen: true, pauseOnConnect: true, noDelay: true },
+      client => this.#accept(client, target, port)
+    )
     this.#servers.push(server)
     server.listen(0, host)
     await once(server, 'listening')
@@ -65,9 +69,13 @@ export class LoopbackProxy {
     }
   }
 
-  /** Resets the connections between two parties, whichever of them opened them; returns how many. */
+  /**
+   * Resets the connections between two parties, whichever of them opened them; returns how many.
+   */
   reset(matches: (one: Party, other: Party) => boolean): number {
-    const hit = [...this.#links].filter(({ source, target }) => matches(source, target) || matches(target, source))
+    const hit = [...this.#links].filter(
+      ({ source, target }) => matches(source, target) || matches(target, source)
+    )
     for (const { client, server } of hit) {
       client.resetAndDestroy()
       server?.resetAndDestroy()
@@ -89,7 +97,10 @@ export class LoopbackProxy {
     this.#reviewLink(link)
   }
 
-  /** Connects to the target once the link is unblocked. Until then, its first packet counts as in transit. */
+  /**
+   * Connects to the target once the link is unblocked. Until then, its first packet counts as in
+   * transit.
+   */
   #reviewLink(link: Link): void {
     const { source, target, port, client, flows } = link
     if (link.server === undefined && !this.#passage(source, target).isBlocked) {

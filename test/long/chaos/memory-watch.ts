@@ -44,7 +44,8 @@ export class MemoryWatch {
     for (const peer of this.#peers.filter(({ isServing }) => isServing)) {
       try {
         const sample = await peer.memory()
-        if (sample.ageMs >= settledMs) this.#samples.set(peer.name, [...(this.#samples.get(peer.name) ?? []), sample])
+        if (sample.ageMs >= settledMs)
+          this.#samples.set(peer.name, [...(this.#samples.get(peer.name) ?? []), sample])
       } catch {
         // It went away while it was measured.
       }

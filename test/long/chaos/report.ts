@@ -4,17 +4,38 @@ import { convergenceMsMax, type ScenarioResult } from './scenario-run.ts'
 
 /** One scenario, as lines. */
 export function reportLines(result: ScenarioResult): readonly string[] {
-  const { scenario, seconds, operations, faults, acknowledged, lost, unknowable, keys, connections, convergence, problems } = result
-  const ended = convergence.differences.length === 0 ? `${(convergence.tookMs / 1000).toFixed(1)} s` : 'never'
+  const {
+    scenario,
+    seconds,
+    operations,
+    faults,
+    acknowledged,
+    lost,
+    unknowable,
+    keys,
+    connections,
+    convergence,
+    problems
+  } = result
+  const ended =
+    convergence.differences.length === 0 ? `${(convergence.tookMs / 1000).toFixed(1)} s` : 'never'
   return [
     `--- ${scenario.name}, ${seconds} s`,
     ...pairs([
       ['faults', `${faults.length}: ${counted(faults)}`],
-      ['operations', `${operations.length}, ${(operations.length / seconds).toFixed(0)} a second, over ${keys} keys`],
-      ...(['get', 'put', 'delete'] as const).map(kind => [`  ${kind}`, outcomes(result, kind)] as const),
+      [
+        'operations',
+        `${operations.length}, ${(operations.length / seconds).toFixed(0)} a second, over ${keys} keys`
+      ],
+      ...(['get', 'put', 'delete'] as const).map(
+        kind => [`  ${kind}`, outcomes(result, kind)] as const
+      ),
       ['connections', `${connections} through the proxy`],
       ['acknowledged', `${acknowledged} writes`],
-      ['lost', `${lost}${unknowable === 0 ? '' : `; of ${unknowable} it cannot be told, for a delete without an answer had seen them`}`],
+      [
+        'lost',
+        `${lost}${unknowable === 0 ? '' : `; of ${unknowable} it cannot be told, for a delete without an answer had seen them`}`
+      ],
       ['converged', `${ended} after healing (at most ${convergenceMsMax / 1000} s)`],
       ['memory', memoryHeader],
       ...result.memory.map(peer => [`  ${peer.name}`, memoryLine(peer)] as const),
@@ -46,7 +67,8 @@ function percentile(values: readonly number[], share: number): string {
   return (sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? 0).toFixed(0)
 }
 
-const memoryHeader = 'alive after garbage collection, and resident, from the first to the last measurement of a peer since it started'
+const memoryHeader =
+  'alive after garbage collection, and resident, from the first to the last measurement of a peer since it started'
 
 function memoryLine({ first, last }: MemoryOfPeer): string {
   const resident =

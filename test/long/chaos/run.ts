@@ -1,12 +1,12 @@
 /**
- * `npm run long -- chaos`: real processes and real tabs under load, with real faults. The processes are not deterministic, but the seed fixes the
- * fault schedule.
+ * `npm run long -- chaos`: real processes and real tabs under load, with real faults. The processes
+ * are not deterministic, but the seed fixes the fault schedule.
  *
  *   npm run long -- chaos                                  all scenarios, 60 s each
  *   npm run long -- chaos --scenario network --seconds 20 --seed 7
  *
- * Exits with 1 when an acknowledged write is missing, a peer does not converge in time, a process breaks, or memory grows; the folder with
- * the logs is kept then.
+ * Exits with 1 when an acknowledged write is missing, a peer does not converge in time, a process
+ * breaks, or memory grows; the folder with the logs is kept then.
  */
 import { existsSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -43,7 +43,9 @@ async function runAll(chosen: readonly Scenario[], settings: ScenarioSettings): 
   console.log(`seed ${settings.seed}; disks and logs in ${settings.folder}`)
   const results: ScenarioResult[] = []
   for (const scenario of chosen) {
-    timeline.note(`=== ${scenario.name}: ${settings.shape.processes} processes, ${settings.shape.tabs} tabs, ${settings.seconds} s`)
+    timeline.note(
+      `=== ${scenario.name}: ${settings.shape.processes} processes, ${settings.shape.tabs} tabs, ${settings.seconds} s`
+    )
     results.push(await runScenario(scenario, settings, timeline))
   }
   for (const line of [...results.flatMap(reportLines), ...totalLines(results)]) console.log(line)
@@ -59,7 +61,9 @@ function totalLines(results: readonly ScenarioResult[]): readonly string[] {
   const faults = sum(results, result => result.faults.length)
   const lost = sum(results, result => result.lost)
   const acknowledged = sum(results, result => result.acknowledged)
-  return [`=== ${faults} faults, ${operations} operations, ${acknowledged} acknowledged writes, ${lost} lost`]
+  return [
+    `=== ${faults} faults, ${operations} operations, ${acknowledged} acknowledged writes, ${lost} lost`
+  ]
 }
 
 /** A whole run proves little when it did little. */
@@ -75,18 +79,23 @@ function isEnough(results: readonly ScenarioResult[]): boolean {
 function chosenScenarios(names: readonly string[]): readonly Scenario[] {
   return names.map(name => {
     const found = scenarios.find(scenario => scenario.name === name)
-    if (found === undefined) throw new Error(`There is no scenario '${name}'. There are: ${scenarios.map(({ name }) => name).join(', ')}.`)
+    if (found === undefined)
+      throw new Error(
+        `There is no scenario '${name}'. There are: ${scenarios.map(({ name }) => name).join(', ')}.`
+      )
     return found
   })
 }
 
-if (!existsSync(programFile)) throw new Error('Run `npm run build` first: the peers are processes of the built command line.')
+if (!existsSync(programFile))
+  throw new Error('Run `npm run build` first: the peers are processes of the built command line.')
 const seconds = Number(values.seconds)
 const folder = await mkdtemp(join(tmpdir(), 'dynamesh-chaos-'))
 const isGood = await runAll(chosenScenarios(values.scenario), {
   seed: values.seed,
   seconds,
-  faults: values.faults === undefined ? Math.ceil(seconds / secondsPerFault) : Number(values.faults),
+  faults:
+    values.faults === undefined ? Math.ceil(seconds / secondsPerFault) : Number(values.faults),
   shape: { processes: Number(values.peers), tabs: Number(values.tabs) },
   load: { clients: Number(values.clients), keys: 800, thinkMs: 500, timeoutMs: 3000 },
   folder

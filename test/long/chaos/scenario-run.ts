@@ -1,4 +1,7 @@
-/** One scenario from the start of its cluster to the verdict: load, faults, healing, convergence, and what is on the disks. */
+/**
+ * One scenario from the start of its cluster to the verdict: load, faults, healing, convergence,
+ * and what is on the disks.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -49,7 +52,11 @@ const retryFaultMs = 500
 /** Growth of live memory that the bounded caches explain. */
 const heapGrowthBytesMax: number = 32 * 1024 * 1024
 
-export async function runScenario(scenario: Scenario, settings: ScenarioSettings, timeline: Timeline): Promise<ScenarioResult> {
+export async function runScenario(
+  scenario: Scenario,
+  settings: ScenarioSettings,
+  timeline: Timeline
+): Promise<ScenarioResult> {
   const folder = join(settings.folder, scenario.name)
   await mkdir(folder, { recursive: true })
   const cluster = await ChaosCluster.start(folder, settings.shape)
@@ -70,7 +77,12 @@ class ScenarioRun {
   readonly #faults: FaultKind[] = []
   readonly #ledger = new Ledger(problem => this.#found(problem))
 
-  constructor(scenario: Scenario, settings: ScenarioSettings, timeline: Timeline, cluster: ChaosCluster) {
+  constructor(
+    scenario: Scenario,
+    settings: ScenarioSettings,
+    timeline: Timeline,
+    cluster: ChaosCluster
+  ) {
     this.#scenario = scenario
     this.#settings = settings
     this.#timeline = timeline
@@ -96,8 +108,10 @@ class ScenarioRun {
     const measured = await memory.stop()
     this.#judgeMemory(measured)
     await this.#judgeDisks()
-    for (const peer of this.#cluster.peers) for (const complaint of peer.complaints) this.#found(`${peer.name} ${complaint}`)
-    for (const kind of this.#scenario.kinds) if (!this.#faults.includes(kind)) this.#found(`no fault of the kind '${kind}' took place`)
+    for (const peer of this.#cluster.peers)
+      for (const complaint of peer.complaints) this.#found(`${peer.name} ${complaint}`)
+    for (const kind of this.#scenario.kinds)
+      if (!this.#faults.includes(kind)) this.#found(`no fault of the kind '${kind}' took place`)
     const { acknowledged, lost, unknowable, keys } = this.#ledger
     const { operations } = load
     const { connections } = this.#cluster.proxy
@@ -107,26 +121,42 @@ class ScenarioRun {
   }
 
   async #untilWhole(): Promise<void> {
-    const { differences } = await untilConverged(this.#cluster, patienceMs, text => this.#timeline.note(text))
-    if (differences.length > 0) throw new Error(`the peers did not find together: ${differences.join('; ')}`)
+    const { differences } = await untilConverged(this.#cluster, patienceMs, text =>
+      this.#timeline.note(text)
+    )
+    if (differences.length > 0)
+      throw new Error(`the peers did not find together: ${differences.join('; ')}`)
   }
 
   /** Injects all scheduled faults, and undoes those still active when the time is up. */
   async #harm(durationMs: number): Promise<void> {
     const { kinds } = this.#scenario
-    const plan = faultSchedule(kinds, this.#settings.faults, durationMs, this.#random.fork('faults'))
+    const plan = faultSchedule(
+      kinds,
+      this.#settings.faults,
+      durationMs,
+      this.#random.fork('faults')
+    )
     const over = AbortSignal.timeout(durationMs)
-    const waits = plan.map((planned, index) => this.#perform(planned, this.#random.fork(`fault ${index}`), over))
+    const waits = plan.map((planned, index) =>
+      this.#perform(planned, this.#random.fork(`fault ${index}`), over)
+    )
     await Promise.all([...waits, pause(durationMs, over)])
   }
 
-  async #perform({ kind, atMs, lastsMs }: PlannedFault, random: Prng, over: AbortSignal): Promise<void> {
+  async #perform(
+    { kind, atMs, lastsMs }: PlannedFault,
+    random: Prng,
+    over: AbortSignal
+  ): Promise<void> {
     await pause(atMs, over)
     while (!over.aborted) {
       const fault = await faultKinds[kind].begin(this.#cluster, random)
       if (fault !== undefined) {
         this.#faults.push(kind)
-        this.#timeline.note(`${kind}: ${fault.what}${lastsMs === 0 ? '' : `, for ${(lastsMs / 1000).toFixed(1)} s`}`)
+        this.#timeline.note(
+          `${kind}: ${fault.what}${lastsMs === 0 ? '' : `, for ${(lastsMs / 1000).toFixed(1)} s`}`
+        )
         await pause(lastsMs, over)
         await fault.end()
         if (lastsMs > 0) this.#timeline.note(`    end of ${kind}: ${fault.what}`)
@@ -137,15 +167,23 @@ class ScenarioRun {
   }
 
   #judgeConvergence({ tookMs, differences }: Convergence): void {
-    if (differences.length === 0) this.#timeline.note(`converged ${(tookMs / 1000).toFixed(1)} s after it was healed`)
-    if (differences.length > 0) this.#found(`did not converge within ${patienceMs / 1000} s: ${differences.slice(0, 10).join('; ')}`)
-    else if (tookMs > convergenceMsMax) this.#found(`converged only ${(tookMs / 1000).toFixed(1)} s after it was healed`)
+    if (differences.length === 0)
+      this.#timeline.note(`converged ${(tookMs / 1000).toFixed(1)} s after it was healed`)
+    if (differences.length > 0)
+      this.#found(
+        `did not converge within ${patienceMs / 1000} s: ${differences.slice(0, 10).join('; ')}`
+      )
+    else if (tookMs > convergenceMsMax)
+      this.#found(`converged only ${(tookMs / 1000).toFixed(1)} s after it was healed`)
   }
 
   #judgeMemory(measured: readonly MemoryOfPeer[]): void {
     for (const { name, first, last } of measured) {
       const grownBytes = last.heapBytes - first.heapBytes
-      if (grownBytes > heapGrowthBytesMax) this.#found(`the live memory of ${name} grew by ${Math.round(grownBytes / 1024 / 1024)} MiB`)
+      if (grownBytes > heapGrowthBytesMax)
+        this.#found(
+          `the live memory of ${name} grew by ${Math.round(grownBytes / 1024 / 1024)} MiB`
+        )
     }
   }
 
@@ -156,7 +194,8 @@ class ScenarioRun {
     for (const peer of this.#cluster.peers) await peer.stop()
     const { records, differences } = await readDisks(this.#cluster.peers, ring)
     for (const difference of differences.slice(0, 10)) this.#found(`on disk: ${difference}`)
-    for (const key of this.#ledger.keys) this.#ledger.finalState(key, records.get(key) ?? emptyRecord)
+    for (const key of this.#ledger.keys)
+      this.#ledger.finalState(key, records.get(key) ?? emptyRecord)
   }
 
   #found(problem: string): void {

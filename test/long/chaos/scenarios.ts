@@ -7,8 +7,14 @@ export interface Scenario {
 }
 
 export const scenarios: readonly Scenario[] = [
-  { name: 'processes', kinds: ['kill', 'stop', 'relay restart', 'tab close', 'tab crash', 'tab reload'] },
-  { name: 'network', kinds: ['halves', 'isolate', 'one-way', 'delay', 'reset', 'relay restart', 'tab reload'] },
+  {
+    name: 'processes',
+    kinds: ['kill', 'stop', 'relay restart', 'tab close', 'tab crash', 'tab reload']
+  },
+  {
+    name: 'network',
+    kinds: ['halves', 'isolate', 'one-way', 'delay', 'reset', 'relay restart', 'tab reload']
+  },
   {
     name: 'everything',
     kinds: [

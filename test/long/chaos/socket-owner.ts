@@ -1,14 +1,22 @@
 /**
- * Finds the source of a connection: /proc shows which process holds the other end. So the proxy can tell connections apart from their first
- * byte on, and the processes under test are not touched. Linux only.
+ * Finds the source of a connection: /proc shows which process holds the other end. So the proxy can
+ * tell connections apart from their first byte on, and the processes under test are not touched.
+ * Linux only.
  */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 
 const LOOPBACK = '0100007F'
 const INODE_FIELD = 9
 
-/** Which of `pids` holds the socket at `127.0.0.1:port` that is connected to `127.0.0.1:toPort`; `undefined` when none does. */
-export function ownerOfSocket(port: number, toPort: number, pids: readonly number[]): number | undefined {
+/**
+ * Which of `pids` holds the socket at `127.0.0.1:port` that is connected to `127.0.0.1:toPort`;
+ * `undefined` when none does.
+ */
+export function ownerOfSocket(
+  port: number,
+  toPort: number,
+  pids: readonly number[]
+): number | undefined {
   const inode = inodeOf(`${LOOPBACK}:${hex(port)}`, `${LOOPBACK}:${hex(toPort)}`)
   return inode === undefined ? undefined : pids.find(pid => holds(pid, `socket:[${inode}]`))
 }

@@ -1,9 +1,11 @@
 /**
- * A crash point is a workload with one fault at one operation of one disk. First the workload runs without faults and every disk operation
- * of every peer is counted; then it runs again for each of them and each kind of fault, and must end well: nothing acknowledged is missing,
- * nothing is invented, the owners agree, no hint and no damaged row is left.
+ * A crash point is a workload with one fault at one operation of one disk. First the workload runs
+ * without faults and every disk operation of every peer is counted; then it runs again for each of
+ * them and each kind of fault, and must end well: nothing acknowledged is missing, nothing is
+ * invented, the owners agree, no hint and no damaged row is left.
  *
- * The same seed gives the same run up to the fault, so a name identifies a point: `hints stored and delivered/1/ben/17/crash-torn`.
+ * The same seed gives the same run up to the fault, so a name identifies a point:
+ * `hints stored and delivered/1/ben/17/crash-torn`.
  */
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import type { BatchOperation } from '../../../src/protocol/machine/effect.ts'
@@ -12,7 +14,16 @@ import { Script } from './script.ts'
 import { workloads, type Workload, type WorkloadName } from './workloads.ts'
 
 /** What goes wrong with the operation of a point. */
-export const faultKinds = ['error-once', 'error-for-ever', 'full', 'crash-lost', 'crash-kept', 'crash-torn', 'flip', 'flip-crash'] as const
+export const faultKinds = [
+  'error-once',
+  'error-for-ever',
+  'full',
+  'crash-lost',
+  'crash-kept',
+  'crash-torn',
+  'flip',
+  'flip-crash'
+] as const
 
 export type FaultKind = (typeof faultKinds)[number]
 
@@ -31,7 +42,10 @@ export interface CrashPoint {
 const restartAfterMs = 400
 
 /** All points of a workload. */
-export async function pointsOf(workload: WorkloadName, seed: number): Promise<readonly CrashPoint[]> {
+export async function pointsOf(
+  workload: WorkloadName,
+  seed: number
+): Promise<readonly CrashPoint[]> {
   const points: CrashPoint[] = []
   const counts = new Map<PeerId, number>()
   await play(workload, seed, {
@@ -39,7 +53,8 @@ export async function pointsOf(workload: WorkloadName, seed: number): Promise<re
       const operation = counts.get(peer) ?? 0
       counts.set(peer, operation + 1)
       for (const [kind, rows] of faultsOf(workloads[workload], asked))
-        for (let row = 0; row < rows; row++) points.push({ workload, seed, peer, operation, kind, row })
+        for (let row = 0; row < rows; row++)
+          points.push({ workload, seed, peer, operation, kind, row })
     },
     becameDurable: () => undefined
   })
@@ -53,7 +68,10 @@ const READ_FAULTS = [
 ] as const
 
 /** The fault kinds that apply to an operation, each with its number of rows. */
-function faultsOf({ isFragile = false }: Workload, asked: AskedOperation): readonly (readonly [kind: FaultKind, rows: number])[] {
+function faultsOf(
+  { isFragile = false }: Workload,
+  asked: AskedOperation
+): readonly (readonly [kind: FaultKind, rows: number])[] {
   if (asked.kind !== 'write') return READ_FAULTS
   const puts = asked.batch.filter(({ type }) => type === 'put').length
   const loses = isFragile ? 0 : puts
@@ -70,7 +88,10 @@ function faultsOf({ isFragile = false }: Workload, asked: AskedOperation): reado
 }
 
 /** Runs a point; returns the problems found. `told` gets the lines of the trace. */
-export async function runPoint(point: CrashPoint, told?: (line: string) => void): Promise<readonly string[]> {
+export async function runPoint(
+  point: CrashPoint,
+  told?: (line: string) => void
+): Promise<readonly string[]> {
   let next = 0
   let written: readonly BatchOperation[] | undefined
   let fired = false
@@ -109,7 +130,12 @@ interface Watch {
   becameDurable(peer: PeerId, batch: readonly BatchOperation[], script: Script): void
 }
 
-async function play(name: WorkloadName, seed: number, watch: Watch, told?: (line: string) => void): Promise<readonly string[]> {
+async function play(
+  name: WorkloadName,
+  seed: number,
+  watch: Watch,
+  told?: (line: string) => void
+): Promise<readonly string[]> {
   const workload: Workload = workloads[name]
   let isWatched = false
   const script: Script = new Script(
@@ -138,11 +164,17 @@ function strike(script: Script, { peer, kind }: CrashPoint): void {
   else if (kind === 'full') storage.isFull = true
   else {
     // Crash at the end of the current step, when the operation is on its way to the disk.
-    script.cluster.time.after(0, () => crash(script, peer, kind === 'crash-kept' ? 'kept' : kind === 'crash-torn' ? 'torn' : 'lost'))
+    script.cluster.time.after(0, () =>
+      crash(script, peer, kind === 'crash-kept' ? 'kept' : kind === 'crash-torn' ? 'torn' : 'lost')
+    )
   }
 }
 
-function flip(script: Script, { peer, kind, row }: CrashPoint, batch: readonly BatchOperation[]): void {
+function flip(
+  script: Script,
+  { peer, kind, row }: CrashPoint,
+  batch: readonly BatchOperation[]
+): void {
   const put = batch.filter(({ type }) => type === 'put')[row]
   if (put !== undefined) script.cluster.peer(peer).storage.flip(put.key)
   if (kind === 'flip-crash') crash(script, peer, 'kept')

@@ -1,6 +1,6 @@
 /**
- * `npm run long -- crash`: everything that a disk can do wrong, at every operation of short workloads; then real disks and real browsers that are
- * killed.
+ * `npm run long -- crash`: everything that a disk can do wrong, at every operation of short
+ * workloads; then real disks and real browsers that are killed.
  *
  *   npm run long -- crash                                      all three
  *   npm run long -- crash --only disks                      the simulated disk: more than 20,000 points, on all cores
@@ -9,7 +9,8 @@
  *   npm run long -- crash --only disks --seeds 20..25       other moments and owners
  *   npm run long -- crash --point NAME                      one point of the simulated disk again
  *
- * Exits with 1 when anything acknowledged is missing, anything is there that nobody wrote, or a cluster does not come to rest.
+ * Exits with 1 when anything acknowledged is missing, anything is there that nobody wrote, or a
+ * cluster does not come to rest.
  */
 import { spawn } from 'node:child_process'
 import { availableParallelism } from 'node:os'
@@ -23,7 +24,11 @@ import { workloads } from './workloads.ts'
 const failuresShownMax = 10
 
 const { values } = parseArgs({
-  options: { only: { type: 'string' }, seeds: { type: 'string', default: '1..7' }, point: { type: 'string' } }
+  options: {
+    only: { type: 'string' },
+    seeds: { type: 'string', default: '1..7' },
+    point: { type: 'string' }
+  }
 })
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
@@ -34,13 +39,19 @@ const parts: Readonly<Record<string, () => Promise<boolean>>> = {
 }
 
 if (values.point !== undefined) process.exitCode = (await runAgain(values.point)) ? 0 : 1
-else process.exitCode = (await runParts(values.only === undefined ? Object.keys(parts) : [values.only])) ? 0 : 1
+else
+  process.exitCode = (await runParts(
+    values.only === undefined ? Object.keys(parts) : [values.only]
+  ))
+    ? 0
+    : 1
 
 async function runParts(names: readonly string[]): Promise<boolean> {
   let isGood = true
   for (const name of names) {
     const part = parts[name]
-    if (part === undefined) throw new Error(`there is no part ${name}: ${Object.keys(parts).join(', ')}`)
+    if (part === undefined)
+      throw new Error(`there is no part ${name}: ${Object.keys(parts).join(', ')}`)
     isGood = (await part()) && isGood
   }
   return isGood
@@ -56,7 +67,9 @@ async function runDisks(seeds: readonly number[]): Promise<boolean> {
   const startedAtMs = performance.now()
   const results: PointResult[] = []
   const shares = availableParallelism()
-  const threads = Array.from({ length: shares }, (_, share) => runShare({ seeds, share, shares }, result => results.push(result)))
+  const threads = Array.from({ length: shares }, (_, share) =>
+    runShare({ seeds, share, shares }, result => results.push(result))
+  )
   await Promise.all(threads)
   const seconds = (performance.now() - startedAtMs) / 1000
   printTable(results)
@@ -65,7 +78,9 @@ async function runDisks(seeds: readonly number[]): Promise<boolean> {
     console.log(`\nFAILED npm run long -- crash --point '${name}'`)
     for (const problem of problems) console.log(`  ${problem}`)
   }
-  console.log(`\n${results.length} points of the simulated disk, ${failed.length} failed (${seconds.toFixed(0)} s)`)
+  console.log(
+    `\n${results.length} points of the simulated disk, ${failed.length} failed (${seconds.toFixed(0)} s)`
+  )
   return failed.length === 0 && results.length > 0
 }
 
@@ -88,9 +103,19 @@ function printTable(results: readonly PointResult[]): void {
   }
   for (const workload of Object.keys(workloads)) {
     const own = results.filter(result => result.workload === workload)
-    console.log(line(workload, [...faultKinds.map(kind => cell(own.filter(result => result.kind === kind))), cell(own)]))
+    console.log(
+      line(workload, [
+        ...faultKinds.map(kind => cell(own.filter(result => result.kind === kind))),
+        cell(own)
+      ])
+    )
   }
-  console.log(line('all', [...faultKinds.map(kind => cell(results.filter(result => result.kind === kind))), cell(results)]))
+  console.log(
+    line('all', [
+      ...faultKinds.map(kind => cell(results.filter(result => result.kind === kind))),
+      cell(results)
+    ])
+  )
 }
 
 async function runAgain(name: string): Promise<boolean> {
@@ -102,7 +127,10 @@ async function runAgain(name: string): Promise<boolean> {
   return problems.length === 0
 }
 
-async function runTests(file: string, environment: Readonly<Record<string, string>>): Promise<boolean> {
+async function runTests(
+  file: string,
+  environment: Readonly<Record<string, string>>
+): Promise<boolean> {
   const child = spawn('npx', ['vitest', 'run', here(`../../${file}.test.ts`)], {
     stdio: 'inherit',
     env: { ...process.env, ...environment }

@@ -1,14 +1,24 @@
 /**
- * A script of calls on a small simulated cluster, one after the other, by one client that knows what it has read. If its peer is down, it
- * asks the next one; a call that fails is not retried.
+ * A script of calls on a small simulated cluster, one after the other, by one client that knows
+ * what it has read. If its peer is down, it asks the next one; a call that fails is not retried.
  *
- * The client's results are recorded in the true history, and all events go through the safety checks.
+ * The client's results are recorded in the true history, and all events go through the safety
+ * checks.
  */
 import { encodeUtf8 } from '../../../src/core/codec.ts'
 import { requestOf, type PeerId, type RequestId } from '../../../src/core/identifiers.ts'
-import { emptyRecord, nothingSeen, type Seen, type WholeRecord } from '../../../src/core/versions/record.ts'
+import {
+  emptyRecord,
+  nothingSeen,
+  type Seen,
+  type WholeRecord
+} from '../../../src/core/versions/record.ts'
 import { CausalHistory } from '../../../src/simulation/checks/causal-history.ts'
-import { Cluster, type ClusterObserver, type ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
+import {
+  Cluster,
+  type ClusterObserver,
+  type ClusterOptions
+} from '../../../src/simulation/cluster/cluster.ts'
 import { agreedRecord, divergences } from '../../../src/simulation/checks/convergence.ts'
 import { SafetyChecks } from '../../../src/simulation/checks/safety-checks.ts'
 
@@ -48,7 +58,8 @@ export class Script {
       reported: (_peer, event) => {
         if (event.type === 'key-changed') this.#checks.sawRecord(event.key, event.record)
       },
-      threw: (peer, error) => this.#problems.push(`${peer} broke: ${error instanceof Error ? error.message : 'unknown'}`)
+      threw: (peer, error) =>
+        this.#problems.push(`${peer} broke: ${error instanceof Error ? error.message : 'unknown'}`)
     }
   }
 
@@ -83,7 +94,10 @@ export class Script {
     await this.#put(asked, key, undefined, this.#knowledge.get(key) ?? NOTHING, w)
   }
 
-  /** Allows the tombstones of a key to be reaped from now on. Values removed by an acknowledged delete must still not come back. */
+  /**
+   * Allows the tombstones of a key to be reaped from now on. Values removed by an acknowledged
+   * delete must still not come back.
+   */
   forgetDeletes(key: string): void {
     for (const { value, state, request } of this.#history.of(key)) {
       if (value !== undefined || state === 'refused') continue
@@ -137,8 +151,12 @@ export class Script {
     const untilMs = cluster.time.nowMs + restWithinMs
     do await cluster.run(lookEveryMs)
     while (cluster.time.nowMs < untilMs && !this.#isAtRest(keys))
-    this.#problems.push(...divergences(cluster, keys), ...this.#damaged().map(peer => `${peer} still has damaged rows`))
-    if (this.#problems.length === 0) for (const key of keys) this.#ended(key, agreedRecord(cluster, key) ?? emptyRecord)
+    this.#problems.push(
+      ...divergences(cluster, keys),
+      ...this.#damaged().map(peer => `${peer} still has damaged rows`)
+    )
+    if (this.#problems.length === 0)
+      for (const key of keys) this.#ended(key, agreedRecord(cluster, key) ?? emptyRecord)
     return [...this.#checks.problems, ...this.#problems]
   }
 
@@ -151,23 +169,45 @@ export class Script {
     this.#checks.shown(key, record)
     for (const { request } of record.siblings)
       if (this.#deleted.has(request))
-        this.#problems.push(`${key} shows a value that was deleted: ${this.#history.get(request)?.value ?? ''}`)
+        this.#problems.push(
+          `${key} shows a value that was deleted: ${this.#history.get(request)?.value ?? ''}`
+        )
   }
 
   #isAtRest(keys: readonly string[]): boolean {
-    return this.cluster.isSettled() && this.#damaged().length === 0 && divergences(this.cluster, keys).length === 0
+    return (
+      this.cluster.isSettled() &&
+      this.#damaged().length === 0 &&
+      divergences(this.cluster, keys).length === 0
+    )
   }
 
   #damaged(): readonly PeerId[] {
     const { cluster } = this
-    return cluster.peers.filter(peer => !cluster.departed.has(peer) && cluster.peer(peer).storage.damagedKeys(EVERYTHING).length > 0)
+    return cluster.peers.filter(
+      peer =>
+        !cluster.departed.has(peer) && cluster.peer(peer).storage.damagedKeys(EVERYTHING).length > 0
+    )
   }
 
-  async #put(asked: PeerId, key: string, value: string | undefined, known: Knowledge, w: number): Promise<void> {
+  async #put(
+    asked: PeerId,
+    key: string,
+    value: string | undefined,
+    known: Knowledge,
+    w: number
+  ): Promise<void> {
     const peer = this.#running(asked)
-    const request = requestOf(this.cluster.nextRequest(peer), value === undefined ? undefined : encodeUtf8(value))
+    const request = requestOf(
+      this.cluster.nextRequest(peer),
+      value === undefined ? undefined : encodeUtf8(value)
+    )
     const write = this.#history.begin(request, key, value, known.seen)
-    const answer = await this.cluster.put(peer, key, value, { context: known.context, quorum: w, request })
+    const answer = await this.cluster.put(peer, key, value, {
+      context: known.context,
+      quorum: w,
+      request
+    })
     this.#knowledge.set(key, known)
     if (answer.status === 'ok') {
       write.state = 'acknowledged'

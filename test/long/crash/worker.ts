@@ -24,7 +24,12 @@ for (const seed of seeds) {
   for (const workload of Object.keys(workloads) as WorkloadName[]) {
     for (const point of await pointsOf(workload, seed)) {
       if (number++ % shares !== share) continue
-      const result: PointResult = { workload, kind: point.kind, name: nameOf(point), problems: await attempt(() => runPoint(point)) }
+      const result: PointResult = {
+        workload,
+        kind: point.kind,
+        name: nameOf(point),
+        problems: await attempt(() => runPoint(point))
+      }
       parentPort?.postMessage(result)
     }
   }

@@ -1,4 +1,7 @@
-/** The workloads of the exhaustive runs: short scripts that together write, read and delete every kind of row. */
+/**
+ * The workloads of the exhaustive runs: short scripts that together write, read and delete every
+ * kind of row.
+ */
 import type { ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
 import { peerName } from '../../../src/simulation/cluster/simulated-identity.ts'
 import type { Script } from './script.ts'
@@ -10,7 +13,10 @@ const dee = peerName(3)
 
 export interface Workload {
   readonly options: ClusterOptions
-  /** True when a copy may be the only one of an acknowledged write, so that the loss of a row may be the loss of a write. */
+  /**
+   * True when a copy may be the only one of an acknowledged write, so that the loss of a row may be
+   * the loss of a write.
+   */
   readonly isFragile?: boolean
   run(script: Script): Promise<void>
 }

@@ -1,4 +1,7 @@
-/** The page of `run.ts`. Each check gives its problems. It is JavaScript, because a checkout lacks most of these editors. */
+/**
+ * The page of `run.ts`. Each check gives its problems. It is JavaScript, because a checkout lacks
+ * most of these editors.
+ */
 /* oxlint-disable typescript/no-unsafe-call, typescript/no-unsafe-member-access, typescript/no-unsafe-return -- Their types are not installed. */
 import { EditorView as CodeMirror } from '@codemirror/view'
 import { createPeer } from 'dynamesh'
@@ -21,9 +24,19 @@ const user = { name: 'Ada', color: '#30bced' }
 async function open(key) {
   const [doc, errors] = [new Doc(), []]
   const awareness = new Awareness(doc)
-  const { loaded, saved } = syncDoc(peer, key, doc, { awareness, onError: error => errors.push(String(error.cause ?? error)) })
+  const { loaded, saved } = syncDoc(peer, key, doc, {
+    awareness,
+    onError: error => errors.push(String(error.cause ?? error))
+  })
   await loaded
-  return { doc, awareness, saved, errors, user, element: document.body.appendChild(document.createElement('div')) }
+  return {
+    doc,
+    awareness,
+    saved,
+    errors,
+    user,
+    element: document.body.appendChild(document.createElement('div'))
+  }
 }
 
 async function until(holds) {
@@ -52,15 +65,19 @@ async function uniqueIds() {
   }
   const [ada, ben, old] = [await open('new'), await open('new'), await open('old')]
   const editors = [await start(ada), await start(ben)]
-  const problems = [ada, ben].some(({ doc }) => doc.store.clients.size > 0) ? ['opening an empty document is an edit'] : []
+  const problems = [ada, ben].some(({ doc }) => doc.store.clients.size > 0)
+    ? ['opening an empty document is an edit']
+    : []
   editors[0].chain().insertContent('One').run()
   editors[0].chain().splitBlock().insertContent('Two').run()
   await until(() => editors[1].getText().includes('Two'))
   const [mine, theirs] = editors.map(idsOf)
-  if (new Set(mine.filter(Boolean)).size !== 2 || mine.join() !== theirs.join()) problems.push(`the ids are ${mine} and ${theirs}`)
+  if (new Set(mine.filter(Boolean)).size !== 2 || mine.join() !== theirs.join())
+    problems.push(`the ids are ${mine} and ${theirs}`)
   writeParagraph(old.doc)
   editors.push(await start(old))
-  if (!old.doc.getXmlFragment('default').get(0).getAttribute('id')) problems.push('a stored paragraph gets no id')
+  if (!old.doc.getXmlFragment('default').get(0).getAttribute('id'))
+    problems.push('a stored paragraph gets no id')
   for (const editor of editors) editor.destroy()
   return [...problems, ...ada.errors, ...ben.errors, ...old.errors]
 }
@@ -74,12 +91,22 @@ async function withVisitor(key, write, startEditor) {
   startEditor(ada)
   const [anchor, head] = [1, 3].map(index => createRelativePositionFromTypeIndex(text, index))
   const style = 'red; position: fixed; background-image: url(/planted)'
-  const positions = [{}, 7, { item: { client: ben.doc.clientID, clock: -1 } }, { tname: null, type: {} }]
+  const positions = [
+    {},
+    7,
+    { item: { client: ben.doc.clientID, clock: -1 } },
+    { tname: null, type: {} }
+  ]
   const states = [
-    { user: { name: '<img src="/planted">', color: style, colorLight: style }, cursor: { anchor, head } },
+    {
+      user: { name: '<img src="/planted">', color: style, colorLight: style },
+      cursor: { anchor, head }
+    },
     { user: { name: { toString: 1 }, color: [style] }, cursor: { anchor, head } },
     { user: 'Ben', cursor: { anchor, head } },
-    ...[7, { x: 1 }, { anchor }, ...positions.map(position => ({ anchor, head: position }))].map(cursor => ({ cursor })),
+    ...[7, { x: 1 }, { anchor }, ...positions.map(position => ({ anchor, head: position }))].map(
+      cursor => ({ cursor })
+    ),
     { user: { name: 'Honest Ben', color: '#0b7f6a' }, cursor: { anchor, head } }
   ]
   const problems = []
@@ -91,9 +118,11 @@ async function withVisitor(key, write, startEditor) {
     }
     await new Promise(requestAnimationFrame)
     await new Promise(requestAnimationFrame)
-    if (ada.element.querySelector('[style*="planted"], img[src*="planted"]')) problems.push(`state ${step} became style or markup`)
+    if (ada.element.querySelector('[style*="planted"], img[src*="planted"]'))
+      problems.push(`state ${step} became style or markup`)
   }
-  if (problems.length + ada.errors.length === 0) await until(() => ada.element.textContent.includes('Honest Ben'))
+  if (problems.length + ada.errors.length === 0)
+    await until(() => ada.element.textContent.includes('Honest Ben'))
   return [...problems, ...ada.errors]
 }
 
@@ -107,12 +136,20 @@ const checks = {
     }),
   CodeMirror: key =>
     withVisitor(key, writeText, ({ element, doc, awareness }) => {
-      return new CodeMirror({ parent: element, doc: doc.getText().toString(), extensions: [yCollab(doc.getText(), awareness)] })
+      return new CodeMirror({
+        parent: element,
+        doc: doc.getText().toString(),
+        extensions: [yCollab(doc.getText(), awareness)]
+      })
     }),
   Quill: key =>
     withVisitor(key, writeText, ({ element, doc, awareness }) => {
       Quill.register('modules/cursors', QuillCursors)
-      return new QuillBinding(doc.getText(), new Quill(element, { modules: { cursors: true } }), awareness)
+      return new QuillBinding(
+        doc.getText(),
+        new Quill(element, { modules: { cursors: true } }),
+        awareness
+      )
     })
 }
 

@@ -9,19 +9,52 @@ import { startBrowser } from '../../setup/launch.ts'
 import { readText } from '../../setup/project.ts'
 import { readmeBlocks } from '../../setup/readme-blocks.ts'
 
-const tiptap = ['core', 'pm', 'starter-kit', 'y-tiptap', 'extension-collaboration', 'extension-collaboration-caret', 'extension-unique-id']
-const others = ['yjs', 'y-protocols', '@codemirror/view', 'y-codemirror.next', 'y-prosemirror', 'prosemirror-schema-basic']
-const packages = [...tiptap.map(name => `@tiptap/${name}`), ...others, 'quill', 'quill-cursors', 'y-quill']
+const tiptap = [
+  'core',
+  'pm',
+  'starter-kit',
+  'y-tiptap',
+  'extension-collaboration',
+  'extension-collaboration-caret',
+  'extension-unique-id'
+]
+const others = [
+  'yjs',
+  'y-protocols',
+  '@codemirror/view',
+  'y-codemirror.next',
+  'y-prosemirror',
+  'prosemirror-schema-basic'
+]
+const packages = [
+  ...tiptap.map(name => `@tiptap/${name}`),
+  ...others,
+  'quill',
+  'quill-cursors',
+  'y-quill'
+]
 const checks = ['unique ids', 'Tiptap', 'ProseMirror', 'CodeMirror', 'Quill']
 
 const project = installProject()
 const ends: (() => unknown)[] = [() => project.dispose()]
 try {
-  const installing = run(project.folder, 'npm', ['install', '--no-audit', '--no-fund', '--ignore-scripts', ...packages])
+  const installing = run(project.folder, 'npm', [
+    'install',
+    '--no-audit',
+    '--no-fund',
+    '--ignore-scripts',
+    ...packages
+  ])
   assert.equal(installing.exitCode, 0, installing.stderr)
-  project.save('tiptap-editor.js', readmeBlocks().find(({ file }) => file === 'tiptap-editor.js')?.text ?? '')
+  project.save(
+    'tiptap-editor.js',
+    readmeBlocks().find(({ file }) => file === 'tiptap-editor.js')?.text ?? ''
+  )
   project.save('page.js', readText('test/long/editors/page.js'))
-  project.save('index.html', '<!doctype html><link rel="icon" href="data:,"><body><script type="module" src="./page.js"></script>')
+  project.save(
+    'index.html',
+    '<!doctype html><link rel="icon" href="data:,"><body><script type="module" src="./page.js"></script>'
+  )
   const config = { root: project.folder, configFile: false, logLevel: 'error' } as const
   await build(config)
   const server = await preview({ ...config, preview: { host: '127.0.0.1', port: 0 } })

@@ -1,20 +1,34 @@
-/** The application that every bundler builds and every browser runs. It posts its result to the URL in `?report`. */
+/**
+ * The application that every bundler builds and every browser runs. It posts its result to the URL
+ * in `?report`.
+ */
 import { createPeer, type Peer } from 'dynamesh'
 
 export function smoke(): void {
   const query = new URLSearchParams(location.search)
   const report = (body: string | undefined) =>
-    body === undefined ? undefined : fetch(query.get('report') ?? '', { method: 'POST', mode: 'no-cors', body })
-  void visit(query).then(report, (error: unknown) => report(`FAILED: ${String(error)}\n${(error as Error).stack ?? ''}`))
+    body === undefined
+      ? undefined
+      : fetch(query.get('report') ?? '', { method: 'POST', mode: 'no-cors', body })
+  void visit(query).then(report, (error: unknown) =>
+    report(`FAILED: ${String(error)}\n${(error as Error).stack ?? ''}`)
+  )
 }
 
 function check(what: string, found: unknown, expected: unknown): void {
-  if (found !== expected) throw new Error(`${what}: ${String(found)} instead of ${String(expected)}`)
+  if (found !== expected)
+    throw new Error(`${what}: ${String(found)} instead of ${String(expected)}`)
 }
 
 /** The first visit reads and writes. The second finds the data without a network. */
 async function visit(query: URLSearchParams): Promise<string | undefined> {
-  const options = { cluster: 'shop', secret: query.get('secret') ?? '', join: query.get('join') ?? '', timeoutMs: 30_000, settleMs: 0 }
+  const options = {
+    cluster: 'shop',
+    secret: query.get('secret') ?? '',
+    join: query.get('join') ?? '',
+    timeoutMs: 30_000,
+    settleMs: 0
+  }
   const peer = await createPeer({ ...options, storage: 'shop-data' })
   if (query.has('peer')) {
     check('the peer after a reload', peer.peerId, query.get('peer'))
@@ -36,7 +50,9 @@ async function visit(query: URLSearchParams): Promise<string | undefined> {
   return undefined
 }
 
-/** Not a static import: Next.js also builds this file for the server, whose entry has no IndexedDB. */
+/**
+ * Not a static import: Next.js also builds this file for the server, whose entry has no IndexedDB.
+ */
 function browserEntry(): Promise<typeof import('../../../src/entry/browser-split.ts')> {
   return import('dynamesh') as never
 }
@@ -62,7 +78,9 @@ async function checkPages(): Promise<void> {
   })
   await storage.open()
   for (let first = 0; first < 60; first++)
-    await storage.write(Array.from({ length: 100 }, (_, index) => ({ type: 'put', ...row(index * 60 + first) })))
+    await storage.write(
+      Array.from({ length: 100 }, (_, index) => ({ type: 'put', ...row(index * 60 + first) }))
+    )
   await storage.close()
   await storage.open()
   check('a row of a page', (await storage.read([row(61).key]))[0]?.join(), row(61).value.join())
@@ -80,7 +98,8 @@ function link(from: Peer, to: Peer): Promise<string> {
     setInterval(() => {
       const { way, obstacle } = from.status().links.find(({ peer }) => peer === to.peerId) ?? {}
       if (way === 'direct') resolve('WebRTC')
-      if (way === 'relayed' && obstacle?.reason === 'no-webrtc') resolve(`relayed. ${obstacle.message}`)
+      if (way === 'relayed' && obstacle?.reason === 'no-webrtc')
+        resolve(`relayed. ${obstacle.message}`)
     }, 100)
   })
 }

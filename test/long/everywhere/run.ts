@@ -1,6 +1,7 @@
 /**
- * `npm run long -- everywhere [word]`: installs the packed package beside the newest bundlers, builds `app.ts` with each without a configuration
- * file, and runs the result in a browser beside an edge peer. Linux.
+ * `npm run long -- everywhere [word]`: installs the packed package beside the newest bundlers,
+ * builds `app.ts` with each without a configuration file, and runs the result in a browser beside
+ * an edge peer. Linux.
  */
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
@@ -24,8 +25,11 @@ type Browser = (profile: string) => readonly string[]
 
 const visitTimeoutMs = 120_000
 const quiet = { NEXT_TELEMETRY_DISABLED: '1' }
-const html = (script: string): string => `<!doctype html><meta charset="utf-8"><script type="module" src="${script}"></script>`
-const app = ts.transpile(readFileSync(new URL('app.ts', import.meta.url), 'utf8'), { target: ts.ScriptTarget.ES2023 })
+const html = (script: string): string =>
+  `<!doctype html><meta charset="utf-8"><script type="module" src="${script}"></script>`
+const app = ts.transpile(readFileSync(new URL('app.ts', import.meta.url), 'utf8'), {
+  target: ts.ScriptTarget.ES2023
+})
 const files = {
   'index.html': html('./src/index.js'),
   'src/smoke.js': app,
@@ -54,14 +58,24 @@ const chromium: Browser = profile => [
 const firefox: Browser = profile => {
   ensurePrograms({ 'firefox-esr': 'firefox-esr' })
   // A proxy that does not exist keeps Firefox's own requests on this machine.
-  const proxy = Object.entries({ type: 1, http: '127.0.0.1', http_port: 9, ssl: '127.0.0.1', ssl_port: 9, failover_direct: false })
+  const proxy = Object.entries({
+    type: 1,
+    http: '127.0.0.1',
+    http_port: 9,
+    ssl: '127.0.0.1',
+    ssl_port: 9,
+    failover_direct: false
+  })
   writeFileSync(
     join(profile, 'user.js'),
-    proxy.map(([name, value]) => `user_pref("network.proxy.${name}", ${JSON.stringify(value)});\n`).join('')
+    proxy
+      .map(([name, value]) => `user_pref("network.proxy.${name}", ${JSON.stringify(value)});\n`)
+      .join('')
   )
   return ['firefox-esr', '--headless', '--no-remote', '--profile', profile]
 }
-// The browser of WebKit's driver is started directly: under the driver it keeps IndexedDB in memory.
+// The browser of WebKit's driver is started directly: under the driver it keeps IndexedDB in
+// memory.
 const webKit: Browser = () => {
   ensurePrograms({ WebKitWebDriver: 'webkit2gtk-driver', 'xvfb-run': 'xvfb', xauth: 'xauth' })
   return ['xvfb-run', '-a', ...globSync('/usr/lib/*/webkit*gtk-*/MiniBrowser').slice(0, 1)]
@@ -72,7 +86,8 @@ const checks: Readonly<Record<string, () => Promise<string>>> = {
   'vite, Firefox': () => staticSite('vite build', firefox),
   'vite, WebKit': () => staticSite('vite build', webKit),
   'webpack, Chromium': () => staticSite('webpack', chromium, 'main.js'),
-  'esbuild, Chromium': () => staticSite('esbuild src/index.js --bundle --outdir=dist', chromium, 'index.js'),
+  'esbuild, Chromium': () =>
+    staticSite('esbuild src/index.js --bundle --outdir=dist', chromium, 'index.js'),
   'next, Chromium and server': () => nextSite('next build'),
   'next --webpack, Chromium and server': () => nextSite('next build --webpack')
 }
@@ -82,10 +97,13 @@ process.on('exit', () => project.dispose())
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(130))
 succeed('npm install --no-audit --no-fund vite webpack webpack-cli esbuild next react react-dom')
 console.log(succeed('npm ls').split('\n').slice(1).join('\n'))
-for (const folder of ['src', 'app/server']) mkdirSync(join(project.folder, folder), { recursive: true })
+for (const folder of ['src', 'app/server'])
+  mkdirSync(join(project.folder, folder), { recursive: true })
 for (const [file, contents] of Object.entries(files)) project.save(file, contents)
 const words = process.argv.slice(2).filter(word => !word.startsWith('--'))
-const chosen = Object.entries(checks).filter(([name]) => words.length === 0 || words.some(word => name.includes(word)))
+const chosen = Object.entries(checks).filter(
+  ([name]) => words.length === 0 || words.some(word => name.includes(word))
+)
 let failed = 0
 for (const [name, check] of chosen) {
   const result = await check().catch((error: unknown) => `FAILED: ${String(error)}`)
@@ -107,10 +125,16 @@ function background(
   environment: object
 ): Disposable & { readonly lines: AsyncIterable<string> } {
   const env = { ...cleanEnvironment(), ...environment }
-  const child = spawn(command, args, { cwd: project.folder, env, detached: true, stdio: ['ignore', 'pipe', 'ignore'] })
+  const child = spawn(command, args, {
+    cwd: project.folder,
+    env,
+    detached: true,
+    stdio: ['ignore', 'pipe', 'ignore']
+  })
   const kill = (): void => {
     process.off('exit', kill)
-    if (child.pid !== undefined && child.exitCode === null && child.signalCode === null) process.kill(-child.pid, 'SIGKILL')
+    if (child.pid !== undefined && child.exitCode === null && child.signalCode === null)
+      process.kill(-child.pid, 'SIGKILL')
   }
   process.prependListener('exit', kill)
   return { lines: createInterface({ input: child.stdout }), [Symbol.dispose]: kill }
@@ -119,7 +143,11 @@ function background(
 async function staticSite(build: string, browser: Browser, script?: string): Promise<string> {
   succeed(`npx ${build}`)
   if (script !== undefined) project.save('dist/index.html', html(script))
-  const server = await preview({ root: project.folder, configFile: false, preview: { host: '127.0.0.1', port: 0 } })
+  const server = await preview({
+    root: project.folder,
+    configFile: false,
+    preview: { host: '127.0.0.1', port: 0 }
+  })
   await using _closing = { [Symbol.asyncDispose]: () => server.close() }
   return await visit(server.resolvedUrls?.local[0] ?? '', browser)
 }
@@ -129,7 +157,11 @@ async function nextSite(build: string): Promise<string> {
   const [port = 0] = await freePorts('127.0.0.1', 1)
   using server = background(['npx', 'next', 'start', '-H', '127.0.0.1', '-p', String(port)], quiet)
   for await (const line of server.lines) if (line.includes('Ready')) break
-  assert.equal(await (await fetch(`http://127.0.0.1:${port}/server`)).text(), '["milk"]', 'a peer in a route handler')
+  assert.equal(
+    await (await fetch(`http://127.0.0.1:${port}/server`)).text(),
+    '["milk"]',
+    'a peer in a route handler'
+  )
   return await visit(`http://127.0.0.1:${port}/`, chromium)
 }
 
@@ -145,14 +177,21 @@ async function visit(page: string, browser: Browser): Promise<string> {
   })
   await edge.put('cart', undefined, 'milk')
   await using reports = createServer().listen(reportPort, '127.0.0.1')
-  const query = new URLSearchParams({ secret, join: `http://127.0.0.1:${edgePort}`, report: `http://127.0.0.1:${reportPort}` })
-  using _browser = background([...browser(home), `${page}?${query.toString()}`], { HOME: home, TMPDIR: home })
-  const [request, response] = (await once(reports, 'request', { signal: AbortSignal.timeout(visitTimeoutMs) })) as [
-    IncomingMessage,
-    ServerResponse
-  ]
+  const query = new URLSearchParams({
+    secret,
+    join: `http://127.0.0.1:${edgePort}`,
+    report: `http://127.0.0.1:${reportPort}`
+  })
+  using _browser = background([...browser(home), `${page}?${query.toString()}`], {
+    HOME: home,
+    TMPDIR: home
+  })
+  const [request, response] = (await once(reports, 'request', {
+    signal: AbortSignal.timeout(visitTimeoutMs)
+  })) as [IncomingMessage, ServerResponse]
   const result = await text(request)
   response.end()
-  if (result.startsWith('ok')) assert.deepEqual((await edge.get('cart', { r: 1 })).texts, ['milk, eggs'])
+  if (result.startsWith('ok'))
+    assert.deepEqual((await edge.get('cart', { r: 1 })).texts, ['milk, eggs'])
   return result
 }

@@ -1,6 +1,7 @@
 /**
- * A back end for `run.ts` that keeps a copy of a list in a journal, and its cursor in a file beside it. Arguments: its folder, and the
- * options of its peer as JSON. It pauses between the two writes, so that a kill often falls there.
+ * A back end for `run.ts` that keeps a copy of a list in a journal, and its cursor in a file beside
+ * it. Arguments: its folder, and the options of its peer as JSON. It pauses between the two writes,
+ * so that a kill often falls there.
  */
 import { appendFile, readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -13,7 +14,9 @@ const peer = await createPeer(JSON.parse(options) as PeerOptions)
 const saved = await readFile(cursorFile, 'utf8').catch(() => undefined)
 process.on('disconnect', () => process.exit(1))
 
-for await (const { changes, cursor, reset, isCurrent } of peer.collection('todos', { of: text() }).changes({ cursor: saved })) {
+for await (const { changes, cursor, reset, isCurrent } of peer
+  .collection('todos', { of: text() })
+  .changes({ cursor: saved })) {
   // Each entry begins its own line, because a kill may have cut the last one short.
   await appendFile(journal, `\n${JSON.stringify({ reset, changes })}`)
   process.send?.({ changes: changes.length, reset, isCurrent })

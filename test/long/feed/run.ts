@@ -1,6 +1,7 @@
 /**
- * `npm run long -- feed [--items 10000]`: a back end follows a list while it is killed and restarted, an owner is replaced, and tombstones
- * are reaped. Its copy must end equal to the list. All are real processes, and the grace period is its minimum, one minute.
+ * `npm run long -- feed [--items 10000]`: a back end follows a list while it is killed and
+ * restarted, an owner is replaced, and tombstones are reaped. Its copy must end equal to the list.
+ * All are real processes, and the grace period is its minimum, one minute.
  */
 import assert from 'node:assert/strict'
 import { fork, type ChildProcess } from 'node:child_process'
@@ -10,22 +11,41 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { tombstoneGraceMsMin } from '../../../src/core/limits.ts'
-import { createPeer, text, type CollectionChanges, type PeerOptions } from '../../../src/entry/nodejs.ts'
+import {
+  createPeer,
+  text,
+  type CollectionChanges,
+  type PeerOptions
+} from '../../../src/entry/nodejs.ts'
 import { endWithThisProcess } from '../../setup/own-children.ts'
 import { poll } from '../../setup/scrape.ts'
 
 interface Owner {
   readonly child: ChildProcess
-  said?: { readonly peerId: string; readonly addresses: readonly string[]; readonly up: number; readonly metrics: Record<string, number> }
+  said?: {
+    readonly peerId: string
+    readonly addresses: readonly string[]
+    readonly up: number
+    readonly metrics: Record<string, number>
+  }
 }
 
-const items = Number(parseArgs({ options: { items: { type: 'string', default: '10000' } } }).values.items)
+const items = Number(
+  parseArgs({ options: { items: { type: 'string', default: '10000' } } }).values.items
+)
 assert.ok(Number.isInteger(items) && items >= 1000, '--items must be a whole number, 1000 or more')
 const folder = mkdtempSync(join(tmpdir(), 'dynamesh-feed-'))
 const shared = { cluster: 'shop', tombstoneGraceMs: tombstoneGraceMsMin }
 const owners: Owner[] = []
 const addresses = (): string[] => owners.flatMap(({ said }) => said?.addresses ?? [])
-const clientOptions = (): PeerOptions => ({ ...shared, storage: 'memory', weight: 0, listen: [], join: addresses(), timeoutMs: 60_000 })
+const clientOptions = (): PeerOptions => ({
+  ...shared,
+  storage: 'memory',
+  weight: 0,
+  listen: [],
+  join: addresses(),
+  timeoutMs: 60_000
+})
 
 function start(script: string, ...words: readonly string[]): ChildProcess {
   const child = fork(new URL(script, import.meta.url), words)
@@ -39,22 +59,36 @@ async function kill(child: ChildProcess): Promise<void> {
 }
 
 async function addOwner(name: string): Promise<void> {
-  const options: PeerOptions = { ...shared, storage: join(folder, name), listen: ['/ip4/127.0.0.1/tcp/0'], join: addresses() }
+  const options: PeerOptions = {
+    ...shared,
+    storage: join(folder, name),
+    listen: ['/ip4/127.0.0.1/tcp/0'],
+    join: addresses()
+  }
   const owner: Owner = { child: start('owner.ts', JSON.stringify(options)) }
   owner.child.on('message', said => Object.assign(owner, { said }))
   owners.push(owner)
-  await poll('the owners are up', () => owners.every(({ said }) => (said?.up ?? 0) >= owners.length))
+  await poll('the owners are up', () =>
+    owners.every(({ said }) => (said?.up ?? 0) >= owners.length)
+  )
 }
 
 const got = { starts: 0, resets: 0, changes: 0, isCurrent: false }
 
-/** With `isLast`, the back end is killed as soon as it has handled such a page, and so most likely before it has saved its cursor. */
+/**
+ * With `isLast`, the back end is killed as soon as it has handled such a page, and so most likely
+ * before it has saved its cursor.
+ */
 function startBackEnd(isLast?: (page: { readonly changes: number }) => boolean): ChildProcess {
   const child = start('back-end.ts', folder, JSON.stringify(clientOptions()))
   got.starts += 1
   got.isCurrent = false
   child.on('message', (page: { changes: number; reset: boolean; isCurrent: boolean }) => {
-    Object.assign(got, { resets: got.resets + Number(page.reset), changes: got.changes + page.changes, isCurrent: page.isCurrent })
+    Object.assign(got, {
+      resets: got.resets + Number(page.reset),
+      changes: got.changes + page.changes,
+      isCurrent: page.isCurrent
+    })
     if (isLast?.(page) === true) child.kill('SIGKILL')
   })
   return child
@@ -66,7 +100,8 @@ function copyOfBackEnd(): Map<string, string> {
     if (!line.endsWith(']}')) continue
     const { reset, changes } = JSON.parse(line) as CollectionChanges<string>
     if (reset) copy.clear()
-    for (const { id, value } of changes) void (value === undefined ? copy.delete(id) : copy.set(id, value))
+    for (const { id, value } of changes)
+      void (value === undefined ? copy.delete(id) : copy.set(id, value))
   }
   return copy
 }
@@ -92,7 +127,9 @@ async function expectEqual(after: string): Promise<void> {
   const isEqual = (copy: Map<string, string>): boolean =>
     copy.size === written.size && [...written].every(([id, value]) => copy.get(id) === value)
   await poll(`the copy is equal ${after}`, () => got.isCurrent && isEqual(copyOfBackEnd()))
-  console.log(`equal ${after}: ${written.size} items; so far ${got.starts} starts, ${got.resets} resets, ${got.changes} changes`)
+  console.log(
+    `equal ${after}: ${written.size} items; so far ${got.starts} starts, ${got.resets} resets, ${got.changes} changes`
+  )
 }
 
 await write(0, items, 'first')
@@ -117,16 +154,23 @@ owners[0]?.child.send(lost?.said?.peerId ?? '')
 await Promise.all([addOwner('d'), write(500, 200, 'with a new owner')])
 await expectEqual('after an owner was replaced')
 
-// The back end gets new items and loses that page's cursor. They are deleted with others, and reaped before it is back.
+// The back end gets new items and loses that page's cursor. They are deleted with others, and
+// reaped before it is back.
 await kill(backEnd)
 backEnd = startBackEnd(() => copyOfBackEnd().has(`item-${items}`))
 await Promise.all([once(backEnd, 'exit'), write(items, 10, 'passing')])
 await write(items - 290, 300, undefined)
-await poll('the tombstones are reaped', () => owners.every(({ said }) => (said?.metrics['tombstone.reaped'] ?? 0) >= 300))
+await poll('the tombstones are reaped', () =>
+  owners.every(({ said }) => (said?.metrics['tombstone.reaped'] ?? 0) >= 300)
+)
 startBackEnd()
 await expectEqual('after 300 tombstones were reaped while it was away')
 
-const { entries } = await (await createPeer(clientOptions())).collection('todos', { of: text() }).entries()
+const { entries } = await (
+  await createPeer(clientOptions())
+)
+  .collection('todos', { of: text() })
+  .entries()
 assert.deepEqual(copyOfBackEnd(), new Map(entries.map(({ id, value }) => [id, value])))
 console.log(`the copy equals what a new peer reads: ${entries.length} items`)
 process.exit(0)

@@ -5,7 +5,9 @@ import { written, type Target } from './fuzz.ts'
 import { key, records } from './samples.ts'
 
 const head = new BackupWriter().head({ cluster: 'shop', wallMs: 1e12, clusterMs: 5, copies: 1 })
-const blocks = records.map(record => new BackupWriter().block([{ key, record, kind: 'replica', isContinued: false }]).slice(4, -32))
+const blocks = records.map(record =>
+  new BackupWriter().block([{ key, record, kind: 'replica', isContinued: false }]).slice(4, -32)
+)
 
 function backupOf(block: Uint8Array): Uint8Array {
   return written(out => {
@@ -22,7 +24,10 @@ function backupOf(block: Uint8Array): Uint8Array {
 async function blockOf(backup: Uint8Array): Promise<Uint8Array> {
   const read = []
   for await (const block of readBackup(backup)) read.push(block)
-  const others = { revocations: read.flatMap(({ revocations }) => revocations), graves: read.flatMap(({ graves }) => graves) }
+  const others = {
+    revocations: read.flatMap(({ revocations }) => revocations),
+    graves: read.flatMap(({ graves }) => graves)
+  }
   const entries = read.flatMap(block => block.entries)
   return new BackupWriter().block(entries, others).subarray(4, -32)
 }

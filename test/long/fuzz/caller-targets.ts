@@ -38,15 +38,28 @@ function commandLine(bytes: Uint8Array): Uint8Array | undefined {
   const invocation = parseInvocation(command, words)
   const flags = Object.entries(command.flags).flatMap(([flag, { kind }]) => {
     if (kind === 'switch') return invocation.switch(flag) ? [`--${flag}`] : []
-    const values = kind === 'list' ? invocation.list(flag) : [kind === 'text' ? invocation.text(flag) : invocation.number(flag)]
-    return values.flatMap(value => (value === undefined ? [] : [`--${flag}=${value}${kind === 'duration' ? 'ms' : ''}`]))
+    const values =
+      kind === 'list'
+        ? invocation.list(flag)
+        : [kind === 'text' ? invocation.text(flag) : invocation.number(flag)]
+    return values.flatMap(value =>
+      value === undefined ? [] : [`--${flag}=${value}${kind === 'duration' ? 'ms' : ''}`]
+    )
   })
-  return encodeUtf8([name, ...flags, '--', ...command.arguments.flatMap(argument => invocation.argument(argument.name) ?? [])].join(' '))
+  return encodeUtf8(
+    [
+      name,
+      ...flags,
+      '--',
+      ...command.arguments.flatMap(argument => invocation.argument(argument.name) ?? [])
+    ].join(' ')
+  )
 }
 
 const lines = commands.flatMap(command =>
   Object.entries(command.flags).map(([name, flag]) => {
-    const value = flag.kind === 'switch' ? '' : ` ${flag.kind === 'integer' ? (flag.min ?? 1) : '5s'}`
+    const value =
+      flag.kind === 'switch' ? '' : ` ${flag.kind === 'integer' ? (flag.min ?? 1) : '5s'}`
     return `${command.name} --${name}${value}${name === 'help' ? '' : ' -h'} word`
   })
 )
@@ -62,7 +75,12 @@ export const targets: readonly Target[] = [
     name: 'context: with a correct checksum',
     form: 'sealed',
     seeds: tokens.map(token => token.subarray(0, -4)),
-    read: bytes => sealContext(contexts, key, openContext(contexts, key, Buffer.concat([bytes, written(out => out.uint32(crc32(bytes)))])))
+    read: bytes =>
+      sealContext(
+        contexts,
+        key,
+        openContext(contexts, key, Buffer.concat([bytes, written(out => out.uint32(crc32(bytes)))]))
+      )
   },
   {
     name: 'context: content',
@@ -72,9 +90,10 @@ export const targets: readonly Target[] = [
   {
     name: 'ticket: text',
     form: 'stable',
-    seeds: [ticketText({ ticket: clientTicket, contextKey: undefined }), ticketText({ ticket: replicaTicket, contextKey: secret })].map(
-      encodeUtf8
-    ),
+    seeds: [
+      ticketText({ ticket: clientTicket, contextKey: undefined }),
+      ticketText({ ticket: replicaTicket, contextKey: secret })
+    ].map(encodeUtf8),
     read: bytes => {
       const text = ticketText(parseTicketText(textOf(bytes)))
       assert.equal(text, bareToken(textOf(bytes)))
@@ -96,7 +115,11 @@ export const targets: readonly Target[] = [
   {
     name: 'value: data type',
     form: 'stable',
-    seeds: [encodeUtf8('[1,[["a",2],["b",1]],[[["a",1,5,"true"]],[["title",[[["a",2,6,"\\"milk\\""],["b",1,7,"3"]],[]]]]]]')],
+    seeds: [
+      encodeUtf8(
+        '[1,[["a",2],["b",1]],[[["a",1,5,"true"]],[["title",[[["a",2,6,"\\"milk\\""],["b",1,7,"3"]],[]]]]]]'
+      )
+    ],
     read: bytes => encodeStore(decodeStore(bytes))
   },
   {
@@ -108,11 +131,17 @@ export const targets: readonly Target[] = [
   {
     name: 'cli: configuration file',
     form: 'stable',
-    seeds: ['{\n "cluster": "sh\\u006fp", "wsPort": 8080,\n "weight": 4 }', '{"join": [\n"a",\n"b",\n"c",\n"d"]}'].map(encodeUtf8),
+    seeds: [
+      '{\n "cluster": "sh\\u006fp", "wsPort": 8080,\n "weight": 4 }',
+      '{"join": [\n"a",\n"b",\n"c",\n"d"]}'
+    ].map(encodeUtf8),
     read: bytes => {
       const values = configValues('dynamesh.json', textOf(bytes), startCommand.flags)
-      // Whatever is accepted is JSON without its comments and last commas, and means the same there.
-      const parsed = JSON.parse(stripComments(textOf(bytes)).replace(/("(?:[^"\\]|\\.)*")|,(?=\s*[\]}])/g, '$1')) as object
+      // Whatever is accepted is JSON without its comments and last commas, and means the same
+      // there.
+      const parsed = JSON.parse(
+        stripComments(textOf(bytes)).replace(/("(?:[^"\\]|\\.)*")|,(?=\s*[\]}])/g, '$1')
+      ) as object
       assert.equal(JSON.stringify([...values.values()]), JSON.stringify(Object.values(parsed)))
       return encodeUtf8(JSON.stringify(parsed))
     }

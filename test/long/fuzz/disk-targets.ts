@@ -1,9 +1,15 @@
-/** Decoders of what is on a disk. Where a checksum would refuse nearly every mutant, the content is also fuzzed under a correct one. */
+/**
+ * Decoders of what is on a disk. Where a checksum would refuse nearly every mutant, the content is
+ * also fuzzed under a correct one.
+ */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
-import { decodeClosingNote, encodeClosingNote } from '../../../src/adapters/filesystem/closing-note.ts'
+import {
+  decodeClosingNote,
+  encodeClosingNote
+} from '../../../src/adapters/filesystem/closing-note.ts'
 import { readLog, readRun, writeLog } from '../../../src/adapters/filesystem/salvage/level-log.ts'
 import { readManifest } from '../../../src/adapters/filesystem/salvage/level-manifest.ts'
 import { isTableSound, rescueTable } from '../../../src/adapters/filesystem/salvage/level-table.ts'
@@ -43,7 +49,11 @@ function rows<Row>(
 }
 
 /** Lenient readers of JSON. */
-function jsonRows(name: string, decode: (bytes: Uint8Array) => readonly unknown[], sample: readonly unknown[]): Target {
+function jsonRows(
+  name: string,
+  decode: (bytes: Uint8Array) => readonly unknown[],
+  sample: readonly unknown[]
+): Target {
   const encode = (row: readonly unknown[]): Uint8Array => Buffer.from(JSON.stringify(row))
   return { ...rows(name, { encode, decode }, [sample]), form: 'stable' }
 }
@@ -53,11 +63,20 @@ async function levelFiles(): Promise<Record<'table' | 'log' | 'manifest', Buffer
   const folder = mkdtempSync(join(tmpdir(), 'dynamesh-fuzz-'))
   // The second opening turns the first log into a table.
   for (const run of [1, 2]) {
-    const level = new ClassicLevel<Uint8Array, Uint8Array>(folder, { keyEncoding: 'view', valueEncoding: 'view', compression: false })
-    for (const name of 'abcdef') await level.put(Buffer.from(`r${name}${run}`), withChecksum(Buffer.from(`${name}${run}`), key))
+    const level = new ClassicLevel<Uint8Array, Uint8Array>(folder, {
+      keyEncoding: 'view',
+      valueEncoding: 'view',
+      compression: false
+    })
+    for (const name of 'abcdef')
+      await level.put(
+        Buffer.from(`r${name}${run}`),
+        withChecksum(Buffer.from(`${name}${run}`), key)
+      )
     await level.close()
   }
-  const file = (pattern: RegExp): Buffer => readFileSync(join(folder, readdirSync(folder).find(name => pattern.test(name)) ?? ''))
+  const file = (pattern: RegExp): Buffer =>
+    readFileSync(join(folder, readdirSync(folder).find(name => pattern.test(name)) ?? ''))
   const files = { table: file(/\.ldb$/), log: file(/\.log$/), manifest: file(/^MANIFEST/) }
   rmSync(folder, { recursive: true })
   return files
@@ -80,7 +99,10 @@ const unsealedRows = {
   encode: (row: Packed): Uint8Array => pack(row).subarray(4),
   decode(bytes: Uint8Array): Packed | undefined {
     const sealed = Buffer.concat([Buffer.alloc(4), bytes])
-    if (bytes.length >= 4) sealed.writeInt32BE(~checksummed.crc32c(sealed.subarray(4, sealed.readUInt32BE(4)), 0xffff_ffff))
+    if (bytes.length >= 4)
+      sealed.writeInt32BE(
+        ~checksummed.crc32c(sealed.subarray(4, sealed.readUInt32BE(4)), 0xffff_ffff)
+      )
     return unpack(sealed)
   }
 }
@@ -93,27 +115,55 @@ export const targets: readonly Target[] = [
   ),
   rows<NonNullable<ReturnType<typeof decodeKept>>>(
     'kept copy',
-    { encode: ({ usedMs, record }) => encodeKept(usedMs, record) ?? new Uint8Array(), decode: decodeKept },
+    {
+      encode: ({ usedMs, record }) => encodeKept(usedMs, record) ?? new Uint8Array(),
+      decode: decodeKept
+    },
     records.map(record => ({ usedMs: 1e12, record }))
   ),
   rows('number', { encode: encodeNumber, decode: decodeNumber }, [0, 1, 2 ** 40]),
   rows('contact note', noteRow, [
-    { timeMs: 9, countedMs: 8, knownMs: 7, confirmedMs: 6, isInDoubt: true, vouchers: [{ owner: peerId, partitions }] }
+    {
+      timeMs: 9,
+      countedMs: 8,
+      knownMs: 7,
+      confirmedMs: 6,
+      isInDoubt: true,
+      vouchers: [{ owner: peerId, partitions }]
+    }
   ]),
   rows('sum', { encode: encodeSum, decode: sumOfRow }, [{ high: 1, low: 2, count: 3 }]),
-  rows('closing note', { encode: encodeClosingNote, decode: decodeClosingNote }, [new Map([['000003.log', 77]])]),
+  rows('closing note', { encode: encodeClosingNote, decode: decodeClosingNote }, [
+    new Map([['000003.log', 77]])
+  ]),
   jsonRows('cluster description', parseDescription, ['shop', 1024, 3]),
-  jsonRows('visitor', bytes => Object.values(ownOf(bytes) ?? {}).filter(part => part !== undefined), ['Ada', { x: 1 }]),
-  jsonRows('presence', bytes => heartbeatsOf(Buffer.from(bytes).toString()), [{ id: 'a', peerId, count: 1, name: 'Ada', state: { x: 1 } }]),
+  jsonRows(
+    'visitor',
+    bytes => Object.values(ownOf(bytes) ?? {}).filter(part => part !== undefined),
+    ['Ada', { x: 1 }]
+  ),
+  jsonRows('presence', bytes => heartbeatsOf(Buffer.from(bytes).toString()), [
+    { id: 'a', peerId, count: 1, name: 'Ada', state: { x: 1 } }
+  ]),
   rows('times of graves', graveTimesRow, [{ beganMs: 7, forgottenMs: 1e9 }]),
   rows('minting id', leftRow, [{ id: 'ab'.repeat(8) as ReplicaId, run: '1.2', wallMs: 1e12 }]),
   rows('revocation', rowCodec('a revocation', parts.Revocation), [
-    { peer: peerId, atMs: 1e12, wasMember: true, issuer: peerId, signature: signer.sign(key), ticket: replicaTicket }
+    {
+      peer: peerId,
+      atMs: 1e12,
+      wasMember: true,
+      issuer: peerId,
+      signature: signer.sign(key),
+      ticket: replicaTicket
+    }
   ]),
   // A scan gives only keys with the right first letter.
   rows<NonNullable<ReturnType<typeof parseHintKey>>>(
     'key of a hint',
-    { encode: hint => hintKey(hint.target, hint.key).subarray(1), decode: bytes => parseHintKey(Buffer.concat([Buffer.from('h'), bytes])) },
+    {
+      encode: hint => hintKey(hint.target, hint.key).subarray(1),
+      decode: bytes => parseHintKey(Buffer.concat([Buffer.from('h'), bytes]))
+    },
     [{ target: peerId, key }]
   ),
   rows<NonNullable<ReturnType<typeof parseTombstoneKey>>>(
@@ -131,7 +181,12 @@ export const targets: readonly Target[] = [
     read: bytes => checksummed.decodeRow(key, bytes)
   },
   rows('packed rows of IndexedDB', unsealedRows, [packed]),
-  { name: 'disk: LevelDB log', form: 'stable', seeds: [log], read: bytes => writeLog(readLog(Buffer.from(bytes)).commits) },
+  {
+    name: 'disk: LevelDB log',
+    form: 'stable',
+    seeds: [log],
+    read: bytes => writeLog(readLog(Buffer.from(bytes)).commits)
+  },
   {
     name: 'disk: LevelDB manifest',
     form: 'stable',

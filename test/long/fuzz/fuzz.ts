@@ -1,4 +1,7 @@
-/** Feeds mutants to one decoder. It must refuse each with a typed error, or read it canonically, in bounded time and memory. */
+/**
+ * Feeds mutants to one decoder. It must refuse each with a typed error, or read it canonically, in
+ * bounded time and memory.
+ */
 import { getHeapStatistics } from 'node:v8'
 import { equalBytes } from '../../../src/core/bytes.ts'
 import { Writer } from '../../../src/core/codec.ts'
@@ -15,7 +18,8 @@ export interface Target {
   /**
    * - `canonical`, the default: an accepted input is the only encoding of its value.
    * - `sealed`: nothing but the seeds is accepted.
-   * - `stable`, for what people type and for foreign formats: the encoding of an accepted input reads back as itself.
+   * - `stable`, for what people type and for foreign formats: the encoding of an accepted input
+   *   reads back as itself.
    */
   readonly form?: 'sealed' | 'stable'
   /** Decodes, and encodes the result again. It refuses by `undefined` or a `StoreError`. */
@@ -39,12 +43,20 @@ export function written(write: (out: Writer) => void): Uint8Array {
 }
 
 /** Stops at the first failure. `begins` is called before each mutant. */
-export async function fuzz(target: Target, seed: number, count: number, begins?: () => void): Promise<Fuzzed> {
+export async function fuzz(
+  target: Target,
+  seed: number,
+  count: number,
+  begins?: () => void
+): Promise<Fuzzed> {
   const random = prng(`${target.name} ${seed}`)
   const corpus = [...target.seeds]
   let accepted = 0
   for (let index = -target.seeds.length; index < count; index++) {
-    const input = index < 0 ? new Uint8Array(target.seeds.at(index) ?? []) : mutate(random, random.below(2) === 0 ? corpus : target.seeds)
+    const input =
+      index < 0
+        ? new Uint8Array(target.seeds.at(index) ?? [])
+        : mutate(random, random.below(2) === 0 ? corpus : target.seeds)
     begins?.()
     try {
       const isAccepted = await check(target, input)
@@ -70,7 +82,8 @@ async function check(target: Target, input: Uint8Array): Promise<boolean> {
   if (Object.keys(Object.prototype).length > 0) throw new Error('a prototype was changed')
   if (output === undefined) return false
   if (target.form === 'sealed') {
-    if (!target.seeds.some(seed => equalBytes(seed, input))) throw new Error('an altered input is accepted')
+    if (!target.seeds.some(seed => equalBytes(seed, input)))
+      throw new Error('an altered input is accepted')
   } else if (!equalBytes(output, input)) {
     if (target.form !== 'stable') throw new Error('not canonical')
     const again = await read(target, output)
@@ -79,14 +92,22 @@ async function check(target: Target, input: Uint8Array): Promise<boolean> {
   return true
 }
 
-/** Compiling and garbage collection add to any one measurement, so an input fails only if it is too costly several times. */
+/**
+ * Compiling and garbage collection add to any one measurement, so an input fails only if it is too
+ * costly several times.
+ */
 async function withinBudget(target: Target, input: Uint8Array): Promise<Read> {
   for (let tries = 1; ; tries++) {
     const [cpu, memory] = [process.cpuUsage(), memoryBytes()]
     const output = await read(target, input)
     const [ms, bytes] = [process.cpuUsage(cpu).user / 1000, memoryBytes() - memory]
-    if (ms <= budget.ms + budget.msPerByte * input.length && bytes <= budget.bytes + budget.bytesPerByte * input.length) return output
-    if (tries === 3) throw new Error(`too costly: ${Math.round(ms)} ms and ${bytes} bytes of memory`)
+    if (
+      ms <= budget.ms + budget.msPerByte * input.length &&
+      bytes <= budget.bytes + budget.bytesPerByte * input.length
+    )
+      return output
+    if (tries === 3)
+      throw new Error(`too costly: ${Math.round(ms)} ms and ${bytes} bytes of memory`)
   }
 }
 

@@ -1,4 +1,7 @@
-/** Makes mutants of valid inputs: by changing bytes, and by changing fields of protobuf messages so that all lengths stay right. */
+/**
+ * Makes mutants of valid inputs: by changing bytes, and by changing fields of protobuf messages so
+ * that all lengths stay right.
+ */
 import { Reader, Writer } from '../../../src/core/codec.ts'
 import type { Prng } from '../../../src/core/prng.ts'
 
@@ -53,7 +56,8 @@ function inBytes(random: Prng, bytes: Uint8Array, other: Uint8Array): Uint8Array
   const some = bytes.subarray(at, at + 1 + random.below(16))
   const spliced = (removed: number, added: Uint8Array): Uint8Array =>
     Buffer.concat([bytes.subarray(0, at), added, bytes.subarray(at + removed)])
-  if (random.below(300) === 0 && some.length > 0) return spliced(0, Buffer.alloc(pumpedBytes - (pumpedBytes % some.length), some))
+  if (random.below(300) === 0 && some.length > 0)
+    return spliced(0, Buffer.alloc(pumpedBytes - (pumpedBytes % some.length), some))
   const word = pick(random, words)
   return pick(random, [
     () => spliced(1, Uint8Array.of((bytes[at] ?? 0) ^ (1 << random.below(8)))),
@@ -72,8 +76,16 @@ function inFields(random: Prng, bytes: Uint8Array, other: Uint8Array): Uint8Arra
   const field = fields[at]
   if (field === undefined) return inBytes(random, bytes, other)
   const { number, value } = field
-  const changed = (): Field[] => [{ number, value: typeof value === 'number' ? pick(random, numbers) : inFields(random, value, other) }]
-  const repeats = random.below(100) === 0 ? Math.ceil(pumpedBytes / (typeof value === 'number' ? 10 : value.length + 4)) : 2
+  const changed = (): Field[] => [
+    {
+      number,
+      value: typeof value === 'number' ? pick(random, numbers) : inFields(random, value, other)
+    }
+  ]
+  const repeats =
+    random.below(100) === 0
+      ? Math.ceil(pumpedBytes / (typeof value === 'number' ? 10 : value.length + 4))
+      : 2
   const instead = pick<() => Field[]>(random, [
     ...Array.from({ length: 5 }, () => changed),
     () => [],
@@ -84,7 +96,8 @@ function inFields(random: Prng, bytes: Uint8Array, other: Uint8Array): Uint8Arra
   ])()
   const out = new Writer()
   for (const each of [fields.slice(0, at), instead, fields.slice(at + 1)].flat()) {
-    if (typeof each.value === 'number') for (const part of [each.number * 8, each.value]) out.varint(part)
+    if (typeof each.value === 'number')
+      for (const part of [each.number * 8, each.value]) out.varint(part)
     else out.bytes(each.number, each.value, true)
   }
   return out.view()
@@ -99,7 +112,10 @@ function fieldsOf(bytes: Uint8Array): readonly Field[] {
       const [tag, next] = [reader.varint(), reader.varint()]
       at = bytes.length - reader.remaining
       if (tag % 8 !== 0 && (tag % 8 !== 2 || next > reader.remaining)) return []
-      fields.push({ number: Math.floor(tag / 8), value: tag % 8 === 0 ? next : bytes.subarray(at, (at += next)) })
+      fields.push({
+        number: Math.floor(tag / 8),
+        value: tag % 8 === 0 ? next : bytes.subarray(at, (at += next))
+      })
     }
     return fields
   } catch {

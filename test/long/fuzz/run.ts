@@ -4,7 +4,8 @@
  *   npm run long -- fuzz                                         two million mutants
  *   npm run long -- fuzz --mutants 50000 --seed 7 --only wire   of the decoders whose names contain this text
  *
- * The decoders run in a thread with a limited heap, so one that never ends or exhausts the memory fails the run too.
+ * The decoders run in a thread with a limited heap, so one that never ends or exhausts the memory
+ * fails the run too.
  */
 import { parseArgs } from 'node:util'
 import { isMainThread, Worker, workerData } from 'node:worker_threads'
@@ -32,7 +33,10 @@ function supervise(): void {
   worker.once('exit', code => (process.exitCode = code))
   let last = -1
   setInterval(() => {
-    if (last === Atomics.load(progress, 0)) throw new Error(`The decoder after the last one shown is stuck, at input ${last} of this run.`)
+    if (last === Atomics.load(progress, 0))
+      throw new Error(
+        `The decoder after the last one shown is stuck, at input ${last} of this run.`
+      )
     last = Atomics.load(progress, 0)
   }, stuckMs).unref()
 }
@@ -48,12 +52,18 @@ async function fuzzAll(progress: Int32Array): Promise<void> {
   let [total, failed] = [0, 0]
   for (const target of chosen) {
     const count = Math.ceil(Number(values.mutants) / chosen.length)
-    const { mutants, accepted, failure } = await fuzz(target, Number(values.seed), count, () => Atomics.add(progress, 0, 1))
+    const { mutants, accepted, failure } = await fuzz(target, Number(values.seed), count, () =>
+      Atomics.add(progress, 0, 1)
+    )
     total += mutants
-    console.log(`${target.name.padEnd(36)} ${(target.form ?? 'canonical').padEnd(10)} ${mutants} mutants, ${accepted} accepted`)
+    console.log(
+      `${target.name.padEnd(36)} ${(target.form ?? 'canonical').padEnd(10)} ${mutants} mutants, ${accepted} accepted`
+    )
     if (failure !== undefined) {
       failed += 1
-      console.log(`FAILED for ${failure.input.length} bytes: ${Buffer.from(failure.input).toString('hex', 0, 200)}\n${failure.problem}`)
+      console.log(
+        `FAILED for ${failure.input.length} bytes: ${Buffer.from(failure.input).toString('hex', 0, 200)}\n${failure.problem}`
+      )
       console.log(`again: npm run long -- fuzz --seed ${values.seed} --only '${target.name}'`)
     }
     // Lets the output through.

@@ -16,7 +16,9 @@ export function some<Value>(arbitrary: fc.Arbitrary<Value>): readonly Value[] {
 export const key: Uint8Array = encodeUtf8('cart:42')
 export const signer: MemberSigner = simulatedSigner(peerName(0))
 export const fixedRandom: Random = { bytes: length => new Uint8Array(length).fill(7) }
-export const records: readonly WholeRecord[] = some(messagesByType.replicate).map(({ record }) => toldWhole(record))
+export const records: readonly WholeRecord[] = some(messagesByType.replicate).map(({ record }) =>
+  toldWhole(record)
+)
 
 const grants = [
   { prefix: key, read: true, write: true },

@@ -3,7 +3,14 @@ import assert from 'node:assert/strict'
 import type fc from 'fast-check'
 import { checkAddress, parseAddress } from '../../../src/adapters/libp2p/addresses.ts'
 import { FrameDecoder } from '../../../src/adapters/libp2p/frame-decoder.ts'
-import { readCredit, readHello, readRefusal, writeCredit, writeHello, writeRefusal } from '../../../src/adapters/libp2p/hello.ts'
+import {
+  readCredit,
+  readHello,
+  readRefusal,
+  writeCredit,
+  writeHello,
+  writeRefusal
+} from '../../../src/adapters/libp2p/hello.ts'
 import { addressesIn, ownPeerList } from '../../../src/adapters/libp2p/peer-list.ts'
 import { ed25519Identity } from '../../../src/adapters/identity/ed25519-identity.ts'
 import { decodeUtf8, encodeUtf8, Reader } from '../../../src/core/codec.ts'
@@ -41,13 +48,24 @@ export const targets: readonly Target[] = [
     seeds: some(messagesByType.handoff).map(({ entries }) => packItems(noItems, entries)),
     read: bytes => packItems(noItems, unpackItems(noItems, bytes))
   },
-  { name: 'wire: member record', seeds: members.map(encodeMember), read: bytes => encodeMember(decodeMember(bytes)) },
+  {
+    name: 'wire: member record',
+    seeds: members.map(encodeMember),
+    read: bytes => encodeMember(decodeMember(bytes))
+  },
   {
     name: 'wire: greeting',
-    seeds: members.map(member => encodeHello({ cluster: 'shop', partitions: 1024, replicas: 3 }, { member, timeMs: 5 })),
+    seeds: members.map(member =>
+      encodeHello({ cluster: 'shop', partitions: 1024, replicas: 3 }, { member, timeMs: 5 })
+    ),
     read: bytes => written(out => helloCodec.write(out, helloCodec.read(new Reader(bytes))))
   },
-  { name: 'wire: sealed greeting', form: 'sealed', seeds: [seal.close(peerId, key)], read: bytes => seal.open(peerId, bytes) },
+  {
+    name: 'wire: sealed greeting',
+    form: 'sealed',
+    seeds: [seal.close(peerId, key)],
+    read: bytes => seal.open(peerId, bytes)
+  },
   {
     name: 'wire: frames',
     seeds: [Uint8Array.of(0, 0, 0, 1, 5, 0, 0, 0, 8, 0, ...key)],
@@ -58,18 +76,23 @@ export const targets: readonly Target[] = [
           out.raw(frame)
         })
         const chunkBytes = 1 + (bytes.length % 11)
-        for (let at = 0; at < bytes.length; at += chunkBytes) decoder.push(bytes.subarray(at, at + chunkBytes))
+        for (let at = 0; at < bytes.length; at += chunkBytes)
+          decoder.push(bytes.subarray(at, at + chunkBytes))
         out.raw(bytes.subarray(bytes.length - decoder.pendingBytes))
       })
   },
   {
     name: 'wire: hello frame',
-    seeds: [written(out => writeHello(out, { startedMs: 1e12, session: 'ab'.repeat(8), greeting: key }))],
+    seeds: [
+      written(out => writeHello(out, { startedMs: 1e12, session: 'ab'.repeat(8), greeting: key }))
+    ],
     read: bytes => written(out => writeHello(out, readHello(bytes)))
   },
   {
     name: 'wire: refusal frame',
-    seeds: [written(out => writeRefusal(out, { code: 'ERR_NOT_ADMITTED', message: 'Not admitted: é.' }))],
+    seeds: [
+      written(out => writeRefusal(out, { code: 'ERR_NOT_ADMITTED', message: 'Not admitted: é.' }))
+    ],
     read: bytes => written(out => writeRefusal(out, readRefusal(bytes)))
   },
   {
@@ -84,7 +107,9 @@ export const targets: readonly Target[] = [
     read: bytes => {
       const text = decodeUtf8(bytes) ?? ''
       const parsed = parseAddress(text)
-      return checkAddress(text) === undefined && parsed !== undefined ? encodeUtf8(parsed.text) : undefined
+      return checkAddress(text) === undefined && parsed !== undefined
+        ? encodeUtf8(parsed.text)
+        : undefined
     }
   },
   {
@@ -92,7 +117,10 @@ export const targets: readonly Target[] = [
     form: 'stable',
     seeds: [encodeUtf8(ownPeerList(peerId, addresses, true))],
     read: bytes => {
-      const join = addressesIn(Buffer.from(bytes).toString('utf8', 0, peerListBytesMax), 'https://shop.example')
+      const join = addressesIn(
+        Buffer.from(bytes).toString('utf8', 0, peerListBytesMax),
+        'https://shop.example'
+      )
       return join.length === 0 ? undefined : encodeUtf8(JSON.stringify({ join }))
     }
   },
@@ -115,7 +143,12 @@ export const targets: readonly Target[] = [
     form: 'stable',
     seeds: [clientTicket],
     read: bytes => {
-      const terms = checkTicket(bytes, signer.peerId, { cluster: 'shop', keys: [signer.peerId] }, simulatedVerifier)
+      const terms = checkTicket(
+        bytes,
+        signer.peerId,
+        { cluster: 'shop', keys: [signer.peerId] },
+        simulatedVerifier
+      )
       assert.deepEqual(terms, readTicket(clientTicket).terms)
       return clientTicket
     }

@@ -6,22 +6,47 @@ import { createInterface } from 'node:readline'
 import { cleanEnvironment } from '../../setup/installed.ts'
 import { resultOf } from '../../setup/program-process.ts'
 
-/** Enough for an install from git, which installs the tools and builds. A process that does not end by itself fails after this. */
+/**
+ * Enough for an install from git, which installs the tools and builds. A process that does not end
+ * by itself fails after this.
+ */
 const timeoutMs = 600_000
 
 /** The checkout's tools stay out of reach, so that an install cannot depend on them. */
-const userPath = [dirname(process.execPath), ...(process.env['PATH'] ?? '').split(delimiter).filter(path => !path.endsWith('.bin'))]
+const userPath = [
+  dirname(process.execPath),
+  ...(process.env['PATH'] ?? '').split(delimiter).filter(path => !path.endsWith('.bin'))
+]
 
-function start(folder: string, [command = '', ...words]: readonly string[], environment: object): ChildProcessWithoutNullStreams {
-  const env = { ...cleanEnvironment(), PATH: userPath.join(delimiter), DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1', ...environment }
-  const child = spawn(command, words, { cwd: folder, env, timeout: timeoutMs, killSignal: 'SIGKILL' })
+function start(
+  folder: string,
+  [command = '', ...words]: readonly string[],
+  environment: object
+): ChildProcessWithoutNullStreams {
+  const env = {
+    ...cleanEnvironment(),
+    PATH: userPath.join(delimiter),
+    DENO_NO_UPDATE_CHECK: '1',
+    DO_NOT_TRACK: '1',
+    ...environment
+  }
+  const child = spawn(command, words, {
+    cwd: folder,
+    env,
+    timeout: timeoutMs,
+    killSignal: 'SIGKILL'
+  })
   const kill = (): void => void child.kill('SIGKILL')
   process.prependListener('exit', kill)
   return child.on('exit', () => process.off('exit', kill))
 }
 
 /** The standard output of a command that must end with 0. */
-export async function succeed(folder: string, words: readonly string[], environment: object = {}): Promise<string> {
+export async function succeed(
+  folder: string,
+  words: readonly string[],
+  environment: object = {}
+): Promise<string> {
   const { code, text, stderr } = await resultOf(start(folder, words, environment))
   assert.equal(code, 0, `${words.join(' ')} ended with ${code}\n${text}\n${stderr}`)
   return text
@@ -34,12 +59,22 @@ export interface Served extends Disposable {
   stop(): Promise<void>
 }
 
-export async function serve(folder: string, words: readonly string[], environment: object = {}): Promise<Served> {
+export async function serve(
+  folder: string,
+  words: readonly string[],
+  environment: object = {}
+): Promise<Served> {
   const child = start(folder, [...words, '--json'], environment)
   const ended = resultOf(child)
   const ready = await new Promise<string>((resolve, reject) => {
-    createInterface({ input: child.stdout }).on('line', line => line.includes('"ready"') && resolve(line))
-    ended.then(({ stderr }) => reject(new Error(`${words.join(' ')} ended before it was ready\n${stderr}`)), reject)
+    createInterface({ input: child.stdout }).on(
+      'line',
+      line => line.includes('"ready"') && resolve(line)
+    )
+    ended.then(
+      ({ stderr }) => reject(new Error(`${words.join(' ')} ended before it was ready\n${stderr}`)),
+      reject
+    )
   })
   return {
     ready: JSON.parse(ready) as Served['ready'],

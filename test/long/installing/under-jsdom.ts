@@ -21,6 +21,8 @@ test('a component gets a peer in memory', async () => {
 
 test('a peer says why it cannot join another', async () => {
   const first = await createPeer({ cluster: 'shop', storage: 'memory' })
-  await expect(createPeer({ cluster: 'shop', storage: 'memory', join: first.status().addresses })).rejects.toThrow(/jsdom/)
+  await expect(
+    createPeer({ cluster: 'shop', storage: 'memory', join: first.status().addresses })
+  ).rejects.toThrow(/jsdom/)
   await first.stop()
 })

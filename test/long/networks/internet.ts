@@ -27,7 +27,9 @@ function shell(script: string, input = ''): void {
 
 export function createInternet(): void {
   if (process.pid !== 1)
-    throw new Error('This changes the network: start it by `npm run long -- networks`, which gives it namespaces of its own.')
+    throw new Error(
+      'This changes the network: start it by `npm run long -- networks`, which gives it namespaces of its own.'
+    )
   shell(`mount -t tmpfs tmpfs /run
     ip link set lo up
     ip address add ${serverIp} dev lo
@@ -35,12 +37,23 @@ export function createInternet(): void {
     echo 1 > /proc/sys/net/ipv4/ip_forward`)
 }
 
-/** `app.example` is the page, `second.example` the second edge peer, and any other name the first. */
+/**
+ * `app.example` is the page, `second.example` the second edge peer, and any other name the first.
+ */
 export function startServers(pagePort: string): void {
   createServer()
-    .on('upgrade', (_, socket) => socket.on('error', () => {}).write('HTTP/1.1 101 OK\r\nConnection: upgrade\r\nUpgrade: silence\r\n\r\n'))
+    .on('upgrade', (_, socket) =>
+      socket
+        .on('error', () => {})
+        .write('HTTP/1.1 101 OK\r\nConnection: upgrade\r\nUpgrade: silence\r\n\r\n')
+    )
     .listen(silentPort, '127.0.0.1')
-  const backends = Object.entries({ app: pagePort, shop: edgePorts[0], second: edgePorts[1], silent: silentPort })
+  const backends = Object.entries({
+    app: pagePort,
+    shop: edgePorts[0],
+    second: edgePorts[1],
+    silent: silentPort
+  })
   writeFileSync(
     '/run/haproxy.cfg',
     `global
@@ -57,15 +70,24 @@ export function startServers(pagePort: string): void {
   shell(`openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=example -keyout /run/site.pem.key -out /run/site.pem
     haproxy -D -f /run/haproxy.cfg`)
   const account = `--lt-cred-mech --realm example --user ${turnUser.username}:${turnUser.credential} --db /run/turn.db`
-  spawn('turnserver', `-n -L ${serverIp} -E ${serverIp} --no-tls --no-dtls --no-cli --log-file stdout ${account}`.split(' '), {
-    stdio: 'ignore'
-  })
+  spawn(
+    'turnserver',
+    `-n -L ${serverIp} -E ${serverIp} --no-tls --no-dtls --no-cli --log-file stdout ${account}`.split(
+      ' '
+    ),
+    {
+      stdio: 'ignore'
+    }
+  )
 }
 
 /** Resolves when the proxy has cut a tunnel that carries nothing. */
 export async function silentTunnelCut(): Promise<void> {
   const headers = { host: 'silent.example', connection: 'upgrade', upgrade: 'silence' }
-  const [, socket] = (await once(request({ host: serverIp, headers, rejectUnauthorized: false }).end(), 'upgrade')) as [unknown, Duplex]
+  const [, socket] = (await once(
+    request({ host: serverIp, headers, rejectUnauthorized: false }).end(),
+    'upgrade'
+  )) as [unknown, Duplex]
   await once(socket.resume(), 'close')
 }
 
@@ -87,12 +109,23 @@ export function openHome(n: number): Promise<Browser> {
     ip -n home${n} route add default via 192.168.${n}.1
     ip netns exec router${n} sh -c 'echo 1 > /proc/sys/net/ipv4/ip_forward'`)
   const executablePath = `/run/browser${n}`
-  writeFileSync(executablePath, `#!/bin/sh\nexec ip netns exec home${n} '${ensureBrowser()}' "$@"\n`, { mode: 0o755 })
-  const args = [...chromiumFlags, '--no-proxy-server', '--ignore-certificate-errors', `--host-resolver-rules=MAP *.example ${serverIp}`]
+  writeFileSync(
+    executablePath,
+    `#!/bin/sh\nexec ip netns exec home${n} '${ensureBrowser()}' "$@"\n`,
+    { mode: 0o755 }
+  )
+  const args = [
+    ...chromiumFlags,
+    '--no-proxy-server',
+    '--ignore-certificate-errors',
+    `--host-resolver-rules=MAP *.example ${serverIp}`
+  ]
   return chromium.launch({ executablePath, args })
 }
 
-/** A plain router keeps the source port; a symmetric one takes a random port for each destination. */
+/**
+ * A plain router keeps the source port; a symmetric one takes a random port for each destination.
+ */
 export function setRouter(n: number, router: Router): void {
   shell(
     `ip netns exec router${n} nft -f -`,

@@ -25,7 +25,9 @@ async function start(options: PeerOptions): Promise<Home> {
     const nowMs = performance.now() - beginMs
     for (const link of home.peer.status().links) {
       const before = home.links[link.peer]
-      const isSame = before?.way === link.way && (before.obstacle?.reason === 'turn') === (link.obstacle?.reason === 'turn')
+      const isSame =
+        before?.way === link.way &&
+        (before.obstacle?.reason === 'turn') === (link.obstacle?.reason === 'turn')
       const firstMs = before === undefined || before.way === 'none' ? nowMs : before.firstMs
       home.links[link.peer] = { ...link, firstMs, presentMs: isSame ? before.presentMs : nowMs }
     }

@@ -1,13 +1,24 @@
 /**
- * `npm run long -- deployment [prometheus service container compose]`: the files of `src/cli/deploy/` with the real tools.
+ * `npm run long -- deployment [prometheus service container compose]`: the files of
+ * `src/cli/deploy/` with the real tools.
  *
- * For Linux, as root. On Debian: `apt-get install prometheus buildah systemd`. `docker-compose` must be of version 2 or later, and needs
- * no engine. No image is downloaded.
+ * For Linux, as root. On Debian: `apt-get install prometheus buildah systemd`. `docker-compose`
+ * must be of version 2 or later, and needs no engine. No image is downloaded.
  */
 import assert from 'node:assert/strict'
 import { execFileSync, spawn, type ChildProcess, type SpawnOptions } from 'node:child_process'
 import { once } from 'node:events'
-import { chmodSync, chownSync, cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  chownSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { freePorts } from '../../../src/cli/start/listen.ts'
@@ -37,7 +48,11 @@ const isOk = (url: string): Promise<boolean> =>
     () => false
   )
 
-function background(program: string, words: readonly string[], options: SpawnOptions = {}): ChildProcess {
+function background(
+  program: string,
+  words: readonly string[],
+  options: SpawnOptions = {}
+): ChildProcess {
   const child = spawn(program, words, { stdio: ['ignore', 'pipe', 'inherit'], ...options })
   children.push(child)
   return child
@@ -61,7 +76,11 @@ async function prometheus(): Promise<void> {
   const flags = ['--cluster', 'shop', '--metrics-port', '0']
   const first = new RunningPeer(join(folder, 'first'), flags)
   children.push(first.child)
-  const second = new RunningPeer(join(folder, 'second'), [...flags, '--join', (await first.addresses())[0] ?? ''])
+  const second = new RunningPeer(join(folder, 'second'), [
+    ...flags,
+    '--join',
+    (await first.addresses())[0] ?? ''
+  ])
   children.push(second.child)
   await first.knows([second])
   execFileSync('promtool', ['check', 'metrics'], { input: await scrape(first) })
@@ -81,12 +100,25 @@ async function prometheus(): Promise<void> {
   await poll('Prometheus', () => isOk(`http://${host}/-/ready`))
   const hasData = (query: string): Promise<void> =>
     poll(query, async () => {
-      await runCommand(['put', 'key', '--value', 'value', '--w', '1', '--r', '1', '--data', first.data])
+      await runCommand([
+        'put',
+        'key',
+        '--value',
+        'value',
+        '--w',
+        '1',
+        '--r',
+        '1',
+        '--data',
+        first.data
+      ])
       const reply = await fetch(`http://${host}/api/v1/query?query=${encodeURIComponent(query)}`)
       const { data } = (await reply.json()) as { data: { result: { value: [number, string] }[] } }
       return data.result.some(({ value }) => value[1] !== 'NaN')
     })
-  const { panels } = JSON.parse(deployFile('dashboard.json')) as { panels: { targets: { expr: string }[] }[] }
+  const { panels } = JSON.parse(deployFile('dashboard.json')) as {
+    panels: { targets: { expr: string }[] }[]
+  }
   const shown = panels
     .flatMap(panel => panel.targets)
     .map(({ expr }) => expr.replaceAll('$instance', '.+').replaceAll('$__rate_interval', '1m'))
@@ -95,7 +127,8 @@ async function prometheus(): Promise<void> {
   )
   for (const query of [...shown, ...measured]) await hasData(query)
   await second.stop('SIGKILL')
-  for (const name of ['DynameshDown', 'DynameshServerUnreachable']) await hasData(`ALERTS{alertname="${name}"}`)
+  for (const name of ['DynameshDown', 'DynameshServerUnreachable'])
+    await hasData(`ALERTS{alertname="${name}"}`)
   server.kill()
   await Promise.all([once(server, 'exit'), first.stop()])
   console.log(
@@ -109,27 +142,52 @@ async function service(): Promise<void> {
   const { folder: installed } = project
   const state = usersFolder('state')
   const moved = (text: string): string =>
-    text.replaceAll('/opt/dynamesh', installed).replaceAll('/etc/dynamesh', folder).replaceAll('/var/lib/dynamesh', state)
+    text
+      .replaceAll('/opt/dynamesh', installed)
+      .replaceAll('/etc/dynamesh', folder)
+      .replaceAll('/var/lib/dynamesh', state)
   const unit = moved(deployFile('dynamesh.service'))
-  assert.deepEqual(run(folder, 'systemd-analyze', ['verify', saved('dynamesh.service', unit)]), { exitCode: 0, stdout: '', stderr: '' })
-  saved('config.json', moved(/^echo '(.*)'/m.exec(readText('docs/operating/servers.md'))?.[1] ?? ''))
+  assert.deepEqual(run(folder, 'systemd-analyze', ['verify', saved('dynamesh.service', unit)]), {
+    exitCode: 0,
+    stdout: '',
+    stderr: ''
+  })
+  saved(
+    'config.json',
+    moved(/^echo '(.*)'/m.exec(readText('docs/operating/servers.md'))?.[1] ?? '')
+  )
   chownSync(saved('secret', createSecret()), user, user)
   chmodSync(join(folder, 'secret'), 0o400)
   cpSync(process.execPath, join(folder, 'node'))
   const [program = '', ...words] = /^ExecStart=(.*)$/m.exec(unit)?.[1]?.split(' ') ?? []
-  const child = background(program, [...words, '--port', '0', '--ws-port', '0'], { uid: user, gid: user, cwd: '/', env: { PATH: folder } })
+  const child = background(program, [...words, '--port', '0', '--ws-port', '0'], {
+    uid: user,
+    gid: user,
+    cwd: '/',
+    env: { PATH: folder }
+  })
   await poll('/ready', () => isOk('http://127.0.0.1:4303/ready'))
   child.kill('SIGTERM')
   assert.deepEqual(await once(child, 'exit'), [0, null])
-  console.log('service: systemd-analyze has no complaint; ExecStart gets ready as an unprivileged user, and exits with 0 on SIGTERM')
+  console.log(
+    'service: systemd-analyze has no complaint; ExecStart gets ready as an unprivileged user, and exits with 0 on SIGTERM'
+  )
 }
 
-/** What the recipe needs of `node:24-slim`, from this machine: Node.js, npm, a shell, their libraries and the user `node`. */
+/**
+ * What the recipe needs of `node:24-slim`, from this machine: Node.js, npm, a shell, their
+ * libraries and the user `node`.
+ */
 function baseFiles(tarball: string): string {
   const root = join(folder, 'base')
-  const copy = (from: string, to = from): void => cpSync(realpathSync(from), join(root, to), { recursive: true })
+  const copy = (from: string, to = from): void =>
+    cpSync(realpathSync(from), join(root, to), { recursive: true })
   const tools = ['/bin/sh', '/bin/mkdir', '/bin/chown', '/usr/bin/env']
-  for (const file of new Set([...tools, ...(output('ldd', process.execPath, ...tools).match(/\/\S+(?= \()/g) ?? [])])) copy(file)
+  for (const file of new Set([
+    ...tools,
+    ...(output('ldd', process.execPath, ...tools).match(/\/\S+(?= \()/g) ?? [])
+  ]))
+    copy(file)
   copy(process.execPath, '/bin/node')
   copy(join(realpathSync(output('which', 'npm')), '../..'), '/npm')
   copy(tarball, '/dynamesh.tgz')
@@ -142,7 +200,14 @@ function baseFiles(tarball: string): string {
 
 async function container(): Promise<void> {
   project ??= installProject()
-  const store = ['--root', join(folder, 'images'), '--runroot', join(folder, 'running'), '--storage-driver', 'vfs']
+  const store = [
+    '--root',
+    join(folder, 'images'),
+    '--runroot',
+    join(folder, 'running'),
+    '--storage-driver',
+    'vfs'
+  ]
   const buildah = (...words: readonly string[]): string => output('buildah', ...store, ...words)
   const base = buildah('from', 'scratch')
   buildah('copy', base, baseFiles(project.tarball), '/')
@@ -210,21 +275,39 @@ async function container(): Promise<void> {
     }
     assert.deepEqual(await once(child, 'exit'), [0, null])
   }
-  console.log('container: built; runs unprivileged; healthy only while the peer runs; exits with 0 on SIGTERM; the volume keeps a value')
+  console.log(
+    'container: built; runs unprivileged; healthy only while the peer runs; exits with 0 on SIGTERM; the volume keeps a value'
+  )
 }
 
 interface ComposeModel {
-  readonly services: Readonly<Record<string, { command?: string[]; ports?: unknown; volumes: { source: string; target: string }[] }>>
-  readonly networks: { readonly default: { readonly ipam: { readonly config: readonly { readonly subnet: string }[] } } }
+  readonly services: Readonly<
+    Record<
+      string,
+      { command?: string[]; ports?: unknown; volumes: { source: string; target: string }[] }
+    >
+  >
+  readonly networks: {
+    readonly default: { readonly ipam: { readonly config: readonly { readonly subnet: string }[] } }
+  }
 }
 
-/** Compose reads the file. The commands of its edge peers then run as processes, at once and with ports in place of their names. */
+/**
+ * Compose reads the file. The commands of its edge peers then run as processes, at once and with
+ * ports in place of their names.
+ */
 async function compose(): Promise<void> {
-  const printed = async (...words: readonly string[]): Promise<string> => (await runCommand(words)).text.trim()
+  const printed = async (...words: readonly string[]): Promise<string> =>
+    (await runCommand(words)).text.trim()
   const keyFile = join(folder, 'shop.key')
-  saved('.env', `PACKAGE=https://files.example/dynamesh.tgz\nAUTHORITY=${await printed('key', keyFile)}\n`)
+  saved(
+    '.env',
+    `PACKAGE=https://files.example/dynamesh.tgz\nAUTHORITY=${await printed('key', keyFile)}\n`
+  )
   const file = saved('compose.yaml', deployFile('compose.yaml'))
-  const { services, networks } = JSON.parse(output('docker-compose', '--file', file, 'config', '--format', 'json')) as ComposeModel
+  const { services, networks } = JSON.parse(
+    output('docker-compose', '--file', file, 'config', '--format', 'json')
+  ) as ComposeModel
   const names = [...deployFile('Caddyfile').matchAll(/(\w+):4302/g)].map(([, name = '']) => name)
   assert.deepEqual(Object.keys(services), [...names, 'proxy'])
   const ports = await freePorts('127.0.0.1', names.length)
@@ -233,15 +316,22 @@ async function compose(): Promise<void> {
     const { command = [], ports: published, volumes } = services[name] ?? assert.fail(name)
     assert.equal(published, undefined)
     assert.ok(command.includes(`--proxy=${networks.default.ipam.config[0]?.subnet}`))
-    const source = (target: string): string => volumes.find(each => each.target === target)?.source ?? assert.fail(target)
+    const source = (target: string): string =>
+      volumes.find(each => each.target === target)?.source ?? assert.fail(target)
     const [data, tickets] = [join(folder, source('/data')), source('/ticket')]
     const peerId = await printed('id', '--data', data)
     mkdirSync(tickets, { recursive: true })
-    writeFileSync(join(tickets, 'edge.ticket'), await printed('ticket', peerId, '--cluster=shop', '--key-file', keyFile, '--role=replica'))
+    writeFileSync(
+      join(tickets, 'edge.ticket'),
+      await printed('ticket', peerId, '--cluster=shop', '--key-file', keyFile, '--role=replica')
+    )
     const words = command.map(word =>
       word
         .replace('=/ticket/', `=${tickets}/`)
-        .replace(/(\w+)\/tcp\/4301/, (_, host: string) => `localhost/tcp/${ports[names.indexOf(host)]}`)
+        .replace(
+          /(\w+)\/tcp\/4301/,
+          (_, host: string) => `localhost/tcp/${ports[names.indexOf(host)]}`
+        )
     )
     starts.push(() => new RunningPeer(data, words, undefined, ports[index]))
   }
@@ -249,9 +339,16 @@ async function compose(): Promise<void> {
   children.push(...peers.map(({ child }) => child))
   for (const peer of peers) await peer.knows(peers.filter(other => other !== peer))
   for (const peer of peers) assert.equal(await peer.stop(), 0)
-  console.log('compose: the file is valid; the commands of its edge peers form one cluster at their first start')
+  console.log(
+    'compose: the file is valid; the commands of its edge peers form one cluster at their first start'
+  )
 }
 
-const checks: Readonly<Record<string, () => Promise<void>>> = { prometheus, service, container, compose }
+const checks: Readonly<Record<string, () => Promise<void>>> = {
+  prometheus,
+  service,
+  container,
+  compose
+}
 for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys(checks))
   await (checks[name] ?? assert.fail(`the checks are: ${Object.keys(checks).join(', ')}`))()

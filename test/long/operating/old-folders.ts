@@ -1,6 +1,7 @@
 /**
- * `npm run long -- old-folders`: an upgrade as a user makes it. The commit that is checked out is installed from a git URL into an empty
- * project. Its `dynamesh start` opens the folders of every release, and a page that is bundled from it reads them and writes on.
+ * `npm run long -- old-folders`: an upgrade as a user makes it. The commit that is checked out is
+ * installed from a git URL into an empty project. Its `dynamesh start` opens the folders of every
+ * release, and a page that is bundled from it reads them and writes on.
  */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
@@ -24,7 +25,10 @@ process.on('exit', () => {
   rmSync(project, { recursive: true, force: true, maxRetries: 5 })
 })
 
-const commit = execFileSync('git', ['rev-parse', 'HEAD'], { cwd: projectFolder, encoding: 'utf8' }).trim()
+const commit = execFileSync('git', ['rev-parse', 'HEAD'], {
+  cwd: projectFolder,
+  encoding: 'utf8'
+}).trim()
 const url = `git+${pathToFileURL(projectFolder).href}#${commit}`
 console.log(`npm install ${url}`)
 writeFileSync(join(project, 'package.json'), JSON.stringify({ name: 'empty', private: true }))
@@ -38,7 +42,10 @@ const program = join(project, 'node_modules', 'dynamesh', 'dist', 'cli', 'main.j
 const [browser, page] = await Promise.all([startBrowser(), serveDevicePage(project, 'dynamesh')])
 
 /** Starts a server on each folder in `copy`, and answers their addresses for pages. */
-async function serve({ expected: { options, folders } }: Release, copy: string): Promise<readonly string[]> {
+async function serve(
+  { expected: { options, folders } }: Release,
+  copy: string
+): Promise<readonly string[]> {
   const secretFile = join(copy, 'secret')
   if (options.secret !== undefined) writeFileSync(secretFile, options.secret, { mode: 0o600 })
   const words = [
@@ -50,7 +57,11 @@ async function serve({ expected: { options, folders } }: Release, copy: string):
   ]
   const addresses: string[] = []
   for (const [name, { peerId }] of Object.entries(folders)) {
-    const server = new RunningPeer(join(copy, name), [...words, ...addresses.flatMap(address => ['--join', address])], program)
+    const server = new RunningPeer(
+      join(copy, name),
+      [...words, ...addresses.flatMap(address => ['--join', address])],
+      program
+    )
     running.push(server)
     assert.equal((await server.ready())['peerId'], peerId)
     addresses.push(...(await server.addresses()).filter(address => address.includes('/ws')))
@@ -58,13 +69,29 @@ async function serve({ expected: { options, folders } }: Release, copy: string):
   return addresses
 }
 
-/** Opens a page that has never seen the cluster and stores nothing for it, and waits until the servers show it all of `data`. */
-async function visit({ expected: { options, folders } }: Release, addresses: readonly string[], data: StoredData): Promise<Device> {
+/**
+ * Opens a page that has never seen the cluster and stores nothing for it, and waits until the
+ * servers show it all of `data`.
+ */
+async function visit(
+  { expected: { options, folders } }: Release,
+  addresses: readonly string[],
+  data: StoredData
+): Promise<Device> {
   const device = await Device.open(browser, page)
-  await device.call('start', { ...options, storage: 'visitor', weight: 0, listen: [], join: addresses })
-  const losses = (): Promise<readonly string[]> => device.call('losses', data, { r: Object.keys(folders).length })
+  await device.call('start', {
+    ...options,
+    storage: 'visitor',
+    weight: 0,
+    listen: [],
+    join: addresses
+  })
+  const losses = (): Promise<readonly string[]> =>
+    device.call('losses', data, { r: Object.keys(folders).length })
   // If the wait is in vain, the list of what is missing says more than its error.
-  await poll('the page reads every value', async () => (await losses()).length === 0).catch(() => undefined)
+  await poll('the page reads every value', async () => (await losses()).length === 0).catch(
+    () => undefined
+  )
   assert.deepEqual(await losses(), [])
   return device
 }
@@ -79,7 +106,10 @@ for (const release of releases) {
   const writer = await visit(release, addresses, release.data)
   const changed = await writer.call('writeOn', release.data)
   await writer.call('put', 'new key', 'written after the upgrade')
-  const written = { ...changed, keys: [...changed.keys, { key: 'new key', values: ['written after the upgrade'] }] }
+  const written = {
+    ...changed,
+    keys: [...changed.keys, { key: 'new key', values: ['written after the upgrade'] }]
+  }
   const reader = await visit(release, addresses, written)
   await Promise.all([writer.close(), reader.close()])
   await stopServers()

@@ -1,7 +1,9 @@
 /**
- * `npm run long -- wire-versions`: three server processes go from this wire version to the next, one at a time and under load.
+ * `npm run long -- wire-versions`: three server processes go from this wire version to the next,
+ * one at a time and under load.
  *
- * The next version is a copy of the sources with a new field in every read and write. This version's strict reader refuses that field.
+ * The next version is a copy of the sources with a new field in every read and write. This
+ * version's strict reader refuses that field.
  */
 import assert from 'node:assert/strict'
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
@@ -15,10 +17,14 @@ import { eventsOf, RollingCluster } from './rolling-cluster.ts'
 const [current, next] = [protocolVersions.max, protocolVersions.max + 1]
 const cluster = new RollingCluster()
 
-/** The program of a release that speaks `min` to `next`, and sends the new field from version `since` on. */
+/**
+ * The program of a release that speaks `min` to `next`, and sends the new field from version
+ * `since` on.
+ */
 function release(min: number, since: number): string {
   const copy = join(cluster.folder, `release-${min}-${since}`)
-  for (const part of ['src', 'package.json']) cpSync(join(projectFolder, part), join(copy, part), { recursive: true })
+  for (const part of ['src', 'package.json'])
+    cpSync(join(projectFolder, part), join(copy, part), { recursive: true })
   symlinkSync(join(projectFolder, 'node_modules'), join(copy, 'node_modules'), 'junction')
   const patch = (file: string, find: RegExp, replace: string): void => {
     const path = join(copy, 'src', 'protocol', file)
@@ -38,7 +44,10 @@ function release(min: number, since: number): string {
 
 const nextRelease = release(current, next)
 await cluster.start()
-const [one, other] = await Promise.all([createPeer(cluster.clientOptions), createPeer(cluster.clientOptions)])
+const [one, other] = await Promise.all([
+  createPeer(cluster.clientOptions),
+  createPeer(cluster.clientOptions)
+])
 for (const client of [one, one, other, other]) cluster.addWriter(client)
 const versions: number[] = [current, current, current]
 const steps = [
@@ -57,18 +66,29 @@ for (const [index, version, signal] of steps) {
   const upgraded = versions.filter(each => each === next).length
   for (const [at, server] of cluster.servers.entries()) {
     const links = samplesOf(await scrape(server))[`connections{wire_version="${next}"}`] ?? 0
-    assert.equal(links, versions[at] === next ? upgraded - 1 : 0, 'only upgraded pairs speak the next version')
+    assert.equal(
+      links,
+      versions[at] === next ? upgraded - 1 : 0,
+      'only upgraded pairs speak the next version'
+    )
     if (links > 0) assert.ok((await eventsOf(server, 'wire.added')) > 0, 'the new field arrives')
   }
   await cluster.assertNoFaults()
-  console.log(`${signal} of server ${index}: versions ${versions.join(' ')}, ${cluster.writes} writes acknowledged`)
+  console.log(
+    `${signal} of server ${index}: versions ${versions.join(' ')}, ${cluster.writes} writes acknowledged`
+  )
 }
 console.log(await cluster.verify())
 for (const client of [one, other]) assert.equal(client.metrics()['wire.malformed'], undefined)
 
 await cluster.restart(0, release(next, next))
-await assert.rejects(createPeer({ ...cluster.clientOptions, join: cluster.addresses.slice(0, 1) }), { code: 'ERR_WIRE_UNSUPPORTED' })
-console.log(`a release without version ${current} joins the upgraded servers, and refuses an old client with ERR_WIRE_UNSUPPORTED`)
+await assert.rejects(
+  createPeer({ ...cluster.clientOptions, join: cluster.addresses.slice(0, 1) }),
+  { code: 'ERR_WIRE_UNSUPPORTED' }
+)
+console.log(
+  `a release without version ${current} joins the upgraded servers, and refuses an old client with ERR_WIRE_UNSUPPORTED`
+)
 
 await cluster.restart(0, release(current, current))
 const reader = await createPeer(cluster.clientOptions)

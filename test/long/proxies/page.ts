@@ -1,5 +1,14 @@
-/** The page of `npm run long -- proxies`. It counts in some lists and watches them, and notes what its security policy blocks. */
-import { counter, createPeer, type Peer, type PeerOptions, type StoreError } from '../../../src/entry/browser.ts'
+/**
+ * The page of `npm run long -- proxies`. It counts in some lists and watches them, and notes what
+ * its security policy blocks.
+ */
+import {
+  counter,
+  createPeer,
+  type Peer,
+  type PeerOptions,
+  type StoreError
+} from '../../../src/entry/browser.ts'
 
 export interface Visit {
   readonly peer: Peer
@@ -30,10 +39,15 @@ export interface ShopPage {
 /** Enough lists for each edge peer to be the first owner of some. */
 const lists = 8
 const blocked: string[] = []
-addEventListener('securitypolicyviolation', event => blocked.push(`${event.violatedDirective} ${event.blockedURI}`))
+addEventListener('securitypolicyviolation', event =>
+  blocked.push(`${event.violatedDirective} ${event.blockedURI}`)
+)
 
 const start = (options: PeerOptions): Promise<Peer> =>
-  createPeer({ ...options, ticket: ({ peerId }) => (globalThis as unknown as ShopPage).ticketOf(peerId) })
+  createPeer({
+    ...options,
+    ticket: ({ peerId }) => (globalThis as unknown as ShopPage).ticketOf(peerId)
+  })
 
 async function flood(options: PeerOptions, perSecond: number): Promise<Outcomes> {
   const peer = await start(options)
@@ -53,7 +67,9 @@ async function flood(options: PeerOptions, perSecond: number): Promise<Outcomes>
 
 async function visit(options: PeerOptions): Promise<Visit> {
   const peer = await start(options)
-  const counts = Array.from({ length: lists }, (_, list) => peer.collection('count', { of: counter() }).in(String(list)))
+  const counts = Array.from({ length: lists }, (_, list) =>
+    peer.collection('count', { of: counter() }).in(String(list))
+  )
   const lives = counts.map(count => count.live())
   for (const live of lives) live.subscribe(() => {})
   const errors: string[] = []
@@ -63,7 +79,9 @@ async function visit(options: PeerOptions): Promise<Visit> {
   let [made, working] = [0, Promise.resolve()]
   const work = async (): Promise<void> => {
     while (!resting.signal.aborted) {
-      await counts[made++ % lists]?.update('n', (n = 0) => n + 1).catch((error: unknown) => errors.push(String(error)))
+      await counts[made++ % lists]
+        ?.update('n', (n = 0) => n + 1)
+        .catch((error: unknown) => errors.push(String(error)))
       await new Promise(resolve => setTimeout(resolve, editEveryMs))
     }
   }

@@ -1,6 +1,7 @@
 /**
- * Clients that increment counters. Each reads its own key and writes the next number with that context, one call at a time. A failed call
- * is retried through another peer until it succeeds or times out. Each client's last acknowledged number must be stored at the end.
+ * Clients that increment counters. Each reads its own key and writes the next number with that
+ * context, one call at a time. A failed call is retried through another peer until it succeeds or
+ * times out. Each client's last acknowledged number must be stored at the end.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isStoreError } from '../../../src/core/errors.ts'
@@ -38,17 +39,27 @@ export class PatientClients {
   #triedAgain = 0
   #turn = 0
 
-  /** The clients begin at once; `peers` may grow meanwhile. `name` keeps their keys apart from those of others. */
+  /**
+   * The clients begin at once; `peers` may grow meanwhile. `name` keeps their keys apart from those
+   * of others.
+   */
   constructor(name: string, peers: readonly PeerProcess[], settings: ClientSettings) {
     this.#peers = peers
     this.#settings = settings
-    this.#running = Array.from({ length: settings.count }, (_, index) => this.#count(`${name}-${index}`, index))
+    this.#running = Array.from({ length: settings.count }, (_, index) =>
+      this.#count(`${name}-${index}`, index)
+    )
   }
 
   /** The figures since the previous call. */
   take(): ClientFigures {
     const times = this.#times.splice(0)
-    const figures = { calls: times.length, triedAgain: this.#triedAgain, failed: this.#failed.splice(0), times }
+    const figures = {
+      calls: times.length,
+      triedAgain: this.#triedAgain,
+      failed: this.#failed.splice(0),
+      times
+    }
     this.#triedAgain = 0
     return figures
   }
@@ -65,7 +76,8 @@ export class PatientClients {
     for (const [key, number] of this.#acknowledged) {
       const answer = await this.#persist(0, key, peer => peer.get(key, { r, timeoutMs }))
       const numbers = answer?.siblings.map(({ text }) => Number(text)) ?? []
-      if (!numbers.some(each => each >= number)) found.push(`${key} is ${numbers.join(' and ') || 'nothing'}, ${number} was acknowledged`)
+      if (!numbers.some(each => each >= number))
+        found.push(`${key} is ${numbers.join(' and ') || 'nothing'}, ${number} was acknowledged`)
     }
     return found
   }
@@ -76,13 +88,22 @@ export class PatientClients {
       const known = await this.#persist(home, `get ${key}`, peer => peer.get(key, { r, timeoutMs }))
       if (known === undefined) continue
       const context = known.siblings.length === 0 ? undefined : known.context
-      const answer = await this.#persist(home, `put ${key}`, peer => peer.put(key, context, String(number), { w, timeoutMs }))
+      const answer = await this.#persist(home, `put ${key}`, peer =>
+        peer.put(key, context, String(number), { w, timeoutMs })
+      )
       if (answer !== undefined) this.#acknowledged.set(key, number)
     }
   }
 
-  /** Calls until it succeeds: first through the client's own peer, then through the others in turn. `undefined` when all tries failed. */
-  async #persist<Answer>(home: number, what: string, call: (peer: PeerProcess) => Promise<Answer>): Promise<Answer | undefined> {
+  /**
+   * Calls until it succeeds: first through the client's own peer, then through the others in turn.
+   * `undefined` when all tries failed.
+   */
+  async #persist<Answer>(
+    home: number,
+    what: string,
+    call: (peer: PeerProcess) => Promise<Answer>
+  ): Promise<Answer | undefined> {
     const startedAt = performance.now()
     const errors: string[] = []
     for (let attempt = 0; attempt < triesMax; attempt++) {

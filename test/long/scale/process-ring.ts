@@ -20,7 +20,11 @@ export class ProcessRing {
   readonly #settings: Pick<PeerSettings, 'flags' | 'secrets'>
   readonly #addresses = new Map<PeerProcess, string>()
 
-  constructor(folder: string, cluster: string, settings: Pick<PeerSettings, 'flags' | 'secrets'> = {}) {
+  constructor(
+    folder: string,
+    cluster: string,
+    settings: Pick<PeerSettings, 'flags' | 'secrets'> = {}
+  ) {
     this.#folder = folder
     this.#cluster = cluster
     this.#settings = settings
@@ -31,7 +35,8 @@ export class ProcessRing {
     const grown: PeerProcess[] = []
     await mkdir(this.#folder, { recursive: true })
     const ports = await freePorts(host, count * 2)
-    for (let index = 0; index < count; index++) grown.push(this.#create(ports.slice(index * 2, index * 2 + 2)))
+    for (let index = 0; index < count; index++)
+      grown.push(this.#create(ports.slice(index * 2, index * 2 + 2)))
     this.peers.push(...grown)
     await Promise.all(grown.map(peer => this.start(peer)))
     return grown
@@ -50,7 +55,8 @@ export class ProcessRing {
     for (;;) {
       const differences = await this.#differences()
       if (differences.length === 0) return
-      if (performance.now() > endsAt) throw new Error(`the peers did not find together: ${differences.slice(0, 5).join('; ')}`)
+      if (performance.now() > endsAt)
+        throw new Error(`the peers did not find together: ${differences.slice(0, 5).join('; ')}`)
       await sleep(pollMs)
     }
   }
@@ -82,7 +88,9 @@ export class ProcessRing {
   }
 
   async #differences(): Promise<readonly string[]> {
-    const statuses = await Promise.all(this.peers.map(async peer => ({ name: peer.name, status: await peer.status() })))
+    const statuses = await Promise.all(
+      this.peers.map(async peer => ({ name: peer.name, status: await peer.status() }))
+    )
     const found = statuses.flatMap(({ name, status: { state, members } }) => [
       ...(state === 'up' ? [] : [`${name} is ${state}`]),
       ...(members === this.peers.length ? [] : [`${name} sees ${members} members`])

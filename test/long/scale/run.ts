@@ -4,9 +4,10 @@
  *   npm run long -- scale                                  20 peers
  *   npm run long -- scale --peers 8 --seconds 3
  *
- * They start at the same time from nothing and must be one ring; then each is restarted in turn while clients read and write with R = W =
- * 2, and no call may fail after its retries; then one more joins; and a second ring grows from 1 peer, to show the throughput of
- * independent clients. Exits with 1 when a bound is missed or an acknowledged write is not there.
+ * They start at the same time from nothing and must be one ring; then each is restarted in turn
+ * while clients read and write with R = W = 2, and no call may fail after its retries; then one
+ * more joins; and a second ring grows from 1 peer, to show the throughput of independent clients.
+ * Exits with 1 when a bound is missed or an acknowledged write is not there.
  */
 import { existsSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -41,7 +42,9 @@ async function coldStart(ring: ProcessRing, count: number): Promise<void> {
   await ring.grow(count)
   await ring.untilWhole()
   const took = seconds(startedAt)
-  console.log(`${count} processes were one ring ${took.toFixed(1)} s after the first was started (at most ${coldStartSecondsMax} s)`)
+  console.log(
+    `${count} processes were one ring ${took.toFixed(1)} s after the first was started (at most ${coldStartSecondsMax} s)`
+  )
   need(took <= coldStartSecondsMax, `the cold start took ${took.toFixed(1)} s`)
 }
 
@@ -53,7 +56,10 @@ async function rollingRestart(ring: ProcessRing, clients: PatientClients): Promi
     await ring.untilUp(peer)
   }
   await ring.untilWhole()
-  tell(`rolling restart of ${ring.peers.length} peers in ${seconds(startedAt).toFixed(1)} s`, clients)
+  tell(
+    `rolling restart of ${ring.peers.length} peers in ${seconds(startedAt).toFixed(1)} s`,
+    clients
+  )
 }
 
 async function oneMore(ring: ProcessRing, clients: PatientClients): Promise<void> {
@@ -66,7 +72,9 @@ async function oneMore(ring: ProcessRing, clients: PatientClients): Promise<void
 function tell(what: string, clients: PatientClients): void {
   const { calls, triedAgain, failed, times } = clients.take()
   const speed = `p50 ${percentile(times, 0.5).toFixed(0)} ms, p99 ${percentile(times, 0.99).toFixed(0)} ms with retries`
-  console.log(`${what}: ${calls} calls, ${triedAgain} tried again, ${failed.length} failed; ${speed}`)
+  console.log(
+    `${what}: ${calls} calls, ${triedAgain} tried again, ${failed.length} failed; ${speed}`
+  )
   for (const each of failed.slice(0, 5)) problems.push(each)
 }
 
@@ -80,7 +88,12 @@ async function lifeOfARing(folder: string, count: number): Promise<void> {
     await clients.stop()
     const lost = await clients.lost()
     console.log(`acknowledged writes that are missing: ${lost.length}`)
-    problems.push(...lost, ...ring.peers.flatMap(({ name, complaints }) => complaints.map(complaint => `${name} ${complaint}`)))
+    problems.push(
+      ...lost,
+      ...ring.peers.flatMap(({ name, complaints }) =>
+        complaints.map(complaint => `${name} ${complaint}`)
+      )
+    )
   } finally {
     await ring.end()
   }
@@ -103,7 +116,8 @@ async function curve(folder: string, count: number, durationMs: number): Promise
   printCurve(points)
 }
 
-if (!existsSync(programFile)) throw new Error('Run `npm run build` first: the peers are processes of the built command line.')
+if (!existsSync(programFile))
+  throw new Error('Run `npm run build` first: the peers are processes of the built command line.')
 const folder = await mkdtemp(join(tmpdir(), 'dynamesh-scale-'))
 await lifeOfARing(join(folder, 'ring'), Number(values.peers))
 await curve(join(folder, 'curve'), Number(values.peers), Number(values.seconds) * 1000)

@@ -1,4 +1,7 @@
-/** The throughput of independent clients by number of peers, until the machine's cores are saturated. */
+/**
+ * The throughput of independent clients by number of peers, until the machine's cores are
+ * saturated.
+ */
 import { availableParallelism, cpus } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { printTable } from '../../setup/table.ts'
@@ -18,14 +21,22 @@ export interface CurvePoint {
   readonly failed: readonly string[]
 }
 
-/** Clients pause between calls and each peer has its own, so the offered load grows with the ring. */
+/**
+ * Clients pause between calls and each peer has its own, so the offered load grows with the ring.
+ */
 const clientsPerPeer = 10
 const thinkMs = 50
 /** Time in which the clients connect and the peers' code is compiled. */
 const warmUpMs = 1000
 
-export async function measureThroughput(ring: ProcessRing, durationMs: number): Promise<CurvePoint> {
-  const clients = new PatientClients(`curve-${ring.peers.length}`, ring.peers, { count: ring.peers.length * clientsPerPeer, thinkMs })
+export async function measureThroughput(
+  ring: ProcessRing,
+  durationMs: number
+): Promise<CurvePoint> {
+  const clients = new PatientClients(`curve-${ring.peers.length}`, ring.peers, {
+    count: ring.peers.length * clientsPerPeer,
+    thinkMs
+  })
   await sleep(warmUpMs)
   clients.take()
   const [startedAt, peersBefore, ownBefore, busyBefore] = [
@@ -68,23 +79,28 @@ export function printCurve(points: readonly CurvePoint[]): void {
     'cores of this script',
     'busy cores'
   ]
-  const rows = points.map(({ peers, callsPerSecond, p50Ms, p99Ms, peerCores, ownCores, busyCores }) => [
-    `${peers}`,
-    `${peers * clientsPerPeer}`,
-    callsPerSecond.toFixed(0),
-    (callsPerSecond / (peers * clientsPerPeer)).toFixed(1),
-    p50Ms.toFixed(1),
-    p99Ms.toFixed(1),
-    peerCores.toFixed(2),
-    ownCores.toFixed(2),
-    busyCores.toFixed(2)
-  ])
+  const rows = points.map(
+    ({ peers, callsPerSecond, p50Ms, p99Ms, peerCores, ownCores, busyCores }) => [
+      `${peers}`,
+      `${peers * clientsPerPeer}`,
+      callsPerSecond.toFixed(0),
+      (callsPerSecond / (peers * clientsPerPeer)).toFixed(1),
+      p50Ms.toFixed(1),
+      p99Ms.toFixed(1),
+      peerCores.toFixed(2),
+      ownCores.toFixed(2),
+      busyCores.toFixed(2)
+    ]
+  )
   printTable(header, rows)
 }
 
 /** Processor time that everything on this machine has used so far. */
 function busySeconds(): number {
-  return cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0) / 1000
+  return (
+    cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0) /
+    1000
+  )
 }
 
 export function percentile(values: readonly number[], share: number): number {

@@ -1,11 +1,16 @@
 /**
- * A reference model of the guarantees to callers: which writes were acknowledged, and which of them a read must show. It knows no rings,
- * clocks or copies: a write is there until somebody who had seen it wrote the key again.
+ * A reference model of the guarantees to callers: which writes were acknowledged, and which of them
+ * a read must show. It knows no rings, clocks or copies: a write is there until somebody who had
+ * seen it wrote the key again.
  */
 import type { PeerId, RequestId } from '../../../src/core/identifiers.ts'
 import { seenWritesMax } from '../../../src/core/limits.ts'
 import type { StoredRecord } from '../../../src/core/versions/record.ts'
-import { CausalHistory, type TrueWrite, type WriteState } from '../../../src/simulation/checks/causal-history.ts'
+import {
+  CausalHistory,
+  type TrueWrite,
+  type WriteState
+} from '../../../src/simulation/checks/causal-history.ts'
 import type { GetAnswer, PutAnswer } from '../../../src/simulation/run/client-call.ts'
 
 export class AcknowledgedWrites {
@@ -18,7 +23,10 @@ export class AcknowledgedWrites {
   readonly #repeated = new Set<RequestId>()
   /** Writes that were not yet on the disks of all owners when a disk was lost. */
   readonly #exposed = new Set<RequestId>()
-  /** Since when the cluster has been at rest with nothing but joins and leaves after it; `undefined` once something else has happened. */
+  /**
+   * Since when the cluster has been at rest with nothing but joins and leaves after it; `undefined`
+   * once something else has happened.
+   */
   #calmSinceMs: number | undefined = 0
   /** Writes that were acknowledged before this time are on the disks of all owners. */
   #lastRestMs = 0
@@ -29,7 +37,12 @@ export class AcknowledgedWrites {
     this.#forgetsGraves = forgetsGraves
   }
 
-  begin(request: RequestId, key: string, value: string | undefined, seen: ReadonlySet<RequestId>): TrueWrite {
+  begin(
+    request: RequestId,
+    key: string,
+    value: string | undefined,
+    seen: ReadonlySet<RequestId>
+  ): TrueWrite {
     const write = this.#history.begin(request, key, value, seen)
     this.#all.push(write)
     return write
@@ -43,9 +56,16 @@ export class AcknowledgedWrites {
 
   answered(write: TrueWrite, answer: PutAnswer, nowMs: number): void {
     if (answer.status === 'ok') {
-      write.acknowledgedBy = new Map([...answer.acknowledged.map(peer => [peer, nowMs] as const), ...write.acknowledgedBy])
+      write.acknowledgedBy = new Map([
+        ...answer.acknowledged.map(peer => [peer, nowMs] as const),
+        ...write.acknowledgedBy
+      ])
       write.state = 'acknowledged'
-    } else write.state = stateAfterFailure(write.state, answer.mayHaveHappened || this.#repeated.has(write.request))
+    } else
+      write.state = stateAfterFailure(
+        write.state,
+        answer.mayHaveHappened || this.#repeated.has(write.request)
+      )
   }
 
   /** All writes that a reader of this record has seen, directly or through others. */
@@ -53,45 +73,68 @@ export class AcknowledgedWrites {
     return this.#history.pastOf(record.siblings.map(({ request }) => request))
   }
 
-  /** Peers are away or cut off: reads and writes may miss each other until the cluster is at rest again. */
+  /**
+   * Peers are away or cut off: reads and writes may miss each other until the cluster is at rest
+   * again.
+   */
   disturbed(): void {
     this.#calmSinceMs = undefined
   }
 
-  /** Records a disk loss. No other may follow until the cluster has settled: two acknowledgements only survive one loss. */
+  /**
+   * Records a disk loss. No other may follow until the cluster has settled: two acknowledgements
+   * only survive one loss.
+   */
   lostDisk(): void {
     this.disturbed()
     for (const write of this.#all) if (!this.#isAtRest(write)) this.#exposed.add(write.request)
   }
 
-  /** All peers run, are connected, and have handed over what they owed, including everything that was acknowledged before `sinceMs`. */
+  /**
+   * All peers run, are connected, and have handed over what they owed, including everything that
+   * was acknowledged before `sinceMs`.
+   */
   rested(sinceMs: number, nowMs: number): void {
     this.#lastRestMs = sinceMs
     this.#calmSinceMs = nowMs
   }
 
   /**
-   * Checks a read. Without faults it must see every acknowledged write, because R + W > N. Otherwise it may be stale, but must not report a
-   * key that all owners hold as absent. `isEvicted` means that owners may have been evicted along with their keys.
+   * Checks a read. Without faults it must see every acknowledged write, because R + W > N.
+   * Otherwise it may be stale, but must not report a key that all owners hold as absent.
+   * `isEvicted` means that owners may have been evicted along with their keys.
    */
-  read(key: string, by: PeerId, { from, r, replied, values }: GetAnswer, begunAtMs: number, isEvicted: boolean): void {
+  read(
+    key: string,
+    by: PeerId,
+    { from, r, replied, values }: GetAnswer,
+    begunAtMs: number,
+    isEvicted: boolean
+  ): void {
     if (from !== 'owners' || r < 2) return
     const isCalm = this.#calmSinceMs !== undefined && begunAtMs >= this.#calmSinceMs
     if (!isCalm && (isEvicted || values.length > 0)) return
     for (const write of this.#missingIn(key, values)) {
-      const isExpected = isCalm ? write.acknowledgedBy.size > 1 && acknowledgedAtMs(write) < begunAtMs : this.#isAtRest(write)
+      const isExpected = isCalm
+        ? write.acknowledgedBy.size > 1 && acknowledgedAtMs(write) < begunAtMs
+        : this.#isAtRest(write)
       if (isExpected)
-        this.problems.push(`${isCalm ? 'STALE' : 'NOTHING'}: ${by} reads ${key} from ${replied.join()} without ${nameOf(write)}`)
+        this.problems.push(
+          `${isCalm ? 'STALE' : 'NOTHING'}: ${by} reads ${key} from ${replied.join()} without ${nameOf(write)}`
+        )
     }
   }
 
   /** What a key holds at the end, when everything is at rest. */
   finalState(key: string, values: readonly string[]): void {
-    for (const write of this.#missingIn(key, values)) this.problems.push(`LOST: ${key} ends without ${nameOf(write)}`)
-    if (new Set(values).size < values.length) this.problems.push(`TWICE: ${key} ends with ${values.map(shortened).join(', ')}`)
+    for (const write of this.#missingIn(key, values))
+      this.problems.push(`LOST: ${key} ends without ${nameOf(write)}`)
+    if (new Set(values).size < values.length)
+      this.problems.push(`TWICE: ${key} ends with ${values.map(shortened).join(', ')}`)
     for (const value of values) {
       const write = this.#history.of(key).find(each => each.value === value)
-      if (write === undefined || write.state === 'refused') this.problems.push(`INVENTED: ${key} ends with ${shortened(value)}`)
+      if (write === undefined || write.state === 'refused')
+        this.problems.push(`INVENTED: ${key} ends with ${shortened(value)}`)
       else this.#checkReplaced(write)
     }
   }
@@ -101,15 +144,22 @@ export class AcknowledgedWrites {
     const isRepeated = this.#repeated.has(write.request)
     // A retried request may come back when more writes followed than a context names.
     if (isRepeated && writes.length - writes.indexOf(write) > seenWritesMax) return
-    const replacing = writes.filter(({ state, seen }) => state === 'acknowledged' && seen.has(write.request))
+    const replacing = writes.filter(
+      ({ state, seen }) => state === 'acknowledged' && seen.has(write.request)
+    )
     const later = replacing.find(each => !this.#mayBeLost(each))
     if (later === undefined) return
     this.hasReturned = true
     if (!this.#forgetsGraves || replacing.every(({ value }) => value !== undefined))
-      this.problems.push(`RETURNED: ${write.key} ends with ${nameOf(write)}, which was replaced by ${nameOf(later)}`)
+      this.problems.push(
+        `RETURNED: ${write.key} ends with ${nameOf(write)}, which was replaced by ${nameOf(later)}`
+      )
   }
 
-  /** Acknowledged values missing from `values`. A value seen by a write of unknown outcome may be missing. */
+  /**
+   * Acknowledged values missing from `values`. A value seen by a write of unknown outcome may be
+   * missing.
+   */
   #missingIn(key: string, values: readonly string[]): readonly TrueWrite[] {
     const writes = this.#history.of(key)
     return writes.filter(
@@ -118,7 +168,8 @@ export class AcknowledgedWrites {
         write.value !== undefined &&
         !values.includes(write.value) &&
         !this.#mayBeLost(write) &&
-        writes.findLast(other => other.state !== 'refused' && other.seen.has(write.request)) === undefined
+        writes.findLast(other => other.state !== 'refused' && other.seen.has(write.request)) ===
+          undefined
     )
   }
 

@@ -1,4 +1,7 @@
-/** Callers who read and write a few keys through any peer that runs, sometimes many times a second, sometimes not for a minute. */
+/**
+ * Callers who read and write a few keys through any peer that runs, sometimes many times a second,
+ * sometimes not for a minute.
+ */
 import { encodeUtf8 } from '../../../src/core/codec.ts'
 import { requestOf, type PeerId, type RequestId } from '../../../src/core/identifiers.ts'
 import type { Prng } from '../../../src/core/prng.ts'
@@ -49,7 +52,10 @@ export class Callers {
     return this.#isOver && this.#unanswered === 0
   }
 
-  /** Writes a key that the callers otherwise leave alone, so that a delete of it gets old enough to be reaped. */
+  /**
+   * Writes a key that the callers otherwise leave alone, so that a delete of it gets old enough to
+   * be reaped.
+   */
   writeQuietKey(): string {
     const key = `quiet ${this.quietKeys.length}`
     this.quietKeys.push(key)
@@ -80,7 +86,8 @@ export class Callers {
     const dice = this.#random.below(10)
     const isDelete = this.#random.below(4) === 0
     if (dice < 2) this.#read(peer, key, () => undefined)
-    else if (dice < 7) this.#read(peer, key, shown => this.#write(peer, key, shown, isDelete, known))
+    else if (dice < 7)
+      this.#read(peer, key, shown => this.#write(peer, key, shown, isDelete, known))
     else if (dice < 9) this.#write(peer, key, known.get(key) ?? nothing, isDelete, known)
     // A caller who has not read the key.
     else this.#write(peer, key, nothing, false, known)
@@ -108,9 +115,18 @@ export class Callers {
     return this.#cluster.peers.some(other => view?.get(other)?.status === 'evicted')
   }
 
-  #write(peer: PeerId, key: string, before: Knowledge, isDelete: boolean, known: Map<string, Knowledge>): void {
+  #write(
+    peer: PeerId,
+    key: string,
+    before: Knowledge,
+    isDelete: boolean,
+    known: Map<string, Knowledge>
+  ): void {
     const value = isDelete && before.seen.size > 0 ? undefined : this.#freshValue(key)
-    const request = requestOf(this.#cluster.nextRequest(peer), value === undefined ? undefined : encodeUtf8(value))
+    const request = requestOf(
+      this.#cluster.nextRequest(peer),
+      value === undefined ? undefined : encodeUtf8(value)
+    )
     const write = this.#writes.begin(request, key, value, before.seen)
     const quorum = this.#random.below(5) === 0 ? 3 : 2
     this.#send(peer, write, before, quorum, known, isOk => {
@@ -119,7 +135,12 @@ export class Callers {
     })
   }
 
-  #repeatLater(write: TrueWrite, before: Knowledge, quorum: number, known: Map<string, Knowledge>): void {
+  #repeatLater(
+    write: TrueWrite,
+    before: Knowledge,
+    quorum: number,
+    known: Map<string, Knowledge>
+  ): void {
     this.#cluster.time.after(this.#random.below(repeatWithinMs), () => {
       const peer = this.#drawPeer()
       if (peer === undefined || this.#isOver) return
@@ -138,13 +159,19 @@ export class Callers {
   ): void {
     const { key, value, request, seen } = write
     this.#unanswered += 1
-    this.#cluster.startPut(peer, key, value, { context: before.context, quorum, request }, answer => {
-      this.#unanswered -= 1
-      this.#writes.answered(write, answer, this.#cluster.time.nowMs)
-      const isOk = answer.status === 'ok'
-      if (isOk) known.set(key, { context: answer.context, seen: new Set([...seen, request]) })
-      then(isOk)
-    })
+    this.#cluster.startPut(
+      peer,
+      key,
+      value,
+      { context: before.context, quorum, request },
+      answer => {
+        this.#unanswered -= 1
+        this.#writes.answered(write, answer, this.#cluster.time.nowMs)
+        const isOk = answer.status === 'ok'
+        if (isOk) known.set(key, { context: answer.context, seen: new Set([...seen, request]) })
+        then(isOk)
+      }
+    )
   }
 
   #freshValue(key: string): string {

@@ -17,10 +17,16 @@ for (let seed = first; seed <= last; seed++) {
   const { problems, steps, withoutGraves: outcome } = await runStory({ seed })
   if (outcome !== undefined) withoutGraves[outcome] += 1
   if (problems.length > 0) failed += 1
-  if (problems.length > 0 || first === last) console.log([`story ${seed}`, ...steps, ...problems].join('\n  '))
+  if (problems.length > 0 || first === last)
+    console.log([`story ${seed}`, ...steps, ...problems].join('\n  '))
 }
 const perSecond = ((last - first + 1) * 1000) / (performance.now() - startedAtMs)
-console.log(`${last - first + 1} stories, of which ${failed} ended badly; ${perSecond.toFixed(1)} per second`)
+console.log(
+  `${last - first + 1} stories, of which ${failed} ended badly; ${perSecond.toFixed(1)} per second`
+)
 const { returned, stayed } = withoutGraves
-if (returned + stayed > 0) console.log(`${returned + stayed} had no graves, and in ${returned} of these a deleted value came back`)
+if (returned + stayed > 0)
+  console.log(
+    `${returned + stayed} had no graves, and in ${returned} of these a deleted value came back`
+  )
 process.exitCode = failed === 0 ? 0 : 1

@@ -7,7 +7,10 @@ import type { AcknowledgedWrites } from './acknowledged-writes.ts'
 import type { Setting } from './setting.ts'
 
 const shortOutageMsMax = 30_000
-/** Outages scale with the grace period so that some exceed it, but only for grace periods up to this length. */
+/**
+ * Outages scale with the grace period so that some exceed it, but only for grace periods up to this
+ * length.
+ */
 const outlivedGraceMsMax = 300_000
 const restWithinMs = 900_000
 /** Time in which peers that were away compare what they hold with others. */
@@ -65,10 +68,14 @@ export class Scene {
 
   /** Long enough for an eviction, a delete, and the reaping of its tombstone. */
   drawReapingOutageMs(): number {
-    return Math.round(Math.min(this.setting.tombstoneGraceMs, outlivedGraceMsMax) * (1.5 + this.random.fraction()))
+    return Math.round(
+      Math.min(this.setting.tombstoneGraceMs, outlivedGraceMsMax) * (1.5 + this.random.fraction())
+    )
   }
 
-  /** Reconnects absent peers for a few seconds, or too briefly to hand off all their offline writes. */
+  /**
+   * Reconnects absent peers for a few seconds, or too briefly to hand off all their offline writes.
+   */
   async meetBriefly(): Promise<void> {
     await this.runUpTo(this.isOneIn(2) ? 100 : 3000)
   }
@@ -98,13 +105,16 @@ export class Scene {
   /** A peer is cut off, frozen, stopped or crashed, and comes back by itself. */
   takeAway(peer: PeerId, forMs = this.drawOutageMs()): void {
     if (this.cluster.departed.has(peer)) return
-    const how = (['is cut off', 'freezes', 'stops', 'crashes', 'crashes'] as const)[this.random.below(5)] ?? 'crashes'
+    const how =
+      (['is cut off', 'freezes', 'stops', 'crashes', 'crashes'] as const)[this.random.below(5)] ??
+      'crashes'
     this.tell(`${peer} ${how} for ${seconds(forMs)}`)
     if (how === 'is cut off') this.cutOff(peer, forMs)
     else if (how === 'freezes') this.cluster.peer(peer).pause(forMs)
     else if (how === 'stops') void this.cluster.peer(peer).stop()
     else this.cluster.crash(peer)
-    if (how === 'stops' || how === 'crashes') this.cluster.time.after(forMs, () => startAgain(this.cluster, peer))
+    if (how === 'stops' || how === 'crashes')
+      this.cluster.time.after(forMs, () => startAgain(this.cluster, peer))
     this.writes.disturbed()
   }
 
@@ -126,10 +136,12 @@ export class Scene {
   }
 
   /**
-   * A peer crashes, and its disk is empty when it comes back `afterMs` later. Only one disk may be lost before the cluster settles: writes
-   * survive at most W - 1 losses.
+   * A peer crashes, and its disk is empty when it comes back `afterMs` later. Only one disk may be
+   * lost before the cluster settles: writes survive at most W - 1 losses.
    */
-  loseDisk(afterMs = this.isOneIn(3) ? this.drawOutageMs() : this.random.below(5000)): PeerId | undefined {
+  loseDisk(
+    afterMs = this.isOneIn(3) ? this.drawOutageMs() : this.random.below(5000)
+  ): PeerId | undefined {
     if (this.#hasLostDisk) return undefined
     this.#hasLostDisk = true
     const peer = this.anyMember()
@@ -154,7 +166,10 @@ export class Scene {
     const isAtRest = isFirstAtRest && (await this.#settle())
     cluster.network.quality = quality
     this.tell(isAtRest ? 'all are there, and at rest' : 'the cluster does not come to rest')
-    if (!isAtRest) return void this.writes.problems.push(`RESTLESS: not at rest ${seconds(restWithinMs)} after all outages`)
+    if (!isAtRest)
+      return void this.writes.problems.push(
+        `RESTLESS: not at rest ${seconds(restWithinMs)} after all outages`
+      )
     this.#hasLostDisk = false
     this.writes.rested(sinceMs, cluster.time.nowMs)
   }
@@ -162,7 +177,8 @@ export class Scene {
   #settle(): Promise<boolean> {
     const { cluster } = this
     for (const peer of this.members()) startAgain(cluster, peer)
-    const isEverybodyThere = (): boolean => this.members().every(peer => cluster.peer(peer).isRunning)
+    const isEverybodyThere = (): boolean =>
+      this.members().every(peer => cluster.peer(peer).isRunning)
     return cluster.runUntil(() => isEverybodyThere() && cluster.isSettled(), restWithinMs)
   }
 

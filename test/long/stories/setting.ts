@@ -8,7 +8,10 @@ export interface Setting extends ClusterOptions {
   readonly peers: number
   readonly replicas: number
   readonly tombstoneGraceMs: number
-  /** True if peers have no room for graves, as if they ran an earlier release. A peer that returns then discards its copies. */
+  /**
+   * True if peers have no room for graves, as if they ran an earlier release. A peer that returns
+   * then discards its copies.
+   */
   readonly forgetsGraves: boolean
   profile(index: number): PeerProfile
   /** A peer's profile after its operator has reconfigured it. */
@@ -19,12 +22,15 @@ export interface Setting extends ClusterOptions {
 const gracesMs = [120_000, 120_000, 300_000, tombstoneGraceMsDefault]
 
 export function drawSetting(random: Prng): Setting {
-  const draw = <Item>(items: readonly [Item, ...Item[]]): Item => items[random.below(items.length)] ?? items[0]
+  const draw = <Item>(items: readonly [Item, ...Item[]]): Item =>
+    items[random.below(items.length)] ?? items[0]
   const peers = draw([3, 4, 5, 5, 6, 7, 11])
   const tabs = draw(['none', 'none', 'some', 'some', 'all'] as const)
   const zones = draw([0, 0, 3])
-  const isDurable = (index: number): boolean => tabs === 'none' || (tabs === 'some' && index % 3 !== 1)
-  const zoneOf = (number: number): Pick<PeerProfile, 'zone'> => (zones === 0 ? {} : { zone: `zone ${number % (zones + 1)}` })
+  const isDurable = (index: number): boolean =>
+    tabs === 'none' || (tabs === 'some' && index % 3 !== 1)
+  const zoneOf = (number: number): Pick<PeerProfile, 'zone'> =>
+    zones === 0 ? {} : { zone: `zone ${number % (zones + 1)}` }
   const forgetsGraves = random.fork('graves').below(6) === 0
   const graves = forgetsGraves ? { gravesBytesMax: 0 } : {}
   return {
@@ -38,8 +44,18 @@ export function drawSetting(random: Prng): Setting {
     ...draw([{}, {}, { partBytesMax: 256 }]),
     network: draw([false, false, true]) ? drawBadNetwork(random) : {},
     trace: false,
-    profile: index => ({ ...graves, durable: isDurable(index), weight: 1 + ((index * 3) % 4), ...zoneOf(index % 3) }),
-    changedProfile: changes => ({ ...graves, durable: changes.below(2) === 0, weight: 1 + changes.below(8), ...zoneOf(changes.below(4)) })
+    profile: index => ({
+      ...graves,
+      durable: isDurable(index),
+      weight: 1 + ((index * 3) % 4),
+      ...zoneOf(index % 3)
+    }),
+    changedProfile: changes => ({
+      ...graves,
+      durable: changes.below(2) === 0,
+      weight: 1 + changes.below(8),
+      ...zoneOf(changes.below(4))
+    })
   }
 }
 
@@ -55,9 +71,20 @@ function drawBadNetwork(random: Prng): NonNullable<ClusterOptions['network']> {
 }
 
 /** One line for whoever reads the story. */
-export function describeSetting({ peers, replicas, tombstoneGraceMs, evictAfterMs = 0, network, profile, forgetsGraves }: Setting): string {
-  const tabs = Array.from({ length: peers }, (_, index) => profile(index)).filter(({ durable }) => durable === false).length
+export function describeSetting({
+  peers,
+  replicas,
+  tombstoneGraceMs,
+  evictAfterMs = 0,
+  network,
+  profile,
+  forgetsGraves
+}: Setting): string {
+  const tabs = Array.from({ length: peers }, (_, index) => profile(index)).filter(
+    ({ durable }) => durable === false
+  ).length
   const graceText = `deletes remembered for ${tombstoneGraceMs / 1000} s${forgetsGraves ? ' and without graves' : ''}`
-  const loss = network?.lossPerMille === undefined ? '' : `, ${network.lossPerMille} of 1000 messages lost`
+  const loss =
+    network?.lossPerMille === undefined ? '' : `, ${network.lossPerMille} of 1000 messages lost`
   return `${peers} peers, ${tabs} of them tabs, N=${replicas}, ${graceText}, tabs evicted after ${evictAfterMs / 1000} s${loss}`
 }

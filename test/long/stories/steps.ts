@@ -1,6 +1,6 @@
 /**
- * The steps of a story. Each overlaps a fault with another event, then waits, often too briefly for the cluster to recover before the next
- * step.
+ * The steps of a story. Each overlaps a fault with another event, then waits, often too briefly for
+ * the cluster to recover before the next step.
  */
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import type { Callers } from './callers.ts'
@@ -35,7 +35,8 @@ const lostDiskInAChange: Step = async scene => {
 }
 
 /**
- * Three groups that cannot reach each other: two meet first, the third later. Some are away again before they have handed off their writes.
+ * Three groups that cannot reach each other: two meet first, the third later. Some are away again
+ * before they have handed off their writes.
  */
 const partition: Step = async scene => {
   const { cluster } = scene
@@ -66,7 +67,9 @@ const partition: Step = async scene => {
   await scene.runUpTo(20_000)
 }
 
-/** A new peer starts isolated and accepts writes. It meets the others briefly, then is away again. */
+/**
+ * A new peer starts isolated and accepts writes. It meets the others briefly, then is away again.
+ */
 const loneNewcomer: Step = async scene => {
   const peer = scene.isOneIn(2) ? scene.join() : (scene.loseDisk(0) ?? scene.join())
   const aloneMs = scene.drawOutageMs()
@@ -120,15 +123,17 @@ const eviction: Step = async scene => {
 }
 
 /**
- * One peer is away, so others stand in for it. Then a second goes with its hints, or the two stay in touch with each other. Both are
- * evicted, the writes are deleted, and the tombstones are reaped before the two are back.
+ * One peer is away, so others stand in for it. Then a second goes with its hints, or the two stay
+ * in touch with each other. Both are evicted, the writes are deleted, and the tombstones are reaped
+ * before the two are back.
  */
 export const deletesWithoutThem: Step = async (scene, callers) => {
   const { cluster } = scene
   const awayMs = scene.drawReapingOutageMs()
   const first = scene.anyMember()
   const second = scene.anyoneBut(first) ?? first
-  const others = (): readonly PeerId[] => scene.members().filter(peer => peer !== first && peer !== second)
+  const others = (): readonly PeerId[] =>
+    scene.members().filter(peer => peer !== first && peer !== second)
   const writeSome = async (): Promise<readonly string[]> => {
     const keys = Array.from({ length: 4 }, () => callers.writeQuietKey())
     await scene.runUpTo(5000)
@@ -141,7 +146,9 @@ export const deletesWithoutThem: Step = async (scene, callers) => {
   if (areTogether) scene.cutOffTogether([first, second], awayMs)
   else scene.takeAway(second, awayMs)
   await cluster.run(6000)
-  const deleter = others().find(peer => cluster.peer(peer).ringPeer?.status === 'up' && !cluster.peer(peer).isPaused)
+  const deleter = others().find(
+    peer => cluster.peer(peer).ringPeer?.status === 'up' && !cluster.peer(peer).isPaused
+  )
   if (deleter === undefined) return
   scene.tell(`${deleter} evicts ${first} and ${second}, and deletes ${keys.length} keys`)
   for (const peer of [first, second]) cluster.peer(deleter).evict(peer)

@@ -1,7 +1,8 @@
 /**
- * Stories: outages, partitions, lost disks and changes of the ring, overlapping each other, while callers read and write. At the end
- * everything that was acknowledged must be there. `simulate` has more kinds of faults and checks more, but nearly all of its faults are
- * short. Here peers are away for longer than the tombstone grace period, several at a time, while the ring changes.
+ * Stories: outages, partitions, lost disks and changes of the ring, overlapping each other, while
+ * callers read and write. At the end everything that was acknowledged must be there. `simulate` has
+ * more kinds of faults and checks more, but nearly all of its faults are short. Here peers are away
+ * for longer than the tombstone grace period, several at a time, while the ring changes.
  */
 import { reapedRememberedMs } from '../../../src/core/limits.ts'
 import { prng, type Prng } from '../../../src/core/prng.ts'
@@ -26,7 +27,10 @@ export interface StoryResult {
   readonly problems: readonly string[]
   /** What happened, and when. */
   readonly steps: readonly string[]
-  /** For a story whose peers keep no graves: whether a deleted value came back, which is then allowed. */
+  /**
+   * For a story whose peers keep no graves: whether a deleted value came back, which is then
+   * allowed.
+   */
   readonly withoutGraves: 'returned' | 'stayed' | undefined
 }
 
@@ -43,7 +47,10 @@ export async function runStory({ seed, steps: asked }: StoryOptions): Promise<St
   const writes = new AcknowledgedWrites(setting.forgetsGraves)
   const { problems } = writes
   cluster.observer = {
-    threw: (peer, error) => problems.push(`BROKE: ${peer}: ${error instanceof Error ? (error.stack ?? error.message) : 'unknown'}`)
+    threw: (peer, error) =>
+      problems.push(
+        `BROKE: ${peer}: ${error instanceof Error ? (error.stack ?? error.message) : 'unknown'}`
+      )
   }
   const scene = new Scene(cluster, setting, random.fork('scene'), writes)
   scene.tell(describeSetting(setting))
@@ -52,21 +59,31 @@ export async function runStory({ seed, steps: asked }: StoryOptions): Promise<St
   for (const step of asked ?? drawSteps(random.fork('steps'))) await step(scene, callers)
   callers.stop()
   await scene.rest()
-  if (!(await cluster.runUntil(() => callers.isDone, answeredWithinMs))) problems.push('UNANSWERED: some calls never end')
-  // Without graves, owners only ignore a value whose tombstone they have just reaped. They take it when they have forgotten that.
+  if (!(await cluster.runUntil(() => callers.isDone, answeredWithinMs)))
+    problems.push('UNANSWERED: some calls never end')
+  // Without graves, owners only ignore a value whose tombstone they have just reaped. They take it
+  // when they have forgotten that.
   const written = [...keys, ...callers.quietKeys]
-  if (setting.forgetsGraves && divergences(cluster, written).length > 0) await cluster.run(reapedRememberedMs + answeredWithinMs)
+  if (setting.forgetsGraves && divergences(cluster, written).length > 0)
+    await cluster.run(reapedRememberedMs + answeredWithinMs)
   await checkEnd(cluster, writes, written)
   const outcome = writes.hasReturned ? 'returned' : 'stayed'
   return { problems, steps: scene.told, withoutGraves: setting.forgetsGraves ? outcome : undefined }
 }
 
 function drawSteps(random: Prng): readonly Step[] {
-  return Array.from({ length: 5 + random.below(9) }, () => steps[random.below(steps.length)]).filter(step => step !== undefined)
+  return Array.from(
+    { length: 5 + random.below(9) },
+    () => steps[random.below(steps.length)]
+  ).filter(step => step !== undefined)
 }
 
 /** All copies are equal, and show what they must, one by one and as a list. */
-async function checkEnd(cluster: Cluster, writes: AcknowledgedWrites, written: readonly string[]): Promise<void> {
+async function checkEnd(
+  cluster: Cluster,
+  writes: AcknowledgedWrites,
+  written: readonly string[]
+): Promise<void> {
   const { problems } = writes
   // Reads of all owners may fail where messages are lost.
   cluster.network.quality = goodNetwork
@@ -74,9 +91,12 @@ async function checkEnd(cluster: Cluster, writes: AcknowledgedWrites, written: r
   const reader = cluster.running()[0]?.peer
   if (reader === undefined) return
   for (const key of written) {
-    const { status, values } = await cluster.get(reader, key, { quorum: cluster.configuration.replicas })
+    const { status, values } = await cluster.get(reader, key, {
+      quorum: cluster.configuration.replicas
+    })
     if (status === 'ok') writes.finalState(key, values)
     else problems.push(`UNREADABLE: ${reader} cannot read ${key}`)
   }
-  for (const wrong of await listProblems(cluster, list, listKeys, callMs)) problems.push(`LIST: ${wrong.replaceAll(/\.{4,}/g, '')}`)
+  for (const wrong of await listProblems(cluster, list, listKeys, callMs))
+    problems.push(`LIST: ${wrong.replaceAll(/\.{4,}/g, '')}`)
 }

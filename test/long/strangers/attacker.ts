@@ -1,4 +1,6 @@
-/** The attacker process. It runs random attacks, and reports its actions and findings every second. */
+/**
+ * The attacker process. It runs random attacks, and reports its actions and findings every second.
+ */
 import process from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { prng } from '../../../src/core/prng.ts'
@@ -33,16 +35,24 @@ const world: World = {
   random,
   found,
   heard: (where, bytes) => {
-    for (const canary of secretsOf) if (Buffer.from(bytes).includes(canary)) found(`${where} told a stranger ${canary.toString()}`)
+    for (const canary of secretsOf)
+      if (Buffer.from(bytes).includes(canary))
+        found(`${where} told a stranger ${canary.toString()}`)
   }
 }
 
 // Half of the connections come from this machine's own address, as honest newcomers do.
 const sources = random.fork('sources')
-connectFrom(() => (sources.below(2) === 0 ? '127.0.0.1' : `127.1.${sources.below(sourcesMax) % 200}.${1 + sources.below(2)}`))
+connectFrom(() =>
+  sources.below(2) === 0
+    ? '127.0.0.1'
+    : `127.1.${sources.below(sourcesMax) % 200}.${1 + sources.below(2)}`
+)
 
 async function attack(): Promise<never> {
-  const names = Object.keys(all).filter(name => orders.only.length === 0 || orders.only.includes(name))
+  const names = Object.keys(all).filter(
+    name => orders.only.length === 0 || orders.only.includes(name)
+  )
   for (;;) {
     const name = pick(random, names)
     const count = made.get(name) ?? [0, 0]
@@ -61,6 +71,9 @@ async function attack(): Promise<never> {
 // An attack that was cut off in the middle may leave promises that nobody awaits.
 process.on('unhandledRejection', () => {})
 process.on('uncaughtException', error => console.error('the attacker stumbled:', error.message))
-setInterval(() => process.send?.({ attacks: Object.fromEntries(made), finds: [...finds] } satisfies Deeds), 1000)
+setInterval(
+  () => process.send?.({ attacks: Object.fromEntries(made), finds: [...finds] } satisfies Deeds),
+  1000
+)
 process.on('disconnect', () => process.exit())
 for (let lane = 0; lane < orders.width; lane++) void attack()

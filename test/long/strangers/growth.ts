@@ -1,4 +1,7 @@
-/** The resource use of a peer process before and after the attack. Strangers must not be able to make it grow. */
+/**
+ * The resource use of a peer process before and after the attack. Strangers must not be able to
+ * make it grow.
+ */
 import { readdir, readFile } from 'node:fs/promises'
 import type { PeerProcess } from '../../setup/peer-process.ts'
 
@@ -37,10 +40,14 @@ export async function residentBytes({ pid }: PeerProcess): Promise<number> {
 export function growth(before: Footprint, after: Footprint, minutes: number): readonly string[] {
   const lines = after.logLines - before.logLines
   return [
-    ...(after.heapBytes > before.heapBytes * 1.5 + 24 * mebibyte ? [`memory in use: ${told(before)} to ${told(after)}`] : []),
+    ...(after.heapBytes > before.heapBytes * 1.5 + 24 * mebibyte
+      ? [`memory in use: ${told(before)} to ${told(after)}`]
+      : []),
     ...(after.files > before.files + 10 ? [`open files: ${before.files} to ${after.files}`] : []),
     ...(after.timers > before.timers + 20 ? [`timers: ${before.timers} to ${after.timers}`] : []),
-    ...(lines > logLinesPerMinuteMax * Math.max(minutes, 1) ? [`${lines} lines of log in ${minutes.toFixed(1)} minutes`] : [])
+    ...(lines > logLinesPerMinuteMax * Math.max(minutes, 1)
+      ? [`${lines} lines of log in ${minutes.toFixed(1)} minutes`]
+      : [])
   ]
 }
 

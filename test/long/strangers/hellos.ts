@@ -1,4 +1,7 @@
-/** Attacks on admission: hellos that lie, are broken, or show somebody else's ticket; and whole peers that know another secret. */
+/**
+ * Attacks on admission: hellos that lie, are broken, or show somebody else's ticket; and whole
+ * peers that know another secret.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { FrameKind, laneProtocols } from '../../../src/adapters/libp2p/frame.ts'
 import { clusterKey } from '../../../src/adapters/identity/cluster-key.ts'
@@ -15,14 +18,26 @@ import { pick, randomBytes, strangerMark, type World } from './world.ts'
 
 const wrongSecret = createSecret()
 
-async function ticketOf(world: World, secret: string, peer: PeerId, terms: TicketTerms): Promise<Uint8Array> {
+async function ticketOf(
+  world: World,
+  secret: string,
+  peer: PeerId,
+  terms: TicketTerms
+): Promise<Uint8Array> {
   return issueTicket(world.cluster, peer, [await clusterKey(secret, world.cluster)], terms)
 }
 
-/** A member record of the intruder itself, with whatever ticket it can get, and addresses that lead elsewhere. */
+/**
+ * A member record of the intruder itself, with whatever ticket it can get, and addresses that lead
+ * elsewhere.
+ */
 async function ownRecord(world: World, { identity: self }: Intruder): Promise<MemberRecord> {
   const { random } = world
-  const terms = pick<TicketTerms>(random, [memberTerms, { ...memberTerms, role: 'operator' }, { ...memberTerms, expiresMs: 1 }])
+  const terms = pick<TicketTerms>(random, [
+    memberTerms,
+    { ...memberTerms, role: 'operator' },
+    { ...memberTerms, expiresMs: 1 }
+  ])
   const stolen = pick(random, recordsOf(world)).ticket
   const tickets = [
     undefined,
@@ -46,13 +61,21 @@ function recordsOf(world: World): readonly MemberRecord[] {
 }
 
 /** The only acceptable answer to any of these hellos is a refusal. */
-async function greet(world: World, words: (intruder: Intruder) => Promise<readonly Uint8Array[]>): Promise<void> {
+async function greet(
+  world: World,
+  words: (intruder: Intruder) => Promise<readonly Uint8Array[]>
+): Promise<void> {
   await intrude(world, async intruder => {
     const stream = await intruder.open(laneProtocols.request)
     let isFirst = true
     stream?.addEventListener('message', ({ data }) => {
       const kind = data.subarray()[4]
-      if (isFirst && kind !== FrameKind.refuse && kind !== FrameKind.goodbye && kind !== FrameKind.pong)
+      if (
+        isFirst &&
+        kind !== FrameKind.refuse &&
+        kind !== FrameKind.goodbye &&
+        kind !== FrameKind.pong
+      )
         world.found(`a stranger's hello was answered by a frame of kind ${kind}`)
       isFirst = false
     })
@@ -64,34 +87,48 @@ async function greet(world: World, words: (intruder: Intruder) => Promise<readon
 
 async function greeting(world: World, intruder: Intruder): Promise<Uint8Array> {
   const { random } = world
-  const member = random.below(3) === 0 ? pick(random, recordsOf(world)) : await ownRecord(world, intruder)
+  const member =
+    random.below(3) === 0 ? pick(random, recordsOf(world)) : await ownRecord(world, intruder)
   const cluster = pick(random, [world.cluster, world.cluster, 'another', strangerMark])
   const configuration = { cluster, partitions: pick(random, [1024, 512]), replicas: 3 }
   const hello = encodeHello(configuration, { member, timeMs: Date.now() + random.below(2) * 1e12 })
   // It knows no key of the cluster: its hello is plain, or encrypted with one of its own.
   const keys = pick(random, [[], [intruder.identity]])
-  return helloSeal(keys, { bytes: length => Uint8Array.from({ length }, () => random.below(256)) }).close(intruder.identity.peerId, hello)
+  return helloSeal(keys, {
+    bytes: length => Uint8Array.from({ length }, () => random.below(256))
+  }).close(intruder.identity.peerId, hello)
 }
 
 async function falseTickets(world: World): Promise<void> {
   await greet(world, async intruder => {
     const message = frame(FrameKind.message, out => out.raw(encodeUtf8(strangerMark)))
     const admit = frame(FrameKind.admit)
-    return [helloFrame(await greeting(world, intruder)), ...pick(world.random, [[], [admit], [admit, message], [message], [admit, admit]])]
+    return [
+      helloFrame(await greeting(world, intruder)),
+      ...pick(world.random, [[], [admit], [admit, message], [message], [admit, admit]])
+    ]
   })
 }
 
 async function brokenHellos(world: World): Promise<void> {
   await greet(world, async intruder => {
     const bytes = (await greeting(world, intruder)).slice()
-    for (let flips = 1 + world.random.below(5); flips > 0; flips--) bytes[world.random.below(bytes.length)] = world.random.below(256)
-    return [helloFrame(world.random.below(2) === 0 ? bytes : bytes.subarray(0, world.random.below(bytes.length)))]
+    for (let flips = 1 + world.random.below(5); flips > 0; flips--)
+      bytes[world.random.below(bytes.length)] = world.random.below(256)
+    return [
+      helloFrame(
+        world.random.below(2) === 0 ? bytes : bytes.subarray(0, world.random.below(bytes.length))
+      )
+    ]
   })
 }
 
 async function lyingFrames(world: World): Promise<void> {
   await greet(world, async intruder => {
-    const bytes = helloFrame(await greeting(world, intruder), pick(world.random, [-1, 1, -1000, 1000, 60_000, 2 ** 30, 2 ** 31]))
+    const bytes = helloFrame(
+      await greeting(world, intruder),
+      pick(world.random, [-1, 1, -1000, 1000, 60_000, 2 ** 30, 2 ** 31])
+    )
     return [bytes.subarray(0, 1 + world.random.below(bytes.length)), bytes]
   })
 }
@@ -125,9 +162,20 @@ async function afterRefusal(world: World): Promise<void> {
 async function wholePeer(world: World, storage: string, secret: string): Promise<void> {
   const join = world.targets.map(({ tcpPort }) => `/ip4/127.0.0.1/tcp/${tcpPort}`)
   const listen = ['/ip4/127.0.0.1/tcp/0']
-  const peer = await createPeer({ cluster: world.cluster, secret, storage, join, listen, weight: 64, zone: strangerMark, timeoutMs: 3000 })
+  const peer = await createPeer({
+    cluster: world.cluster,
+    secret,
+    storage,
+    join,
+    listen,
+    weight: 64,
+    zone: strangerMark,
+    timeoutMs: 3000
+  })
   try {
-    await peer.put(`${strangerMark} ${Date.now()}`, null, strangerMark, { w: 1 }).catch(() => undefined)
+    await peer
+      .put(`${strangerMark} ${Date.now()}`, null, strangerMark, { w: 1 })
+      .catch(() => undefined)
     for (const canary of world.canaries) {
       const answer = await peer.get(canary, { r: 1 }).catch(() => undefined)
       if ((answer?.texts.length ?? 0) > 0) world.found(`a peer with another secret read ${canary}`)

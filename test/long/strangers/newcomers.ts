@@ -1,4 +1,7 @@
-/** Peers that know the secret and join now and then: each must read what is there within seconds, whatever strangers do. */
+/**
+ * Peers that know the secret and join now and then: each must read what is there within seconds,
+ * whatever strangers do.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createPeer } from '../../../src/entry/nodejs.ts'
 
@@ -34,7 +37,9 @@ export class Newcomers {
 
   async #come(): Promise<void> {
     for (let turn = 0; !this.#over.signal.aborted; turn++) {
-      await this.#joinOnce(turn).catch((error: unknown) => this.problems.push(`newcomer ${turn} failed: ${String(error)}`))
+      await this.#joinOnce(turn).catch((error: unknown) =>
+        this.problems.push(`newcomer ${turn} failed: ${String(error)}`)
+      )
       await sleep(everyMs, undefined, { signal: this.#over.signal }).catch(() => undefined)
     }
   }
@@ -53,8 +58,12 @@ export class Newcomers {
     })
     this.ids.add(peer.peerId)
     try {
-      while ((await peer.get(key, { r: 2, timeoutMs: 2000 }).catch(() => undefined))?.values.length === undefined) {
-        if (performance.now() - startedAt > joinMsMax) throw new Error(`it could not read after ${joinMsMax / 1000} s, by ${entrance}`)
+      while (
+        (await peer.get(key, { r: 2, timeoutMs: 2000 }).catch(() => undefined))?.values.length ===
+        undefined
+      ) {
+        if (performance.now() - startedAt > joinMsMax)
+          throw new Error(`it could not read after ${joinMsMax / 1000} s, by ${entrance}`)
         await sleep(100)
       }
       this.times.push(performance.now() - startedAt)

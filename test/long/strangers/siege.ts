@@ -27,7 +27,9 @@ export interface SiegeSettings {
 const cluster = 'besieged'
 const peersCount = 3
 const calmMs = 15_000
-/** Time after the attack for pending work to finish and for state held for strangers to be released. */
+/**
+ * Time after the attack for pending work to finish and for state held for strangers to be released.
+ */
 const restMs = 40_000
 const lookEveryMs = 2000
 /** The thread limit for this process, in which one member listens for WebRTC. */
@@ -56,7 +58,10 @@ export class Siege {
 
   constructor(settings: SiegeSettings) {
     this.#settings = settings
-    this.#ring = new ProcessRing(settings.folder, cluster, { flags: ['--zone', this.#zone], secrets: () => this.#secrets })
+    this.#ring = new ProcessRing(settings.folder, cluster, {
+      flags: ['--zone', this.#zone],
+      secrets: () => this.#secrets
+    })
   }
 
   async run(): Promise<void> {
@@ -95,14 +100,21 @@ export class Siege {
     await this.#ring.untilWhole()
     const storage = join(this.#settings.folder, 'ex-member')
     const listen = ['/ip4/127.0.0.1/tcp/0']
-    const guest = await createPeer({ cluster, secret: this.#oldSecret, storage, listen, join: await this.#addresses() })
+    const guest = await createPeer({
+      cluster,
+      secret: this.#oldSecret,
+      storage,
+      listen,
+      join: await this.#addresses()
+    })
     this.#exMember = guest.peerId
     while (guest.status().state !== 'up') await sleep(100)
     await guest.stop()
   }
 
   /**
-   * Rotates the secret as documented: restart all peers with both secrets, evict the unwanted member, and restart all with the new secret.
+   * Rotates the secret as documented: restart all peers with both secrets, evict the unwanted
+   * member, and restart all with the new secret.
    */
   async #changeSecret(): Promise<void> {
     await this.#restartWith([this.#secret, this.#oldSecret])
@@ -122,7 +134,11 @@ export class Siege {
     }
   }
 
-  async #underAttack(clients: PatientClients, trap: Trap, page: PageServer): Promise<ClientFigures> {
+  async #underAttack(
+    clients: PatientClients,
+    trap: Trap,
+    page: PageServer
+  ): Promise<ClientFigures> {
     const { minutes } = this.#settings
     const [key, join] = [`${this.#honest}-0`, await this.#addresses()]
     const newcomers = new Newcomers({ cluster, secret: this.#secret, join, key })
@@ -144,7 +160,8 @@ export class Siege {
     console.log(
       `${times.length} newcomers read after ${percentile(times, 0.5).toFixed(0)} ms (p50), ${Math.max(...times).toFixed(0)} ms (worst)`
     )
-    if (percentile(times, 0.9) > usualJoinMsMax) this.#problem(`newcomers take ${percentile(times, 0.9).toFixed(0)} ms (p90)`)
+    if (percentile(times, 0.9) > usualJoinMsMax)
+      this.#problem(`newcomers take ${percentile(times, 0.9).toFixed(0)} ms (p90)`)
     this.problems.push(...newcomers.problems, ...this.#deeds.finds)
     return {
       calls: all.reduce((sum, { calls }) => sum + calls, 0),
@@ -163,8 +180,11 @@ export class Siege {
       only,
       targets: await Promise.all(
         this.#ring.peers.map(async peer => {
-          const ports = (await peer.status()).addresses.map(address => /tcp\/(\d+)(\/ws)?/.exec(address))
-          const port = (isWebSocket: boolean): number => Number(ports.find(found => (found?.[2] !== undefined) === isWebSocket)?.[1])
+          const ports = (await peer.status()).addresses.map(address =>
+            /tcp\/(\d+)(\/ws)?/.exec(address)
+          )
+          const port = (isWebSocket: boolean): number =>
+            Number(ports.find(found => (found?.[2] !== undefined) === isWebSocket)?.[1])
           return { peerId: peer.peerId, tcpPort: port(false), webSocketPort: port(true) }
         })
       ),
@@ -184,29 +204,44 @@ export class Siege {
 
   /** Checks that every member was invited. */
   async #look(newcomers: Newcomers): Promise<void> {
-    const invited = new Set([...this.#ring.peers.map(({ peerId }) => peerId), ...this.#guests, ...newcomers.ids])
+    const invited = new Set([
+      ...this.#ring.peers.map(({ peerId }) => peerId),
+      ...this.#guests,
+      ...newcomers.ids
+    ])
     for (const peer of this.#ring.peers) {
       for (const { peerId, status } of await peer.members())
-        if (!invited.has(peerId) && status !== 'evicted') this.#problem(`${peer.name} lists a stranger: ${peerId} is ${status}`)
+        if (!invited.has(peerId) && status !== 'evicted')
+          this.#problem(`${peer.name} lists a stranger: ${peerId} is ${status}`)
       this.#peakBytes = Math.max(this.#peakBytes, await residentBytes(peer))
     }
     const threads = (await readdir('/proc/self/task')).length
-    if (threads > threadsMax) this.#problem(`requests over WebRTC made more than ${threadsMax} threads`)
+    if (threads > threadsMax)
+      this.#problem(`requests over WebRTC made more than ${threadsMax} threads`)
   }
 
-  /** The machine may have other load, so the baseline is the slower of the periods before and after the attack. */
+  /**
+   * The machine may have other load, so the baseline is the slower of the periods before and after
+   * the attack.
+   */
   #judge(calm: readonly ClientFigures[], busy: ClientFigures): void {
     for (const failed of busy.failed) this.#problem(`an honest call failed: ${failed}`)
     for (const [share, addedMs] of [
       [0.5, 100],
       [0.99, 1000]
     ] as const) {
-      const [usual, now] = [Math.max(...calm.map(({ times }) => percentile(times, share))), percentile(busy.times, share)]
+      const [usual, now] = [
+        Math.max(...calm.map(({ times }) => percentile(times, share))),
+        percentile(busy.times, share)
+      ]
       if (now > usual * 5 + addedMs)
-        this.#problem(`honest calls take ${now.toFixed(0)} ms instead of ${usual.toFixed(0)} (p${share * 100})`)
+        this.#problem(
+          `honest calls take ${now.toFixed(0)} ms instead of ${usual.toFixed(0)} (p${share * 100})`
+        )
     }
     console.log(`at most ${(this.#peakBytes / mebibyte).toFixed(0)} MiB resident`)
-    if (this.#peakBytes > peakBytesMax) this.#problem(`a peer took ${(this.#peakBytes / mebibyte).toFixed(0)} MiB`)
+    if (this.#peakBytes > peakBytesMax)
+      this.#problem(`a peer took ${(this.#peakBytes / mebibyte).toFixed(0)} MiB`)
     for (const [name, [made, failed]] of Object.entries(this.#deeds.attacks).toSorted())
       console.log(`  ${made} x ${name}${failed > 0 ? `, ${failed} cut off` : ''}`)
   }
@@ -215,20 +250,29 @@ export class Siege {
     for (const [index, peer] of this.#ring.peers.entries()) {
       const [was, is] = [before[index] as Footprint, after[index] as Footprint]
       console.log(`${peer.name}: ${told(was)}\n     then ${told(is)}`)
-      for (const each of growth(was, is, this.#settings.minutes)) this.#problem(`${peer.name} grows: ${each}`)
+      for (const each of growth(was, is, this.#settings.minutes))
+        this.#problem(`${peer.name} grows: ${each}`)
       for (const complaint of peer.complaints) this.#problem(`${peer.name} ${complaint}`)
     }
   }
 
-  /** No stranger's byte is on a disk, no peer dialled a stranger's address, and no secret is in a log. */
+  /**
+   * No stranger's byte is on a disk, no peer dialled a stranger's address, and no secret is in a
+   * log.
+   */
   async #afterwards(trap: Trap): Promise<void> {
-    if (trap.caught.length > 0) this.#problem(`an address that only strangers name was dialled ${trap.caught.length} times`)
+    if (trap.caught.length > 0)
+      this.#problem(`an address that only strangers name was dialled ${trap.caught.length} times`)
     for (const peer of this.#ring.peers) {
       await peer.stop()
-      const strange = (await peer.rows()).filter(({ key, value }) => [key, value].some(bytes => Buffer.from(bytes).includes(strangerMark)))
-      if (strange.length > 0) this.#problem(`${peer.name} stores ${strange.length} rows of strangers`)
+      const strange = (await peer.rows()).filter(({ key, value }) =>
+        [key, value].some(bytes => Buffer.from(bytes).includes(strangerMark))
+      )
+      if (strange.length > 0)
+        this.#problem(`${peer.name} stores ${strange.length} rows of strangers`)
       const log = await readFile(this.#log(peer.name), 'utf8')
-      if ([this.#secret, this.#oldSecret].some(secret => log.includes(secret))) this.#problem(`the log of ${peer.name} has a secret`)
+      if ([this.#secret, this.#oldSecret].some(secret => log.includes(secret)))
+        this.#problem(`the log of ${peer.name} has a secret`)
     }
   }
 
@@ -241,19 +285,34 @@ export class Siege {
   }
 
   async #addresses(): Promise<readonly string[]> {
-    return (await Promise.all(this.#ring.peers.map(peer => peer.status()))).flatMap(({ addresses }) => addresses)
+    return (await Promise.all(this.#ring.peers.map(peer => peer.status()))).flatMap(
+      ({ addresses }) => addresses
+    )
   }
 
   /** A member in this process: the command line does not listen for WebRTC. */
   async #openWebRtc(): Promise<Peer> {
     const [listen, join] = [['/ip4/127.0.0.1/udp/0/webrtc-direct'], await this.#addresses()]
-    const peer = await createPeer({ cluster, secret: this.#secret, storage: 'memory', weight: 0, durable: false, listen, join })
+    const peer = await createPeer({
+      cluster,
+      secret: this.#secret,
+      storage: 'memory',
+      weight: 0,
+      durable: false,
+      listen,
+      join
+    })
     this.#guests.add(peer.peerId)
     return peer
   }
 
   #openPage(): Promise<PageServer> {
-    return pageServer(this.#settings.folder, 0, () => ({ cluster, secret: this.#secret, join: [], peers: [] }))
+    return pageServer(this.#settings.folder, 0, () => ({
+      cluster,
+      secret: this.#secret,
+      join: [],
+      peers: []
+    }))
   }
 
   #problem(what: string): void {
@@ -263,5 +322,7 @@ export class Siege {
 
 function tell(when: string, { calls, triedAgain, failed, times }: ClientFigures): void {
   const speed = `p50 ${percentile(times, 0.5).toFixed(0)} ms, p99 ${percentile(times, 0.99).toFixed(0)} ms`
-  console.log(`${when}: ${calls} honest calls, ${triedAgain} tried again, ${failed.length} failed; ${speed}`)
+  console.log(
+    `${when}: ${calls} honest calls, ${triedAgain} tried again, ${failed.length} failed; ${speed}`
+  )
 }

@@ -33,7 +33,9 @@ const greeting = Buffer.concat([line('/multistream/1.0.0'), line('/noise')])
 /** Hundreds of sockets, each sent `words`, held for a while. */
 async function hold(world: World, words: Uint8Array): Promise<void> {
   const port = somePort(world)
-  const opened = await Promise.all(Array.from({ length: 50 + world.random.below(300) }, () => open(world, port)))
+  const opened = await Promise.all(
+    Array.from({ length: 50 + world.random.below(300) }, () => open(world, port))
+  )
   for (const socket of opened) socket?.write(words)
   await sleep(2000 + world.random.below(15_000))
   for (const socket of opened) socket?.destroy()
@@ -86,7 +88,8 @@ async function webSocketNonsense(world: World): Promise<void> {
   if (kind === 0) socket.write(webSocketFrame(2n ** 62n))
   else if (kind === 1) socket.write(Buffer.from(randomBytes(world.random, 500)))
   // Pings, and pieces of a message that never ends.
-  else if (kind === 2) for (let i = 0; i < 2000; i++) socket.write(Buffer.from([0x89, 0x80, 0, 0, 0, 0]))
+  else if (kind === 2)
+    for (let i = 0; i < 2000; i++) socket.write(Buffer.from([0x89, 0x80, 0, 0, 0, 0]))
   else await pour(socket, webSocketFrame(90n * 1024n * 1024n), 89)
   await sleep(1000)
   socket.destroy()
@@ -97,7 +100,8 @@ async function pour(socket: Socket, head: Uint8Array, mebibytes: number): Promis
   socket.write(head)
   const part = Buffer.alloc(1024 * 1024, strangerMark)
   for (let sent = 0; sent < mebibytes && socket.writable; sent++) {
-    if (!socket.write(part)) await Promise.race([new Promise(resolve => socket.once('drain', resolve)), sleep(1000)])
+    if (!socket.write(part))
+      await Promise.race([new Promise(resolve => socket.once('drain', resolve)), sleep(1000)])
   }
 }
 
@@ -135,7 +139,10 @@ function requests(world: World): readonly string[] {
   ]
 }
 
-/** Sends requests to the demo's page server on behalf of other origins. None of them may read the secret. */
+/**
+ * Sends requests to the demo's page server on behalf of other origins. None of them may read the
+ * secret.
+ */
 async function askPage(world: World): Promise<void> {
   const { pagePort: port } = world
   const heads = [
@@ -147,8 +154,18 @@ async function askPage(world: World): Promise<void> {
     `Host: localhost`,
     `Host: evil.example\r\nX-Forwarded-Host: localhost:${port}`
   ]
-  const paths = ['/dynamesh.json', '/dynamesh.json?', '//dynamesh.json', 'http://localhost/dynamesh.json', '/%2e%2e/package.json']
-  await say(world, port, encodeUtf8(`GET ${pick(world.random, paths)} HTTP/1.1\r\n${pick(world.random, heads)}\r\n\r\n`))
+  const paths = [
+    '/dynamesh.json',
+    '/dynamesh.json?',
+    '//dynamesh.json',
+    'http://localhost/dynamesh.json',
+    '/%2e%2e/package.json'
+  ]
+  await say(
+    world,
+    port,
+    encodeUtf8(`GET ${pick(world.random, paths)} HTTP/1.1\r\n${pick(world.random, heads)}\r\n\r\n`)
+  )
 }
 
 /** A WebSocket port and a TCP port see the same address and port of a stranger. */
@@ -174,13 +191,21 @@ async function samePort(world: World): Promise<void> {
 
 export const socketAttacks: Readonly<Record<string, (world: World) => Promise<void>>> = {
   'silent sockets': world => hold(world, new Uint8Array()),
-  'half-finished handshakes': world => hold(world, Buffer.concat([greeting, randomBytes(world.random, 2 + world.random.below(40))])),
+  'half-finished handshakes': world =>
+    hold(world, Buffer.concat([greeting, randomBytes(world.random, 2 + world.random.below(40))])),
   'half an HTTP request': world => hold(world, encodeUtf8('GET / HTTP/1.1\r\nHost: ')),
-  'a byte a second': world => saySlowly(world, somePort(world), world.random.below(2) === 0 ? greeting : encodeUtf8(upgrade)),
-  'random bytes': world => say(world, somePort(world), randomBytes(world.random, 1 + world.random.below(5000))),
+  'a byte a second': world =>
+    saySlowly(world, somePort(world), world.random.below(2) === 0 ? greeting : encodeUtf8(upgrade)),
+  'random bytes': world =>
+    say(world, somePort(world), randomBytes(world.random, 1 + world.random.below(5000))),
   'a name of a gigabyte': world =>
-    say(world, somePort(world), Buffer.concat([Uint8Array.of(0xff, 0xff, 0xff, 0xff, 4), Buffer.alloc(200_000, 97)])),
-  'HTTP requests': world => say(world, somePort(world), encodeUtf8(pick(world.random, requests(world)))),
+    say(
+      world,
+      somePort(world),
+      Buffer.concat([Uint8Array.of(0xff, 0xff, 0xff, 0xff, 4), Buffer.alloc(200_000, 97)])
+    ),
+  'HTTP requests': world =>
+    say(world, somePort(world), encodeUtf8(pick(world.random, requests(world)))),
   'WebSocket nonsense': webSocketNonsense,
   'questions without end': askWithoutEnd,
   'forged pages': askPage,

@@ -1,4 +1,6 @@
-/** A libp2p host that keeps no rules: any protocol, any frame of yamux, a new identity each time. */
+/**
+ * A libp2p host that keeps no rules: any protocol, any frame of yamux, a new identity each time.
+ */
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { noise } from '@libp2p/noise'
 import { tcp } from '@libp2p/tcp'
@@ -14,7 +16,13 @@ import { pick, randomBytes, type Target, type World } from './world.ts'
 
 const dialMs = 15_000
 /** Protocols that libp2p services open to any peer that connects, unless prevented. */
-const talkative = ['/ipfs/id/1.0.0', '/ipfs/id/push/1.0.0', '/meshsub/1.2.0', '/meshsub/1.1.0', '/libp2p/circuit/relay/0.2.0/hop']
+const talkative = [
+  '/ipfs/id/1.0.0',
+  '/ipfs/id/push/1.0.0',
+  '/meshsub/1.2.0',
+  '/meshsub/1.1.0',
+  '/libp2p/circuit/relay/0.2.0/hop'
+]
 
 export interface Intruder {
   readonly host: Libp2p
@@ -23,12 +31,18 @@ export interface Intruder {
   readonly target: Target
   /** Sends bytes through the encryption, under the muxer. */
   raw(bytes: Uint8Array): void
-  /** Opens a stream; `undefined` where the other end does not speak the protocol. Replies are checked for leaks. */
+  /**
+   * Opens a stream; `undefined` where the other end does not speak the protocol. Replies are
+   * checked for leaks.
+   */
   open(protocol: string): Promise<Stream | undefined>
 }
 
 /** Connects to some peer with a new identity, runs `act`, and disconnects. */
-export async function intrude(world: World, act: (intruder: Intruder) => Promise<void>): Promise<void> {
+export async function intrude(
+  world: World,
+  act: (intruder: Intruder) => Promise<void>
+): Promise<void> {
   let under: MessageStream | undefined
   const muxer = (): StreamMuxerFactory => {
     const factory = yamux()()
@@ -47,19 +61,35 @@ export async function intrude(world: World, act: (intruder: Intruder) => Promise
   })
   try {
     const target = pick(world.random, world.targets)
-    const place = world.random.below(2) === 0 ? `/ip4/127.0.0.1/tcp/${target.tcpPort}` : `/ip4/127.0.0.1/tcp/${target.webSocketPort}/ws`
-    for (const protocol of talkative) await host.handle(protocol, () => world.found(`a peer began to speak ${protocol} with a stranger`))
+    const place =
+      world.random.below(2) === 0
+        ? `/ip4/127.0.0.1/tcp/${target.tcpPort}`
+        : `/ip4/127.0.0.1/tcp/${target.webSocketPort}/ws`
+    for (const protocol of talkative)
+      await host.handle(protocol, () =>
+        world.found(`a peer began to speak ${protocol} with a stranger`)
+      )
     const connection = await host.dial(multiaddr(place), { signal: AbortSignal.timeout(dialMs) })
     const open = async (protocol: string): Promise<Stream | undefined> => {
       try {
-        const stream = await connection.newStream(protocol, { signal: AbortSignal.timeout(dialMs), maxOutboundStreams: 10_000 })
+        const stream = await connection.newStream(protocol, {
+          signal: AbortSignal.timeout(dialMs),
+          maxOutboundStreams: 10_000
+        })
         stream.addEventListener('message', ({ data }) => world.heard(protocol, data.subarray()))
         return stream
       } catch {
         return undefined
       }
     }
-    await act({ host, identity: ed25519Identity(seed), connection, target, raw: bytes => void under?.send(bytes), open })
+    await act({
+      host,
+      identity: ed25519Identity(seed),
+      connection,
+      target,
+      raw: bytes => void under?.send(bytes),
+      open
+    })
   } finally {
     await host.stop()
   }

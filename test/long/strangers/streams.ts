@@ -1,4 +1,7 @@
-/** Attacks through an encrypted connection: every protocol before the ticket, too many streams, broken frames of the muxer. */
+/**
+ * Attacks through an encrypted connection: every protocol before the ticket, too many streams,
+ * broken frames of the muxer.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { multiaddr } from '@multiformats/multiaddr'
 import { peerIdFromString } from '@libp2p/peer-id'
@@ -54,11 +57,25 @@ function words(protocol: string, world: World, { host, target }: Intruder): Uint
       out.message(3, control => control.message(3, graft => graft.string(1, topic)))
     })
   if (protocol === hop && world.random.below(2) === 0) return Uint8Array.of(2, 8, 0)
-  const other = pick(world.random, [...world.targets.map(({ peerId }) => peerId), host.peerId.toString()])
+  const other = pick(world.random, [
+    ...world.targets.map(({ peerId }) => peerId),
+    host.peerId.toString()
+  ])
   if (protocol === hop || protocol === stop)
-    return framed(out => (out.uint(1, protocol === hop ? 1 : 0), out.message(2, party(other, `${trap}/p2p/${target.peerId}`))))
+    return framed(
+      out => (
+        out.uint(1, protocol === hop ? 1 : 0),
+        out.message(2, party(other, `${trap}/p2p/${target.peerId}`))
+      )
+    )
   if (protocol === identifyPush)
-    return framed(out => (out.bytes(2, multiaddr(trap).bytes), out.string(3, '/dynamesh/request/1'), out.string(3, hop, true)))
+    return framed(
+      out => (
+        out.bytes(2, multiaddr(trap).bytes),
+        out.string(3, '/dynamesh/request/1'),
+        out.string(3, hop, true)
+      )
+    )
   return framed(out => (out.uint(1, 1), out.string(2, strangerMark)))
 }
 
@@ -67,7 +84,9 @@ async function tooEarly(world: World): Promise<void> {
   await intrude(world, async intruder => {
     for (const protocol of protocols) {
       const stream = await intruder.open(protocol)
-      stream?.addEventListener('message', () => world.found(`a stranger was answered in ${protocol}`))
+      stream?.addEventListener('message', () =>
+        world.found(`a stranger was answered in ${protocol}`)
+      )
       push(stream, words(protocol, world, intruder))
     }
     await sleep(world.random.below(12_000))
@@ -87,7 +106,9 @@ async function manyStreams(world: World): Promise<void> {
   })
 }
 
-/** Streams that never say which protocol they want, each with as many bytes as the other end takes. */
+/**
+ * Streams that never say which protocol they want, each with as many bytes as the other end takes.
+ */
 async function namelessStreams(world: World): Promise<void> {
   await intrude(world, async ({ raw }) => {
     const part = new Uint8Array(60_000).fill(97)
@@ -102,7 +123,13 @@ async function namelessStreams(world: World): Promise<void> {
   })
 }
 
-function yamuxFrame(type: number, flags: number, stream: number, length: number, version = 0): Uint8Array {
+function yamuxFrame(
+  type: number,
+  flags: number,
+  stream: number,
+  length: number,
+  version = 0
+): Uint8Array {
   const frame = Buffer.alloc(12)
   frame[0] = version
   frame[1] = type
@@ -116,7 +143,11 @@ const broken: readonly ((world: World) => readonly Uint8Array[])[] = [
   () => [yamuxFrame(9, 0, 0, 0)],
   () => [yamuxFrame(0, 0, 0, 0, 7)],
   () => [yamuxFrame(0, 1, 5, 0xffffffff), new Uint8Array(100_000)],
-  () => [yamuxFrame(1, 1, 5, 0xffffffff), yamuxFrame(1, 0, 5, 0xffffffff), yamuxFrame(1, 0, 5, 0xffffffff)],
+  () => [
+    yamuxFrame(1, 1, 5, 0xffffffff),
+    yamuxFrame(1, 0, 5, 0xffffffff),
+    yamuxFrame(1, 0, 5, 0xffffffff)
+  ],
   () => [yamuxFrame(0, 1, 5, 300_000), new Uint8Array(300_000)],
   () => [yamuxFrame(1, 1, 4, 0)],
   () => [yamuxFrame(1, 0, 0, 5)],
@@ -124,12 +155,24 @@ const broken: readonly ((world: World) => readonly Uint8Array[])[] = [
   () => [yamuxFrame(2, 15, 0, 1)],
   () => [yamuxFrame(3, 0, 0, 0), yamuxFrame(1, 1, 7, 0)],
   () => [yamuxFrame(3, 0, 0, 99), yamuxFrame(1, 1, 7, 0)],
-  () => [yamuxFrame(1, 1, 5, 0), yamuxFrame(1, 1, 5, 0), yamuxFrame(1, 8, 5, 0), yamuxFrame(0, 0, 5, 3), Uint8Array.of(1, 2, 3)],
+  () => [
+    yamuxFrame(1, 1, 5, 0),
+    yamuxFrame(1, 1, 5, 0),
+    yamuxFrame(1, 8, 5, 0),
+    yamuxFrame(0, 0, 5, 3),
+    Uint8Array.of(1, 2, 3)
+  ],
   () => [yamuxFrame(1, 1 | 4 | 8, 5, 0), yamuxFrame(0, 4, 5, 1), Uint8Array.of(1)],
   () => Array.from({ length: 20_000 }, (_, id) => yamuxFrame(2, 1, 0, id)),
   () => Array.from({ length: 20_000 }, (_, id) => yamuxFrame(1, 1, 2 * id + 1, 0)),
-  () => Array.from({ length: 20_000 }, (_, id) => yamuxFrame(1, id % 2 === 0 ? 1 : 8, 2 * (id >> 1) + 1, 0)),
-  ({ random }) => Array.from({ length: 50 }, () => yamuxFrame(random.below(4), random.below(16), random.below(8), random.below(20))),
+  () =>
+    Array.from({ length: 20_000 }, (_, id) =>
+      yamuxFrame(1, id % 2 === 0 ? 1 : 8, 2 * (id >> 1) + 1, 0)
+    ),
+  ({ random }) =>
+    Array.from({ length: 50 }, () =>
+      yamuxFrame(random.below(4), random.below(16), random.below(8), random.below(20))
+    ),
   ({ random }) => [randomBytes(random, 2000)]
 ]
 

@@ -1,4 +1,7 @@
-/** Addresses that only strangers advertise. A dial to one proves that a peer acted on a stranger's input. */
+/**
+ * Addresses that only strangers advertise. A dial to one proves that a peer acted on a stranger's
+ * input.
+ */
 import { once } from 'node:events'
 import { createServer, type AddressInfo } from 'node:net'
 

@@ -1,6 +1,7 @@
 /**
- * `npm run long -- tabs [--stop-seconds 300]`: ten tabs write to one list. Their leader dies in five ways, the browser is stopped and goes on,
- * and the edge peer comes back with another identity and an empty disk. Fails if an acknowledged write is missing or a tab saw an error.
+ * `npm run long -- tabs [--stop-seconds 300]`: ten tabs write to one list. Their leader dies in
+ * five ways, the browser is stopped and goes on, and the edge peer comes back with another identity
+ * and an empty disk. Fails if an acknowledged write is missing or a tab saw an error.
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
@@ -50,7 +51,9 @@ try {
   await underLoad(stopBrowser)
   // Until the browser is an owner, the edge peer has the only replica.
   await eventually(async () =>
-    site.edge.members().some(({ self, status }) => !self && status === 'up') ? undefined : 'the browser does not settle'
+    site.edge.members().some(({ self, status }) => !self && status === 'up')
+      ? undefined
+      : 'the browser does not settle'
   )
   await underLoad(async () => {
     const lost = site.edge

@@ -1,7 +1,9 @@
 /**
- * The process that filesystem-crash.test.ts kills: writes pairs of rows and counters as fast as it can and prints what was acknowledged.
+ * The process that filesystem-crash.test.ts kills: writes pairs of rows and counters as fast as it
+ * can and prints what was acknowledged.
  *
- * Arguments: folder, seed, first index. Each line of the output is `pair <index>` or `count <writer> <number>`.
+ * Arguments: folder, seed, first index. Each line of the output is `pair <index>` or
+ * `count <writer> <number>`.
  */
 import { writeSync } from 'node:fs'
 import { filesystemStorage } from '../../../src/adapters/filesystem/filesystem-storage.ts'
@@ -21,15 +23,27 @@ async function writePairs(): Promise<never> {
     await storage.write(pairOf(index))
     writeSync(1, `pair ${index}\n`)
     if (random.below(3) === 0)
-      await storage.write([{ type: 'put', key: bytesOf(`noise/${index % 50}`), value: new Uint8Array(random.below(20_000)) }])
-    if (random.below(3) === 0) await storage.write([{ type: 'delete', key: bytesOf(`noise/${random.below(50)}`) }])
+      await storage.write([
+        {
+          type: 'put',
+          key: bytesOf(`noise/${index % 50}`),
+          value: new Uint8Array(random.below(20_000))
+        }
+      ])
+    if (random.below(3) === 0)
+      await storage.write([{ type: 'delete', key: bytesOf(`noise/${random.below(50)}`) }])
   }
 }
 
 async function count(writer: number): Promise<never> {
   const key = bytesOf(`count/${writer}`)
   const [before] = await storage.read([key])
-  for (let number = before === undefined ? 1 : new DataView(before.buffer, before.byteOffset).getUint32(0) + 1; ; number++) {
+  for (
+    let number =
+      before === undefined ? 1 : new DataView(before.buffer, before.byteOffset).getUint32(0) + 1;
+    ;
+    number++
+  ) {
     const value = new Uint8Array(4)
     new DataView(value.buffer).setUint32(0, number)
     await storage.write([{ type: 'put', key, value }])
@@ -37,4 +51,6 @@ async function count(writer: number): Promise<never> {
   }
 }
 
-await Promise.all(Array.from({ length: WRITERS }, (_, writer) => (writer % 2 === 0 ? writePairs() : count(writer))))
+await Promise.all(
+  Array.from({ length: WRITERS }, (_, writer) => (writer % 2 === 0 ? writePairs() : count(writer)))
+)

@@ -3,7 +3,10 @@ import { peerIdFromPrivateKey, peerIdFromPublicKey } from '@libp2p/peer-id'
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { sha512 } from '@noble/hashes/sha2.js'
 import { describe, expect, test } from 'vitest'
-import { ed25519Identity, ed25519Verifier } from '../../../src/adapters/identity/ed25519-identity.ts'
+import {
+  ed25519Identity,
+  ed25519Verifier
+} from '../../../src/adapters/identity/ed25519-identity.ts'
 import { nodejsIdentity } from '../../../src/adapters/identity/ed25519-identity.nodejs.ts'
 import { nodejsVerifier } from '../../../src/adapters/identity/ed25519-verifier.nodejs.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
@@ -25,7 +28,11 @@ describe('an Ed25519 identity', () => {
   })
 
   test.each([0, 3, 1000])('signs %i bytes through OpenSSL as it does in JavaScript', length => {
-    const [native, plain, signed] = [nodejsIdentity(seed), ed25519Identity(seed), new Uint8Array(length).fill(7)]
+    const [native, plain, signed] = [
+      nodejsIdentity(seed),
+      ed25519Identity(seed),
+      new Uint8Array(length).fill(7)
+    ]
     expect(native.peerId).toBe(plain.peerId)
     expect(native.sign(signed)).toEqual(plain.sign(signed))
   })
@@ -38,7 +45,9 @@ describe('an Ed25519 identity', () => {
   })
 
   test.each([0, 31, 33, 64])('is not made from %i bytes', length => {
-    expect(() => ed25519Identity(new Uint8Array(length))).toThrow(expect.objectContaining({ code: 'ERR_OPTIONS' }))
+    expect(() => ed25519Identity(new Uint8Array(length))).toThrow(
+      expect.objectContaining({ code: 'ERR_OPTIONS' })
+    )
   })
 })
 
@@ -60,12 +69,17 @@ describe.each([
     expect(verifier.verify(other, bytes, signature)).toBe(false)
   })
 
-  test.each(['', 'x', '12D3KooW', 'QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5N', `${peerId}1`, ` ${peerId}`, 'z'.repeat(100_000)])(
-    'returns false for the peer id %.20j and does not throw',
-    text => {
-      expect(verifier.verify(text as PeerId, bytes, sign(bytes))).toBe(false)
-    }
-  )
+  test.each([
+    '',
+    'x',
+    '12D3KooW',
+    'QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5N',
+    `${peerId}1`,
+    ` ${peerId}`,
+    'z'.repeat(100_000)
+  ])('returns false for the peer id %.20j and does not throw', text => {
+    expect(verifier.verify(text as PeerId, bytes, sign(bytes))).toBe(false)
+  })
 
   test.each([0, 63, 65, 1000])('returns false for a signature of %i bytes', length => {
     expect(verifier.verify(peerId, bytes, new Uint8Array(length))).toBe(false)
@@ -80,7 +94,9 @@ describe.each([
   })
 
   test('accepts a signature that is off by a point of small order, because all peers must agree on it', () => {
-    const torsion = ed25519.Point.fromHex('c7176a703d4dd84fba3c0b760d10670f2a2053fa2c39ccc64ec7fd7792ac037a')
+    const torsion = ed25519.Point.fromHex(
+      'c7176a703d4dd84fba3c0b760d10670f2a2053fa2c39ccc64ec7fd7792ac037a'
+    )
     const secret = seed
     const { scalar, prefix, pointBytes } = ed25519.utils.getExtendedPublicKey(secret)
     const nonce = ed25519.Point.Fn.create(wide(sha512(concat(prefix, bytes))))
@@ -88,7 +104,9 @@ describe.each([
     const challenge = ed25519.Point.Fn.create(wide(sha512(concat(point, pointBytes, bytes))))
     const answer = ed25519.Point.Fn.create(nonce + challenge * scalar)
     const signature = concat(point, ed25519.Point.Fn.toBytes(answer))
-    expect(verifier.verify(peerId, bytes, signature)).toBe(ed25519.verify(signature, bytes, pointBytes, { zip215: false }))
+    expect(verifier.verify(peerId, bytes, signature)).toBe(
+      ed25519.verify(signature, bytes, pointBytes, { zip215: false })
+    )
     expect(verifier.verify(peerId, bytes, signature)).toBe(true)
   })
 })

@@ -31,7 +31,13 @@ test(
     const acknowledged: Acknowledged = { pairs: new Set(), counts: new Map() }
     try {
       for (let round = 0; round < ROUNDS; round++) {
-        await writeUntilKilled(folder, `${SEED}/${round}`, round * 1_000_000, 1 + random.below(600), acknowledged)
+        await writeUntilKilled(
+          folder,
+          `${SEED}/${round}`,
+          round * 1_000_000,
+          1 + random.below(600),
+          acknowledged
+        )
         const storage = filesystemStorage(folder)
         await storage.open()
         await expectNothingLost(storage, acknowledged)
@@ -46,10 +52,23 @@ test(
   10_000 + ROUNDS * 5000
 )
 
-/** Kills the writer once it has acknowledged `kills` writes, in the middle of whatever it is doing then. */
-async function writeUntilKilled(folder: string, seed: string, first: number, kills: number, acknowledged: Acknowledged): Promise<void> {
-  const writer = spawn(process.execPath, [WRITER, folder, seed, `${first}`], { stdio: ['ignore', 'pipe', 'inherit'] })
-  const ended = new Promise<NodeJS.Signals | null>(resolve => writer.once('exit', (_code, signal) => resolve(signal)))
+/**
+ * Kills the writer once it has acknowledged `kills` writes, in the middle of whatever it is doing
+ * then.
+ */
+async function writeUntilKilled(
+  folder: string,
+  seed: string,
+  first: number,
+  kills: number,
+  acknowledged: Acknowledged
+): Promise<void> {
+  const writer = spawn(process.execPath, [WRITER, folder, seed, `${first}`], {
+    stdio: ['ignore', 'pipe', 'inherit']
+  })
+  const ended = new Promise<NodeJS.Signals | null>(resolve =>
+    writer.once('exit', (_code, signal) => resolve(signal))
+  )
   let lines = 0
   for await (const line of createInterface({ input: writer.stdout })) {
     const match = /^(?:pair (\d+)|count (\d+) (\d+))$/.exec(line)
@@ -64,15 +83,22 @@ async function writeUntilKilled(folder: string, seed: string, first: number, kil
 async function expectNothingLost(storage: Storage, { pairs, counts }: Acknowledged): Promise<void> {
   const expected = [...pairs].flatMap(pairOf)
   const found = await storage.read(expected.map(row => row.key))
-  const lost = expected.filter((row, index) => !equalBytes(row.value, found[index] ?? Uint8Array.of(0, 0)))
+  const lost = expected.filter(
+    (row, index) => !equalBytes(row.value, found[index] ?? Uint8Array.of(0, 0))
+  )
   expect(lost.map(row => textOf(row.key))).toEqual([])
   for (const [writer, number] of counts) {
     const [value] = await storage.read([new TextEncoder().encode(`count/${writer}`)])
-    expect(value === undefined ? 0 : new DataView(value.buffer, value.byteOffset).getUint32(0)).toBeGreaterThanOrEqual(number)
+    expect(
+      value === undefined ? 0 : new DataView(value.buffer, value.byteOffset).getUint32(0)
+    ).toBeGreaterThanOrEqual(number)
   }
 }
 
-/** Every row is one that the writer writes, both rows of a pair are there or neither, and the accounting agrees. */
+/**
+ * Every row is one that the writer writes, both rows of a pair are there or neither, and the
+ * accounting agrees.
+ */
 async function expectNothingInvented(storage: Storage): Promise<void> {
   const halves = { a: new Set<number>(), b: new Set<number>() }
   let bytes = 0

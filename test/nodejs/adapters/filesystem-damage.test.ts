@@ -1,4 +1,7 @@
-/** Corrupt bytes in the files of a folder: no row is silently lost or rolled back, and a repair saves the intact rows. */
+/**
+ * Corrupt bytes in the files of a folder: no row is silently lost or rolled back, and a repair
+ * saves the intact rows.
+ */
 import { cp, link, mkdtemp, readFile, readdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -25,7 +28,10 @@ beforeAll(async () => {
   for (const rows of [60, 20]) {
     await storage.open()
     for (let index = 0; index < rows; index++) {
-      const [key, value] = [`row/${index}`, rows === 20 && index % 5 === 0 ? undefined : `<${index} of ${rows}>`.repeat(10)]
+      const [key, value] = [
+        `row/${index}`,
+        rows === 20 && index % 5 === 0 ? undefined : `<${index} of ${rows}>`.repeat(10)
+      ]
       await storage.write([value === undefined ? del(key) : put(key, value)])
       written.set(key, value)
     }
@@ -44,14 +50,20 @@ async function harmed(ending: Ending, file: RegExp, harm: Harm): Promise<string>
   const folder = join(place, 'harmed')
   await rm(folder, { recursive: true, force: true })
   await cp(join(place, ending), folder, { recursive: true })
-  const path = join(folder, 'rows', (await readdir(join(folder, 'rows'))).find(name => file.test(name)) as string)
+  const path = join(
+    folder,
+    'rows',
+    (await readdir(join(folder, 'rows'))).find(name => file.test(name)) as string
+  )
   await writeFile(path, harm(await readFile(path)))
   return folder
 }
 
 async function contents(folder: string): Promise<string[]> {
   const names = await readdir(join(folder, 'rows'))
-  return Promise.all(names.map(async name => name + (await readFile(join(folder, 'rows', name), 'latin1'))))
+  return Promise.all(
+    names.map(async name => name + (await readFile(join(folder, 'rows', name), 'latin1')))
+  )
 }
 
 /** Counts the wrong rows and the rows reported as damaged, then closes the storage. */
@@ -68,7 +80,9 @@ async function losses(storage: Storage): Promise<{ wrong: number; damaged: numbe
 }
 
 /** Opens a folder, and repairs it first if it is refused. */
-async function outcome(folder: string): Promise<{ isRefused: boolean; wrong: number; damaged: number }> {
+async function outcome(
+  folder: string
+): Promise<{ isRefused: boolean; wrong: number; damaged: number }> {
   const before = await contents(folder)
   const storage = filesystemStorage(folder)
   const refusal = await storage.open().catch((error: unknown) => error)
@@ -87,30 +101,69 @@ async function outcome(folder: string): Promise<{ isRefused: boolean; wrong: num
 
 test.each<[string, Ending, RegExp, Harm, number]>([
   ['a log with a flipped bit', 'killed', LOG, bytes => flipped(bytes, 20), 1],
-  ['a log whose first record seems longer than the file', 'killed', LOG, bytes => flipped(bytes, 5), 1],
+  [
+    'a log whose first record seems longer than the file',
+    'killed',
+    LOG,
+    bytes => flipped(bytes, 5),
+    1
+  ],
   ['a log that begins with zeros', 'killed', LOG, bytes => bytes.fill(0, 0, 100), 2],
-  ['a log whose last record changed after a stop', 'stopped', LOG, bytes => flipped(bytes, bytes.length - 1), 1],
-  ['a log that was halved after a stop', 'stopped', LOG, bytes => bytes.subarray(0, bytes.length / 2), 9],
+  [
+    'a log whose last record changed after a stop',
+    'stopped',
+    LOG,
+    bytes => flipped(bytes, bytes.length - 1),
+    1
+  ],
+  [
+    'a log that was halved after a stop',
+    'stopped',
+    LOG,
+    bytes => bytes.subarray(0, bytes.length / 2),
+    9
+  ],
   ['a log that was emptied after a stop', 'stopped', LOG, () => Buffer.alloc(0), 20],
   ['a table with zeros among its keys', 'stopped', TABLE, bytes => bytes.fill(0, 500, 600), 0],
   ['a table without its end', 'stopped', TABLE, bytes => bytes.subarray(0, -60), 0]
 ])('%s is refused, and a repair saves the rest', async (...[, ending, file, harm, wrong]) => {
-  expect(await outcome(await harmed(ending, file, harm))).toEqual({ isRefused: true, wrong, damaged: 0 })
+  expect(await outcome(await harmed(ending, file, harm))).toEqual({
+    isRefused: true,
+    wrong,
+    damaged: 0
+  })
 })
 
 test.each<[string, Harm, number]>([
   ['half a record', bytes => bytes.subarray(0, -50), 1],
   ['zeros', bytes => Buffer.concat([bytes, Buffer.alloc(40_000)]), 0],
-  ['half a record and zeros', bytes => Buffer.concat([bytes.subarray(0, -50), Buffer.alloc(4096)]), 1],
-  ['half a record whose value is a log', bytes => Buffer.concat([bytes, Buffer.of(1, 2, 3, 4, 0, 64, 1), bytes]), 0]
+  [
+    'half a record and zeros',
+    bytes => Buffer.concat([bytes.subarray(0, -50), Buffer.alloc(4096)]),
+    1
+  ],
+  [
+    'half a record whose value is a log',
+    bytes => Buffer.concat([bytes, Buffer.of(1, 2, 3, 4, 0, 64, 1), bytes]),
+    0
+  ]
 ])('a log that ends in %s after a crash is opened', async (_what, harm, wrong) => {
-  expect(await outcome(await harmed('killed', LOG, harm))).toEqual({ isRefused: false, wrong, damaged: 0 })
+  expect(await outcome(await harmed('killed', LOG, harm))).toEqual({
+    isRefused: false,
+    wrong,
+    damaged: 0
+  })
 })
 
-test.each([5, -2])('a flipped bit at byte %i of a value in a table costs that row only', async at => {
-  const folder = await harmed('stopped', TABLE, bytes => flipped(bytes, bytes.indexOf('<33 of') + at))
-  expect(await outcome(folder)).toEqual({ isRefused: false, wrong: 0, damaged: 1 })
-})
+test.each([5, -2])(
+  'a flipped bit at byte %i of a value in a table costs that row only',
+  async at => {
+    const folder = await harmed('stopped', TABLE, bytes =>
+      flipped(bytes, bytes.indexOf('<33 of') + at)
+    )
+    expect(await outcome(folder)).toEqual({ isRefused: false, wrong: 0, damaged: 1 })
+  }
+)
 
 test.each([TABLE, LOG, /^MANIFEST/, /^CURRENT/, /^CLOSED/])(
   'damage anywhere in %s loses no row silently',
@@ -122,7 +175,11 @@ test.each([TABLE, LOG, /^MANIFEST/, /^CURRENT/, /^CLOSED/])(
     ]
     for (let index = 0; index < PLACES; index++) {
       const harm = harms[index % harms.length] ?? flipped
-      const found = await outcome(await harmed('stopped', file, bytes => harm(bytes, Math.floor((bytes.length * (index + 0.5)) / PLACES))))
+      const found = await outcome(
+        await harmed('stopped', file, bytes =>
+          harm(bytes, Math.floor((bytes.length * (index + 0.5)) / PLACES))
+        )
+      )
       expect(found.isRefused ? 0 : found.wrong, `place ${index}`).toBe(0)
       expect(found.damaged).toBeLessThanOrEqual(1)
     }
@@ -139,7 +196,10 @@ test('a snapshot of hard links still opens after its original was used again', a
     await storage.close()
   }
   await use(original)
-  await cp(original, snapshot, { recursive: true, filter: source => !source.includes(join('rows', 'CLOSED')) })
+  await cp(original, snapshot, {
+    recursive: true,
+    filter: source => !source.includes(join('rows', 'CLOSED'))
+  })
   await link(join(original, 'rows', 'CLOSED'), join(snapshot, 'rows', 'CLOSED'))
   await use(original)
   await expect(use(snapshot)).resolves.toBeUndefined()

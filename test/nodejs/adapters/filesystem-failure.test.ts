@@ -1,6 +1,17 @@
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cp, mkdir, mkdtemp, readdir, readFile, rename, rm, symlink, truncate, writeFile } from 'node:fs/promises'
+import {
+  cp,
+  mkdir,
+  mkdtemp,
+  readdir,
+  readFile,
+  rename,
+  rm,
+  symlink,
+  truncate,
+  writeFile
+} from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -35,30 +46,51 @@ async function opened(path: string = folder): Promise<Storage> {
 
 /** Files of the folder with their contents. */
 async function contents(path: string): Promise<Map<string, string>> {
-  const names = (await readdir(path, { recursive: true, withFileTypes: true })).filter(entry => entry.isFile())
+  const names = (await readdir(path, { recursive: true, withFileTypes: true })).filter(entry =>
+    entry.isFile()
+  )
   const files = names.map(entry => join(entry.parentPath, entry.name)).toSorted()
-  return new Map(await Promise.all(files.map(async file => [file, await readFile(file, 'latin1')] as const)))
+  return new Map(
+    await Promise.all(files.map(async file => [file, await readFile(file, 'latin1')] as const))
+  )
 }
 
 async function errorOf(attempt: Promise<unknown>): Promise<Record<string, unknown>> {
   const error: unknown = await attempt.catch((reason: unknown) => reason)
   if (!isStoreError(error)) throw new Error(`expected a StoreError, got ${String(error)}`)
-  return { code: error.code, message: error.message, outcome: error.outcome, errno: error.details['errno'] }
+  return {
+    code: error.code,
+    message: error.message,
+    outcome: error.outcome,
+    errno: error.details['errno']
+  }
 }
 
 describe('a folder that cannot be a storage is refused and left as it was', () => {
   test('a folder with other files in it', async () => {
     await mkdir(folder)
     await writeFile(join(folder, 'thesis.txt'), 'three years of work')
-    expect(await errorOf(opened())).toMatchObject({ code: 'ERR_CONFIG', message: expect.stringContaining('thesis.txt') as string })
+    expect(await errorOf(opened())).toMatchObject({
+      code: 'ERR_CONFIG',
+      message: expect.stringContaining('thesis.txt') as string
+    })
     expect([...(await contents(folder)).values()]).toEqual(['three years of work'])
   })
 
-  test.runIf(process.platform === 'linux')('a folder that the system cannot create is refused without endless retries', async () => {
-    await symlink(join(place, 'nowhere'), join(place, 'link'))
-    expect(await errorOf(opened(join(place, 'link', 'storage')))).toMatchObject({ code: 'ERR_IO', errno: 'ENOENT' })
-    expect(await errorOf(opened('/proc/dynamesh/storage'))).toMatchObject({ code: 'ERR_IO', errno: 'ENOENT' })
-  })
+  test.runIf(process.platform === 'linux')(
+    'a folder that the system cannot create is refused without endless retries',
+    async () => {
+      await symlink(join(place, 'nowhere'), join(place, 'link'))
+      expect(await errorOf(opened(join(place, 'link', 'storage')))).toMatchObject({
+        code: 'ERR_IO',
+        errno: 'ENOENT'
+      })
+      expect(await errorOf(opened('/proc/dynamesh/storage'))).toMatchObject({
+        code: 'ERR_IO',
+        errno: 'ENOENT'
+      })
+    }
+  )
 
   test('missing parent folders are created, even by two openers at once', async () => {
     const deep = join(place, 'one', 'two', 'storage')
@@ -81,12 +113,18 @@ describe('a folder that cannot be a storage is refused and left as it was', () =
   test('a folder whose format file is damaged', async () => {
     await (await opened()).close()
     await writeFile(join(folder, 'FORMAT'), 'dynamesh stoRage format 1\n')
-    expect(await errorOf(opened())).toMatchObject({ code: 'ERR_RECORD_CORRUPT', message: expect.stringContaining('FORMAT') as string })
+    expect(await errorOf(opened())).toMatchObject({
+      code: 'ERR_RECORD_CORRUPT',
+      message: expect.stringContaining('FORMAT') as string
+    })
   })
 
   test('a path that leads through a file', async () => {
     await writeFile(folder, '')
-    expect(await errorOf(opened(join(folder, 'below')))).toMatchObject({ code: 'ERR_IO', errno: 'ENOTDIR' })
+    expect(await errorOf(opened(join(folder, 'below')))).toMatchObject({
+      code: 'ERR_IO',
+      errno: 'ENOTDIR'
+    })
   })
 
   test('an empty name', () => {
@@ -121,7 +159,9 @@ describe('a folder has one opener', () => {
       const results = await Promise.allSettled(openers.map(opener => opener.open()))
       const winner = results.findIndex(result => result.status === 'fulfilled')
       expect(results.filter(result => result.status === 'fulfilled')).toHaveLength(1)
-      for (const result of results) if (result.status === 'rejected') expect(result.reason).toMatchObject({ code: 'ERR_STORE_LOCKED' })
+      for (const result of results)
+        if (result.status === 'rejected')
+          expect(result.reason).toMatchObject({ code: 'ERR_STORE_LOCKED' })
       await openers[winner]?.write([put('row', 'value')])
       await Promise.all(openers.map(opener => opener.close()))
       const again = await opened(raced)
@@ -133,7 +173,12 @@ describe('a folder has one opener', () => {
   test('exactly one of several racing processes gets a new folder', async () => {
     const openers = Array.from({ length: 4 }, () => openerProcess(folder))
     const answers = await Promise.all(openers.map(opener => opener.answer))
-    expect(answers.toSorted()).toEqual(['ERR_STORE_LOCKED', 'ERR_STORE_LOCKED', 'ERR_STORE_LOCKED', 'opened'])
+    expect(answers.toSorted()).toEqual([
+      'ERR_STORE_LOCKED',
+      'ERR_STORE_LOCKED',
+      'ERR_STORE_LOCKED',
+      'opened'
+    ])
     await Promise.all(openers.map(opener => opener.end()))
   })
 
@@ -175,10 +220,26 @@ describe('a disk without room', () => {
 
   test('when a shared commit hits the end of the disk, only the write that does not fit fails, and the others are durable', async () => {
     const script = fileURLToPath(new URL('full-disk-writer.ts', import.meta.url))
-    // The limit is on file size. The engine hits it as it would a full disk: in the middle of a flush.
-    const { stdout } = await promisify(execFile)('sh', ['-c', 'ulimit -f 1024; exec "$0" "$1" "$2"', process.execPath, script, folder])
-    const result = JSON.parse(stdout) as { shared: unknown[]; later: unknown; rows: string[]; bytes: number }
-    expect(result.shared[7]).toEqual({ code: 'ERR_QUOTA', outcome: 'indeterminate', errno: 'EFBIG' })
+    // The limit is on file size. The engine hits it as it would a full disk: in the middle of a
+    // flush.
+    const { stdout } = await promisify(execFile)('sh', [
+      '-c',
+      'ulimit -f 1024; exec "$0" "$1" "$2"',
+      process.execPath,
+      script,
+      folder
+    ])
+    const result = JSON.parse(stdout) as {
+      shared: unknown[]
+      later: unknown
+      rows: string[]
+      bytes: number
+    }
+    expect(result.shared[7]).toEqual({
+      code: 'ERR_QUOTA',
+      outcome: 'indeterminate',
+      errno: 'EFBIG'
+    })
     expect(result.shared.filter(outcome => outcome === 'written')).toHaveLength(19)
     expect(result.later).toBe('written')
     expect(result.rows).toHaveLength(20)
@@ -193,10 +254,20 @@ describe('a disk without room', () => {
 describe('a process without file descriptors', () => {
   test('opening and writing fail with EMFILE, and recover once descriptors are free', async () => {
     const script = fileURLToPath(new URL('no-files-left-writer.ts', import.meta.url))
-    const { stdout } = await promisify(execFile)('sh', ['-c', 'ulimit -n 100; exec "$0" "$1" "$2"', process.execPath, script, folder])
+    const { stdout } = await promisify(execFile)('sh', [
+      '-c',
+      'ulimit -n 100; exec "$0" "$1" "$2"',
+      process.execPath,
+      script,
+      folder
+    ])
     const result = JSON.parse(stdout) as Record<string, unknown>
     expect(result['opening']).toMatchObject({ code: 'ERR_IO', errno: 'EMFILE' })
-    expect(result['refused']).toMatchObject({ code: 'ERR_IO', errno: 'EMFILE', outcome: 'indeterminate' })
+    expect(result['refused']).toMatchObject({
+      code: 'ERR_IO',
+      errno: 'EMFILE',
+      outcome: 'indeterminate'
+    })
     expect(result).toMatchObject({ openedAgain: 'done', later: 'done', lost: [] })
   })
 })
@@ -206,7 +277,11 @@ describe('damage on the disk', () => {
     const storage = await opened()
     const states = ['']
     for (let index = 0; index < 30; index++) {
-      await storage.write([put(`row/${index % 7}`, `${index}`.repeat(index)), del(`row/${(index + 3) % 7}`), put('last', `${index}`)])
+      await storage.write([
+        put(`row/${index % 7}`, `${index}`.repeat(index)),
+        del(`row/${(index + 3) % 7}`),
+        put('last', `${index}`)
+      ])
       states.push((await collect(storage, ALL)).join('\n'))
     }
     await storage.close()
@@ -228,7 +303,10 @@ describe('damage on the disk', () => {
   })
 
   test('a flipped bit in any file never changes what is read: it is an error, or the row is reported or missing', async () => {
-    const rows = Array.from({ length: 200 }, (_, index) => [`row/${index}`, `value ${index} `.repeat(5)] as const)
+    const rows = Array.from(
+      { length: 200 },
+      (_, index) => [`row/${index}`, `value ${index} `.repeat(5)] as const
+    )
     const storage = await opened()
     await storage.write(rows.map(([key, value]) => put(key, value)))
     await storage.close()
@@ -263,7 +341,8 @@ describe('damage on the disk', () => {
 
   test('a last record that cannot be read after a crash is counted', async () => {
     const storage = await opened()
-    for (let index = 0; index < 200; index++) await storage.write([put(`row/${index}`, 'x'.repeat(1000))])
+    for (let index = 0; index < 200; index++)
+      await storage.write([put(`row/${index}`, 'x'.repeat(1000))])
     await storage.close()
     const [log] = await newestLog(folder)
     const path = join(folder, 'rows', log)
@@ -283,7 +362,9 @@ function openerProcess(path: string): { readonly answer: Promise<string>; end():
   const script = fileURLToPath(new URL('folder-opener.ts', import.meta.url))
   const child = spawn(process.execPath, [script, path], { stdio: ['pipe', 'pipe', 'inherit'] })
   const ended = once(child, 'exit')
-  const answer = once(createInterface({ input: child.stdout }), 'line').then(([line]) => String(line))
+  const answer = once(createInterface({ input: child.stdout }), 'line').then(([line]) =>
+    String(line)
+  )
   return {
     answer,
     end: async () => {
@@ -310,7 +391,9 @@ async function newestLog(path: string): Promise<[name: string, bytes: number]> {
 }
 
 async function flipBit(path: string, below: (bound: number) => number): Promise<void> {
-  const names = (await readdir(join(path, 'rows'))).filter(name => /^(MANIFEST|CURRENT|\d)/.test(name)).toSorted()
+  const names = (await readdir(join(path, 'rows')))
+    .filter(name => /^(MANIFEST|CURRENT|\d)/.test(name))
+    .toSorted()
   const file = join(path, 'rows', names[below(names.length)] as string)
   const bytes = await readFile(file)
   if (bytes.length === 0) return
@@ -322,7 +405,13 @@ async function flipBit(path: string, below: (bound: number) => number): Promise<
 describe('a folder that goes away while it is open', () => {
   const goings: readonly (readonly [what: string, take: () => Promise<unknown>])[] = [
     ['deleted', () => rm(folder, { recursive: true })],
-    ['emptied', async () => Promise.all((await readdir(folder)).map(name => rm(join(folder, name), { recursive: true })))],
+    [
+      'emptied',
+      async () =>
+        Promise.all(
+          (await readdir(folder)).map(name => rm(join(folder, name), { recursive: true }))
+        )
+    ],
     ['moved away', () => rename(folder, join(place, 'elsewhere'))],
     [
       'replaced by an older copy of itself',
@@ -334,15 +423,23 @@ describe('a folder that goes away while it is open', () => {
     ]
   ]
 
-  test.each(goings)('%s: no more writes are acknowledged, even those in flight, and reads fail within a second', async (_what, take) => {
-    const storage = await opened()
-    await storage.write([put('a', '1')])
-    await take()
-    const writes = await Promise.allSettled(Array.from({ length: 20 }, (_, index) => storage.write([put(`b${index}`, '2')])))
-    for (const write of writes) expect(write).toMatchObject({ reason: { code: 'ERR_STORE_EVICTED', outcome: 'indeterminate' } })
-    await expect(collect(storage, ALL)).rejects.toMatchObject({ code: 'ERR_STORE_EVICTED' })
-    await storage.close()
-  })
+  test.each(goings)(
+    '%s: no more writes are acknowledged, even those in flight, and reads fail within a second',
+    async (_what, take) => {
+      const storage = await opened()
+      await storage.write([put('a', '1')])
+      await take()
+      const writes = await Promise.allSettled(
+        Array.from({ length: 20 }, (_, index) => storage.write([put(`b${index}`, '2')]))
+      )
+      for (const write of writes)
+        expect(write).toMatchObject({
+          reason: { code: 'ERR_STORE_EVICTED', outcome: 'indeterminate' }
+        })
+      await expect(collect(storage, ALL)).rejects.toMatchObject({ code: 'ERR_STORE_EVICTED' })
+      await storage.close()
+    }
+  )
 
   test.each([
     ['deleted', false],
@@ -356,7 +453,10 @@ describe('a folder that goes away while it is open', () => {
     const log = join(folder, 'rows', (await newestLog(folder))[0])
     await rename(log, join(place, 'log'))
     if (what === 'replaced') await cp(join(place, 'log'), log)
-    expect(await errorOf(storage.write([put('a', '2')]))).toMatchObject({ code: 'ERR_STORE_EVICTED', outcome: 'indeterminate' })
+    expect(await errorOf(storage.write([put('a', '2')]))).toMatchObject({
+      code: 'ERR_STORE_EVICTED',
+      outcome: 'indeterminate'
+    })
     await storage.close()
   })
 
@@ -365,30 +465,43 @@ describe('a folder that goes away while it is open', () => {
     vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += 1000))
     const storage = await opened()
     for (let round = 0; round < 10; round++) {
-      await Promise.all([storage.reclaim?.(undefined, 10), storage.write([put('a', `${round}`)]), collect(storage, ALL)])
+      await Promise.all([
+        storage.reclaim?.(undefined, 10),
+        storage.write([put('a', `${round}`)]),
+        collect(storage, ALL)
+      ])
     }
     const rows = join(folder, 'rows')
-    for (const name of await readdir(rows)) if (name.endsWith('.ldb')) await rm(join(rows, name), { force: true })
+    for (const name of await readdir(rows))
+      if (name.endsWith('.ldb')) await rm(join(rows, name), { force: true })
     await expect(storage.read([bytesOf('a')])).rejects.toMatchObject({ code: 'ERR_STORE_EVICTED' })
     await storage.close()
   })
 
-  test.runIf(process.platform === 'linux')('it is not created again while its disk is unmounted', async () => {
-    const disk = await mkdtemp('/dev/shm/dynamesh-disk-')
-    const mounted = join(place, 'mounted')
-    await symlink(disk, mounted)
-    const storage = await opened(join(mounted, 'storage'))
-    await rm(mounted)
-    await mkdir(mounted)
-    await expect(storage.write([put('a', '1')])).rejects.toMatchObject({ code: 'ERR_STORE_EVICTED' })
-    await storage.close()
-    expect(await errorOf(storage.open())).toMatchObject({ code: 'ERR_IO', message: expect.stringContaining('disk') as string })
-    expect(await readdir(mounted)).toEqual([])
-    await rm(mounted, { recursive: true })
-    await symlink(disk, mounted)
-    await storage.open()
-    await storage.write([put('a', '1')])
-    await storage.close()
-    await rm(disk, { recursive: true })
-  })
+  test.runIf(process.platform === 'linux')(
+    'it is not created again while its disk is unmounted',
+    async () => {
+      const disk = await mkdtemp('/dev/shm/dynamesh-disk-')
+      const mounted = join(place, 'mounted')
+      await symlink(disk, mounted)
+      const storage = await opened(join(mounted, 'storage'))
+      await rm(mounted)
+      await mkdir(mounted)
+      await expect(storage.write([put('a', '1')])).rejects.toMatchObject({
+        code: 'ERR_STORE_EVICTED'
+      })
+      await storage.close()
+      expect(await errorOf(storage.open())).toMatchObject({
+        code: 'ERR_IO',
+        message: expect.stringContaining('disk') as string
+      })
+      expect(await readdir(mounted)).toEqual([])
+      await rm(mounted, { recursive: true })
+      await symlink(disk, mounted)
+      await storage.open()
+      await storage.write([put('a', '1')])
+      await storage.close()
+      await rm(disk, { recursive: true })
+    }
+  )
 })

@@ -7,7 +7,8 @@ import { filesystemStorage } from '../../../src/adapters/filesystem/filesystem-s
 import type { Storage } from '../../../src/ports/storage.ts'
 
 const rows = 16_000
-const keyOf = (row: number): Uint8Array => new TextEncoder().encode(`r${String(row * 7919).padStart(9, '0')}`)
+const keyOf = (row: number): Uint8Array =>
+  new TextEncoder().encode(`r${String(row * 7919).padStart(9, '0')}`)
 const value = new Uint8Array(500)
 const isDropped = (row: number): boolean => row % 3 === 0
 const reclaimRows = 2000
@@ -28,7 +29,9 @@ afterEach(async () => {
 
 async function folderBytes(): Promise<number> {
   const names = await readdir(folder, { recursive: true })
-  const sizes = await Promise.all(names.map(async name => (await stat(join(folder, name)).catch(() => undefined))?.size ?? 0))
+  const sizes = await Promise.all(
+    names.map(async name => (await stat(join(folder, name)).catch(() => undefined))?.size ?? 0)
+  )
   return sizes.reduce((sum, size) => sum + size, 0)
 }
 
@@ -48,7 +51,10 @@ async function reclaimAll(): Promise<number> {
   let after: Uint8Array | undefined
   do {
     // Concurrent writes are not blocked.
-    const [next] = await Promise.all([storage.reclaim?.(after, reclaimRows), storage.write([{ type: 'put', key: keyOf(1), value }])])
+    const [next] = await Promise.all([
+      storage.reclaim?.(after, reclaimRows),
+      storage.write([{ type: 'put', key: keyOf(1), value }])
+    ])
     after = next
     stretches += 1
   } while (after !== undefined)
@@ -59,9 +65,12 @@ test('dropping a third of the rows shrinks the folder by a third, compacted in b
   await each(row => storage.write([{ type: 'put', key: keyOf(row), value }]))
   await reclaimAll()
   const full = await folderBytes()
-  await each(row => (isDropped(row) ? storage.write([{ type: 'delete', key: keyOf(row) }]) : undefined))
+  await each(row =>
+    isDropped(row) ? storage.write([{ type: 'delete', key: keyOf(row) }]) : undefined
+  )
   expect(await reclaimAll()).toBeGreaterThanOrEqual(Math.floor((rows * 2) / 3 / reclaimRows))
   expect(await folderBytes()).toBeLessThan(full * 0.75)
   const found = await storage.read(Array.from({ length: rows }, (_, row) => keyOf(row)))
-  for (const [row, bytes] of found.entries()) expect(bytes?.length).toBe(isDropped(row) ? undefined : value.length)
+  for (const [row, bytes] of found.entries())
+    expect(bytes?.length).toBe(isDropped(row) ? undefined : value.length)
 })

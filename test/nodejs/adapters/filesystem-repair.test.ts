@@ -1,5 +1,19 @@
-/** Damaged, incomplete or foreign folders are repaired if that loses nothing. Otherwise they are refused and left unchanged. */
-import { copyFile, cp, mkdir, mkdtemp, readFile, readdir, rename, rm, truncate, writeFile } from 'node:fs/promises'
+/**
+ * Damaged, incomplete or foreign folders are repaired if that loses nothing. Otherwise they are
+ * refused and left unchanged.
+ */
+import {
+  copyFile,
+  cp,
+  mkdir,
+  mkdtemp,
+  readFile,
+  readdir,
+  rename,
+  rm,
+  truncate,
+  writeFile
+} from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
@@ -21,7 +35,8 @@ beforeAll(async () => {
   for (const key of KEYS) await storage.write([put(key, key.repeat(20_000))])
   await storage.close()
   const again = await opened(join(place, 'whole'))
-  // An interrupted compaction leaves tables with duplicate rows, which could make up for a damaged table.
+  // An interrupted compaction leaves tables with duplicate rows, which could make up for a damaged
+  // table.
   await again.reclaim?.(undefined, 1000)
   await again.write([put('last', 'in the log')])
   await again.close()
@@ -54,8 +69,14 @@ async function oneOf(folder: string, pattern: RegExp, which: 0 | -1 = 0): Promis
 
 async function contents(path: string): Promise<Map<string, string>> {
   const entries = await readdir(path, { recursive: true, withFileTypes: true })
-  const files = entries.filter(entry => entry.isFile()).map(entry => join(entry.parentPath, entry.name))
-  return new Map(await Promise.all(files.toSorted().map(async file => [file, (await readFile(file)).toString('latin1')] as const)))
+  const files = entries
+    .filter(entry => entry.isFile())
+    .map(entry => join(entry.parentPath, entry.name))
+  return new Map(
+    await Promise.all(
+      files.toSorted().map(async file => [file, (await readFile(file)).toString('latin1')] as const)
+    )
+  )
 }
 
 const TABLE = /\.ldb$/
@@ -70,25 +91,50 @@ interface Harm {
 }
 
 const harmless: readonly Harm[] = [
-  { what: 'CURRENT is missing', harm: folder => rm(join(folder, 'rows', 'CURRENT')), problem: /CURRENT is missing/ },
-  { what: 'CURRENT is empty', harm: folder => writeFile(join(folder, 'rows', 'CURRENT'), ''), problem: /CURRENT is damaged/ },
-  { what: 'CURRENT is garbage', harm: folder => writeFile(join(folder, 'rows', 'CURRENT'), 'x'.repeat(16)), problem: /CURRENT is damaged/ },
+  {
+    what: 'CURRENT is missing',
+    harm: folder => rm(join(folder, 'rows', 'CURRENT')),
+    problem: /CURRENT is missing/
+  },
+  {
+    what: 'CURRENT is empty',
+    harm: folder => writeFile(join(folder, 'rows', 'CURRENT'), ''),
+    problem: /CURRENT is damaged/
+  },
+  {
+    what: 'CURRENT is garbage',
+    harm: folder => writeFile(join(folder, 'rows', 'CURRENT'), 'x'.repeat(16)),
+    problem: /CURRENT is damaged/
+  },
   {
     what: 'CURRENT names a file that is not there',
     harm: folder => writeFile(join(folder, 'rows', 'CURRENT'), 'MANIFEST-000999\n'),
     problem: /MANIFEST-000999 is missing/
   },
-  { what: 'the manifest is missing', harm: async folder => rm(await oneOf(folder, MANIFEST)), problem: /MANIFEST-\d+ is missing/ },
-  { what: 'the manifest is empty', harm: async folder => writeFile(await oneOf(folder, MANIFEST), ''), problem: /MANIFEST-\d+ is damaged/ },
+  {
+    what: 'the manifest is missing',
+    harm: async folder => rm(await oneOf(folder, MANIFEST)),
+    problem: /MANIFEST-\d+ is missing/
+  },
+  {
+    what: 'the manifest is empty',
+    harm: async folder => writeFile(await oneOf(folder, MANIFEST), ''),
+    problem: /MANIFEST-\d+ is damaged/
+  },
   {
     what: 'the manifest has a flipped bit',
     harm: async folder => flip(await oneOf(folder, MANIFEST), 30),
     problem: /MANIFEST-\d+ is damaged/
   },
-  { what: 'the manifest is cut', harm: async folder => truncate(await oneOf(folder, MANIFEST), 60), problem: /MANIFEST-\d+ is damaged/ },
+  {
+    what: 'the manifest is cut',
+    harm: async folder => truncate(await oneOf(folder, MANIFEST), 60),
+    problem: /MANIFEST-\d+ is damaged/
+  },
   {
     what: 'CURRENT and the manifest are missing',
-    harm: async folder => Promise.all([rm(join(folder, 'rows', 'CURRENT')), rm(await oneOf(folder, MANIFEST))]),
+    harm: async folder =>
+      Promise.all([rm(join(folder, 'rows', 'CURRENT')), rm(await oneOf(folder, MANIFEST))]),
     problem: /CURRENT is missing/
   },
   {
@@ -98,13 +144,18 @@ const harmless: readonly Harm[] = [
   },
   {
     what: 'the log ends in half a record',
-    harm: async folder => writeFile(await oneOf(folder, LOG), Uint8Array.of(1, 2, 3, 4, 9, 0, 1, 5), { flag: 'a' }),
+    harm: async folder =>
+      writeFile(await oneOf(folder, LOG), Uint8Array.of(1, 2, 3, 4, 9, 0, 1, 5), { flag: 'a' }),
     problem: undefined
   }
 ]
 
 const harmful: readonly Harm[] = [
-  { what: 'a table is missing', harm: async folder => rm(await oneOf(folder, TABLE)), problem: /\d+\.ldb is missing/ },
+  {
+    what: 'a table is missing',
+    harm: async folder => rm(await oneOf(folder, TABLE)),
+    problem: /\d+\.ldb is missing/
+  },
   {
     what: 'a table is empty',
     harm: async folder => truncate(await oneOf(folder, TABLE), 0),
@@ -120,7 +171,11 @@ const harmful: readonly Harm[] = [
     harm: async folder => flip(await oneOf(folder, TABLE), -100),
     problem: /\d+\.ldb is damaged/
   },
-  { what: 'the log is missing', harm: async folder => rm(await oneOf(folder, LOG)), problem: /\d+\.log is missing/ },
+  {
+    what: 'the log is missing',
+    harm: async folder => rm(await oneOf(folder, LOG)),
+    problem: /\d+\.log is missing/
+  },
   {
     what: 'the log is missing, and there is a table that a compaction left which was cut short',
     harm: async folder => {
@@ -131,7 +186,8 @@ const harmful: readonly Harm[] = [
   },
   {
     what: 'a table and the manifest are missing',
-    harm: async folder => Promise.all([rm(await oneOf(folder, TABLE)), rm(await oneOf(folder, MANIFEST))]),
+    harm: async folder =>
+      Promise.all([rm(await oneOf(folder, TABLE)), rm(await oneOf(folder, MANIFEST))]),
     problem: /MANIFEST-\d+ is missing/
   },
   {
@@ -149,8 +205,16 @@ const harmful: readonly Harm[] = [
     harm: async folder => Promise.all((await filesOf(folder, /./)).map(file => rm(file))),
     problem: /CURRENT is missing/
   },
-  { what: 'FORMAT is missing', harm: folder => rm(join(folder, 'FORMAT')), problem: /FORMAT is missing/ },
-  { what: 'FORMAT is empty', harm: folder => writeFile(join(folder, 'FORMAT'), ''), problem: /FORMAT is damaged/ }
+  {
+    what: 'FORMAT is missing',
+    harm: folder => rm(join(folder, 'FORMAT')),
+    problem: /FORMAT is missing/
+  },
+  {
+    what: 'FORMAT is empty',
+    harm: folder => writeFile(join(folder, 'FORMAT'), ''),
+    problem: /FORMAT is damaged/
+  }
 ]
 
 /** Flips a bit of one byte. A negative `at` counts from the end. */
@@ -173,9 +237,11 @@ describe('a folder from which nothing is missing is repaired, and says so', () =
       else expect(storage.status().repaired).toMatch(problem)
       const rows = await collect(storage, ALL)
       expect(rows).toEqual(['last=in the log', ...KEYS.map(key => `${key}=${key.repeat(20_000)}`)])
-      expect((await storage.read(KEYS.map(key => new TextEncoder().encode(key)))).map(value => value?.length)).toEqual(
-        KEYS.map(() => 120_000)
-      )
+      expect(
+        (await storage.read(KEYS.map(key => new TextEncoder().encode(key)))).map(
+          value => value?.length
+        )
+      ).toEqual(KEYS.map(() => 120_000))
       expect(storage.status().bytes).toBe(rows.join('').length - rows.length)
       await storage.write([put('last', 'in the log')])
       await storage.close()

@@ -26,7 +26,10 @@ async function createPlace(options: { readonly bytesMax?: number }): Promise<Sto
 
 /** Bypasses the storage and flips a bit in the row's last byte in the engine. */
 async function flipStoredBit(folder: string, key: Uint8Array): Promise<void> {
-  const level = new ClassicLevel<Uint8Array, Uint8Array>(join(folder, 'rows'), { keyEncoding: 'view', valueEncoding: 'view' })
+  const level = new ClassicLevel<Uint8Array, Uint8Array>(join(folder, 'rows'), {
+    keyEncoding: 'view',
+    valueEncoding: 'view'
+  })
   const storedKey = Uint8Array.of(1, ...key)
   const row = Uint8Array.from((await level.get(storedKey)) as Uint8Array)
   row[row.length - 1] = (row[row.length - 1] as number) ^ 4

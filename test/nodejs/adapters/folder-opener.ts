@@ -1,6 +1,6 @@
 /**
- * A process that filesystem-failure.test.ts starts to open a storage. It prints `opened`, or the code of the error, and keeps the storage
- * open until standard input ends.
+ * A process that filesystem-failure.test.ts starts to open a storage. It prints `opened`, or the
+ * code of the error, and keeps the storage open until standard input ends.
  *
  * Argument: folder.
  */

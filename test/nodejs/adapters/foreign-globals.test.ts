@@ -18,7 +18,9 @@ test("a page's peer works alone where Uint8Array is replaced, and says why it ca
     for (const options of [{ storage: 'memory', join: '/ip4/127.0.0.1/tcp/4302/ws' }, { storage: 'data' }])
       await createPeer({ cluster: 'shop', ...options }).catch(error => console.log(error.code, error.message))
     process.exit()`
-  const { text, stderr } = await resultOf(spawn(process.execPath, ['--input-type=module', '-e', script], { cwd: projectFolder }))
+  const { text, stderr } = await resultOf(
+    spawn(process.execPath, ['--input-type=module', '-e', script], { cwd: projectFolder })
+  )
   expect(text, stderr).toMatch(/^milk\nERR_CONFIG .*jsdom.*\nERR_IDB_UNAVAILABLE .*jsdom.*'memory'/)
 })
 
@@ -44,6 +46,8 @@ test('values reach other peers of a test cluster where Uint8Array is replaced, w
       console.log((await ben.get(key)).texts[0] === value && (await ben.get(id + key)).texts[0] === value)
     }
     await cluster.stop()`
-  const { text, stderr } = await resultOf(spawn(process.execPath, ['--input-type=module', '-e', script], { cwd: projectFolder }))
+  const { text, stderr } = await resultOf(
+    spawn(process.execPath, ['--input-type=module', '-e', script], { cwd: projectFolder })
+  )
   expect(text, stderr).toBe('true\n'.repeat(5))
 })

@@ -1,6 +1,7 @@
 /**
- * The process that filesystem-failure.test.ts runs under a limit on the size of files: writes one batch that cannot fit together with
- * many that can, goes on writing, and prints how each write ended and what can be read.
+ * The process that filesystem-failure.test.ts runs under a limit on the size of files: writes one
+ * batch that cannot fit together with many that can, goes on writing, and prints how each write
+ * ended and what can be read.
  *
  * Argument: folder.
  */
@@ -16,14 +17,20 @@ async function outcome(write: Promise<void>): Promise<unknown> {
     await write
     return 'written'
   } catch (error) {
-    return isStoreError(error) ? { code: error.code, outcome: error.outcome, errno: error.details['errno'] } : String(error)
+    return isStoreError(error)
+      ? { code: error.code, outcome: error.outcome, errno: error.details['errno'] }
+      : String(error)
   }
 }
 
 const large = 'x'.repeat(900_000)
 const shared = await Promise.all(
   Array.from({ length: 20 }, (_, index) =>
-    outcome(storage.write(index === 7 ? [put('half', 'x'), put('large', large)] : [put(`small/${index}`, 'x')]))
+    outcome(
+      storage.write(
+        index === 7 ? [put('half', 'x'), put('large', large)] : [put(`small/${index}`, 'x')]
+      )
+    )
   )
 )
 const later = await outcome(storage.write([put('later', 'x')]))

@@ -12,7 +12,10 @@ import { eventually, until } from '../../setup/until.ts'
 const seed = testRandom.bytes(32)
 const clients = new Set([ed25519Identity(seed).peerId])
 
-async function run(options: Partial<Libp2pNetworkOptions>, handlers: Partial<NetworkHandlers>): Promise<Libp2pNetwork> {
+async function run(
+  options: Partial<Libp2pNetworkOptions>,
+  handlers: Partial<NetworkHandlers>
+): Promise<Libp2pNetwork> {
   const network = testNetwork({ listen: ['/ip4/127.0.0.1/tcp/0'], ...options })
   onTestFinished(() => network.stop())
   await network.start({ ...quietHandlers, ...handlers })
@@ -37,7 +40,10 @@ test('further connections of a client take no place of a member', async () => {
   await Promise.all([enter(server), enter(server)])
   await until(() => heard.mock.calls.length === 2)
   const { promise, resolve } = Promise.withResolvers<string>()
-  await run({ join: server.addresses() }, { connected: () => resolve('connected'), refused: (_peer, { code }) => resolve(code) })
+  await run(
+    { join: server.addresses() },
+    { connected: () => resolve('connected'), refused: (_peer, { code }) => resolve(code) }
+  )
   expect(await promise).toBe('connected')
 })
 
@@ -61,7 +67,10 @@ test('a client that asks for gossip hears it, and what it says is not even remem
 })
 
 test('a peer that knows that it is a client is sent no gossip', async () => {
-  const [atClient, atMember] = [vi.fn<() => 'ignore'>(() => 'ignore'), vi.fn<() => 'ignore'>(() => 'ignore')]
+  const [atClient, atMember] = [
+    vi.fn<() => 'ignore'>(() => 'ignore'),
+    vi.fn<() => 'ignore'>(() => 'ignore')
+  ]
   const server = await run({}, { clients })
   const client = await run({ seed, join: server.addresses() }, { isClient: true, gossip: atClient })
   await until(() => client.connections().length === 1)

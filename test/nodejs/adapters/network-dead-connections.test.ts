@@ -1,4 +1,7 @@
-/** Connections that died without being closed: after a network change, or behind a router that dropped their state. */
+/**
+ * Connections that died without being closed: after a network change, or behind a router that
+ * dropped their state.
+ */
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { describe, expect, onTestFinished, test } from 'vitest'
@@ -16,7 +19,8 @@ function fastClock(): Clock {
   return {
     monotonicMs: () => testClock.monotonicMs() * 20,
     wallMs: () => testClock.wallMs(),
-    schedule: (delayMs, wake) => (idle.includes(delayMs) ? () => undefined : testClock.schedule(delayMs / 20, wake))
+    schedule: (delayMs, wake) =>
+      idle.includes(delayMs) ? () => undefined : testClock.schedule(delayMs / 20, wake)
   }
 }
 
@@ -60,8 +64,10 @@ async function wayTo(port: number): Promise<{ readonly address: string; die(): v
   }
 }
 
-const portOf = ({ network }: End): number => Number(/tcp\/(\d+)/.exec(network.addresses()[0] ?? '')?.[1])
-const say = (from: End, to: End): boolean => from.network.send(to.network.peerId, 'request', out => out.raw(new Uint8Array([7])))
+const portOf = ({ network }: End): number =>
+  Number(/tcp\/(\d+)/.exec(network.addresses()[0] ?? '')?.[1])
+const say = (from: End, to: End): boolean =>
+  from.network.send(to.network.peerId, 'request', out => out.raw(new Uint8Array([7])))
 
 describe('a dead connection', () => {
   test('is replaced soon when one end uses it, whichever end dialled it', async () => {
@@ -93,7 +99,11 @@ describe('a dead connection', () => {
     }
     const server = await start({})
     const way = await wayTo(portOf(server))
-    const device = await start({ join: [way.address], listen: [], transports: { ...nodejsTransports, onResume } })
+    const device = await start({
+      join: [way.address],
+      listen: [],
+      transports: { ...nodejsTransports, onResume }
+    })
     await device.seen.seen('connected')
     way.die()
     resume()
@@ -122,7 +132,9 @@ describe('a dead connection', () => {
     way.die()
     sleptMs = 3_600_000
     round?.()
-    await until(() => device.seen.of('connected').length > 1 && device.network.addresses().length > 0)
+    await until(
+      () => device.seen.of('connected').length > 1 && device.network.addresses().length > 0
+    )
     const guest = await start({ join: device.network.addresses(), listen: [], clock: testClock })
     await until(() => say(guest, device))
   })
@@ -134,7 +146,11 @@ describe('a dead connection', () => {
       return () => undefined
     }
     const server = await start({})
-    const device = await start({ join: [...server.network.addresses()], listen: [], transports: { ...nodejsTransports, onResume } })
+    const device = await start({
+      join: [...server.network.addresses()],
+      listen: [],
+      transports: { ...nodejsTransports, onResume }
+    })
     await device.seen.seen('connected')
     resume()
     for (let round = 0; round < 50; round++) {

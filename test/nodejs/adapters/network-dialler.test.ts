@@ -22,9 +22,14 @@ describe('an address that answers late', () => {
 
   /** Each port answers after as many milliseconds as its number. */
   function lateDialler(clock: VirtualClock): Dialler {
-    const dial = (address: Multiaddr, { signal }: { readonly signal: AbortSignal }): Promise<object> =>
+    const dial = (
+      address: Multiaddr,
+      { signal }: { readonly signal: AbortSignal }
+    ): Promise<object> =>
       new Promise((resolve, reject) => {
-        clock.schedule(Number(address.getComponents()[1]?.value), () => resolve({ remotePeer: somebody }))
+        clock.schedule(Number(address.getComponents()[1]?.value), () =>
+          resolve({ remotePeer: somebody })
+        )
         signal.addEventListener('abort', () => reject(new Error('aborted')))
       })
     return new Dialler({
@@ -45,7 +50,12 @@ describe('an address that answers late', () => {
     ['is waited for longer the second time', [16_000], 0, ['reached after 22000']],
     ['holds up the next address no longer for that', [never, 1], 5, ['reached after 6001']],
     ['gets its turn behind one that never answers', [never, 16_000], 1, ['reached after 28000']],
-    ['leaves room for other dials', [never], 0, ['failed after 30000', 'failed after 30000', 'failed after 6000']]
+    [
+      'leaves room for other dials',
+      [never],
+      0,
+      ['failed after 30000', 'failed after 30000', 'failed after 6000']
+    ]
   ])('%s', async (_what, ports, failures, expected) => {
     const clock = virtualClock(0)
     const dialler = lateDialler(clock)
@@ -70,14 +80,17 @@ async function started(options: Partial<Libp2pNetworkOptions> = {}): Promise<Lib
 const placeOf = (network: Libp2pNetwork): string => network.addresses()[0]?.split('/p2p/')[0] ?? ''
 
 /** A network whose first dial has failed. */
-async function failing(
-  join: (own: string) => readonly string[]
-): Promise<{ readonly network: Libp2pNetwork; readonly clock: VirtualClock; readonly warnings: readonly string[] }> {
+async function failing(join: (own: string) => readonly string[]): Promise<{
+  readonly network: Libp2pNetwork
+  readonly clock: VirtualClock
+  readonly warnings: readonly string[]
+}> {
   const [clock, warnings, failed] = [virtualClock(), [] as string[], Promise.withResolvers<void>()]
   const logger = {
     debug: (what: string) => (what === 'a dial failed' ? failed.resolve() : undefined),
     info: () => {},
-    warn: (what: string, details?: object) => void warnings.push(`${what} ${JSON.stringify(details)}`)
+    warn: (what: string, details?: object) =>
+      void warnings.push(`${what} ${JSON.stringify(details)}`)
   }
   const network = await started({ clock, logger })
   network.join(join(placeOf(network)))
@@ -93,8 +106,16 @@ async function webServer(): Promise<string> {
 }
 
 function unknownName(): string {
-  const fail = (name: string, _options: object, done: (error: Error | null, found?: object) => void): void =>
-    queueMicrotask(() => (isIPv4(name) ? done(null, [{ address: name, family: 4 }]) : done(new Error(`getaddrinfo ENOTFOUND ${name}`))))
+  const fail = (
+    name: string,
+    _options: object,
+    done: (error: Error | null, found?: object) => void
+  ): void =>
+    queueMicrotask(() =>
+      isIPv4(name)
+        ? done(null, [{ address: name, family: 4 }])
+        : done(new Error(`getaddrinfo ENOTFOUND ${name}`))
+    )
   const lookup = vi.spyOn(dns, 'lookup').mockImplementation(fail as never)
   onTestFinished(() => lookup.mockRestore())
   return '/dns4/edge.invalid/tcp/4301'
@@ -105,7 +126,11 @@ describe('a join address', () => {
     ['where nothing listens', () => at(1), 'nothing listens'],
     ['of a web server', webServer, 'is no peer'],
     ['with /ws at a TCP port', async () => `${placeOf(await started())}/ws`, 'No WebSocket'],
-    ['without /ws at a WebSocket port', async () => placeOf(await started({ listen: [`${at(0)}/ws`] })).replace('/ws', ''), 'is no peer'],
+    [
+      'without /ws at a WebSocket port',
+      async () => placeOf(await started({ listen: [`${at(0)}/ws`] })).replace('/ws', ''),
+      'is no peer'
+    ],
     ['whose name does not resolve', unknownName, 'name does not resolve']
   ])('%s causes one warning, with the reason and what to do', async (_what, place, reason) => {
     const address = `${await place()}/p2p/${somebody}`
@@ -118,7 +143,10 @@ describe('a join address', () => {
 
   test('causes no warning when its peer is reached at another address', async () => {
     const host = await started()
-    const { network, clock, warnings } = await failing(() => [`${at(1)}/p2p/${host.peerId}`, ...host.addresses()])
+    const { network, clock, warnings } = await failing(() => [
+      `${at(1)}/p2p/${host.peerId}`,
+      ...host.addresses()
+    ])
     await until(() => network.connections().length === 1)
     await clock.advance(15_000)
     expect(warnings).toEqual([])

@@ -1,4 +1,6 @@
-/** What strangers can do to a network: every peer here is a bare libp2p host that breaks the rules. */
+/**
+ * What strangers can do to a network: every peer here is a bare libp2p host that breaks the rules.
+ */
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { noise } from '@libp2p/noise'
@@ -76,7 +78,10 @@ function clockOfHellos(): { readonly clock: Clock; expire(): void } {
     waiting.push(wake)
     return () => (waiting = waiting.filter(other => other !== wake))
   }
-  return { clock: { ...testClock, schedule }, expire: () => waiting.splice(0).forEach(wake => wake()) }
+  return {
+    clock: { ...testClock, schedule },
+    expire: () => waiting.splice(0).forEach(wake => wake())
+  }
 }
 
 async function openSocket(port: number): Promise<Socket> {
@@ -88,7 +93,9 @@ async function openSocket(port: number): Promise<Socket> {
 }
 
 function ended(stream: Stream): Promise<void> {
-  return new Promise(resolve => (stream.status === 'open' ? stream.addEventListener('close', () => resolve()) : resolve()))
+  return new Promise(resolve =>
+    stream.status === 'open' ? stream.addEventListener('close', () => resolve()) : resolve()
+  )
 }
 
 function hello(startedMs = 1, session = '00'.repeat(8)): Uint8Array {
@@ -105,12 +112,21 @@ describe('a stranger', () => {
     ['claims a hello of 1 MiB', [new Uint8Array([0, 0x10, 0, 0, 1])]],
     ['sends a message before its hello', [frame(0, out => out.raw(new Uint8Array(10)))]],
     ['admits before its hello', [frame(2)]],
-    ['refuses a hello that it was not told', [frame(3, out => (out.string(1, 'ERR_CLOSED'), out.string(2, 'do as I say')))]],
+    [
+      'refuses a hello that it was not told',
+      [frame(3, out => (out.string(1, 'ERR_CLOSED'), out.string(2, 'do as I say')))]
+    ],
     ['says hello twice', [hello(), hello()]],
-    ['sends a message right behind its hello', [hello(), frame(0, out => out.raw(new Uint8Array(10)))]],
+    [
+      'sends a message right behind its hello',
+      [hello(), frame(0, out => out.raw(new Uint8Array(10)))]
+    ],
     ['sends a hello without a session', [frame(1, out => out.uint(1, 5))]],
     ['sends a hello with a session of 3 bytes', [frame(1, out => out.bytes(2, new Uint8Array(3)))]],
-    ['sends a hello with an unknown field', [frame(1, out => (out.hex(2, '00'.repeat(8)), out.uint(9, 1)))]],
+    [
+      'sends a hello with an unknown field',
+      [frame(1, out => (out.hex(2, '00'.repeat(8)), out.uint(9, 1)))]
+    ],
     ['sends a frame of an unknown kind', [hello(), frame(77)]],
     ['sends an admission with a body', [hello(), frame(2, out => out.uint(1, 1))]],
     ['sends garbage', [new Uint8Array([0, 0, 0, 9, 0xde, 0xad, 0xbe, 0xef, 1, 2, 3, 4, 5])]]
@@ -127,7 +143,8 @@ describe('a stranger', () => {
   test('that behaves is admitted, and reset when it breaks the rules later', async () => {
     const [target, stranger] = [await openTarget(), await openStranger()]
     const stream = await dial(stranger, target)
-    for (const chunk of [hello(), frame(2), frame(0, out => out.raw(new Uint8Array(5)))]) stream.send(chunk)
+    for (const chunk of [hello(), frame(2), frame(0, out => out.raw(new Uint8Array(5)))])
+      stream.send(chunk)
     expect((await target.seen.seen('frame')).bytes).toHaveLength(5)
     stream.send(frame(4, out => out.uint(1, 1)))
     await target.seen.seen('disconnected')
@@ -144,27 +161,33 @@ describe('a stranger', () => {
     expect(target.metrics.snapshot()['wire.idle']).toBe(1)
   })
 
-  test.each(['', '/ws'])('that only connects is disconnected after the hello timeout (tcp%s)', async transport => {
-    const { clock, expire } = clockOfHellos()
-    const target = await openTarget({ clock, listen: [`/ip4/127.0.0.1/tcp/0${transport}`] })
-    const stranger = await openStranger()
-    const connection = await stranger.dial(multiaddr(target.network.addresses()[0] ?? ''))
-    const closed = new Promise(resolve => connection.addEventListener('close', resolve))
-    await until(() => (expire(), target.seen.of('refused').length > 0))
-    await closed
-  })
+  test.each(['', '/ws'])(
+    'that only connects is disconnected after the hello timeout (tcp%s)',
+    async transport => {
+      const { clock, expire } = clockOfHellos()
+      const target = await openTarget({ clock, listen: [`/ip4/127.0.0.1/tcp/0${transport}`] })
+      const stranger = await openStranger()
+      const connection = await stranger.dial(multiaddr(target.network.addresses()[0] ?? ''))
+      const closed = new Promise(resolve => connection.addEventListener('close', resolve))
+      await until(() => (expire(), target.seen.of('refused').length > 0))
+      await closed
+    }
+  )
 
   test('that keeps opening streams is disconnected', async () => {
     const [target, stranger] = [await openTarget(), await openStranger()]
     const connection = await stranger.dial(multiaddr(target.network.addresses()[0] ?? ''))
     const closed = new Promise(resolve => connection.addEventListener('close', resolve))
-    for (let streams = 0; streams < strangerFramesMax; streams++) connection.newStream('/unknown').catch(() => undefined)
+    for (let streams = 0; streams < strangerFramesMax; streams++)
+      connection.newStream('/unknown').catch(() => undefined)
     await closed
   })
 
   test('that asks for a page gets one answer, and no second', async () => {
     const target = await openTarget({ listen: ['/ip4/127.0.0.1/tcp/0/ws'] })
-    const socket = await openSocket(Number(/tcp\/(\d+)/.exec(target.network.addresses()[0] ?? '')?.[1]))
+    const socket = await openSocket(
+      Number(/tcp\/(\d+)/.exec(target.network.addresses()[0] ?? '')?.[1])
+    )
     let answers = ''
     socket.on('data', part => (answers += part.toString()))
     socket.write('GET / HTTP/1.1\r\nHost: peer\r\n\r\n'.repeat(50))
@@ -199,7 +222,10 @@ describe('a stranger', () => {
     const stranger = await openStranger(['/ip4/127.0.0.1/tcp/0'])
     const target = await openTarget({ join: stranger.getMultiaddrs().map(String) })
     const refused = await target.seen.seen('refused')
-    expect(refused).toMatchObject({ code: 'ERR_WIRE_UNSUPPORTED', peer: stranger.peerId.toString() })
+    expect(refused).toMatchObject({
+      code: 'ERR_WIRE_UNSUPPORTED',
+      peer: stranger.peerId.toString()
+    })
     expect(refused.message).toContain('/dynamesh/request/1')
     expect(target.metrics.snapshot()['network.dials']).toBe(1)
   })
@@ -236,7 +262,9 @@ describe('a stranger', () => {
     const sockets = await Promise.all(Array.from({ length: 300 }, () => openSocket(port)))
     const friend = await openTarget({ listen: [], join: target.network.addresses() })
     await friend.seen.seen('connected')
-    expect(sockets.filter(socket => !socket.destroyed).length).toBeLessThanOrEqual(strangersOfHostMax)
+    expect(sockets.filter(socket => !socket.destroyed).length).toBeLessThanOrEqual(
+      strangersOfHostMax
+    )
   })
 
   test.each([
@@ -244,17 +272,24 @@ describe('a stranger', () => {
     ['is not masked', '820161'],
     ['closes with a code that there is not', '888200000000d3cc'],
     ['claims 90 MiB', '82ff0000000005a0000000000000']
-  ])('whose WebSocket frame %s loses its socket, and nothing else is affected', async (_name, frame) => {
-    const target = await openTarget({ listen: ['/ip4/127.0.0.1/tcp/0/ws'] })
-    const socket = await openSocket(Number(/tcp\/(\d+)/.exec(target.network.addresses()[0] ?? '')?.[1]))
-    const key = 'Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ=='
-    socket.write(`GET / HTTP/1.1\r\nHost: peer\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n${key}\r\n\r\n`)
-    await once(socket, 'data')
-    socket.write(Buffer.from(frame, 'hex'))
-    await once(socket, 'close')
-    const friend = await openTarget({ listen: [], join: target.network.addresses() })
-    await friend.seen.seen('connected')
-  })
+  ])(
+    'whose WebSocket frame %s loses its socket, and nothing else is affected',
+    async (_name, frame) => {
+      const target = await openTarget({ listen: ['/ip4/127.0.0.1/tcp/0/ws'] })
+      const socket = await openSocket(
+        Number(/tcp\/(\d+)/.exec(target.network.addresses()[0] ?? '')?.[1])
+      )
+      const key = 'Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ=='
+      socket.write(
+        `GET / HTTP/1.1\r\nHost: peer\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n${key}\r\n\r\n`
+      )
+      await once(socket, 'data')
+      socket.write(Buffer.from(frame, 'hex'))
+      await once(socket, 'close')
+      const friend = await openTarget({ listen: [], join: target.network.addresses() })
+      await friend.seen.seen('connected')
+    }
+  )
 
   test('that holds 260 half-finished hellos locks nobody out', async () => {
     const target = await openTarget()
@@ -262,7 +297,9 @@ describe('a stranger', () => {
     const hold = async (stranger: Libp2p): Promise<void> => {
       for (let held = 0; held < 26; held++) {
         // Some are turned away before they can hold anything.
-        const connection = await stranger.dial(multiaddr(target.network.addresses()[0] ?? ''), { force: true }).catch(() => undefined)
+        const connection = await stranger
+          .dial(multiaddr(target.network.addresses()[0] ?? ''), { force: true })
+          .catch(() => undefined)
         const stream = await connection?.newStream('/dynamesh/request/1').catch(() => undefined)
         if (stream?.status === 'open') stream.send(hello().subarray(0, 7))
       }
@@ -270,15 +307,22 @@ describe('a stranger', () => {
     await Promise.all(strangers.map(hold))
     const friend = await openTarget({ listen: [], join: target.network.addresses() })
     await friend.seen.seen('connected')
-    expect(strangers.flatMap(stranger => stranger.getConnections()).length).toBeLessThanOrEqual(strangersOfHostMax)
+    expect(strangers.flatMap(stranger => stranger.getConnections()).length).toBeLessThanOrEqual(
+      strangersOfHostMax
+    )
   })
 
   test('cannot be heard through gossip', async () => {
     const target = await openTarget()
-    const [friend, outsider] = [testNetwork({ join: target.network.addresses() }), testNetwork({ join: target.network.addresses() })]
+    const [friend, outsider] = [
+      testNetwork({ join: target.network.addresses() }),
+      testNetwork({ join: target.network.addresses() })
+    ]
     onTestFinished(async () => void (await Promise.all([friend.stop(), outsider.stop()])))
     const friendSeen = new NetworkRecorder()
-    const outsiderSeen = new NetworkRecorder({ admit: () => ({ admit: false, code: 'ERR_NOT_ADMITTED', message: 'no' }) })
+    const outsiderSeen = new NetworkRecorder({
+      admit: () => ({ admit: false, code: 'ERR_NOT_ADMITTED', message: 'no' })
+    })
     await friend.start(friendSeen.handlers)
     await outsider.start(outsiderSeen.handlers)
     await Promise.all([friendSeen.seen('connected'), outsiderSeen.seen('refused')])
@@ -296,7 +340,11 @@ describe('a stranger', () => {
 
 describe('two runs of one identity', () => {
   const seed = new Uint8Array(32).fill(42)
-  const at = (wallMs: number): Partial<Libp2pNetworkOptions> => ({ seed, listen: [], clock: { ...testClock, wallMs: () => wallMs } })
+  const at = (wallMs: number): Partial<Libp2pNetworkOptions> => ({
+    seed,
+    listen: [],
+    clock: { ...testClock, wallMs: () => wallMs }
+  })
 
   test('the newer run takes over the connection of the older', async () => {
     const target = await openTarget()
@@ -307,7 +355,9 @@ describe('two runs of one identity', () => {
     await elder.seen.seen('disconnected')
     expect(target.network.connections()).toHaveLength(1)
     await elder.network.stop()
-    expect(target.network.send(younger.network.peerId, 'request', out => out.raw(new Uint8Array(3)))).toBe(true)
+    expect(
+      target.network.send(younger.network.peerId, 'request', out => out.raw(new Uint8Array(3)))
+    ).toBe(true)
     await younger.seen.seen('frame')
   })
 
@@ -330,16 +380,24 @@ describe('two runs of one identity', () => {
 })
 
 describe('a join address', () => {
-  test.each(['', '/ws'])('connects to the peer that answers there, and logs that it is not the expected one (tcp%s)', async transport => {
-    const before = await openTarget({ listen: [`/ip4/127.0.0.1/tcp/0${transport}`] })
-    const address = before.network.addresses()[0] ?? ''
-    await before.network.stop()
-    const now = await openTarget({ listen: [address.replace(/\/p2p\/.*/, '')] })
-    const warn = vi.fn<Logger['warn']>()
-    const newcomer = await openTarget({ join: [address], logger: { debug: () => {}, info: () => {}, warn } })
-    expect((await newcomer.seen.seen('connected')).peer).toBe(now.network.peerId)
-    expect(warn.mock.calls.map(([, details]) => details)).toEqual([{ address, answers: now.network.peerId }])
-  })
+  test.each(['', '/ws'])(
+    'connects to the peer that answers there, and logs that it is not the expected one (tcp%s)',
+    async transport => {
+      const before = await openTarget({ listen: [`/ip4/127.0.0.1/tcp/0${transport}`] })
+      const address = before.network.addresses()[0] ?? ''
+      await before.network.stop()
+      const now = await openTarget({ listen: [address.replace(/\/p2p\/.*/, '')] })
+      const warn = vi.fn<Logger['warn']>()
+      const newcomer = await openTarget({
+        join: [address],
+        logger: { debug: () => {}, info: () => {}, warn }
+      })
+      expect((await newcomer.seen.seen('connected')).peer).toBe(now.network.peerId)
+      expect(warn.mock.calls.map(([, details]) => details)).toEqual([
+        { address, answers: now.network.peerId }
+      ])
+    }
+  )
 })
 
 describe('starting', () => {
@@ -360,7 +418,10 @@ describe('starting', () => {
     'fails with the address %s, which cannot be listened on',
     async address => {
       const network = testNetwork({ listen: [address] })
-      await expect(network.start(new NetworkRecorder().handlers)).rejects.toMatchObject({ code: 'ERR_LISTEN', details: { address } })
+      await expect(network.start(new NetworkRecorder().handlers)).rejects.toMatchObject({
+        code: 'ERR_LISTEN',
+        details: { address }
+      })
     }
   )
 
@@ -375,6 +436,8 @@ describe('starting', () => {
 
   test('is done once', async () => {
     const target = await openTarget()
-    await expect(target.network.start(target.seen.handlers)).rejects.toMatchObject({ code: 'ERR_INTERNAL' })
+    await expect(target.network.start(target.seen.handlers)).rejects.toMatchObject({
+      code: 'ERR_INTERNAL'
+    })
   })
 })

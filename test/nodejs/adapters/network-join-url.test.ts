@@ -6,13 +6,24 @@ import { expect, onTestFinished, test } from 'vitest'
 import { fetchPeerList, webSocketAddress } from '../../../src/adapters/libp2p/peer-list.ts'
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import { linkLines } from '../../../src/cli/report/link-lines.ts'
-import { createPeer, memoryStorage, type Peer, type PeerOptions } from '../../../src/entry/nodejs.ts'
+import {
+  createPeer,
+  memoryStorage,
+  type Peer,
+  type PeerOptions
+} from '../../../src/entry/nodejs.ts'
 import { testClock } from '../../setup/network-peers.ts'
 import { eventually, until } from '../../setup/until.ts'
 import { virtualClock } from '../../setup/virtual-clock.ts'
 
 async function start(options: Partial<PeerOptions>): Promise<Peer> {
-  const peer = await createPeer({ cluster: 'shop', storage: 'memory', partitions: 16, listen: [], ...options })
+  const peer = await createPeer({
+    cluster: 'shop',
+    storage: 'memory',
+    partitions: 16,
+    listen: [],
+    ...options
+  })
   onTestFinished(() => peer.stop())
   return peer
 }
@@ -23,14 +34,19 @@ async function edgePlace(): Promise<{ readonly url: string; readonly listen: rea
 }
 
 async function serve(status: number, body: string): Promise<string> {
-  const server = createServer((_, response) => response.writeHead(status).end(body)).listen(0, '127.0.0.1')
+  const server = createServer((_, response) => response.writeHead(status).end(body)).listen(
+    0,
+    '127.0.0.1'
+  )
   onTestFinished(() => void server.close())
   await once(server, 'listening')
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
 async function connected(from: Peer, to: Peer): Promise<void> {
-  await eventually(() => expect(from.status().connections.map(({ peer }) => peer)).toContain(to.peerId))
+  await eventually(() =>
+    expect(from.status().connections.map(({ peer }) => peer)).toContain(to.peerId)
+  )
 }
 
 test('the URL of an edge peer is enough, also after it restarts with another identity', async () => {
@@ -45,7 +61,13 @@ test('the URL of an edge peer is enough, also after it restarts with another ide
 
 test('any web server can name the peers, and bad entries are skipped', async () => {
   const edge = await start({ listen: ['/ip4/127.0.0.1/tcp/0/ws'] })
-  const join = [7, 'nonsense', 'http://localhost:1', '/ip4/127.0.0.1/tcp/1/ws', ...edge.status().addresses]
+  const join = [
+    7,
+    'nonsense',
+    'http://localhost:1',
+    '/ip4/127.0.0.1/tcp/1/ws',
+    ...edge.status().addresses
+  ]
   const tab = await start({ join: await serve(200, JSON.stringify({ join })) })
   await connected(tab, edge)
   expect(tab.members()).toHaveLength(2)
@@ -55,7 +77,9 @@ test('an edge peer tells strangers no address, and without a secret tells pages 
   const { url, listen } = await edgePlace()
   const { peerId } = await start({ listen })
   expect(await (await fetch(`${url}/dynamesh.json`)).json()).toEqual({ join: [`/p2p/${peerId}`] })
-  expect((await fetch(`${url}/dynamesh.json`, { headers: { origin: 'https://other.example' } })).status).toBe(403)
+  expect(
+    (await fetch(`${url}/dynamesh.json`, { headers: { origin: 'https://other.example' } })).status
+  ).toBe(403)
 })
 
 test.each([
@@ -63,9 +87,16 @@ test.each([
   ['is forbidden', 403, '', /without a secret.*proxy/],
   ['is a page', 200, '<!doctype html>', /not a list of peers/],
   ['is null', 200, 'null', /not a list of peers/],
-  ['is too long', 200, `{"join":["/ip4/127.0.0.1/tcp/1/ws"]${' '.repeat(70_000)}}`, /not a list of peers/]
+  [
+    'is too long',
+    200,
+    `{"join":["/ip4/127.0.0.1/tcp/1/ws"]${' '.repeat(70_000)}}`,
+    /not a list of peers/
+  ]
 ])('a list that %s is reported', async (_, status, body, reason) => {
-  await expect(fetchPeerList(await serve(status, body), new AbortController().signal, testClock)).rejects.toThrow(reason)
+  await expect(
+    fetchPeerList(await serve(status, body), new AbortController().signal, testClock)
+  ).rejects.toThrow(reason)
 })
 
 test('a server that never answers is given up by a timer of the clock, which no garbage collection can take', async () => {
@@ -81,8 +112,12 @@ test('a server that never answers is given up by a timer of the clock, which no 
 })
 
 test('a URL beyond this machine needs a secret, and one with a password is refused without showing it', async () => {
-  await expect(start({ join: 'https://shop.example' })).rejects.toMatchObject({ code: 'ERR_SECRET_REQUIRED' })
-  await expect(start({ join: 'http://ada:sesame@localhost' })).rejects.toThrow(/^(?!.*sesame).*has no user/)
+  await expect(start({ join: 'https://shop.example' })).rejects.toMatchObject({
+    code: 'ERR_SECRET_REQUIRED'
+  })
+  await expect(start({ join: 'http://ada:sesame@localhost' })).rejects.toThrow(
+    /^(?!.*sesame).*has no user/
+  )
 })
 
 test('a URL stands for WebSockets at its host and port', () => {
@@ -106,7 +141,10 @@ test('the status says how each member is reached, and why not', async () => {
   const edge = await start({ listen, durable: true })
   const tab = await start({ join: url, durable: true })
   await connected(tab, edge)
-  expect(tab.status()).toMatchObject({ links: [{ peer: edge.peerId, way: 'direct', obstacle: undefined }], joinFailures: [] })
+  expect(tab.status()).toMatchObject({
+    links: [{ peer: edge.peerId, way: 'direct', obstacle: undefined }],
+    joinFailures: []
+  })
   tab.cutNetwork(true)
   expect(tab.status().links).toMatchObject([{ way: 'none', obstacle: { reason: 'offline' } }])
   await until(() => edge.status().links[0]?.obstacle?.reason === 'no-relay')

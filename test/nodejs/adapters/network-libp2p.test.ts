@@ -11,7 +11,11 @@ function place(listen: string): NetworkPlace {
   return {
     network: (name, join) => {
       const before = first.get(name)?.addresses()[0]
-      const network = testNetwork({ seed: sha256(encodeUtf8(name)), listen: [before?.replace(/\/p2p\/.*$/, '') ?? listen], join })
+      const network = testNetwork({
+        seed: sha256(encodeUtf8(name)),
+        listen: [before?.replace(/\/p2p\/.*$/, '') ?? listen],
+        join
+      })
       if (!first.has(name)) first.set(name, network)
       return network
     },

@@ -1,4 +1,7 @@
-/** The reasons that are given for a missing or relayed connection. `npm run long -- networks` checks them in real networks. */
+/**
+ * The reasons that are given for a missing or relayed connection. `npm run long -- networks` checks
+ * them in real networks.
+ */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { judgeCandidates } from '../../../src/adapters/libp2p/ice.ts'
 import { dialObstacle } from '../../../src/adapters/libp2p/obstacles.ts'
@@ -33,13 +36,18 @@ test.each([
 ])('an https page says %s of a peer at %j', (reason, addresses) => {
   vi.stubGlobal('location', { protocol: 'https:' })
   onTestFinished(() => void vi.unstubAllGlobals())
-  expect(dialObstacle(addresses, address => browserTransports.barrier(address, false)).reason).toBe(reason)
+  expect(dialObstacle(addresses, address => browserTransports.barrier(address, false)).reason).toBe(
+    reason
+  )
 })
 
 test('a refusal is given in the words of the other peer', async () => {
   const [edge, guest] = [testNetwork(), testNetwork()]
   onTestFinished(async () => void (await Promise.all([edge.stop(), guest.stop()])))
-  await edge.start({ ...quietHandlers, admit: () => ({ admit: false, code: 'ERR_NOT_ADMITTED', message: 'No ticket.' }) })
+  await edge.start({
+    ...quietHandlers,
+    admit: () => ({ admit: false, code: 'ERR_NOT_ADMITTED', message: 'No ticket.' })
+  })
   await guest.start(quietHandlers)
   guest.join(edge.addresses())
   const obstacle = await until(() => guest.obstacle(edge.peerId))

@@ -1,9 +1,16 @@
-/** A network in a process of its own: `node network-process.ts <seed byte> <listen address> [<join address>]`. Prints its events. */
+/**
+ * A network in a process of its own: `node network-process.ts <seed byte> <listen address> [<join
+ * address>]`. Prints its events.
+ */
 import { quietHandlers, testNetwork } from '../../setup/network-peers.ts'
 
 const [seedByte = '1', listen = '', join] = process.argv.slice(2)
 const print = (event: object): void => console.log(JSON.stringify(event))
-const logger = { debug: () => {}, info: () => {}, warn: (message: string) => print({ type: 'warning', message }) }
+const logger = {
+  debug: () => {},
+  info: () => {},
+  warn: (message: string) => print({ type: 'warning', message })
+}
 const network = testNetwork({
   logger,
   seed: new Uint8Array(32).fill(Number(seedByte)),

@@ -21,7 +21,9 @@ class Remote {
 
   constructor(seedByte: number, listen: string, flags: readonly string[] = []) {
     const script = fileURLToPath(new URL('network-process.ts', import.meta.url))
-    const child = spawn(process.execPath, [...flags, script, String(seedByte), listen], { stdio: ['ignore', 'pipe', 'inherit'] })
+    const child = spawn(process.execPath, [...flags, script, String(seedByte), listen], {
+      stdio: ['ignore', 'pipe', 'inherit']
+    })
     this.child = child
     onTestFinished(() => void child.kill('SIGKILL'))
     this.exited = new Promise(resolve => child.once('close', resolve))
@@ -36,7 +38,8 @@ class Remote {
     for (;;) {
       const found = this.#told.find(event => event.type === type)
       if (found !== undefined) return found
-      if (this.child.exitCode !== null) throw new Error(`the process ended with ${this.child.exitCode} before it told "${type}"`)
+      if (this.child.exitCode !== null)
+        throw new Error(`the process ended with ${this.child.exitCode} before it told "${type}"`)
       await new Promise<void>(resolve => (this.#wake = resolve))
     }
   }
@@ -56,7 +59,9 @@ describe('a network in another process', () => {
   test('works over WebSockets where the native module of WebRTC is missing, and says so', async () => {
     const remote = new Remote(9, '/ip4/127.0.0.1/tcp/0/ws', ['--import', withoutWebRtc])
     const { addresses } = await remote.told('started')
-    expect(await remote.told('warning')).toMatchObject({ message: expect.stringContaining('WebRTC is not available') as string })
+    expect(await remote.told('warning')).toMatchObject({
+      message: expect.stringContaining('WebRTC is not available') as string
+    })
     const network = testNetwork({ listen: [], join: addresses ?? [] })
     onTestFinished(() => network.stop())
     const seen = new NetworkRecorder()
@@ -64,26 +69,33 @@ describe('a network in another process', () => {
     await seen.seen('connected')
   })
 
-  test('that is killed and started again at the same address is connected again, and carries messages', long, async () => {
-    const first = new Remote(7, '/ip4/127.0.0.1/tcp/0')
-    const address = (await first.told('started')).addresses?.[0] ?? ''
-    const network = testNetwork({ listen: [], join: [address] })
-    onTestFinished(() => network.stop())
-    const seen = new NetworkRecorder()
-    await network.start(seen.handlers)
-    const { peer } = await seen.seen('connected')
-    first.child.kill('SIGKILL')
-    await seen.seen('disconnected')
-    const second = new Remote(7, address.replace(/\/p2p\/.*/, ''))
-    await second.told('started')
-    await seen.seen('connected', 2)
-    network.send(peer, 'request', out => out.raw(new Uint8Array([1, 2, 3])))
-    expect([...(await seen.seen('frame')).bytes]).toEqual([1, 2, 3])
-  })
+  test(
+    'that is killed and started again at the same address is connected again, and carries messages',
+    long,
+    async () => {
+      const first = new Remote(7, '/ip4/127.0.0.1/tcp/0')
+      const address = (await first.told('started')).addresses?.[0] ?? ''
+      const network = testNetwork({ listen: [], join: [address] })
+      onTestFinished(() => network.stop())
+      const seen = new NetworkRecorder()
+      await network.start(seen.handlers)
+      const { peer } = await seen.seen('connected')
+      first.child.kill('SIGKILL')
+      await seen.seen('disconnected')
+      const second = new Remote(7, address.replace(/\/p2p\/.*/, ''))
+      await second.told('started')
+      await seen.seen('connected', 2)
+      network.send(peer, 'request', out => out.raw(new Uint8Array([1, 2, 3])))
+      expect([...(await seen.seen('frame')).bytes]).toEqual([1, 2, 3])
+    }
+  )
 
   test('ends by itself once its network is stopped, though a peer is connected', async () => {
     const remote = new Remote(8, '/ip4/127.0.0.1/tcp/0/ws')
-    const network = testNetwork({ listen: [], join: (await remote.told('started')).addresses ?? [] })
+    const network = testNetwork({
+      listen: [],
+      join: (await remote.told('started')).addresses ?? []
+    })
     onTestFinished(() => network.stop())
     const seen = new NetworkRecorder()
     await network.start(seen.handlers)

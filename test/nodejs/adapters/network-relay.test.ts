@@ -39,7 +39,8 @@ async function run(options: Partial<Libp2pNetworkOptions>): Promise<Running> {
   }
 }
 
-const isRelayed = (texts: readonly string[]): boolean => texts.some(text => text.includes('/p2p-circuit/p2p/'))
+const isRelayed = (texts: readonly string[]): boolean =>
+  texts.some(text => text.includes('/p2p-circuit/p2p/'))
 
 /** A peer that can only be reached through relays. */
 function hidden(relay: Running): Promise<Running> {
@@ -53,9 +54,17 @@ describe('a peer that cannot be dialled', () => {
     const b = await run({ listen: [], join: relay.network.addresses() })
     await b.seen.seen('connected')
     const texts = await a.addresses(isRelayed)
-    b.network.want([{ peer: a.network.peerId, addresses: texts.filter(text => !text.includes('/webrtc')) }])
-    await a.seen.until(() => a.seen.of('connected').some(({ peer }) => peer === b.network.peerId), 'the relayed connection')
-    await b.seen.until(() => b.seen.of('connected').some(({ peer }) => peer === a.network.peerId), 'the relayed connection')
+    b.network.want([
+      { peer: a.network.peerId, addresses: texts.filter(text => !text.includes('/webrtc')) }
+    ])
+    await a.seen.until(
+      () => a.seen.of('connected').some(({ peer }) => peer === b.network.peerId),
+      'the relayed connection'
+    )
+    await b.seen.until(
+      () => b.seen.of('connected').some(({ peer }) => peer === a.network.peerId),
+      'the relayed connection'
+    )
     const connection = b.network.connections().find(({ peer }) => peer === a.network.peerId)
     expect(connection).toMatchObject({ relayed: true, transport: 'websocket' })
     const large = new Uint8Array(500_000).fill(1)
@@ -88,7 +97,10 @@ describe('a peer that cannot be dialled', () => {
 
   test('gets both of its relays back when they connect at the same moment', async () => {
     const relays = [await run({ relay: true }), await run({ relay: true })]
-    const a = await run({ listen: ['/p2p-circuit'], join: relays.flatMap(({ network }) => network.addresses()) })
+    const a = await run({
+      listen: ['/p2p-circuit'],
+      join: relays.flatMap(({ network }) => network.addresses())
+    })
     for (let round = 0; round < 3; round++) {
       expect(await a.addresses(texts => texts.length > 1)).toHaveLength(2)
       a.network.cut(true)
@@ -110,11 +122,19 @@ test('a relay gives a client no reservation, and clients take no place of a memb
   const clients = new Set<string>()
   const relay = testNetwork({ relay: true, connectionsMax: 1 })
   onTestFinished(() => relay.stop())
-  await relay.start({ ...new NetworkRecorder().handlers, clients, connected: peer => void (clients.size === 0 && clients.add(peer)) })
+  await relay.start({
+    ...new NetworkRecorder().handlers,
+    clients,
+    connected: peer => void (clients.size === 0 && clients.add(peer))
+  })
   const denied = Promise.withResolvers<void>()
   const note = (_message: string, details?: object): void =>
     JSON.stringify({ details }).includes('PERMISSION_DENIED') ? denied.resolve() : undefined
-  const client = await run({ listen: ['/p2p-circuit'], join: relay.addresses(), logger: { debug: note, info: note, warn: note } })
+  const client = await run({
+    listen: ['/p2p-circuit'],
+    join: relay.addresses(),
+    logger: { debug: note, info: note, warn: note }
+  })
   await denied.promise
   await (await run({ listen: ['/p2p-circuit'], join: relay.addresses() })).addresses(isRelayed)
   expect(isRelayed(client.network.addresses())).toBe(false)
@@ -126,7 +146,10 @@ describe('a place at a relay', () => {
     const timers = vi.spyOn(globalThis, 'setTimeout')
     const signals = vi.spyOn(AbortSignal, 'timeout')
     await (await hidden(relay)).addresses(isRelayed)
-    const delaysMs = [...timers.mock.calls.map(([, ms = 0]) => ms), ...signals.mock.calls.map(([ms]) => ms)]
+    const delaysMs = [
+      ...timers.mock.calls.map(([, ms = 0]) => ms),
+      ...signals.mock.calls.map(([ms]) => ms)
+    ]
     expect(delaysMs.filter(ms => ms > 3_600_000 && ms < 7 * 86_400_000)).toEqual([])
   })
 
@@ -134,7 +157,9 @@ describe('a place at a relay', () => {
     const connected = new Set<unknown>()
     const components = {
       logger: { forComponent: () => () => {} },
-      connectionManager: { getConnections: (peer: unknown) => (connected.has(String(peer)) ? [{}] : []) }
+      connectionManager: {
+        getConnections: (peer: unknown) => (connected.has(String(peer)) ? [{}] : [])
+      }
     }
     const { reservationStore } = relayServer(components as never) as {
       reservationStore: { reserve(peer: unknown): { status: string; expire: number } }
@@ -148,7 +173,9 @@ describe('a place at a relay', () => {
     expect(come()).toBe('RESERVATION_REFUSED')
     connected.clear()
     expect(come()).toBe('OK')
-    expect(reservationStore.reserve(peerIdFromString(String([...connected][0]))).expire * 1000).toBeGreaterThan(Date.UTC(2150, 0))
+    expect(
+      reservationStore.reserve(peerIdFromString(String([...connected][0]))).expire * 1000
+    ).toBeGreaterThan(Date.UTC(2150, 0))
   })
 })
 
@@ -166,7 +193,9 @@ describe('a peer that listens by webrtc-direct', () => {
     const socket = createSocket('udp4')
     onTestFinished(() => void socket.close())
     await once(socket.bind(0, '127.0.0.1'), 'listening')
-    await expect(run({ listen: [`/ip4/127.0.0.1/udp/${socket.address().port}/webrtc-direct`] })).rejects.toMatchObject({
+    await expect(
+      run({ listen: [`/ip4/127.0.0.1/udp/${socket.address().port}/webrtc-direct`] })
+    ).rejects.toMatchObject({
       code: 'ERR_LISTEN',
       message: expect.stringContaining('another process') as string
     })

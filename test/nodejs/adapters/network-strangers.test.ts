@@ -19,7 +19,11 @@ function entrance(): {
   come(host: string, port: number): ReturnType<Strangers['came']>
 } {
   const [strangers, ended] = [new Strangers(testClock), [] as string[]]
-  return { strangers, ended, come: (host, port) => strangers.came(host, port, () => ended.push(`${host} ${port}`)) }
+  return {
+    strangers,
+    ended,
+    come: (host, port) => strangers.came(host, port, () => ended.push(`${host} ${port}`))
+  }
 }
 
 describe('connection slots for strangers', () => {
@@ -39,7 +43,8 @@ describe('connection slots for strangers', () => {
 
   test('are counted per subnet for IPv6, where addresses are cheap', () => {
     const { ended, come } = entrance()
-    for (let host = 0; host <= strangersOfHostMax; host++) come(`2001:db8::${(host + 1).toString(16)}`, 1)
+    for (let host = 0; host <= strangersOfHostMax; host++)
+      come(`2001:db8::${(host + 1).toString(16)}`, 1)
     for (let host = 0; host < 100; host++) come(`::ffff:a00:${host}`, 1)
     expect(ended).toEqual(['2001:db8::1 1'])
   })
@@ -72,19 +77,22 @@ describe('connection slots for strangers', () => {
 })
 
 describe('a newcomer', () => {
-  test.each(['have had their turn', 'come from addresses of members'])('keeps its slot among strangers that all %s', async how => {
-    const clock = virtualClock()
-    const [strangers, ended] = [new Strangers(clock), [] as string[]]
-    const come = (host: string): Stranger => strangers.came(host, 1, () => ended.push(host))
-    for (let host = 0; host < strangersMax; host++) {
-      if (how === 'come from addresses of members') strangers.admitted(`host ${host}`, 2)
-      come(`host ${host}`).speaks(() => {})
+  test.each(['have had their turn', 'come from addresses of members'])(
+    'keeps its slot among strangers that all %s',
+    async how => {
+      const clock = virtualClock()
+      const [strangers, ended] = [new Strangers(clock), [] as string[]]
+      const come = (host: string): Stranger => strangers.came(host, 1, () => ended.push(host))
+      for (let host = 0; host < strangersMax; host++) {
+        if (how === 'come from addresses of members') strangers.admitted(`host ${host}`, 2)
+        come(`host ${host}`).speaks(() => {})
+      }
+      if (how === 'have had their turn') await clock.advance(20_000)
+      come('newcomer')
+      come('next')
+      expect(ended).toEqual(['host 0', 'host 1'])
     }
-    if (how === 'have had their turn') await clock.advance(20_000)
-    come('newcomer')
-    come('next')
-    expect(ended).toEqual(['host 0', 'host 1'])
-  })
+  )
 
   test('with two tabs keeps both slots among strangers with one each', () => {
     const { ended, come } = entrance()
@@ -117,24 +125,40 @@ describe('a newcomer', () => {
 })
 
 describe('behind a proxy', () => {
-  /** Somebody keeps so many sockets open, and reopens each that is closed. True if a newcomer still has its slot two seconds after its turn. */
-  async function letsNewcomerIn(sockets: number, named: (client: string) => Forwarded | undefined): Promise<boolean> {
+  /**
+   * Somebody keeps so many sockets open, and reopens each that is closed. True if a newcomer still
+   * has its slot two seconds after its turn.
+   */
+  async function letsNewcomerIn(
+    sockets: number,
+    named: (client: string) => Forwarded | undefined
+  ): Promise<boolean> {
     const clock = virtualClock()
     const strangers = new Strangers(clock)
     let ports = 0
-    const hoard = (): void => strangers.came('proxy', ports++, () => clock.schedule(20, hoard)).speaks(() => {}, named('203.0.113.7'))
+    const hoard = (): void =>
+      strangers
+        .came('proxy', ports++, () => clock.schedule(20, hoard))
+        .speaks(() => {}, named('203.0.113.7'))
     for (let socket = 0; socket < sockets; socket++) hoard()
     await clock.advance(7000)
     const newcomer = { isHeard: false, isEnded: false }
-    strangers.came('proxy', ports++, () => (newcomer.isEnded = true)).speaks(() => (newcomer.isHeard = true), named('198.51.100.9'))
-    while (!newcomer.isHeard && !newcomer.isEnded && clock.monotonicMs() < 15_000) await clock.advance(100)
+    strangers
+      .came('proxy', ports++, () => (newcomer.isEnded = true))
+      .speaks(() => (newcomer.isHeard = true), named('198.51.100.9'))
+    while (!newcomer.isHeard && !newcomer.isEnded && clock.monotonicMs() < 15_000)
+      await clock.advance(100)
     await clock.advance(2000)
     return newcomer.isHeard && !newcomer.isEnded
   }
 
   test.each([
     ['names nobody', strangersOfHostMax + 10, () => undefined],
-    ['is not trusted', 2.2 * strangersOfHostMax, (address: string) => ({ address, isTrusted: false })],
+    [
+      'is not trusted',
+      2.2 * strangersOfHostMax,
+      (address: string) => ({ address, isTrusted: false })
+    ],
     ['is trusted', 2.2 * strangersOfHostMax, (address: string) => ({ address, isTrusted: true })]
   ])('that %s, idle sockets lock no newcomer out', async (_how, sockets, named) => {
     expect(await letsNewcomerIn(sockets, named)).toBe(true)
@@ -142,13 +166,23 @@ describe('behind a proxy', () => {
 
   test.each([
     ['127.0.0.1', '198.51.100.9', { address: '198.51.100.9', isTrusted: true }],
-    ['::ffff:7f00:1', '1.1.1.1, 2001:DB8:0::1, 10.2.3.4', { address: '2001:db8::1', isTrusted: true }],
+    [
+      '::ffff:7f00:1',
+      '1.1.1.1, 2001:DB8:0::1, 10.2.3.4',
+      { address: '2001:db8::1', isTrusted: true }
+    ],
     ['192.0.2.1', '198.51.100.9', { address: '198.51.100.9', isTrusted: false }],
-    ['127.0.0.1', '198.51.100.9:51234, 10.2.3.4:4711', { address: '198.51.100.9', isTrusted: true }],
+    [
+      '127.0.0.1',
+      '198.51.100.9:51234, 10.2.3.4:4711',
+      { address: '198.51.100.9', isTrusted: true }
+    ],
     ['127.0.0.1', '[2001:db8::1]:51234', { address: '2001:db8::1', isTrusted: true }],
     ['127.0.0.1', '198.51.100.9, unknown', undefined]
   ])('a request from %s that was forwarded for "%s" counts as %j', (host, header, expected) => {
-    const head = Buffer.from(`GET / HTTP/1.1\r\nHost: edge\r\nX-Forwarded-For: ${header}\r\n\r\nX-Forwarded-For: 9.9.9.9`)
+    const head = Buffer.from(
+      `GET / HTTP/1.1\r\nHost: edge\r\nX-Forwarded-For: ${header}\r\n\r\nX-Forwarded-For: 9.9.9.9`
+    )
     expect(clientsBehind(['127.0.0.1', '10.0.0.0/8'])(host, head)).toEqual(expected)
   })
 })
@@ -157,10 +191,15 @@ describe('handshakes with strangers', () => {
   const everyMs = 1000 / handshakesPerSecondMax
 
   /** The handshake queue after a flood has used up its burst, and the handshakes begun since. */
-  function busyTurns(): { readonly clock: VirtualClock; readonly begun: string[]; wait(host: string, name: string): () => void } {
+  function busyTurns(): {
+    readonly clock: VirtualClock
+    readonly begun: string[]
+    wait(host: string, name: string): () => void
+  } {
     const clock = virtualClock()
     const [turns, begun] = [new HandshakeTurns(clock), [] as string[]]
-    for (let count = 0; count < handshakesAtOnceMax; count++) turns.wait('flood', () => begun.push('first'))
+    for (let count = 0; count < handshakesAtOnceMax; count++)
+      turns.wait('flood', () => begun.push('first'))
     expect(begun.splice(0)).toHaveLength(handshakesAtOnceMax)
     return { clock, begun, wait: (host, name) => turns.wait(host, () => begun.push(name)) }
   }

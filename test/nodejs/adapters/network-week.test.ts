@@ -1,4 +1,7 @@
-/** Real sockets through a week of skipped time. Short timers run as they are, so that the peers can talk between two skips. */
+/**
+ * Real sockets through a week of skipped time. Short timers run as they are, so that the peers can
+ * talk between two skips.
+ */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import {
   authorityOf,
@@ -67,20 +70,39 @@ test(
   async () => {
     const skip = skippingTime()
     const key = createKey()
-    // Peers count a skip as time without contact, and after a part of the grace period they would join again.
-    const shared = { cluster: 'shop', authority: authorityOf(key), storage: 'memory', partitions: 8, tombstoneGraceMs: 100 * dayMs }
-    const start = async (terms: Partial<TicketOptions>, options: Partial<PeerOptions>): Promise<Peer> => {
-      const ticket: PeerOptions['ticket'] = ({ peerId }) => issueTicket(key, { cluster: 'shop', peerId, ...terms })
+    // Peers count a skip as time without contact, and after a part of the grace period they would
+    // join again.
+    const shared = {
+      cluster: 'shop',
+      authority: authorityOf(key),
+      storage: 'memory',
+      partitions: 8,
+      tombstoneGraceMs: 100 * dayMs
+    }
+    const start = async (
+      terms: Partial<TicketOptions>,
+      options: Partial<PeerOptions>
+    ): Promise<Peer> => {
+      const ticket: PeerOptions['ticket'] = ({ peerId }) =>
+        issueTicket(key, { cluster: 'shop', peerId, ...terms })
       const peer = await createPeer({ ...shared, ticket, ...options })
       onTestFinished(() => peer.stop())
       return peer
     }
-    const edge = await start({ role: 'replica' }, { durable: true, listen: ['/ip4/127.0.0.1/tcp/0/ws'] })
+    const edge = await start(
+      { role: 'replica' },
+      { durable: true, listen: ['/ip4/127.0.0.1/tcp/0/ws'] }
+    )
     const join = edge.status().addresses
-    const hidden = () => start({ role: 'replica' }, { listen: ['/p2p-circuit'], relay: false, join })
+    const hidden = () =>
+      start({ role: 'replica' }, { listen: ['/p2p-circuit'], relay: false, join })
     const [anna, ben] = [await hidden(), await hidden()]
-    const client = await start({ lifetimeMs, grants: [{ prefix: 'day', read: true, write: true }] }, { listen: [], join })
-    const isRelayed = (from: Peer, to: Peer) => expect(from.status().links.find(({ peer }) => peer === to.peerId)?.way).toBe('relayed')
+    const client = await start(
+      { lifetimeMs, grants: [{ prefix: 'day', read: true, write: true }] },
+      { listen: [], join }
+    )
+    const isRelayed = (from: Peer, to: Peer) =>
+      expect(from.status().links.find(({ peer }) => peer === to.peerId)?.way).toBe('relayed')
     await eventually(() => {
       isRelayed(anna, ben)
       expect(edge.members().map(({ status }) => status)).toEqual(['up', 'up', 'up'])
@@ -88,20 +110,30 @@ test(
     const lost: string[] = []
     for (const peer of [anna, ben, client])
       peer.addEventListener('connection:closed', ({ detail }) => {
-        if (!peer.status().connections.some(each => each.peer === detail.peer)) lost.push(detail.peer)
+        if (!peer.status().connections.some(each => each.peer === detail.peer))
+          lost.push(detail.peer)
       })
-    const live = client.collection('day', { codec: json<number>(), merge: 'last-write-wins' }).live()
+    const live = client
+      .collection('day', { codec: json<number>(), merge: 'last-write-wins' })
+      .live()
     onTestFinished(live.subscribe(() => {}))
 
     for (let day = 1; day <= 7; day++) {
       for (let passedMs = 0; passedMs < dayMs; passedMs += skipMs) {
         skip(skipMs)
-        // Each connection must carry an answer before the next skip, or its heartbeat would take it for dead.
-        // A skip also ends the time of whatever is under way, such as a renewal, so a read may need a second attempt.
-        await Promise.all([anna, ben, client].map(peer => eventually(async () => void (await peer.get('day', { r: 3 })))))
+        // Each connection must carry an answer before the next skip, or its heartbeat would take it
+        // for dead. A skip also ends the time of whatever is under way, such as a renewal, so a
+        // read may need a second attempt.
+        await Promise.all(
+          [anna, ben, client].map(peer =>
+            eventually(async () => void (await peer.get('day', { r: 3 })))
+          )
+        )
       }
       expect(lost, `on day ${day}`).toEqual([])
-      expect(await anna.put(['day', `anna ${day}`], null, '1', { w: 3, timeoutMs: patienceMs })).toMatchObject({ w: 3 })
+      expect(
+        await anna.put(['day', `anna ${day}`], null, '1', { w: 3, timeoutMs: patienceMs })
+      ).toMatchObject({ w: 3 })
       expect(await client.put(['day', `client ${day}`], null, '1')).toMatchObject({ durable: true })
       await eventually(() => expect(live.snapshot().entries).toHaveLength(2 * day))
     }

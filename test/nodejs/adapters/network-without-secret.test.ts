@@ -8,8 +8,17 @@ import { createPeer, createSecret, type Peer, type PeerOptions } from '../../../
 type Headers = Readonly<Record<string, string>>
 
 const warnings: string[] = []
-const logger = { debug: () => {}, info: () => {}, warn: (...told: unknown[]) => void warnings.push(JSON.stringify(told)) }
-const common = { cluster: 'shop', storage: 'memory', partitions: 16, listen: ['/ip4/127.0.0.1/tcp/0/ws'] }
+const logger = {
+  debug: () => {},
+  info: () => {},
+  warn: (...told: unknown[]) => void warnings.push(JSON.stringify(told))
+}
+const common = {
+  cluster: 'shop',
+  storage: 'memory',
+  partitions: 16,
+  listen: ['/ip4/127.0.0.1/tcp/0/ws']
+}
 const secret = createSecret()
 let local: Peer
 let guarded: Peer
@@ -20,19 +29,36 @@ beforeAll(async () => {
 })
 afterAll(() => Promise.all([local.stop(), guarded.stop()]))
 
-const portOf = (peer: Peer): number => Number(/tcp\/(\d+)/.exec(peer.status().addresses[0] ?? '')?.[1])
+const portOf = (peer: Peer): number =>
+  Number(/tcp\/(\d+)/.exec(peer.status().addresses[0] ?? '')?.[1])
 
 async function statusOf(peer: Peer, path: string, headers: Headers): Promise<number | undefined> {
-  const asked = request({ host: '127.0.0.1', port: portOf(peer), path, headers, agent: false }).end()
-  const [response] = (await Promise.race([once(asked, 'response'), once(asked, 'upgrade')])) as [IncomingMessage]
+  const asked = request({
+    host: '127.0.0.1',
+    port: portOf(peer),
+    path,
+    headers,
+    agent: false
+  }).end()
+  const [response] = (await Promise.race([once(asked, 'response'), once(asked, 'upgrade')])) as [
+    IncomingMessage
+  ]
   response.socket.destroy()
   return response.statusCode
 }
 
 /** The statuses of a request for a WebSocket, and of one for the list of peers. */
 function answers(peer: Peer, headers: Headers): Promise<readonly (number | undefined)[]> {
-  const upgrade = { connection: 'Upgrade', upgrade: 'websocket', 'sec-websocket-version': '13', 'sec-websocket-key': `${'A'.repeat(22)}==` }
-  return Promise.all([statusOf(peer, '/', { ...upgrade, ...headers }), statusOf(peer, '/dynamesh.json', headers)])
+  const upgrade = {
+    connection: 'Upgrade',
+    upgrade: 'websocket',
+    'sec-websocket-version': '13',
+    'sec-websocket-key': `${'A'.repeat(22)}==`
+  }
+  return Promise.all([
+    statusOf(peer, '/', { ...upgrade, ...headers }),
+    statusOf(peer, '/dynamesh.json', headers)
+  ])
 }
 
 test.each<Headers>([
@@ -55,14 +81,20 @@ test.each<Headers>([
   expect(await answers(guarded, headers)).toEqual([101, 200])
 })
 
-test.each<Headers>([{}, { host: 'localhost:4302' }, { host: '[::1]:4302' }, { origin: 'http://localhost:5173' }])(
-  'a request with %j is served without a secret',
-  async headers => expect(await answers(local, headers)).toEqual([101, 200])
+test.each<Headers>([
+  {},
+  { host: 'localhost:4302' },
+  { host: '[::1]:4302' },
+  { origin: 'http://localhost:5173' }
+])('a request with %j is served without a secret', async headers =>
+  expect(await answers(local, headers)).toEqual([101, 200])
 )
 
 test('the operator is told once what to do', async () => {
   for (const via of ['1.1 one', '1.1 another']) await answers(local, { via })
-  expect(warnings.filter(text => text.includes('a proxy adds'))).toEqual([expect.stringContaining('give it a secret')])
+  expect(warnings.filter(text => text.includes('a proxy adds'))).toEqual([
+    expect.stringContaining('give it a secret')
+  ])
 })
 
 /** A peer that joins `edge` by a proxy which names the client, as most do. */
@@ -70,8 +102,12 @@ async function behindProxy(edge: Peer, options: Partial<PeerOptions>): Promise<P
   const proxy = createServer(outer =>
     outer.once('data', head => {
       const inner = connect(portOf(edge), '127.0.0.1')
-      for (const socket of [inner, outer]) socket.on('error', () => {}).on('close', () => [inner.destroy(), outer.destroy()])
-      inner.write(head.toString('latin1').replace('\r\n', '\r\nX-Forwarded-For: 203.0.113.7\r\n'), 'latin1')
+      for (const socket of [inner, outer])
+        socket.on('error', () => {}).on('close', () => [inner.destroy(), outer.destroy()])
+      inner.write(
+        head.toString('latin1').replace('\r\n', '\r\nX-Forwarded-For: 203.0.113.7\r\n'),
+        'latin1'
+      )
       outer.pipe(inner).pipe(outer)
     })
   ).listen(0, '127.0.0.1')
@@ -98,7 +134,9 @@ test('a peer that comes by a proxy reads a value only where the cluster has a se
 
 test('announcing an address beyond this machine needs a secret', async () => {
   const announce = ['/dns4/edge.example/tcp/443/wss']
-  await expect(createPeer({ ...common, announce })).rejects.toMatchObject({ code: 'ERR_SECRET_REQUIRED' })
+  await expect(createPeer({ ...common, announce })).rejects.toMatchObject({
+    code: 'ERR_SECRET_REQUIRED'
+  })
   await using open = await createPeer({ ...common, announce, open: true })
   expect(open.status().addresses).toEqual([expect.stringContaining('edge.example')])
 })

@@ -1,6 +1,7 @@
 /**
- * The process that filesystem-failure.test.ts runs with few file descriptors: uses them all up, opens and writes a storage meanwhile, gives
- * them back, goes on, and prints how each step ended and what can be read.
+ * The process that filesystem-failure.test.ts runs with few file descriptors: uses them all up,
+ * opens and writes a storage meanwhile, gives them back, goes on, and prints how each step ended
+ * and what can be read.
  *
  * Argument: folder.
  */
@@ -20,7 +21,9 @@ async function outcome(action: () => Promise<void>): Promise<unknown> {
     await action()
     return 'done'
   } catch (error) {
-    return isStoreError(error) ? { code: error.code, outcome: error.outcome, errno: error.details['errno'] } : String(error)
+    return isStoreError(error)
+      ? { code: error.code, outcome: error.outcome, errno: error.details['errno'] }
+      : String(error)
   }
 }
 
@@ -57,4 +60,13 @@ for (const file of files) closeSync(file)
 const later = await write('later')
 const rows = (await collect(storage, { prefix: new Uint8Array() })).map(row => row.split('=')[0])
 await storage.close()
-console.log(JSON.stringify({ opening, openedAgain, refused, later, lost: written.filter(key => !rows.includes(key)), rows: rows.length }))
+console.log(
+  JSON.stringify({
+    opening,
+    openedAgain,
+    refused,
+    later,
+    lost: written.filter(key => !rows.includes(key)),
+    rows: rows.length
+  })
+)

@@ -11,7 +11,9 @@ test('an aborted dial closes its socket', async () => {
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
   onTestFinished(() => void server.close())
-  const network = testNetwork({ join: [`/ip4/127.0.0.1/tcp/${(server.address() as AddressInfo).port}/ws`] })
+  const network = testNetwork({
+    join: [`/ip4/127.0.0.1/tcp/${(server.address() as AddressInfo).port}/ws`]
+  })
   const dialled = once(server, 'connection')
   await network.start(new NetworkRecorder().handlers)
   await dialled

@@ -83,7 +83,9 @@ test('a direction that is blocked holds everything back, and the other passes', 
 
 test('dials do not get through while the link is blocked, and all get through afterwards', async () => {
   let heal: () => void = () => {}
-  const pair = await connected(proxy => (heal = proxy.interfere({ isBlocked: (_from, to) => to === 'ben' })))
+  const pair = await connected(
+    proxy => (heal = proxy.interfere({ isBlocked: (_from, to) => to === 'ben' }))
+  )
   pair.client.write('anybody there?')
   await echoed(pair.proxy)
   expect(pair.server).toBeUndefined()
@@ -113,9 +115,12 @@ test('a reset ends both halves of the connections that it is meant for', async (
   await until(() => pair.client.destroyed && pair.server?.destroyed === true)
 })
 
-test.runIf(process.platform === 'linux')('the process at the other end of a connection is known by its ports', async () => {
-  const { client } = await connected()
-  const ports = [client.localPort ?? 0, client.remotePort ?? 0] as const
-  expect(ownerOfSocket(...ports, [1, process.pid])).toBe(process.pid)
-  expect(ownerOfSocket(...ports, [1])).toBeUndefined()
-})
+test.runIf(process.platform === 'linux')(
+  'the process at the other end of a connection is known by its ports',
+  async () => {
+    const { client } = await connected()
+    const ports = [client.localPort ?? 0, client.remotePort ?? 0] as const
+    expect(ownerOfSocket(...ports, [1, process.pid])).toBe(process.pid)
+    expect(ownerOfSocket(...ports, [1])).toBeUndefined()
+  }
+)

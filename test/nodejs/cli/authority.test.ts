@@ -9,7 +9,11 @@ import { runCommand } from '../../setup/test-terminal.ts'
 
 test('an operator makes a key, admits an edge peer and revokes a client, and only its user can read the files', async () => {
   const folder = await temporaryFolder()
-  const [keyFile, ticketFile, data] = [join(folder, 'shop.key'), join(folder, 'edge.ticket'), join(folder, 'data')]
+  const [keyFile, ticketFile, data] = [
+    join(folder, 'shop.key'),
+    join(folder, 'edge.ticket'),
+    join(folder, 'data')
+  ]
   const printed = async (...words: readonly string[]): Promise<string> => {
     const { code, text, stderr } = await runCommand(words)
     expect(code, stderr).toBe(0)
@@ -20,7 +24,9 @@ test('an operator makes a key, admits an edge peer and revokes a client, and onl
   const asEdge = ['--cluster', 'test', '--authority', authority, '--ticket-file', ticketFile]
   const asOperator = ['--cluster', 'test', '--key-file', keyFile]
   const peerId = (await runProcess(['id', '--data', data])).text.trim()
-  expect((await runProcess(['start', '--data', data, '--port', '0', '--ws-port', '0', ...asEdge])).stderr).toContain(peerId)
+  expect(
+    (await runProcess(['start', '--data', data, '--port', '0', '--ws-port', '0', ...asEdge])).stderr
+  ).toContain(peerId)
   await writeFile(ticketFile, await printed('ticket', peerId, '--role', 'replica', ...asOperator))
   const edge = new RunningPeer(data, asEdge)
   onTestFinished(async () => void (await edge.stop()))
@@ -31,19 +37,43 @@ test('an operator makes a key, admits an edge peer and revokes a client, and onl
     authority,
     join: [address],
     ticket: asked =>
-      printed('ticket', asked.peerId, '--write', 'inbox', '--lifetime', '2d', '--requests', '50', '--items-max', '1', ...asOperator)
+      printed(
+        'ticket',
+        asked.peerId,
+        '--write',
+        'inbox',
+        '--lifetime',
+        '2d',
+        '--requests',
+        '50',
+        '--items-max',
+        '1',
+        ...asOperator
+      )
   })
   const exact = await printed('ticket', client.peerId, '--read', 'news', '--exact', ...asOperator)
-  expect(termsOf(parseTicketText(exact).ticket)?.grants).toMatchObject([{ read: true, exact: true }])
+  expect(termsOf(parseTicketText(exact).ticket)?.grants).toMatchObject([
+    { read: true, exact: true }
+  ])
   await client.put('inbox/1', null, 'hello')
   expect((await errorOf(() => client.get('inbox/1'))).code).toBe('ERR_FORBIDDEN')
   expect(await printed('get', 'inbox/1', '--data', data)).toBe('hello')
   await client.put(['inbox', 'first'], null, 'hello')
-  expect((await errorOf(() => client.put(['inbox', 'second'], null, 'hello'))).code).toBe('ERR_LIST_FULL')
-  expect(await printed('top', '--data', data)).toMatch(new RegExp(`heaviest clients\\n.*\\n.* ${client.peerId}\\n`))
-  expect((await runCommand(['revoke', client.peerId, '--data', data])).stderr).toMatch(/role operator[^]*--key-file/)
-  expect(await printed('revoke', client.peerId, '--tickets', '--join', address, ...asOperator)).toBe(`${client.peerId} needs a new ticket`)
-  expect(await printed('revoke', client.peerId, '--join', address, ...asOperator)).toBe(`${client.peerId} is revoked`)
+  expect((await errorOf(() => client.put(['inbox', 'second'], null, 'hello'))).code).toBe(
+    'ERR_LIST_FULL'
+  )
+  expect(await printed('top', '--data', data)).toMatch(
+    new RegExp(`heaviest clients\\n.*\\n.* ${client.peerId}\\n`)
+  )
+  expect((await runCommand(['revoke', client.peerId, '--data', data])).stderr).toMatch(
+    /role operator[^]*--key-file/
+  )
+  expect(
+    await printed('revoke', client.peerId, '--tickets', '--join', address, ...asOperator)
+  ).toBe(`${client.peerId} needs a new ticket`)
+  expect(await printed('revoke', client.peerId, '--join', address, ...asOperator)).toBe(
+    `${client.peerId} is revoked`
+  )
   await until(client, () => client.status().connections.length === 0)
 
   await edge.stop()

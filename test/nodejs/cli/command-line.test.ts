@@ -35,18 +35,30 @@ const usageMistakes: [words: string[], ...mentioned: string[]][] = [
   [['get', 'xyz', '--key-hex'], "'xyz'", 'hexadecimal'],
   [['get', 'a', '--join', '/ip4/1.2.3.4/tcp/1'], '--join needs --cluster'],
   [['get', 'a', '--cluster', 'shop'], '--cluster', '--join ADDR'],
-  [['get', 'a', '--data', 'x', '--join', '/ip4/1.2.3.4/tcp/1', '--cluster', 'shop'], '--data', '--join'],
+  [
+    ['get', 'a', '--data', 'x', '--join', '/ip4/1.2.3.4/tcp/1', '--cluster', 'shop'],
+    '--data',
+    '--join'
+  ],
   [['put', 'a', 'file', '--value', 'b'], '--value', 'file'],
   [['put', 'a'], 'put needs a value', '--value TEXT'],
   [['put', 'a', '--value', 'b', '--resolve', '--add-sibling'], '--resolve', '--add-sibling'],
-  [['put', 'a', '--value', 'b', '--context', 'QQ', '--context-file', 'f'], '--context', '--context-file'],
+  [
+    ['put', 'a', '--value', 'b', '--context', 'QQ', '--context-file', 'f'],
+    '--context',
+    '--context-file'
+  ],
   [['start'], '--cluster NAME'],
   [['start', '--port'], '--port needs a value', 'PORT'],
   [['start', '--port', 'abc'], '--port', "'abc'", '65535'],
   [['start', '--port', '70000'], '--port', "'70000'", '65535'],
   [['start', '--port', '-1'], '--port', "'-1'"],
   [['start', '--cluster', 'shop', '--host', 'nowhere'], '--host', "'nowhere'"],
-  [['start', '--cluster', 'shop', '--port', '5000', '--ws-port', '5000'], '--port and --ws-port', '5000'],
+  [
+    ['start', '--cluster', 'shop', '--port', '5000', '--ws-port', '5000'],
+    '--port and --ws-port',
+    '5000'
+  ],
   [['evict'], 'evict needs PEER', 'dynamesh evict PEER'],
   [['evict', 'a', 'b'], "'b'", 'one argument too many'],
   [['leave', 'me'], "'me'", 'one argument too many'],
@@ -71,18 +83,23 @@ const usageMistakes: [words: string[], ...mentioned: string[]][] = [
 ]
 
 describe('a mistake on the command line', () => {
-  test.each(usageMistakes)('%j is reported with the flag and the value, and exits with 64', async (words, ...mentioned) => {
-    const { code, stderr, stdout } = await runCommand(words)
-    expect(code).toBe(64)
-    for (const text of mentioned) expect(stderr).toContain(text)
-    expect(stderr).toContain('ERR_USAGE')
-    expect(stderr).not.toMatch(/\n\s+at /)
-    expect(stdout).toHaveLength(0)
-  })
+  test.each(usageMistakes)(
+    '%j is reported with the flag and the value, and exits with 64',
+    async (words, ...mentioned) => {
+      const { code, stderr, stdout } = await runCommand(words)
+      expect(code).toBe(64)
+      for (const text of mentioned) expect(stderr).toContain(text)
+      expect(stderr).toContain('ERR_USAGE')
+      expect(stderr).not.toMatch(/\n\s+at /)
+      expect(stdout).toHaveLength(0)
+    }
+  )
 
   test('is reported as JSON when JSON was asked for', async () => {
     const { stderr } = await runCommand(['get', 'a', '--r', 'x', '--json'])
-    expect(JSON.parse(stderr)).toMatchObject({ error: { code: 'ERR_USAGE', outcome: 'none', exitCode: 64 } })
+    expect(JSON.parse(stderr)).toMatchObject({
+      error: { code: 'ERR_USAGE', outcome: 'none', exitCode: 64 }
+    })
   })
 
   test('shows a stack trace only when asked to', async () => {
@@ -99,9 +116,31 @@ describe('a mistake on the command line', () => {
   test('never ends in an internal error, whatever words are typed', async () => {
     const word = fc.oneof(
       fc.string(),
-      fc.constantFrom('--json', '--value', '--r', '-', '--', '--data', '--deleted', '=', '--no-json', '--context=')
+      fc.constantFrom(
+        '--json',
+        '--value',
+        '--r',
+        '-',
+        '--',
+        '--data',
+        '--deleted',
+        '=',
+        '--no-json',
+        '--context='
+      )
     )
-    const name = fc.constantFrom('get', 'put', 'delete', 'keys', 'members', 'ring', 'status', 'plan', 'evict', 'leave')
+    const name = fc.constantFrom(
+      'get',
+      'put',
+      'delete',
+      'keys',
+      'members',
+      'ring',
+      'status',
+      'plan',
+      'evict',
+      'leave'
+    )
     const folder = await mkdtemp(join(tmpdir(), 'dynamesh-words-'))
     await fc.assert(
       fc.asyncProperty(name, fc.array(word, { maxLength: 5 }), async (command, words) => {
@@ -119,7 +158,9 @@ describe('help', () => {
     async (name, command) => {
       const { code, text } = await runCommand([name, '--help'])
       expect(code).toBe(0)
-      const indented = text.split('\n').filter(line => !line.startsWith('  dynamesh') && !line.startsWith('  # '))
+      const indented = text
+        .split('\n')
+        .filter(line => !line.startsWith('  dynamesh') && !line.startsWith('  # '))
       for (const line of indented) expect(line.length, line).toBeLessThanOrEqual(80)
       for (const [example] of command.examples) {
         const words = (/dynamesh (.*?)(?: [|>] .*)?$/.exec(example)?.[1] ?? '').split(' ')
@@ -133,7 +174,8 @@ describe('help', () => {
     const { code, text } = await runCommand(['--help'])
     expect(code).toBe(0)
     for (const command of commands) expect(text).toContain(`  ${command.name}`)
-    for (const number of [0, 1, 2, 64, 69, 70, 74, 75, 78, 130, 143]) expect(text).toMatch(new RegExp(`^ +${number} `, 'm'))
+    for (const number of [0, 1, 2, 64, 69, 70, 74, 75, 78, 130, 143])
+      expect(text).toMatch(new RegExp(`^ +${number} `, 'm'))
     for (const line of text.split('\n')) expect(line.length).toBeLessThanOrEqual(80)
   })
 
@@ -160,7 +202,15 @@ describe('a start that fails', () => {
       ['--port', '--ws-port'],
       ['--ws-port', '--port']
     ] as const) {
-      const { code, stderr } = await runCommand(['start', '--cluster', 'shop', flag, port, other, '0'])
+      const { code, stderr } = await runCommand([
+        'start',
+        '--cluster',
+        'shop',
+        flag,
+        port,
+        other,
+        '0'
+      ])
       expect(code).toBe(69)
       expect(stderr).toContain(`Port ${port} on 127.0.0.1 is in use`)
       expect(stderr).toContain(`${flag} PORT`)
@@ -169,7 +219,13 @@ describe('a start that fails', () => {
   })
 
   test('on an address of another machine says so', async () => {
-    const { code, stderr } = await runCommand(['start', '--cluster', 'shop', '--host', '203.0.113.1'])
+    const { code, stderr } = await runCommand([
+      'start',
+      '--cluster',
+      'shop',
+      '--host',
+      '203.0.113.1'
+    ])
     expect(code).toBe(69)
     expect(stderr).toContain('203.0.113.1 is not an address of this machine')
   })
@@ -185,22 +241,69 @@ describe('a start that fails', () => {
 })
 
 describe('a configuration file', () => {
-  const broken: readonly (readonly [what: string, text: string | Buffer, ...mentioned: readonly string[]])[] = [
-    ['a missing comma', '{\r\n  "cluster": "shop"\r\n  "port": 1\r\n}', 'c.json:3:3', "expected ','"],
+  const broken: readonly (readonly [
+    what: string,
+    text: string | Buffer,
+    ...mentioned: readonly string[]
+  ])[] = [
+    [
+      'a missing comma',
+      '{\r\n  "cluster": "shop"\r\n  "port": 1\r\n}',
+      'c.json:3:3',
+      "expected ','"
+    ],
     ['a backslash in a path', String.raw`{"data": "C:\data"}`, 'c.json:1:10', 'backslash'],
     ['the fence of a block of code', '```json\n{}\n```', 'c.json:1:1', 'Markdown'],
     ['a no-break space', '{\u00a0"port": 1}', 'c.json:1:2', 'no-break space'],
     ['the lines of an environment file', 'CLUSTER=shop', 'c.json:1:1', 'NAME=value'],
-    ['a zone that ends in a space', '{"zone": "eu-west "}', 'c.json:1:10', 'a space or a line break', 'dynamesh-exact:'],
-    ['a zone that ends in a carriage return', String.raw`{"zone": "eu-west\r"}`, 'c.json:1:10', 'carriage return'],
-    ['a cluster in two pairs of quotes', `{"cluster": "'shop'"}`, 'c.json:1:13', 'quotes around it'],
-    ['the same field twice', '{"cluster": "a",\n "cluster": "b"}', 'c.json:2:2', '"cluster" is there twice'],
+    [
+      'a zone that ends in a space',
+      '{"zone": "eu-west "}',
+      'c.json:1:10',
+      'a space or a line break',
+      'dynamesh-exact:'
+    ],
+    [
+      'a zone that ends in a carriage return',
+      String.raw`{"zone": "eu-west\r"}`,
+      'c.json:1:10',
+      'carriage return'
+    ],
+    [
+      'a cluster in two pairs of quotes',
+      `{"cluster": "'shop'"}`,
+      'c.json:1:13',
+      'quotes around it'
+    ],
+    [
+      'the same field twice',
+      '{"cluster": "a",\n "cluster": "b"}',
+      'c.json:2:2',
+      '"cluster" is there twice'
+    ],
     ['NaN', '{"port": NaN}', 'c.json:1:10', 'is not a JSON value'],
     ['a number without end', '{"port": 1e999}', 'c.json:1:10', '65535'],
-    ['an unknown field', '{"cluster": "a", "prot": 1}', 'c.json:1:18', '"prot"', 'Did you mean port?'],
-    ['a field in the spelling of the flag', '{"ws-port": 1}', 'c.json:1:2', '"ws-port"', 'Did you mean wsPort?'],
+    [
+      'an unknown field',
+      '{"cluster": "a", "prot": 1}',
+      'c.json:1:18',
+      '"prot"',
+      'Did you mean port?'
+    ],
+    [
+      'a field in the spelling of the flag',
+      '{"ws-port": 1}',
+      'c.json:1:2',
+      '"ws-port"',
+      'Did you mean wsPort?'
+    ],
     ['__proto__', '{"__proto__": {"cluster": "a"}}', 'c.json:1:2', '"__proto__"'],
-    ['a text for a number', '{"port": "80"}', 'c.json:1:10', 'field port takes a number, found a text'],
+    [
+      'a text for a number',
+      '{"port": "80"}',
+      'c.json:1:10',
+      'field port takes a number, found a text'
+    ],
     ['a number for a text', '{"cluster": 7}', 'c.json:1:13', 'field cluster takes a text, found 7'],
     ['a text for a list', '{"join": "x"}', 'c.json:1:10', 'field join takes a list'],
     ['a wrong item of a list', '{"join": ["x", 1]}', 'c.json:1:16', 'field join[1] takes a text'],
@@ -216,15 +319,18 @@ describe('a configuration file', () => {
     ['no text', Buffer.from([0xff, 0xfe, 0x00]), 'UTF-8']
   ]
 
-  test.each(broken)('with %s is refused with the location of the error, and exits with 78', async (_, text, ...mentioned) => {
-    const folder = await mkdtemp(join(tmpdir(), 'dynamesh-config-'))
-    await writeFile(join(folder, 'c.json'), text)
-    const { code, stderr } = await runCommand(['start', '--config', 'c.json'], { folder })
-    expect(stderr).toContain('[ERR_CONFIG]')
-    for (const part of mentioned) expect(stderr).toContain(part)
-    expect(code).toBe(78)
-    expect(Object.hasOwn(Object.prototype, 'cluster')).toBe(false)
-  })
+  test.each(broken)(
+    'with %s is refused with the location of the error, and exits with 78',
+    async (_, text, ...mentioned) => {
+      const folder = await mkdtemp(join(tmpdir(), 'dynamesh-config-'))
+      await writeFile(join(folder, 'c.json'), text)
+      const { code, stderr } = await runCommand(['start', '--config', 'c.json'], { folder })
+      expect(stderr).toContain('[ERR_CONFIG]')
+      for (const part of mentioned) expect(stderr).toContain(part)
+      expect(code).toBe(78)
+      expect(Object.hasOwn(Object.prototype, 'cluster')).toBe(false)
+    }
+  )
 
   test('that is not there is named, and exits with 74', async () => {
     const { code, stderr } = await runCommand(['start', '--config', 'nowhere.json'])
@@ -234,10 +340,20 @@ describe('a configuration file', () => {
 
   test('supplies options to the command, and flags override them', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'dynamesh-config-'))
-    await writeFile(join(folder, 'c.json'), '{"cluster": "shop", "host": "203.0.113.1", "wsPort": 5}')
-    expect((await runCommand(['start', '--config', 'c.json'], { folder })).stderr).toContain('203.0.113.1')
-    expect((await runCommand(['start', '--config', 'c.json', '--host', '203.0.113.2'], { folder })).stderr).toContain('203.0.113.2')
-    expect((await runCommand(['start', '--config', 'c.json', '--port', '5'], { folder })).stderr).toContain('both 5')
+    await writeFile(
+      join(folder, 'c.json'),
+      '{"cluster": "shop", "host": "203.0.113.1", "wsPort": 5}'
+    )
+    expect((await runCommand(['start', '--config', 'c.json'], { folder })).stderr).toContain(
+      '203.0.113.1'
+    )
+    expect(
+      (await runCommand(['start', '--config', 'c.json', '--host', '203.0.113.2'], { folder }))
+        .stderr
+    ).toContain('203.0.113.2')
+    expect(
+      (await runCommand(['start', '--config', 'c.json', '--port', '5'], { folder })).stderr
+    ).toContain('both 5')
   })
 })
 

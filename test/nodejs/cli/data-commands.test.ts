@@ -1,4 +1,7 @@
-/** The commands that read and write, over a real control socket, with a store of one process behind it. */
+/**
+ * The commands that read and write, over a real control socket, with a store of one process behind
+ * it.
+ */
 import { once } from 'node:events'
 import { chmod, mkdir, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { connect } from 'node:net'
@@ -12,7 +15,11 @@ import { StoreError } from '../../../src/core/errors.ts'
 import { valueBytesMax } from '../../../src/core/limits.ts'
 import { itemKey } from '../../../src/core/ring/two-part-key.ts'
 import { SmallStore } from './small-store.ts'
-import { runCommand, type ProgramResult, type TestTerminalOptions } from '../../setup/test-terminal.ts'
+import {
+  runCommand,
+  type ProgramResult,
+  type TestTerminalOptions
+} from '../../setup/test-terminal.ts'
 
 let folder: string
 let server: ControlServer
@@ -53,7 +60,10 @@ describe('put and get', () => {
 
   test('put stores an empty value, and says so if standard input may be empty by mistake', async () => {
     const nothing = { stdin: new Uint8Array(0) }
-    expect(await run(['put', 'a'], nothing)).toMatchObject({ code: 0, stderr: expect.stringContaining('--value TEXT') as string })
+    expect(await run(['put', 'a'], nothing)).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining('--value TEXT') as string
+    })
     expect(await run(['get', 'a'])).toMatchObject({ code: 0, text: '' })
     await writeFile(join(folder, 'empty'), '')
     for (const meant of [['-'], ['empty'], ['--value', '']]) {
@@ -93,12 +103,17 @@ describe('put and get', () => {
     [['get', 'a\uFFFD'], 'KEY', 'hex:'],
     [['keys', '--prefix', '\uFFFD'], '--prefix', 'hex:'],
     [['put', 'a', '--value', 'b\uFFFD'], '--value', 'standard input']
-  ])('%j, which may stand for other bytes, is refused with an alternative', async (words, what, advice) => {
-    const { code, stderr } = await run(words)
-    expect(code).toBe(64)
-    expect(stderr).toContain(`${what} has characters that cannot be told apart from bytes that are not UTF-8`)
-    expect(stderr).toContain(advice)
-  })
+  ])(
+    '%j, which may stand for other bytes, is refused with an alternative',
+    async (words, what, advice) => {
+      const { code, stderr } = await run(words)
+      expect(code).toBe(64)
+      expect(stderr).toContain(
+        `${what} has characters that cannot be told apart from bytes that are not UTF-8`
+      )
+      expect(stderr).toContain(advice)
+    }
+  )
 
   test('an endless context file is read only up to the maximum context length', async () => {
     const { code, stderr } = await run(['put', 'a', '--value', 'b', '--context-file', '/dev/zero'])
@@ -116,7 +131,8 @@ describe('put and get', () => {
   test('keys can be typed as they are printed, items of lists too', async () => {
     const item = itemKey(Buffer.from('chat:7'), Buffer.from('09:12'))
     const typed = ['hex:00ff', 'plain', '"[draft]"', '"a\\ufffd"', '["chat:7","09:12"]']
-    for (const key of typed) expect((await run(['put', key, '--value', `value of ${key}`])).code).toBe(0)
+    for (const key of typed)
+      expect((await run(['put', key, '--value', `value of ${key}`])).code).toBe(0)
     const { text } = await run(['keys'])
     expect(text.trimEnd().split('\n').toSorted()).toEqual(typed.toSorted())
     for (const key of typed) expect((await run(['get', key])).text).toBe(`value of ${key}`)
@@ -126,27 +142,36 @@ describe('put and get', () => {
     expect((await run(['keys'])).text).toBe('')
   })
 
-  test.each(['[draft]', '["list"]', '["list",""]', '[1,2]', '"open', 'hex:xyz'])('%s has no other meaning, so it is the key', async key => {
-    expect((await run(['put', key, '--value', 'v'])).code).toBe(0)
-    expect((await store.peer.get(key)).texts).toEqual(['v'])
-    expect((await run(['get', (await run(['keys'])).text.trimEnd()])).text).toBe('v')
-  })
+  test.each(['[draft]', '["list"]', '["list",""]', '[1,2]', '"open', 'hex:xyz'])(
+    '%s has no other meaning, so it is the key',
+    async key => {
+      expect((await run(['put', key, '--value', 'v'])).code).toBe(0)
+      expect((await store.peer.get(key)).texts).toEqual(['v'])
+      expect((await run(['get', (await run(['keys'])).text.trimEnd()])).text).toBe('v')
+    }
+  )
 
   test('--key-hex takes keys in hexadecimal digits, in every command that had it', async () => {
-    for (const key of ['00fe', '00ff', '41']) expect((await run(['put', key, '--key-hex', '--value', key])).code).toBe(0)
+    for (const key of ['00fe', '00ff', '41'])
+      expect((await run(['put', key, '--key-hex', '--value', key])).code).toBe(0)
     expect((await store.peer.get(Uint8Array.of(0, 255))).texts).toEqual(['00ff'])
     expect((await run(['get', '--key-hex', '00FE'])).text).toBe('00fe')
     expect((await run(['keys', '--key-hex', '--prefix', '00ff'])).text).toBe('hex:00ff\n')
-    expect((await run(['ring', '--key-hex', '41', '--json'])).text).toBe((await run(['ring', 'A', '--json'])).text)
+    expect((await run(['ring', '--key-hex', '41', '--json'])).text).toBe(
+      (await run(['ring', 'A', '--json'])).text
+    )
     expect((await run(['delete', '--key-hex', '41'])).code).toBe(0)
     expect((await run(['get', 'A'])).code).toBe(1)
   })
 
-  test.each(['__proto__', '../../x', 'constructor', '-', '--', 'ключ'])('%j is an ordinary key', async key => {
-    const put = await runCommand(['put', '--value', 'v', '--data', folder, '--', key], { folder })
-    expect(put.code).toBe(0)
-    expect((await runCommand(['get', '--data', folder, '--', key], { folder })).text).toBe('v')
-  })
+  test.each(['__proto__', '../../x', 'constructor', '-', '--', 'ключ'])(
+    '%j is an ordinary key',
+    async key => {
+      const put = await runCommand(['put', '--value', 'v', '--data', folder, '--', key], { folder })
+      expect(put.code).toBe(0)
+      expect((await runCommand(['get', '--data', folder, '--', key], { folder })).text).toBe('v')
+    }
+  )
 
   test('an empty key is refused by the peer', async () => {
     const { code, stderr } = await run(['get', ''])
@@ -155,9 +180,28 @@ describe('put and get', () => {
   })
 
   test('flags of a request reach the peer', async () => {
-    await run(['put', 'a', '--value', 'v', '--r', '3', '--w', '2', '--timeout', '1.5s', '--strict', '--request-id', 'ab'.repeat(16)])
+    await run([
+      'put',
+      'a',
+      '--value',
+      'v',
+      '--r',
+      '3',
+      '--w',
+      '2',
+      '--timeout',
+      '1.5s',
+      '--strict',
+      '--request-id',
+      'ab'.repeat(16)
+    ])
     expect(store.lastOptions[0]).toMatchObject({ timeoutMs: 1500, sloppy: false, r: 3 })
-    expect(store.lastOptions[1]).toMatchObject({ timeoutMs: 1500, sloppy: false, w: 2, requestId: 'ab'.repeat(16) })
+    expect(store.lastOptions[1]).toMatchObject({
+      timeoutMs: 1500,
+      sloppy: false,
+      w: 2,
+      requestId: 'ab'.repeat(16)
+    })
   })
 })
 
@@ -165,7 +209,9 @@ describe('get to a terminal', () => {
   test('escapes control characters, unless --raw is given', async () => {
     const value = '\u001b[31mred\u0007\nnext\u202e'
     await run(['put', 'a', '--value', value])
-    expect((await run(['get', 'a'], { isTerminal: true })).text).toBe(`${String.raw`\u001b[31mred\u0007`}\nnext${String.raw`\u202e`}\n`)
+    expect((await run(['get', 'a'], { isTerminal: true })).text).toBe(
+      `${String.raw`\u001b[31mred\u0007`}\nnext${String.raw`\u202e`}\n`
+    )
     expect((await run(['get', 'a', '--raw'], { isTerminal: true })).text).toBe(value)
     expect((await run(['get', 'a'])).text).toBe(value)
   })
@@ -196,7 +242,10 @@ describe('siblings', () => {
     expect((await run(['get', 'cart', '--sibling', '1'])).text).toBe('first')
     expect((await run(['get', 'cart', '--sibling', '2'])).text).toBe('second')
     expect((await run(['get', 'cart', '--sibling', '3'])).code).toBe(64)
-    expect(await run(['get', 'cart', '--all'])).toMatchObject({ code: 0, text: '5:first,\n6:second,\n' })
+    expect(await run(['get', 'cart', '--all'])).toMatchObject({
+      code: 0,
+      text: '5:first,\n6:second,\n'
+    })
   })
 
   test('are all in the JSON, with the context, whatever bytes they have', async () => {
@@ -211,7 +260,9 @@ describe('siblings', () => {
       { index: 3, base64: '/wA=', bytes: 2 }
     ])
     expect((await run(['get', 'cart', '--json', '--all'])).code).toBe(0)
-    expect((await run(['put', 'cart', '--value', 'merged', '--context', json.context])).code).toBe(0)
+    expect((await run(['put', 'cart', '--value', 'merged', '--context', json.context])).code).toBe(
+      0
+    )
     expect((await run(['get', 'cart'])).text).toBe('merged')
   })
 
@@ -273,7 +324,16 @@ describe('delete', () => {
 
 describe('keys', () => {
   test('are printed one per line, as JSON strings if they contain control characters', async () => {
-    for (const key of ['plain', 'two words', '\u001b[2J', 'a\nb', 'evil\u202etxt.exe', '"\\"quoted\\""', '"hex:00"', ' space '])
+    for (const key of [
+      'plain',
+      'two words',
+      '\u001b[2J',
+      'a\nb',
+      'evil\u202etxt.exe',
+      '"\\"quoted\\""',
+      '"hex:00"',
+      ' space '
+    ])
       await run(['put', key, '--value', 'v'])
     const { text } = await run(['keys'])
     expect(text.trimEnd().split('\n').toSorted()).toEqual(
@@ -288,7 +348,8 @@ describe('keys', () => {
         '" space "'
       ].toSorted()
     )
-    for (const line of text.trimEnd().split('\n')) if (line.startsWith('"')) expect(JSON.parse(line)).toBeTypeOf('string')
+    for (const line of text.trimEnd().split('\n'))
+      if (line.startsWith('"')) expect(JSON.parse(line)).toBeTypeOf('string')
   })
 
   test('are limited, filtered, and deletes are left out unless asked for', async () => {
@@ -333,18 +394,32 @@ describe('an error of the peer', () => {
     [new StoreError('ERR_IO', 'The disk failed.'), 74, 'The disk failed.'],
     [new StoreError('ERR_CLOSED', 'The peer is stopping.'), 69, 'stopping'],
     [new StoreError('ERR_INTERNAL', 'A mistake.'), 70, 'A mistake.']
-  ])('%s keeps code, outcome and details over the socket', async (error, expected, ...mentioned) => {
-    store.fail = error
-    const { code, stderr, stdout } = await run(['put', 'a', '--value', 'secret value', '--add-sibling'])
-    expect(code).toBe(expected)
-    for (const text of [error.code, ...mentioned]) expect(stderr).toContain(text)
-    expect(stderr).not.toContain('secret value')
-    expect(stdout).toHaveLength(0)
-    const json = await run(['put', 'a', '--value', 'v', '--add-sibling', '--json'])
-    expect(JSON.parse(json.stderr)).toMatchObject({
-      error: { code: error.code, outcome: error.outcome, details: error.details, exitCode: expected }
-    })
-  })
+  ])(
+    '%s keeps code, outcome and details over the socket',
+    async (error, expected, ...mentioned) => {
+      store.fail = error
+      const { code, stderr, stdout } = await run([
+        'put',
+        'a',
+        '--value',
+        'secret value',
+        '--add-sibling'
+      ])
+      expect(code).toBe(expected)
+      for (const text of [error.code, ...mentioned]) expect(stderr).toContain(text)
+      expect(stderr).not.toContain('secret value')
+      expect(stdout).toHaveLength(0)
+      const json = await run(['put', 'a', '--value', 'v', '--add-sibling', '--json'])
+      expect(JSON.parse(json.stderr)).toMatchObject({
+        error: {
+          code: error.code,
+          outcome: error.outcome,
+          details: error.details,
+          exitCode: expected
+        }
+      })
+    }
+  )
 
   test.each([
     ['SIGINT', 130],
@@ -352,7 +427,9 @@ describe('an error of the peer', () => {
   ])('%s during a put learns from the peer what became of the write', async (signal, expected) => {
     store.hold = true
     const interruption = new AbortController()
-    const result = run(['put', 'a', '--value', 'v', '--add-sibling'], { interrupted: interruption.signal })
+    const result = run(['put', 'a', '--value', 'v', '--add-sibling'], {
+      interrupted: interruption.signal
+    })
     await store.held
     interruption.abort(signal)
     const { code, stderr } = await result
@@ -364,7 +441,9 @@ describe('an error of the peer', () => {
   test('SIGINT while reading standard input writes nothing', async () => {
     const interruption = new AbortController()
     interruption.abort('SIGINT')
-    const { code, stderr } = await run(['put', 'a', '--value', 'v'], { interrupted: interruption.signal })
+    const { code, stderr } = await run(['put', 'a', '--value', 'v'], {
+      interrupted: interruption.signal
+    })
     expect(code).toBe(130)
     expect(stderr).toContain('ERR_ABORTED')
     expect((await run(['get', 'a'])).code).toBe(1)
@@ -380,7 +459,10 @@ describe('the control socket', () => {
     for (const bytes of [
       Buffer.from('GET / HTTP/1.1\r\nhost: x\r\n\r\n'),
       allBytes,
-      Buffer.from('POST /v1/get HTTP/1.1\r\nhost: x\r\ncontent-length: 4\r\n\r\n\xff\xff\xff\xff', 'latin1')
+      Buffer.from(
+        'POST /v1/get HTTP/1.1\r\nhost: x\r\ncontent-length: 4\r\n\r\n\xff\xff\xff\xff',
+        'latin1'
+      )
     ]) {
       const socket = connect(server.path)
       socket.on('error', () => {})

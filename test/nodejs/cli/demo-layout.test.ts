@@ -40,19 +40,23 @@ describe('the layout of a demo', () => {
       await save()
     })
     await Promise.all(saves)
-    expect((await planEdges(folder, 3)).map(({ peerId }) => peerId)).toEqual(plans.map(({ peerId }) => peerId))
+    expect((await planEdges(folder, 3)).map(({ peerId }) => peerId)).toEqual(
+      plans.map(({ peerId }) => peerId)
+    )
   })
 
-  test.each(['', '[]', '{"peers": 7}', '{"peers": [null, {"name": "edge-1", "port": -1, "webSocketPort": 1}, {"name": 3}]}'])(
-    'starts from scratch with the damaged file %j',
-    async text => {
-      const folder = await newFolder()
-      await writeFile(join(folder, 'demo.json'), text)
-      const [plan] = await planEdges(folder, 1)
-      expect(plan).toMatchObject({ name: 'edge-1', peerId: undefined })
-      expect(plan?.port).toBeGreaterThan(0)
-    }
-  )
+  test.each([
+    '',
+    '[]',
+    '{"peers": 7}',
+    '{"peers": [null, {"name": "edge-1", "port": -1, "webSocketPort": 1}, {"name": 3}]}'
+  ])('starts from scratch with the damaged file %j', async text => {
+    const folder = await newFolder()
+    await writeFile(join(folder, 'demo.json'), text)
+    const [plan] = await planEdges(folder, 1)
+    expect(plan).toMatchObject({ name: 'edge-1', peerId: undefined })
+    expect(plan?.port).toBeGreaterThan(0)
+  })
 
   test('of a folder that cannot be written names the folder', async () => {
     const folder = await newFolder()

@@ -53,7 +53,9 @@ test(
     const peers = await peersOf(demo)
     expect(peers.map(peer => peer.name)).toEqual(['edge-1', 'edge-2', 'edge-3'])
     expect(peers[0]?.addresses.some(address => address.includes('/ws'))).toBe(true)
-    expect((await runProcess(['put', 'hello', '--value', 'world', '--data', peers[0]?.data ?? ''])).code).toBe(0)
+    expect(
+      (await runProcess(['put', 'hello', '--value', 'world', '--data', peers[0]?.data ?? ''])).code
+    ).toBe(0)
     expect((await runProcess(['get', 'hello', '--data', peers[1]?.data ?? ''])).text).toBe('world')
 
     process.kill(peers[1]?.pid ?? 0, 'SIGKILL')

@@ -12,7 +12,13 @@ import { choosePorts, type EdgePlan } from '../../../src/cli/demo/layout.ts'
 
 async function edgeProcess(surroundings: Partial<EdgeSurroundings>): Promise<EdgeProcess> {
   const folder = await mkdtemp(join(tmpdir(), 'dynamesh-edge-'))
-  const plan: EdgePlan = { name: 'edge-1', data: join(folder, 'edge-1'), port: 0, webSocketPort: 0, peerId: undefined }
+  const plan: EdgePlan = {
+    name: 'edge-1',
+    data: join(folder, 'edge-1'),
+    port: 0,
+    webSocketPort: 0,
+    peerId: undefined
+  }
   await choosePorts(plan)
   const edge = new EdgeProcess(plan, {
     cluster: 'edge-process',
@@ -43,7 +49,9 @@ test('a peer that gets no processor for ten minutes is waited for, and the user 
   vi.advanceTimersByTime(600_000)
   signal(edge, 'SIGCONT')
   await started
-  expect(notes).toContainEqual(expect.stringContaining(`edge-1 is still starting, as process ${edge.pid}`))
+  expect(notes).toContainEqual(
+    expect.stringContaining(`edge-1 is still starting, as process ${edge.pid}`)
+  )
   expect(edge.addresses).not.toEqual([])
   expect(vi.getTimerCount()).toBe(0)
 })
@@ -52,7 +60,10 @@ test('a peer that is killed while it starts is no internal error', async () => {
   const edge = await edgeProcess({})
   const started = edge.start()
   signal(edge, 'SIGKILL')
-  await expect(started).rejects.toMatchObject({ code: 'ERR_CLOSED', message: expect.stringContaining('edge-1 was ended by SIGKILL') })
+  await expect(started).rejects.toMatchObject({
+    code: 'ERR_CLOSED',
+    message: expect.stringContaining('edge-1 was ended by SIGKILL')
+  })
 })
 
 test('a restarted peer keeps running when the demo cannot save its layout', async () => {
@@ -61,7 +72,8 @@ test('a restarted peer keeps running when the demo cannot save its layout', asyn
   const edge = await edgeProcess({
     // A busy machine adds reminders.
     note: text => text.includes('still starting') || notes.emit('note', text),
-    ready: () => (++starts === 1 ? Promise.resolve() : Promise.reject(new Error('no space left on the device')))
+    ready: () =>
+      ++starts === 1 ? Promise.resolve() : Promise.reject(new Error('no space left on the device'))
   })
   await edge.start()
   const died = once(notes, 'note')

@@ -1,4 +1,7 @@
-/** Errors of the command line name its own flags and commands, not the options and calls of the library. */
+/**
+ * Errors of the command line name its own flags and commands, not the options and calls of the
+ * library.
+ */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -14,7 +17,8 @@ import { createPeer, type Peer } from '../../../src/entry/nodejs.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
 
 /** Matches JavaScript names and other advice that applies only to the library. */
-const ofPrograms = /\b[a-z]+[A-Z]\w*|\bdetails\.|\boptions?\b|\b(open|force): true|\bsmaller [rw]\b|\bcreatePeer|`(secret|leave)`/
+const ofPrograms =
+  /\b[a-z]+[A-Z]\w*|\bdetails\.|\boptions?\b|\b(open|force): true|\bsmaller [rw]\b|\bcreatePeer|`(secret|leave)`/
 
 function expectCommandWords(text: string, mentioned: readonly string[]): void {
   for (const part of mentioned) expect(text).toContain(part)
@@ -46,7 +50,9 @@ const badStarts: [words: string[], ...mentioned: string[]][] = [
 
 describe('a start that fails', () => {
   test.each(badStarts)('%j names the flags', async (words, ...mentioned) => {
-    const { code, stderr } = await runCommand([...start, ...words, '--data', join(root, 'data')], { folder: root })
+    const { code, stderr } = await runCommand([...start, ...words, '--data', join(root, 'data')], {
+      folder: root
+    })
     expect(code).not.toBe(0)
     expectCommandWords(stderr, mentioned)
   })
@@ -54,10 +60,15 @@ describe('a start that fails', () => {
 
 const [peerId, request] = ['12D3KooWsomebody' as PeerId, '0'.repeat(32) as RequestId]
 const got = { r: 2, n: 3, replied: [peerId] } as unknown as GetOutcome
-const partial = { values: [new Uint8Array([1])], context: new Uint8Array([2]) } as unknown as GetResult
+const partial = {
+  values: [new Uint8Array([1])],
+  context: new Uint8Array([2])
+} as unknown as GetResult
 const put = { acknowledged: [], w: 2, n: 3, request, dot: undefined } as unknown as PutOutcome
-const reads = (status: string): StoreError => getError({ ...got, status } as GetOutcome, partial, true)
-const writes = (status: string, mayHaveHappened = false): StoreError => putError({ ...put, status, mayHaveHappened } as PutOutcome)
+const reads = (status: string): StoreError =>
+  getError({ ...got, status } as GetOutcome, partial, true)
+const writes = (status: string, mayHaveHappened = false): StoreError =>
+  putError({ ...put, status, mayHaveHappened } as PutOutcome)
 
 async function failed(call: () => unknown): Promise<StoreError> {
   try {
@@ -72,26 +83,49 @@ async function failed(call: () => unknown): Promise<StoreError> {
 type Failure = [what: string, make: () => StoreError | Promise<StoreError>, ...mentioned: string[]]
 const failures: Failure[] = [
   ['get short of replies', () => reads('quorum'), 'smaller --r'],
-  ['get of values that did not come in time', () => reads('unfinished'), 'longer --timeout', '--context'],
+  [
+    'get of values that did not come in time',
+    () => reads('unfinished'),
+    'longer --timeout',
+    '--context'
+  ],
   ['get of too many values', () => reads('too-large'), '--json', '--context'],
   ['get of busy peers', () => reads('overloaded')],
-  ['get of what is not known', () => getError({ ...got, status: 'quorum' }, partial, false), '--add-sibling'],
+  [
+    'get of what is not known',
+    () => getError({ ...got, status: 'quorum' }, partial, false),
+    '--add-sibling'
+  ],
   ['range', () => rangeError([], 2, 3, true), 'smaller --r'],
   ['put short of acknowledgements', () => writes('quorum'), 'smaller --w'],
   ['put that may have happened', () => writes('quorum', true), '--request-id'],
   ...(['overloaded', 'full', 'failed', 'hints-full', 'max-keys', 'not-owner'] as const).map(
     status => [`put: ${status}`, () => writes(status)] satisfies Failure
   ),
-  ['put beside too many siblings', () => writes('too-many-siblings'), 'dynamesh get KEY --all', '--resolve'],
+  [
+    'put beside too many siblings',
+    () => writes('too-many-siblings'),
+    'dynamesh get KEY --all',
+    '--resolve'
+  ],
   ['put that was interrupted', () => aborted(request, AbortSignal.abort()), '--request-id'],
   [
     'delete without a context',
-    () => failed(async () => peer.put('kept', null, 'v').then(() => peer.delete('kept', undefined))),
+    () =>
+      failed(async () => peer.put('kept', null, 'v').then(() => peer.delete('kept', undefined))),
     'Try again when'
   ],
   ['get with too large an R', () => failed(() => peer.get('k', { r: 9 })), '--r must'],
-  ['put with a bad request id', () => failed(() => peer.put('k', null, 'v', { requestId: 'x' })), '--request-id must'],
-  ['get that waits too long', () => failed(() => peer.get('k', { timeoutMs: 1e9 })), '--timeout must'],
+  [
+    'put with a bad request id',
+    () => failed(() => peer.put('k', null, 'v', { requestId: 'x' })),
+    '--request-id must'
+  ],
+  [
+    'get that waits too long',
+    () => failed(() => peer.get('k', { timeoutMs: 1e9 })),
+    '--timeout must'
+  ],
   ['evict of nobody', () => failed(() => peer.evict('nobody-at-all')), 'dynamesh members'],
   ['evict of itself', () => failed(() => peer.evict(peer.peerId)), 'dynamesh leave'],
   ['plan of nothing', () => failed(() => peer.planChange({}))]
@@ -101,12 +135,18 @@ describe('a request that fails', () => {
   test.each(failures)('%s', async (_what, make, ...mentioned) => {
     const error = await make()
     expectCommandWords(failureText('dynamesh get', error, false), mentioned)
-    const { message } = (failureJson('dynamesh get', error) as { readonly error: { readonly message: string } }).error
+    const { message } = (
+      failureJson('dynamesh get', error) as { readonly error: { readonly message: string } }
+    ).error
     expectCommandWords(message, [])
   })
 })
 
 test('an unfinished repair advises no flag that the command lacks', () => {
-  const text = failureText('dynamesh repair', new StoreError('ERR_READ_QUORUM', 'Unfinished.', { details: { unfinished: 3 } }), false)
+  const text = failureText(
+    'dynamesh repair',
+    new StoreError('ERR_READ_QUORUM', 'Unfinished.', { details: { unfinished: 3 } }),
+    false
+  )
   expect(text).toBe('dynamesh repair: Unfinished. [ERR_READ_QUORUM]')
 })

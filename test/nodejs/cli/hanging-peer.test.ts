@@ -53,24 +53,37 @@ test.each([
 
 test('a timeout is an error that says what to check, and that a write may have happened', async () => {
   const client = await controlClient(folder, { silenceMs: 20 })
-  const complaint = { code: 'ERR_NETWORK', message: expect.stringContaining('Is its process stopped') as string }
+  const complaint = {
+    code: 'ERR_NETWORK',
+    message: expect.stringContaining('Is its process stopped') as string
+  }
   await expect(client.members()).rejects.toMatchObject({ ...complaint, outcome: 'none' })
-  await expect(client.get(Buffer.from('key'), { timeoutMs: 10 })).rejects.toMatchObject({ ...complaint, outcome: 'none' })
-  await expect(client.put(Buffer.from('key'), undefined, Buffer.from('value'), { timeoutMs: 10 })).rejects.toMatchObject({
+  await expect(client.get(Buffer.from('key'), { timeoutMs: 10 })).rejects.toMatchObject({
+    ...complaint,
+    outcome: 'none'
+  })
+  await expect(
+    client.put(Buffer.from('key'), undefined, Buffer.from('value'), { timeoutMs: 10 })
+  ).rejects.toMatchObject({
     ...complaint,
     outcome: 'indeterminate'
   })
 })
 
-test.runIf(process.platform !== 'win32')('Ctrl-C ends the wait for a named pipe that nobody writes to', async () => {
-  const pipe = join(folder, 'pipe')
-  await promisify(execFile)('mkfifo', [pipe])
-  const ctrlC = new AbortController()
-  const running = runCommand(['put', 'key', pipe, '--data', folder], { interrupted: ctrlC.signal })
-  ctrlC.abort('SIGINT')
-  const { code, stderr } = await running
-  expect(code).toBe(130)
-  expect(stderr).toContain('nothing was written')
-  // Releases the thread that waits for a writer.
-  await promisify(execFile)('sh', ['-c', ': > "$1"', 'sh', pipe])
-})
+test.runIf(process.platform !== 'win32')(
+  'Ctrl-C ends the wait for a named pipe that nobody writes to',
+  async () => {
+    const pipe = join(folder, 'pipe')
+    await promisify(execFile)('mkfifo', [pipe])
+    const ctrlC = new AbortController()
+    const running = runCommand(['put', 'key', pipe, '--data', folder], {
+      interrupted: ctrlC.signal
+    })
+    ctrlC.abort('SIGINT')
+    const { code, stderr } = await running
+    expect(code).toBe(130)
+    expect(stderr).toContain('nothing was written')
+    // Releases the thread that waits for a writer.
+    await promisify(execFile)('sh', ['-c', ': > "$1"', 'sh', pipe])
+  }
+)

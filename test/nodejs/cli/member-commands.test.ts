@@ -1,4 +1,6 @@
-/** The commands about members, over a real control socket, with a store of one process behind it. */
+/**
+ * The commands about members, over a real control socket, with a store of one process behind it.
+ */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -6,7 +8,11 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { controlServer, type ControlServer } from '../../../src/cli/access/control/server.ts'
 import { StoreError } from '../../../src/core/errors.ts'
 import { SmallStore } from './small-store.ts'
-import { runCommand, type ProgramResult, type TestTerminalOptions } from '../../setup/test-terminal.ts'
+import {
+  runCommand,
+  type ProgramResult,
+  type TestTerminalOptions
+} from '../../setup/test-terminal.ts'
 
 let folder: string
 let server: ControlServer
@@ -29,8 +35,14 @@ const self = '12D3KooWSmallStoreWriterPeerId000000000000000000000001'
 describe('plan', () => {
   test.each<[words: string[], change: object]>([
     [['join'], { join: [{ durable: true }] }],
-    [['join', '2', '--weight', '1', '--not-durable'], { join: Array.from({ length: 2 }, () => ({ durable: false, weight: 1 })) }],
-    [['join', '3', '--zone', 'a', '--zone', 'b'], { join: ['a', 'b', 'a'].map(zone => ({ durable: true, zone })) }],
+    [
+      ['join', '2', '--weight', '1', '--not-durable'],
+      { join: Array.from({ length: 2 }, () => ({ durable: false, weight: 1 })) }
+    ],
+    [
+      ['join', '3', '--zone', 'a', '--zone', 'b'],
+      { join: ['a', 'b', 'a'].map(zone => ({ durable: true, zone })) }
+    ],
     [['leave'], { leave: [self] }],
     [['leave', 'one', 'two'], { leave: ['one', 'two'] }],
     [['evict', 'old', 'join'], { evict: ['old'], join: [{ durable: true }] }],
@@ -70,19 +82,25 @@ highest load per weight, relative to the mean    1.000    1.000
     })
   })
 
-  test.each(['ERR_MEMBER_UNKNOWN', 'ERR_MEMBER_AMBIGUOUS', 'ERR_OPTIONS'] as const)('refused with %s exits with 64', async code => {
-    store.fail = new StoreError(code, 'No.')
-    const { code: exit, stderr, stdout } = await run(['plan', 'leave', 'whom'])
-    expect({ exit, stdout: stdout.length }).toEqual({ exit: 64, stdout: 0 })
-    expect(stderr).toContain(`[${code}]`)
-  })
+  test.each(['ERR_MEMBER_UNKNOWN', 'ERR_MEMBER_AMBIGUOUS', 'ERR_OPTIONS'] as const)(
+    'refused with %s exits with 64',
+    async code => {
+      store.fail = new StoreError(code, 'No.')
+      const { code: exit, stderr, stdout } = await run(['plan', 'leave', 'whom'])
+      expect({ exit, stdout: stdout.length }).toEqual({ exit: 64, stdout: 0 })
+      expect(stderr).toContain(`[${code}]`)
+    }
+  )
 })
 
 describe('evict', () => {
   test('prints the evicted peer, what moves, and how to watch it', async () => {
     const { code, text, stderr } = await run(['evict', 'old-peer'])
     expect(code).toBe(0)
-    expect(store.lastOptions).toMatchObject([{ evict: ['old-peer'] }, { peer: 'old-peer', force: false }])
+    expect(store.lastOptions).toMatchObject([
+      { evict: ['old-peer'] },
+      { peer: 'old-peer', force: false }
+    ])
     expect(text).toBe(
       `evicted  old-peer\nmoves    11 copies of partitions: about 1234 keys, about 4.8 MiB\nwatch    dynamesh status --watch --data ${folder}\n`
     )
@@ -101,22 +119,26 @@ describe('evict', () => {
     })
   })
 
-  test.each(['ERR_MEMBER_UNKNOWN', 'ERR_MEMBER_AMBIGUOUS', 'ERR_MEMBER_SELF', 'ERR_MEMBER_REACHABLE'] as const)(
-    'refused with %s exits with 64 and prints nothing else',
-    async code => {
-      store.fail = new StoreError(code, 'No.')
-      const { code: exit, stderr, stdout } = await run(['evict', 'whom'])
-      expect({ exit, stdout: stdout.length }).toEqual({ exit: 64, stdout: 0 })
-      expect(stderr).toContain(`[${code}]`)
-    }
-  )
+  test.each([
+    'ERR_MEMBER_UNKNOWN',
+    'ERR_MEMBER_AMBIGUOUS',
+    'ERR_MEMBER_SELF',
+    'ERR_MEMBER_REACHABLE'
+  ] as const)('refused with %s exits with 64 and prints nothing else', async code => {
+    store.fail = new StoreError(code, 'No.')
+    const { code: exit, stderr, stdout } = await run(['evict', 'whom'])
+    expect({ exit, stdout: stdout.length }).toEqual({ exit: 64, stdout: 0 })
+    expect(stderr).toContain(`[${code}]`)
+  })
 })
 
 describe('leave', () => {
   test('warns, waits until the peer has left, and says what it handed off', async () => {
     const { code, text, stderr } = await run(['leave'])
     expect(code).toBe(0)
-    expect(text).toBe(`left  ${self}\ngave  nothing\nkept  3 keys in its folder, which nobody took\n`)
+    expect(text).toBe(
+      `left  ${self}\ngave  nothing\nkept  3 keys in its folder, which nobody took\n`
+    )
     expect(stderr).toContain('warning: It gets worse.')
     expect(stderr).toContain('leaving; 11 copies of partitions')
   })
@@ -131,7 +153,8 @@ describe('leave', () => {
       { ...away, peerId: 'a-tab-that-was-closed', durable: false }
     ]
     const { stderr } = await run(['leave'])
-    for (const server of ['a-server-that-is-away', 'a-server-never-met']) expect(stderr).toContain(`dynamesh evict ${server}`)
+    for (const server of ['a-server-that-is-away', 'a-server-never-met'])
+      expect(stderr).toContain(`dynamesh evict ${server}`)
     expect(stderr).not.toContain('closed')
   })
 
@@ -175,10 +198,16 @@ describe('status', () => {
     let last = 0
     store.moves = () => {
       last = done.next().value ?? last
-      return { give: { partitions: 100, partitionsDone: last, bytes: 2048, bytesDone: last * 20 }, take: store.noMoves.take }
+      return {
+        give: { partitions: 100, partitionsDone: last, bytes: 2048, bytesDone: last * 20 },
+        take: store.noMoves.take
+      }
     }
     const { code, text, stderr } = await run(['status', '--watch'], { isTerminal: true })
-    expect({ code, text }).toEqual({ code: 0, text: 'up; giving 100 of 100 partitions, 2.0 KiB of 2.0 KiB\n' })
+    expect({ code, text }).toEqual({
+      code: 0,
+      text: 'up; giving 100 of 100 partitions, 2.0 KiB of 2.0 KiB\n'
+    })
     expect(stderr).toContain('\r[.'.padEnd(26, '.'))
     expect(stderr).toContain(']  30 %  giving 30 of 100 partitions, 600 bytes of 2.0 KiB')
     expect(stderr).toContain('] 100 %')

@@ -24,12 +24,17 @@ let root: string
 let peers: RunningPeer[]
 let joinAddress: string
 
-const start = (name: string, ...words: readonly string[]): RunningPeer => new RunningPeer(join(root, name), [...cluster, ...words])
+const start = (name: string, ...words: readonly string[]): RunningPeer =>
+  new RunningPeer(join(root, name), [...cluster, ...words])
 const ask = (peer: RunningPeer | undefined, ...words: readonly string[]): Promise<ProgramResult> =>
   runCommand([...words, '--data', peer?.data ?? ''])
-const idOf = async (peer: RunningPeer | undefined): Promise<string> => String((await peer?.ready())?.['peerId'])
+const idOf = async (peer: RunningPeer | undefined): Promise<string> =>
+  String((await peer?.ready())?.['peerId'])
 
-async function json<Answer>(peer: RunningPeer | undefined, ...words: readonly string[]): Promise<Answer> {
+async function json<Answer>(
+  peer: RunningPeer | undefined,
+  ...words: readonly string[]
+): Promise<Answer> {
   const { code, text, stderr } = await ask(peer, ...words, '--json')
   expect(code, stderr).toBe(0)
   return JSON.parse(text) as Answer
@@ -46,8 +51,12 @@ async function agree(...members: readonly RunningPeer[]): Promise<void> {
   }, 200)
 }
 
-async function expectAllKeys(peer: RunningPeer | undefined, ...flags: readonly string[]): Promise<void> {
-  for (const key of keys) expect((await ask(peer, 'get', key, ...flags)).text, key).toBe(`value of ${key}`)
+async function expectAllKeys(
+  peer: RunningPeer | undefined,
+  ...flags: readonly string[]
+): Promise<void> {
+  for (const key of keys)
+    expect((await ask(peer, 'get', key, ...flags)).text, key).toBe(`value of ${key}`)
 }
 
 beforeAll(async () => {
@@ -56,7 +65,8 @@ beforeAll(async () => {
   joinAddress = (await first.addresses())[0] ?? ''
   peers = [first, start('2', '--join', joinAddress), start('3', '--join', joinAddress)]
   await agree(...peers)
-  for (const key of keys) expect((await ask(first, 'put', key, '--value', `value of ${key}`, '--w', '3')).code).toBe(0)
+  for (const key of keys)
+    expect((await ask(first, 'put', key, '--value', `value of ${key}`, '--w', '3')).code).toBe(0)
 }, 180_000)
 
 afterAll(async () => {
@@ -115,8 +125,13 @@ describe('an eviction', () => {
     expect((await ask(peers[0], 'evict', id, '--force')).code).toBe(0)
     await agree(...peers)
     await eventually(async () => {
-      const members = await json<readonly { peerId: string; status: string; incarnation: number }[]>(peers[2], 'members')
-      expect(members.find(({ peerId }) => peerId === id)).toMatchObject({ status: 'up', incarnation: 2 })
+      const members = await json<
+        readonly { peerId: string; status: string; incarnation: number }[]
+      >(peers[2], 'members')
+      expect(members.find(({ peerId }) => peerId === id)).toMatchObject({
+        status: 'up',
+        incarnation: 2
+      })
     }, 200)
     await expectAllKeys(peers[1], '--r', '3')
   })
@@ -129,7 +144,10 @@ describe('an eviction', () => {
     peers[2] = reborn
     const fresh = await idOf(reborn)
     expect(fresh).not.toBe(old)
-    await eventually(async () => expect((await json<Ring>(peers[0], 'ring')).members).toHaveLength(4), 200)
+    await eventually(
+      async () => expect((await json<Ring>(peers[0], 'ring')).members).toHaveLength(4),
+      200
+    )
     await peers[0]?.event(isSuspect(old))
     const plan = await json<ChangePlan>(peers[0], 'plan', 'evict', old)
     expect(plan).toMatchObject({ evicted: [old], orphans: 0, warnings: [] })
@@ -141,21 +159,33 @@ describe('an eviction', () => {
     expect((await json<Ring>(peers[1], 'ring')).digest).toBe(plan.after.digest)
     expect((await ask(peers[0], 'evict', old)).text).toContain('was gone already')
     // The new peer ends up with a copy of everything: with three members it owns every partition.
-    await eventually(async () => expect((await ask(reborn, 'keys')).text.trim().split('\n').toSorted()).toEqual(keys.toSorted()), 200)
+    await eventually(
+      async () =>
+        expect((await ask(reborn, 'keys')).text.trim().split('\n').toSorted()).toEqual(
+          keys.toSorted()
+        ),
+      200
+    )
     await expectAllKeys(reborn, '--r', '3')
   })
 
-  test('by a client over the network is known to the peers before the client ends', long, async () => {
-    const gone = start('gone', '--join', joinAddress)
-    await agree(...peers, gone)
-    const id = await idOf(gone)
-    await gone.stop('SIGKILL')
-    await peers[0]?.event(isSuspect(id))
-    const { code, stderr } = await runProcess(['evict', id, ...cluster, '--join', joinAddress])
-    expect(code, stderr).toBe(0)
-    expect((await json<Ring>(peers[0], 'ring')).members.map(({ peerId }) => peerId)).not.toContain(id)
-    await agree(...peers)
-  })
+  test(
+    'by a client over the network is known to the peers before the client ends',
+    long,
+    async () => {
+      const gone = start('gone', '--join', joinAddress)
+      await agree(...peers, gone)
+      const id = await idOf(gone)
+      await gone.stop('SIGKILL')
+      await peers[0]?.event(isSuspect(id))
+      const { code, stderr } = await runProcess(['evict', id, ...cluster, '--join', joinAddress])
+      expect(code, stderr).toBe(0)
+      expect(
+        (await json<Ring>(peers[0], 'ring')).members.map(({ peerId }) => peerId)
+      ).not.toContain(id)
+      await agree(...peers)
+    }
+  )
 })
 
 describe('warnings', () => {
@@ -165,9 +195,12 @@ describe('warnings', () => {
     const warned = await alone.event(line => line.event === 'ring:warning')
     expect(JSON.stringify(warned)).toContain('Only 1 member stores data')
     expect((await ask(alone, 'put', 'a', '--value', 'b')).code).toBe(0)
-    for (const command of ['status', 'ring']) expect((await ask(alone, command)).text).toMatch(/warning +Only 1 member stores data/)
+    for (const command of ['status', 'ring'])
+      expect((await ask(alone, command)).text).toMatch(/warning +Only 1 member stores data/)
     const plan = await json<ChangePlan>(alone, 'plan', 'join', '3', '--zone', 'a', '--zone', 'b')
-    expect(plan.warnings).toEqual(['Only 2 zones for 3 owners, so a partition may have 2 owners in one zone.'])
+    expect(plan.warnings).toEqual([
+      'Only 2 zones for 3 owners, so a partition may have 2 owners in one zone.'
+    ])
     const left = await ask(alone, 'leave')
     expect(left.code).toBe(0)
     expect(left.stderr).toContain('warning: No member stores data')

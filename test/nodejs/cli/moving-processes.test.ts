@@ -1,4 +1,7 @@
-/** Peer processes with one owner per key. All keep serving while peers join, and no read misses an acknowledged write. */
+/**
+ * Peer processes with one owner per key. All keep serving while peers join, and no read misses an
+ * acknowledged write.
+ */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -11,7 +14,18 @@ vi.setConfig({ testTimeout: 180_000, hookTimeout: 180_000 })
 
 type Client = Awaited<ReturnType<typeof controlClient>>
 
-const words = ['--cluster', 'moving', '--partitions', '64', '--replicas', '1', '--r', '1', '--w', '1']
+const words = [
+  '--cluster',
+  'moving',
+  '--partitions',
+  '64',
+  '--replicas',
+  '1',
+  '--r',
+  '1',
+  '--w',
+  '1'
+]
 const keys = Array.from({ length: 24 }, (_, index) => Buffer.from(`key-${index}`))
 let root: string
 const peers: RunningPeer[] = []
@@ -19,7 +33,10 @@ const clients: Client[] = []
 
 async function start(name: string): Promise<void> {
   const [address = ''] = peers[0] === undefined ? [] : await peers[0].addresses()
-  const peer = new RunningPeer(join(root, name), [...words, ...(address === '' ? [] : ['--join', address])])
+  const peer = new RunningPeer(join(root, name), [
+    ...words,
+    ...(address === '' ? [] : ['--join', address])
+  ])
   peers.push(peer)
   await peer.ready()
   clients.push(await controlClient(peer.data))
@@ -48,13 +65,17 @@ interface Rounds {
   isOver: boolean
 }
 
-/** Reads a key at one peer after the other, and supersedes what it read: each read shows the write before, and nothing else. */
+/**
+ * Reads a key at one peer after the other, and supersedes what it read: each read shows the write
+ * before, and nothing else.
+ */
 async function writeOn(key: Buffer, number: number, rounds: Rounds): Promise<void> {
   let last: string | undefined
   for (let round = number; !rounds.isOver; round++) {
     const reader = clients[round % clients.length] as Client
     const { texts, context } = await reader.get(key, {})
-    if (texts.join() !== (last ?? '')) rounds.missed.push(`${key.toString()}: ${texts.join()} instead of ${last}`)
+    if (texts.join() !== (last ?? ''))
+      rounds.missed.push(`${key.toString()}: ${texts.join()} instead of ${last}`)
     last = `value ${round}`
     const writer = clients[(round * 7 + 1) % clients.length] as Client
     await writer.put(key, context, Buffer.from(last), {})

@@ -1,4 +1,7 @@
-/** The metrics port, `top` and `repair` of one real process. `scenarios/operating.test.ts` has rings and faults. */
+/**
+ * The metrics port, `top` and `repair` of one real process. `scenarios/operating.test.ts` has rings
+ * and faults.
+ */
 import { once } from 'node:events'
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { get, type IncomingMessage } from 'node:http'
@@ -13,12 +16,14 @@ import { runCommand, type ProgramResult } from '../../setup/test-terminal.ts'
 const folder = mkdtempSync(join(tmpdir(), 'dynamesh-operating-'))
 const cluster = 'a "shop"'
 let peer: RunningPeer
-const command = (...words: readonly string[]): Promise<ProgramResult> => runCommand([...words, '--data', peer.data])
+const command = (...words: readonly string[]): Promise<ProgramResult> =>
+  runCommand([...words, '--data', peer.data])
 
 beforeAll(async () => {
   peer = new RunningPeer(join(folder, 'data'), ['--cluster', cluster, '--metrics-port', '0'])
   await peer.ready()
-  for (const value of ['milk', 'eggs']) await command('put', '["cart","42"]', '--value', value, '--add-sibling')
+  for (const value of ['milk', 'eggs'])
+    await command('put', '["cart","42"]', '--value', value, '--add-sibling')
 }, 90_000)
 
 afterAll(async () => {
@@ -47,36 +52,75 @@ test('the dashboard and the alerts use only metrics that are served, and each al
   const alerts = deployFile('alerts.yml').match(/(?<=alert: )\w+/g) ?? []
   expect(readText('docs/operating/monitoring.md').match(/(?<=^### )Dynamesh\w+/gm)).toEqual(alerts)
   const runbooks = deployFile('alerts.yml').match(/(?<=runbook: ).*/g)
-  expect(runbooks).toEqual(alerts.map(name => `dynamesh/docs/operating/monitoring.md#${name.toLowerCase()}`))
+  expect(runbooks).toEqual(
+    alerts.map(name => `dynamesh/docs/operating/monitoring.md#${name.toLowerCase()}`)
+  )
   expect(readText('test/long/operating/alert-tests.yml').match(/Dynamesh\w+/g)).toEqual(alerts)
 })
 
 test('the port is on loopback, has two checks, and refuses other paths, methods and host names', async () => {
   const url = await urlOf(peer)
-  const statusOf = async (path: string, method = 'GET'): Promise<number> => (await fetch(new URL(path, url), { method })).status
+  const statusOf = async (path: string, method = 'GET'): Promise<number> =>
+    (await fetch(new URL(path, url), { method })).status
   expect(url.hostname).toBe('127.0.0.1')
-  expect(await Promise.all([statusOf('/health'), statusOf('/ready'), statusOf('/'), statusOf('/metrics', 'POST')])).toEqual([
-    200, 200, 404, 405
-  ])
-  const [rebound] = (await once(get(url, { headers: { host: 'evil.example' } }), 'response')) as [IncomingMessage]
+  expect(
+    await Promise.all([
+      statusOf('/health'),
+      statusOf('/ready'),
+      statusOf('/'),
+      statusOf('/metrics', 'POST')
+    ])
+  ).toEqual([200, 200, 404, 405])
+  const [rebound] = (await once(get(url, { headers: { host: 'evil.example' } }), 'response')) as [
+    IncomingMessage
+  ]
   expect(rebound.resume().statusCode).toBe(403)
 })
 
 test('a metrics port that is taken ends the start before a peer is made', async () => {
   const data = join(folder, 'second')
-  const result = await runCommand(['start', '--cluster', 'shop', '--data', data, '--metrics-port', (await urlOf(peer)).port])
-  expect(result).toMatchObject({ code: 69, stderr: expect.stringContaining('--metrics-port') as string })
+  const result = await runCommand([
+    'start',
+    '--cluster',
+    'shop',
+    '--data',
+    data,
+    '--metrics-port',
+    (await urlOf(peer)).port
+  ])
+  expect(result).toMatchObject({
+    code: 69,
+    stderr: expect.stringContaining('--metrics-port') as string
+  })
   expect(existsSync(data)).toBe(false)
 })
 
 test('top prints its tables, also over the network', async () => {
-  expect((await command('top')).text).toMatch(/^hottest\n[^]*largest\n[^]*most conflicting\n.*\n +2 +1 {2}\["cart","42"\]\n\n1024 of 1024/)
-  const { text } = await runCommand(['top', '--json', '--cluster', cluster, '--join', (await peer.addresses())[0] ?? ''])
-  expect(JSON.parse(text)).toMatchObject({ largest: [{ key: '["cart","42"]', bytes: 8 }], unfinished: [] })
+  expect((await command('top')).text).toMatch(
+    /^hottest\n[^]*largest\n[^]*most conflicting\n.*\n +2 +1 {2}\["cart","42"\]\n\n1024 of 1024/
+  )
+  const { text } = await runCommand([
+    'top',
+    '--json',
+    '--cluster',
+    cluster,
+    '--join',
+    (await peer.addresses())[0] ?? ''
+  ])
+  expect(JSON.parse(text)).toMatchObject({
+    largest: [{ key: '["cart","42"]', bytes: 8 }],
+    unfinished: []
+  })
 })
 
 test('repair takes a range or a key, and shows its progress', async () => {
-  expect((await command('repair', '--range', '0..63', '--json')).text.match(/(?<="compared":)\d+/g)).toEqual(['0', '32', '64'])
-  expect(await command('repair', '--key', '["cart",""]')).toMatchObject({ code: 0, text: '1 of 1 partition compared, 0 copies sent\n' })
-  for (const range of ['7..3', '0..1024', 'all']) expect((await command('repair', '--range', range)).code).toBe(64)
+  expect(
+    (await command('repair', '--range', '0..63', '--json')).text.match(/(?<="compared":)\d+/g)
+  ).toEqual(['0', '32', '64'])
+  expect(await command('repair', '--key', '["cart",""]')).toMatchObject({
+    code: 0,
+    text: '1 of 1 partition compared, 0 copies sent\n'
+  })
+  for (const range of ['7..3', '0..1024', 'all'])
+    expect((await command('repair', '--range', range)).code).toBe(64)
 })

@@ -76,7 +76,9 @@ describe('the page server', () => {
   })
 
   test('serves a visitor who follows a link from another page', async () => {
-    expect(await ask('/', 'GET', { 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'navigate' })).toMatchObject({ status: 200 })
+    expect(
+      await ask('/', 'GET', { 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'navigate' })
+    ).toMatchObject({ status: 200 })
   })
 
   test('tells the page which peers to join', async () => {
@@ -123,10 +125,23 @@ describe('the page server', () => {
   })
 
   test('takes the next free port by default, and names a requested port that is in use', async () => {
-    const next = await openPageServer(folder, undefined, server.port, () => ({ cluster: 'demo', secret: '', join: [], peers: [] }))
+    const next = await openPageServer(folder, undefined, server.port, () => ({
+      cluster: 'demo',
+      secret: '',
+      join: [],
+      peers: []
+    }))
     expect(next.port).toBeGreaterThan(server.port)
     await next.close()
-    const refused = openPageServer(folder, server.port, server.port, () => ({ cluster: 'demo', secret: '', join: [], peers: [] }))
-    await expect(refused).rejects.toMatchObject({ code: 'ERR_LISTEN', message: expect.stringContaining(`Port ${server.port}`) as string })
+    const refused = openPageServer(folder, server.port, server.port, () => ({
+      cluster: 'demo',
+      secret: '',
+      join: [],
+      peers: []
+    }))
+    await expect(refused).rejects.toMatchObject({
+      code: 'ERR_LISTEN',
+      message: expect.stringContaining(`Port ${server.port}`) as string
+    })
   })
 })

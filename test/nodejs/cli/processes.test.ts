@@ -7,7 +7,13 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { valueBytesMax } from '../../../src/core/limits.ts'
 import { long } from '../../setup/sample.ts'
-import { programWords, resultOf, runProcess, RunningPeer, type ProcessResult } from '../../setup/program-process.ts'
+import {
+  programWords,
+  resultOf,
+  runProcess,
+  RunningPeer,
+  type ProcessResult
+} from '../../setup/program-process.ts'
 import { eventually } from '../../setup/until.ts'
 
 // Dozens of processes, possibly on a slow machine.
@@ -24,7 +30,12 @@ beforeAll(async () => {
   root = await mkdtemp(join(tmpdir(), 'dynamesh-processes-'))
   const first = new RunningPeer(join(root, '1'), cluster)
   joinAddress = (await first.addresses())[0] ?? ''
-  peers = [first, ...[2, 3].map(number => new RunningPeer(join(root, String(number)), [...cluster, '--join', joinAddress]))]
+  peers = [
+    first,
+    ...[2, 3].map(
+      number => new RunningPeer(join(root, String(number)), [...cluster, '--join', joinAddress])
+    )
+  ]
   await Promise.all(peers.map(peer => peer.knows(peers.filter(other => other !== peer))))
 }, 120_000)
 
@@ -33,21 +44,29 @@ afterAll(async () => {
   await rm(root, { recursive: true, force: true })
 }, 60_000)
 
-const through = (number: 0 | 1 | 2, words: readonly string[], stdin?: Uint8Array): Promise<ProcessResult> =>
+const through = (
+  number: 0 | 1 | 2,
+  words: readonly string[],
+  stdin?: Uint8Array
+): Promise<ProcessResult> =>
   runProcess([...words, '--data', peers[number]?.data ?? ''], stdin === undefined ? {} : { stdin })
 
 const requestIdIn = (text: string): string => /--request-id ([0-9a-f]{32})/.exec(text)?.[1] ?? ''
 
 describe('three peers', () => {
   test.each([
-    ['every byte', Uint8Array.from({ length: 65_536 }, (_, index) => (index * 7 + (index >> 8)) & 0xff)],
+    [
+      'every byte',
+      Uint8Array.from({ length: 65_536 }, (_, index) => (index * 7 + (index >> 8)) & 0xff)
+    ],
     ['0 bytes', new Uint8Array()],
     ['1 MiB', Uint8Array.from({ length: valueBytesMax }, (_, index) => (index * 31) & 0xff)]
   ])('take %s through one and give them back through the others', async (name, bytes) => {
     const file = join(root, 'value')
     await writeFile(file, bytes)
     expect((await through(0, ['put', name, file])).code).toBe(0)
-    for (const number of [0, 1, 2] as const) expect((await through(number, ['get', name])).stdout.equals(bytes)).toBe(true)
+    for (const number of [0, 1, 2] as const)
+      expect((await through(number, ['get', name])).stdout.equals(bytes)).toBe(true)
     expect((await through(1, ['put', name, '-'], bytes)).code).toBe(0)
     expect((await through(2, ['get', name])).stdout.equals(bytes)).toBe(true)
   })
@@ -60,7 +79,9 @@ describe('three peers', () => {
     expect(read.stderr).toMatch(/apples/)
     expect(read.stderr).toMatch(/pears/)
     expect((await through(0, ['put', 'cart', '--value', 'x'])).code).toBe(2)
-    expect((await through(0, ['put', 'cart', '--value', 'apples, pears', '--resolve'])).code).toBe(0)
+    expect((await through(0, ['put', 'cart', '--value', 'apples, pears', '--resolve'])).code).toBe(
+      0
+    )
     expect((await through(1, ['get', 'cart'])).text).toBe('apples, pears')
     expect((await through(2, ['delete', 'cart'])).code).toBe(0)
     expect((await through(0, ['get', 'cart'])).code).toBe(1)
@@ -69,7 +90,11 @@ describe('three peers', () => {
   test('agree on the ring, and report their status as JSON', async () => {
     const rings = await Promise.all(
       ([0, 1, 2] as const).map(
-        async number => JSON.parse((await through(number, ['ring', '--json'])).text) as { digest: string; members: readonly object[] }
+        async number =>
+          JSON.parse((await through(number, ['ring', '--json'])).text) as {
+            digest: string
+            members: readonly object[]
+          }
       )
     )
     expect(new Set(rings.map(ring => ring.digest)).size).toBe(1)
@@ -77,7 +102,11 @@ describe('three peers', () => {
     const members = JSON.parse((await through(0, ['members', '--json'])).text) as readonly object[]
     expect(members).toHaveLength(3)
     expect(members[0]).toMatchObject({ status: 'up', weight: 4, durable: true })
-    expect(JSON.parse((await through(0, ['status', '--json'])).text)).toMatchObject({ cluster: 'processes', state: 'up', members: 3 })
+    expect(JSON.parse((await through(0, ['status', '--json'])).text)).toMatchObject({
+      cluster: 'processes',
+      state: 'up',
+      members: 3
+    })
     expect(JSON.parse((await through(0, ['ring', 'cart', '--json'])).text)).toMatchObject({
       key: 'cart',
       owners: expect.any(Array) as unknown
@@ -85,7 +114,8 @@ describe('three peers', () => {
     for (const command of ['members', 'ring', 'status']) {
       const { code, text } = await through(0, [command])
       expect(code).toBe(0)
-      if (command !== 'status') for (const line of text.split('\n')) expect(line.length).toBeLessThanOrEqual(80)
+      if (command !== 'status')
+        for (const line of text.split('\n')) expect(line.length).toBeLessThanOrEqual(80)
     }
   })
 
@@ -111,17 +141,36 @@ describe('three peers', () => {
     await writeFile(file, new Uint8Array(valueBytesMax))
     await through(0, ['put', 'big', file])
     const command = `"$0" "$1" get big --data "$2" | head -c 1 > /dev/null; exit "\${PIPESTATUS[0]}"`
-    const { code, stderr } = await resultOf(spawn('bash', ['-c', command, ...programWords, peers[0]?.data ?? '']))
+    const { code, stderr } = await resultOf(
+      spawn('bash', ['-c', command, ...programWords, peers[0]?.data ?? ''])
+    )
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
   })
 
   test('refuse a peer and a client of another configuration, with both values', long, async () => {
-    const client = await runProcess(['get', 'a', ...cluster, '--join', joinAddress, '--replicas', '2'])
+    const client = await runProcess([
+      'get',
+      'a',
+      ...cluster,
+      '--join',
+      joinAddress,
+      '--replicas',
+      '2'
+    ])
     expect(client.code, client.stderr).toBe(78)
     expect(client.stderr).toContain('ERR_CLUSTER_CONFIG_MISMATCH')
     expect(client.stderr).toMatch(/\b2\b.*\b3\b|\b3\b.*\b2\b/)
     const ports = ['--port', '0', '--ws-port', '0']
-    const stranger = await runProcess(['start', '--data', join(root, 'stranger'), '--cluster', 'another', '--join', joinAddress, ...ports])
+    const stranger = await runProcess([
+      'start',
+      '--data',
+      join(root, 'stranger'),
+      '--cluster',
+      'another',
+      '--join',
+      joinAddress,
+      ...ports
+    ])
     expect(stranger.code, stranger.stderr).toBe(78)
     expect(stranger.stderr).toMatch(/"processes" and "another"/)
   })
@@ -130,12 +179,32 @@ describe('three peers', () => {
     const hung = peers.slice(1)
     for (const peer of hung) peer.child.kill('SIGSTOP')
     try {
-      const late = await through(0, ['put', 'slow', '--value', 'once', '--add-sibling', '--w', '3', '--timeout', '300ms'])
+      const late = await through(0, [
+        'put',
+        'slow',
+        '--value',
+        'once',
+        '--add-sibling',
+        '--w',
+        '3',
+        '--timeout',
+        '300ms'
+      ])
       expect(late.code, late.stderr).toBe(75)
       expect(late.stderr).toContain('ERR_WRITE_QUORUM')
       expect(late.stderr).toContain('indeterminate')
       for (const peer of hung) peer.child.kill('SIGCONT')
-      const again = ['put', 'slow', '--value', 'once', '--add-sibling', '--w', '3', '--request-id', requestIdIn(late.stderr)]
+      const again = [
+        'put',
+        'slow',
+        '--value',
+        'once',
+        '--add-sibling',
+        '--w',
+        '3',
+        '--request-id',
+        requestIdIn(late.stderr)
+      ]
       await eventually(async () => expect((await through(0, again)).code).toBe(0))
       expect(await through(1, ['get', 'slow', '--r', '3'])).toMatchObject({ code: 0, text: 'once' })
     } finally {
@@ -156,10 +225,18 @@ describe('three peers', () => {
 
 describe('one peer', () => {
   test('starts though nobody answers and one address is malformed, says so, and keeps serving', async () => {
-    const peer = new RunningPeer(join(root, 'alone'), [...cluster, '--join', unreachable, '--join', 'nonsense'])
+    const peer = new RunningPeer(join(root, 'alone'), [
+      ...cluster,
+      '--join',
+      unreachable,
+      '--join',
+      'nonsense'
+    ])
     await peer.event(line => line.event === 'warning' && JSON.stringify(line).includes('nonsense'))
     await peer.ready()
-    const status = JSON.parse((await runProcess(['status', '--json', '--data', peer.data])).text) as { state: string }
+    const status = JSON.parse(
+      (await runProcess(['status', '--json', '--data', peer.data])).text
+    ) as { state: string }
     expect(status.state).toBe('isolated')
     expect((await runProcess(['put', 'a', '--value', 'b', '--data', peer.data])).code).toBe(0)
     expect((await runProcess(['get', 'a', '--data', peer.data])).text).toBe('b')
@@ -182,9 +259,20 @@ describe('one peer', () => {
   test('locks its folder', async () => {
     expect((await stat(peers[0]?.data ?? '')).mode & 0o077).toBe(0)
     // Its port is in use too, but the folder lock must be the reason for the refusal.
-    const status = JSON.parse((await through(0, ['status', '--json'])).text) as { addresses: readonly string[] }
+    const status = JSON.parse((await through(0, ['status', '--json'])).text) as {
+      addresses: readonly string[]
+    }
     const port = /\/tcp\/(\d+)\//.exec(status.addresses[0] ?? '')?.[1] ?? ''
-    const { code, stderr } = await runProcess(['start', ...cluster, '--data', peers[0]?.data ?? '', '--port', port, '--ws-port', '0'])
+    const { code, stderr } = await runProcess([
+      'start',
+      ...cluster,
+      '--data',
+      peers[0]?.data ?? '',
+      '--port',
+      port,
+      '--ws-port',
+      '0'
+    ])
     expect(code).toBe(69)
     expect(stderr).toContain('ERR_STORE_LOCKED')
     expect((await through(0, ['status'])).code).toBe(0)
@@ -207,13 +295,26 @@ describe('one peer', () => {
     ]
     const { code, stderr } = await runProcess(words)
     expect(code, stderr).toBe(78)
-    for (const text of ['ERR_BOOTSTRAP_ADDR', 'nonsense', '/ip4/1.2.3/tcp/1']) expect(stderr).toContain(text)
+    for (const text of ['ERR_BOOTSTRAP_ADDR', 'nonsense', '/ip4/1.2.3/tcp/1'])
+      expect(stderr).toContain(text)
   })
 
   test('stops when the process that forked it is gone', async () => {
     const [node = '', main = ''] = programWords
-    const words = ['start', ...cluster, '--data', join(root, 'forked'), '--port', '0', '--ws-port', '0']
-    const child = fork(main, words, { execPath: node, stdio: ['ignore', 'ignore', 'ignore', 'ipc'] })
+    const words = [
+      'start',
+      ...cluster,
+      '--data',
+      join(root, 'forked'),
+      '--port',
+      '0',
+      '--ws-port',
+      '0'
+    ]
+    const child = fork(main, words, {
+      execPath: node,
+      stdio: ['ignore', 'ignore', 'ignore', 'ipc']
+    })
     const [message] = (await once(child, 'message')) as [{ type: string }]
     expect(message.type).toBe('ready')
     child.disconnect()
@@ -223,15 +324,35 @@ describe('one peer', () => {
 
   test('stops when the process that forked it is already gone at startup', long, async () => {
     const [node = '', main = ''] = programWords
-    const words = ['start', ...cluster, '--data', join(root, 'orphan'), '--port', '0', '--ws-port', '0']
-    const child = fork(main, words, { execPath: node, stdio: ['ignore', 'ignore', 'ignore', 'ipc'] })
+    const words = [
+      'start',
+      ...cluster,
+      '--data',
+      join(root, 'orphan'),
+      '--port',
+      '0',
+      '--ws-port',
+      '0'
+    ]
+    const child = fork(main, words, {
+      execPath: node,
+      stdio: ['ignore', 'ignore', 'ignore', 'ipc']
+    })
     child.disconnect()
     const [code] = (await once(child, 'exit')) as [number]
     expect(code).toBe(0)
   })
 
   test('a client that finds nobody says so in time, and exits with 69', async () => {
-    const { code, stderr } = await runProcess(['get', 'a', ...cluster, '--join', unreachable, '--timeout', '500ms'])
+    const { code, stderr } = await runProcess([
+      'get',
+      'a',
+      ...cluster,
+      '--join',
+      unreachable,
+      '--timeout',
+      '500ms'
+    ])
     expect(code, stderr).toBe(69)
     expect(stderr).toContain(unreachable)
   })
@@ -239,7 +360,11 @@ describe('one peer', () => {
 
 test.each([
   ['an exception that nobody caught', 'setImmediate(()=>{throw new Error("surprise")})', 70],
-  ['a rejection that nobody awaited', 'setImmediate(()=>{Promise.reject(new Error("surprise"))})', 69]
+  [
+    'a rejection that nobody awaited',
+    'setImmediate(()=>{Promise.reject(new Error("surprise"))})',
+    69
+  ]
 ])('%s is reported without a stack trace', async (_, code, expected) => {
   const pretend = `data:text/javascript,process.once('newListener',function look(name){if(name==='uncaughtException'){${code}}else process.once('newListener',look)})`
   const words = ['get', 'a', ...cluster, '--join', unreachable, '--timeout', '500ms']
@@ -252,7 +377,9 @@ test.each([
 
 test('an old Node.js is refused before anything is imported', async () => {
   const pretend = `data:text/javascript,Object.defineProperty(process,'versions',{value:{...process.versions,node:'20.19.0'}})`
-  const { code, stderr, stdout } = await runProcess(['--help'], { nodeFlags: ['--import', pretend] })
+  const { code, stderr, stdout } = await runProcess(['--help'], {
+    nodeFlags: ['--import', pretend]
+  })
   expect(code).toBe(78)
   expect(stderr).toContain('Node.js 22.12 or newer')
   expect(stderr).toContain('20.19.0')

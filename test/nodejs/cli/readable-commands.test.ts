@@ -1,4 +1,7 @@
-/** `get`, `list` and `watch` show data that people can read, from a real peer behind a real control socket. */
+/**
+ * `get`, `list` and `watch` show data that people can read, from a real peer behind a real control
+ * socket.
+ */
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { controlServer } from '../../../src/cli/access/control/server.ts'
 import { ringTools } from '../../../src/cli/access/ring-tools.ts'
@@ -7,7 +10,11 @@ import type { Terminal } from '../../../src/cli/terminal/terminal.ts'
 import { valueBytesMax } from '../../../src/core/limits.ts'
 import { counter, encrypted, record, text, type Peer } from '../../../src/entry/nodejs.ts'
 import { addressOf, startPeer, temporaryFolder } from '../../setup/peers.ts'
-import { runCommand, type ProgramResult, type TestTerminalOptions } from '../../setup/test-terminal.ts'
+import {
+  runCommand,
+  type ProgramResult,
+  type TestTerminalOptions
+} from '../../setup/test-terminal.ts'
 import { until } from '../../setup/until.ts'
 
 const task = { of: record({ title: text(), likes: counter() }) }
@@ -26,7 +33,11 @@ async function running(): Promise<Running> {
   const server = await controlServer(Object.assign(peer, ringTools(peer)), folder)
   onTestFinished(() => server.close(() => peer.stop()))
   await peer.collection('todos', task).put('milk', { title: 'Milk', likes: 2 })
-  return { peer, folder, run: (words, options) => runCommand([...words, '--data', folder], options) }
+  return {
+    peer,
+    folder,
+    run: (words, options) => runCommand([...words, '--data', folder], options)
+  }
 }
 
 describe('get', () => {
@@ -38,7 +49,9 @@ describe('get', () => {
     expect((await run(['get', milk, '--readable'])).text).toBe(shown)
     expect((await run(['get', milk])).text).toBe(stored)
     expect((await run(['get', milk, '--raw'], { isTerminal: true })).text).toBe(stored)
-    expect(JSON.parse((await run(['get', milk, '--json'], { isTerminal: true })).text)).toMatchObject({ siblings: [{ text: stored }] })
+    expect(
+      JSON.parse((await run(['get', milk, '--json'], { isTerminal: true })).text)
+    ).toMatchObject({ siblings: [{ text: stored }] })
     expect((await run(['get', milk, '--readable', '--json'])).code).toBe(64)
   })
 
@@ -47,7 +60,11 @@ describe('get', () => {
     await other.collection('todos', task).put('milk', { title: 'Milk', likes: 5 })
     await peer.put(['todos', 'milk'], null, (await other.get(['todos', 'milk'])).values[0] ?? '')
     const shown = await run(['get', milk], { isTerminal: true })
-    expect([shown.code, JSON.parse(shown.text), shown.stderr]).toEqual([0, { title: 'Milk', likes: 7 }, expect.stringContaining('merged')])
+    expect([shown.code, JSON.parse(shown.text), shown.stderr]).toEqual([
+      0,
+      { title: 'Milk', likes: 7 },
+      expect.stringContaining('merged')
+    ])
     expect((await run(['get', milk, '--all'], { isTerminal: true })).text).toContain('{"likes":5,')
     expect(await run(['get', milk])).toMatchObject({ code: 2, text: '' })
     await peer.put(['todos', 'milk'], null, 'something else')
@@ -60,14 +77,21 @@ test('put warns when it replaces an entry with bytes that its collection cannot 
   const [stored = ''] = (await peer.get(['todos', 'milk'])).texts
   expect((await run(['put', milk, '--value', stored])).stderr).not.toContain('warning')
   const edited = await run(['put', milk, '--value', '{"likes":3,"title":"Milk"}'])
-  expect([edited.code, edited.stderr]).toEqual([0, expect.stringMatching(/warning: .* It was \{"likes":2,"title":"Milk"\}/)])
+  expect([edited.code, edited.stderr]).toEqual([
+    0,
+    expect.stringMatching(/warning: .* It was \{"likes":2,"title":"Milk"\}/)
+  ])
 })
 
 describe('list', () => {
   test('prints each kind of value, on this machine and over the network', async () => {
     const { peer, run } = await running()
     await peer.put(['todos', 'bytes'], null, Uint8Array.of(255, 0))
-    await peer.collection('todos', { of: encrypted(text(), [{ id: 'k1', key: new Uint8Array(32).fill(1) }]) }).put('sealed', 'x')
+    await peer
+      .collection('todos', {
+        of: encrypted(text(), [{ id: 'k1', key: new Uint8Array(32).fill(1) }])
+      })
+      .put('sealed', 'x')
     for (const _twice of [1, 2]) await peer.put(['todos', 'two'], null, 'tea')
     const lines = [
       'bytes  (2 bytes, not text)',
@@ -79,8 +103,23 @@ describe('list', () => {
     ].join('\n')
     expect(await run(['list', 'todos'])).toMatchObject({ code: 0, text: lines, stderr: '' })
     expect((await run(['list', '["todos",""]'])).text).toBe(lines)
-    expect((await runCommand(['list', 'todos', '--cluster', 'test', '--join', addressOf(peer), '--timeout', '30s'])).text).toBe(lines)
-    expect(JSON.parse((await run(['list', 'todos', '--json', '--from', 'milk', '--limit', '1'])).text)).toEqual({
+    expect(
+      (
+        await runCommand([
+          'list',
+          'todos',
+          '--cluster',
+          'test',
+          '--join',
+          addressOf(peer),
+          '--timeout',
+          '30s'
+        ])
+      ).text
+    ).toBe(lines)
+    expect(
+      JSON.parse((await run(['list', 'todos', '--json', '--from', 'milk', '--limit', '1'])).text)
+    ).toEqual({
       item: 'milk',
       values: [{ kind: 'entry', value: { title: 'Milk', likes: 2 } }],
       context: expect.any(String)
@@ -90,19 +129,35 @@ describe('list', () => {
   test('prints a long list whole and in order, with the largest value in it', async () => {
     const { peer, run } = await running()
     const items = Array.from({ length: 150 }, (_, index) => String(100 + index))
-    await Promise.all(items.map(item => peer.put(['long', item], null, 'x'.repeat(item === '170' ? valueBytesMax : 1))))
-    const names = async (...flags: readonly string[]): Promise<unknown> => (await run(['list', 'long', ...flags])).text.match(/^\d+/gm)
+    await Promise.all(
+      items.map(item =>
+        peer.put(['long', item], null, 'x'.repeat(item === '170' ? valueBytesMax : 1))
+      )
+    )
+    const names = async (...flags: readonly string[]): Promise<unknown> =>
+      (await run(['list', 'long', ...flags])).text.match(/^\d+/gm)
     expect(await names()).toEqual(items)
-    expect(await names('--reverse', '--to', '240', '--limit', '70')).toEqual(items.slice(70, 140).toReversed())
+    expect(await names('--reverse', '--to', '240', '--limit', '70')).toEqual(
+      items.slice(70, 140).toReversed()
+    )
   })
 
   test('says what is wrong', async () => {
     const { run } = await running()
     expect(await run(['list', 'nothing'])).toMatchObject({ code: 0, text: '' })
-    expect(await run(['list', milk])).toMatchObject({ code: 64, stderr: expect.stringContaining('without an item') })
+    expect(await run(['list', milk])).toMatchObject({
+      code: 64,
+      stderr: expect.stringContaining('without an item')
+    })
     for (const command of ['list', 'watch'])
-      expect(await run([command, ''])).toMatchObject({ code: 64, stderr: expect.stringContaining('ERR_KEY_EMPTY') })
-    expect(await run(['list', 'todos', '--r', '9'])).toMatchObject({ code: 64, stderr: expect.stringContaining('ERR_QUORUM_RANGE') })
+      expect(await run([command, ''])).toMatchObject({
+        code: 64,
+        stderr: expect.stringContaining('ERR_KEY_EMPTY')
+      })
+    expect(await run(['list', 'todos', '--r', '9'])).toMatchObject({
+      code: 64,
+      stderr: expect.stringContaining('ERR_QUORUM_RANGE')
+    })
   })
 })
 
@@ -119,11 +174,24 @@ test('stored text can neither control the terminal nor begin a line', async () =
 })
 
 describe('watch', () => {
-  function watching(folder: string, interrupted: AbortSignal): { readonly lines: readonly string[]; readonly ended: Promise<number> } {
+  function watching(
+    folder: string,
+    interrupted: AbortSignal
+  ): { readonly lines: readonly string[]; readonly ended: Promise<number> } {
     const lines: string[] = []
     const take = (line: string): void => void lines.push(line)
-    const terminal = { folder, environment: {}, interrupted, print: async (line: string) => take(line), note: take, tellParent: () => {} }
-    return { lines, ended: runProgram(['watch', 'todos', '--data', folder], terminal as unknown as Terminal) }
+    const terminal = {
+      folder,
+      environment: {},
+      interrupted,
+      print: async (line: string) => take(line),
+      note: take,
+      tellParent: () => {}
+    }
+    return {
+      lines,
+      ended: runProgram(['watch', 'todos', '--data', folder], terminal as unknown as Terminal)
+    }
   }
 
   test('prints the list and each change, until Ctrl-C', async () => {
@@ -154,13 +222,17 @@ describe('watch', () => {
 
   test('goes on from a cursor of its JSON', async () => {
     const { peer, run } = await running()
-    const pagesOf = async (...flags: readonly string[]): Promise<readonly { cursor: string; changes: readonly unknown[] }[]> =>
+    const pagesOf = async (
+      ...flags: readonly string[]
+    ): Promise<readonly { cursor: string; changes: readonly unknown[] }[]> =>
       (await run(['watch', 'todos', '--json', '--once', ...flags])).text
         .trim()
         .split('\n')
         .map(line => JSON.parse(line) as never)
     const cursor = (await pagesOf()).at(-1)?.cursor ?? ''
     await peer.put(['todos', 'later'], null, 'x')
-    expect((await pagesOf('--cursor', cursor)).flatMap(({ changes }) => changes)).toMatchObject([{ item: 'later' }])
+    expect((await pagesOf('--cursor', cursor)).flatMap(({ changes }) => changes)).toMatchObject([
+      { item: 'later' }
+    ])
   })
 })

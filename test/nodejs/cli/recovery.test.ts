@@ -21,31 +21,51 @@ let root: string
 /** The words of each command in a section, without `dynamesh`. */
 function commandsOf(title: string): readonly (readonly string[])[] {
   const section = page.split(/^## /m).find(text => text.startsWith(`${title}\n`)) ?? ''
-  return [...section.matchAll(/^dynamesh (.*?) *(?:#.*)?$/gm)].map(([, words = '']) => words.split(' '))
+  return [...section.matchAll(/^dynamesh (.*?) *(?:#.*)?$/gm)].map(([, words = '']) =>
+    words.split(' ')
+  )
 }
 
-/** Starts a server with the words of the page. It listens on loopback alone, and has few partitions. */
-async function start([, ...words]: readonly string[], first?: RunningPeer, data = join(root, `${started.length}`)): Promise<RunningPeer> {
+/**
+ * Starts a server with the words of the page. It listens on loopback alone, and has few partitions.
+ */
+async function start(
+  [, ...words]: readonly string[],
+  first?: RunningPeer,
+  data = join(root, `${started.length}`)
+): Promise<RunningPeer> {
   const here: Record<string, string | undefined> = {
     'shop.secret': join(root, 'shop.secret'),
     '0.0.0.0': '127.0.0.1',
     'http://first.example:4302': (await first?.addresses())?.[0]
   }
-  const server = new RunningPeer(data, [...words.map(word => here[word] ?? word), '--partitions', '64'])
+  const server = new RunningPeer(data, [
+    ...words.map(word => here[word] ?? word),
+    '--partitions',
+    '64'
+  ])
   started.push(server)
   await server.ready()
   return server
 }
 
-async function run(data: string, words: readonly string[], here: Readonly<Record<string, string>> = {}): Promise<string> {
-  const line = [...words.map(word => here[word] ?? word), ...(words.includes('--data') ? [] : ['--data', data])]
+async function run(
+  data: string,
+  words: readonly string[],
+  here: Readonly<Record<string, string>> = {}
+): Promise<string> {
+  const line = [
+    ...words.map(word => here[word] ?? word),
+    ...(words.includes('--data') ? [] : ['--data', data])
+  ]
   const { code, text, stderr } = await runCommand(line, { folder: root })
   expect(code, `${words.join(' ')}: ${stderr}`).toBe(0)
   return text
 }
 
 const [founding = [], joining = [], ...restoring] = commandsOf('Rebuilding a cluster')
-const idOf = async (server: RunningPeer): Promise<string> => String((await server.ready())['peerId'])
+const idOf = async (server: RunningPeer): Promise<string> =>
+  String((await server.ready())['peerId'])
 
 async function twoServers(): Promise<readonly [RunningPeer, RunningPeer]> {
   const first = await start(founding)
@@ -58,10 +78,19 @@ async function writeAll(server: RunningPeer): Promise<void> {
   for (const key of keys) await run(server.data, ['put', key, '--value', `value of ${key}`])
 }
 
-async function expectRing(asked: RunningPeer, servers: readonly RunningPeer[], devices: readonly Peer[] = []): Promise<void> {
-  const ids = [...(await Promise.all(servers.map(idOf))), ...devices.map(({ peerId }) => peerId)].toSorted()
+async function expectRing(
+  asked: RunningPeer,
+  servers: readonly RunningPeer[],
+  devices: readonly Peer[] = []
+): Promise<void> {
+  const ids = [
+    ...(await Promise.all(servers.map(idOf))),
+    ...devices.map(({ peerId }) => peerId)
+  ].toSorted()
   await eventually(async () => {
-    const { members } = JSON.parse(await run(asked.data, ['ring', '--json'])) as { members: readonly { peerId: string }[] }
+    const { members } = JSON.parse(await run(asked.data, ['ring', '--json'])) as {
+      members: readonly { peerId: string }[]
+    }
     expect(members.map(({ peerId }) => peerId).toSorted()).toEqual(ids)
   }, 200)
   for (const server of servers) await server.knows(servers.filter(other => other !== server))
@@ -69,7 +98,13 @@ async function expectRing(asked: RunningPeer, servers: readonly RunningPeer[], d
 
 /** The server has every key on its own disk. */
 async function expectAllAt(server: RunningPeer): Promise<void> {
-  await eventually(async () => expect(JSON.parse(await run(server.data, ['status', '--json']))).toMatchObject({ keys: keys.length }), 200)
+  await eventually(
+    async () =>
+      expect(JSON.parse(await run(server.data, ['status', '--json']))).toMatchObject({
+        keys: keys.length
+      }),
+    200
+  )
   for (const key of keys) expect(await run(server.data, ['get', key])).toBe(`value of ${key}`)
 }
 
@@ -83,13 +118,19 @@ afterAll(async () => {
   await rm(root, { recursive: true, force: true })
 }, 60_000)
 
-const disasters: Readonly<Record<string, (commands: readonly (readonly string[])[]) => Promise<void>>> = {
+const disasters: Readonly<
+  Record<string, (commands: readonly (readonly string[])[]) => Promise<void>>
+> = {
   async 'Replacing a dead server'(commands) {
     const [first, dead] = await twoServers()
     await writeAll(first)
     await dead.stop('SIGKILL')
-    await eventually(async () => expect(await run(first.data, ['members'])).toContain('suspect'), 200)
-    for (const words of commands.slice(0, -1)) await run(first.data, words, { '5xv2NRWLcB': (await idOf(dead)).slice(-10) })
+    await eventually(
+      async () => expect(await run(first.data, ['members'])).toContain('suspect'),
+      200
+    )
+    for (const words of commands.slice(0, -1))
+      await run(first.data, words, { '5xv2NRWLcB': (await idOf(dead)).slice(-10) })
     const replacement = await start(commands.at(-1) ?? [], first)
     await expectRing(first, [first, replacement])
     await expectAllAt(replacement)
@@ -99,24 +140,40 @@ const disasters: Readonly<Record<string, (commands: readonly (readonly string[])
     const [first, damaged] = await twoServers()
     await writeAll(first)
     await damaged.stop()
-    const log = join(damaged.data, 'rows', (await readdir(join(damaged.data, 'rows'))).find(name => name.endsWith('.log')) ?? '')
+    const log = join(
+      damaged.data,
+      'rows',
+      (await readdir(join(damaged.data, 'rows'))).find(name => name.endsWith('.log')) ?? ''
+    )
     const bytes = await readFile(log)
     const at = bytes.indexOf('value of key-3')
     expect(at).toBeGreaterThan(0)
     await writeFile(log, bytes.fill(0x55, at, at + 8))
     expect(
-      await new RunningPeer(damaged.data, ['--cluster', 'shop', '--secret-file', join(root, 'shop.secret'), '--partitions', '64']).ended
+      await new RunningPeer(damaged.data, [
+        '--cluster',
+        'shop',
+        '--secret-file',
+        join(root, 'shop.secret'),
+        '--partitions',
+        '64'
+      ]).ended
     ).toBe(74)
-    for (const words of commands) await run(damaged.data, words, { '/var/lib/dynamesh': damaged.data })
+    for (const words of commands)
+      await run(damaged.data, words, { '/var/lib/dynamesh': damaged.data })
     await expectAllAt(await start(joining, first, damaged.data))
   },
 
   async 'After an outage'(commands) {
     const [first, away] = await twoServers()
     await away.stop()
-    for (const key of keys) await run(first.data, ['put', key, '--value', `value of ${key}`, '--w', '1'])
+    for (const key of keys)
+      await run(first.data, ['put', key, '--value', `value of ${key}`, '--w', '1'])
     const back = await start(joining, first, away.data)
-    await eventually(async () => expect(await run(first.data, ['members'])).not.toContain('suspect'), 200)
+    await eventually(
+      async () => expect(await run(first.data, ['members'])).not.toContain('suspect'),
+      200
+    )
     for (const words of commands) await run(first.data, words)
     await expectAllAt(back)
   },
@@ -127,12 +184,16 @@ const disasters: Readonly<Record<string, (commands: readonly (readonly string[])
     const snapshot = join(root, 'snapshot')
     await cp(second.data, snapshot, { recursive: true })
     const later = await start(joining, first, second.data)
-    await eventually(async () => expect(await run(first.data, ['members'])).not.toContain('suspect'), 200)
+    await eventually(
+      async () => expect(await run(first.data, ['members'])).not.toContain('suspect'),
+      200
+    )
     await writeAll(first)
     await later.stop()
     const back = await start(joining, first, snapshot)
     await back.knows([first])
-    for (const words of commands) await eventually(async () => void (await run(first.data, words)), 200)
+    for (const words of commands)
+      await eventually(async () => void (await run(first.data, words)), 200)
     await expectAllAt(back)
   },
 
@@ -148,7 +209,15 @@ const disasters: Readonly<Record<string, (commands: readonly (readonly string[])
     const old = await twoServers()
     const storage = memoryStorage()
     const open = async (server: RunningPeer): Promise<Peer> =>
-      createPeer({ cluster: 'shop', secret, partitions: 64, storage, durable: false, settleMs: 0, join: await server.addresses() })
+      createPeer({
+        cluster: 'shop',
+        secret,
+        partitions: 64,
+        storage,
+        durable: false,
+        settleMs: 0,
+        join: await server.addresses()
+      })
     const before = await open(old[0])
     await expectRing(old[0], old, [before])
     await writeAll(old[0])
@@ -163,7 +232,10 @@ const disasters: Readonly<Record<string, (commands: readonly (readonly string[])
     const device = await open(servers[0])
     try {
       await expectRing(servers[1], servers, [device])
-      await eventually(async () => expect(await run(servers[1].data, ['get', 'offline'])).toBe('written offline'), 200)
+      await eventually(
+        async () => expect(await run(servers[1].data, ['get', 'offline'])).toBe('written offline'),
+        200
+      )
     } finally {
       await device.stop()
     }
@@ -171,7 +243,9 @@ const disasters: Readonly<Record<string, (commands: readonly (readonly string[])
 }
 
 test('every section of the page is run', () => {
-  expect([...page.matchAll(/^## (.*)$/gm)].map(([, title]) => title)).toEqual(Object.keys(disasters))
+  expect([...page.matchAll(/^## (.*)$/gm)].map(([, title]) => title)).toEqual(
+    Object.keys(disasters)
+  )
 })
 
 test.each(Object.entries(disasters))('the steps of "%s" work', long, async (title, steps) => {

@@ -17,7 +17,8 @@ beforeAll(async () => {
   data = join(place, 'data')
   const peer = await started()
   peerId = peer.peerId
-  for (let index = 0; index < keys; index++) await peer.put(`key-${index}`, null, new Uint8Array(100_000).fill(index))
+  for (let index = 0; index < keys; index++)
+    await peer.put(`key-${index}`, null, new Uint8Array(100_000).fill(index))
   await peer.stop()
 })
 
@@ -34,13 +35,21 @@ async function repair(...flags: readonly string[]): Promise<Record<string, unkno
 }
 
 test('repair reports what it would save, applies that on request, and the peer keeps its identity and the saved rows', async () => {
-  expect((await runCommand(['salvage', '--data', data])).text).toContain(`nothing is wrong: ${keys} keys`)
+  expect((await runCommand(['salvage', '--data', data])).text).toContain(
+    `nothing is wrong: ${keys} keys`
+  )
   const running = await started()
-  expect(await runCommand(['salvage', '--data', data])).toMatchObject({ code: 69, stderr: expect.stringContaining('is in use') as string })
+  expect(await runCommand(['salvage', '--data', data])).toMatchObject({
+    code: 69,
+    stderr: expect.stringContaining('is in use') as string
+  })
   await running.stop()
 
-  const tables = (await readdir(join(data, 'rows'))).filter(name => name.endsWith('.ldb')).toSorted()
-  // The first table holds the key pair. An interrupted compaction may have duplicated rows among the others.
+  const tables = (await readdir(join(data, 'rows')))
+    .filter(name => name.endsWith('.ldb'))
+    .toSorted()
+  // The first table holds the key pair. An interrupted compaction may have duplicated rows among
+  // the others.
   for (const lost of tables.slice(1)) await rm(join(data, 'rows', lost))
   await expect(started()).rejects.toMatchObject({
     code: 'ERR_RECORD_CORRUPT',
@@ -58,16 +67,23 @@ test('repair reports what it would save, applies that on request, and the peer k
   // The line uses the command that started this program, so that it can be pasted.
   expect(text).toMatch(/^to do it {2}node \S+ salvage --data \S+ --apply$/m)
 
-  expect(await repair('--apply')).toMatchObject({ ...told, applied: true, kept: join(data, 'damaged-1') })
+  expect(await repair('--apply')).toMatchObject({
+    ...told,
+    applied: true,
+    kept: join(data, 'damaged-1')
+  })
   const again = await started()
   expect(again.peerId).toBe(peerId)
   expect(again.status().storage.recovered).toBe(1)
   let found = 0
-  for (let index = 0; index < keys; index++) found += (await again.get(`key-${index}`)).values.length
+  for (let index = 0; index < keys; index++)
+    found += (await again.get(`key-${index}`)).values.length
   expect(found).toBe(told['keys'])
   await again.stop()
 })
 
 test('repair reports a missing folder', async () => {
-  expect((await runCommand(['salvage', '--data', join(place, 'nope')])).stderr).toContain('There is no folder')
+  expect((await runCommand(['salvage', '--data', join(place, 'nope')])).stderr).toContain(
+    'There is no folder'
+  )
 })

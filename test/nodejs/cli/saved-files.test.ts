@@ -1,4 +1,7 @@
-/** Files, variables and paths as people save and type them: each gives the same result as the plain one, or a message with the cause. */
+/**
+ * Files, variables and paths as people save and type them: each gives the same result as the plain
+ * one, or a message with the cause.
+ */
 import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
 import { homedir, tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -9,7 +12,14 @@ import { parseInvocation } from '../../../src/cli/invocation/arguments.ts'
 import { readConfigFile } from '../../../src/cli/start/config-file.ts'
 import { namedPath } from '../../../src/cli/terminal/named-file.ts'
 import type { Terminal } from '../../../src/cli/terminal/terminal.ts'
-import { authorityOf, createKey, createPeer, createSecret, issueTicket, type PeerOptions } from '../../../src/entry/nodejs.ts'
+import {
+  authorityOf,
+  createKey,
+  createPeer,
+  createSecret,
+  issueTicket,
+  type PeerOptions
+} from '../../../src/entry/nodejs.ts'
 import { parseTicketText, ticketText } from '../../../src/store/access/ticket-text.ts'
 import { RunningPeer } from '../../setup/program-process.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
@@ -23,16 +33,22 @@ const base64 = 'Zk3vQ9xT1bHs7LwPq2Rn8YcJ5mUe0AdG4iKoV6tXyB+fNzC/hWjMrE3lSgDu9paO
 const utf16be = (text: string): Buffer => Buffer.from(text, 'utf16le').swap16()
 const encodings: Readonly<Record<string, (text: string) => Buffer>> = {
   'UTF-8': text => Buffer.from(text),
-  'UTF-8 with a byte order mark and CRLF': text => Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`),
+  'UTF-8 with a byte order mark and CRLF': text =>
+    Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`),
   'UTF-8 with CR': text => Buffer.from(text.replaceAll('\n', '\r')),
-  'UTF-16 as PowerShell writes it': text => Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, 'utf16le'),
+  'UTF-16 as PowerShell writes it': text =>
+    Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, 'utf16le'),
   'UTF-16LE without a byte order mark': text => Buffer.from(text, 'utf16le'),
   'UTF-16BE': text => utf16be(`\uFEFF${text}`),
   'UTF-16BE without a byte order mark': utf16be
 }
 
 /** A terminal in a new folder, which has `content` in a file named `saved`. */
-async function terminalWith(content: string | Buffer, environment: Terminal['environment'] = {}, notes: string[] = []): Promise<Terminal> {
+async function terminalWith(
+  content: string | Buffer,
+  environment: Terminal['environment'] = {},
+  notes: string[] = []
+): Promise<Terminal> {
   const folder = await mkdtemp(join(tmpdir(), 'dynamesh-saved-'))
   onTestFinished(() => rm(folder, { recursive: true, force: true }))
   await writeFile(join(folder, 'saved'), content)
@@ -47,22 +63,38 @@ async function secretsOf(content: string | Buffer): Promise<PeerOptions['secret'
   return (await entry(await terminalWith(content), '--secret-file', 'saved')).secret
 }
 
-const refusalOf = (attempt: Promise<unknown>): Promise<string> => attempt.then(() => 'It was taken.', String)
+const refusalOf = (attempt: Promise<unknown>): Promise<string> =>
+  attempt.then(() => 'It was taken.', String)
 
 describe.each(Object.entries(encodings))('a file in %s', (_name, encode) => {
   test('gives the secrets between its comments', async () => {
-    expect(await secretsOf(encode(`# für den Laden\n\n  ${secret} \n${oldSecret}\n`))).toEqual([secret, oldSecret])
+    expect(await secretsOf(encode(`# für den Laden\n\n  ${secret} \n${oldSecret}\n`))).toEqual([
+      secret,
+      oldSecret
+    ])
   })
 
   test('gives the key and the ticket', async () => {
-    expect((await entry(await terminalWith(encode(`${key}\n`)), '--key-file', 'saved')).authority).toEqual([authority])
-    const options = await entry(await terminalWith(encode(`${ticket}\n`)), '--authority', authority, '--ticket-file', 'saved')
+    expect(
+      (await entry(await terminalWith(encode(`${key}\n`)), '--key-file', 'saved')).authority
+    ).toEqual([authority])
+    const options = await entry(
+      await terminalWith(encode(`${ticket}\n`)),
+      '--authority',
+      authority,
+      '--ticket-file',
+      'saved'
+    )
     const text = await (options.ticket as () => Promise<string>)()
     expect(ticketText(parseTicketText(text))).toBe(ticket)
   })
 
   test('gives the configuration, with its comments and last commas', async () => {
-    const terminal = await terminalWith(encode('// The shop.\n{\n  "zone": "zürich", /* rack 2 */\n  "join": ["https://a.example",],\n}\n'))
+    const terminal = await terminalWith(
+      encode(
+        '// The shop.\n{\n  "zone": "zürich", /* rack 2 */\n  "join": ["https://a.example",],\n}\n'
+      )
+    )
     const values = await readConfigFile(terminal, 'saved', startCommand.flags)
     expect(Object.fromEntries(values)).toEqual({ zone: 'zürich', join: ['https://a.example'] })
   })
@@ -70,13 +102,25 @@ describe.each(Object.entries(encodings))('a file in %s', (_name, encode) => {
 
 describe('a secret file', () => {
   test.each([
-    ['comments of every kind', `// note\n; note\nREM note\n-- note\n#\n#note\n#a note without a space\n${secret}`, [secret]],
+    [
+      'comments of every kind',
+      `// note\n; note\nREM note\n-- note\n#\n#note\n#a note without a space\n${secret}`,
+      [secret]
+    ],
     ['an old secret that is commented out', `${secret}\n# ${oldSecret}\n#${oldSecret}\n`, [secret]],
     ['a wrapped secret', `${secret.slice(0, 24)}\n${secret.slice(24)}\n`, [secret]],
     ['a generated password', `${password}\n${secret}`, [password, secret]],
-    ['a passphrase', 'seven plain words make quite good locks\n', ['seven plain words make quite good locks']],
+    [
+      'a passphrase',
+      'seven plain words make quite good locks\n',
+      ['seven plain words make quite good locks']
+    ],
     ['base64 with padding', `${base64.slice(0, 43)}=\n`, [`${base64.slice(0, 43)}=`]],
-    ['a line that is marked as exact', `dynamesh-exact:#${password}\n`, [`dynamesh-exact:#${password}`]]
+    [
+      'a line that is marked as exact',
+      `dynamesh-exact:#${password}\n`,
+      [`dynamesh-exact:#${password}`]
+    ]
   ])('with %s is read', async (_what, text, expected) => {
     expect(await secretsOf(text)).toEqual(expected)
   })
@@ -105,22 +149,33 @@ describe('a secret file', () => {
     for (const message of [await refusalOf(inVariable), await refusalOf(secretsOf(text))]) {
       expect(message).toContain(cause)
       expect(message).toMatch(/(saved|DYNAMESH_SECRET).*dynamesh-exact:/)
-      for (const hidden of [secret, password, base64]) expect(message).not.toContain(hidden.slice(6, 16))
+      for (const hidden of [secret, password, base64])
+        expect(message).not.toContain(hidden.slice(6, 16))
     }
   })
 
   test.each([
     ['Latin-1', Buffer.from(`${secret}ü\n`, 'latin1')],
     ['UTF-32', Buffer.from(`\uFEFF${secret}`.replace(/./gs, '$&\0'), 'utf16le')],
-    ['UTF-8 with a line of UTF-16', Buffer.concat([Buffer.from(`${secret}\n`), Buffer.from(`${oldSecret}\r\n`, 'utf16le')])],
-    ['UTF-16 with a line of UTF-8', Buffer.concat([Buffer.from(`\uFEFF${secret}\r\n`, 'utf16le'), Buffer.from(`${oldSecret}\n`)])]
+    [
+      'UTF-8 with a line of UTF-16',
+      Buffer.concat([Buffer.from(`${secret}\n`), Buffer.from(`${oldSecret}\r\n`, 'utf16le')])
+    ],
+    [
+      'UTF-16 with a line of UTF-8',
+      Buffer.concat([Buffer.from(`\uFEFF${secret}\r\n`, 'utf16le'), Buffer.from(`${oldSecret}\n`)])
+    ]
   ])('in %s is refused for its encoding', async (_what, bytes) => {
     expect(await refusalOf(secretsOf(bytes))).toContain('is not text in UTF-8 or UTF-16')
   })
 
   test('that earlier versions read as another secret is not taken silently', async () => {
     const notes: string[] = []
-    await entry(await terminalWith(Buffer.from(secret, 'utf16le'), {}, notes), '--secret-file', 'saved')
+    await entry(
+      await terminalWith(Buffer.from(secret, 'utf16le'), {}, notes),
+      '--secret-file',
+      'saved'
+    )
     expect(notes).toEqual([expect.stringContaining('read as UTF-16')])
   })
 
@@ -133,12 +188,25 @@ describe('a secret file', () => {
 
   test('from PowerShell, with comments, starts a peer that lets in only who has the secret', async () => {
     const comment = '# secret of the shop cluster, do not share'
-    const { folder } = await terminalWith(Buffer.from(`\uFEFF${comment}\r\n${secret}\r\n# ${oldSecret}\r\n`, 'utf16le'))
-    const edge = new RunningPeer(join(folder, 'data'), ['--cluster', 'shop', '--secret-file', join(folder, 'saved')])
+    const { folder } = await terminalWith(
+      Buffer.from(`\uFEFF${comment}\r\n${secret}\r\n# ${oldSecret}\r\n`, 'utf16le')
+    )
+    const edge = new RunningPeer(join(folder, 'data'), [
+      '--cluster',
+      'shop',
+      '--secret-file',
+      join(folder, 'saved')
+    ])
     onTestFinished(async () => void (await edge.stop()))
     const addresses = await edge.addresses()
     const enter = async (tried: string): Promise<void> => {
-      const options = { cluster: 'shop', storage: 'memory', weight: 0, listen: [], timeoutMs: 600_000 }
+      const options = {
+        cluster: 'shop',
+        storage: 'memory',
+        weight: 0,
+        listen: [],
+        timeoutMs: 600_000
+      }
       await (await createPeer({ ...options, secret: tried, join: addresses })).stop()
     }
     await enter(secret)
@@ -146,19 +214,29 @@ describe('a secret file', () => {
       await expect(enter(tried)).rejects.toMatchObject({ code: 'ERR_NOT_ADMITTED' })
     const client = ['--cluster', 'shop', '--secret-file', 'saved', '--join', ` ${addresses[0]}\r`]
     for (const way of [client, ['--data', 'data']])
-      expect(await runCommand(['top', '--timeout', '30d', ...way], { folder })).toMatchObject({ code: 0 })
+      expect(await runCommand(['top', '--timeout', '30d', ...way], { folder })).toMatchObject({
+        code: 0
+      })
   })
 })
 
 describe('the variable DYNAMESH_KEY', () => {
   test('is ignored when it is empty beside a secret', async () => {
-    expect(await entry(await terminalWith('', { DYNAMESH_KEY: '', DYNAMESH_SECRET: secret }))).toEqual({ secret: [secret] })
+    expect(
+      await entry(await terminalWith('', { DYNAMESH_KEY: '', DYNAMESH_SECRET: secret }))
+    ).toEqual({ secret: [secret] })
   })
 
   test.each([
     [{ DYNAMESH_KEY: '' }, 'DYNAMESH_KEY is empty'],
-    [{ DYNAMESH_KEY: key.slice(0, -5) }, 'DYNAMESH_KEY: This is not the key of a cluster: it is cut short'],
-    [{ DYNAMESH_KEY: key, DYNAMESH_SECRET: secret }, 'DYNAMESH_SECRET and the variable DYNAMESH_KEY']
+    [
+      { DYNAMESH_KEY: key.slice(0, -5) },
+      'DYNAMESH_KEY: This is not the key of a cluster: it is cut short'
+    ],
+    [
+      { DYNAMESH_KEY: key, DYNAMESH_SECRET: secret },
+      'DYNAMESH_SECRET and the variable DYNAMESH_KEY'
+    ]
   ])('is named when it is wrong (%#)', async (environment, told) => {
     expect(await refusalOf(entry(await terminalWith('', environment)))).toContain(told)
   })
@@ -190,6 +268,18 @@ describe('a path', () => {
 })
 
 test('a timeout beyond the longest one of a request is refused with that limit, before a peer is asked', async () => {
-  const { code, stderr } = await runCommand(['get', 'a', '--timeout', '30d', '--cluster', 'shop', '--join', '/ip4/127.0.0.1/tcp/1'])
-  expect([code, stderr]).toEqual([64, expect.stringContaining("--timeout takes at most 10m, and '30d' is longer")])
+  const { code, stderr } = await runCommand([
+    'get',
+    'a',
+    '--timeout',
+    '30d',
+    '--cluster',
+    'shop',
+    '--join',
+    '/ip4/127.0.0.1/tcp/1'
+  ])
+  expect([code, stderr]).toEqual([
+    64,
+    expect.stringContaining("--timeout takes at most 10m, and '30d' is longer")
+  ])
 })

@@ -35,8 +35,13 @@ describe('a secret on the command line', () => {
     const second = await start(['--secret-file', file, '--join', address])
     await second.knows([first])
     const client = ['--join', address, '--cluster', 'guarded']
-    expect((await runProcess(['put', 'hello', '--value', 'world', ...client, '--secret-file', file])).code).toBe(0)
-    expect((await runProcess(['get', 'hello', ...client, '--secret-file', file])).text).toBe('world')
+    expect(
+      (await runProcess(['put', 'hello', '--value', 'world', ...client, '--secret-file', file]))
+        .code
+    ).toBe(0)
+    expect((await runProcess(['get', 'hello', ...client, '--secret-file', file])).text).toBe(
+      'world'
+    )
     for (const words of [client, [...client, '--secret-file', await secretFile('other.secret')]]) {
       const refused = await runProcess(['get', 'hello', ...words])
       expect(refused.text).toBe('')
@@ -44,7 +49,8 @@ describe('a secret on the command line', () => {
       expect(refused.code).not.toBe(0)
     }
     const secret = (await readFile(file, 'utf8')).trim()
-    for (const peer of [first, second]) expect(JSON.stringify([peer.lines, peer.notes])).not.toContain(secret)
+    for (const peer of [first, second])
+      expect(JSON.stringify([peer.lines, peer.notes])).not.toContain(secret)
   })
 
   test('that is missing or wrong makes start exit with 1 and say what to do', async () => {
@@ -52,7 +58,15 @@ describe('a secret on the command line', () => {
     const [address = ''] = await first.addresses()
     for (const words of [[], ['--secret-file', await secretFile('other.secret')]]) {
       const place = ['--data', join(await folder(), 'data'), '--port', '0', '--ws-port', '0']
-      const refused = await runProcess(['start', '--cluster', 'guarded', '--join', address, ...place, ...words])
+      const refused = await runProcess([
+        'start',
+        '--cluster',
+        'guarded',
+        '--join',
+        address,
+        ...place,
+        ...words
+      ])
       expect(refused.code, refused.stderr).toBe(1)
       expect(refused.stderr).toMatch(/know the secret|refused this one: .*secret/)
       expect(refused.stderr).toMatch(/--secret-file/)
@@ -61,9 +75,12 @@ describe('a secret on the command line', () => {
   })
 
   test('is needed to be reached from other machines', async () => {
-    const refused = await runCommand(['start', '--cluster', 'guarded', '--host', '0.0.0.0', '--port', '0', '--ws-port', '0'], {
-      folder: await folder()
-    })
+    const refused = await runCommand(
+      ['start', '--cluster', 'guarded', '--host', '0.0.0.0', '--port', '0', '--ws-port', '0'],
+      {
+        folder: await folder()
+      }
+    )
     expect(refused.code).not.toBe(0)
     expect(refused.stderr).toMatch(/ERR_SECRET_REQUIRED/)
     expect(refused.stderr).toMatch(/--secret-file.*--open/)
@@ -72,7 +89,10 @@ describe('a secret on the command line', () => {
   test('is not printed when it is passed instead of its file name', async () => {
     const secret = (await runCommand(['secret'])).text.trim()
     for (const given of [secret, secret.repeat(20)]) {
-      const refused = await runCommand(['start', '--cluster', 'guarded', '--verbose', '--secret-file', given], { folder: await folder() })
+      const refused = await runCommand(
+        ['start', '--cluster', 'guarded', '--verbose', '--secret-file', given],
+        { folder: await folder() }
+      )
       expect(refused.code).not.toBe(0)
       expect(refused.stderr).toMatch(/--secret-file .*not the secret itself/)
       expect(refused.stderr + refused.text).not.toContain(secret)
@@ -83,9 +103,12 @@ describe('a secret on the command line', () => {
     const file = join(await folder(), 'weak')
     for (const weak of ['', 'swordfish\n']) {
       await writeFile(file, weak)
-      const refused = await runCommand(['start', '--cluster', 'guarded', '--port', '0', '--ws-port', '0', '--secret-file', file], {
-        folder: await folder()
-      })
+      const refused = await runCommand(
+        ['start', '--cluster', 'guarded', '--port', '0', '--ws-port', '0', '--secret-file', file],
+        {
+          folder: await folder()
+        }
+      )
       expect(refused.stderr).toMatch(/ERR_SECRET_WEAK/)
       expect(refused.stderr).not.toContain('swordfish')
     }

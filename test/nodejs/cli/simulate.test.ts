@@ -4,7 +4,15 @@ import { runCommand } from '../../setup/test-terminal.ts'
 
 describe('dynamesh simulate', () => {
   test('runs seeds on several threads and prints what happened', long, async () => {
-    const { code, text } = await runCommand(['simulate', '--seeds', '1..6', '--ops', '40', '--workers', '2'])
+    const { code, text } = await runCommand([
+      'simulate',
+      '--seeds',
+      '1..6',
+      '--ops',
+      '40',
+      '--workers',
+      '2'
+    ])
     expect(code).toBe(0)
     expect(text).toContain('6, of which 0 failed')
     expect(text).toMatch(/seeds\/s, \d+ times faster than real time/)
@@ -21,26 +29,54 @@ describe('dynamesh simulate', () => {
   })
 
   test('prints JSON for programs', async () => {
-    const { text } = await runCommand(['simulate', '--seeds', '1..2', '--ops', '20', '--faults', 'crash,pause', '--json'])
+    const { text } = await runCommand([
+      'simulate',
+      '--seeds',
+      '1..2',
+      '--ops',
+      '20',
+      '--faults',
+      'crash,pause',
+      '--json'
+    ])
     const printed = JSON.parse(text) as Record<string, unknown>
     expect(printed).toMatchObject({ seeds: 2, failures: [], faults: { 'disk-loss': 0 } })
   })
 
   test('runs for a time', long, async () => {
-    const { code, text } = await runCommand(['simulate', '--hours', '0.0001', '--ops', '5', '--workers', '1'])
+    const { code, text } = await runCommand([
+      'simulate',
+      '--hours',
+      '0.0001',
+      '--ops',
+      '5',
+      '--workers',
+      '1'
+    ])
     expect(code).toBe(0)
     expect(text).toContain('of which 0 failed')
   })
 
   test('injects no faults with --only none', long, async () => {
-    const { text } = await runCommand(['simulate', '--seed', '3', '--ops', '40', '--only', 'none', '--json'])
+    const { text } = await runCommand([
+      'simulate',
+      '--seed',
+      '3',
+      '--ops',
+      '40',
+      '--only',
+      'none',
+      '--json'
+    ])
     const { faults } = JSON.parse(text) as { faults: Record<string, number> }
     expect(Object.values(faults).reduce((sum, count) => sum + count, 0)).toBe(0)
   })
 
   test('reports an interruption that comes before any result', async () => {
     const ctrlC = new AbortController()
-    const running = runCommand(['simulate', '--seed', '1', '--ops', '100000'], { interrupted: ctrlC.signal })
+    const running = runCommand(['simulate', '--seed', '1', '--ops', '100000'], {
+      interrupted: ctrlC.signal
+    })
     ctrlC.abort('SIGTERM')
     const { code, stderr } = await running
     expect(code).toBe(143)

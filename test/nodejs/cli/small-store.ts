@@ -1,6 +1,7 @@
 /**
- * A minimal store behind a control socket: a Map with true siblings, whose contexts are lists of dots. Tests of the command line use it
- * where the ring does not matter; tests with real processes use real peers.
+ * A minimal store behind a control socket: a Map with true siblings, whose contexts are lists of
+ * dots. Tests of the command line use it where the ring does not matter; tests with real processes
+ * use real peers.
  */
 import assert from 'node:assert'
 import { compareBytes, toHex } from '../../../src/core/bytes.ts'
@@ -21,7 +22,10 @@ const noMoves: MoveProgress = { give: nothing, take: nothing }
 
 const WRITER = '12D3KooWSmallStoreWriterPeerId000000000000000000000001'
 
-/** A store of one process. `fail` makes the next calls reject; `hold` makes puts wait until they are aborted or released. */
+/**
+ * A store of one process. `fail` makes the next calls reject; `hold` makes puts wait until they are
+ * aborted or released.
+ */
 export class SmallStore {
   fail: StoreError | undefined
   hold = false
@@ -100,7 +104,13 @@ export class SmallStore {
       owners: Array.from({ length: 8 }, () => [WRITER]),
       warnings: ['Only 1 peer.']
     }),
-    place: key => ({ key: bytesOf(key), position: '0'.repeat(32), partition: 5, owners: [WRITER], preferenceList: [WRITER] }),
+    place: key => ({
+      key: bytesOf(key),
+      position: '0'.repeat(32),
+      partition: 5,
+      owners: [WRITER],
+      preferenceList: [WRITER]
+    }),
     status: () => ({ ...status, moves: this.moves() }),
     planChange: change => {
       if (this.fail !== undefined) throw this.fail
@@ -131,11 +141,21 @@ export class SmallStore {
   async #get(key: KeyInput, options: object): Promise<GetResult> {
     this.lastOptions.push(options)
     if (this.fail !== undefined) throw this.fail
-    if (bytesOf(key).length === 0) throw new StoreError('ERR_KEY_EMPTY', 'A key has at least one byte.')
+    if (bytesOf(key).length === 0)
+      throw new StoreError('ERR_KEY_EMPTY', 'A key has at least one byte.')
     const siblings = this.#siblings(bytesOf(key))
     const values = siblings.flatMap(sibling => (sibling.value === undefined ? [] : [sibling.value]))
     const context = contextOf(siblings.map(sibling => sibling.dot).join(',') || 'none')
-    return { values, texts: values.map(decodeUtf8), siblings, context, from: 'owners', replied: [WRITER], r: 1, n: 1 }
+    return {
+      values,
+      texts: values.map(decodeUtf8),
+      siblings,
+      context,
+      from: 'owners',
+      replied: [WRITER],
+      r: 1,
+      n: 1
+    }
   }
 
   #siblings(key: Uint8Array): SiblingInfo[] {
@@ -157,7 +177,10 @@ export class SmallStore {
       requestId: `${this.#counter}`.padStart(32, '0'),
       dot
     }
-    this.#records.set(toHex(key), [...this.#siblings(key).filter(other => !covered.includes(other.dot)), sibling])
+    this.#records.set(toHex(key), [
+      ...this.#siblings(key).filter(other => !covered.includes(other.dot)),
+      sibling
+    ])
     return dot
   }
 
@@ -240,7 +263,13 @@ const status: PeerStatus = {
   state: 'up',
   addresses: ['/ip4/127.0.0.1/tcp/4301'],
   connections: [],
-  storage: { location: 'memory', persistent: false, bytes: 2048, bytesMax: undefined, recovered: 0 },
+  storage: {
+    location: 'memory',
+    persistent: false,
+    bytes: 2048,
+    bytesMax: undefined,
+    recovered: 0
+  },
   keys: 3,
   hints: [{ target: WRITER, count: 2, bytes: 10 }],
   ringDigest: '0123456789abcdef',

@@ -1,4 +1,7 @@
-/** A process that starts a peer on a folder. It prints the progress of the migration, and at last its peak heap in bytes. */
+/**
+ * A process that starts a peer on a folder. It prints the progress of the migration, and at last
+ * its peak heap in bytes.
+ */
 import { createPeer } from '../../../src/entry/nodejs.ts'
 import { clusterName } from '../../setup/first-format/fixture.ts'
 

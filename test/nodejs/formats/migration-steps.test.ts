@@ -1,4 +1,7 @@
-/** The migration below the peer: what it leaves on the disk when a write fails, the disk is full, or rows are damaged. */
+/**
+ * The migration below the peer: what it leaves on the disk when a write fails, the disk is full, or
+ * rows are damaged.
+ */
 import { describe, expect, test } from 'vitest'
 import { memoryStorage } from '../../../src/adapters/memory/memory-storage.ts'
 import { systemRandom } from '../../../src/adapters/system/system-random.ts'
@@ -12,7 +15,13 @@ import { rowMigration } from '../../../src/store/disk/row-migration.ts'
 import { loadStorageState, type StorageState } from '../../../src/store/disk/storage-state.ts'
 import { changedStorage } from '../../setup/changed-storage.ts'
 import { rowsOnDisk } from '../../setup/disk-rows.ts'
-import { clusterName, filled, readFixture, rowsOf, withMany } from '../../setup/first-format/fixture.ts'
+import {
+  clusterName,
+  filled,
+  readFixture,
+  rowsOf,
+  withMany
+} from '../../setup/first-format/fixture.ts'
 import { bytes, errorOf } from '../../setup/peers.ts'
 import { rottingStorage } from '../../setup/rotting-storage.ts'
 
@@ -21,10 +30,13 @@ rowMigration.provide(() => import('../../../src/store/disk/migration/migration.t
 const fixture = readFixture()
 const configuration = { cluster: clusterName, partitions: 1024, replicas: 3 }
 const textOf = (key: Uint8Array): string => Buffer.from(key).toString('latin1')
-const small = (rows: Iterable<StorageRow>): readonly StorageRow[] => [...rows].filter(({ key }) => !textOf(key).includes('large'))
+const small = (rows: Iterable<StorageRow>): readonly StorageRow[] =>
+  [...rows].filter(({ key }) => !textOf(key).includes('large'))
 /** Rows as text, which is compared much faster than bytes. */
-const comparable = (rows: readonly StorageRow[]): readonly string[] => rows.map(({ key, value }) => `${textOf(key)} = ${textOf(value)}`)
-const contents = async (storage: Storage): Promise<readonly string[]> => comparable(await rowsOnDisk(storage))
+const comparable = (rows: readonly StorageRow[]): readonly string[] =>
+  rows.map(({ key, value }) => `${textOf(key)} = ${textOf(value)}`)
+const contents = async (storage: Storage): Promise<readonly string[]> =>
+  comparable(await rowsOnDisk(storage))
 
 async function load(
   storage: Storage,
@@ -32,7 +44,12 @@ async function load(
 ): Promise<StorageState> {
   await storage.open()
   try {
-    return await loadStorageState(storage, { ...configuration, cluster }, systemRandom(), logger && { logger })
+    return await loadStorageState(
+      storage,
+      { ...configuration, cluster },
+      systemRandom(),
+      logger && { logger }
+    )
   } finally {
     await storage.close()
   }
@@ -75,10 +92,13 @@ describe.each([
         const storage = await filled(memoryStorage(), rows)
         hasDied = await dies(dying(storage, atWrite, isStored))
         const left = await contents(storage)
-        // The first release finds all its rows, or refuses a cluster that is not its own, or the migration has ended.
+        // The first release finds all its rows, or refuses a cluster that is not its own, or the
+        // migration has ended.
         const isAsBefore = new Set([...left, ...comparable(rows)]).size === left.length
         const isClosed = left.some(row => row.startsWith('mcluster = ["(none'))
-        expect(isAsBefore || isClosed || !left.some(row => row.startsWith('mseed-again'))).toBe(true)
+        expect(isAsBefore || isClosed || !left.some(row => row.startsWith('mseed-again'))).toBe(
+          true
+        )
         await dies(dying(storage, atWrite, isStored))
         await load(storage)
         expect(await contents(storage)).toEqual(whole)
@@ -106,7 +126,8 @@ describe('a storage of the first format', () => {
     const bytesMax = storage.status().bytes * 2.95
     const full = changedStorage(storage, {
       write: async batch => {
-        if (storage.status().bytes > bytesMax && batch.some(({ type }) => type === 'put')) throw new StoreError('ERR_QUOTA', 'It is full.')
+        if (storage.status().bytes > bytesMax && batch.some(({ type }) => type === 'put'))
+          throw new StoreError('ERR_QUOTA', 'It is full.')
         await storage.write(batch)
       }
     })
@@ -121,14 +142,20 @@ describe('a storage of the first format', () => {
 
   test('is left as it was by a peer of another cluster', async () => {
     const storage = await filled(memoryStorage(), rows)
-    expect(await errorOf(() => load(storage, { cluster: 'other' }))).toMatchObject({ code: 'ERR_STORE_CLUSTER' })
+    expect(await errorOf(() => load(storage, { cluster: 'other' }))).toMatchObject({
+      code: 'ERR_STORE_CLUSTER'
+    })
     expect(await contents(storage)).toEqual(comparable(rows))
   })
 
   test('tells its progress in rising steps, and then its end', async () => {
     const told: unknown[] = []
     const quiet = (): void => undefined
-    const logger: Logger = { debug: quiet, info: quiet, warn: (message, details) => void told.push(details?.['percent'] ?? message) }
+    const logger: Logger = {
+      debug: quiet,
+      info: quiet,
+      warn: (message, details) => void told.push(details?.['percent'] ?? message)
+    }
     await load(await filled(memoryStorage(), small(withMany(fixture, 3000))), { logger })
     expect(told).toEqual([0, 10, 20, 30, 40, 50, 60, 70, 80, 90, 'the storage was migrated'])
   })
@@ -140,7 +167,9 @@ describe('a storage of the first format', () => {
     expect(storage.rotten).toBe(1)
     const isOther = (row: string): boolean => !/^(r|t.*)plain = /s.test(row)
     await filled(storage, [{ key: bytes('rplain'), value: bytes('lost') }])
-    expect((await contents(storage)).filter(isOther)).toEqual((await migrated(rows)).filter(isOther))
+    expect((await contents(storage)).filter(isOther)).toEqual(
+      (await migrated(rows)).filter(isOther)
+    )
   })
 
   test('drafts a row again that was damaged before it had replaced the old one', async () => {
@@ -165,7 +194,9 @@ describe('a storage of the first format', () => {
       memoryStorage(),
       rows.filter(({ key }) => !textOf(key).startsWith('m'))
     )
-    const repaired = changedStorage(storage, { status: () => ({ ...storage.status(), recovered: 1 }) })
+    const repaired = changedStorage(storage, {
+      status: () => ({ ...storage.status(), recovered: 1 })
+    })
     await errorOf(() => load(dying(repaired, 2, false)))
     await load(storage)
     expect((await contents(storage)).filter(isCopy)).toEqual((await migrated(rows)).filter(isCopy))
@@ -173,7 +204,9 @@ describe('a storage of the first format', () => {
 })
 
 test('rows of a later format are refused by its number, and nothing is written', async () => {
-  const storage = await filled(memoryStorage(), [{ key: formatKey, value: encodeNumber(storedFormat + 1) }])
+  const storage = await filled(memoryStorage(), [
+    { key: formatKey, value: encodeNumber(storedFormat + 1) }
+  ])
   const before = await contents(storage)
   expect(await errorOf(() => load(storage))).toMatchObject({
     code: 'ERR_STORE_VERSION',

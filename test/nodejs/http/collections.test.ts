@@ -17,7 +17,10 @@ test('an entry of a data type is written, patched, read and deleted as the app s
   const { send, peer } = await serve({ collections: { todos } })
   const app = peer.collection('todos', todos).in('a:b').in('ü')
   const path = '/collections/todos/entries/a%2Fmilk?group=a:b&group=%C3%BC'
-  expect(await send('PATCH', path, '{"done":true}')).toMatchObject({ status: 404, code: 'ERR_NOT_FOUND' })
+  expect(await send('PATCH', path, '{"done":true}')).toMatchObject({
+    status: 404,
+    code: 'ERR_NOT_FOUND'
+  })
   await send('PUT', path, `\uFEFF${JSON.stringify(milk)}`)
   expect((await app.get('a/milk')).value).toEqual(milk)
 
@@ -26,8 +29,13 @@ test('an entry of a data type is written, patched, read and deleted as the app s
     app.update('a/milk', task => task && { ...task, likes: task.likes + 1 })
   ])
   const { value } = (await send('GET', path)).json
-  expect(JSON.stringify(value)).toBe('{"title":"Milk","done":true,"likes":3,"notes":{"__proto__":"x","ada":"whole"}}')
-  expect((await send('GET', path.replace('/a%2Fmilk', ''))).json).toMatchObject({ entries: [{ id: 'a/milk' }], next: null })
+  expect(JSON.stringify(value)).toBe(
+    '{"title":"Milk","done":true,"likes":3,"notes":{"__proto__":"x","ada":"whole"}}'
+  )
+  expect((await send('GET', path.replace('/a%2Fmilk', ''))).json).toMatchObject({
+    entries: [{ id: 'a/milk' }],
+    next: null
+  })
   expect((await send('DELETE', path)).json).toEqual({ existed: true, durable: true })
   expect((await send('GET', path)).status).toBe(404)
 })
@@ -52,13 +60,31 @@ test('a value that does not fit is refused, and changes nothing', async () => {
   const deep = `${'{"notes":'.repeat(50_000)}1${'}'.repeat(50_000)}`
   expect(await send('PUT', path, '{title')).toMatchObject({ status: 400, code: 'ERR_VALUE_TYPE' })
   expect(await send('PUT', path)).toMatchObject({ status: 400, code: 'ERR_VALUE_TYPE' })
-  expect(await send('PUT', path, '{"title":7}')).toMatchObject({ status: 422, code: 'ERR_VALUE_TYPE' })
-  expect(await send('PATCH', path, '{"titel":"x"}')).toMatchObject({ status: 422, code: 'ERR_VALUE_TYPE' })
+  expect(await send('PUT', path, '{"title":7}')).toMatchObject({
+    status: 422,
+    code: 'ERR_VALUE_TYPE'
+  })
+  expect(await send('PATCH', path, '{"titel":"x"}')).toMatchObject({
+    status: 422,
+    code: 'ERR_VALUE_TYPE'
+  })
   expect(await send('PATCH', path, '{"likes":1e999}')).toMatchObject({ status: 422 })
-  for (const method of ['PUT', 'PATCH']) expect(await send(method, path, deep)).toMatchObject({ status: 422, code: 'ERR_VALUE_TOO_DEEP' })
-  expect(await send('PUT', path, JSON.stringify(milk), { 'dynamesh-context': 'AA' })).toMatchObject({ status: 400, code: 'ERR_OPTIONS' })
-  expect(await send('PUT', '/collections/carts/entries/42', '[7]')).toMatchObject({ status: 422, code: 'ERR_VALUE_TYPE' })
-  expect(await send('PUT', '/collections/carts/entries/%FF', '[]')).toMatchObject({ status: 400, code: 'ERR_KEY_NOT_UTF8' })
+  for (const method of ['PUT', 'PATCH'])
+    expect(await send(method, path, deep)).toMatchObject({
+      status: 422,
+      code: 'ERR_VALUE_TOO_DEEP'
+    })
+  expect(await send('PUT', path, JSON.stringify(milk), { 'dynamesh-context': 'AA' })).toMatchObject(
+    { status: 400, code: 'ERR_OPTIONS' }
+  )
+  expect(await send('PUT', '/collections/carts/entries/42', '[7]')).toMatchObject({
+    status: 422,
+    code: 'ERR_VALUE_TYPE'
+  })
+  expect(await send('PUT', '/collections/carts/entries/%FF', '[]')).toMatchObject({
+    status: 400,
+    code: 'ERR_KEY_NOT_UTF8'
+  })
   expect((await send('GET', path)).json['value']).toEqual(milk)
 })
 
@@ -66,10 +92,16 @@ test('an entry that cannot be read stops no other, and is not overwritten', asyn
   const { send, peer } = await serve({ collections: { todos }, onError: () => {} })
   await peer.put(['todos', 'bad'], null, 'something else')
   await send('PUT', '/collections/todos/entries/milk', JSON.stringify(milk))
-  const page = { entries: [{ id: 'milk', value: milk }], unreadable: [{ id: 'bad', code: 'ERR_VALUE_MALFORMED' }] }
+  const page = {
+    entries: [{ id: 'milk', value: milk }],
+    unreadable: [{ id: 'bad', code: 'ERR_VALUE_MALFORMED' }]
+  }
   expect((await send('GET', '/collections/todos/entries')).json).toMatchObject(page)
   for (const [method, body] of [['GET'], ['PUT', JSON.stringify(milk)], ['PATCH', '{}']] as const)
-    expect(await send(method, '/collections/todos/entries/bad', body)).toMatchObject({ status: 409, code: 'ERR_VALUE_MALFORMED' })
+    expect(await send(method, '/collections/todos/entries/bad', body)).toMatchObject({
+      status: 409,
+      code: 'ERR_VALUE_MALFORMED'
+    })
 })
 
 test('a collection that the server was not told of can be read, and not written', async () => {
@@ -90,10 +122,15 @@ test('a collection that the server was not told of can be read, and not written'
     ]
   })
   for (const method of ['PUT', 'PATCH', 'DELETE'])
-    expect(await send(method, '/collections/any/entries/entry', '{}')).toMatchObject({ status: 405, code: 'ERR_USAGE' })
+    expect(await send(method, '/collections/any/entries/entry', '{}')).toMatchObject({
+      status: 405,
+      code: 'ERR_USAGE'
+    })
 })
 
 test('wrong options are reported when the handler is made', async () => {
   expect((await errorOf(() => serve({ collections: { todos: {} } }))).code).toBe('ERR_OPTIONS')
-  expect((await errorOf(() => serve({ path: 'data', origins: ['https://app.example/', '*'] }))).message).toMatch(/path.*origins/s)
+  expect(
+    (await errorOf(() => serve({ path: 'data', origins: ['https://app.example/', '*'] }))).message
+  ).toMatch(/path.*origins/s)
 })

@@ -5,7 +5,8 @@ import { text } from '../../../src/entry/nodejs.ts'
 import { until } from '../../setup/until.ts'
 import { everything, serve, site, type Served, type Stream, type StreamEvent } from './served.ts'
 
-const changesIn = (events: readonly StreamEvent[]): readonly unknown[] => events.flatMap(({ data }) => data['changes'])
+const changesIn = (events: readonly StreamEvent[]): readonly unknown[] =>
+  events.flatMap(({ data }) => data['changes'])
 
 async function nextChange(stream: Stream): Promise<unknown> {
   return changesIn(await stream.untilCurrent())[0] ?? nextChange(stream)
@@ -25,13 +26,17 @@ test('a feed gives the list and then its changes, and resumes by Last-Event-ID',
   const first = await follow('/lists/chat/changes')
   const events = await first.untilCurrent()
   expect(events.some(({ data }) => data['reset'])).toBe(true)
-  expect(changesIn(events)).toMatchObject([{ item: '1', deleted: false, siblings: [{ text: forged }] }])
+  expect(changesIn(events)).toMatchObject([
+    { item: '1', deleted: false, siblings: [{ text: forged }] }
+  ])
   await peer.put(['chat', '2'], null, 'live')
   expect(await nextChange(first)).toMatchObject({ item: '2' })
   await first.cancel()
 
   await peer.delete(['chat', '1'], null, { force: true })
-  const again = await follow('/lists/chat/changes?cursor=now', { headers: { 'last-event-id': events.at(-1)?.id ?? '' } })
+  const again = await follow('/lists/chat/changes?cursor=now', {
+    headers: { 'last-event-id': events.at(-1)?.id ?? '' }
+  })
   const resumed = await again.untilCurrent()
   expect(resumed.some(({ data }) => data['reset'])).toBe(false)
   expect(changesIn(resumed)).toMatchObject([{ item: '2' }, { item: '1', deleted: true }])
@@ -63,17 +68,27 @@ test('nothing is queued for a reader that does not read: it gets the latest stat
   await stream.untilCurrent()
   for (let tick = 1; tick <= 200; tick++) await peer.update(['clock', 'now'], () => String(tick))
   const seen: string[] = []
-  while (seen.at(-1) !== '200') seen.push(((await nextChange(stream)) as { siblings: [{ text: string }] }).siblings[0].text)
+  while (seen.at(-1) !== '200')
+    seen.push(((await nextChange(stream)) as { siblings: [{ text: string }] }).siblings[0].text)
   expect(seen.length).toBeLessThanOrEqual(2)
 })
 
 test('streams are bounded for each user and for all, and one whose client leaves frees its place', async () => {
-  const login = (request: Request): HttpLogin => ({ ...everything, user: request.headers.get('user') ?? 'ada', limits: { watches: 1 } })
+  const login = (request: Request): HttpLogin => ({
+    ...everything,
+    user: request.headers.get('user') ?? 'ada',
+    limits: { watches: 1 }
+  })
   const served = await serve({ login, streamsMax: 2 })
   const open = (user: string, signal: AbortSignal | null = null): Promise<Stream> =>
     served.follow('/lists/a/changes', { headers: { user }, signal })
   const leaving = new AbortController()
-  const [ada, second, ben, cy] = [await open('ada', leaving.signal), await open('ada'), await open('ben'), await open('cy')]
+  const [ada, second, ben, cy] = [
+    await open('ada', leaving.signal),
+    await open('ada'),
+    await open('ben'),
+    await open('cy')
+  ]
   expect([ada, second, ben, cy].map(({ status }) => status)).toEqual([200, 429, 200, 503])
   await ada.untilCurrent()
   const waiting = ada.next()
@@ -102,6 +117,7 @@ test.each([
   await stream.untilCurrent()
   login = later
   let last: StreamEvent | undefined
-  for (let event = await stream.next(); event !== undefined; event = await stream.next()) last = event
+  for (let event = await stream.next(); event !== undefined; event = await stream.next())
+    last = event
   expect(last).toMatchObject({ type: 'failure', data: { error: { code } } })
 })

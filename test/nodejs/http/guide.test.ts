@@ -21,7 +21,10 @@ interface Page {
 async function documented<Exports>(file: string): Promise<Exports> {
   const path = join(await temporaryFolder(), 'block.mjs')
   const code = readmeBlocks().find(block => block.file === file)?.text ?? ''
-  await writeFile(path, code.replace('dynamesh/http', new URL('../../../src/entry/http.ts', import.meta.url).href))
+  await writeFile(
+    path,
+    code.replace('dynamesh/http', new URL('../../../src/entry/http.ts', import.meta.url).href)
+  )
   return (await import(path)) as Exports
 }
 
@@ -36,16 +39,27 @@ async function urlOf(server: Server): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
-const userOf = (cookie: string | undefined): object => ({ user: cookie === 'session=4' && { id: '4' } })
+const userOf = (cookie: string | undefined): object => ({
+  user: cookie === 'session=4' && { id: '4' }
+})
 
 async function withExpress(peer: Peer): Promise<string> {
-  const app = express().use((request, _response, next) => next(void Object.assign(request, userOf(request.headers.cookie))))
+  const app = express().use((request, _response, next) =>
+    next(void Object.assign(request, userOf(request.headers.cookie)))
+  )
   await mount('http-express.js', app, peer)
-  return urlOf(createServer(app.use(express.json()).post('/echo', ({ body }, response) => void response.json(body))))
+  return urlOf(
+    createServer(
+      app.use(express.json()).post('/echo', ({ body }, response) => void response.json(body))
+    )
+  )
 }
 
 async function withFastify(peer: Peer): Promise<string> {
-  const app = fastify().addHook('onRequest', async request => void Object.assign(request, userOf(request.headers.cookie)))
+  const app = fastify().addHook(
+    'onRequest',
+    async request => void Object.assign(request, userOf(request.headers.cookie))
+  )
   await mount('http-fastify.js', app, peer)
   await app.post('/echo', async ({ body }) => body).ready()
   return urlOf(app.server)
@@ -54,32 +68,60 @@ async function withFastify(peer: Peer): Promise<string> {
 test.each([
   ['Express', withExpress],
   ['Fastify', withFastify]
-])('in %s the routes get the login and each body as it was sent, and other routes keep their parser', async (_name, start) => {
-  const url = await start(await startPeer({ listen: [] }))
-  const send = (method: string, path: string, body: BodyInit | null = null, type?: string): Promise<Response> =>
-    fetch(url + path, { method, body, headers: { cookie: 'session=4', ...(type !== undefined && { 'content-type': type }) } })
-  const body = `{ "no JSON": ${'x'.repeat(200_000)}`
-  for (const [index, type] of ['application/json', 'text/plain', 'application/x-www-form-urlencoded', undefined].entries()) {
-    expect((await send('PUT', `/data/lists/user:4/items/a%2F${index}`, Buffer.from(body), type)).status, type).toBe(200)
-    expect(await (await send('GET', `/data/lists/user:4/items/a%2F${index}`)).text()).toBe(body)
+])(
+  'in %s the routes get the login and each body as it was sent, and other routes keep their parser',
+  async (_name, start) => {
+    const url = await start(await startPeer({ listen: [] }))
+    const send = (
+      method: string,
+      path: string,
+      body: BodyInit | null = null,
+      type?: string
+    ): Promise<Response> =>
+      fetch(url + path, {
+        method,
+        body,
+        headers: { cookie: 'session=4', ...(type !== undefined && { 'content-type': type }) }
+      })
+    const body = `{ "no JSON": ${'x'.repeat(200_000)}`
+    for (const [index, type] of [
+      'application/json',
+      'text/plain',
+      'application/x-www-form-urlencoded',
+      undefined
+    ].entries()) {
+      expect(
+        (await send('PUT', `/data/lists/user:4/items/a%2F${index}`, Buffer.from(body), type))
+          .status,
+        type
+      ).toBe(200)
+      expect(await (await send('GET', `/data/lists/user:4/items/a%2F${index}`)).text()).toBe(body)
+    }
+    expect((await send('PUT', '/data/lists/user:4/items/-?item=%FF')).status).toBe(200)
+    expect((await send('DELETE', '/data/lists/user:4/items/-?item=%FF&force=true')).status).toBe(
+      200
+    )
+    expect([
+      (await send('GET', '/data/keys/user:5')).status,
+      (await fetch(`${url}/data/keys/user:4`)).status
+    ]).toEqual([403, 401])
+    let events = ''
+    for await (const part of (await send('GET', '/data/lists/user:4/changes')).body ?? [])
+      if ((events += Buffer.from(part).toString()).includes('"isCurrent":true')) break
+    expect(events).toContain('"item":"a/3"')
+    expect(await (await send('POST', '/echo', '{ "a": 1 }', 'application/json')).text()).toBe(
+      '{"a":1}'
+    )
   }
-  expect((await send('PUT', '/data/lists/user:4/items/-?item=%FF')).status).toBe(200)
-  expect((await send('DELETE', '/data/lists/user:4/items/-?item=%FF&force=true')).status).toBe(200)
-  expect([(await send('GET', '/data/keys/user:5')).status, (await fetch(`${url}/data/keys/user:4`)).status]).toEqual([403, 401])
-  let events = ''
-  for await (const part of (await send('GET', '/data/lists/user:4/changes')).body ?? [])
-    if ((events += Buffer.from(part).toString()).includes('"isCurrent":true')) break
-  expect(events).toContain('"item":"a/3"')
-  expect(await (await send('POST', '/echo', '{ "a": 1 }', 'application/json')).text()).toBe('{"a":1}')
-})
+)
 
 test('one round after the other follows eight lists, and gets each change once', async () => {
   const peer = await startPeer({ listen: [] })
   const listener = nodejsListener(httpHandler(peer, { login: () => everything }))
   const url = await urlOf(createServer(listener))
-  const { catchUp } = await documented<{ catchUp(urls: readonly string[], onPage: (url: string, page: Page) => void): Promise<void> }>(
-    'http-many-lists.js'
-  )
+  const { catchUp } = await documented<{
+    catchUp(urls: readonly string[], onPage: (url: string, page: Page) => void): Promise<void>
+  }>('http-many-lists.js')
   const lists = 'abcdefgh'.split('')
   const round = async (): Promise<readonly string[]> => {
     const items: string[] = []
@@ -98,7 +140,9 @@ test('one round after the other follows eight lists, and gets each change once',
 })
 
 test('over HTTP/2, one connection carries eight feeds and a write of the same site', async () => {
-  const listener = nodejsListener(httpHandler(await startPeer({ listen: [] }), { login: () => everything }))
+  const listener = nodejsListener(
+    httpHandler(await startPeer({ listen: [] }), { login: () => everything })
+  )
   const server = createHttp2Server().on('request', listener)
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
@@ -107,9 +151,13 @@ test('over HTTP/2, one connection carries eight feeds and a write of the same si
     session.destroy()
     server.close()
   })
-  const feeds = Array.from({ length: 8 }, () => session.request({ ':path': '/lists/board/changes' }).setEncoding('utf8'))
+  const feeds = Array.from({ length: 8 }, () =>
+    session.request({ ':path': '/lists/board/changes' }).setEncoding('utf8')
+  )
   await Promise.all(feeds.map(feed => once(feed, 'response')))
-  const write = session.request({ ':method': 'PUT', ':path': '/lists/board/items/title', origin }).end('Plans')
+  const write = session
+    .request({ ':method': 'PUT', ':path': '/lists/board/items/title', origin })
+    .end('Plans')
   expect(((await once(write, 'response')) as [IncomingHttpHeaders])[0][':status']).toBe(200)
   for (const feed of feeds) {
     let events = ''

@@ -19,13 +19,18 @@ interface Mounted {
   readonly teams: readonly unknown[]
 }
 
-async function mounted(options: Pick<HttpOptions, 'streamsMax' | 'onError'> = {}, app = express()): Promise<Mounted> {
+async function mounted(
+  options: Pick<HttpOptions, 'streamsMax' | 'onError'> = {},
+  app = express()
+): Promise<Mounted> {
   const [peer, teams] = [await startPeer({ listen: [] }), [] as unknown[]]
   const login = (_request: Request, { params }: express.Request): typeof everything => {
     teams.push(params['team'])
     return everything
   }
-  const server = app.use('/teams/:team/data', nodejsListener(httpHandler(peer, { login, ...options }))).listen(0, '127.0.0.1')
+  const server = app
+    .use('/teams/:team/data', nodejsListener(httpHandler(peer, { login, ...options })))
+    .listen(0, '127.0.0.1')
   onTestFinished(() => server.close().closeAllConnections())
   await once(server, 'listening')
   const { port } = server.address() as AddressInfo
@@ -44,10 +49,16 @@ test('it is mounted below any path, and its login sees what Express knows', asyn
 test('a path that a URL would turn into another key is refused', async () => {
   const { peer, port } = await mounted()
   const put = async (key: string): Promise<number | undefined> => {
-    const sent = request({ host: '127.0.0.1', port, method: 'PUT', path: `/teams/7/data/keys/${key}` }).end()
+    const sent = request({
+      host: '127.0.0.1',
+      port,
+      method: 'PUT',
+      path: `/teams/7/data/keys/${key}`
+    }).end()
     return ((await once(sent, 'response')) as [IncomingMessage])[0].resume().statusCode
   }
-  for (const key of ['a/../b', 'a/%2E%2e/b', 'a/./b', 'a/.', 'a\\b']) expect(await put(key), key).toBe(400)
+  for (const key of ['a/../b', 'a/%2E%2e/b', 'a/./b', 'a/.', 'a\\b'])
+    expect(await put(key), key).toBe(400)
   expect(peer.status().keys).toBe(0)
   expect(await put('-?key=a/../b')).toBe(200)
   expect((await peer.get('a/../b')).values).toHaveLength(1)
@@ -57,7 +68,9 @@ test('a client that sends too much gets its answer, and one that leaves midway h
   const { url, peer, teams } = await mounted()
   const tooLarge = new Blob([new Uint8Array(4 * valueBytesMax)])
   for (const body of [tooLarge, tooLarge.stream()])
-    expect((await fetch(`${url}/keys/a`, { method: 'PUT', body, duplex: 'half' } as RequestInit)).status).toBe(413)
+    expect(
+      (await fetch(`${url}/keys/a`, { method: 'PUT', body, duplex: 'half' } as RequestInit)).status
+    ).toBe(413)
   const leaving = request(`${url}/keys/a`, { method: 'PUT' }).on('error', () => {})
   leaving.write('the first half')
   await until(() => teams.length === 3)
@@ -68,7 +81,10 @@ test('a client that sends too much gets its answer, and one that leaves midway h
 
 test('a body that a parser has taken is not stored as an empty value', async () => {
   const errors: unknown[] = []
-  const { url, peer } = await mounted({ onError: error => errors.push(error) }, express().use(express.text()))
+  const { url, peer } = await mounted(
+    { onError: error => errors.push(error) },
+    express().use(express.text())
+  )
   expect((await fetch(`${url}/keys/a`, { method: 'PUT', body: 'milk' })).status).toBe(500)
   expect(errors).toMatchObject([{ message: expect.stringContaining('body parser') }])
   expect(peer.status().keys).toBe(0)

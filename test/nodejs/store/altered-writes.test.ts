@@ -1,4 +1,7 @@
-/** A write carries no signature of its own. Its connection authenticates it, under the key of the peer that sends it. */
+/**
+ * A write carries no signature of its own. Its connection authenticates it, under the key of the
+ * peer that sends it.
+ */
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo } from 'node:net'
 import { pipeline, Transform } from 'node:stream'
@@ -11,9 +14,13 @@ test('a replica write that was altered on its way is not stored, and its connect
   const [port = 0] = await freePorts('127.0.0.1', 1)
   let isAltering = true
   const alter = (chunk: Buffer): Uint8Array =>
-    isAltering && chunk.length > value.length ? chunk.map((byte, index) => (index === value.length / 2 ? byte ^ 1 : byte)) : chunk
+    isAltering && chunk.length > value.length
+      ? chunk.map((byte, index) => (index === value.length / 2 ? byte ^ 1 : byte))
+      : chunk
   const proxy = createServer(socket => {
-    const altering = new Transform({ transform: (chunk: Buffer, _encoding, done) => done(null, alter(chunk)) })
+    const altering = new Transform({
+      transform: (chunk: Buffer, _encoding, done) => done(null, alter(chunk))
+    })
     pipeline(socket, altering, connect(port, '127.0.0.1'), socket, () => socket.destroy())
   })
   await once(proxy.listen(0, '127.0.0.1'), 'listening')
@@ -23,7 +30,10 @@ test('a replica write that was altered on its way is not stored, and its connect
   const writer = await startPeer({ listen: [], join: announce })
   await until(writer, () => reachableMembers(writer) === 2)
 
-  const [closed, stored] = [nextEvent(replica, 'connection:closed'), nextEvent(replica, 'key:changed')]
+  const [closed, stored] = [
+    nextEvent(replica, 'connection:closed'),
+    nextEvent(replica, 'key:changed')
+  ]
   await writer.put('key', null, value, { w: 1 })
   await closed
   expect(await keyTexts(replica)).toEqual([])

@@ -1,10 +1,26 @@
-/** Bad inputs that need more than one call: keys, contexts, limits and stopped peers. The ids are those of the catalogue of bad inputs. */
+/**
+ * Bad inputs that need more than one call: keys, contexts, limits and stopped peers. The ids are
+ * those of the catalogue of bad inputs.
+ */
 import { describe, expect, test } from 'vitest'
 import { crc32 } from '../../../src/core/crc32.ts'
-import { requestBytesInFlightMax, requestsInFlightMax, siblingsMax, valueBytesMax } from '../../../src/core/limits.ts'
+import {
+  requestBytesInFlightMax,
+  requestsInFlightMax,
+  siblingsMax,
+  valueBytesMax
+} from '../../../src/core/limits.ts'
 import { asContext, json, type StoreError } from '../../../src/entry/nodejs.ts'
 import { long } from '../../setup/sample.ts'
-import { bytes, errorOf, keyTexts, reachableMembers, startCluster, startPeer, until } from '../../setup/peers.ts'
+import {
+  bytes,
+  errorOf,
+  keyTexts,
+  reachableMembers,
+  startCluster,
+  startPeer,
+  until
+} from '../../setup/peers.ts'
 import { nothingEscapes } from './traps.ts'
 
 nothingEscapes()
@@ -78,7 +94,9 @@ describe('contexts', () => {
     await peer.put('k', undefined, 'two')
     const { context } = await peer.get('k')
     for (let length = 0; length < context.length; length++) {
-      expect(await errorOf(() => peer.put('k', asContext(context.slice(0, length)), 'lost'))).toMatchObject({
+      expect(
+        await errorOf(() => peer.put('k', asContext(context.slice(0, length)), 'lost'))
+      ).toMatchObject({
         code: 'ERR_CONTEXT_MALFORMED',
         outcome: 'none'
       })
@@ -86,7 +104,9 @@ describe('contexts', () => {
     for (let bit = 0; bit < context.length * 8; bit++) {
       const flipped = context.slice()
       flipped[bit >> 3] = (flipped[bit >> 3] ?? 0) ^ (1 << (bit & 7))
-      expect(await errorOf(() => peer.put('k', asContext(flipped), 'lost'))).toMatchObject({ class: 'ContextError' })
+      expect(await errorOf(() => peer.put('k', asContext(flipped), 'lost'))).toMatchObject({
+        class: 'ContextError'
+      })
     }
     expect((await peer.get('k')).texts.toSorted()).toEqual(['one', 'two'])
   })
@@ -116,8 +136,13 @@ describe('contexts', () => {
     const peer = await startPeer()
     await peer.put('k', undefined, 'one')
     await peer.put('k', undefined, 'two')
-    expect(await errorOf(() => peer.delete('k', undefined))).toMatchObject({ code: 'ERR_CONTEXT_REQUIRED', outcome: 'none' })
-    expect(await errorOf(() => peer.delete('k', null))).toMatchObject({ code: 'ERR_CONTEXT_REQUIRED' })
+    expect(await errorOf(() => peer.delete('k', undefined))).toMatchObject({
+      code: 'ERR_CONTEXT_REQUIRED',
+      outcome: 'none'
+    })
+    expect(await errorOf(() => peer.delete('k', null))).toMatchObject({
+      code: 'ERR_CONTEXT_REQUIRED'
+    })
     expect((await peer.get('k')).values).toHaveLength(2)
     expect(await peer.delete('k', undefined, { force: true })).toMatchObject({ existed: true })
     expect((await peer.get('k')).values).toEqual([])
@@ -135,7 +160,11 @@ describe('limits', () => {
   test('past keysMax new keys are refused, known ones can still be written', async () => {
     const peer = await startPeer({ keysMax: 3 })
     for (const key of ['a', 'b', 'c']) await peer.put(key, undefined, 'v')
-    expect(await errorOf(() => peer.put('d', undefined, 'v'))).toMatchObject({ code: 'ERR_MAX_KEYS', class: 'LimitError', outcome: 'none' })
+    expect(await errorOf(() => peer.put('d', undefined, 'v'))).toMatchObject({
+      code: 'ERR_MAX_KEYS',
+      class: 'LimitError',
+      outcome: 'none'
+    })
     expect((await peer.put('a', undefined, 'again')).siblings).toBe(2)
     expect(peer.metrics()).toMatchObject({ 'put.refused.max-keys': 1 })
     expect(await keyTexts(peer)).toEqual(['a', 'b', 'c'])
@@ -146,38 +175,59 @@ describe('limits', () => {
     for (let count = 0; count < siblingsMax; count++) await peer.put('k', undefined, `${count}`)
     const error = await errorOf(() => peer.put('k', undefined, 'one too many'))
     expect(error).toMatchObject({ code: 'ERR_TOO_MANY_SIBLINGS', outcome: 'none' })
-    const { values, context } = error.details as { values: readonly Uint8Array[]; context: Uint8Array }
+    const { values, context } = error.details as {
+      values: readonly Uint8Array[]
+      context: Uint8Array
+    }
     expect(values).toHaveLength(siblingsMax)
     expect((await peer.get('k')).values).toHaveLength(siblingsMax)
     await peer.put('k', asContext(context), 'merged')
     expect((await peer.get('k')).texts).toEqual(['merged'])
   })
 
-  test('100,000 concurrent puts are accepted up to the bound; the rest are refused at once and can be retried', long, async () => {
-    const peer = await startPeer()
-    const settled = await Promise.allSettled(
-      Array.from({ length: 100_000 }, (_, index) => peer.put(`k${index}`, undefined, 'v', { timeoutMs: 600_000 }))
-    )
-    const refused = settled.filter(each => each.status === 'rejected').map(each => each.reason as StoreError)
-    expect(settled.length - refused.length).toBe(requestsInFlightMax)
-    expect(new Set(refused.map(({ code, outcome, retryable }) => `${code} ${outcome} ${retryable}`))).toEqual(
-      new Set(['ERR_OVERLOADED none true'])
-    )
-    expect(peer.status().keys).toBe(requestsInFlightMax)
-    const again = settled.findIndex(({ status }) => status === 'rejected')
-    expect((await peer.put(`k${again}`, undefined, 'v')).siblings).toBe(1)
-  })
+  test(
+    '100,000 concurrent puts are accepted up to the bound; the rest are refused at once and can be retried',
+    long,
+    async () => {
+      const peer = await startPeer()
+      const settled = await Promise.allSettled(
+        Array.from({ length: 100_000 }, (_, index) =>
+          peer.put(`k${index}`, undefined, 'v', { timeoutMs: 600_000 })
+        )
+      )
+      const refused = settled
+        .filter(each => each.status === 'rejected')
+        .map(each => each.reason as StoreError)
+      expect(settled.length - refused.length).toBe(requestsInFlightMax)
+      expect(
+        new Set(refused.map(({ code, outcome, retryable }) => `${code} ${outcome} ${retryable}`))
+      ).toEqual(new Set(['ERR_OVERLOADED none true']))
+      expect(peer.status().keys).toBe(requestsInFlightMax)
+      const again = settled.findIndex(({ status }) => status === 'rejected')
+      expect((await peer.put(`k${again}`, undefined, 'v')).siblings).toBe(1)
+    }
+  )
 
   test('large concurrent puts are accepted up to the byte bound; the rest are refused at once and can be retried', async () => {
     const peer = await startPeer()
     const value = new Uint8Array(valueBytesMax)
     const settled = await Promise.allSettled(
-      Array.from({ length: 200 }, (_, index) => peer.put(`k${index}`, undefined, value, { timeoutMs: 60_000 }))
+      Array.from({ length: 200 }, (_, index) =>
+        peer.put(`k${index}`, undefined, value, { timeoutMs: 60_000 })
+      )
     )
-    const refused = settled.filter(each => each.status === 'rejected').map(each => each.reason as StoreError)
-    expect(settled.length - refused.length).toBe(Math.floor(requestBytesInFlightMax / (valueBytesMax + 'k00'.length)))
+    const refused = settled
+      .filter(each => each.status === 'rejected')
+      .map(each => each.reason as StoreError)
+    expect(settled.length - refused.length).toBe(
+      Math.floor(requestBytesInFlightMax / (valueBytesMax + 'k00'.length))
+    )
     for (const error of refused) {
-      expect(error).toMatchObject({ code: 'ERR_OVERLOADED', outcome: 'none', details: { bytesInFlightMax: requestBytesInFlightMax } })
+      expect(error).toMatchObject({
+        code: 'ERR_OVERLOADED',
+        outcome: 'none',
+        details: { bytesInFlightMax: requestBytesInFlightMax }
+      })
     }
     expect((await peer.put('k100', undefined, value)).siblings).toBe(1)
   })
@@ -198,10 +248,15 @@ describe('quorums that are not reached', () => {
     })
     expect(write.details['dot']).toMatch(/:[12]$/)
     const read = await errorOf(() => first.get('k', { r: 2, timeoutMs: 100 }))
-    expect(read).toMatchObject({ code: 'ERR_READ_QUORUM', details: { needed: 2, replied: [first.peerId] } })
+    expect(read).toMatchObject({
+      code: 'ERR_READ_QUORUM',
+      details: { needed: 2, replied: [first.peerId] }
+    })
     expect(read.details['values']).toHaveLength(2)
     const { requestId } = write.details as { requestId: string }
-    expect((await first.put('k', undefined, 'v', { w: 1, requestId })).dot).toBe(write.details['dot'])
+    expect((await first.put('k', undefined, 'v', { w: 1, requestId })).dot).toBe(
+      write.details['dot']
+    )
   })
 })
 
@@ -210,7 +265,10 @@ describe('a stopped peer', () => {
     const peer = await startPeer()
     await peer.put('k', undefined, 'v')
     const keys = peer.keys()
-    const collection = peer.collection('c', { codec: json<string>(), merge: values => values.join() })
+    const collection = peer.collection('c', {
+      codec: json<string>(),
+      merge: values => values.join()
+    })
     await peer.stop()
     await peer.stop()
     const refused: readonly (() => unknown)[] = [
@@ -225,8 +283,17 @@ describe('a stopped peer', () => {
       () => peer.leave(),
       () => collection.get('1')
     ]
-    for (const call of refused) expect(await errorOf(call)).toMatchObject({ code: 'ERR_CLOSED', class: 'ClosedError', outcome: 'none' })
+    for (const call of refused)
+      expect(await errorOf(call)).toMatchObject({
+        code: 'ERR_CLOSED',
+        class: 'ClosedError',
+        outcome: 'none'
+      })
     expect(peer.status()).toMatchObject({ state: 'stopped', keys: 1 })
-    expect([peer.members().length, peer.ring().partitions, typeof peer.metrics()]).toEqual([1, 1024, 'object'])
+    expect([peer.members().length, peer.ring().partitions, typeof peer.metrics()]).toEqual([
+      1,
+      1024,
+      'object'
+    ])
   })
 })

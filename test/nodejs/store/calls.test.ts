@@ -1,4 +1,7 @@
-/** Every call of a peer, over each link: the direct one, that of the leading tab, and the channel of a follower. */
+/**
+ * Every call of a peer, over each link: the direct one, that of the leading tab, and the channel of
+ * a follower.
+ */
 import { describe, expect, test, vi } from 'vitest'
 import { counter, record, text, type Live, type SyncState } from '../../../src/entry/nodejs.ts'
 import { bytes, errorOf, keyTexts, nextEvent } from '../../setup/peers.ts'
@@ -27,7 +30,10 @@ describe.each(links)('$link', ({ open }) => {
     await peer.put('k', context, 'three')
     const read = await peer.get('k')
     expect(read.texts.toSorted()).toEqual(['three', 'two'])
-    expect(await errorOf(() => peer.delete('k', null))).toMatchObject({ code: 'ERR_CONTEXT_REQUIRED', outcome: 'none' })
+    expect(await errorOf(() => peer.delete('k', null))).toMatchObject({
+      code: 'ERR_CONTEXT_REQUIRED',
+      outcome: 'none'
+    })
     expect(await peer.delete('k', read.context)).toMatchObject({ existed: true })
     expect((await peer.get('k')).values).toEqual([])
   })
@@ -35,7 +41,12 @@ describe.each(links)('$link', ({ open }) => {
   test('arguments are copied when the call is made', async () => {
     const peer = await open()
     const { context } = await peer.put('k', null, 'old')
-    const [key, value, prefix, options] = [bytes('k'), bytes('new'), bytes('k'), { expiresAt: 4e12 }]
+    const [key, value, prefix, options] = [
+      bytes('k'),
+      bytes('new'),
+      bytes('k'),
+      { expiresAt: 4e12 }
+    ]
     const [written, listed] = [peer.put(key, context, value, options), peer.keys({ prefix })]
     for (const buffer of [key, value, prefix, context]) buffer.fill(0)
     options.expiresAt = 5e12
@@ -46,8 +57,16 @@ describe.each(links)('$link', ({ open }) => {
 
   test('updates and forced deletes of one key run in the order of their calls', async () => {
     const peer = await open()
-    const append = (letter: string): Promise<unknown> => peer.update('k', (_, siblings) => (siblings[0]?.text ?? '') + letter)
-    await Promise.all([append('a'), append('b'), peer.delete('k', null, { force: true }), append('c'), append('d'), append('e')])
+    const append = (letter: string): Promise<unknown> =>
+      peer.update('k', (_, siblings) => (siblings[0]?.text ?? '') + letter)
+    await Promise.all([
+      append('a'),
+      append('b'),
+      peer.delete('k', null, { force: true }),
+      append('c'),
+      append('d'),
+      append('e')
+    ])
     expect((await peer.get('k')).texts).toEqual(['cde'])
   })
 
@@ -72,16 +91,24 @@ describe.each(links)('$link', ({ open }) => {
       giveUp.abort()
       return 'first'
     })
-    expect(await errorOf(() => peer.update('k', () => 'second', { signal: giveUp.signal }))).toMatchObject({ code: 'ERR_ABORTED' })
+    expect(
+      await errorOf(() => peer.update('k', () => 'second', { signal: giveUp.signal }))
+    ).toMatchObject({ code: 'ERR_ABORTED' })
     await first
     expect((await peer.get('k')).texts).toEqual(['first'])
   })
 
   test('a range and a listing keep to their bounds', async () => {
     const peer = await open()
-    for (const name of 'abcd') await Promise.all([peer.put(['list', name], null, name), peer.put(`key:${name}`, null, name)])
-    expect((await peer.range('list', { from: 'b', reverse: true, limit: 2 })).entries).toMatchObject([{ itemText: 'd' }, { itemText: 'c' }])
-    expect(await all(peer.keys({ prefix: 'key:', after: 'key:a', limit: 2 }))).toMatchObject([{ text: 'key:b' }, { text: 'key:c' }])
+    for (const name of 'abcd')
+      await Promise.all([peer.put(['list', name], null, name), peer.put(`key:${name}`, null, name)])
+    expect(
+      (await peer.range('list', { from: 'b', reverse: true, limit: 2 })).entries
+    ).toMatchObject([{ itemText: 'd' }, { itemText: 'c' }])
+    expect(await all(peer.keys({ prefix: 'key:', after: 'key:a', limit: 2 }))).toMatchObject([
+      { text: 'key:b' },
+      { text: 'key:c' }
+    ])
   })
 
   test('watches yield each change, and end with their signal or their peer', async () => {
@@ -89,9 +116,15 @@ describe.each(links)('$link', ({ open }) => {
     const over = new AbortController()
     const key = peer.watch(['list', 'a'], { signal: over.signal })[Symbol.asyncIterator]()
     const list = peer.watchRange('list')[Symbol.asyncIterator]()
-    expect([await key.next(), await list.next()]).toMatchObject([{ value: { texts: [] } }, { value: { entries: [] } }])
+    expect([await key.next(), await list.next()]).toMatchObject([
+      { value: { texts: [] } },
+      { value: { entries: [] } }
+    ])
     await peer.put(['list', 'a'], null, 'v')
-    expect([await key.next(), await list.next()]).toMatchObject([{ value: { texts: ['v'] } }, { value: { entries: [{ texts: ['v'] }] } }])
+    expect([await key.next(), await list.next()]).toMatchObject([
+      { value: { texts: ['v'] } },
+      { value: { entries: [{ texts: ['v'] }] } }
+    ])
     const ends = [key.next(), list.next()]
     over.abort()
     expect(await ends[0]).toMatchObject({ done: true })
@@ -102,7 +135,11 @@ describe.each(links)('$link', ({ open }) => {
   test('a collection counts each edit, a room shows its visitor, and the sync state says where the writes are', async () => {
     const peer = await open()
     const items = peer.collection('items', { of: record({ title: text(), count: counter() }) })
-    await Promise.all([1, 2, 3].map(more => items.update('a', item => ({ title: 'tea', count: (item?.count ?? 0) + more }))))
+    await Promise.all(
+      [1, 2, 3].map(more =>
+        items.update('a', item => ({ title: 'tea', count: (item?.count ?? 0) + more }))
+      )
+    )
     expect((await items.get('a')).value).toEqual({ title: 'tea', count: 6 })
     const room = peer.presence('kitchen')
     room.set({ name: 'Ada', state: undefined })
@@ -179,21 +216,30 @@ describe.each(links)('$link', ({ open }) => {
     expect([renewed.mock.calls.length, repeated.mock.calls.length]).toEqual([0, 1])
   })
 
-  test.each(['ERR_ABORTED', 'ERR_CLOSED'])('an import whose source has stalled ends with %s', async code => {
-    const [peer, over] = [await open(), new AbortController()]
-    const asked = Promise.withResolvers<void>()
-    const stalled = new ReadableStream<Uint8Array>({ pull: () => asked.resolve() }, { highWaterMark: 0 })
-    const failed = errorOf(() => peer.import(stalled, { signal: over.signal }))
-    await asked.promise
-    await (code === 'ERR_ABORTED' ? over.abort() : peer.stop())
-    expect(await failed).toMatchObject({ code })
-  })
+  test.each(['ERR_ABORTED', 'ERR_CLOSED'])(
+    'an import whose source has stalled ends with %s',
+    async code => {
+      const [peer, over] = [await open(), new AbortController()]
+      const asked = Promise.withResolvers<void>()
+      const stalled = new ReadableStream<Uint8Array>(
+        { pull: () => asked.resolve() },
+        { highWaterMark: 0 }
+      )
+      const failed = errorOf(() => peer.import(stalled, { signal: over.signal }))
+      await asked.promise
+      await (code === 'ERR_ABORTED' ? over.abort() : peer.stop())
+      expect(await failed).toMatchObject({ code })
+    }
+  )
 
   test('a subscriber that is removed while the others are told of a change is not told', async () => {
     const peer = await open()
     const entry = peer.collection('items', { of: record({ title: text() }) }).liveEntry('a')
     const removed = vi.fn()
-    const ends = [entry.subscribe(({ isKnown }) => isKnown && ends[1]?.()), entry.subscribe(removed)]
+    const ends = [
+      entry.subscribe(({ isKnown }) => isKnown && ends[1]?.()),
+      entry.subscribe(removed)
+    ]
     ends.push(await shown(entry, ({ isKnown }) => isKnown))
     expect(removed.mock.calls).toMatchObject([[{ isKnown: false }]])
     for (const end of ends) end()
@@ -216,7 +262,9 @@ describe.each(links)('$link', ({ open }) => {
       peer.forget(bad),
       all(peer.keys(bad))
     ]
-    expect(await Promise.allSettled(rejecting)).toMatchObject(rejecting.map(() => ({ reason: { code: 'ERR_OPTIONS' } })))
+    expect(await Promise.allSettled(rejecting)).toMatchObject(
+      rejecting.map(() => ({ reason: { code: 'ERR_OPTIONS' } }))
+    )
     const throwing = [
       () => peer.watch('k', bad),
       () => peer.watchRange('k', bad),
@@ -225,22 +273,26 @@ describe.each(links)('$link', ({ open }) => {
       () => peer.cutNetwork(bad),
       () => peer.planChange(bad)
     ]
-    for (const call of throwing) expect(call).toThrow(expect.objectContaining({ code: 'ERR_OPTIONS' }))
+    for (const call of throwing)
+      expect(call).toThrow(expect.objectContaining({ code: 'ERR_OPTIONS' }))
   })
 
-  test.each(['stop', 'leave', 'forget'] as const)('after %s every call says that the peer is closed', async end => {
-    const peer = await open()
-    await peer[end]()
-    expect(peer.status().state).toBe('stopped')
-    const calls = [
-      () => peer.get('k'),
-      () => peer.update('k', () => 'v'),
-      () => peer.watch('k'),
-      () => all(peer.keys()),
-      () => all(peer.export()),
-      () => peer.join([]),
-      () => peer.renewTicket()
-    ]
-    for (const call of calls) expect(await errorOf(call)).toMatchObject({ code: 'ERR_CLOSED' })
-  })
+  test.each(['stop', 'leave', 'forget'] as const)(
+    'after %s every call says that the peer is closed',
+    async end => {
+      const peer = await open()
+      await peer[end]()
+      expect(peer.status().state).toBe('stopped')
+      const calls = [
+        () => peer.get('k'),
+        () => peer.update('k', () => 'v'),
+        () => peer.watch('k'),
+        () => all(peer.keys()),
+        () => all(peer.export()),
+        () => peer.join([]),
+        () => peer.renewTicket()
+      ]
+      for (const call of calls) expect(await errorOf(call)).toMatchObject({ code: 'ERR_CLOSED' })
+    }
+  )
 })

@@ -1,5 +1,11 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { memoryStorage, nodejsPlatform, type Peer, type PeerOptions, type Storage } from '../../../src/entry/nodejs.ts'
+import {
+  memoryStorage,
+  nodejsPlatform,
+  type Peer,
+  type PeerOptions,
+  type Storage
+} from '../../../src/entry/nodejs.ts'
 import type { ScanRange } from '../../../src/ports/storage.ts'
 import { summedKey } from '../../../src/protocol/partition/partition-sums.ts'
 import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
@@ -27,9 +33,21 @@ async function openTab(
 ): Promise<Peer> {
   const platform = nodejsPlatform()
   const storages = async () =>
-    others.map(other => changedStorage(other, { status: () => ({ ...other.status(), location: 'another tab' }) }))
-  const inspection: Inspection = { starts, readMessage, performs: () => true, hides: () => false, threw: () => undefined }
-  const otherTabs = { clock: platform.clock, storages, platform: () => ({ ...nodejsPlatform(), inspection }) }
+    others.map(other =>
+      changedStorage(other, { status: () => ({ ...other.status(), location: 'another tab' }) })
+    )
+  const inspection: Inspection = {
+    starts,
+    readMessage,
+    performs: () => true,
+    hides: () => false,
+    threw: () => undefined
+  }
+  const otherTabs = {
+    clock: platform.clock,
+    storages,
+    platform: () => ({ ...nodejsPlatform(), inspection })
+  }
   const all = { cluster: 'test', storage: 'memory', listen: ['/ip4/127.0.0.1/tcp/0'], ...options }
   const peer = new PublicPeer(await startOn({ ...platform, otherTabs }, all))
   onTestFinished(() => peer.stop())
@@ -47,22 +65,41 @@ test('offline writes of closed tabs reach their owners when another tab is conne
   const [edge] = await startCluster(3)
   if (edge === undefined) return
   const tab = { durable: false, weight: 1, join: [addressOf(edge)] }
-  const [open, second, neverOnline, unused] = [memoryStorage(), memoryStorage(), memoryStorage(), memoryStorage()]
+  const [open, second, neverOnline, unused] = [
+    memoryStorage(),
+    memoryStorage(),
+    memoryStorage(),
+    memoryStorage()
+  ]
   const closed = await startPeer({ ...tab, storage: second })
   await until(closed, () => reachableMembers(closed) === 4)
   closed.cutNetwork(true)
   for (const key of keys) await closed.put(key, null, 'offline')
   await closed.stop()
   const nowhere = `/ip4/127.0.0.1/tcp/1/p2p/${edge.peerId}`
-  const alone = await startPeer({ ...tab, storage: neverOnline, timeoutMs: 300, join: [nowhere], listen: [] })
+  const alone = await startPeer({
+    ...tab,
+    storage: neverOnline,
+    timeoutMs: 300,
+    join: [nowhere],
+    listen: []
+  })
   for (const key of keys) await alone.put(key, null, 'before it met anybody')
   await alone.stop()
   expect((await edge.get('key-1')).texts).toEqual([])
 
   let started = 0
-  await openTab({ ...tab, storage: open }, [open, unused, second, neverOnline], () => (started += 1))
+  await openTab(
+    { ...tab, storage: open },
+    [open, unused, second, neverOnline],
+    () => (started += 1)
+  )
   await eventually(async () => {
-    for (const key of keys) expect((await edge.get(key)).texts.toSorted(), key).toEqual(['before it met anybody', 'offline'])
+    for (const key of keys)
+      expect((await edge.get(key)).texts.toSorted(), key).toEqual([
+        'before it met anybody',
+        'offline'
+      ])
   })
   expect(started).toBe(2)
 })
@@ -129,11 +166,20 @@ test('a peer started to send the writes of a closed tab is stopped when its stor
 })
 
 /** A tab that has been an owner beside `other`, and is closed after `use`. */
-async function closedTab(other: Peer, options: Partial<PeerOptions>, use: (tab: Peer) => Promise<unknown>): Promise<Storage> {
+async function closedTab(
+  other: Peer,
+  options: Partial<PeerOptions>,
+  use: (tab: Peer) => Promise<unknown>
+): Promise<Storage> {
   const storage = memoryStorage()
   const closed = await startPeer({ ...options, join: [addressOf(other)], storage })
   await Promise.all(
-    [closed, other].map(peer => until(peer, () => reachableMembers(peer) === other.members().length && other.members().length > 1))
+    [closed, other].map(peer =>
+      until(
+        peer,
+        () => reachableMembers(peer) === other.members().length && other.members().length > 1
+      )
+    )
   )
   await use(closed)
   await closed.stop()
@@ -144,7 +190,11 @@ const device = { durable: false, weight: 1 }
 
 test("a sign-out waits for a closed tab's unsent write, delivers it, and leaves nothing of that tab", async () => {
   const server = await startPeer()
-  const left = await closedTab(server, device, tab => (tab.cutNetwork(true), tab.put('diary', null, 'private')))
+  const left = await closedTab(
+    server,
+    device,
+    tab => (tab.cutNetwork(true), tab.put('diary', null, 'private'))
+  )
   const peer = await openTab({ ...device, join: [addressOf(server)] }, [left])
   expect(await peer.forget({ timeoutMs: patienceMs })).toEqual({ givenUp: 0 })
   expect([(await server.get('diary')).texts, await isEmpty(left)]).toEqual([['private'], true])
@@ -152,10 +202,17 @@ test("a sign-out waits for a closed tab's unsent write, delivers it, and leaves 
 
 test("after a sign-out that a closed tab's write has stopped, that write is still sent", async () => {
   const server = await startPeer()
-  const left = await closedTab(server, device, tab => (tab.cutNetwork(true), tab.put('diary', null, 'private')))
+  const left = await closedTab(
+    server,
+    device,
+    tab => (tab.cutNetwork(true), tab.put('diary', null, 'private'))
+  )
   const peer = await openTab({ ...device, weight: 0 }, [left])
   peer.cutNetwork(true)
-  await expect(peer.forget({ timeoutMs: 0 })).rejects.toMatchObject({ code: 'ERR_UNSENT_WRITES', details: { keys: 1 } })
+  await expect(peer.forget({ timeoutMs: 0 })).rejects.toMatchObject({
+    code: 'ERR_UNSENT_WRITES',
+    details: { keys: 1 }
+  })
   peer.cutNetwork(false)
   peer.join([addressOf(server)])
   await eventually(async () => expect((await server.get('diary')).texts).toEqual(['private']))
@@ -179,12 +236,16 @@ test('a tab and a closed one do not each rely on the copy of the other', long, a
   others.push(
     await closedTab(peer, device, async tab => {
       await tab.put('diary', null, 'private', { w: 2 })
-      await eventually(() => expect([tab, peer].map(each => unsentKeys(runOf(each)))).toEqual([0, 0]))
+      await eventually(() =>
+        expect([tab, peer].map(each => unsentKeys(runOf(each)))).toEqual([0, 0])
+      )
     })
   )
   peer.cutNetwork(true)
   await expect(peer.forget({ timeoutMs: 200 })).rejects.toMatchObject({ code: 'ERR_UNSENT_WRITES' })
   peer.cutNetwork(false)
-  await expect(peer.forget({ timeoutMs: 2000 })).rejects.toMatchObject({ code: 'ERR_UNSENT_WRITES' })
+  await expect(peer.forget({ timeoutMs: 2000 })).rejects.toMatchObject({
+    code: 'ERR_UNSENT_WRITES'
+  })
   expect([(await peer.get('diary')).texts, peer.status().keys]).toEqual([['private'], 1])
 })

@@ -18,17 +18,32 @@ describe('a cut network', () => {
     await first.put('cart', undefined, 'milk', { w: 2 })
     const { context } = await second.get('cart')
     first.cutNetwork(true)
-    await Promise.all([until(first, () => reachableMembers(first) === 1), until(second, () => reachableMembers(second) === 1)])
+    await Promise.all([
+      until(first, () => reachableMembers(first) === 1),
+      until(second, () => reachableMembers(second) === 1)
+    ])
     expect(first.status()).toMatchObject({ state: 'isolated', networkCut: true })
-    expect(await first.put('cart', context, 'milk, bread', { w: 1 })).toMatchObject({ acknowledged: [first.peerId], n: 2 })
+    expect(await first.put('cart', context, 'milk, bread', { w: 1 })).toMatchObject({
+      acknowledged: [first.peerId],
+      n: 2
+    })
     await second.put('cart', context, 'milk, eggs', { w: 1 })
     expect(first.status().hints).toMatchObject([{ target: second.peerId, count: 1 }])
-    const delivered = Promise.all([nextEvent(first, 'hint:delivered'), nextEvent(second, 'hint:delivered')])
+    const delivered = Promise.all([
+      nextEvent(first, 'hint:delivered'),
+      nextEvent(second, 'hint:delivered')
+    ])
     first.cutNetwork(false)
     await delivered
-    for (const peer of [first, second]) expect((await peer.get('cart', { r: 2 })).texts.toSorted()).toEqual(['milk, bread', 'milk, eggs'])
+    for (const peer of [first, second])
+      expect((await peer.get('cart', { r: 2 })).texts.toSorted()).toEqual([
+        'milk, bread',
+        'milk, eggs'
+      ])
     const siblings = await second.get('cart')
-    expect(siblings.siblings.map(({ writer }) => writer).toSorted()).toEqual([first.peerId, second.peerId].toSorted())
+    expect(siblings.siblings.map(({ writer }) => writer).toSorted()).toEqual(
+      [first.peerId, second.peerId].toSorted()
+    )
     await second.put('cart', siblings.context, 'milk, bread, eggs', { w: 2 })
     expect((await first.get('cart')).texts).toEqual(['milk, bread, eggs'])
     expect(first.status()).toMatchObject({ state: 'up', hints: [] })
@@ -50,7 +65,11 @@ describe('a cut network', () => {
     expect(error.details['dot']).toMatch(/^[0-9a-f]{24}:1$/)
     expect(await first.get('k')).toMatchObject({ texts: ['v'], from: 'kept' })
     const read = await errorOf(() => first.get('k', { r: 2 }))
-    expect(read).toMatchObject({ code: 'ERR_READ_QUORUM', outcome: 'none', details: { needed: 2, replied: [first.peerId] } })
+    expect(read).toMatchObject({
+      code: 'ERR_READ_QUORUM',
+      outcome: 'none',
+      details: { needed: 2, replied: [first.peerId] }
+    })
     expect(read.details['values']).toEqual([new TextEncoder().encode('v')])
   })
 })
@@ -108,13 +127,16 @@ describe('a restart', () => {
     const storage = await temporaryFolder()
     const before = await startPeer({ storage })
     const { peerId, replicaId } = before
-    await Promise.all(Array.from({ length: 50 }, (_, index) => before.put(`k${index}`, undefined, `v${index}`)))
+    await Promise.all(
+      Array.from({ length: 50 }, (_, index) => before.put(`k${index}`, undefined, `v${index}`))
+    )
     const { context } = await before.get('k0')
     await before.stop()
     const after = await startPeer({ storage })
     expect(after).toMatchObject({ peerId, replicaId })
     await expect.poll(() => after.status().keys, { timeout: 10_000 }).toBe(50)
-    for (let index = 0; index < 50; index++) expect((await after.get(`k${index}`)).texts).toEqual([`v${index}`])
+    for (let index = 0; index < 50; index++)
+      expect((await after.get(`k${index}`)).texts).toEqual([`v${index}`])
     await after.put('k0', context, 'superseded over a restart')
     expect((await after.get('k0')).texts).toEqual(['superseded over a restart'])
     expect(after.members().find(({ self }) => self)?.incarnation).toBe(1)
@@ -168,7 +190,10 @@ describe('peers of different configurations', () => {
     const first = await startPeer()
     const refused = nextEvent(first, 'peer:refused')
     const error = await errorOf(() => startPeer({ ...other, join: [addressOf(first)] }))
-    expect([error.code, (await refused).code]).toEqual(['ERR_CLUSTER_CONFIG_MISMATCH', 'ERR_CLUSTER_CONFIG_MISMATCH'])
+    expect([error.code, (await refused).code]).toEqual([
+      'ERR_CLUSTER_CONFIG_MISMATCH',
+      'ERR_CLUSTER_CONFIG_MISMATCH'
+    ])
     for (const { message } of [error, await refused]) {
       expect(message).toContain(what)
       expect(message).toContain(own)
@@ -196,8 +221,13 @@ describe('leaving', () => {
     expect(atTheEnd).toBe(0)
     expect(third.status().state).toBe('stopped')
     for (const key of keys) expect((await first.get(key)).texts).toEqual([key])
-    expect(first.members().find(({ peerId }) => peerId === third.peerId)).toMatchObject({ status: 'left', partitionsOwned: 0 })
-    expect([...(await keyTexts(first)), ...(await keyTexts(second))].toSorted()).toEqual(keys.toSorted())
+    expect(first.members().find(({ peerId }) => peerId === third.peerId)).toMatchObject({
+      status: 'left',
+      partitionsOwned: 0
+    })
+    expect([...(await keyTexts(first)), ...(await keyTexts(second))].toSorted()).toEqual(
+      keys.toSorted()
+    )
   })
 
   test('the wait for a leave can be aborted, and the peer keeps handing off its copies', async () => {
@@ -229,9 +259,15 @@ describe('joining', () => {
     const second = await startPeer()
     expect(second.ring().digest).not.toBe(first.ring().digest)
     second.join([addressOf(first)])
-    await Promise.all([until(first, () => reachableMembers(first) === 2), until(second, () => reachableMembers(second) === 2)])
+    await Promise.all([
+      until(first, () => reachableMembers(first) === 2),
+      until(second, () => reachableMembers(second) === 2)
+    ])
     expect(second.ring().digest).toBe(first.ring().digest)
-    expect(second.members().find(({ peerId }) => peerId === first.peerId)).toMatchObject({ status: 'up', connection: { transport: 'tcp' } })
+    expect(second.members().find(({ peerId }) => peerId === first.peerId)).toMatchObject({
+      status: 'up',
+      connection: { transport: 'tcp' }
+    })
   })
 
   test('a newcomer gets the keys that it owns from then on, before it is up', async () => {
@@ -262,10 +298,12 @@ describe('stopping', () => {
     const settled = await Promise.allSettled(writes)
     await stopped
     await peer.stop()
-    for (const each of settled) if (each.status === 'rejected') expect(each.reason).toMatchObject({ code: 'ERR_CLOSED' })
+    for (const each of settled)
+      if (each.status === 'rejected') expect(each.reason).toMatchObject({ code: 'ERR_CLOSED' })
     const again = await startPeer({ storage })
     const kept = new Set(await keyTexts(again))
-    for (const [index, each] of settled.entries()) if (each.status === 'fulfilled') expect(kept).toContain(`k${index}`)
+    for (const [index, each] of settled.entries())
+      if (each.status === 'fulfilled') expect(kept).toContain(`k${index}`)
     expect(settled.some(({ status }) => status === 'fulfilled')).toBe(true)
   })
 

@@ -2,7 +2,14 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import type { Peer } from '../../../src/entry/nodejs.ts'
-import { addressOf, errorOf, nextEvent, pullFolder, startPeer, temporaryFolder } from '../../setup/peers.ts'
+import {
+  addressOf,
+  errorOf,
+  nextEvent,
+  pullFolder,
+  startPeer,
+  temporaryFolder
+} from '../../setup/peers.ts'
 
 async function deadAddress(): Promise<string> {
   const gone = await startPeer()
@@ -15,12 +22,19 @@ async function deadAddress(): Promise<string> {
 async function complaintOf(peer: Peer): Promise<object> {
   await expect.poll(() => peer.status().joinFailures, { timeout: 20_000 }).toHaveLength(1)
   const { state, joinFailures } = peer.status()
-  return { state, sync: peer.sync().snapshot(), failures: joinFailures.map(({ address, reason }) => ({ address, reason })) }
+  return {
+    state,
+    sync: peer.sync().snapshot(),
+    failures: joinFailures.map(({ address, reason }) => ({ address, reason }))
+  }
 }
 
 test('a peer that is given a dead address by join() says what it says for the option join', async () => {
   const address = await deadAddress()
-  const [early, late] = [await startPeer({ durable: false, join: address, timeoutMs: 200 }), await startPeer({ durable: false })]
+  const [early, late] = [
+    await startPeer({ durable: false, join: address, timeoutMs: 200 }),
+    await startPeer({ durable: false })
+  ]
   expect(late.status()).toMatchObject({ state: 'up', joinFailures: [] })
   late.join(address)
   const expected = await complaintOf(early)

@@ -4,12 +4,19 @@ import { errorOf, nextEvent, reachableMembers, startCluster, until } from '../..
 
 const text = { codec: json<string>(), merge: (values: readonly string[]) => values.join() }
 
-/** Deletes a value that only an unreachable peer has. Returns what is left after the network heals. */
-async function deleteUnmet(remove: (peer: Peer, context: Uint8Array) => Promise<{ readonly existed: boolean }>): Promise<unknown> {
+/**
+ * Deletes a value that only an unreachable peer has. Returns what is left after the network heals.
+ */
+async function deleteUnmet(
+  remove: (peer: Peer, context: Uint8Array) => Promise<{ readonly existed: boolean }>
+): Promise<unknown> {
   const [ada, ben] = await startCluster(3)
   if (ada === undefined || ben === undefined) return undefined
   ada.cutNetwork(true)
-  await Promise.all([until(ada, () => reachableMembers(ada) === 1), until(ben, () => reachableMembers(ben) === 2)])
+  await Promise.all([
+    until(ada, () => reachableMembers(ada) === 1),
+    until(ben, () => reachableMembers(ben) === 2)
+  ])
   await ada.put(['notes', 'a'], undefined, '"secret"', { w: 1 })
   const { context } = await ada.get(['notes', 'a'], { r: 1 })
   const { existed } = await remove(ben, context)
@@ -21,13 +28,23 @@ async function deleteUnmet(remove: (peer: Peer, context: Uint8Array) => Promise<
 
 describe('a delete of a value that no reachable peer has', () => {
   test('is written when its context covers the value, which does not come back', async () => {
-    expect(await deleteUnmet((peer, context) => peer.delete(['notes', 'a'], asContext(context)))).toEqual({ existed: true, left: [] })
+    expect(
+      await deleteUnmet((peer, context) => peer.delete(['notes', 'a'], asContext(context)))
+    ).toEqual({ existed: true, left: [] })
   })
 
   test('works the same through a collection, and with force', async () => {
     const removed = { existed: true, left: [] }
-    expect(await deleteUnmet((peer, context) => peer.collection('notes', text).delete('a', asContext(context)))).toEqual(removed)
-    expect(await deleteUnmet((peer, context) => peer.delete(['notes', 'a'], asContext(context), { force: true }))).toEqual(removed)
+    expect(
+      await deleteUnmet((peer, context) =>
+        peer.collection('notes', text).delete('a', asContext(context))
+      )
+    ).toEqual(removed)
+    expect(
+      await deleteUnmet((peer, context) =>
+        peer.delete(['notes', 'a'], asContext(context), { force: true })
+      )
+    ).toEqual(removed)
   })
 })
 
@@ -38,8 +55,12 @@ describe('a delete', () => {
     const requestId = 'ab'.repeat(16)
     await ada.put('k', undefined, 'v')
     const { context } = await ada.get('k')
-    for (const peer of [ada, ben, ada]) expect(await peer.delete('k', context, { requestId })).toMatchObject({ existed: true })
-    for (const peer of [ben, ada]) expect(await peer.delete('k', undefined, { requestId, force: true })).toMatchObject({ existed: true })
+    for (const peer of [ada, ben, ada])
+      expect(await peer.delete('k', context, { requestId })).toMatchObject({ existed: true })
+    for (const peer of [ben, ada])
+      expect(await peer.delete('k', undefined, { requestId, force: true })).toMatchObject({
+        existed: true
+      })
     expect((await ben.get('k')).siblings).toMatchObject([{ value: undefined }])
   })
 
@@ -50,7 +71,9 @@ describe('a delete', () => {
     const { context } = await ada.get('k')
     await ada.delete('k', context)
     expect(await ben.delete('k', context)).toMatchObject({ existed: false })
-    expect(await ben.delete('never', (await ben.get('never')).context)).toMatchObject({ existed: false })
+    expect(await ben.delete('never', (await ben.get('never')).context)).toMatchObject({
+      existed: false
+    })
     expect(ben.status().keys).toBe(1)
   })
 
@@ -58,6 +81,9 @@ describe('a delete', () => {
     const [ada] = await startCluster(1)
     if (ada === undefined) return
     await ada.put('k', undefined, 'v')
-    expect(await errorOf(() => ada.delete('k', undefined))).toMatchObject({ code: 'ERR_CONTEXT_REQUIRED', outcome: 'none' })
+    expect(await errorOf(() => ada.delete('k', undefined))).toMatchObject({
+      code: 'ERR_CONTEXT_REQUIRED',
+      outcome: 'none'
+    })
   })
 })

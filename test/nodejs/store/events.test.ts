@@ -10,7 +10,9 @@ describe('listeners', () => {
     peer.addEventListener('key:changed', () => {
       throw new Error('mine')
     })
-    peer.addEventListener('key:changed', ({ detail }) => heard.push(new TextDecoder().decode(detail.key)))
+    peer.addEventListener('key:changed', ({ detail }) =>
+      heard.push(new TextDecoder().decode(detail.key))
+    )
     const reported = nextEvent(peer, 'error')
     await peer.put('k', undefined, 'v')
     expect(await reported).toMatchObject({
@@ -49,7 +51,9 @@ describe('listeners', () => {
     const peer = await startPeer()
     const echoed = nextEvent(peer, 'key:changed').then(() => undefined)
     const echo = Promise.withResolvers<unknown>()
-    peer.addEventListener('key:changed', () => echo.resolve(peer.put('echo', undefined, 'v')), { once: true })
+    peer.addEventListener('key:changed', () => echo.resolve(peer.put('echo', undefined, 'v')), {
+      once: true
+    })
     await peer.put('k', undefined, 'v')
     await Promise.all([echoed, echo.promise])
     expect((await peer.get('echo')).texts).toEqual(['v'])
@@ -63,7 +67,9 @@ describe('listeners', () => {
     peer.addEventListener('network:cut', () => heard.push('once'), { once: true })
     peer.addEventListener('network:cut', removed)
     peer.addEventListener('network:cut', () => heard.push('aborted'), { signal: aborting.signal })
-    peer.addEventListener('network:cut', () => heard.push('aborted before'), { signal: AbortSignal.abort() })
+    peer.addEventListener('network:cut', () => heard.push('aborted before'), {
+      signal: AbortSignal.abort()
+    })
     peer.addEventListener('network:cut', ({ detail }) => heard.push(`cut ${detail.cut}`))
     peer.removeEventListener('network:cut', removed)
     aborting.abort()
@@ -81,7 +87,11 @@ describe('listeners', () => {
     ['a signal that is none', 'error', silent, { signal: {} }]
   ])('%s is refused', async (_what, name, listener, options) => {
     const peer = await startPeer()
-    expect(await errorOf(() => peer.addEventListener(name as 'error', listener as () => void, options as never))).toMatchObject({
+    expect(
+      await errorOf(() =>
+        peer.addEventListener(name as 'error', listener as () => void, options as never)
+      )
+    ).toMatchObject({
       code: 'ERR_OPTIONS'
     })
   })

@@ -1,4 +1,7 @@
-/** A peer of release ab2b810 is met on the wire. Its part is played with the frames that the real release sent. */
+/**
+ * A peer of release ab2b810 is met on the wire. Its part is played with the frames that the real
+ * release sent.
+ */
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { noise } from '@libp2p/noise'
 import { tcp } from '@libp2p/tcp'
@@ -6,12 +9,22 @@ import { yamux } from '@libp2p/yamux'
 import { createLibp2p } from 'libp2p'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { laneProtocols } from '../../../src/adapters/libp2p/frame.ts'
-import { authorityOf, createKey, createSecret, issueTicket, type Logger, type PeerOptions } from '../../../src/entry/nodejs.ts'
+import {
+  authorityOf,
+  createKey,
+  createSecret,
+  issueTicket,
+  type Logger,
+  type PeerOptions
+} from '../../../src/entry/nodejs.ts'
 import { addressOf, errorOf, nextEvent, startPeer, temporaryFolder } from '../../setup/peers.ts'
 import { rudeGuest } from '../../setup/rude-guest.ts'
 import { until } from '../../setup/until.ts'
 
-/** The recorded peer had this seed, and its cluster was called `test`. So nothing but its release is wrong with it. */
+/**
+ * The recorded peer had this seed, and its cluster was called `test`. So nothing but its release is
+ * wrong with it.
+ */
 const seed = new Uint8Array(32).fill(7)
 const hello = Buffer.from(
   'AAAAsQEI34ydjqs0EgjSqVHkNYsG9xqcAQgBEAEaBHRlc3QggAgoAzKKAQo0MTJEM0tvb1dSYXdQYnhQdFAxZVphSnB1bUdueVdYMkRjVXlkM1JRbnlkcjNlQXRvNEF6NxAB' +
@@ -23,10 +36,15 @@ const refusal = Buffer.from(
   'AAAAUgMKEkVSUl9XSVJFX01BTEZPUk1FRBI7VGhlIGJ5dGVzIGFyZSBub3QgYSB2YWxpZCBtZXNzYWdlOiBmaWVsZCAwIGlzIG91dCBvZiBvcmRlci4=',
   'base64'
 )
-const named = expect.stringMatching(/^(?!.*secret).*release ab2b810.*upgrade it.*docs\/upgrading\.md/)
+const named = expect.stringMatching(
+  /^(?!.*secret).*release ab2b810.*upgrade it.*docs\/upgrading\.md/
+)
 const namedRefusal = { code: 'ERR_WIRE_UNSUPPORTED', message: named }
 
-/** Listens as that release does: it says hello at once, refuses the answer, and is the first to hang up. Returns its address. */
+/**
+ * Listens as that release does: it says hello at once, refuses the answer, and is the first to hang
+ * up. Returns its address.
+ */
 async function listeningOldPeer(): Promise<string> {
   const host = await createLibp2p({
     privateKey: await generateKeyPairFromSeed('Ed25519', seed),
@@ -39,7 +57,8 @@ async function listeningOldPeer(): Promise<string> {
   await host.handle(laneProtocols.request, (stream, connection) => {
     stream.send(Buffer.concat([hello, refusal]))
     stream.addEventListener('message', ({ data }) => {
-      if (Buffer.from(data.subarray()).includes('ERR_')) connection.abort(new Error('Both ends have refused.'))
+      if (Buffer.from(data.subarray()).includes('ERR_'))
+        connection.abort(new Error('Both ends have refused.'))
     })
   })
   return String(host.getMultiaddrs()[0])
@@ -53,7 +72,13 @@ const key = createKey()
 const clusters: readonly (readonly [string, Partial<PeerOptions>])[] = [
   ['no secret', {}],
   ['a secret', { secret: createSecret() }],
-  ['an authority', { authority: authorityOf(key), ticket: ({ peerId }) => issueTicket(key, { cluster: 'test', peerId, role: 'operator' }) }]
+  [
+    'an authority',
+    {
+      authority: authorityOf(key),
+      ticket: ({ peerId }) => issueTicket(key, { cluster: 'test', peerId, role: 'operator' })
+    }
+  ]
 ]
 
 describe.each(clusters)('in a cluster with %s', (_kind, options) => {
@@ -67,9 +92,18 @@ describe.each(clusters)('in a cluster with %s', (_kind, options) => {
     const before = await startPeer({ ...options, storage })
     await before.put('cart', null, 'milk')
     await before.stop()
-    const peer = await startPeer({ ...options, storage, join: [await listeningOldPeer()], logger: recordingLogger(warnings) })
+    const peer = await startPeer({
+      ...options,
+      storage,
+      join: [await listeningOldPeer()],
+      logger: recordingLogger(warnings)
+    })
     await until(() => peer.status().joinFailures.length > 0)
-    expect(peer.status()).toMatchObject({ refusal: namedRefusal, joinFailures: [{ reason: 'refused', message: named }], connections: [] })
+    expect(peer.status()).toMatchObject({
+      refusal: namedRefusal,
+      joinFailures: [{ reason: 'refused', message: named }],
+      connections: []
+    })
     expect(warnings).toContainEqual(expect.objectContaining(namedRefusal))
   })
 
@@ -90,5 +124,8 @@ describe.each(clusters)('in a cluster with %s', (_kind, options) => {
 test('a wrong secret is still named as a wrong secret', async () => {
   const join = [addressOf(await startPeer({ secret: createSecret() }))]
   const error = await errorOf(() => startPeer({ secret: createSecret(), join }))
-  expect(error).toMatchObject({ code: 'ERR_NOT_ADMITTED', message: expect.stringMatching(/^(?!.*ab2b810).*does not know the secret/) })
+  expect(error).toMatchObject({
+    code: 'ERR_NOT_ADMITTED',
+    message: expect.stringMatching(/^(?!.*ab2b810).*does not know the secret/)
+  })
 })

@@ -7,7 +7,9 @@ import { helloSeal } from '../../../src/store/engine/hello-seal.ts'
 import { testRandom } from '../../setup/network-peers.ts'
 import { errorOf } from '../../setup/peers.ts'
 
-const [older, newer, foreign] = await Promise.all([1, 2, 3].map(() => clusterKey(createSecret(), 'shop')))
+const [older, newer, foreign] = await Promise.all(
+  [1, 2, 3].map(() => clusterKey(createSecret(), 'shop'))
+)
 const [ada, ben] = ['ada', 'ben'] as unknown as readonly [PeerId, PeerId]
 const hello = encodeUtf8('hello')
 const sealed = (...keys: readonly (typeof older)[]): ReturnType<typeof helloSeal> =>
@@ -27,11 +29,15 @@ describe('a sealed hello', () => {
 
   test('is invalid when another peer replays it, or when it was altered', async () => {
     const bytes = sealed(newer).close(ada, hello)
-    expect(await errorOf(() => sealed(newer).open(ben, bytes))).toMatchObject({ code: 'ERR_NOT_ADMITTED' })
+    expect(await errorOf(() => sealed(newer).open(ben, bytes))).toMatchObject({
+      code: 'ERR_NOT_ADMITTED'
+    })
     for (let place = 0; place < bytes.length; place++) {
       const altered = bytes.slice()
       altered[place] = (altered[place] ?? 0) ^ 1
-      expect(await errorOf(() => sealed(newer).open(ada, altered))).toMatchObject({ code: 'ERR_NOT_ADMITTED' })
+      expect(await errorOf(() => sealed(newer).open(ada, altered))).toMatchObject({
+        code: 'ERR_NOT_ADMITTED'
+      })
     }
   })
 

@@ -3,7 +3,8 @@ import { json } from '../../../src/entry/nodejs.ts'
 import { errorOf } from '../../setup/peers.ts'
 import { throwing, trap } from './traps.ts'
 
-const nested = (depth: number): unknown => Array.from({ length: depth }).reduce<unknown>(inner => [inner], 0)
+const nested = (depth: number): unknown =>
+  Array.from({ length: depth }).reduce<unknown>(inner => [inner], 0)
 
 describe('the JSON codec', () => {
   const cycle: Record<string, unknown> = {}
@@ -37,8 +38,12 @@ describe('the JSON codec', () => {
   test('takes 64 levels and no more', async () => {
     const codec = json<unknown>()
     expect(codec.decode(codec.encode(nested(64)))).toEqual(nested(64))
-    expect(await errorOf(() => codec.encode(nested(65)))).toMatchObject({ code: 'ERR_VALUE_TOO_DEEP' })
-    expect(await errorOf(() => codec.encode(nested(10_000)))).toMatchObject({ code: 'ERR_VALUE_TOO_DEEP' })
+    expect(await errorOf(() => codec.encode(nested(65)))).toMatchObject({
+      code: 'ERR_VALUE_TOO_DEEP'
+    })
+    expect(await errorOf(() => codec.encode(nested(10_000)))).toMatchObject({
+      code: 'ERR_VALUE_TOO_DEEP'
+    })
   })
 
   test('an own __proto__ stays an own property', () => {

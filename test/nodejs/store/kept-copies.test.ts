@@ -3,7 +3,12 @@ import { equalBytes } from '../../../src/core/bytes.ts'
 import { actorOf, type ReplicaId, type RequestId } from '../../../src/core/identifiers.ts'
 import { itemKey } from '../../../src/core/ring/two-part-key.ts'
 import { emptyContext } from '../../../src/core/versions/causal-context.ts'
-import { emptyRecord, isDeleted, mergeRecords, type WholeRecord } from '../../../src/core/versions/record.ts'
+import {
+  emptyRecord,
+  isDeleted,
+  mergeRecords,
+  type WholeRecord
+} from '../../../src/core/versions/record.ts'
 import { putSibling } from '../../../src/core/versions/puts.ts'
 import { memoryStorage, type Storage } from '../../../src/entry/nodejs.ts'
 import { keptKey } from '../../../src/protocol/machine/storage-layout.ts'
@@ -17,17 +22,32 @@ import { rottingStorage } from '../../setup/rotting-storage.ts'
 const actor = actorOf('0123456789abcdef' as ReplicaId, 1)
 const request = 'a'.repeat(32) as RequestId
 
-/** The record of a key that was written once; a value of 2,000 bytes, so that a copy counts about as much. */
+/**
+ * The record of a key that was written once; a value of 2,000 bytes, so that a copy counts about as
+ * much.
+ */
 function written(counter: number): WholeRecord {
   const dot = { actor, counter }
-  return putSibling(emptyRecord, emptyContext, { dot, request, wallTime: 0, clusterMs: 1, value: new Uint8Array(2000) })
+  return putSibling(emptyRecord, emptyContext, {
+    dot,
+    request,
+    wallTime: 0,
+    clusterMs: 1,
+    value: new Uint8Array(2000)
+  })
 }
 
 /** The same, deleted by somebody who has seen it. */
 function deleted(counter: number): WholeRecord {
   const before = written(counter)
   const dot = { actor, counter: counter + 100 }
-  return putSibling(before, before.context, { dot, request: 'b'.repeat(32) as RequestId, wallTime: 0, clusterMs: 1, value: undefined })
+  return putSibling(before, before.context, {
+    dot,
+    request: 'b'.repeat(32) as RequestId,
+    wallTime: 0,
+    clusterMs: 1,
+    value: undefined
+  })
 }
 
 async function opened(storage: Storage): Promise<Storage> {
@@ -44,7 +64,11 @@ const five = ['a', 'b', 'c', 'd', 'e']
 
 describe('kept copies', () => {
   test('do not take an old value from the replica for a key that was found absent since', async () => {
-    const kept = new KeptCopies(await opened(memoryStorage()), { ...virtualClock(), wallMs: () => 60_000 }, 100_000)
+    const kept = new KeptCopies(
+      await opened(memoryStorage()),
+      { ...virtualClock(), wallMs: () => 60_000 },
+      100_000
+    )
     await kept.load()
     kept.keep(bytes('a'), emptyRecord)
     for (const key of ['a', 'b']) await kept.dropped(bytes(key), written(1))
@@ -84,7 +108,9 @@ describe('kept copies', () => {
     expect(await known(kept, five)).toEqual(['c', 'd', 'e'])
     await others.write([{ type: 'put', key: bytes('y'), value: new Uint8Array(7900) }])
     expect(await known(kept, five)).toEqual([])
-    await expect(others.write([{ type: 'put', key: bytes('z'), value: new Uint8Array(200) }])).rejects.toMatchObject({ code: 'ERR_QUOTA' })
+    await expect(
+      others.write([{ type: 'put', key: bytes('z'), value: new Uint8Array(200) }])
+    ).rejects.toMatchObject({ code: 'ERR_QUOTA' })
     kept.keep(bytes('a'), written(1))
     await kept.written()
     expect(await known(kept, five)).toEqual([])
@@ -97,7 +123,10 @@ describe('kept copies', () => {
     kept.keep(bytes('empty'), emptyRecord)
     kept.keep(bytes('a'), written(1))
     await kept.written()
-    expect([await kept.find(bytes('empty')), await kept.find(bytes('unknown'))]).toEqual([emptyRecord, undefined])
+    expect([await kept.find(bytes('empty')), await kept.find(bytes('unknown'))]).toEqual([
+      emptyRecord,
+      undefined
+    ])
     storage.rot(keptKey(bytes('a')))
     expect(await kept.find(bytes('a'))).toBeUndefined()
     const again = new KeptCopies(storage, virtualClock(), 1_000_000)
@@ -132,7 +161,11 @@ describe('kept copies', () => {
     kept.keep(bytes('a'), { context: written(1).context, siblings: large })
     await kept.written()
     const others = kept.makingRoom()
-    await Promise.all(['x', 'y'].map(async key => others.write([{ type: 'put', key: bytes(key), value: new Uint8Array(4000) }])))
+    await Promise.all(
+      ['x', 'y'].map(async key =>
+        others.write([{ type: 'put', key: bytes(key), value: new Uint8Array(4000) }])
+      )
+    )
     expect(await known(kept, ['a'])).toEqual([])
   })
 
@@ -177,7 +210,9 @@ describe('a list with a cursor', () => {
   const list = bytes('list')
   const items = five.slice(0, 3).map(item => itemKey(list, bytes(item)))
 
-  async function keeping(bytesMax: number): Promise<{ readonly storage: Storage; readonly kept: KeptCopies }> {
+  async function keeping(
+    bytesMax: number
+  ): Promise<{ readonly storage: Storage; readonly kept: KeptCopies }> {
     const storage = await opened(memoryStorage())
     const kept = new KeptCopies(storage, virtualClock(), bytesMax)
     await kept.load()
@@ -198,7 +233,12 @@ describe('a list with a cursor', () => {
     for (const key of ['f', 'g']) kept.keep(bytes(key), written(9))
     await kept.written()
     expect([kept.items(list).size, kept.cursor(list), kept.spans(list)]).toEqual([0, undefined, []])
-    expect(await storage.read([cursorKey(list), ...items.map(keptKey)])).toEqual([undefined, undefined, undefined, undefined])
+    expect(await storage.read([cursorKey(list), ...items.map(keptKey)])).toEqual([
+      undefined,
+      undefined,
+      undefined,
+      undefined
+    ])
   })
 
   test('keeps the cursor over a restart, unless an earlier release has removed the mark', async () => {
@@ -211,14 +251,20 @@ describe('a list with a cursor', () => {
     }
     expect(await cursorAtStart()).toEqual(bytes('cursor'))
     await storage.write([{ type: 'delete', key: keptKey(markOf({ list })) }])
-    expect([await cursorAtStart(), await storage.read([cursorKey(list)])]).toEqual([undefined, [undefined]])
+    expect([await cursorAtStart(), await storage.read([cursorKey(list)])]).toEqual([
+      undefined,
+      [undefined]
+    ])
   })
 
   test('gets a new cursor only with the last of the commits that a large page takes', async () => {
     const { storage, kept } = await keeping(10_000_000)
     const hasCursor: boolean[] = []
     const write = storage.write.bind(storage)
-    storage.write = batch => (hasCursor.push(batch.some(({ key }) => equalBytes(key, cursorKey(list)))), write(batch))
+    storage.write = batch => (
+      hasCursor.push(batch.some(({ key }) => equalBytes(key, cursorKey(list)))),
+      write(batch)
+    )
     for (let item = 0; item < 1500; item++) kept.keep(itemKey(list, bytes(`${item}`)), written(1))
     kept.keepCursor(list, bytes('later'))
     await kept.written()

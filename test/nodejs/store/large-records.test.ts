@@ -8,13 +8,24 @@ import { withValueRows } from '../../../src/protocol/replica/value-rows.ts'
 import { rowKey, type LocalRow } from '../../../src/protocol/machine/storage-layout.ts'
 import { encodeRow } from '../../../src/protocol/machine/row-encoding.ts'
 import { long } from '../../setup/sample.ts'
-import { bytes, errorOf, startCluster, startPeer, temporaryFolder, until } from '../../setup/peers.ts'
+import {
+  bytes,
+  errorOf,
+  startCluster,
+  startPeer,
+  temporaryFolder,
+  until
+} from '../../setup/peers.ts'
 
 const valuesOfPeer = 7
-const names = (values: readonly Uint8Array[]): readonly string[] => values.map(value => `${value[0]}.${value[1]} ${value.length}`).sort()
+const names = (values: readonly Uint8Array[]): readonly string[] =>
+  values.map(value => `${value[0]}.${value[1]} ${value.length}`).sort()
 const owes = (peer: Peer): boolean => peer.status().hints.length > 0
 
-/** Siblings over libp2p and from LevelDB folders: 35 MiB, which is more than a message, a row and a queue take. */
+/**
+ * Siblings over libp2p and from LevelDB folders: 35 MiB, which is more than a message, a row and a
+ * queue take.
+ */
 test(
   'siblings that peers wrote while partitioned are all read after they meet, and by an owner alone after its restart',
   { ...long, timeout: 180_000 },
@@ -33,7 +44,10 @@ test(
     }
     for (const peer of peers) peer.cutNetwork(false)
     for (const peer of peers) await until(peer, () => !owes(peer))
-    for (const peer of peers) expect(names((await peer.get('album', { r: 3, timeoutMs: 60_000 })).values)).toEqual(names(written))
+    for (const peer of peers)
+      expect(names((await peer.get('album', { r: 3, timeoutMs: 60_000 })).values)).toEqual(
+        names(written)
+      )
 
     const owner = peers.findIndex(peer => peer.place('album').owners.includes(peer.status().peerId))
     for (const peer of peers) await peer.stop()
@@ -59,7 +73,10 @@ async function storeValues(storage: Storage, key: string, count: number): Promis
   const copy = { epoch: 1, minted: 0, record: siblingsAlone(siblings) }
   const { row, operations } = withValueRows(bytes(key), undefined, copy, partBytesMaxDefault)
   await storage.open()
-  await storage.write([...operations, { type: 'put', key: rowKey(bytes(key)), value: encodeRow(row as LocalRow) }])
+  await storage.write([
+    ...operations,
+    { type: 'put', key: rowKey(bytes(key)), value: encodeRow(row as LocalRow) }
+  ])
   await storage.close()
 }
 
@@ -70,8 +87,15 @@ test('if a key has more values than a read returns, the first can be merged and 
   const peer = await startPeer({ storage })
   const error = await errorOf(() => peer.get('album', { timeoutMs: 20_000 }))
   expect(error).toMatchObject({ code: 'ERR_TOO_MANY_SIBLINGS', outcome: 'none' })
-  const { values, context } = error.details as { readonly values: readonly Uint8Array[]; readonly context: Uint8Array }
-  expect(values.map(value => value[0])).toEqual(Array.from({ length: readable }, (_, index) => index))
+  const { values, context } = error.details as {
+    readonly values: readonly Uint8Array[]
+    readonly context: Uint8Array
+  }
+  expect(values.map(value => value[0])).toEqual(
+    Array.from({ length: readable }, (_, index) => index)
+  )
   await peer.put('album', asContext(context), 'merged')
-  expect((await peer.get('album')).values.map(value => value.length).toSorted((a, b) => a - b)).toEqual([6, valueBytesMax, valueBytesMax])
+  expect(
+    (await peer.get('album')).values.map(value => value.length).toSorted((a, b) => a - b)
+  ).toEqual([6, valueBytesMax, valueBytesMax])
 })

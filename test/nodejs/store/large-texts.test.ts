@@ -10,7 +10,11 @@ test('a large value becomes text only when that is asked for, and its copies hav
   const feed = peer.changes('files')[Symbol.asyncIterator]()
   const { changes } = (await feed.next()).value as ListChanges
   await feed.return?.()
-  for (const read of [await peer.get(['files', 'a']), (await peer.range('files')).entries[0], changes[0]]) {
+  for (const read of [
+    await peer.get(['files', 'a']),
+    (await peer.range('files')).entries[0],
+    changes[0]
+  ]) {
     expect(Object.getOwnPropertyDescriptor(read?.siblings[0], 'text')).not.toHaveProperty('value')
     expect(structuredClone(read)).toMatchObject({ texts: [value], siblings: [{ text: value }] })
   }

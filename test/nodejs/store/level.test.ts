@@ -1,4 +1,7 @@
-/** `dynamesh/level`: the suite of `abstract-level` on real peers, and what only a cluster can show on simulated ones. */
+/**
+ * `dynamesh/level`: the suite of `abstract-level` on real peers, and what only a cluster can show
+ * on simulated ones.
+ */
 import { createRequire } from 'node:module'
 import tape from 'tape'
 import { expect, test } from 'vitest'
@@ -28,7 +31,11 @@ test('the suite that abstract-level publishes passes', { ...long, timeout: 180_0
     if (row.ok) passed += 1
     else failures.push({ title, ...row })
   })
-  suite({ test: harness, factory: options => new DynameshLevel(peers[databases % peers.length] as Peer, `db${databases++}`, options) })
+  suite({
+    test: harness,
+    factory: options =>
+      new DynameshLevel(peers[databases % peers.length] as Peer, `db${databases++}`, options)
+  })
   // The suite tells the type of each compared value by calls that throw.
   await withoutStacks(() => new Promise(resolve => rows.on('end', resolve)))
   console.log(`abstract-level: ${passed} assertions passed, ${failures.length} failed`)
@@ -38,9 +45,17 @@ test('the suite that abstract-level publishes passes', { ...long, timeout: 180_0
 
 async function simulated(options: ClusterOptions = {}) {
   const cluster = await simulateCluster({ trace: false, ...options })
-  const at = async <Answer>(index: number, use: (db: DynameshLevel, peer: Peer) => Promise<Answer>, given?: Options): Promise<Answer> => {
+  const at = async <Answer>(
+    index: number,
+    use: (db: DynameshLevel, peer: Peer) => Promise<Answer>,
+    given?: Options
+  ): Promise<Answer> => {
     const name = cluster.peers[index] as (typeof cluster.peers)[number]
-    return (await cluster.ask(name, async peer => ({ answer: await use(new DynameshLevel(peer, 'db', given), peer) }))).answer
+    return (
+      await cluster.ask(name, async peer => ({
+        answer: await use(new DynameshLevel(peer, 'db', given), peer)
+      }))
+    ).answer
   }
   const split = async (index: number): Promise<void> => {
     cluster.partition(cluster.peers.slice(0, index), cluster.peers.slice(index))
@@ -53,7 +68,8 @@ async function simulated(options: ClusterOptions = {}) {
   return { at, split, heal }
 }
 
-const puts = (keys: readonly string[], value = 'v') => keys.map(key => ({ type: 'put' as const, key, value }))
+const puts = (keys: readonly string[], value = 'v') =>
+  keys.map(key => ({ type: 'put' as const, key, value }))
 
 test('another peer reads many pages in both directions, and clears them', async () => {
   const { at } = await simulated()
@@ -95,10 +111,16 @@ test('of concurrent writes every peer shows the last, a delete too, and the othe
 })
 
 test('an offline device writes a key that it has never read, unless the quorum is strict', async () => {
-  const { at, split, heal } = await simulated({ peers: 4, replicas: 2, profile: index => ({ durable: index < 3 }) })
+  const { at, split, heal } = await simulated({
+    peers: 4,
+    replicas: 2,
+    profile: index => ({ durable: index < 3 })
+  })
   await split(3)
   expect((await errorOf(() => at(3, db => db.get('k')))).code).toBe('ERR_NOT_KNOWN_YET')
-  expect((await errorOf(() => at(3, db => db.put('k', 'strict'), { sloppy: false }))).code).toBe('ERR_READ_QUORUM')
+  expect((await errorOf(() => at(3, db => db.put('k', 'strict'), { sloppy: false }))).code).toBe(
+    'ERR_READ_QUORUM'
+  )
   await at(3, db => db.put('k', 'offline'))
   await heal()
   expect(await at(0, db => db.get('k'))).toBe('offline')
@@ -106,13 +128,17 @@ test('an offline device writes a key that it has never read, unless the quorum i
 
 test('a batch with a bad key writes nothing', async () => {
   const { at } = await simulated()
-  expect((await errorOf(() => at(0, db => db.batch(puts(['a', 'b'.repeat(2000)]))))).code).toBe('ERR_KEY_TOO_LARGE')
+  expect((await errorOf(() => at(0, db => db.batch(puts(['a', 'b'.repeat(2000)]))))).code).toBe(
+    'ERR_KEY_TOO_LARGE'
+  )
   expect(await at(0, db => db.keys().all())).toEqual([])
 })
 
 test('a batch that fails half way stays half written, and its error says so', async () => {
   const { at } = await simulated({ peers: 1, profile: () => ({ keysMax: 1 }) })
   await at(0, db => db.put('a', 'old'))
-  expect(await errorOf(() => at(0, db => db.batch(puts(['a', 'b'], 'new'))))).toMatchObject({ outcome: 'indeterminate' })
+  expect(await errorOf(() => at(0, db => db.batch(puts(['a', 'b'], 'new'))))).toMatchObject({
+    outcome: 'indeterminate'
+  })
   expect(await at(0, db => db.iterator().all())).toEqual([['a', 'new']])
 })

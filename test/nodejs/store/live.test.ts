@@ -1,6 +1,18 @@
-/** Live values and watches in the calling tab, over each link: what they share, what they keep, and when they show an own edit. */
+/**
+ * Live values and watches in the calling tab, over each link: what they share, what they keep, and
+ * when they show an own edit.
+ */
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { counter, encrypted, json, record, set, text, type Live, type Peer } from '../../../src/entry/nodejs.ts'
+import {
+  counter,
+  encrypted,
+  json,
+  record,
+  set,
+  text,
+  type Live,
+  type Peer
+} from '../../../src/entry/nodejs.ts'
 import { until } from '../../setup/until.ts'
 import { links, origin, twoTabs } from './origin.ts'
 import { nothingEscapes } from './traps.ts'
@@ -12,13 +24,23 @@ const tasks = (peer: Peer) => peer.collection('tasks', { of: task })
 const notes = (peer: Peer) => peer.collection('notes', { of: text() })
 const tea = { title: 'tea', likes: 0, tags: [] }
 
-/** Subscribes, and resolves after the first read with the list of all that is shown from then on, without repetitions. */
-async function screenOf<State extends { readonly isKnown: boolean; readonly from?: unknown }, Shown>(
-  live: Live<State>,
-  draw: (state: State) => Shown
-) {
+/**
+ * Subscribes, and resolves after the first read with the list of all that is shown from then on,
+ * without repetitions.
+ */
+async function screenOf<
+  State extends { readonly isKnown: boolean; readonly from?: unknown },
+  Shown
+>(live: Live<State>, draw: (state: State) => Shown) {
   const shown: Shown[] = []
-  onTestFinished(live.subscribe(state => state.isKnown && (shown.length === 0 || shown.at(-1) !== draw(state)) && shown.push(draw(state))))
+  onTestFinished(
+    live.subscribe(
+      state =>
+        state.isKnown &&
+        (shown.length === 0 || shown.at(-1) !== draw(state)) &&
+        shown.push(draw(state))
+    )
+  )
   // A kept copy may come first, and an edit is made within its call only to a current one.
   await until(() => shown.length > 0 && live.snapshot().from === 'owners')
   return shown
@@ -32,7 +54,9 @@ async function echoed(peer: Peer, list: string): Promise<void> {
 describe.each(links)('$link', ({ open }) => {
   test('put, update and delete change a list and an entry within their calls, and nothing goes back afterwards', async () => {
     const peer = await open()
-    const list = await screenOf(notes(peer).live(), ({ entries }) => entries.map(({ value }) => value).join())
+    const list = await screenOf(notes(peer).live(), ({ entries }) =>
+      entries.map(({ value }) => value).join()
+    )
     const entry = await screenOf(notes(peer).liveEntry('a'), ({ value = '' }) => value)
     const append = vi.fn((note = '') => `${note}!`)
     const calls = [
@@ -58,7 +82,11 @@ describe.each(links)('$link', ({ open }) => {
     const items = (await open()).collection('tasks', { of })
     await items.put('a', tea)
     const likes = await screenOf(items.liveEntry('a'), ({ value }) => value?.likes)
-    const like = (tag: string) => items.update('a', old => old && { ...old, likes: old.likes + 1, tags: [tag, ...old.tags.slice(0, 1)] })
+    const like = (tag: string) =>
+      items.update(
+        'a',
+        old => old && { ...old, likes: old.likes + 1, tags: [tag, ...old.tags.slice(0, 1)] }
+      )
     await Promise.all(['c', 'b', 'a'].map(like))
     await like('d')
     expect(likes).toEqual([0, 1, 2, 3, 4])
@@ -66,7 +94,10 @@ describe.each(links)('$link', ({ open }) => {
   })
 
   test('the writes of a collection with a codec are shown at once too, and one without a context beside what is there', async () => {
-    const words = (await open()).collection('words', { codec: json<string>(), merge: values => values.toSorted().join('+') })
+    const words = (await open()).collection('words', {
+      codec: json<string>(),
+      merge: values => values.toSorted().join('+')
+    })
     const { context } = await words.put('a', null, 'one')
     const shown = await screenOf(words.liveEntry('a'), ({ value }) => value)
     const calls = [words.put('a', context, 'two'), words.put('a', null, 'three')]
@@ -81,7 +112,8 @@ describe.each(links)('$link', ({ open }) => {
     const peer = await open()
     await tasks(peer).put('a', tea)
     const shown = await screenOf(tasks(peer).liveEntry('a'), ({ value }) => value?.likes)
-    const like = (signal?: AbortSignal) => tasks(peer).update('a', old => old && { ...old, likes: old.likes + 1 }, { signal })
+    const like = (signal?: AbortSignal) =>
+      tasks(peer).update('a', old => old && { ...old, likes: old.likes + 1 }, { signal })
     const giveUp = new AbortController()
     const calls = [like(), like(giveUp.signal), like()]
     giveUp.abort()
@@ -98,8 +130,12 @@ describe.each(links)('$link', ({ open }) => {
     const peer = await open()
     const shown = await screenOf(notes(peer).live(), ({ entries }) => entries.length)
     await expect(notes(peer).put('a', 1 as never)).rejects.toMatchObject({ code: 'ERR_VALUE_TYPE' })
-    await expect(notes(peer).put('a', 'one', { w: 99 })).rejects.toMatchObject({ code: 'ERR_QUORUM_RANGE' })
-    await expect(notes(peer).update('a', () => JSON.parse('{') as string)).rejects.toThrow(SyntaxError)
+    await expect(notes(peer).put('a', 'one', { w: 99 })).rejects.toMatchObject({
+      code: 'ERR_QUORUM_RANGE'
+    })
+    await expect(notes(peer).update('a', () => JSON.parse('{') as string)).rejects.toThrow(
+      SyntaxError
+    )
     expect(await notes(peer).update('a', () => undefined)).toBeUndefined()
     expect(shown).toEqual([0])
   })
@@ -109,7 +145,12 @@ describe.each(links)('$link', ({ open }) => {
     const live = notes(peer).liveEntry('a')
     const shown = await screenOf(live, ({ value }) => value)
     const next = Promise.withResolvers<unknown>()
-    onTestFinished(live.subscribe(({ value }) => value === 'one' && next.resolve(notes(peer).update('a', note => `${note} two`))))
+    onTestFinished(
+      live.subscribe(
+        ({ value }) =>
+          value === 'one' && next.resolve(notes(peer).update('a', note => `${note} two`))
+      )
+    )
     await Promise.all([notes(peer).put('a', 'one'), next.promise])
     expect([shown.at(-1), (await notes(peer).get('a')).value]).toEqual(['one two', 'one two'])
   })
@@ -119,7 +160,11 @@ describe.each(links)('$link', ({ open }) => {
     const live = notes(peer).live()
     onTestFinished(live.subscribe(() => undefined))
     const written = notes(peer).put('a', 'one')
-    expect(live.snapshot()).toMatchObject({ entries: [{ id: 'a', value: 'one' }], isKnown: false, isWhole: false })
+    expect(live.snapshot()).toMatchObject({
+      entries: [{ id: 'a', value: 'one' }],
+      isKnown: false,
+      isWhole: false
+    })
     await written
   })
 
@@ -127,7 +172,10 @@ describe.each(links)('$link', ({ open }) => {
     const peer = await open()
     const codec = json<string>()
     const decode = vi.fn(codec.decode)
-    const words = peer.collection('words', { codec: { ...codec, decode }, merge: 'last-write-wins' })
+    const words = peer.collection('words', {
+      codec: { ...codec, decode },
+      merge: 'last-write-wins'
+    })
     for (const id of 'abcde') await words.put(id, null, id)
     const [short, long] = [words.live({ limit: 2 }), words.live({ limit: 4 })]
     const stop = short.subscribe(() => undefined)
@@ -146,14 +194,20 @@ describe.each(links)('$link', ({ open }) => {
     await screenOf(notes(peer).live({ limit: 1 }), ({ entries }) => entries)
     for (const id of 'abc') await peer.put(['notes', id], null, id)
     const { value } = await peer.watchRange('notes', { limit: 3 })[Symbol.asyncIterator]().next()
-    expect(value).toMatchObject({ entries: [{ texts: ['a'] }, { texts: ['b'] }, { texts: ['c'] }], from: 'owners', isWhole: true })
+    expect(value).toMatchObject({
+      entries: [{ texts: ['a'] }, { texts: ['b'] }, { texts: ['c'] }],
+      from: 'owners',
+      isWhole: true
+    })
   })
 })
 
 test('what two tabs edit at the same moment is merged, and each change runs once', async () => {
   const tabs = await twoTabs()
   await tasks(tabs[0]).put('a', tea)
-  const screens = await Promise.all(tabs.map(tab => screenOf(tasks(tab).liveEntry('a'), ({ value }) => value?.likes ?? 0)))
+  const screens = await Promise.all(
+    tabs.map(tab => screenOf(tasks(tab).liveEntry('a'), ({ value }) => value?.likes ?? 0))
+  )
   const like = vi.fn((old: typeof tea | undefined) => old && { ...old, likes: old.likes + 1 })
   await Promise.all([...tabs, ...tabs, ...tabs].map(tab => tasks(tab).update('a', like as never)))
   await until(() => screens.every(shown => shown.at(-1) === 6))
@@ -180,7 +234,9 @@ test('through a change of the leading tab, entries keep their identity and typin
   type()
   await Promise.all([stopped, ...typed])
   await echoed(follower, 'notes')
-  expect(shown.map(({ length }) => length)).toEqual(Array.from({ length: typed.length + 1 }, (_, length) => length))
+  expect(shown.map(({ length }) => length)).toEqual(
+    Array.from({ length: typed.length + 1 }, (_, length) => length)
+  )
   expect((await notes(follower).get('a')).value).toHaveLength(typed.length)
   expect(live.snapshot().entries[1]).toBe(untouched)
 })

@@ -1,8 +1,17 @@
 import { describe, expect, test } from 'vitest'
 import type { Peer } from '../../../src/entry/nodejs.ts'
-import { addressOf, errorOf, nextEvent, reachableMembers, startCluster, startPeer, until } from '../../setup/peers.ts'
+import {
+  addressOf,
+  errorOf,
+  nextEvent,
+  reachableMembers,
+  startCluster,
+  startPeer,
+  until
+} from '../../setup/peers.ts'
 
-const statusOf = (peer: Peer, of: Peer): string | undefined => peer.members().find(({ peerId }) => peerId === of.peerId)?.status
+const statusOf = (peer: Peer, of: Peer): string | undefined =>
+  peer.members().find(({ peerId }) => peerId === of.peerId)?.status
 
 describe('an eviction', () => {
   test('of a peer that is gone gives its partitions to the others, and is reported by an event', async () => {
@@ -13,7 +22,10 @@ describe('an eviction', () => {
     await until(first, () => reachableMembers(first) === 2)
     const planned = first.planChange({ evict: [third.peerId] })
     const heard = nextEvent(second, 'member:evicted')
-    expect(await first.evict(third.peerId.slice(-12))).toEqual({ peerId: third.peerId, changed: true })
+    expect(await first.evict(third.peerId.slice(-12))).toEqual({
+      peerId: third.peerId,
+      changed: true
+    })
     expect(first.ring().digest).toBe(planned.after.digest)
     expect((await heard).peerId).toBe(third.peerId)
     await Promise.all([first, second].map(peer => until(peer, () => peer.status().keys === 30)))
@@ -33,7 +45,14 @@ describe('an eviction', () => {
     await until(first, () => statusOf(first, second) === 'up')
   })
 
-  test.each<[what: string, code: string, name: (self: Peer, other: Peer) => string, options?: { readonly force: boolean }]>([
+  test.each<
+    [
+      what: string,
+      code: string,
+      name: (self: Peer, other: Peer) => string,
+      options?: { readonly force: boolean }
+    ]
+  >([
     ['of nobody', 'ERR_MEMBER_UNKNOWN', () => 'nobody-at-all'],
     ['by an empty name', 'ERR_MEMBER_UNKNOWN', () => ''],
     ['by the beginning of all', 'ERR_MEMBER_AMBIGUOUS', () => '12D3KooW'],
@@ -45,7 +64,12 @@ describe('an eviction', () => {
     if (first === undefined || second === undefined) return
     const { digest } = first.ring()
     const error = await errorOf(() => first.evict(name(first, second), options))
-    expect(error).toMatchObject({ code, class: 'InvalidArgumentError', outcome: 'none', retryable: false })
+    expect(error).toMatchObject({
+      code,
+      class: 'InvalidArgumentError',
+      outcome: 'none',
+      retryable: false
+    })
     expect(JSON.parse(JSON.stringify(error.details))).toEqual(error.details)
     expect(first.ring().digest).toBe(digest)
   })
@@ -69,7 +93,10 @@ describe('leaving', () => {
     second.cutNetwork(true)
     await until(second, () => reachableMembers(second) === 1)
     const giving = new AbortController()
-    const [givenUp, waiting] = [errorOf(() => second.leave({ signal: giving.signal })), second.leave()]
+    const [givenUp, waiting] = [
+      errorOf(() => second.leave({ signal: giving.signal })),
+      second.leave()
+    ]
     giving.abort()
     expect(await givenUp).toMatchObject({ code: 'ERR_ABORTED' })
     expect(second.status().state).toBe('leaving')
@@ -80,7 +107,9 @@ describe('leaving', () => {
 
   test('does not begin if it is already aborted', async () => {
     const peer = await startPeer()
-    expect(await errorOf(() => peer.leave({ signal: AbortSignal.abort() }))).toMatchObject({ code: 'ERR_ABORTED' })
+    expect(await errorOf(() => peer.leave({ signal: AbortSignal.abort() }))).toMatchObject({
+      code: 'ERR_ABORTED'
+    })
     expect(peer.status().state).toBe('up')
   })
 
@@ -101,7 +130,13 @@ describe('a planned change', () => {
     const [first, second, , fourth] = peers
     if (first === undefined || second === undefined || fourth === undefined) return
     const plan = first.planChange({ leave: [fourth.peerId] })
-    expect(plan).toMatchObject({ leaving: [fourth.peerId], evicted: [], joining: [], warnings: [], orphans: 0 })
+    expect(plan).toMatchObject({
+      leaving: [fourth.peerId],
+      evicted: [],
+      joining: [],
+      warnings: [],
+      orphans: 0
+    })
     expect(plan.before.digest).toBe(first.ring().digest)
     await fourth.leave()
     await until(second, () => second.ring().digest === plan.after.digest)
@@ -110,7 +145,9 @@ describe('a planned change', () => {
   test('of a known newcomer is exact, too', async () => {
     const first = await startPeer({ partitions: 64 })
     const second = await startPeer({ partitions: 64, weight: 2, durable: false, zone: 'b' })
-    const plan = first.planChange({ join: [{ peerId: second.peerId, weight: 2, durable: false, zone: 'b' }] })
+    const plan = first.planChange({
+      join: [{ peerId: second.peerId, weight: 2, durable: false, zone: 'b' }]
+    })
     second.join([addressOf(first)])
     await until(first, () => reachableMembers(first) === 2)
     expect(first.ring().digest).toBe(plan.after.digest)
@@ -118,7 +155,8 @@ describe('a planned change', () => {
 
   test('counts keys exactly where this peer owns what moves, estimates bytes, and says so', async () => {
     const first = await startPeer({ partitions: 64 })
-    for (let index = 0; index < 50; index++) await first.put(`k${index}`, undefined, 'v'.repeat(100))
+    for (let index = 0; index < 50; index++)
+      await first.put(`k${index}`, undefined, 'v'.repeat(100))
     const { copies, copiesMin, size } = first.planChange({ join: [{}] })
     expect([copies, copiesMin]).toEqual([64, 64])
     expect(size).toMatchObject({ keys: 50, keysAreExact: true })
@@ -132,22 +170,39 @@ describe('a planned change', () => {
     if (first === undefined || second === undefined) return
     for (let index = 0; index < 60; index++) await first.put(`k${index}`, undefined, 'v')
     expect(first.planChange({ leave: [second.peerId] }).size).toMatchObject({ keysAreExact: false })
-    const client = await startPeer({ partitions: 64, replicas: 1, r: 1, w: 1, weight: 0, durable: false, join: [addressOf(first)] })
+    const client = await startPeer({
+      partitions: 64,
+      replicas: 1,
+      r: 1,
+      w: 1,
+      weight: 0,
+      durable: false,
+      join: [addressOf(first)]
+    })
     await until(client, () => reachableMembers(client) === 6)
     expect(client.planChange({ leave: [second.peerId] }).size).toBeUndefined()
   })
 
   test('warns when the last durable owner goes, no source is left for a copy, or zones are too few', async () => {
     const first = await startPeer({ partitions: 64 })
-    const tab = await startPeer({ partitions: 64, durable: false, weight: 1, join: [addressOf(first)] })
+    const tab = await startPeer({
+      partitions: 64,
+      durable: false,
+      weight: 1,
+      join: [addressOf(first)]
+    })
     await until(tab, () => reachableMembers(tab) === 2)
-    expect(tab.planChange({ leave: [first.peerId] }).warnings.join()).toContain('No member is durable')
+    expect(tab.planChange({ leave: [first.peerId] }).warnings.join()).toContain(
+      'No member is durable'
+    )
     expect(tab.planChange({ evict: [first.peerId, tab.peerId] }).warnings.join()).toMatch(
       /All owners of 64 partitions would be evicted.*No member stores data/
     )
     expect(first.planChange({ join: [{ zone: 'a' }, { zone: 'b' }] }).warnings).toEqual([])
-    expect(first.planChange({ leave: [tab.peerId], join: [{ zone: 'a' }, { zone: 'a' }] }).warnings.join()).toContain(
-      'Only 2 zones for 3 owners'
-    )
+    expect(
+      first
+        .planChange({ leave: [tab.peerId], join: [{ zone: 'a' }, { zone: 'a' }] })
+        .warnings.join()
+    ).toContain('Only 2 zones for 3 owners')
   })
 })

@@ -1,19 +1,39 @@
 import { describe, expect, test } from 'vitest'
-import { json, type CodecCollection, type Peer, type PeerOptions, type WatchChange } from '../../../src/entry/nodejs.ts'
-import { addressOf, errorOf, reachableMembers, startCluster, startPeer, temporaryFolder, until } from '../../setup/peers.ts'
+import {
+  json,
+  type CodecCollection,
+  type Peer,
+  type PeerOptions,
+  type WatchChange
+} from '../../../src/entry/nodejs.ts'
+import {
+  addressOf,
+  errorOf,
+  reachableMembers,
+  startCluster,
+  startPeer,
+  temporaryFolder,
+  until
+} from '../../setup/peers.ts'
 
 const ids = Array.from({ length: 20 }, (_, index) => String(index))
 const lists = (peer: Peer): CodecCollection<string[]> =>
-  peer.collection('list', { codec: json(), merge: versions => [...new Set(versions.flat())].toSorted() })
+  peer.collection('list', {
+    codec: json(),
+    merge: versions => [...new Set(versions.flat())].toSorted()
+  })
 
 /** Four edge peers, and a device that has read all lists: it owns the partitions of some. */
-async function startHome(options: Partial<PeerOptions> = {}): Promise<{ readonly edge: Peer; readonly device: Peer }> {
+async function startHome(
+  options: Partial<PeerOptions> = {}
+): Promise<{ readonly edge: Peer; readonly device: Peer }> {
   const [edge] = await startCluster(4)
   if (edge === undefined) throw new Error('no edge peer')
   for (const id of ids) await lists(edge).put(id, undefined, ['milk'])
   const device = await startPeer({ durable: false, weight: 1, join: [addressOf(edge)], ...options })
   await until(device, () => reachableMembers(device) === 5)
-  for (const id of ids) expect(await lists(device).get(id)).toMatchObject({ value: ['milk'], from: 'owners' })
+  for (const id of ids)
+    expect(await lists(device).get(id)).toMatchObject({ value: ['milk'], from: 'owners' })
   return { edge, device }
 }
 
@@ -27,9 +47,13 @@ describe('a device that was cut off', () => {
     const { edge, device } = await startHome()
     expect((await device.get('nothing here')).values).toEqual([])
     device.cutNetwork(true)
-    for (const id of ids) expect(await lists(device).get(id)).toMatchObject({ value: ['milk'], from: 'kept' })
-    await Promise.all(ids.map(async id => lists(device).update(id, (list = []) => [...list, 'bread'])))
-    for (const id of ids) expect(await lists(device).get(id)).toMatchObject({ value: ['bread', 'milk'], from: 'kept' })
+    for (const id of ids)
+      expect(await lists(device).get(id)).toMatchObject({ value: ['milk'], from: 'kept' })
+    await Promise.all(
+      ids.map(async id => lists(device).update(id, (list = []) => [...list, 'bread']))
+    )
+    for (const id of ids)
+      expect(await lists(device).get(id)).toMatchObject({ value: ['bread', 'milk'], from: 'kept' })
     const { context } = await lists(device).get('0')
     await lists(device).delete('0', context)
     expect(await lists(device).get('0')).toMatchObject({ value: undefined, from: 'kept' })
@@ -37,13 +61,17 @@ describe('a device that was cut off', () => {
     expect(await device.get('nothing here')).toMatchObject({ values: [], from: 'kept' })
     const unknown = await errorOf(() => device.get('never read'))
     expect(unknown).toMatchObject({ code: 'ERR_NOT_KNOWN_YET', retryable: true, outcome: 'none' })
-    expect(await errorOf(() => device.update('never read', () => 'x'))).toMatchObject({ code: 'ERR_NOT_KNOWN_YET', outcome: 'none' })
+    expect(await errorOf(() => device.update('never read', () => 'x'))).toMatchObject({
+      code: 'ERR_NOT_KNOWN_YET',
+      outcome: 'none'
+    })
     device.cutNetwork(false)
     await until(device, () => reachableMembers(device) === 5)
     // The device sees its own edits at once, even if they have not reached another peer yet.
     for (const id of ids.slice(1)) await lists(device).update(id, (list = []) => [...list, 'eggs'])
     await until(device, () => device.status().hints.length === 0)
-    for (const id of ids.slice(1)) expect((await lists(edge).get(id, { r: 3 })).values).toEqual([['bread', 'milk', 'eggs']])
+    for (const id of ids.slice(1))
+      expect((await lists(edge).get(id, { r: 3 })).values).toEqual([['bread', 'milk', 'eggs']])
     expect((await lists(edge).get('0', { r: 3 })).values).toEqual([])
   })
 
@@ -54,7 +82,8 @@ describe('a device that was cut off', () => {
     for (const id of ids) expect((await lists(device).get(id)).value).toEqual(['milk'])
     device.cutNetwork(false)
     await until(device, () => reachableMembers(device) === 5)
-    for (const id of ids) expect(await lists(device).get(id)).toMatchObject({ value: undefined, from: 'owners' })
+    for (const id of ids)
+      expect(await lists(device).get(id)).toMatchObject({ value: undefined, from: 'owners' })
     device.cutNetwork(true)
     for (const id of ids) expect((await lists(device).get(id)).value).toBeUndefined()
     for (const id of ids) expect((await lists(edge).get(id)).value).toBeUndefined()
@@ -63,10 +92,12 @@ describe('a device that was cut off', () => {
   test('still has keys that it read as an owner and that other peers own now', async () => {
     const [device] = await startCluster(3, { weight: 1 })
     if (device === undefined) return
-    // Each item has a list of its own. A single list lies in one partition, which this peer may happen to keep.
+    // Each item has a list of its own. A single list lies in one partition, which this peer may
+    // happen to keep.
     for (const id of ids) await device.put([id, 'item'], undefined, 'milk')
     const before = device.status().keys
-    for (let index = 0; index < 3; index++) await startPeer({ weight: 16, join: [addressOf(device)] })
+    for (let index = 0; index < 3; index++)
+      await startPeer({ weight: 16, join: [addressOf(device)] })
     await expect.poll(() => device.status().keys, { timeout: 20_000 }).toBeLessThan(before / 2)
     device.cutNetwork(true)
     for (const id of ids) expect((await device.get([id, 'item'])).texts).toEqual(['milk'])
@@ -75,11 +106,18 @@ describe('a device that was cut off', () => {
   test('meets an explicitly requested quorum or refuses the call', async () => {
     const { device } = await startHome()
     device.cutNetwork(true)
-    expect(await errorOf(() => device.get(['list', '1'], { r: 2 }))).toMatchObject({ code: 'ERR_READ_QUORUM' })
-    expect(await errorOf(() => device.get(['list', '1'], { sloppy: false }))).toMatchObject({ code: 'ERR_READ_QUORUM' })
+    expect(await errorOf(() => device.get(['list', '1'], { r: 2 }))).toMatchObject({
+      code: 'ERR_READ_QUORUM'
+    })
+    expect(await errorOf(() => device.get(['list', '1'], { sloppy: false }))).toMatchObject({
+      code: 'ERR_READ_QUORUM'
+    })
     // One answer is enough: that of this device, whether it owns the key or not.
-    for (const id of ids) expect(await lists(device).get(id, { r: 1 })).toMatchObject({ value: ['milk'], from: 'kept' })
-    expect(await errorOf(() => device.put(['list', '1'], undefined, 'x', { w: 2 }))).toMatchObject({ code: 'ERR_WRITE_QUORUM' })
+    for (const id of ids)
+      expect(await lists(device).get(id, { r: 1 })).toMatchObject({ value: ['milk'], from: 'kept' })
+    expect(await errorOf(() => device.put(['list', '1'], undefined, 'x', { w: 2 }))).toMatchObject({
+      code: 'ERR_WRITE_QUORUM'
+    })
     expect((await device.put('new', undefined, 'x')).acknowledged).toEqual([device.peerId])
     expect((await device.get('new')).texts).toEqual(['x'])
   })
@@ -89,7 +127,13 @@ describe('a device that was cut off', () => {
     const { edge, device } = await startHome({ storage })
     await device.stop()
     // Nothing listens at this join address.
-    const again = await startPeer({ storage, durable: false, weight: 1, join: ['/ip4/127.0.0.1/tcp/1/p2p/' + edge.peerId], listen: [] })
+    const again = await startPeer({
+      storage,
+      durable: false,
+      weight: 1,
+      join: ['/ip4/127.0.0.1/tcp/1/p2p/' + edge.peerId],
+      listen: []
+    })
     again.cutNetwork(true)
     const results = await Promise.all(ids.map(async id => lists(again).get(id)))
     for (const result of results) expect(result).toMatchObject({ value: ['milk'], from: 'kept' })
@@ -103,7 +147,9 @@ describe('a device that was cut off', () => {
       timeoutMs: 500,
       join: ['/ip4/127.0.0.1/tcp/1/p2p/12D3KooWLpcKzV5Nx9YdYTf9u1gTtWjBHgVKDP2o4cqYX3vGmmuF']
     })
-    expect(await errorOf(() => device.get(['list', '1']))).toMatchObject({ code: 'ERR_NOT_KNOWN_YET' })
+    expect(await errorOf(() => device.get(['list', '1']))).toMatchObject({
+      code: 'ERR_NOT_KNOWN_YET'
+    })
     await device.put(['list', '1'], undefined, 'mine')
     expect(await device.get(['list', '1'])).toMatchObject({ texts: ['mine'], from: 'kept' })
   })

@@ -2,7 +2,13 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { createServer, type AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { createPeer, createSecret, memoryStorage, type ErrorCode, type PeerOptions } from '../../../src/entry/nodejs.ts'
+import {
+  createPeer,
+  createSecret,
+  memoryStorage,
+  type ErrorCode,
+  type PeerOptions
+} from '../../../src/entry/nodejs.ts'
 import { errorOf, reachableMembers, startPeer, temporaryFolder, until } from '../../setup/peers.ts'
 
 const good: PeerOptions = { cluster: 'test', storage: 'memory', listen: ['/ip4/127.0.0.1/tcp/0'] }
@@ -19,12 +25,24 @@ describe('options of createPeer', () => {
     ['a prototype with options', Object.create(good), /plain object/],
     ['no cluster', { ...good, cluster: undefined }, /cluster is missing/],
     ['an empty cluster', { ...good, cluster: '' }, /cluster must be a text of 1..64 bytes/],
-    ['a cluster of 65 bytes', { ...good, cluster: 'é'.repeat(33) }, /cluster must be a text of 1..64 bytes/],
+    [
+      'a cluster of 65 bytes',
+      { ...good, cluster: 'é'.repeat(33) },
+      /cluster must be a text of 1..64 bytes/
+    ],
     ['a cluster with a lone surrogate', { ...good, cluster: '\uD800' }, /cluster/],
     ['no storage', { ...good, storage: undefined }, /storage must be .* got undefined/],
     ['an empty storage', { ...good, storage: '' }, /got an empty text/],
-    ['a storage without functions', { ...good, storage: {} }, /without all of open, close, read, write, scan, status/],
-    ['a storage that lacks one function', { ...good, storage: { ...memoryStorage(), open: () => undefined } }, /without all of/],
+    [
+      'a storage without functions',
+      { ...good, storage: {} },
+      /without all of open, close, read, write, scan, status/
+    ],
+    [
+      'a storage that lacks one function',
+      { ...good, storage: { ...memoryStorage(), open: () => undefined } },
+      /without all of/
+    ],
     ['a URL for storage', { ...good, storage: new URL('file:///tmp/x') }, /without all of/],
     [
       'a storage whose properties throw',
@@ -41,25 +59,49 @@ describe('options of createPeer', () => {
       },
       /storage could not be read: trap/
     ],
-    ['partitions that are no power of two', { ...good, partitions: 1000 }, /partitions must be a power of two, got 1000/],
+    [
+      'partitions that are no power of two',
+      { ...good, partitions: 1000 },
+      /partitions must be a power of two, got 1000/
+    ],
     ['too few partitions', { ...good, partitions: 4 }, /8..65536, got 4/],
     ['no replicas', { ...good, replicas: 0 }, /replicas must be an integer in 1..16, got 0/],
     ['a negative weight', { ...good, weight: -1 }, /weight must be an integer in 0..64, got -1/],
     ['a weight beyond all bounds', { ...good, weight: 1e300 }, /weight/],
-    ['durable that is no boolean', { ...good, durable: 'yes' }, /durable must be true or false, got a string/],
+    [
+      'durable that is no boolean',
+      { ...good, durable: 'yes' },
+      /durable must be true or false, got a string/
+    ],
     ['an empty zone', { ...good, zone: '' }, /zone must be a text/],
-    ['a TURN server without credentials', { ...good, iceServers: [{ urls: 'turn:edge.example' }] }, /iceServers must be/],
+    [
+      'a TURN server without credentials',
+      { ...good, iceServers: [{ urls: 'turn:edge.example' }] },
+      /iceServers must be/
+    ],
     [
       'empty TURN credentials',
       { ...good, iceServers: [{ urls: 'turn:edge.example', username: '', credential: '' }] },
       /iceServers must be/
     ],
-    ['a STUN port that is no number', { ...good, iceServers: [{ urls: 'stun:edge.example:undefined' }] }, /iceServers must be/],
-    ['a STUN server without its scheme', { ...good, iceServers: [{ urls: 'edge.example:3478' }] }, /iceServers must be/],
+    [
+      'a STUN port that is no number',
+      { ...good, iceServers: [{ urls: 'stun:edge.example:undefined' }] },
+      /iceServers must be/
+    ],
+    [
+      'a STUN server without its scheme',
+      { ...good, iceServers: [{ urls: 'edge.example:3478' }] },
+      /iceServers must be/
+    ],
     ['join that is a number', { ...good, join: 4302 }, /join must be an array/],
     ['join with holes', { ...good, join: new Array<string>(2) }, /join must be an array/],
     ['join with numbers', { ...good, join: [1] }, /join must be an array/],
-    ['join of a million addresses', { ...good, join: Array.from({ length: 1_000_000 }, () => 'x') }, /at most 1024 texts/],
+    [
+      'join of a million addresses',
+      { ...good, join: Array.from({ length: 1_000_000 }, () => 'x') },
+      /at most 1024 texts/
+    ],
     ['listen that is null', { ...good, listen: null }, /listen must be an array/],
     [
       'announce that nobody can dial',
@@ -74,7 +116,11 @@ describe('options of createPeer', () => {
       /storageBytesMax applies only to a storage given by name/
     ],
     ['no keys', { ...good, keysMax: 0 }, /keysMax/],
-    ['a logger without warn', { ...good, logger: { debug: () => undefined, info: () => undefined } }, /logger must have the functions/],
+    [
+      'a logger without warn',
+      { ...good, logger: { debug: () => undefined, info: () => undefined } },
+      /logger must have the functions/
+    ],
     [
       'an option that throws',
       {
@@ -85,7 +131,11 @@ describe('options of createPeer', () => {
       },
       /zone could not be read: trap/
     ],
-    ['an option that does not exist', { ...good, clusterr: 'x' }, /"clusterr" is not an option; did you mean cluster\?/],
+    [
+      'an option that does not exist',
+      { ...good, clusterr: 'x' },
+      /"clusterr" is not an option; did you mean cluster\?/
+    ],
     ['options of another library', { ...good, maxKeys: 5 }, /"maxKeys" is not an option/],
     ['a symbol', { ...good, [Symbol('x')]: 1 }, /Symbol\(x\) is not an option/],
     ['eviction at once', { ...good, evictAfterMs: 0 }, /evictAfterMs/]
@@ -103,14 +153,26 @@ describe('options of createPeer', () => {
     ['a timeout without end', { timeoutMs: Number.POSITIVE_INFINITY }, 'ERR_TIMEOUT_RANGE'],
     ['only unusable addresses to join by', { join: ['nonsense'] }, 'ERR_BOOTSTRAP_ADDR'],
     ['an address that cannot be listened on', { listen: ['nonsense'] }, 'ERR_LISTEN'],
-    ['an address of another machine to listen on', { open: true, listen: ['/ip4/192.0.2.1/tcp/0'] }, 'ERR_LISTEN']
+    [
+      'an address of another machine to listen on',
+      { open: true, listen: ['/ip4/192.0.2.1/tcp/0'] },
+      'ERR_LISTEN'
+    ]
   ])('%s: %#', async (_what, options, code) => {
     expect(await errorOf(() => create({ ...good, ...options }))).toMatchObject({ code })
   })
 
   test('all problems are reported together, with the code of the first', async () => {
     const error = await errorOf(() =>
-      create({ clustr: 'x', storage: 5, r: 9, timeoutMs: -1, weight: 'heavy', join: ['nonsense'], relay: null })
+      create({
+        clustr: 'x',
+        storage: 5,
+        r: 9,
+        timeoutMs: -1,
+        weight: 'heavy',
+        join: ['nonsense'],
+        relay: null
+      })
     )
     expect(error.code).toBe('ERR_OPTIONS')
     expect(error.details['problems']).toEqual([
@@ -126,13 +188,26 @@ describe('options of createPeer', () => {
   })
 
   test('unusable join addresses are listed with their reasons, and are only logged if another address is usable', async () => {
-    const bad = ['nonsense', '/ip4/127.0.0.1/tcp/0', '/ip4/127.0.0.1/udp/1', `/ip4/999.0.0.1/tcp/1${peerPart}`]
+    const bad = [
+      'nonsense',
+      '/ip4/127.0.0.1/tcp/0',
+      '/ip4/127.0.0.1/udp/1',
+      `/ip4/999.0.0.1/tcp/1${peerPart}`
+    ]
     const error = await errorOf(() => create({ ...good, join: bad }))
     expect(error.code).toBe('ERR_BOOTSTRAP_ADDR')
     for (const address of bad) expect(error.message).toContain(JSON.stringify(address))
     const warnings: unknown[] = []
-    const logger = { debug: () => undefined, info: () => undefined, warn: (_message: string, details?: object) => warnings.push(details) }
-    const peer = await startPeer({ join: [...bad, `/ip4/127.0.0.1/tcp/1${peerPart}`], timeoutMs: 50, logger })
+    const logger = {
+      debug: () => undefined,
+      info: () => undefined,
+      warn: (_message: string, details?: object) => warnings.push(details)
+    }
+    const peer = await startPeer({
+      join: [...bad, `/ip4/127.0.0.1/tcp/1${peerPart}`],
+      timeoutMs: 50,
+      logger
+    })
     expect(peer.status().state).toBe('isolated')
     expect(JSON.stringify(warnings)).toContain('nonsense')
   })
@@ -143,7 +218,13 @@ describe('options of createPeer', () => {
       const told: unknown[] = []
       const tell = (...words: readonly unknown[]): void => void told.push(words)
       const logger = { debug: tell, info: tell, warn: tell }
-      const error = await errorOf(() => create({ ...good, logger, [name]: ['https://me:hidden@shop.example/?a=hidden#secret=hidden'] }))
+      const error = await errorOf(() =>
+        create({
+          ...good,
+          logger,
+          [name]: ['https://me:hidden@shop.example/?a=hidden#secret=hidden']
+        })
+      )
       expect(error.message).toContain('https://shop.example/…')
       expect(JSON.stringify([error.message, error.details, told])).not.toContain('hidden')
     }
@@ -196,21 +277,30 @@ describe('folders', () => {
   test('a folder of something else is refused and left alone', async () => {
     const folder = await temporaryFolder()
     await writeFile(join(folder, 'letter.txt'), 'mine')
-    expect(await errorOf(() => create({ ...good, storage: folder }))).toMatchObject({ code: 'ERR_CONFIG' })
+    expect(await errorOf(() => create({ ...good, storage: folder }))).toMatchObject({
+      code: 'ERR_CONFIG'
+    })
   })
 
   test('a folder that cannot be made is refused', async () => {
     const file = join(await temporaryFolder(), 'file')
     await writeFile(file, '')
-    expect(await errorOf(() => create({ ...good, storage: join(file, 'below') }))).toMatchObject({ code: 'ERR_IO' })
-    expect(await errorOf(() => create({ ...good, storage: 'nul\0byte' }))).toMatchObject({ code: 'ERR_IO' })
+    expect(await errorOf(() => create({ ...good, storage: join(file, 'below') }))).toMatchObject({
+      code: 'ERR_IO'
+    })
+    expect(await errorOf(() => create({ ...good, storage: 'nul\0byte' }))).toMatchObject({
+      code: 'ERR_IO'
+    })
   })
 
   test('a new folder, also several levels deep, is made', async () => {
     const folder = await temporaryFolder()
     await mkdir(join(folder, 'a'))
     const peer = await startPeer({ storage: join(folder, 'a', 'b', 'c') })
-    expect(peer.status().storage).toMatchObject({ location: join(folder, 'a', 'b', 'c'), persistent: true })
+    expect(peer.status().storage).toMatchObject({
+      location: join(folder, 'a', 'b', 'c'),
+      persistent: true
+    })
   })
 })
 

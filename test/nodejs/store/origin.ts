@@ -1,6 +1,12 @@
 /** Tabs that share a peer, in one process: Node.js has Web Locks and BroadcastChannel too. */
 import { afterEach } from 'vitest'
-import { memoryStorage, nodejsPlatform, type Peer, type PeerOptions, type Storage } from '../../../src/entry/nodejs.ts'
+import {
+  memoryStorage,
+  nodejsPlatform,
+  type Peer,
+  type PeerOptions,
+  type Storage
+} from '../../../src/entry/nodejs.ts'
 import { checkPeerOptions } from '../../../src/store/input/options.ts'
 import { libraryVersion } from '../../../src/store/tabs/channel.ts'
 import { lead, type Term } from '../../../src/store/tabs/leader.ts'
@@ -14,20 +20,33 @@ afterEach(async () => {
   for (const peer of peers.splice(0).toReversed()) await peer.stop()
 })
 
-/** Each freezes a tab, and returns a function that wakes it so many milliseconds later by its wall clock. */
+/**
+ * Each freezes a tab, and returns a function that wakes it so many milliseconds later by its wall
+ * clock.
+ */
 export const freezers = new WeakMap<Peer, () => (afterMs: number) => void>()
 
 /** The listeners that each tab has for the moment when its user begins to leave. */
 export const leaving = new WeakMap<Peer, ReadonlySet<() => void>>()
 
-/** Returns a function that opens a tab of a new origin. A tab gets the code of the peer when `loaded` resolves. */
+/**
+ * Returns a function that opens a tab of a new origin. A tab gets the code of the peer when
+ * `loaded` resolves.
+ */
 export function origin(
   storage: Storage = memoryStorage(),
   loaded?: () => Promise<void>
 ): (more?: Partial<PeerOptions>, version?: string) => Promise<Peer> {
   const [name, platform] = [crypto.randomUUID(), nodejsPlatform()]
   return async (more, version = libraryVersion) => {
-    const options = { cluster: 'tabs', storage: 'tabs', durable: false, listen: [], partitions: 64, ...more }
+    const options = {
+      cluster: 'tabs',
+      storage: 'tabs',
+      durable: false,
+      listen: [],
+      partitions: 64,
+      ...more
+    }
     const load = async () => {
       await loaded?.()
       return (term: Term) => lead({ ...platform, storage: () => storage }, options, term)

@@ -1,7 +1,17 @@
-/** The outbox of real peers: many writes at once, and refusals as tabs see them. Its other stories run under virtual time. */
+/**
+ * The outbox of real peers: many writes at once, and refusals as tabs see them. Its other stories
+ * run under virtual time.
+ */
 import { expect, test } from 'vitest'
 import { valueBytesMax } from '../../../src/core/limits.ts'
-import { authorityOf, createKey, issueTicket, text, type Live, type PeerOptions } from '../../../src/entry/nodejs.ts'
+import {
+  authorityOf,
+  createKey,
+  issueTicket,
+  text,
+  type Live,
+  type PeerOptions
+} from '../../../src/entry/nodejs.ts'
 import { addressOf, errorOf, nextEvent, startPeer } from '../../setup/peers.ts'
 import { links, origin } from './origin.ts'
 
@@ -13,10 +23,17 @@ function when<Value>(live: Live<Value>, holds: (value: Value) => boolean): Promi
 
 test('a thousand offline puts at once all succeed, and reach the server', async () => {
   const server = await startPeer()
-  const device = await startPeer({ durable: false, settleMs: 600_000, listen: [], join: addressOf(server) })
+  const device = await startPeer({
+    durable: false,
+    settleMs: 600_000,
+    listen: [],
+    join: addressOf(server)
+  })
   const items = device.collection('items', { of: text() })
   device.cutNetwork(true)
-  const results = await Promise.all(Array.from({ length: 1000 }, (_, index) => items.put(`item-${index}`, 'new')))
+  const results = await Promise.all(
+    Array.from({ length: 1000 }, (_, index) => items.put(`item-${index}`, 'new'))
+  )
   expect(results.filter(({ durable }) => durable)).toEqual([])
   device.cutNetwork(false)
   await when(device.sync(), state => state === 'on the server')
@@ -26,12 +43,20 @@ test('a thousand offline puts at once all succeed, and reach the server', async 
 test('a following tab sees refused writes, also after it has taken the lead, and can retry and discard them', async () => {
   const key = createKey()
   const common = { cluster: 'tabs', partitions: 64, authority: authorityOf(key) }
-  const server = await startPeer({ ...common, ticket: ({ peerId }) => issueTicket(key, { cluster: 'tabs', peerId, role: 'operator' }) })
+  const server = await startPeer({
+    ...common,
+    ticket: ({ peerId }) => issueTicket(key, { cluster: 'tabs', peerId, role: 'operator' })
+  })
   let write = true
   const options: Partial<PeerOptions> = {
     ...common,
     join: addressOf(server),
-    ticket: ({ peerId }) => issueTicket(key, { cluster: 'tabs', peerId, grants: [{ prefix: 'prices', read: true, write }] })
+    ticket: ({ peerId }) =>
+      issueTicket(key, {
+        cluster: 'tabs',
+        peerId,
+        grants: [{ prefix: 'prices', read: true, write }]
+      })
   }
   const open = origin()
   const [leader, follower] = [await open(options), await open(options)]
@@ -42,7 +67,10 @@ test('a following tab sees refused writes, also after it has taken the lead, and
   const told = nextEvent(follower, 'write:refused')
   follower.cutNetwork(false)
   const [tea, milk] = await when(follower.refused(), ({ length }) => length === 2)
-  expect([tea, await told]).toMatchObject([{ list: 'prices', item: 'tea', error: { code: 'ERR_FORBIDDEN' } }, { code: 'ERR_FORBIDDEN' }])
+  expect([tea, await told]).toMatchObject([
+    { list: 'prices', item: 'tea', error: { code: 'ERR_FORBIDDEN' } },
+    { code: 'ERR_FORBIDDEN' }
+  ])
   await when(follower.sync(), state => state === 'refused')
   await milk?.discard()
   await leader.stop()
@@ -53,13 +81,19 @@ test('a following tab sees refused writes, also after it has taken the lead, and
   write = true
   await follower.renewTicket()
   await when(follower.sync(), state => state === 'on the server')
-  expect([(await server.range('prices')).entries.map(({ itemText }) => itemText), follower.refused().snapshot()]).toEqual([['tea'], []])
+  expect([
+    (await server.range('prices')).entries.map(({ itemText }) => itemText),
+    follower.refused().snapshot()
+  ]).toEqual([['tea'], []])
 })
 
 test.each(['stop', 'forget'] as const)('after %s the list of refused writes says so', async end => {
   const key = createKey()
   const common = { cluster: 'tabs', partitions: 64, authority: authorityOf(key) }
-  const server = await startPeer({ ...common, ticket: ({ peerId }) => issueTicket(key, { cluster: 'tabs', peerId, role: 'operator' }) })
+  const server = await startPeer({
+    ...common,
+    ticket: ({ peerId }) => issueTicket(key, { cluster: 'tabs', peerId, role: 'operator' })
+  })
   const grant = { prefix: 'prices', read: true, write: true }
   const tab = await origin()({
     ...common,
@@ -77,14 +111,20 @@ test.each(['stop', 'forget'] as const)('after %s the list of refused writes says
   expect([length, error?.code]).toEqual([end === 'stop' ? 1 : 0, 'ERR_CLOSED'])
 })
 
-test.each(links)('a value that is too large leaves the sync state at refused $link', async ({ open }) => {
-  const peer = await open()
-  const notes = peer.collection('notes', { of: text() })
-  const writes = [() => peer.put('note', null, new Uint8Array(valueBytesMax + 1)), () => notes.put('note', 'x'.repeat(valueBytesMax))]
-  for (const write of writes) {
-    expect(await errorOf(write)).toMatchObject({ code: 'ERR_VALUE_TOO_LARGE' })
-    await when(peer.sync(), state => state === 'refused')
-    await peer.put('note', null, 'short')
-    await when(peer.sync(), state => state === 'saved here')
+test.each(links)(
+  'a value that is too large leaves the sync state at refused $link',
+  async ({ open }) => {
+    const peer = await open()
+    const notes = peer.collection('notes', { of: text() })
+    const writes = [
+      () => peer.put('note', null, new Uint8Array(valueBytesMax + 1)),
+      () => notes.put('note', 'x'.repeat(valueBytesMax))
+    ]
+    for (const write of writes) {
+      expect(await errorOf(write)).toMatchObject({ code: 'ERR_VALUE_TOO_LARGE' })
+      await when(peer.sync(), state => state === 'refused')
+      await peer.put('note', null, 'short')
+      await when(peer.sync(), state => state === 'saved here')
+    }
   }
-})
+)

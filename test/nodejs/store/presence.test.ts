@@ -9,7 +9,9 @@ function enter(peer: Peer, name: string) {
   const room = peer.presence<number>('hall')
   const seen: string[] = []
   room.set({ name })
-  const leave = room.subscribe(visitors => seen.push(visitors.map(each => `${each.name}${each.state ?? ''}`).join()))
+  const leave = room.subscribe(visitors =>
+    seen.push(visitors.map(each => `${each.name}${each.state ?? ''}`).join())
+  )
   return { room, seen, leave }
 }
 
@@ -17,10 +19,21 @@ test('each tab is a visitor of its own, and none blinks out when the leading tab
   const server = await startPeer({ cluster: 'tabs', partitions: 64, durable: true })
   const [open, options] = [origin(), { join: server.status().addresses, weight: 0 }]
   const [leader, second, third] = [await open(options), await open(options), await open(options)]
-  const [a, b, c, d] = [enter(server, 'A'), enter(leader, 'B'), enter(second, 'C'), enter(third, 'D')]
-  const allSee = (text: string, ...guests: (typeof a)[]): Promise<unknown> => until(() => guests.every(({ seen }) => seen.at(-1) === text))
+  const [a, b, c, d] = [
+    enter(server, 'A'),
+    enter(leader, 'B'),
+    enter(second, 'C'),
+    enter(third, 'D')
+  ]
+  const allSee = (text: string, ...guests: (typeof a)[]): Promise<unknown> =>
+    until(() => guests.every(({ seen }) => seen.at(-1) === text))
   await allSee('A,B,C,D', a, b, c, d)
-  expect(a.room.snapshot().map(({ peerId }) => peerId)).toEqual([server.peerId, leader.peerId, leader.peerId, leader.peerId])
+  expect(a.room.snapshot().map(({ peerId }) => peerId)).toEqual([
+    server.peerId,
+    leader.peerId,
+    leader.peerId,
+    leader.peerId
+  ])
   expect(d.room.snapshot().map(({ self }) => self)).toEqual([false, false, false, true])
   b.leave()
   await allSee('A,C,D', a, c, d)

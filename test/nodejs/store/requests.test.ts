@@ -9,8 +9,19 @@ describe('a peer alone', () => {
     const written = await peer.put('cart:1', undefined, 'apples')
     const read = await peer.get('cart:1')
     expect(read).toMatchObject({ texts: ['apples'], r: 1, n: 1, replied: [peer.peerId] })
-    expect(written).toMatchObject({ w: 1, n: 1, siblings: 1, coordinator: peer.peerId, acknowledged: [peer.peerId], hinted: [] })
-    expect(read.siblings[0]).toMatchObject({ writer: peer.peerId, writerReplica: peer.replicaId, dot: written.dot })
+    expect(written).toMatchObject({
+      w: 1,
+      n: 1,
+      siblings: 1,
+      coordinator: peer.peerId,
+      acknowledged: [peer.peerId],
+      hinted: []
+    })
+    expect(read.siblings[0]).toMatchObject({
+      writer: peer.peerId,
+      writerReplica: peer.replicaId,
+      dot: written.dot
+    })
     expect(peer.status()).toMatchObject({ state: 'up', keys: 1, members: 1 })
   })
 
@@ -116,7 +127,9 @@ describe('a peer alone', () => {
     for await (const row of peer.keys()) row.key.fill(0)
     peer.place('key').key.fill(0)
     expect((await peer.get('key')).texts).toEqual(['value'])
-    expect((await peer.put('key', undefined, 'value', { requestId: written.requestId })).acknowledged).toEqual([peer.peerId])
+    expect(
+      (await peer.put('key', undefined, 'value', { requestId: written.requestId })).acknowledged
+    ).toEqual([peer.peerId])
     expect(() => (peer.ring().owners[0] as string[]).push('forged')).toThrow(TypeError)
     expect(await keyTexts(peer)).toEqual(['key'])
   })
@@ -148,7 +161,11 @@ describe('a peer alone', () => {
       owners: [peer.peerId],
       preferenceList: [peer.peerId]
     })
-    expect(peer.ring()).toMatchObject({ partitions: 8, replicas: 3, digest: peer.status().ringDigest })
+    expect(peer.ring()).toMatchObject({
+      partitions: 8,
+      replicas: 3,
+      digest: peer.status().ringDigest
+    })
   })
 })
 
@@ -157,9 +174,12 @@ describe('three peers', () => {
     const peers = await startCluster(3)
     await Promise.all(peers.map((peer, index) => peer.put(`k${index}`, undefined, `v${index}`)))
     for (const peer of peers) {
-      for (const index of peers.keys()) expect((await peer.get(`k${index}`)).texts).toEqual([`v${index}`])
+      for (const index of peers.keys())
+        expect((await peer.get(`k${index}`)).texts).toEqual([`v${index}`])
     }
-    expect(peers.map(peer => peer.ring().digest)).toEqual(Array.from({ length: 3 }, () => peers[0]?.ring().digest))
+    expect(peers.map(peer => peer.ring().digest)).toEqual(
+      Array.from({ length: 3 }, () => peers[0]?.ring().digest)
+    )
     expect(await peers[0]?.get('k0', { r: 3 })).toMatchObject({ r: 3, n: 3 })
     expect((await peers[1]?.put('k0', undefined, 'x', { w: 3 }))?.acknowledged).toHaveLength(3)
   })
@@ -177,7 +197,12 @@ describe('three peers', () => {
     const peers = await startCluster(3)
     const add = (peer: (typeof peers)[number], item: string): Promise<unknown> =>
       peer.update('set', values =>
-        JSON.stringify([...new Set([...values.flatMap(value => JSON.parse(new TextDecoder().decode(value)) as string[]), item])])
+        JSON.stringify([
+          ...new Set([
+            ...values.flatMap(value => JSON.parse(new TextDecoder().decode(value)) as string[]),
+            item
+          ])
+        ])
       )
     const [first, second] = peers
     for (let round = 0; round < 10; round++) {
@@ -201,7 +226,10 @@ describe('three peers', () => {
     await until(client, () => client.ring().owners[0]?.length === 3)
     await client.put('k', undefined, 'through a client')
     expect((await client.get('k')).texts).toEqual(['through a client'])
-    expect(client.members().find(({ self }) => self)).toMatchObject({ weight: 0, partitionsOwned: 0 })
+    expect(client.members().find(({ self }) => self)).toMatchObject({
+      weight: 0,
+      partitionsOwned: 0
+    })
     expect(await keyTexts(client)).toEqual([])
     expect((await first?.get('k'))?.siblings[0]).toMatchObject({ writer: client.peerId })
   })
@@ -217,7 +245,12 @@ describe('aborting', () => {
       () => peer.update('k', () => 'v', { signal }),
       () => peer.delete('k', undefined, { signal })
     ]) {
-      expect(await errorOf(call)).toMatchObject({ code: 'ERR_ABORTED', name: 'AbortError', outcome: 'none', cause: signal.reason })
+      expect(await errorOf(call)).toMatchObject({
+        code: 'ERR_ABORTED',
+        name: 'AbortError',
+        outcome: 'none',
+        cause: signal.reason
+      })
     }
     expect(peer.status().keys).toBe(0)
   })
@@ -227,13 +260,21 @@ describe('aborting', () => {
     if (first === undefined || second === undefined || third === undefined) return
     second.cutNetwork(true)
     third.cutNetwork(true)
-    await until(first, () => first.members().filter(({ reachability }) => reachability === 'suspect').length === 2)
+    await until(
+      first,
+      () => first.members().filter(({ reachability }) => reachability === 'suspect').length === 2
+    )
     const giving = new AbortController()
-    const writing = errorOf(() => first.put('k', undefined, 'v', { signal: giving.signal, timeoutMs: 20_000 }))
+    const writing = errorOf(() =>
+      first.put('k', undefined, 'v', { signal: giving.signal, timeoutMs: 20_000 })
+    )
     giving.abort()
     const error = await writing
     expect(error).toMatchObject({ code: 'ERR_ABORTED', outcome: 'indeterminate' })
-    const again = await first.put('k', undefined, 'v', { requestId: String(error.details['requestId']), w: 1 })
+    const again = await first.put('k', undefined, 'v', {
+      requestId: String(error.details['requestId']),
+      w: 1
+    })
     expect(again.siblings).toBe(1)
     const reading = new AbortController()
     const read = errorOf(() => first.get('k', { r: 3, signal: reading.signal, timeoutMs: 20_000 }))
@@ -250,7 +291,9 @@ describe('quorums that do not overlap', () => {
     const warn = vi.fn<Logger['warn']>()
     const peer = await startPeer({ ...ofPeer, logger: { debug: () => {}, info: () => {}, warn } })
     for (let call = 0; call < 3; call++) await peer.get('k', ofCall)
-    const warned = warn.mock.calls.filter(([message]) => message.includes('may miss the latest write'))
+    const warned = warn.mock.calls.filter(([message]) =>
+      message.includes('may miss the latest write')
+    )
     expect(warned.map(([, details]) => details)).toEqual([{ r: 1, w: 2, owners: 3 }])
   })
 })

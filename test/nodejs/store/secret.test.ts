@@ -29,7 +29,11 @@ async function folder(): Promise<string> {
 /** The refusal that `peer` reports next. */
 function refusal(peer: Peer): Promise<string> {
   return new Promise(resolve =>
-    peer.addEventListener('peer:refused', ({ detail }) => resolve(`${detail.code} ${detail.message}`), { once: true })
+    peer.addEventListener(
+      'peer:refused',
+      ({ detail }) => resolve(`${detail.code} ${detail.message}`),
+      { once: true }
+    )
   )
 }
 
@@ -47,16 +51,19 @@ describe('a cluster with a secret', () => {
     ['knows another one', { secret: newSecret }, /another secret/],
     ['knows none', {}, /secret/],
     ['means another cluster', { secret, cluster: 'store' }, /another cluster name/]
-  ])('refuses a peer that %s, and stores nothing about that peer', async (_who, options, reason) => {
-    const ada = await start({ secret })
-    const refused = refusal(ada)
-    const stranger = await start({ ...options })
-    stranger.join(addresses(ada))
-    expect(await refused).toMatch(/^ERR_NOT_ADMITTED/)
-    expect(await refused).toMatch(reason)
-    expect(ada.members().map(({ peerId }) => peerId)).toEqual([ada.peerId])
-    expect(stranger.members().map(({ peerId }) => peerId)).toEqual([stranger.peerId])
-  })
+  ])(
+    'refuses a peer that %s, and stores nothing about that peer',
+    async (_who, options, reason) => {
+      const ada = await start({ secret })
+      const refused = refusal(ada)
+      const stranger = await start({ ...options })
+      stranger.join(addresses(ada))
+      expect(await refused).toMatch(/^ERR_NOT_ADMITTED/)
+      expect(await refused).toMatch(reason)
+      expect(ada.members().map(({ peerId }) => peerId)).toEqual([ada.peerId])
+      expect(stranger.members().map(({ peerId }) => peerId)).toEqual([stranger.peerId])
+    }
+  )
 
   test('rotates the secret while it runs: a peer that knows both secrets accepts both', async () => {
     const ada = await start({ secret })
@@ -69,9 +76,24 @@ describe('a cluster with a secret', () => {
 })
 
 describe('a peer that nobody lets in', () => {
-  const ways: readonly (readonly [how: string, theirs: Partial<PeerOptions>, ours: Partial<PeerOptions>, why: RegExp])[] = [
-    ['has no secret where the others have one', { secret }, {}, /has a secret, and none was given here/],
-    ['has another secret', { secret }, { secret: newSecret }, /it has none, or another one, or its cluster is not called/],
+  const ways: readonly (readonly [
+    how: string,
+    theirs: Partial<PeerOptions>,
+    ours: Partial<PeerOptions>,
+    why: RegExp
+  ])[] = [
+    [
+      'has no secret where the others have one',
+      { secret },
+      {},
+      /has a secret, and none was given here/
+    ],
+    [
+      'has another secret',
+      { secret },
+      { secret: newSecret },
+      /it has none, or another one, or its cluster is not called/
+    ],
     ['has a secret where the others have none', {}, { secret }, /it has none, or another one/],
     [
       'has the secret that was replaced',
@@ -81,19 +103,27 @@ describe('a peer that nobody lets in', () => {
     ]
   ]
 
-  test.each(ways)('does not start when it is new and %s, and can be corrected in the same folder', async (_how, theirs, ours, why) => {
-    const ada = await start(theirs)
-    const storage = await folder()
-    const error = await start({ ...ours, storage, join: addresses(ada), timeoutMs: 600_000 }).then(
-      () => undefined,
-      (reason: unknown) => reason
-    )
-    expect(error).toMatchObject({ code: 'ERR_NOT_ADMITTED', details: { peer: ada.peerId } })
-    expect((error as Error).message).toContain(ada.peerId)
-    expect((error as Error).message).toMatch(why)
-    const corrected = await start({ ...theirs, storage, join: addresses(ada) })
-    expect(corrected.status()).toMatchObject({ refusal: undefined, members: 2 })
-  })
+  test.each(ways)(
+    'does not start when it is new and %s, and can be corrected in the same folder',
+    async (_how, theirs, ours, why) => {
+      const ada = await start(theirs)
+      const storage = await folder()
+      const error = await start({
+        ...ours,
+        storage,
+        join: addresses(ada),
+        timeoutMs: 600_000
+      }).then(
+        () => undefined,
+        (reason: unknown) => reason
+      )
+      expect(error).toMatchObject({ code: 'ERR_NOT_ADMITTED', details: { peer: ada.peerId } })
+      expect((error as Error).message).toContain(ada.peerId)
+      expect((error as Error).message).toMatch(why)
+      const corrected = await start({ ...theirs, storage, join: addresses(ada) })
+      expect(corrected.status()).toMatchObject({ refusal: undefined, members: 2 })
+    }
+  )
 
   test('starts when another peer lets it in', async () => {
     const [ada, ben] = [await start({ secret: newSecret }), await start({ secret })]
@@ -102,19 +132,25 @@ describe('a peer that nobody lets in', () => {
     expect(cyd.members()).toHaveLength(2)
   })
 
-  test.each(ways)('starts with its data when it was a member and %s, and says why it is alone', async (_how, theirs, ours, why) => {
-    const storage = await folder()
-    const first = await start({ ...ours })
-    const ben = await start({ ...ours, storage, join: addresses(first) })
-    await ben.put('list', null, 'milk', { w: 2 })
-    await Promise.all([first.stop(), ben.stop()])
-    const ada = await start(theirs)
-    const again = await start({ ...ours, storage, join: addresses(ada) })
-    await until(() => again.status().refusal !== undefined)
-    expect(again.status()).toMatchObject({ state: 'isolated', refusal: { peer: ada.peerId, code: 'ERR_NOT_ADMITTED' } })
-    expect(again.status().refusal?.message).toMatch(why)
-    expect((await again.get('list')).texts).toEqual(['milk'])
-  })
+  test.each(ways)(
+    'starts with its data when it was a member and %s, and says why it is alone',
+    async (_how, theirs, ours, why) => {
+      const storage = await folder()
+      const first = await start({ ...ours })
+      const ben = await start({ ...ours, storage, join: addresses(first) })
+      await ben.put('list', null, 'milk', { w: 2 })
+      await Promise.all([first.stop(), ben.stop()])
+      const ada = await start(theirs)
+      const again = await start({ ...ours, storage, join: addresses(ada) })
+      await until(() => again.status().refusal !== undefined)
+      expect(again.status()).toMatchObject({
+        state: 'isolated',
+        refusal: { peer: ada.peerId, code: 'ERR_NOT_ADMITTED' }
+      })
+      expect(again.status().refusal?.message).toMatch(why)
+      expect((await again.get('list')).texts).toEqual(['milk'])
+    }
+  )
 
   test('says why it is alone when it keeps running while the others start again with another secret', async () => {
     const storage = await folder()
@@ -123,15 +159,22 @@ describe('a peer that nobody lets in', () => {
     await before.stop()
     const ada = await start({ secret: newSecret, storage, join: addresses(ben) })
     await until(() => ben.status().refusal !== undefined)
-    expect(ben.status()).toMatchObject({ state: 'isolated', refusal: { peer: ada.peerId, code: 'ERR_NOT_ADMITTED' } })
+    expect(ben.status()).toMatchObject({
+      state: 'isolated',
+      refusal: { peer: ada.peerId, code: 'ERR_NOT_ADMITTED' }
+    })
   })
 
   test('emits join:refused, and the refusing peer emits peer:refused', async () => {
     const [ada, ben] = [await start({ secret }), await start()]
     const told: string[] = []
     for (const name of ['join:refused', 'peer:refused'] as const) {
-      ada.addEventListener(name, ({ detail }) => told.push(`ada ${name} ${detail.peer === ben.peerId}`))
-      ben.addEventListener(name, ({ detail }) => told.push(`ben ${name} ${detail.peer === ada.peerId}`))
+      ada.addEventListener(name, ({ detail }) =>
+        told.push(`ada ${name} ${detail.peer === ben.peerId}`)
+      )
+      ben.addEventListener(name, ({ detail }) =>
+        told.push(`ben ${name} ${detail.peer === ada.peerId}`)
+      )
     }
     ben.join(addresses(ada))
     await until(() => told.length === 2)
@@ -148,10 +191,17 @@ describe('a cluster whose peers all restart with only a new secret', () => {
     const run = async (options: Partial<PeerOptions>): Promise<readonly Peer[]> => {
       const started: Peer[] = []
       for (const name of names)
-        started.push(await start({ storage: join(folder, name), ...options, join: started.flatMap(peer => peer.status().addresses) }))
+        started.push(
+          await start({
+            storage: join(folder, name),
+            ...options,
+            join: started.flatMap(peer => peer.status().addresses)
+          })
+        )
       return started
     }
-    const isUp = (peer: Peer): boolean => peer.members().filter(({ status }) => status === 'up').length === names.length
+    const isUp = (peer: Peer): boolean =>
+      peer.members().filter(({ status }) => status === 'up').length === names.length
     const before = await run({ secret })
     await until(() => before.every(isUp))
     await before[0]?.put('list', null, 'milk', { w: 3 })
@@ -192,7 +242,9 @@ describe('a cluster without a secret', () => {
 
   test('refuses a later address beyond this machine, too', async () => {
     const peer = await start()
-    expect(() => peer.join(['/ip4/10.0.0.7/tcp/4001'])).toThrow(expect.objectContaining({ code: 'ERR_SECRET_REQUIRED' }))
+    expect(() => peer.join(['/ip4/10.0.0.7/tcp/4001'])).toThrow(
+      expect.objectContaining({ code: 'ERR_SECRET_REQUIRED' })
+    )
   })
 })
 
@@ -228,13 +280,20 @@ describe('a secret', () => {
     if (weak !== '') expect(refused?.message).not.toContain(weak)
   })
 
-  test.each(['paper-tiger-makes-seven-cakes', '45aa10ef77cb3290dd65bc88fe2143a7', 'KyfoQabzeWuxhiJopveMaw=='])(
-    'like %s, which looks regular by chance, is accepted',
-    strong => expect(secretProblem(strong)).toBeUndefined()
+  test.each([
+    'paper-tiger-makes-seven-cakes',
+    '45aa10ef77cb3290dd65bc88fe2143a7',
+    'KyfoQabzeWuxhiJopveMaw=='
+  ])('like %s, which looks regular by chance, is accepted', strong =>
+    expect(secretProblem(strong)).toBeUndefined()
   )
 
   test('of random digits and letters, or of several words, is accepted', () => {
-    for (const strong of ['9f86d081884c7d659a2feaa0c55ad015', '7 amber horses CARRY battery staples', crypto.randomUUID()])
+    for (const strong of [
+      '9f86d081884c7d659a2feaa0c55ad015',
+      '7 amber horses CARRY battery staples',
+      crypto.randomUUID()
+    ])
       expect(secretProblem(strong)).toBeUndefined()
   })
 })

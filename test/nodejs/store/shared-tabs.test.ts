@@ -1,4 +1,7 @@
-/** Tabs that share a peer, and what happens to their calls when the leader goes away. `calls.test.ts` tries each call while it stays. */
+/**
+ * Tabs that share a peer, and what happens to their calls when the leader goes away.
+ * `calls.test.ts` tries each call while it stays.
+ */
 import { describe, expect, test, vi, type MockInstance } from 'vitest'
 import { counter, createSecret, json, text, type Peer } from '../../../src/entry/nodejs.ts'
 import { compareVersions, libraryVersion } from '../../../src/store/tabs/channel.ts'
@@ -15,7 +18,10 @@ function loseResult(field: string): Promise<void> {
   const { postMessage } = BroadcastChannel.prototype
   return new Promise(resolve => {
     const spy = vi.spyOn(BroadcastChannel.prototype, 'postMessage')
-    spy.mockImplementation(function (this: BroadcastChannel, message: { readonly result?: unknown }) {
+    spy.mockImplementation(function (
+      this: BroadcastChannel,
+      message: { readonly result?: unknown }
+    ) {
       if (field in Object(message.result)) resolve(spy.mockRestore())
       else postMessage.call(this, message)
     })
@@ -27,7 +33,10 @@ function readsNeverAnswered(): MockInstance {
   return vi
     .spyOn(Reads.prototype, 'read')
     .mockImplementation(
-      (_key, { signal }) => new Promise((_, reject) => signal?.addEventListener('abort', () => reject(signal.reason as Error)))
+      (_key, { signal }) =>
+        new Promise((_, reject) =>
+          signal?.addEventListener('abort', () => reject(signal.reason as Error))
+        )
     )
 }
 
@@ -38,7 +47,13 @@ test('a follower has the calls, events and errors of the leader', async () => {
   expect(await changed).toEqual({ key: Uint8Array.of(97) })
   expect(await follower.get('a')).toEqual({ ...(await leader.get('a')) })
   expect(await follower.delete('a', context)).toMatchObject({ existed: true })
-  const view = (peer: Peer): unknown => [peer.peerId, peer.members(), peer.ring(), peer.place('a'), peer.planChange({ join: [{}] }).moves]
+  const view = (peer: Peer): unknown => [
+    peer.peerId,
+    peer.members(),
+    peer.ring(),
+    peer.place('a'),
+    peer.planChange({ join: [{}] }).moves
+  ]
   expect(view(follower)).toEqual(view(leader))
   expect(await errorOf(() => follower.put('b', context, '2'))).toMatchObject({
     code: 'ERR_CONTEXT_FOREIGN',
@@ -65,7 +80,10 @@ test.each([
   ['after', 'acknowledged']
 ])('an update counts once when its leader goes away %s writing it', async (_when, field) => {
   const [leader, follower] = await twoTabs()
-  const sums = follower.collection('sums', { codec: json<number>(), merge: values => values.reduce((a, b) => a + b) })
+  const sums = follower.collection('sums', {
+    codec: json<number>(),
+    merge: values => values.reduce((a, b) => a + b)
+  })
   const change = vi.fn((sum: number | undefined) => (sum ?? 0) + 1)
   const lost = loseResult(field)
   const updates = [sums.update('a', change), sums.update('a', change)]
@@ -80,7 +98,9 @@ test('a put without an answer is repeated under its request id, or ends as indet
   const [leader, follower] = await twoTabs()
   const giveUp = new AbortController()
   void loseResult('acknowledged').then(() => giveUp.abort())
-  const { outcome, details } = await errorOf(() => follower.put('a', null, '1', { signal: giveUp.signal }))
+  const { outcome, details } = await errorOf(() =>
+    follower.put('a', null, '1', { signal: giveUp.signal })
+  )
   expect(outcome).toBe('indeterminate')
   await follower.put('a', null, '1', { requestId: String(details['requestId']) })
   void loseResult('acknowledged').then(() => leader.stop())
@@ -96,7 +116,10 @@ test('a tab that wakes after an hour does not repeat a delete over what was writ
   const wake = freezers.get(follower)?.()
   await leader.put('a', null, 'new')
   wake?.(3_600_000)
-  expect([await deleted, (await leader.get('a')).texts]).toMatchObject([{ outcome: 'indeterminate' }, ['new']])
+  expect([await deleted, (await leader.get('a')).texts]).toMatchObject([
+    { outcome: 'indeterminate' },
+    ['new']
+  ])
 })
 
 test('a tab that wakes after an hour does not repeat a clear either', async () => {
@@ -107,12 +130,19 @@ test('a tab that wakes after an hour does not repeat a clear either', async () =
   const wake = freezers.get(follower)?.()
   await leader.put(['notes', 'a'], null, 'new')
   wake?.(3_600_000)
-  expect([await cleared, (await leader.get(['notes', 'a'])).texts]).toMatchObject([{ outcome: 'indeterminate' }, ['new']])
+  expect([await cleared, (await leader.get(['notes', 'a'])).texts]).toMatchObject([
+    { outcome: 'indeterminate' },
+    ['new']
+  ])
 })
 
 test('the next user starts right after a sign-out, while the leader still waits for a slow tab', async () => {
   const [open, secret] = [origin(), createSecret()]
-  const [, follower, slow] = [await open({ secret }), await open({ secret }), await open({ secret })]
+  const [, follower, slow] = [
+    await open({ secret }),
+    await open({ secret }),
+    await open({ secret })
+  ]
   const lost = loseResult('values')
   slow.get('a').catch(() => undefined)
   await lost
@@ -142,9 +172,16 @@ test('tabs share only with the same cluster and a common secret, which is never 
   const posted = vi.spyOn(BroadcastChannel.prototype, 'postMessage')
   const [open, secret] = [origin(), createSecret()]
   const { peerId } = await open({ secret })
-  for (const other of [{}, { secret: createSecret() }, { secret, cluster: 'other' }, { secret, w: 3 }])
+  for (const other of [
+    {},
+    { secret: createSecret() },
+    { secret, cluster: 'other' },
+    { secret, w: 3 }
+  ])
     expect((await errorOf(() => open(other))).code).toBe('ERR_STORE_CLUSTER')
-  expect((await errorOf(() => open({ secret, join: ['nonsense'] }))).code).toBe('ERR_BOOTSTRAP_ADDR')
+  expect((await errorOf(() => open({ secret, join: ['nonsense'] }))).code).toBe(
+    'ERR_BOOTSTRAP_ADDR'
+  )
   expect((await open({ secret: [createSecret(), secret] })).peerId).toBe(peerId)
   expect(JSON.stringify(posted.mock.calls)).not.toContain(secret)
 })
@@ -154,14 +191,18 @@ test('an older version does not start beside a newer one', async () => {
   await open({}, '0.10.0')
   expect((await errorOf(() => open({}, '0.9.0'))).code).toBe('ERR_STORE_VERSION')
   expect(compareVersions('1.0.0-rc.1', '1.0.0')).toBe(-1)
-  expect(JSON.parse(readText('package.json')), 'change libraryVersion too').toMatchObject({ version: libraryVersion })
+  expect(JSON.parse(readText('package.json')), 'change libraryVersion too').toMatchObject({
+    version: libraryVersion
+  })
 })
 
 test('leaving in one tab stops all', async () => {
   const open = origin()
   const tabs = [await open(), await open(), await open()]
   await tabs[1]?.leave()
-  await expect.poll(() => tabs.map(tab => tab.status().state), { timeout: 20_000 }).toEqual(['stopped', 'stopped', 'stopped'])
+  await expect
+    .poll(() => tabs.map(tab => tab.status().state), { timeout: 20_000 })
+    .toEqual(['stopped', 'stopped', 'stopped'])
 })
 
 test("a follower's request has the leader's default timeout, and keeps one that it names", async () => {
@@ -191,26 +232,33 @@ test.each(['leader', 'follower'])(
   }
 )
 
-test.each(['put', 'delete'] as const)('a %s that waits for the owners is not lost when its following tab goes away', async kind => {
-  const server = await startPeer({ cluster: 'tabs', partitions: 64 })
-  const open = origin()
-  const options = { join: server.status().addresses, settleMs: 3_600_000 }
-  const [, follower] = [await open(options), await open(options)]
-  const notes = (peer: Peer) => peer.collection('notes', { of: text() })
-  await notes(follower).put('a', 'old')
-  const drafted = vi.spyOn(Outbox.prototype, 'draft')
-  const read = readsNeverAnswered()
-  const writing = kind === 'put' ? notes(follower).put('a', 'new') : notes(follower).delete('a')
-  await until(() => drafted.mock.calls.length > 0)
-  const wake = freezers.get(follower)?.()
-  for (const spy of [drafted, read]) spy.mockRestore()
-  await until(async () => (await notes(server).get('a')).value === (kind === 'put' ? 'new' : undefined))
-  wake?.(3_600_000)
-  await expect(writing).rejects.toMatchObject({ outcome: 'indeterminate' })
-})
+test.each(['put', 'delete'] as const)(
+  'a %s that waits for the owners is not lost when its following tab goes away',
+  async kind => {
+    const server = await startPeer({ cluster: 'tabs', partitions: 64 })
+    const open = origin()
+    const options = { join: server.status().addresses, settleMs: 3_600_000 }
+    const [, follower] = [await open(options), await open(options)]
+    const notes = (peer: Peer) => peer.collection('notes', { of: text() })
+    await notes(follower).put('a', 'old')
+    const drafted = vi.spyOn(Outbox.prototype, 'draft')
+    const read = readsNeverAnswered()
+    const writing = kind === 'put' ? notes(follower).put('a', 'new') : notes(follower).delete('a')
+    await until(() => drafted.mock.calls.length > 0)
+    const wake = freezers.get(follower)?.()
+    for (const spy of [drafted, read]) spy.mockRestore()
+    await until(
+      async () => (await notes(server).get('a')).value === (kind === 'put' ? 'new' : undefined)
+    )
+    wake?.(3_600_000)
+    await expect(writing).rejects.toMatchObject({ outcome: 'indeterminate' })
+  }
+)
 
 describe('updates that wait for the owners in a following tab', () => {
-  /** Calls four updates, of which the third changes nothing, and tells the tab that its user leaves. */
+  /**
+   * Calls four updates, of which the third changes nothing, and tells the tab that its user leaves.
+   */
   async function left() {
     const server = await startPeer({ cluster: 'tabs', partitions: 64 })
     const open = origin()
@@ -221,9 +269,15 @@ describe('updates that wait for the owners in a following tab', () => {
     const read = readsNeverAnswered()
     const posted = vi.spyOn(BroadcastChannel.prototype, 'postMessage')
     const seen: (number | undefined)[] = []
-    const calls = [10, 100, 0, 1000].map(by => counts(follower).update('a', (n = 0) => (seen.push(n), by === 0 ? undefined : n + by)))
+    const calls = [10, 100, 0, 1000].map(by =>
+      counts(follower).update('a', (n = 0) => (seen.push(n), by === 0 ? undefined : n + by))
+    )
     // The tab's answer to the offer.
-    await until(() => posted.mock.calls.some(([message]) => 'seen' in Object(Reflect.get(Object(message), 'result'))))
+    await until(() =>
+      posted.mock.calls.some(
+        ([message]) => 'seen' in Object(Reflect.get(Object(message), 'result'))
+      )
+    )
     for (const spy of [posted, read]) spy.mockRestore()
     expect(seen).toEqual([])
     for (const listener of leaving.get(follower) ?? []) listener()

@@ -14,7 +14,13 @@ function when<Value>(live: Live<Value>, holds: (value: Value) => boolean): Promi
 
 function valuesOf(peer: Peer) {
   const diary = peer.collection('diary', { of: text() })
-  return { list: diary.live(), entry: diary.liveEntry('monday'), room: peer.presence('hall'), refused: peer.refused(), sync: diary.sync() }
+  return {
+    list: diary.live(),
+    entry: diary.liveEntry('monday'),
+    room: peer.presence('hall'),
+    refused: peer.refused(),
+    sync: diary.sync()
+  }
 }
 
 /** Subscribes to one live value of each kind. `told` has what each listener got last. */
@@ -23,49 +29,74 @@ async function screenOf(peer: Peer) {
   const [values, unsubscribed, errors] = [valuesOf(peer), valuesOf(peer).list, [] as string[]]
   const note = syncDoc(peer, 'note', new Doc(), { onError: ({ code }) => errors.push(code) })
   const told: Record<string, unknown> = {}
-  for (const [name, live] of Object.entries({ ...values, note: note.status })) live.subscribe((value: unknown) => (told[name] = value))
+  for (const [name, live] of Object.entries({ ...values, note: note.status }))
+    live.subscribe((value: unknown) => (told[name] = value))
   values.room.set({ name: 'Ada' })
   const watch = peer.watchRange('diary')[Symbol.asyncIterator]()
   const isCurrent = ({ from }: { readonly from: string }): boolean => from === 'owners'
-  await Promise.all([when(values.list, isCurrent), when(values.entry, isCurrent), when(unsubscribed, isCurrent), note.loaded, watch.next()])
+  await Promise.all([
+    when(values.list, isCurrent),
+    when(values.entry, isCurrent),
+    when(unsubscribed, isCurrent),
+    note.loaded,
+    watch.next()
+  ])
   return { told, unsubscribed, errors, watch }
 }
 
 function expectStopped(peer: Peer, told: Record<string, unknown>, isForgotten: boolean): void {
   const error = peer.stopped().snapshot()
-  expect([error?.code, error?.details['isForgotten'] === true, peer.status().state]).toEqual(['ERR_CLOSED', isForgotten, 'stopped'])
+  expect([error?.code, error?.details['isForgotten'] === true, peer.status().state]).toEqual([
+    'ERR_CLOSED',
+    isForgotten,
+    'stopped'
+  ])
   expect(told).toMatchObject({
     list: { entries: isForgotten ? [] : [{ value: 'private' }], from: 'kept', error },
     entry: { value: isForgotten ? undefined : 'private', from: 'kept', error },
     note: { sync: 'refused', error }
   })
   expect(told['sync'] === 'refused').toBe(isForgotten)
-  for (const name of ['room', 'refused']) expect([told[name], (told[name] as { error?: unknown }).error]).toEqual([[], error])
+  for (const name of ['room', 'refused'])
+    expect([told[name], (told[name] as { error?: unknown }).error]).toEqual([[], error])
 }
 
 describe.each(links)('$link', ({ open }) => {
-  test.each(['stop', 'forget'] as const)('after %s every live value says so, also one without a subscriber', async end => {
-    const peer = await open()
-    const { told, unsubscribed, errors, watch } = await screenOf(peer)
-    await (end === 'stop' ? peer.stop() : peer.forget({ force: true, timeoutMs: 0 }))
-    expectStopped(peer, told, end === 'forget')
-    expect(unsubscribed.snapshot()).toEqual(told['list'])
-    expect([errors, (await watch.next()).done]).toEqual([end === 'stop' ? [] : ['ERR_CLOSED'], true])
+  test.each(['stop', 'forget'] as const)(
+    'after %s every live value says so, also one without a subscriber',
+    async end => {
+      const peer = await open()
+      const { told, unsubscribed, errors, watch } = await screenOf(peer)
+      await (end === 'stop' ? peer.stop() : peer.forget({ force: true, timeoutMs: 0 }))
+      expectStopped(peer, told, end === 'forget')
+      expect(unsubscribed.snapshot()).toEqual(told['list'])
+      expect([errors, (await watch.next()).done]).toEqual([
+        end === 'stop' ? [] : ['ERR_CLOSED'],
+        true
+      ])
 
-    const { list, entry, room, refused, sync } = valuesOf(peer)
-    for (const late of [list, entry, room, refused]) expect(late.snapshot().error).toBe(peer.stopped().snapshot())
-    expect([sync.snapshot() === 'refused', await when(list, () => true)]).toEqual([end === 'forget', list.snapshot()])
-  })
+      const { list, entry, room, refused, sync } = valuesOf(peer)
+      for (const late of [list, entry, room, refused])
+        expect(late.snapshot().error).toBe(peer.stopped().snapshot())
+      expect([sync.snapshot() === 'refused', await when(list, () => true)]).toEqual([
+        end === 'forget',
+        list.snapshot()
+      ])
+    }
+  )
 })
 
-test.each(['leader', 'follower'] as const)("the live values of the %s follow another tab's sign-out", async role => {
-  const [leader, follower] = await twoTabs()
-  const [shown, other] = role === 'leader' ? [leader, follower] : [follower, leader]
-  const { told } = await screenOf(shown)
-  await other.forget({ force: true, timeoutMs: 0 })
-  await when(shown.stopped(), reason => reason !== undefined)
-  expectStopped(shown, told, true)
-})
+test.each(['leader', 'follower'] as const)(
+  "the live values of the %s follow another tab's sign-out",
+  async role => {
+    const [leader, follower] = await twoTabs()
+    const [shown, other] = role === 'leader' ? [leader, follower] : [follower, leader]
+    const { told } = await screenOf(shown)
+    await other.forget({ force: true, timeoutMs: 0 })
+    await when(shown.stopped(), reason => reason !== undefined)
+    expectStopped(shown, told, true)
+  }
+)
 
 test('a tab that a newer version stops says that, and one whose leader only stops goes on', async () => {
   const open = origin()
@@ -76,7 +107,10 @@ test('a tab that a newer version stops says that, and one whose leader only stop
   expect(follower.stopped().snapshot()).toBeUndefined()
   await open({}, '99.0.0')
   const error = { code: 'ERR_STORE_VERSION' }
-  expect([told, errors]).toMatchObject([{ list: { from: 'kept', error }, note: { error }, sync: 'refused' }, [error.code]])
+  expect([told, errors]).toMatchObject([
+    { list: { from: 'kept', error }, note: { error }, sync: 'refused' },
+    [error.code]
+  ])
 })
 
 test('a sign-out that is refused stops no live value', async () => {

@@ -1,7 +1,14 @@
 /** How a running peer handles the loss of its storage. */
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { memoryStorage, StoreError, text, type Peer, type PeerEvents, type Storage } from '../../../src/entry/nodejs.ts'
+import {
+  memoryStorage,
+  StoreError,
+  text,
+  type Peer,
+  type PeerEvents,
+  type Storage
+} from '../../../src/entry/nodejs.ts'
 import {
   addressOf,
   errorOf,
@@ -28,7 +35,8 @@ describe('a folder that is deleted under a running peer', () => {
     const edge = await startPeer()
     const peer = await startPeer({ storage: join(folder, 'data'), join: [addressOf(edge)] })
     await until(edge, () => reachableMembers(edge) === 2)
-    for (let index = 0; index < 20; index++) await peer.put(`key-${index}`, undefined, `${index}`, { w: 2 })
+    for (let index = 0; index < 20; index++)
+      await peer.put(`key-${index}`, undefined, `${index}`, { w: 2 })
     const { peerId, replicaId } = peer
     const events = told(peer)
     const [lost, reopened] = [nextEvent(peer, 'storage:lost'), nextEvent(peer, 'storage:reopened')]
@@ -55,7 +63,10 @@ describe('a folder that is deleted under a running peer', () => {
     await peer.put('k', undefined, 'gone')
     const reopened = nextEvent(peer, 'storage:reopened')
     pullFolder(join(folder, 'data'))
-    expect(await errorOf(() => peer.put('late', undefined, 'x'))).toMatchObject({ class: 'StorageError', retryable: true })
+    expect(await errorOf(() => peer.put('late', undefined, 'x'))).toMatchObject({
+      class: 'StorageError',
+      retryable: true
+    })
     await reopened
     expect(peer.status().state).toBe('up')
     expect((await peer.get('k')).values).toEqual([])
@@ -74,14 +85,24 @@ describe('a storage that goes and comes back', () => {
     const seen: (string | undefined)[] = []
     const watching = new AbortController()
     const watched = (async () => {
-      for await (const { siblings } of peer.watch('k', { signal: watching.signal })) seen.push(siblings.at(-1)?.text)
+      for await (const { siblings } of peer.watch('k', { signal: watching.signal }))
+        seen.push(siblings.at(-1)?.text)
     })()
     disk.isThere = false
     // No call is needed: the peer checks its storage periodically.
     await lost
     expect(peer.status().state).toBe('storage-lost')
-    for (const call of [() => peer.put('k2', undefined, 'x'), () => peer.get('k'), () => peer.update('k', () => 'x'), () => keyTexts(peer)])
-      expect(await errorOf(call)).toMatchObject({ code: 'ERR_STORE_EVICTED', outcome: 'none', retryable: true })
+    for (const call of [
+      () => peer.put('k2', undefined, 'x'),
+      () => peer.get('k'),
+      () => peer.update('k', () => 'x'),
+      () => keyTexts(peer)
+    ])
+      expect(await errorOf(call)).toMatchObject({
+        code: 'ERR_STORE_EVICTED',
+        outcome: 'none',
+        retryable: true
+      })
     const reopened = nextEvent(peer, 'storage:reopened')
     disk.isThere = true
     expect(await reopened).toEqual({ replicaId })
@@ -127,7 +148,10 @@ describe('a storage that goes and comes back', () => {
       device.cutNetwork(true)
       await server.stop()
       await device.put('k', undefined, 'offline')
-      const [lost, reopened] = [nextEvent(device, 'storage:lost'), nextEvent(device, 'storage:reopened')]
+      const [lost, reopened] = [
+        nextEvent(device, 'storage:lost'),
+        nextEvent(device, 'storage:reopened')
+      ]
       disk.isThere = false
       await Promise.allSettled([device.put('other', undefined, 'x'), lost])
       if (isEmptied) disk.rows = memoryStorage()
@@ -135,7 +159,10 @@ describe('a storage that goes and comes back', () => {
       await reopened
       return device.sync({ key: 'k' }).snapshot()
     }
-    expect(await Promise.all([true, false].map(stateAfter))).toEqual(['refused', 'waiting for the network'])
+    expect(await Promise.all([true, false].map(stateAfter))).toEqual([
+      'refused',
+      'waiting for the network'
+    ])
   })
 
   test('a live list that begins meanwhile says why it has nothing, and then goes on by itself', async () => {
@@ -174,7 +201,9 @@ describe('a storage that goes and comes back', () => {
     }
     disk.isThere = false
     await reopened
-    expect(await errorOf(() => peer.get('k', { r: 2, timeoutMs: 1500 }))).toMatchObject({ code: 'ERR_READ_QUORUM' })
+    expect(await errorOf(() => peer.get('k', { r: 2, timeoutMs: 1500 }))).toMatchObject({
+      code: 'ERR_READ_QUORUM'
+    })
     disk.close = close
     peer.cutNetwork(false)
     await until(peer, () => reachableMembers(peer) === 2)
@@ -197,7 +226,10 @@ type UnpluggableStorage = Storage & { isThere: boolean; rows: Storage }
 /** A storage in memory on a disk that can be taken out and put back. */
 function unpluggableStorage(): UnpluggableStorage {
   const assertThere = (): void => {
-    if (!disk.isThere) throw new StoreError('ERR_STORE_EVICTED', 'The disk is not there.', { outcome: 'indeterminate' })
+    if (!disk.isThere)
+      throw new StoreError('ERR_STORE_EVICTED', 'The disk is not there.', {
+        outcome: 'indeterminate'
+      })
   }
   const disk: UnpluggableStorage = {
     isThere: true,

@@ -2,7 +2,12 @@
 import { cp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { filesystemStorage, memoryStorage, StoreError, type Storage } from '../../../src/entry/nodejs.ts'
+import {
+  filesystemStorage,
+  memoryStorage,
+  StoreError,
+  type Storage
+} from '../../../src/entry/nodejs.ts'
 import { metaKey, rowKey, spareKey } from '../../../src/protocol/machine/storage-layout.ts'
 import {
   addressOf,
@@ -48,7 +53,11 @@ describe('a storage that fails', () => {
     const peer = await startPeer({ storage: state.storage })
     await peer.put('k', undefined, 'kept')
     state.broken = { write: failing(new StoreError('ERR_IO', 'EIO')) }
-    expect(await errorOf(() => peer.put('k', undefined, 'lost'))).toMatchObject({ code: 'ERR_IO', class: 'StorageError', retryable: true })
+    expect(await errorOf(() => peer.put('k', undefined, 'lost'))).toMatchObject({
+      code: 'ERR_IO',
+      class: 'StorageError',
+      retryable: true
+    })
     expect((await peer.get('k')).texts).toEqual(['kept'])
     state.broken = {}
     await peer.put('k2', undefined, 'works again')
@@ -131,62 +140,71 @@ describe('a storage that fails', () => {
     await expect.poll(() => again.status().keys).toBe(1)
   })
 
-  test.each(['seed', 'cluster'])('the row %s is stored twice, and a damaged copy is restored from the other', async name => {
-    const storage = rottingStorage()
-    const first = await startPeer({ storage })
-    const { peerId } = first
-    for (const [turn, damaged] of [metaKey(name), spareKey(name)].entries()) {
-      await (turn === 0 ? first : await startPeer({ storage })).stop()
-      storage.rot(damaged)
-      const again = await startPeer({ storage })
-      expect(again.peerId).toBe(peerId)
-      expect(storage.rotten).toBe(0)
-      await again.stop()
+  test.each(['seed', 'cluster'])(
+    'the row %s is stored twice, and a damaged copy is restored from the other',
+    async name => {
+      const storage = rottingStorage()
+      const first = await startPeer({ storage })
+      const { peerId } = first
+      for (const [turn, damaged] of [metaKey(name), spareKey(name)].entries()) {
+        await (turn === 0 ? first : await startPeer({ storage })).stop()
+        storage.rot(damaged)
+        const again = await startPeer({ storage })
+        expect(again.peerId).toBe(peerId)
+        expect(storage.rotten).toBe(0)
+        await again.stop()
+      }
+      for (const damaged of [metaKey(name), spareKey(name)]) storage.rot(damaged)
+      const error = await errorOf(() => startPeer({ storage }))
+      expect(error).toMatchObject({ code: 'ERR_RECORD_CORRUPT', class: 'CorruptionError' })
+      expect(error.message).toMatch(/Move it away/)
     }
-    for (const damaged of [metaKey(name), spareKey(name)]) storage.rot(damaged)
-    const error = await errorOf(() => startPeer({ storage }))
-    expect(error).toMatchObject({ code: 'ERR_RECORD_CORRUPT', class: 'CorruptionError' })
-    expect(error.message).toMatch(/Move it away/)
-  })
+  )
 
   test.each([
     ['replica', false],
     ['epoch-lease', false],
     ['indexed', true]
-  ])('a damaged row %s is reported at the start; the replica id stays: %s', async (name, isKept) => {
-    const storage = rottingStorage()
-    const first = await startPeer({ storage })
-    const { replicaId } = first
-    await first.put('k', undefined, 'kept')
-    await first.stop()
-    storage.rot(metaKey(name))
-    const again = await startPeer({ storage })
-    expect(again.replicaId === replicaId).toBe(isKept)
-    expect((await again.get('k')).texts).toEqual(['kept'])
-    await storage.mended()
-  })
+  ])(
+    'a damaged row %s is reported at the start; the replica id stays: %s',
+    async (name, isKept) => {
+      const storage = rottingStorage()
+      const first = await startPeer({ storage })
+      const { replicaId } = first
+      await first.put('k', undefined, 'kept')
+      await first.stop()
+      storage.rot(metaKey(name))
+      const again = await startPeer({ storage })
+      expect(again.replicaId === replicaId).toBe(isKept)
+      expect((await again.get('k')).texts).toEqual(['kept'])
+      await storage.mended()
+    }
+  )
 
   test.each([
     ['in a new folder', 'copy'],
     ['over the original', 'live']
-  ])('a copy that is started at once %s does not number its writes like the original', async (_where, name) => {
-    const folder = await temporaryFolder()
-    const [live, copy] = [join(folder, 'live'), join(folder, 'copy')]
-    const written = async (storage: string, value: string) => {
-      const peer = await startPeer({ storage })
-      const { context } = await peer.put('k', undefined, value)
-      return { peer, context }
+  ])(
+    'a copy that is started at once %s does not number its writes like the original',
+    async (_where, name) => {
+      const folder = await temporaryFolder()
+      const [live, copy] = [join(folder, 'live'), join(folder, 'copy')]
+      const written = async (storage: string, value: string) => {
+        const peer = await startPeer({ storage })
+        const { context } = await peer.put('k', undefined, value)
+        return { peer, context }
+      }
+      await (await written(live, 'first')).peer.stop()
+      await cp(live, copy, { recursive: true, preserveTimestamps: true })
+      const forgotten = await written(live, 'forgotten')
+      await forgotten.peer.stop()
+      if (name === 'live') await rm(join(live, 'rows'), { recursive: true })
+      if (name === 'live') await cp(copy, live, { recursive: true, preserveTimestamps: true })
+      const { peer } = await written(join(folder, name), 'unseen')
+      await peer.put('k', forgotten.context, 'in place of the forgotten')
+      expect((await peer.get('k')).texts).toContain('unseen')
     }
-    await (await written(live, 'first')).peer.stop()
-    await cp(live, copy, { recursive: true, preserveTimestamps: true })
-    const forgotten = await written(live, 'forgotten')
-    await forgotten.peer.stop()
-    if (name === 'live') await rm(join(live, 'rows'), { recursive: true })
-    if (name === 'live') await cp(copy, live, { recursive: true, preserveTimestamps: true })
-    const { peer } = await written(join(folder, name), 'unseen')
-    await peer.put('k', forgotten.context, 'in place of the forgotten')
-    expect((await peer.get('k')).texts).toContain('unseen')
-  })
+  )
 
   test('a folder that was closed knows that it is no copy', async () => {
     const storage = filesystemStorage(await temporaryFolder())
@@ -220,23 +238,33 @@ describe('a storage that fails', () => {
     const logger = {
       debug: () => undefined,
       info: () => undefined,
-      warn: (message: string) => (message.includes('older than') ? warned.resolve(message) : undefined)
+      warn: (message: string) =>
+        message.includes('older than') ? warned.resolve(message) : undefined
     }
     const restored = await startPeer({ ...options, storage: backup, logger })
     expect(await warned.promise).toMatch(/new replica id/)
     expect(restored.replicaId).not.toBe(replicaId)
     await until(restored, () => reachableMembers(restored) === 2)
     await restored.put('after the backup', undefined, 'written by the restored', { w: 2 })
-    expect((await first.get('after the backup', { r: 2 })).texts.toSorted()).toEqual(['after the backup', 'written by the restored'])
-    expect((await restored.get('and another life later', { r: 2 })).texts).toEqual(['and another life later'])
+    expect((await first.get('after the backup', { r: 2 })).texts.toSorted()).toEqual([
+      'after the backup',
+      'written by the restored'
+    ])
+    expect((await restored.get('and another life later', { r: 2 })).texts).toEqual([
+      'and another life later'
+    ])
   })
 
   test('to open or to read at startup makes createPeer fail with its error, and is closed again', async () => {
     const state = brokenStorage()
     state.broken = { open: failing(new StoreError('ERR_STORE_VERSION', 'newer')) }
-    expect(await errorOf(() => startPeer({ storage: state.storage }))).toMatchObject({ code: 'ERR_STORE_VERSION' })
+    expect(await errorOf(() => startPeer({ storage: state.storage }))).toMatchObject({
+      code: 'ERR_STORE_VERSION'
+    })
     state.broken = { read: failing(new StoreError('ERR_IO', 'EIO')) }
-    expect(await errorOf(() => startPeer({ storage: state.storage }))).toMatchObject({ code: 'ERR_IO' })
+    expect(await errorOf(() => startPeer({ storage: state.storage }))).toMatchObject({
+      code: 'ERR_IO'
+    })
     state.broken = {}
     const peer = await startPeer({ storage: state.storage })
     await peer.put('k', undefined, 'v')
@@ -264,7 +292,10 @@ describe('an internal error', () => {
     const peer = await startPeer({ storage: state.storage })
     await peer.put('k', undefined, 'kept')
     state.broken = { read }
-    await Promise.allSettled([peer.get('other', { timeoutMs: 100 }), peer.put('another', undefined, 'v', { timeoutMs: 100 })])
+    await Promise.allSettled([
+      peer.get('other', { timeoutMs: 100 }),
+      peer.put('another', undefined, 'v', { timeoutMs: 100 })
+    ])
     state.broken = {}
     await peer.put('k2', undefined, 'v')
     expect([(await peer.get('k')).texts, (await peer.get('k2')).texts]).toEqual([['kept'], ['v']])
@@ -275,7 +306,8 @@ describe('an internal error', () => {
     const peer = await startPeer({ storage: state.storage })
     await peer.put('k', undefined, 'kept')
     const told = nextEvent(peer, 'error')
-    // A row that throws when it is decoded: what a broken invariant inside a step looks like from outside.
+    // A row that throws when it is decoded: what a broken invariant inside a step looks like from
+    // outside.
     const trap = new Proxy(bytes('row'), {
       get: () => {
         throw new TypeError('trap')

@@ -1,6 +1,12 @@
 /** Whose `ticket` function a shared peer goes by, when its tabs have different logins. */
 import { expect, test } from 'vitest'
-import { authorityOf, createKey, issueTicket, type Peer, type PeerOptions } from '../../../src/entry/nodejs.ts'
+import {
+  authorityOf,
+  createKey,
+  issueTicket,
+  type Peer,
+  type PeerOptions
+} from '../../../src/entry/nodejs.ts'
 import { patienceMs } from '../../setup/patience.ts'
 import { addressOf, errorOf, nextEvent, startPeer, until } from '../../setup/peers.ts'
 import { origin } from './origin.ts'
@@ -8,7 +14,12 @@ import { origin } from './origin.ts'
 const patient = { timeout: patienceMs }
 const key = createKey()
 const common = { cluster: 'tabs', partitions: 64, authority: authorityOf(key) }
-const prefixes = { visitor: ['news'], ada: ['news', 'ada', 'board'], removed: ['news', 'ada'], ben: ['news', 'ben'] }
+const prefixes = {
+  visitor: ['news'],
+  ada: ['news', 'ada', 'board'],
+  removed: ['news', 'ada'],
+  ben: ['news', 'ben']
+}
 
 /** What the ticket route does for a tab: it issues a ticket with these prefixes, or none. */
 type Login = keyof typeof prefixes | 'refused' | 'silent'
@@ -41,8 +52,14 @@ function site(more: Partial<PeerOptions> = {}): (login: Login) => Promise<LoginT
   }
 }
 
-async function siteWithServer(): Promise<{ readonly server: Peer; readonly open: (login: Login) => Promise<LoginTab> }> {
-  const server = await startPeer({ ...common, ticket: ({ peerId }) => issueTicket(key, { cluster: 'tabs', peerId, role: 'operator' }) })
+async function siteWithServer(): Promise<{
+  readonly server: Peer
+  readonly open: (login: Login) => Promise<LoginTab>
+}> {
+  const server = await startPeer({
+    ...common,
+    ticket: ({ peerId }) => issueTicket(key, { cluster: 'tabs', peerId, role: 'operator' })
+  })
   return { server, open: site({ join: addressOf(server) }) }
 }
 
@@ -76,7 +93,11 @@ test('renewTicket of a tab without a login is helped by another, and names its o
   leader.login = 'refused'
   const failed = nextEvent(leader.peer, 'ticket:failed')
   const { code, message } = await errorOf(() => follower.peer.renewTicket())
-  expect([code, message, await failed]).toEqual(['ERR_NOT_ADMITTED', expect.stringContaining('answered 401'), { message }])
+  expect([code, message, await failed]).toEqual([
+    'ERR_NOT_ADMITTED',
+    expect.stringContaining('answered 401'),
+    { message }
+  ])
 })
 
 test('renewTicket does not wait for the silent function of another tab', async () => {
@@ -89,16 +110,19 @@ test('renewTicket does not wait for the silent function of another tab', async (
   expect([await granted(leader), leader.calls.at(-1)?.aborted]).toEqual([prefixes.ada, false])
 })
 
-test.each(['refused', 'silent', 'visitor'] as const)('a renewal by itself asks the other tabs if the leader is %s', async login => {
-  const { server, open } = await siteWithServer()
-  const [leader, follower] = [await open('ada'), await open('refused')]
-  leader.login = login
-  follower.login = 'removed'
-  await server.expireTickets(leader.peer.peerId)
-  await expect.poll(() => granted(leader), patient).toEqual(prefixes.removed)
-  await leader.peer.put('ada', null, 'sent')
-  await until(server, () => server.status().keys === 1)
-})
+test.each(['refused', 'silent', 'visitor'] as const)(
+  'a renewal by itself asks the other tabs if the leader is %s',
+  async login => {
+    const { server, open } = await siteWithServer()
+    const [leader, follower] = [await open('ada'), await open('refused')]
+    leader.login = login
+    follower.login = 'removed'
+    await server.expireTickets(leader.peer.peerId)
+    await expect.poll(() => granted(leader), patient).toEqual(prefixes.removed)
+    await leader.peer.put('ada', null, 'sent')
+    await until(server, () => server.status().keys === 1)
+  }
+)
 
 test('a tab that starts while the leader is refused lets the waiting writes through', async () => {
   const { server, open } = await siteWithServer()
@@ -113,7 +137,11 @@ test('a tab that starts while the leader is refused lets the waiting writes thro
 
 test('a new tab adds its grants, and a visitor or another user takes none away, not even as the next leader', async () => {
   const open = site()
-  const [first, visitor, ben] = [await open('visitor'), await open('visitor'), await open('refused')]
+  const [first, visitor, ben] = [
+    await open('visitor'),
+    await open('visitor'),
+    await open('refused')
+  ]
   const ada = await open('ada')
   await expect.poll(() => granted(first), patient).toEqual(prefixes.ada)
   ben.login = 'ben'

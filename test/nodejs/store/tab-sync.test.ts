@@ -1,7 +1,16 @@
 /** What `sync()` and `refused()` say in a tab, also at the first look. */
 import { describe, expect, test } from 'vitest'
 import { keyBytesMax, requestsInFlightMax } from '../../../src/core/limits.ts'
-import { authorityOf, createKey, issueTicket, json, text, type Peer, type PeerOptions, type SyncState } from '../../../src/entry/nodejs.ts'
+import {
+  authorityOf,
+  createKey,
+  issueTicket,
+  json,
+  text,
+  type Peer,
+  type PeerOptions,
+  type SyncState
+} from '../../../src/entry/nodejs.ts'
 import { addressOf, errorOf, startPeer } from '../../setup/peers.ts'
 import { eventually, until } from '../../setup/until.ts'
 import { origin } from './origin.ts'
@@ -12,7 +21,10 @@ const notesOf = (peer: Peer) => peer.collection('notes', { of: text() })
 async function synced() {
   const key = createKey()
   const common = { cluster: 'tabs', partitions: 64, authority: authorityOf(key) }
-  const server = await startPeer({ ...common, ticket: ({ peerId }) => issueTicket(key, { cluster: 'tabs', peerId, role: 'operator' }) })
+  const server = await startPeer({
+    ...common,
+    ticket: ({ peerId }) => issueTicket(key, { cluster: 'tabs', peerId, role: 'operator' })
+  })
   const grant = { prefix: 'notes', read: true, write: true }
   const options: Partial<PeerOptions> = {
     ...common,
@@ -47,9 +59,16 @@ describe.each(['leader', 'follower'] as const)('in the %s', role => {
     expect([...statesOf(tab, 'a'), told.at(-1)]).toEqual(['saving', 'saving', 'saving', 'saving'])
     await writing
     expect(statesOf(tab, 'a')).not.toContain('on the server')
-    await until(() => statesOf(tab, 'a').every(state => state === 'waiting for the network') && told.at(-1) === 'waiting for the network')
+    await until(
+      () =>
+        statesOf(tab, 'a').every(state => state === 'waiting for the network') &&
+        told.at(-1) === 'waiting for the network'
+    )
     expect(told.lastIndexOf('on the server')).toBe(0)
-    expect([notesOf(tab).sync('other').snapshot(), tab.sync({ list: 'others' }).snapshot()]).toEqual(['on the server', 'on the server'])
+    expect([
+      notesOf(tab).sync('other').snapshot(),
+      tab.sync({ list: 'others' }).snapshot()
+    ]).toEqual(['on the server', 'on the server'])
     leader.cutNetwork(false)
     await until(() => statesOf(tab, 'a').every(state => state === 'on the server'))
   })
@@ -64,7 +83,10 @@ describe.each(['leader', 'follower'] as const)('in the %s', role => {
 
   test('a write with bad input leaves the state at refused', async () => {
     const { [role]: tab, settled } = await synced()
-    const [notes, coded] = [notesOf(tab), tab.collection('notes', { codec: json<string>(), merge: 'last-write-wins' })]
+    const [notes, coded] = [
+      notesOf(tab),
+      tab.collection('notes', { codec: json<string>(), merge: 'last-write-wins' })
+    ]
     const [long, bad] = ['k'.repeat(keyBytesMax), 1 as never]
     const writes = [
       () => notes.put(long, 'x'),
@@ -94,7 +116,9 @@ describe.each(['leader', 'follower'] as const)('in the %s', role => {
   test('a write for which the tab has no room is refused', async () => {
     const { [role]: tab } = await synced()
     const reads = Array.from({ length: requestsInFlightMax }, () => tab.outbox())
-    expect(await errorOf(() => notesOf(tab).put('a', 'x'))).toMatchObject({ code: 'ERR_OVERLOADED' })
+    expect(await errorOf(() => notesOf(tab).put('a', 'x'))).toMatchObject({
+      code: 'ERR_OVERLOADED'
+    })
     expect(statesOf(tab, 'a')).toEqual(['refused', 'refused', 'refused'])
     await Promise.all(reads)
   })
@@ -119,8 +143,11 @@ test('the first snapshot of a following tab has the refused writes', async () =>
   grant.write = false
   await leader.renewTicket()
   leader.cutNetwork(false)
-  await eventually(async () => expect(await follower.outbox()).toMatchObject([{ state: 'refused' }]))
-  for (const tab of [leader, follower, await open()]) expect(tab.refused().snapshot()).toMatchObject([{ item: 'a' }])
+  await eventually(async () =>
+    expect(await follower.outbox()).toMatchObject([{ state: 'refused' }])
+  )
+  for (const tab of [leader, follower, await open()])
+    expect(tab.refused().snapshot()).toMatchObject([{ item: 'a' }])
   for (const write of follower.refused().snapshot()) await write.discard()
   expect(await leader.outbox()).toEqual([])
 })

@@ -3,7 +3,10 @@ import { expect, test } from 'vitest'
 import { grantsKey } from '../../../src/core/members/grants.ts'
 import { signMember } from '../../../src/core/members/member-record.ts'
 import { termsOf } from '../../../src/core/members/ticket.ts'
-import { ed25519Identity, ed25519Verifier } from '../../../src/adapters/identity/ed25519-identity.ts'
+import {
+  ed25519Identity,
+  ed25519Verifier
+} from '../../../src/adapters/identity/ed25519-identity.ts'
 import type { PeerId, ReplicaId } from '../../../src/core/identifiers.ts'
 import {
   authorityOf,
@@ -45,13 +48,18 @@ test.each<[TicketGrant['prefix'], KeyInput[], KeyInput[]]>([
   ],
   [[], ['a', Uint8Array.of(0xff)], []]
 ])('the prefix %j covers %j, and not %j', (prefix, covered, others) => {
-  const grants = termsOf(parseTicketText(ticketOf({ grants: [{ prefix, read: true }] })).ticket)?.grants ?? []
-  expect([...covered, ...others].filter(each => grantsKey(grants, 'read', keyBytes(each)))).toEqual(covered)
+  const grants =
+    termsOf(parseTicketText(ticketOf({ grants: [{ prefix, read: true }] })).ticket)?.grants ?? []
+  expect([...covered, ...others].filter(each => grantsKey(grants, 'read', keyBytes(each)))).toEqual(
+    covered
+  )
   expect(covered.filter(each => grantsKey(grants, 'write', keyBytes(each)))).toEqual([])
 })
 
 test.each<object>([
-  ...['', 'user:', undefined, ['cart', ''], ['cart', undefined]].map(prefix => ({ grants: [{ prefix, read: true }] })),
+  ...['', 'user:', undefined, ['cart', ''], ['cart', undefined]].map(prefix => ({
+    grants: [{ prefix, read: true }]
+  })),
   { grants: [{ prefix: 'a' }] },
   { grants: [{ prefix: [], exact: true, read: true }] },
   { role: 'replica', grants: [] },
@@ -63,16 +71,45 @@ test.each<object>([
 })
 
 test('a hello is refused with the reason, if its ticket is stolen, foreign, expired or postdated', () => {
-  const configuration = { cluster: 'test', partitions: 8, replicas: 3, keys: [authority as PeerId], hasAuthority: true }
-  const said = { incarnation: 1, sequence: 0, status: 'up', weight: 0, durable: false, zone: undefined, addresses: [], ending: 0 } as const
-  const record = signMember({ ...said, peerId: holder.peerId, replica: 'a'.repeat(16) as ReplicaId }, 'test', holder)
+  const configuration = {
+    cluster: 'test',
+    partitions: 8,
+    replicas: 3,
+    keys: [authority as PeerId],
+    hasAuthority: true
+  }
+  const said = {
+    incarnation: 1,
+    sequence: 0,
+    status: 'up',
+    weight: 0,
+    durable: false,
+    zone: undefined,
+    addresses: [],
+    ending: 0
+  } as const
+  const record = signMember(
+    { ...said, peerId: holder.peerId, replica: 'a'.repeat(16) as ReplicaId },
+    'test',
+    holder
+  )
   const judge = (text: string, laterMs = 0): string => {
     const { ticket } = parseTicketText(text)
     const hello = encodeHello(configuration, { member: { ...record, ticket }, timeMs: 1 })
-    const judged = judgeHello(configuration, holder.peerId, () => hello, ed25519Verifier, (termsOf(ticket)?.issuedMs ?? 0) + laterMs)
+    const judged = judgeHello(
+      configuration,
+      holder.peerId,
+      () => hello,
+      ed25519Verifier,
+      (termsOf(ticket)?.issuedMs ?? 0) + laterMs
+    )
     return 'refusal' in judged ? judged.refusal.message : 'admitted'
   }
-  for (const text of [ticketOf({ peerId: authority }), ticketOf({ cluster: 'other' }), ticketOf({}, createKey())])
+  for (const text of [
+    ticketOf({ peerId: authority }),
+    ticketOf({ cluster: 'other' }),
+    ticketOf({}, createKey())
+  ])
     expect(judge(text)).toMatch(/another peer or cluster, or of another authority/)
   expect(judge(ticketOf({}), 3_600_001)).toMatch(/expired/)
   expect(judge(ticketOf({}), -60_001)).toMatch(/future: the clock/)
@@ -81,24 +118,38 @@ test('a hello is refused with the reason, if its ticket is stolen, foreign, expi
 
 test('a wrong ticket text fails the start with the id to issue one for, and a key in the wrong place is not quoted', async () => {
   const storage = memoryStorage()
-  const { code, message, details } = await errorOf(() => startPeer({ storage, authority, ticket: key }))
+  const { code, message, details } = await errorOf(() =>
+    startPeer({ storage, authority, ticket: key })
+  )
   expect(code).toBe('ERR_NOT_ADMITTED')
-  expect(message + (await errorOf(() => startPeer({ authority: key, ticket: 'x' }))).message).not.toContain(key)
-  const peer = await startPeer({ storage, authority, ticket: ticketOf({ peerId: String(details['peerId']), role: 'replica' }) })
+  expect(
+    message + (await errorOf(() => startPeer({ authority: key, ticket: 'x' }))).message
+  ).not.toContain(key)
+  const peer = await startPeer({
+    storage,
+    authority,
+    ticket: ticketOf({ peerId: String(details['peerId']), role: 'replica' })
+  })
   expect(peer.status().ticket).toEqual({ role: 'replica', expiresAt: undefined })
 })
 
 test('a device that was refused without a ticket gets in after its login, under either of two authorities', async () => {
   const next = createKey()
   const both = [authorityOf(next), authority]
-  const edge = await startPeer({ authority: both, ticket: ({ peerId }) => ticketOf({ peerId, role: 'replica' }) })
+  const edge = await startPeer({
+    authority: both,
+    ticket: ({ peerId }) => ticketOf({ peerId, role: 'replica' })
+  })
   const refused = nextEvent(edge, 'peer:refused')
   let isSignedIn = false
   const device = await startPeer({
     authority: both,
     durable: false,
     join: [addressOf(edge)],
-    ticket: ({ peerId }) => (isSignedIn ? ticketOf({ peerId, grants: [{ prefix: 'k', write: true }] }, next) : 'Unauthorized')
+    ticket: ({ peerId }) =>
+      isSignedIn
+        ? ticketOf({ peerId, grants: [{ prefix: 'k', write: true }] }, next)
+        : 'Unauthorized'
   })
   expect((await refused).message).toMatch(/no ticket/)
   await device.put('k', null, 'early')
@@ -110,13 +161,22 @@ test('a device that was refused without a ticket gets in after its login, under 
 })
 
 test('a page of another site cannot open a WebSocket to a local cluster', async () => {
-  const port = addressOf(await startPeer({ listen: ['/ip4/127.0.0.1/tcp/0/ws'] })).split('/')[4] ?? ''
-  const headers = { connection: 'upgrade', upgrade: 'websocket', 'sec-websocket-version': '13', 'sec-websocket-key': `${'A'.repeat(22)}==` }
+  const port =
+    addressOf(await startPeer({ listen: ['/ip4/127.0.0.1/tcp/0/ws'] })).split('/')[4] ?? ''
+  const headers = {
+    connection: 'upgrade',
+    upgrade: 'websocket',
+    'sec-websocket-version': '13',
+    'sec-websocket-key': `${'A'.repeat(22)}==`
+  }
   const opens = (origin: string): Promise<boolean> =>
     new Promise(resolve => {
       get({ host: '127.0.0.1', port, headers: { ...headers, origin } }, () => resolve(false))
         .on('error', () => resolve(false))
         .on('upgrade', (_response, socket) => resolve(socket.destroy().destroyed))
     })
-  expect([await opens('http://localhost:5173'), await opens('https://evil.example')]).toEqual([true, false])
+  expect([await opens('http://localhost:5173'), await opens('https://evil.example')]).toEqual([
+    true,
+    false
+  ])
 })

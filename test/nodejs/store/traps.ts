@@ -1,7 +1,10 @@
 /** Inputs that an untyped caller may pass, and a check for uncaught errors. */
 import { afterAll, beforeAll, expect } from 'vitest'
 
-/** Fails the file when a rejection went unhandled, an error escaped, or a prototype was changed while its tests ran. */
+/**
+ * Fails the file when a rejection went unhandled, an error escaped, or a prototype was changed
+ * while its tests ran.
+ */
 export function nothingEscapes(): void {
   const escaped: unknown[] = []
   const note = (error: unknown): void => void escaped.push(error)

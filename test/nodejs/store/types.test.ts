@@ -2,7 +2,15 @@
 import { once } from 'node:events'
 import ts from 'typescript'
 import { expect, expectTypeOf, test } from 'vitest'
-import type { ContextInput, GetResult, Json, json, Peer, UpdateOptions, WatchOptions } from '../../../src/entry/nodejs.ts'
+import type {
+  ContextInput,
+  GetResult,
+  Json,
+  json,
+  Peer,
+  UpdateOptions,
+  WatchOptions
+} from '../../../src/entry/nodejs.ts'
 import { readText } from '../../setup/project.ts'
 import { startPeer } from '../../setup/peers.ts'
 
@@ -18,7 +26,9 @@ test('stored bytes and text are contexts, a Date is no JSON, and a signal may be
   expectTypeOf<Parameters<typeof json<Date>>['length']>().toEqualTypeOf<1>()
   expectTypeOf<Parameters<typeof json<{ all: { at?: Date }[] }>>['length']>().toEqualTypeOf<1>()
   expectTypeOf<Date>().not.toExtend<Json>()
-  expectTypeOf<{ signal: undefined }>().toExtend<UpdateOptions & WatchOptions & Parameters<Peer['leave']>[0]>()
+  expectTypeOf<{ signal: undefined }>().toExtend<
+    UpdateOptions & WatchOptions & Parameters<Peer['leave']>[0]
+  >()
 })
 
 test('a peer is an EventTarget', async () => {
@@ -52,13 +62,18 @@ test('every public call has an example', () => {
       .createSourceFile(file, readText(`src/${file}.ts`), ts.ScriptTarget.Latest, true)
       .statements.flatMap((node): readonly ts.NamedDeclaration[] => {
         if (ts.isFunctionDeclaration(node))
-          return node.getText().startsWith('export') && !node.name?.text.endsWith('Platform') ? [node] : []
+          return node.getText().startsWith('export') && !node.name?.text.endsWith('Platform')
+            ? [node]
+            : []
         return ts.isInterfaceDeclaration(node) && !['Codec', 'DataType'].includes(node.name.text)
           ? node.members.filter(ts.isMethodSignature)
           : []
       })
   )
-  const bare = calls.filter(call => !call.getFullText().includes('@example') && !call.getText().includes('Parameters<EventTarget'))
+  const bare = calls.filter(
+    call =>
+      !call.getFullText().includes('@example') && !call.getText().includes('Parameters<EventTarget')
+  )
   expect(calls.length).toBeGreaterThan(50)
   expect(bare.map(call => call.name?.getText())).toEqual([])
 })

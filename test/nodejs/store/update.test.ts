@@ -3,15 +3,19 @@ import { requestsInFlightMax } from '../../../src/core/limits.ts'
 import { json, type KeyInput, type Peer } from '../../../src/entry/nodejs.ts'
 import { errorOf, startCluster, startPeer } from '../../setup/peers.ts'
 
-const number = (bytes: Uint8Array | undefined): number => Number(new TextDecoder().decode(bytes ?? new Uint8Array(0)))
-const increment = (peer: Peer, key: KeyInput): Promise<unknown> => peer.update(key, ([value]) => String(number(value) + 1))
+const number = (bytes: Uint8Array | undefined): number =>
+  Number(new TextDecoder().decode(bytes ?? new Uint8Array(0)))
+const increment = (peer: Peer, key: KeyInput): Promise<unknown> =>
+  peer.update(key, ([value]) => String(number(value) + 1))
 
 describe('updates of one key through one peer', () => {
   test('take turns: each increment counts once, whoever makes it', async () => {
     const peer = await startPeer()
     const counters = peer.collection<number>('n', { codec: json(), merge: all => Math.max(...all) })
     await Promise.all(
-      Array.from({ length: 100 }, (_, index) => (index % 2 === 0 ? counters.update('x', (n = 0) => n + 1) : increment(peer, ['n', 'x'])))
+      Array.from({ length: 100 }, (_, index) =>
+        index % 2 === 0 ? counters.update('x', (n = 0) => n + 1) : increment(peer, ['n', 'x'])
+      )
     )
     expect(await counters.get('x')).toMatchObject({ value: 100, values: [100] })
   })
@@ -41,7 +45,13 @@ describe('updates of one key through one peer', () => {
       increment(peer, 'other')
     ])
     await Promise.all(inner)
-    expect(results.map(({ status }) => status)).toEqual(['fulfilled', 'rejected', 'rejected', 'fulfilled', 'fulfilled'])
+    expect(results.map(({ status }) => status)).toEqual([
+      'fulfilled',
+      'rejected',
+      'rejected',
+      'fulfilled',
+      'fulfilled'
+    ])
     expect((await peer.get('n')).texts).toEqual(['51'])
   })
 
@@ -49,7 +59,8 @@ describe('updates of one key through one peer', () => {
     const [first, second] = await startCluster(2)
     if (first === undefined || second === undefined) return
     const requestId = 'ab'.repeat(16)
-    const add = (peer: Peer): Promise<unknown> => peer.update('n', ([value]) => String(number(value) + 1), { requestId })
+    const add = (peer: Peer): Promise<unknown> =>
+      peer.update('n', ([value]) => String(number(value) + 1), { requestId })
     await increment(first, 'n')
     await add(first)
     await add(second)
@@ -69,7 +80,12 @@ describe('updates of one key through one peer', () => {
     const before = errorOf(() => first.update('n', () => 'x', { r: 2, signal: giving.signal }))
     const limited = errorOf(() => first.update('n', () => 'y', { timeoutMs: 20 }))
     const aborted = errorOf(() => first.update('n', () => 'z', { signal: AbortSignal.timeout(20) }))
-    expect(await limited).toMatchObject({ code: 'ERR_OVERLOADED', outcome: 'none', retryable: true, details: { timeoutMs: 20 } })
+    expect(await limited).toMatchObject({
+      code: 'ERR_OVERLOADED',
+      outcome: 'none',
+      retryable: true,
+      details: { timeoutMs: 20 }
+    })
     expect(await aborted).toMatchObject({ code: 'ERR_ABORTED', outcome: 'none' })
     giving.abort()
     expect(await before).toMatchObject({ code: 'ERR_ABORTED' })
@@ -78,10 +94,15 @@ describe('updates of one key through one peer', () => {
 
   test('are refused at once beyond the limit of the peer, and all accepted ones count', async () => {
     const peer = await startPeer()
-    const results = await Promise.allSettled(Array.from({ length: requestsInFlightMax + 4 }, () => increment(peer, 'n')))
-    const refused = results.flatMap(result => (result.status === 'rejected' ? [result.reason as unknown] : []))
+    const results = await Promise.allSettled(
+      Array.from({ length: requestsInFlightMax + 4 }, () => increment(peer, 'n'))
+    )
+    const refused = results.flatMap(result =>
+      result.status === 'rejected' ? [result.reason as unknown] : []
+    )
     expect(refused).toHaveLength(4)
-    for (const error of refused) expect(error).toMatchObject({ code: 'ERR_OVERLOADED', outcome: 'none' })
+    for (const error of refused)
+      expect(error).toMatchObject({ code: 'ERR_OVERLOADED', outcome: 'none' })
     expect((await peer.get('n')).texts).toEqual([`${requestsInFlightMax}`])
   })
 })

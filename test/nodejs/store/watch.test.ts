@@ -1,6 +1,13 @@
 import { describe, expect, test } from 'vitest'
 import type { WatchChange } from '../../../src/entry/nodejs.ts'
-import { errorOf, nextEvent, reachableMembers, startCluster, startPeer, until } from '../../setup/peers.ts'
+import {
+  errorOf,
+  nextEvent,
+  reachableMembers,
+  startCluster,
+  startPeer,
+  until
+} from '../../setup/peers.ts'
 
 /** The next change, or `undefined` at the end. */
 async function next(changes: AsyncIterator<WatchChange>): Promise<readonly string[] | undefined> {
@@ -41,7 +48,10 @@ describe('watching a key', () => {
   test('sees what other peers write, even when this peer is not an owner', async () => {
     const [first, second] = await startCluster(2, { replicas: 1, r: 1, w: 1 })
     if (first === undefined || second === undefined) return
-    const key = Array.from({ length: 50 }, (_, index) => `k${index}`).find(each => second.place(each).owners[0] === second.peerId) ?? ''
+    const key =
+      Array.from({ length: 50 }, (_, index) => `k${index}`).find(
+        each => second.place(each).owners[0] === second.peerId
+      ) ?? ''
     const changes = first.watch(key)[Symbol.asyncIterator]()
     expect(await next(changes)).toEqual([])
     await second.put(key, undefined, 'from elsewhere')
@@ -54,7 +64,8 @@ describe('watching a key', () => {
     const changes = peer.watch('k')[Symbol.asyncIterator]()
     expect(await next(changes)).toEqual([])
     let { context } = await peer.put('k', undefined, '0')
-    for (let count = 1; count <= 50; count++) context = (await peer.put('k', context, `${count}`)).context
+    for (let count = 1; count <= 50; count++)
+      context = (await peer.put('k', context, `${count}`)).context
     expect(await next(changes)).toEqual(['50'])
     await changes.return?.()
   })
@@ -81,7 +92,9 @@ describe('watching a key', () => {
     ending.abort()
     expect(await waiting).toBeUndefined()
     expect(await next(changes)).toBeUndefined()
-    expect(await next(peer.watch('k', { signal: ending.signal })[Symbol.asyncIterator]())).toBeUndefined()
+    expect(
+      await next(peer.watch('k', { signal: ending.signal })[Symbol.asyncIterator]())
+    ).toBeUndefined()
   })
 
   test('ends when the peer stops', async () => {
@@ -105,7 +118,10 @@ describe('watching a key', () => {
 
   test('two watchers of one key do not disturb each other', async () => {
     const peer = await startPeer()
-    const [one, two] = [peer.watch('k')[Symbol.asyncIterator](), peer.watch('k')[Symbol.asyncIterator]()]
+    const [one, two] = [
+      peer.watch('k')[Symbol.asyncIterator](),
+      peer.watch('k')[Symbol.asyncIterator]()
+    ]
     expect([await next(one), await next(two)]).toEqual([[], []])
     await one.return?.()
     await peer.put('k', undefined, 'v')

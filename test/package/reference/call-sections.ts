@@ -17,16 +17,25 @@ type Call = ts.FunctionDeclaration | ts.MethodSignature
 
 /** The methods of a type, as they are called on a variable named `receiver`. */
 export function methodSections(type: string, receiver: string, which: 'own' | 'all'): string {
-  const methods = (which === 'own' ? ownMembersOf(type) : allMembersOf(type)).filter(ts.isMethodSignature)
+  const methods = (which === 'own' ? ownMembersOf(type) : allMembersOf(type)).filter(
+    ts.isMethodSignature
+  )
   // These overloads only keep a peer assignable to `EventTarget`.
   const described = methods.filter(method => !method.getText().includes('Parameters<EventTarget'))
-  return sections(described, name => (name.startsWith('[') ? receiver + name : `${receiver}.${name}`))
+  return sections(described, name =>
+    name.startsWith('[') ? receiver + name : `${receiver}.${name}`
+  )
 }
 
-/** The functions that these modules export, without the data types. A name that several modules export is described by the first. */
+/**
+ * The functions that these modules export, without the data types. A name that several modules
+ * export is described by the first.
+ */
 export function functionSections(...modules: readonly Module[]): string {
   // The data types of the main entry have a page of their own.
-  return sections(functionsOf(modules).filter(call => !(modules.includes('entry/nodejs') && makesDataType(call))))
+  return sections(
+    functionsOf(modules).filter(call => !(modules.includes('entry/nodejs') && makesDataType(call)))
+  )
 }
 
 export function dataTypeSections(): string {
@@ -54,9 +63,12 @@ function sections(calls: readonly Call[], called = (name: string): string => nam
 
 function described(name: string, call: Call): string {
   const throws = tagOf(call, 'throws')?.replace(/^StoreError /, '')
-  const example = tagOf(call, 'deprecated') === undefined ? requiredTagOf(call, 'example') : undefined
+  const example =
+    tagOf(call, 'deprecated') === undefined ? requiredTagOf(call, 'example') : undefined
   return paragraphs([
-    code(`${name}(${parametersOf(call).join(', ')}): ${call.type?.getText().replace(/\s+/g, ' ') ?? 'void'}`),
+    code(
+      `${name}(${parametersOf(call).join(', ')}): ${call.type?.getText().replace(/\s+/g, ' ') ?? 'void'}`
+    ),
     meaningOf(call),
     throws === undefined ? '' : `It fails with ${throws}.`,
     example === undefined ? '' : fenced('tsx', example)

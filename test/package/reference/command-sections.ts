@@ -1,4 +1,7 @@
-/** The commands of the command line, from the same data as `--help`. A flag that many commands share is described once. */
+/**
+ * The commands of the command line, from the same data as `--help`. A flag that many commands share
+ * is described once.
+ */
 import { usageLine } from '../../../src/cli/invocation/arguments.ts'
 import type { Command, Flag } from '../../../src/cli/invocation/command.ts'
 import { exitCodeHelp } from '../../../src/cli/outcome/exit-code.ts'
@@ -12,7 +15,8 @@ const commands = await allCommands()
 const sharedFrom = 3
 
 const flagsOf = (command: Command): readonly NamedFlag[] => Object.entries(command.flags)
-const takersOf = ([name, { help }]: NamedFlag): readonly Command[] => commands.filter(({ flags }) => flags[name]?.help === help)
+const takersOf = ([name, { help }]: NamedFlag): readonly Command[] =>
+  commands.filter(({ flags }) => flags[name]?.help === help)
 const isShared = (flag: NamedFlag): boolean => takersOf(flag).length >= sharedFrom
 
 export function commandsTable(): string {
@@ -23,7 +27,11 @@ export function commandsTable(): string {
 }
 
 export function sharedFlagsTable(): string {
-  return flagsTable(commands.flatMap(command => flagsOf(command).filter(flag => isShared(flag) && takersOf(flag)[0] === command)))
+  return flagsTable(
+    commands.flatMap(command =>
+      flagsOf(command).filter(flag => isShared(flag) && takersOf(flag)[0] === command)
+    )
+  )
 }
 
 export function exitCodesTable(): string {
@@ -39,12 +47,16 @@ export function commandSections(): string {
 
 function commandSection(command: Command): readonly string[] {
   const own = flagsOf(command).filter(flag => !isShared(flag))
-  const shared = flagsOf(command).filter(flag => isShared(flag) && takersOf(flag).length < commands.length)
+  const shared = flagsOf(command).filter(
+    flag => isShared(flag) && takersOf(flag).length < commands.length
+  )
   return [
     `### dynamesh ${command.name}`,
     code(usageLine(command)),
     own.length === 0 ? '' : flagsTable(own),
-    shared.length === 0 ? '' : `[Shared flags](#shared-flags): ${shared.map(([name]) => code(`--${name}`)).join(', ')}.`,
+    shared.length === 0
+      ? ''
+      : `[Shared flags](#shared-flags): ${shared.map(([name]) => code(`--${name}`)).join(', ')}.`,
     fenced('sh', command.examples.map(([line, what]) => `# ${what}\n${line}`).join('\n'))
   ]
 }

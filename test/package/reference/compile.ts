@@ -1,4 +1,7 @@
-/** Gives the compiler's view of the sources. Packages are not read, which saves seconds: their types count as unknown. */
+/**
+ * Gives the compiler's view of the sources. Packages are not read, which saves seconds: their types
+ * count as unknown.
+ */
 import { dirname, join } from 'node:path'
 import ts from 'typescript'
 
@@ -15,7 +18,10 @@ const options: ts.CompilerOptions = {
 const parsed = new Map<string, ts.SourceFile | undefined>()
 
 /** A program of the files `roots`. `texts` has the content of those that are not on the disk. */
-export function compile(roots: readonly string[], texts: ReadonlyMap<string, string> = new Map()): ts.Program {
+export function compile(
+  roots: readonly string[],
+  texts: ReadonlyMap<string, string> = new Map()
+): ts.Program {
   const host = ts.createCompilerHost(options, true)
   return ts.createProgram(roots, options, {
     ...host,
@@ -28,7 +34,11 @@ export function compile(roots: readonly string[], texts: ReadonlyMap<string, str
     resolveModuleNameLiterals: (specifiers, from) =>
       specifiers.map(({ text }) => ({
         resolvedModule: text.startsWith('.')
-          ? { resolvedFileName: join(dirname(from), text), extension: ts.Extension.Ts, resolvedUsingTsExtension: true }
+          ? {
+              resolvedFileName: join(dirname(from), text),
+              extension: ts.Extension.Ts,
+              resolvedUsingTsExtension: true
+            }
           : undefined
       }))
   })

@@ -1,4 +1,7 @@
-/** Finds declarations in the sources through the compiler, so that moving a type changes nothing here, and reads their comments. */
+/**
+ * Finds declarations in the sources through the compiler, so that moving a type changes nothing
+ * here, and reads their comments.
+ */
 import { join } from 'node:path'
 import ts from 'typescript'
 import { projectFolder } from '../../setup/project.ts'
@@ -18,7 +21,13 @@ export const entries = [
 ] as const
 
 /** The modules below `src/` whose exports the reference describes. */
-const modules = [...entries, 'core/error-table', 'core/limits', 'core/members/ticket', 'store/input/secret'] as const
+const modules = [
+  ...entries,
+  'core/error-table',
+  'core/limits',
+  'core/members/ticket',
+  'store/input/secret'
+] as const
 export type Module = (typeof modules)[number]
 
 const pathOf = (module: Module): string => join(projectFolder, 'src', `${module}.ts`)
@@ -26,16 +35,21 @@ const pathOf = (module: Module): string => join(projectFolder, 'src', `${module}
 const program = compile(modules.map(pathOf))
 const checker = program.getTypeChecker()
 
-/** What a module exports, in the order of the sources. A re-export is followed to where it is declared. */
+/**
+ * What a module exports, in the order of the sources. A re-export is followed to where it is
+ * declared.
+ */
 export function exportsOf(module: Module): ReadonlyMap<string, ts.Symbol> {
   const file = program.getSourceFile(pathOf(module))
   const symbol = file === undefined ? undefined : checker.getSymbolAtLocation(file)
   if (symbol === undefined) throw new Error(`there is no module src/${module}.ts`)
-  const declared = (each: ts.Symbol): ts.Symbol => ((each.flags & ts.SymbolFlags.Alias) === 0 ? each : checker.getAliasedSymbol(each))
+  const declared = (each: ts.Symbol): ts.Symbol =>
+    (each.flags & ts.SymbolFlags.Alias) === 0 ? each : checker.getAliasedSymbol(each)
   return new Map(checker.getExportsOfModule(symbol).map(each => [each.name, declared(each)]))
 }
 
-export const declarationsOf = (symbol: ts.Symbol): readonly ts.Declaration[] => symbol.declarations ?? []
+export const declarationsOf = (symbol: ts.Symbol): readonly ts.Declaration[] =>
+  symbol.declarations ?? []
 
 /** The export of this name in the first module that has one. */
 function exported(name: string): ts.Symbol {
@@ -51,11 +65,14 @@ export function ownMembersOf(name: string): readonly ts.TypeElement[] {
     .flatMap(({ members }) => [...members])
 }
 
-/** The members of an interface, with those that it inherits from other interfaces of the sources. */
+/**
+ * The members of an interface, with those that it inherits from other interfaces of the sources.
+ */
 export function allMembersOf(name: string): readonly ts.TypeElement[] {
   const type = checker.getDeclaredTypeOfSymbol(exported(name))
   const inherited = type.getProperties().flatMap(declarationsOf).filter(ts.isTypeElement)
-  const isOurs = (member: ts.Node): boolean => !member.getSourceFile().fileName.includes('/node_modules/')
+  const isOurs = (member: ts.Node): boolean =>
+    !member.getSourceFile().fileName.includes('/node_modules/')
   return [...new Set([...ownMembersOf(name), ...inherited.filter(isOurs)])]
 }
 
@@ -64,11 +81,17 @@ export function nameOf(declaration: ts.Declaration): string {
   return name === undefined ? '' : ts.isStringLiteral(name) ? name.text : name.getText()
 }
 
-/** The comment of a declaration, in paragraphs. A declaration without one is an error, so that the reference has no blanks. */
+/**
+ * The comment of a declaration, in paragraphs. A declaration without one is an error, so that the
+ * reference has no blanks.
+ */
 export function meaningOf(declaration: ts.Declaration): string {
   const comments = ts.getJSDocCommentsAndTags(declaration).filter(ts.isJSDoc)
   const deprecated = tagOf(declaration, 'deprecated')
-  const meaning = paragraphs([textOf(comments.at(-1)?.comment), deprecated === undefined ? '' : `Deprecated. ${deprecated}`])
+  const meaning = paragraphs([
+    textOf(comments.at(-1)?.comment),
+    deprecated === undefined ? '' : `Deprecated. ${deprecated}`
+  ])
   if (meaning === '') throw lacking(declaration, 'a comment that says what it means')
   return meaning
 }
@@ -87,7 +110,9 @@ export function requiredTagOf(declaration: ts.Declaration, name: string): string
 }
 
 function lacking(declaration: ts.Declaration, what: string): Error {
-  return new Error(`${nameOf(declaration)} in ${declaration.getSourceFile().fileName} needs ${what}`)
+  return new Error(
+    `${nameOf(declaration)} in ${declaration.getSourceFile().fileName} needs ${what}`
+  )
 }
 
 function textOf(comment: string | ts.NodeArray<ts.JSDocComment> | undefined): string {

@@ -1,11 +1,17 @@
 /**
- * The parts of `docs/reference/` that are made from the sources. A page marks each with `<!-- generated: NAME ARGUMENTS -->` and
- * `<!-- end -->`, and what stands outside these marks is written by hand.
+ * The parts of `docs/reference/` that are made from the sources. A page marks each with
+ * `<!-- generated: NAME ARGUMENTS -->` and `<!-- end -->`, and what stands outside these marks is
+ * written by hand.
  */
 import { projectFiles } from '../../setup/project.ts'
 import { generatedParts } from '../../setup/readme-blocks.ts'
 import { dataTypeSections, functionSections, methodSections } from './call-sections.ts'
-import { commandSections, commandsTable, exitCodesTable, sharedFlagsTable } from './command-sections.ts'
+import {
+  commandSections,
+  commandsTable,
+  exitCodesTable,
+  sharedFlagsTable
+} from './command-sections.ts'
 import { errorSections } from './error-sections.ts'
 import { internalBoundsTable, limitSections } from './limit-tables.ts'
 import { eventsTable, fieldsTable, optionsTable, requestOptionsTable } from './option-tables.ts'
@@ -41,7 +47,10 @@ export function regenerated(page: string): string {
   return page.replace(generatedParts, (_, words: string) => {
     const [name = '', type = '', receiver = ''] = words.split(' ')
     const part = parts[name]
-    if (part === undefined) throw new Error(`there is no generated part ${name}; there are ${Object.keys(parts).join(', ')}`)
+    if (part === undefined)
+      throw new Error(
+        `there is no generated part ${name}; there are ${Object.keys(parts).join(', ')}`
+      )
     return `<!-- generated: ${words} -->\n\n${part(type, receiver)}\n\n<!-- end -->`
   })
 }

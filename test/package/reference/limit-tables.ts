@@ -1,4 +1,7 @@
-/** Every limit with its value and its comment. Those that applications meet come first, by subject; the rest of `limits.ts` follows. */
+/**
+ * Every limit with its value and its comment. Those that applications meet come first, by subject;
+ * the rest of `limits.ts` follows.
+ */
 import * as coreLimits from '../../../src/core/limits.ts'
 import { clockSkewMsMax, ticketBytesMax } from '../../../src/core/members/ticket.ts'
 import { secretLengthMax } from '../../../src/store/input/secret.ts'
@@ -54,7 +57,15 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
     'clusterKeysMax',
     'secretLengthMax'
   ],
-  'The cluster': ['membersMax', 'goneMembersMax', 'partitionsMin', 'partitionsMax', 'replicasMax', 'weightMax', 'nameBytesMax'],
+  'The cluster': [
+    'membersMax',
+    'goneMembersMax',
+    'partitionsMin',
+    'partitionsMax',
+    'replicasMax',
+    'weightMax',
+    'nameBytesMax'
+  ],
   Storage: [
     'keysMaxDefault',
     'browserStorageBytesMaxDefault',
@@ -75,15 +86,23 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
   ]
 }
 
-const symbols = new Map([...exportsOf('core/limits'), ...exportsOf('core/members/ticket'), ...exportsOf('store/input/secret')])
+const symbols = new Map([
+  ...exportsOf('core/limits'),
+  ...exportsOf('core/members/ticket'),
+  ...exportsOf('store/input/secret')
+])
 
 export function limitSections(): string {
-  return paragraphs(Object.entries(subjects).flatMap(([subject, names]) => [`## ${subject}`, limitTable(names)]))
+  return paragraphs(
+    Object.entries(subjects).flatMap(([subject, names]) => [`## ${subject}`, limitTable(names)])
+  )
 }
 
 export function internalBoundsTable(): string {
   const shown = new Set<string>(Object.values(subjects).flat())
-  return limitTable([...symbols.keys()].filter(name => isLimit(name)).filter(name => !shown.has(name)))
+  return limitTable(
+    [...symbols.keys()].filter(name => isLimit(name)).filter(name => !shown.has(name))
+  )
 }
 
 const isLimit = (name: string): name is Limit => Object.hasOwn(limits, name)
@@ -99,7 +118,10 @@ function limitTable(names: readonly Limit[]): string {
   )
 }
 
-/** The value in the largest unit that divides it. The name of a limit tells whether it counts bytes or milliseconds. */
+/**
+ * The value in the largest unit that divides it. The name of a limit tells whether it counts bytes
+ * or milliseconds.
+ */
 function valueText(name: Limit): string {
   const value: number = limits[name]
   if (value < 1) return `1/${1 / value}`

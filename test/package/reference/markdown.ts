@@ -2,13 +2,16 @@
 
 export const code = (text: string): string => `\`${text}\``
 
-export const fenced = (language: string, text: string): string => `\`\`\`${language}\n${text}\n\`\`\``
+export const fenced = (language: string, text: string): string =>
+  `\`\`\`${language}\n${text}\n\`\`\``
 
 /** Joins headings, paragraphs and tables, and leaves out the empty ones. */
-export const paragraphs = (parts: readonly string[]): string => parts.filter(part => part !== '').join('\n\n')
+export const paragraphs = (parts: readonly string[]): string =>
+  parts.filter(part => part !== '').join('\n\n')
 
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const line = (cells: readonly string[]): string => `| ${cells.map(cell => oneLine(cell).replaceAll('|', '\\|')).join(' | ')} |`
+  const line = (cells: readonly string[]): string =>
+    `| ${cells.map(cell => oneLine(cell).replaceAll('|', '\\|')).join(' | ')} |`
   return [line(head), line(head.map(() => '---')), ...rows.map(line)].join('\n')
 }
 

@@ -24,7 +24,12 @@ export function requestOptionsTable(): string {
   return table(
     ['option', 'of', 'default', 'means'],
     Object.entries(requestOptions).flatMap(([type, calls]) =>
-      ownMembersOf(type).map(option => [code(nameOf(option)), calls, defaultOf(option), meaningOf(option)])
+      ownMembersOf(type).map(option => [
+        code(nameOf(option)),
+        calls,
+        defaultOf(option),
+        meaningOf(option)
+      ])
     )
   )
 }
@@ -37,7 +42,8 @@ export function fieldsTable(type: string): string {
 }
 
 export function eventsTable(): string {
-  const detailOf = (event: ts.PropertySignature): string => oneLine(event.type?.getText() ?? '').replace(/\breadonly /g, '')
+  const detailOf = (event: ts.PropertySignature): string =>
+    oneLine(event.type?.getText() ?? '').replace(/\breadonly /g, '')
   return table(
     ['event', '`detail`', 'means'],
     ownMembersOf('PeerEvents')

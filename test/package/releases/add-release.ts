@@ -9,7 +9,14 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freePorts } from '../../../src/cli/start/listen.ts'
-import { authorityOf, createKey, createPeer, createSecret, issueTicket, type Peer } from '../../../src/entry/nodejs.ts'
+import {
+  authorityOf,
+  createKey,
+  createPeer,
+  createSecret,
+  issueTicket,
+  type Peer
+} from '../../../src/entry/nodejs.ts'
 import { startBrowser } from '../../setup/launch.ts'
 import { projectFolder } from '../../setup/project.ts'
 import { readmeBlocks } from '../../setup/readme-blocks.ts'
@@ -21,22 +28,42 @@ import { Declarations } from './declarations.ts'
 import { Draft } from './draft.ts'
 import { httpNames } from './http-answers.ts'
 import { declarationsOf, readFiles } from './programs.ts'
-import { likes, writeCollections, writeFeed, writeJobs, writeKeys, writeLists, writeLogs, writeOrders, type Writers } from './samples.ts'
+import {
+  likes,
+  writeCollections,
+  writeFeed,
+  writeJobs,
+  writeKeys,
+  writeLists,
+  writeLogs,
+  writeOrders,
+  type Writers
+} from './samples.ts'
 import { commandNames, outputNames, runtimeNames, type Surface } from './surface.ts'
 import { saveTeam } from './team-samples.ts'
 
-const git = (...words: string[]): string => execFileSync('git', words, { cwd: projectFolder, encoding: 'utf8' }).trim()
-const [name = '', commit = '', committedAt] = git('log', '-1', '--format=%h %H %cI', '--abbrev=7', process.argv[2] ?? 'HEAD', '--').split(
-  ' '
-)
+const git = (...words: string[]): string =>
+  execFileSync('git', words, { cwd: projectFolder, encoding: 'utf8' }).trim()
+const [name = '', commit = '', committedAt] = git(
+  'log',
+  '-1',
+  '--format=%h %H %cI',
+  '--abbrev=7',
+  process.argv[2] ?? 'HEAD',
+  '--'
+).split(' ')
 const target = join(releasesFolder, name)
-if (existsSync(target)) stop(`${name} is a release already, and the files of a release never change.`)
+if (existsSync(target))
+  stop(`${name} is a release already, and the files of a release never change.`)
 
 // Only the tests may be newer than the release, so that the samples can be added afterwards.
 const product = ['--', '.', ':!test']
-const changed = `${git('diff', '--name-only', commit, ...product)}\n${git('ls-files', '--others', '--exclude-standard', ...product)}`.trim()
+const changed =
+  `${git('diff', '--name-only', commit, ...product)}\n${git('ls-files', '--others', '--exclude-standard', ...product)}`.trim()
 if (changed !== '')
-  stop(`A release writes its own fixtures, and these files differ from ${name}. Commit them, or take them from ${name}:\n${changed}`)
+  stop(
+    `A release writes its own fixtures, and these files differ from ${name}. Commit them, or take them from ${name}:\n${changed}`
+  )
 
 const scratch = mkdtempSync(join(tmpdir(), 'dynamesh-release-'))
 process.on('exit', () => rmSync(scratch, { recursive: true, force: true }))
@@ -55,12 +82,28 @@ function stop(reason: string): never {
   process.exit(1)
 }
 
-/** The peers publish no address (`/webrtc` alone is none), so that whoever opens their folders later dials no port of this run. */
-async function startCluster(): Promise<{ readonly peers: Writers; readonly addresses: readonly string[] }> {
+/**
+ * The peers publish no address (`/webrtc` alone is none), so that whoever opens their folders later
+ * dials no port of this run.
+ */
+async function startCluster(): Promise<{
+  readonly peers: Writers
+  readonly addresses: readonly string[]
+}> {
   const [peers, addresses]: [Peer[], string[]] = [[], []]
   for (const [at, port] of (await freePorts('127.0.0.1', folderNames.length)).entries()) {
-    const [address, storage] = [`/ip4/127.0.0.1/tcp/${port}/ws`, join(scratch, folderNames[at] ?? '')]
-    const peer = await createPeer({ ...options, timeoutMs, storage, listen: [address], announce: ['/webrtc'], join: [...addresses] })
+    const [address, storage] = [
+      `/ip4/127.0.0.1/tcp/${port}/ws`,
+      join(scratch, folderNames[at] ?? '')
+    ]
+    const peer = await createPeer({
+      ...options,
+      timeoutMs,
+      storage,
+      listen: [address],
+      announce: ['/webrtc'],
+      join: [...addresses]
+    })
     peers.push(peer)
     addresses.push(`${address}/p2p/${peer.peerId}`)
   }
@@ -69,23 +112,44 @@ async function startCluster(): Promise<{ readonly peers: Writers; readonly addre
 }
 
 async function agree(peers: readonly Peer[]): Promise<boolean> {
-  const hashes = await Promise.all(peers.map(async peer => (await keysOf(peer)).map(({ hash }) => hash).join()))
+  const hashes = await Promise.all(
+    peers.map(async peer => (await keysOf(peer)).map(({ hash }) => hash).join())
+  )
   return new Set(hashes).size === 1
 }
 
-/** Stops the last peer, writes a key that it misses, and saves the folders and a backup while a hint for it is waiting. */
-async function saveFolders(peers: Writers): Promise<Required<Pick<Expected, 'folders' | 'hinted' | 'backup'>>> {
+/**
+ * Stops the last peer, writes a key that it misses, and saves the folders and a backup while a hint
+ * for it is waiting.
+ */
+async function saveFolders(
+  peers: Writers
+): Promise<Required<Pick<Expected, 'folders' | 'hinted' | 'backup'>>> {
   const [a, b, c] = peers
-  await poll('the copies agree', async () => (await agree(peers)) && peers.every(peer => hintsOf(peer) === 0))
+  await poll(
+    'the copies agree',
+    async () => (await agree(peers)) && peers.every(peer => hintsOf(peer) === 0)
+  )
   const keys = (await keysOf(c)).length
   await c.stop()
   const value = 'written while c was away'
   await a.put('hinted', null, value)
   await poll('a hint is stored', async () => hintsOf(a) + hintsOf(b) > 0 && (await agree([a, b])))
   const copies = await draft.saveBackup('backup.gz', a)
-  assert.ok(copies > keys, 'the backup has every key, beside the copies that were kept for the watches of documents')
-  const complete = (peer: Peer): StoredFolder => ({ peerId: peer.peerId, keys: keys + 1, hints: hintsOf(peer) })
-  const folders = { a: complete(a), b: complete(b), c: { peerId: c.peerId, keys, hints: 0, lacksHinted: true } }
+  assert.ok(
+    copies > keys,
+    'the backup has every key, beside the copies that were kept for the watches of documents'
+  )
+  const complete = (peer: Peer): StoredFolder => ({
+    peerId: peer.peerId,
+    keys: keys + 1,
+    hints: hintsOf(peer)
+  })
+  const folders = {
+    a: complete(a),
+    b: complete(b),
+    c: { peerId: c.peerId, keys, hints: 0, lacksHinted: true }
+  }
   await stopAll([a, b])
   draft.pack('folders.tar.gz', folderNames)
   return { folders, hinted: [{ key: 'hinted', values: [value] }], backup: { copies, skipped: 0 } }
@@ -97,7 +161,11 @@ async function saveCluster(device: Device): Promise<Omit<Expected, 'ticket'>> {
   // A second start moves LevelDB's logs into tables. What is written after it stays in the logs.
   await stopAll(first.peers)
   const { peers, addresses } = await startCluster()
-  const [feed, jobs, lists] = [await writeFeed(peers), await writeJobs(peers), await writeLists(peers)]
+  const [feed, jobs, lists] = [
+    await writeFeed(peers),
+    await writeJobs(peers),
+    await writeLists(peers)
+  ]
   const collections = [...(await writeCollections(peers)), jobs.counters]
   const data = {
     keys,
@@ -121,13 +189,31 @@ async function saveCluster(device: Device): Promise<Omit<Expected, 'ticket'>> {
     assert.notEqual(records.length, 0, `the samples leave the object store ${store} empty`)
   draft.save('device.json.gz', databases)
 
-  const kept = { keys, lists: data.lists, collections: collections.filter(stored => stored.name !== likes.name) }
+  const kept = {
+    keys,
+    lists: data.lists,
+    collections: collections.filter(stored => stored.name !== likes.name)
+  }
   const counted = { ...likes, entries: { post: Number(likes.entries['post']) + offlineWrites } }
-  const offline = { keys: [{ key: 'offline', values: ['not delivered yet'] }], collections: [counted] }
-  return { options, data, context, feed, jobs, ...saved, device: { options: deviceOptions, peerId, data: kept, offline } }
+  const offline = {
+    keys: [{ key: 'offline', values: ['not delivered yet'] }],
+    collections: [counted]
+  }
+  return {
+    options,
+    data,
+    context,
+    feed,
+    jobs,
+    ...saved,
+    device: { options: deviceOptions, peerId, data: kept, offline }
+  }
 }
 
-/** A cluster with an authority. Its peer is an operator, because the ticket of a client would expire. */
+/**
+ * A cluster with an authority. Its peer is an operator, because the ticket of a client would
+ * expire.
+ */
 async function saveTicket(revoked: string): Promise<NonNullable<Expected['ticket']>> {
   const [cluster, key, role] = ['club', createKey(), 'operator'] as const
   const authority = authorityOf(key)
@@ -143,21 +229,43 @@ async function saveTicket(revoked: string): Promise<NonNullable<Expected['ticket
   await edge.revoke(revoked)
   await edge.stop()
   draft.pack('ticket.tar.gz', ['edge'])
-  return { cluster, key, authority, ticket, role, peerId: edge.peerId, revoked, data: { keys: [{ key: 'user:4/name', values: ['Ada'] }] } }
+  return {
+    cluster,
+    key,
+    authority,
+    ticket,
+    role,
+    peerId: edge.peerId,
+    revoked,
+    data: { keys: [{ key: 'user:4/name', values: ['Ada'] }] }
+  }
 }
 
 async function savePrograms(): Promise<void> {
   const types = new Declarations([projectFolder]).names(projectFolder)
-  const [names, commands, output] = [await runtimeNames(types), await commandNames(), await outputNames(scratch)]
+  const [names, commands, output] = [
+    await runtimeNames(types),
+    await commandNames(),
+    await outputNames(scratch)
+  ]
   const surface: Surface = { names, types, commands, output, http: await httpNames() }
   draft.save('surface.json', surface)
   draft.save('declarations.json.gz', declarationsOf(projectFolder))
-  const programs = readmeBlocks().filter(({ file, prints }) => /\.m[jt]s$/.test(file) && prints.length > 0)
+  const programs = readmeBlocks().filter(
+    ({ file, prints }) => /\.m[jt]s$/.test(file) && prints.length > 0
+  )
   draft.save('programs.json', Object.fromEntries(programs.map(({ file, text }) => [file, text])))
-  const others = readmeBlocks().filter(({ file }) => file !== '' && !programs.some(program => program.file === file))
+  const others = readmeBlocks().filter(
+    ({ file }) => file !== '' && !programs.some(program => program.file === file)
+  )
   draft.save('examples.json', Object.fromEntries(others.map(({ file, text }) => [file, text])))
-  const typed = Object.fromEntries(programs.filter(({ file }) => file.endsWith('.mts')).map(({ file, text }) => [file, text]))
-  draft.save('typed-programs.json.gz', { ...typed, ...readFiles(projectFolder, ['web/**/*.{ts,tsx}']) })
+  const typed = Object.fromEntries(
+    programs.filter(({ file }) => file.endsWith('.mts')).map(({ file, text }) => [file, text])
+  )
+  draft.save('typed-programs.json.gz', {
+    ...typed,
+    ...readFiles(projectFolder, ['web/**/*.{ts,tsx}'])
+  })
 }
 
 const [browser, page] = await Promise.all([startBrowser(), serveDevicePage(scratch)])
@@ -167,7 +275,10 @@ const [cluster] = await Promise.all([
 ])
 page.close()
 await browser.close()
-draft.save('expected.json', { ...cluster, ticket: await saveTicket(cluster.device.peerId) } satisfies Expected)
+draft.save('expected.json', {
+  ...cluster,
+  ticket: await saveTicket(cluster.device.peerId)
+} satisfies Expected)
 await savePrograms()
 draft.save('release.json', { commit, committedAt })
 draft.copyTo(target)

@@ -1,6 +1,7 @@
 /**
- * Where two releases contradict each other, the later one stands. This is the one list of such cases. The page on upgrading must tell the
- * reader what to change for each, and the checks of the releases excuse nothing else.
+ * Where two releases contradict each other, the later one stands. This is the one list of such
+ * cases. The page on upgrading must tell the reader what to change for each, and the checks of the
+ * releases excuse nothing else.
  */
 
 type Check = 'names' | 'types' | 'commands' | 'output' | 'http' | 'programs' | 'compiling'
@@ -10,7 +11,10 @@ export interface Contradiction {
   readonly change: string
   /** Matches the place where `docs/upgrading.md` says what to do about it. */
   readonly advice: RegExp
-  /** What a check finds because of it. Most cases change a meaning that no fixture depends on, and need no excuse. */
+  /**
+   * What a check finds because of it. Most cases change a meaning that no fixture depends on, and
+   * need no excuse.
+   */
   readonly excuses?: { readonly check: Check; readonly finding: RegExp }
 }
 
@@ -22,32 +26,61 @@ export const contradictions: Readonly<Record<string, readonly Contradiction[]>> 
       advice: /Record<SyncState/,
       excuses: { check: 'compiling', finding: /Property 'refused' is missing/ }
     },
-    { change: 'An update of an entry that a live value shows is made to the screen.', advice: /Or name `r`/ },
+    {
+      change: 'An update of an entry that a live value shows is made to the screen.',
+      advice: /Or name `r`/
+    },
     { change: "A collection's put states every field.", advice: /write `tasks\.update\(/ },
     { change: 'A grant for data opens the rooms under its prefix.', advice: /Rename a room/ },
     { change: 'A revoked peer has a code of its own.', advice: /`ERR_REVOKED`.*Test for both/ },
-    { change: 'The key of a Yjs document no longer has its text.', advice: /Read the document with `syncDoc/ }
+    {
+      change: 'The key of a Yjs document no longer has its text.',
+      advice: /Read the document with `syncDoc/
+    }
   ],
   ab2b810: [
-    { change: 'Peers of the two releases cannot talk to each other.', advice: /ERR_WIRE_UNSUPPORTED/ },
-    { change: 'An entry of a collection is no longer a plain key.', advice: /peer\.get\(\['cart', '42'\]\)/ },
+    {
+      change: 'Peers of the two releases cannot talk to each other.',
+      advice: /ERR_WIRE_UNSUPPORTED/
+    },
+    {
+      change: 'An entry of a collection is no longer a plain key.',
+      advice: /peer\.get\(\['cart', '42'\]\)/
+    },
     { change: 'A cluster without a secret stays on its machine.', advice: /`open: true`/ },
     { change: 'A deleted key has one sibling.', advice: /values\.length === 0/ },
     { change: 'The function `merge` also runs for one value.', advice: /`merge` also/ },
-    { change: 'A peer in memory has weight 1, and is not durable.', advice: /weight: 4, durable: true/ },
+    {
+      change: 'A peer in memory has weight 1, and is not durable.',
+      advice: /weight: 4, durable: true/
+    },
     { change: 'A new browser is no member for its first minute.', advice: /settleMs: 0/ },
     { change: 'All tabs of an origin share one peer.', advice: /tabs: 'each'/ },
-    { change: 'Three forms of a key have their own meaning on the command line.', advice: /"hex:41"/ },
+    {
+      change: 'Three forms of a key have their own meaning on the command line.',
+      advice: /"hex:41"/
+    },
     { change: 'An entry of a version vector has a stamp.', advice: /\{ counter, stamp \}/ },
     { change: 'The simulator is asynchronous in a browser.', advice: /await simulateCluster/ }
   ]
 }
 
-/** The findings that no contradiction excuses. An excuse that is not needed is a finding too, so the list cannot go stale. */
-export function unexcused(release: string, check: Check, findings: readonly string[]): readonly string[] {
-  const excused = (contradictions[release] ?? []).flatMap(({ excuses }) => (excuses?.check === check ? [excuses.finding] : []))
+/**
+ * The findings that no contradiction excuses. An excuse that is not needed is a finding too, so the
+ * list cannot go stale.
+ */
+export function unexcused(
+  release: string,
+  check: Check,
+  findings: readonly string[]
+): readonly string[] {
+  const excused = (contradictions[release] ?? []).flatMap(({ excuses }) =>
+    excuses?.check === check ? [excuses.finding] : []
+  )
   return [
     ...findings.filter(finding => !excused.some(excuse => excuse.test(finding))),
-    ...excused.filter(excuse => !findings.some(finding => excuse.test(finding))).map(excuse => `remove the excuse ${excuse.source}`)
+    ...excused
+      .filter(excuse => !findings.some(finding => excuse.test(finding)))
+      .map(excuse => `remove the excuse ${excuse.source}`)
   ]
 }

@@ -17,8 +17,13 @@ export class Draft {
   }
 
   save(file: string, content: Buffer | object): void {
-    const bytes = Buffer.isBuffer(content) ? content : Buffer.from(`${JSON.stringify(content, undefined, 1)}\n`)
-    writeFileSync(join(this.#folder, file), file.endsWith('.gz') ? gzipSync(bytes, { level: 9 }) : bytes)
+    const bytes = Buffer.isBuffer(content)
+      ? content
+      : Buffer.from(`${JSON.stringify(content, undefined, 1)}\n`)
+    writeFileSync(
+      join(this.#folder, file),
+      file.endsWith('.gz') ? gzipSync(bytes, { level: 9 }) : bytes
+    )
   }
 
   /** Answers how many copies the peer says it has exported. */
@@ -34,7 +39,14 @@ export class Draft {
   pack(archive: string, folders: readonly string[]): void {
     // LevelDB's diary holds no data, and may name paths of the machine that wrote it.
     const flags = ['--numeric-owner', '--exclude=LOG', '--exclude=LOG.old']
-    execFileSync('tar', [...flags, '-czf', join(this.#folder, archive), '-C', this.scratch, ...folders])
+    execFileSync('tar', [
+      ...flags,
+      '-czf',
+      join(this.#folder, archive),
+      '-C',
+      this.scratch,
+      ...folders
+    ])
   }
 
   copyTo(target: string): void {

@@ -14,43 +14,61 @@ import { writeFiles, type Files } from './programs.ts'
 const has = (program: string): boolean => spawnSync(program, ['--version']).status === 0
 const library = new URL('../../../src/entry/public.ts', import.meta.url).href
 
-describe.each(releases.filter(release => release.has('examples.json')))('release $name', release => {
-  const examples = release.json<Files>('examples.json')
+describe.each(releases.filter(release => release.has('examples.json')))(
+  'release $name',
+  release => {
+    const examples = release.json<Files>('examples.json')
 
-  test('the tests of its React app pass', long, () => {
-    const files = Object.entries(examples).map(([file, text]) => ({ file, text }))
-    expectAppTestsPass(files.filter(({ file }) => /^(vitest\.config\.js|test-setup\.js|.*\.jsx)$/.test(file)))
-  })
-
-  describe('its clients of the HTTP port', () => {
-    let folder: string
-    let server: RunningPeer
-
-    beforeAll(async () => {
-      folder = mkdtempSync(join(tmpdir(), 'dynamesh-releases-'))
-      const collections = examples['shop-collections.js']?.replace('dynamesh', library) ?? ''
-      writeFiles(folder, { 'http.token': createSecret(), 'collections.mjs': collections })
-      const files = ['--http-token-file', join(folder, 'http.token'), '--http-collections', join(folder, 'collections.mjs')]
-      server = new RunningPeer(join(folder, 'data'), ['--cluster', 'shop', '--http-port', '0', ...files])
-      await server.ready()
+    test('the tests of its React app pass', long, () => {
+      const files = Object.entries(examples).map(([file, text]) => ({ file, text }))
+      expectAppTestsPass(
+        files.filter(({ file }) => /^(vitest\.config\.js|test-setup\.js|.*\.jsx)$/.test(file))
+      )
     })
 
-    afterAll(async () => {
-      await server.stop()
-      rmSync(folder, { recursive: true, force: true })
-    })
+    describe('its clients of the HTTP port', () => {
+      let folder: string
+      let server: RunningPeer
 
-    for (const [needed, program, file] of [
-      ['curl', 'sh', 'http-curl.sh'],
-      ['python3', 'python3', 'http-client.py']
-    ] as const)
-      test.runIf(has(needed))(`${file} prints what it says`, async () => {
-        const url = String((await server.event(({ event }) => event === 'http'))['url'])
-        const text = examples[file]?.replace('http://127.0.0.1:4304', url) ?? ''
-        writeFiles(folder, { [file]: text })
-        const result = await resultOf(spawn(program, [file], { cwd: folder, env: { ...process.env, no_proxy: '*' } }))
-        expect(result).toMatchObject({ code: 0, stderr: '' })
-        expect(result.text.trim().split(/\r?\n/)).toEqual(text.match(/(?<=# prints ).*/g))
+      beforeAll(async () => {
+        folder = mkdtempSync(join(tmpdir(), 'dynamesh-releases-'))
+        const collections = examples['shop-collections.js']?.replace('dynamesh', library) ?? ''
+        writeFiles(folder, { 'http.token': createSecret(), 'collections.mjs': collections })
+        const files = [
+          '--http-token-file',
+          join(folder, 'http.token'),
+          '--http-collections',
+          join(folder, 'collections.mjs')
+        ]
+        server = new RunningPeer(join(folder, 'data'), [
+          '--cluster',
+          'shop',
+          '--http-port',
+          '0',
+          ...files
+        ])
+        await server.ready()
       })
-  })
-})
+
+      afterAll(async () => {
+        await server.stop()
+        rmSync(folder, { recursive: true, force: true })
+      })
+
+      for (const [needed, program, file] of [
+        ['curl', 'sh', 'http-curl.sh'],
+        ['python3', 'python3', 'http-client.py']
+      ] as const)
+        test.runIf(has(needed))(`${file} prints what it says`, async () => {
+          const url = String((await server.event(({ event }) => event === 'http'))['url'])
+          const text = examples[file]?.replace('http://127.0.0.1:4304', url) ?? ''
+          writeFiles(folder, { [file]: text })
+          const result = await resultOf(
+            spawn(program, [file], { cwd: folder, env: { ...process.env, no_proxy: '*' } })
+          )
+          expect(result).toMatchObject({ code: 0, stderr: '' })
+          expect(result.text.trim().split(/\r?\n/)).toEqual(text.match(/(?<=# prints ).*/g))
+        })
+    })
+  }
+)

@@ -3,10 +3,16 @@ import type { Peer } from '../../../src/entry/nodejs.ts'
 import type { FollowedList } from '../../setup/releases/fixtures.ts'
 
 /** Reads on from what was `saved`, until the copy is current. */
-export async function caughtUp(peer: Peer, list: string, saved?: FollowedList): Promise<FollowedList & { readonly wasReset: boolean }> {
+export async function caughtUp(
+  peer: Peer,
+  list: string,
+  saved?: FollowedList
+): Promise<FollowedList & { readonly wasReset: boolean }> {
   const copy = new Map(Object.entries(saved?.copy ?? {}))
   let wasReset = false
-  for await (const { changes, cursor, reset, isCurrent } of peer.changes(list, { cursor: saved?.cursor })) {
+  for await (const { changes, cursor, reset, isCurrent } of peer.changes(list, {
+    cursor: saved?.cursor
+  })) {
     if (reset) copy.clear()
     wasReset ||= reset
     for (const { itemText = '', texts } of changes)

@@ -11,8 +11,20 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { decodeMember, encodeMember } from '../../../src/core/members/member-record.ts'
 import * as library from '../../../src/entry/nodejs.ts'
 import type { Peer, StorageRow } from '../../../src/entry/nodejs.ts'
-import { changeOf, changeRow, headCodec, headsPrefix, unbrokenCodec, unbrokenKey } from '../../../src/protocol/feed/log-rows.ts'
-import { decodeNumber, decodeRow, formatKey, prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import {
+  changeOf,
+  changeRow,
+  headCodec,
+  headsPrefix,
+  unbrokenCodec,
+  unbrokenKey
+} from '../../../src/protocol/feed/log-rows.ts'
+import {
+  decodeNumber,
+  decodeRow,
+  formatKey,
+  prefixes
+} from '../../../src/protocol/machine/storage-layout.ts'
 import { encodeRow } from '../../../src/protocol/machine/row-encoding.ts'
 import { gravesIn, rowOfGrave } from '../../../src/protocol/replica/grave-rows.ts'
 import { encodeKept } from '../../../src/store/local/kept-row-writing.ts'
@@ -20,7 +32,12 @@ import { decodeKept } from '../../../src/store/local/kept-rows.ts'
 import { decodeEntry, encodeEntry } from '../../../src/store/outbox/entry-row.ts'
 import { rowsOnDisk } from '../../setup/disk-rows.ts'
 import { readText } from '../../setup/project.ts'
-import { compatibleReleases, newestRelease, type ClusterOptions, type Release } from '../../setup/releases/fixtures.ts'
+import {
+  compatibleReleases,
+  newestRelease,
+  type ClusterOptions,
+  type Release
+} from '../../setup/releases/fixtures.ts'
 import { collectionOf } from '../../setup/releases/stored-data.ts'
 import { expectSameFormat } from './format-numbers.ts'
 import type { Files } from './programs.ts'
@@ -40,11 +57,16 @@ interface Stored {
 const scratch = mkdtempSync(join(tmpdir(), 'dynamesh-releases-'))
 let now: Stored
 
-const numberIn = (text: Buffer): number => Number(/^dynamesh \D+(\d+)\n/.exec(text.toString('latin1', 0, 100))?.[1])
+const numberIn = (text: Buffer): number =>
+  Number(/^dynamesh \D+(\d+)\n/.exec(text.toString('latin1', 0, 100))?.[1])
 const hexOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
-const startsWith = (key: Uint8Array, prefix: Uint8Array): boolean => prefix.every((byte, at) => key[at] === byte)
-const kindsOf = (keys: readonly Uint8Array[]): readonly string[] => [...new Set(keys.map(key => String.fromCharCode(key[0] ?? 0)))]
-const rowsIn = (folder: string): Promise<readonly StorageRow[]> => rowsOnDisk(library.filesystemStorage(folder))
+const startsWith = (key: Uint8Array, prefix: Uint8Array): boolean =>
+  prefix.every((byte, at) => key[at] === byte)
+const kindsOf = (keys: readonly Uint8Array[]): readonly string[] => [
+  ...new Set(keys.map(key => String.fromCharCode(key[0] ?? 0)))
+]
+const rowsIn = (folder: string): Promise<readonly StorageRow[]> =>
+  rowsOnDisk(library.filesystemStorage(folder))
 
 function formatOf({ rows }: Stored): number {
   const row = rows.find(({ key }) => hexOf(key) === hexOf(formatKey))
@@ -58,7 +80,9 @@ async function entriesOf(peer: Peer): Promise<Stored['entries']> {
     for (const id of Object.keys(stored.entries)) {
       const { texts } = await peer.get([collectionOf({ library, peer }, stored).list, id], { r: 1 })
       entries[`${stored.name} ${id}`] = texts.map((text = '') =>
-        text.replaceAll(/"([\da-f]{16}|[\w-]{6}\.[\w-]{12})\\?"/g, 'ID').replaceAll(/(?<=,)\d{13}(?=,")/g, 'TIME')
+        text
+          .replaceAll(/"([\da-f]{16}|[\w-]{6}\.[\w-]{12})\\?"/g, 'ID')
+          .replaceAll(/(?<=,)\d{13}(?=,")/g, 'TIME')
       )
     }
   return entries
@@ -70,13 +94,22 @@ async function entriesOf(peer: Peer): Promise<Stored['entries']> {
  * is now stored with the time 0, which is a time like any other to that release.
  */
 function asReadInFormat2(entries: Stored['entries']): Stored['entries'] {
-  const asRead = (text: string): string => text.replace(/,\["@",.*(?=]]]$)/, '').replaceAll(/(?<=,)0(?=,")/g, 'TIME')
-  return Object.fromEntries(Object.entries(entries).map(([name, texts]) => [name, texts.map(asRead)]))
+  const asRead = (text: string): string =>
+    text.replace(/,\["@",.*(?=]]]$)/, '').replaceAll(/(?<=,)0(?=,")/g, 'TIME')
+  return Object.fromEntries(
+    Object.entries(entries).map(([name, texts]) => [name, texts.map(asRead)])
+  )
 }
 
 /** The folder is looked at before today's code opens it, which may change it. */
-async function storedIn(folder: string, options: ClusterOptions): Promise<Pick<Stored, 'folderNumber' | 'files' | 'rows' | 'entries'>> {
-  const [folderNumber, files] = [numberIn(readFileSync(join(folder, 'FORMAT'))), readdirSync(folder)]
+async function storedIn(
+  folder: string,
+  options: ClusterOptions
+): Promise<Pick<Stored, 'folderNumber' | 'files' | 'rows' | 'entries'>> {
+  const [folderNumber, files] = [
+    numberIn(readFileSync(join(folder, 'FORMAT'))),
+    readdirSync(folder)
+  ]
   const rows = await rowsIn(folder)
   const peer = await library.createPeer({ ...options, storage: folder, listen: [] })
   const entries = await entriesOf(peer)
@@ -89,14 +122,20 @@ async function storedBy(release: Release): Promise<Stored> {
   const copy = release.unpack('folders.tar.gz', scratch)
   // Only one of the servers has the hint. Only the team has graves, and a client in a folder.
   const team = release.has('team.tar.gz') ? release.unpack('team.tar.gz', scratch) : undefined
-  const others = [join(copy, 'b'), ...(team === undefined ? [] : [join(team, 'hub'), join(team, 'client')])]
+  const others = [
+    join(copy, 'b'),
+    ...(team === undefined ? [] : [join(team, 'hub'), join(team, 'client')])
+  ]
   const stored = await storedIn(join(copy, 'a'), options)
   return {
     ...stored,
     rows: [...stored.rows, ...(await Promise.all(others.map(rowsIn))).flat()],
     backupNumber: numberIn(release.bytes('backup.gz')),
     contextNumber: Buffer.from(context.token, 'base64url').readUInt8(),
-    schema: Object.entries(release.json<Files>('declarations.json.gz')).find(([path]) => path.endsWith('.proto'))?.[1] ?? ''
+    schema:
+      Object.entries(release.json<Files>('declarations.json.gz')).find(([path]) =>
+        path.endsWith('.proto')
+      )?.[1] ?? ''
   }
 }
 
@@ -120,33 +159,53 @@ beforeAll(async () => {
 
 afterAll(() => rmSync(scratch, { recursive: true, force: true }))
 
-/** The numbers and types of the fields of a message, and of the messages inside it. Their names are not stored. */
+/**
+ * The numbers and types of the fields of a message, and of the messages inside it. Their names are
+ * not stored.
+ */
 function fieldsOf(schema: string, message: string): readonly string[] {
   const below = (type: protobuf.Type, path: string): readonly string[] =>
     type.fieldsArray.flatMap(field => {
-      const [inner, place] = [field.resolve().resolvedType, `${path}.${field.id}${field.repeated ? '[]' : ''}`]
+      const [inner, place] = [
+        field.resolve().resolvedType,
+        `${path}.${field.id}${field.repeated ? '[]' : ''}`
+      ]
       return inner instanceof protobuf.Type ? below(inner, place) : [`${place} ${field.type}`]
     })
   return below(protobuf.parse(schema).root.lookupType(message), message)
 }
 
-function writtenAgain<Row>(row: Row | undefined, encode: (row: Row) => Uint8Array | undefined): Uint8Array | undefined {
+function writtenAgain<Row>(
+  row: Row | undefined,
+  encode: (row: Row) => Uint8Array | undefined
+): Uint8Array | undefined {
   return row === undefined ? undefined : encode(row)
 }
 
 function logRowAgain(row: StorageRow): Uint8Array | undefined {
-  if (startsWith(row.key, unbrokenKey)) return writtenAgain(unbrokenCodec.decode(row.value), age => unbrokenCodec.encode(age))
-  if (startsWith(row.key, headsPrefix)) return writtenAgain(headCodec.decode(row.value), head => headCodec.encode(head))
+  if (startsWith(row.key, unbrokenKey))
+    return writtenAgain(unbrokenCodec.decode(row.value), age => unbrokenCodec.encode(age))
+  if (startsWith(row.key, headsPrefix))
+    return writtenAgain(headCodec.decode(row.value), head => headCodec.encode(head))
   const written = changeRow(new Uint8Array(0), changeOf(row))
   return written.type === 'put' ? written.value : undefined
 }
 
 /** How each kind of row is read and written again, and the first format whose fixtures have it. */
-const codecs: readonly (readonly [kind: keyof typeof prefixes, format: number, again: (row: StorageRow) => Uint8Array | undefined])[] = [
+const codecs: readonly (readonly [
+  kind: keyof typeof prefixes,
+  format: number,
+  again: (row: StorageRow) => Uint8Array | undefined
+])[] = [
   ['row', 2, ({ value }) => encodeRow(decodeRow(value))],
   ['member', 2, ({ value }) => encodeMember(decodeMember(value))],
   ['outbox', 3, row => writtenAgain(decodeEntry(row), encodeEntry)],
-  ['kept', 3, ({ value }) => writtenAgain(decodeKept(value), ({ usedMs, record }) => encodeKept(usedMs, record))],
+  [
+    'kept',
+    3,
+    ({ value }) =>
+      writtenAgain(decodeKept(value), ({ usedMs, record }) => encodeKept(usedMs, record))
+  ],
   ['grave', 3, row => gravesIn([row]).map(rowOfGrave)[0]?.value],
   ['log', 3, logRowAgain]
 ]
@@ -159,19 +218,29 @@ describe.each(compatibleReleases)('beside release $name', release => {
   })
 
   function expectSameFolder(oldContent: unknown, content: unknown): void {
-    expectSameFormat({ number: old.folderNumber, content: oldContent }, { number: now.folderNumber, content })
+    expectSameFormat(
+      { number: old.folderNumber, content: oldContent },
+      { number: now.folderNumber, content }
+    )
   }
 
   test.each([
     ['a folder', 'folderNumber', ['Record', 'Member', 'Revocation', 'Grave', 'Cutoff']],
     ['a backup', 'backupNumber', ['KeyCopy', 'Revocation', 'Grave']],
     ['a context', 'contextNumber', ['Seen']]
-  ] as const)('the messages that are stored in %s have the same fields', (_where, number, messages) => {
-    const known = messages.filter(message => old.schema.includes(`message ${message} {`))
-    expect(known).toContain(messages[0])
-    const fields = ({ schema }: Stored): readonly string[] => known.flatMap(message => fieldsOf(schema, message))
-    expectSameFormat({ number: old[number], content: fields(old) }, { number: now[number], content: fields(now) })
-  })
+  ] as const)(
+    'the messages that are stored in %s have the same fields',
+    (_where, number, messages) => {
+      const known = messages.filter(message => old.schema.includes(`message ${message} {`))
+      expect(known).toContain(messages[0])
+      const fields = ({ schema }: Stored): readonly string[] =>
+        known.flatMap(message => fieldsOf(schema, message))
+      expectSameFormat(
+        { number: old[number], content: fields(old) },
+        { number: now[number], content: fields(now) }
+      )
+    }
+  )
 
   test('a folder has the same files', () => {
     expectSameFolder(old.files, now.files)
@@ -185,7 +254,14 @@ describe.each(compatibleReleases)('beside release $name', release => {
     const released = old.rows.map(({ key }) => key)
     expectSameFormat(
       { number: formatOf(old), content: kindsOf(released) },
-      { number: formatOf(now), content: kindsOf([...released, ...now.rows.map(({ key }) => key), ...Object.values(lasting)]) }
+      {
+        number: formatOf(now),
+        content: kindsOf([
+          ...released,
+          ...now.rows.map(({ key }) => key),
+          ...Object.values(lasting)
+        ])
+      }
     )
   })
 
@@ -193,13 +269,17 @@ describe.each(compatibleReleases)('beside release $name', release => {
     for (const [kind, , again] of codecs.filter(([, format]) => format <= formatOf(old))) {
       const rows = old.rows.filter(({ key }) => startsWith(key, prefixes[kind]))
       expect(rows, kind).not.toEqual([])
-      expectSameFolder({ [kind]: rows.map(({ value }) => hexOf(value)) }, { [kind]: rows.map(again).map(bytes => bytes && hexOf(bytes)) })
+      expectSameFolder(
+        { [kind]: rows.map(({ value }) => hexOf(value)) },
+        { [kind]: rows.map(again).map(bytes => bytes && hexOf(bytes)) }
+      )
     }
   })
 
   test('the data types store the same values in the same way', () => {
     expect(Object.values(old.entries)).not.toContainEqual([])
-    const asRead = (entries: Stored['entries']): Stored['entries'] => (formatOf(old) === 2 ? asReadInFormat2(entries) : entries)
+    const asRead = (entries: Stored['entries']): Stored['entries'] =>
+      formatOf(old) === 2 ? asReadInFormat2(entries) : entries
     expectSameFolder(asRead(old.entries), asRead(now.entries))
   })
 })

@@ -6,11 +6,20 @@ import { readText } from '../../setup/project.ts'
 import { sortedNames, type Names } from './declarations.ts'
 
 type Fields = Readonly<Record<string, string>>
-type Exchange = readonly [title: string, line: string, headers?: Fields, body?: string | Uint8Array<ArrayBuffer>]
+type Exchange = readonly [
+  title: string,
+  line: string,
+  headers?: Fields,
+  body?: string | Uint8Array<ArrayBuffer>
+]
 
 const logins: Readonly<Record<string, HttpLogin>> = {
   admin: { user: 'admin', grants: [{ prefix: [], read: true, write: true }] },
-  voter: { user: 'voter', grants: [{ prefix: 'votes', read: true, write: true, itemsMax: 1 }], limits: { watches: 1 } }
+  voter: {
+    user: 'voter',
+    grants: [{ prefix: 'votes', read: true, write: true, itemsMax: 1 }],
+    limits: { watches: 1 }
+  }
 }
 
 const asJson = { accept: 'application/json' }
@@ -43,20 +52,34 @@ const exchanges: readonly Exchange[] = [
   ['a write of a key that is named in the query', 'PUT /keys/-?key=..', {}, 'dots'],
   ['a read of a key that is named in the query', 'GET /keys/-?key=..'],
 
-  ...['1', '2', '3'].map((item): Exchange => [`a write of the item ${item}`, `PUT /lists/chat:7/items/${item}`, {}, `text ${item}`]),
+  ...['1', '2', '3'].map((item): Exchange => [
+    `a write of the item ${item}`,
+    `PUT /lists/chat:7/items/${item}`,
+    {},
+    `text ${item}`
+  ]),
   ['a read of an item', 'GET /lists/chat:7/items/1'],
   ['a read of an item that is named in the query', 'GET /lists/-/items/-?list=chat:7&item=2'],
   ['a range with a next page', 'GET /lists/chat:7/items?limit=2'],
   ['a reversed range between bounds', 'GET /lists/chat:7/items?from=2&to=4&reverse=true'],
   ['the feed of a list', 'GET /lists/chat:7/changes'],
   ['a delete of an item', 'DELETE /lists/chat:7/items/1?force=true'],
-  ['the feed of a list from its last event', 'GET /lists/chat:7/changes', { 'last-event-id': 'CURSOR' }],
+  [
+    'the feed of a list from its last event',
+    'GET /lists/chat:7/changes',
+    { 'last-event-id': 'CURSOR' }
+  ],
   ['the feed of a list from now', 'GET /lists/chat:7/changes?cursor=now'],
 
   ['a read of an entry that is not there', 'GET /collections/todos/entries/milk'],
   ['a write of an entry', 'PUT /collections/todos/entries/milk', ofJson, milk],
   ['a write of an entry in a group', 'PUT /collections/todos/entries/tea?group=home', ofJson, milk],
-  ['a patch of an entry', 'PATCH /collections/todos/entries/milk', { 'content-type': 'application/merge-patch+json' }, '{"done":true}'],
+  [
+    'a patch of an entry',
+    'PATCH /collections/todos/entries/milk',
+    { 'content-type': 'application/merge-patch+json' },
+    '{"done":true}'
+  ],
   ['a read of an entry', 'GET /collections/todos/entries/milk'],
   ['a write of an item that is no entry', 'PUT /lists/todos/items/junk', {}, 'no entry'],
   ['a read of an item that is no entry', 'GET /collections/todos/entries/junk'],
@@ -86,22 +109,30 @@ const exchanges: readonly Exchange[] = [
   ['one stream more than a login allows', 'GET /lists/votes/changes', voter],
   ['a request from another site', 'GET /keys/-?key=..', { origin: 'https://other.example' }],
   ['a request from a trusted site', 'GET /keys/-?key=..', trusted],
-  ['a preflight from a trusted site', 'OPTIONS /keys/a', { ...trusted, 'access-control-request-method': 'PUT' }]
+  [
+    'a preflight from a trusted site',
+    'OPTIONS /keys/a',
+    { ...trusted, 'access-control-request-method': 'PUT' }
+  ]
 ]
 
 /**
  * The path and the type of `value` and of every field below it, such as `.siblings[].text: string`.
  */
 function typedFieldsOf(value: unknown, path: string): readonly string[] {
-  if (typeof value !== 'object' || value === null) return [`${path}: ${value === null ? 'null' : typeof value}`]
-  if (Array.isArray(value)) return [`${path}: array`, ...value.flatMap(each => typedFieldsOf(each, `${path}[]`))]
+  if (typeof value !== 'object' || value === null)
+    return [`${path}: ${value === null ? 'null' : typeof value}`]
+  if (Array.isArray(value))
+    return [`${path}: array`, ...value.flatMap(each => typedFieldsOf(each, `${path}[]`))]
   return Object.entries(value).flatMap(([name, field]) => typedFieldsOf(field, `${path}.${name}`))
 }
 
 /** The stream stays open, so that it counts against the limit of its login. */
 async function firstEventOf({ body }: Response): Promise<string> {
   let received = ''
-  for await (const chunk of body?.pipeThrough(new TextDecoderStream()).values({ preventCancel: true }) ?? []) {
+  for await (const chunk of body
+    ?.pipeThrough(new TextDecoderStream())
+    .values({ preventCancel: true }) ?? []) {
     received += chunk
     if (/^data: .*\n\n/m.test(received)) break
   }
@@ -115,8 +146,14 @@ interface Answer {
 
 async function answerOf(response: Response): Promise<Answer> {
   const type = response.headers.get('content-type')?.split(';')[0] ?? 'none'
-  const headers = [...response.headers.keys()].filter(name => /^(dynamesh-|access-control-|allow$|retry-after$)/.test(name))
-  const facts = [`status ${response.status}`, `type ${type}`, ...headers.map(name => `header ${name}`)]
+  const headers = [...response.headers.keys()].filter(name =>
+    /^(dynamesh-|access-control-|allow$|retry-after$)/.test(name)
+  )
+  const facts = [
+    `status ${response.status}`,
+    `type ${type}`,
+    ...headers.map(name => `header ${name}`)
+  ]
   const isStream = type === 'text/event-stream'
   const body = await (isStream ? firstEventOf(response) : response.text())
   if (!isStream && type !== 'application/json') return { facts: [...facts, `body ${body}`] }
@@ -126,12 +163,21 @@ async function answerOf(response: Response): Promise<Answer> {
     readonly error?: { readonly code: string }
   }
   if (value.error !== undefined) facts.push(`code ${value.error.code}`)
-  if (isStream) facts.push(`reset ${value.reset}`, `the id is the cursor: ${body.includes(`id: ${value.cursor}\n`)}`)
+  if (isStream)
+    facts.push(
+      `reset ${value.reset}`,
+      `the id is the cursor: ${body.includes(`id: ${value.cursor}\n`)}`
+    )
   return { facts: [...facts, ...typedFieldsOf(value, 'field ')], cursor: value.cursor }
 }
 
 async function answers(): Promise<Names> {
-  await using peer = await createPeer({ cluster: 'shop', storage: 'memory', listen: [], timeoutMs: patienceMs })
+  await using peer = await createPeer({
+    cluster: 'shop',
+    storage: 'memory',
+    listen: [],
+    timeoutMs: patienceMs
+  })
   await peer.collection('notes', { of: text() }).put('one', 'hello')
   const handle = httpHandler(peer, {
     path: '/data',
@@ -144,11 +190,16 @@ async function answers(): Promise<Names> {
   })
   const found: Record<string, readonly string[]> = {}
   let [context, cursor] = ['', '']
-  const filled = (part: string): string => part.replace('CONTEXT', context).replace('CURSOR', cursor)
+  const filled = (part: string): string =>
+    part.replace('CONTEXT', context).replace('CURSOR', cursor)
   for (const [title, line, fields = {}, body = null] of exchanges) {
     const [method = '', path] = filled(line).split(' ')
-    const headers = Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, filled(value)]))
-    const response = await handle(new Request(`https://shop.example/data${path}`, { method, headers, body }))
+    const headers = Object.fromEntries(
+      Object.entries(fields).map(([name, value]) => [name, filled(value)])
+    )
+    const response = await handle(
+      new Request(`https://shop.example/data${path}`, { method, headers, body })
+    )
     const answer = await answerOf(response)
     found[`the answer to ${title}`] = sortedNames(answer.facts)
     context = response.headers.get('dynamesh-context') ?? context
@@ -174,16 +225,24 @@ function descriptions(): Names {
     readonly paths: Record<string, Record<string, Part> & Pick<Part, 'parameters'>>
     readonly components: Readonly<Record<'parameters' | 'schemas', Record<string, Part>>>
   }
-  const resolved = (part: Part): Part => components.parameters[part.$ref?.split('/').at(-1) ?? ''] ?? part
-  const found: Record<string, readonly string[]> = { 'the schemas of the OpenAPI file': Object.keys(components.schemas) }
+  const resolved = (part: Part): Part =>
+    components.parameters[part.$ref?.split('/').at(-1) ?? ''] ?? part
+  const found: Record<string, readonly string[]> = {
+    'the schemas of the OpenAPI file': Object.keys(components.schemas)
+  }
   for (const [path, { parameters: shared = [], ...operations }] of Object.entries(paths))
-    for (const [method, { operationId, parameters = [], responses = {} }] of Object.entries(operations))
+    for (const [method, { operationId, parameters = [], responses = {} }] of Object.entries(
+      operations
+    ))
       found[`the description of ${method.toUpperCase()} ${path}`] = sortedNames([
         `operation ${operationId}`,
-        ...[...shared, ...parameters].map(resolved).map(parameter => `${parameter.in} ${parameter.name}`),
+        ...[...shared, ...parameters]
+          .map(resolved)
+          .map(parameter => `${parameter.in} ${parameter.name}`),
         ...Object.keys(responses).map(status => `status ${status}`)
       ])
-  for (const [name, { properties = {} }] of Object.entries(components.schemas)) found[`the schema ${name}`] = Object.keys(properties)
+  for (const [name, { properties = {} }] of Object.entries(components.schemas))
+    found[`the schema ${name}`] = Object.keys(properties)
   return found
 }
 

@@ -1,4 +1,7 @@
-/** A program that was written against a release keeps working: its names are there, it compiles, and it prints the same. */
+/**
+ * A program that was written against a release keeps working: its names are there, it compiles, and
+ * it prints the same.
+ */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -8,7 +11,15 @@ import { compatibleReleases, releases } from '../../setup/releases/fixtures.ts'
 import { contradictions, unexcused } from './contradictions.ts'
 import { Declarations } from './declarations.ts'
 import { httpNames } from './http-answers.ts'
-import { compilerErrors, declarationsOf, installDeclarations, printsOf, runPrograms, workspaceIn, type Files } from './programs.ts'
+import {
+  compilerErrors,
+  declarationsOf,
+  installDeclarations,
+  printsOf,
+  runPrograms,
+  workspaceIn,
+  type Files
+} from './programs.ts'
 import { commandNames, missingNames, outputNames, runtimeNames, type Surface } from './surface.ts'
 
 let scratch: string
@@ -35,9 +46,16 @@ beforeAll(async () => {
   )
   const present = installDeclarations(join(workspace, 'today'), today)
   const declarations = new Declarations([...earlier.values(), present])
-  brokenSignatures = new Map([...earlier].map(([name, folder]) => [name, declarations.brokenSignatures(folder, present)]))
+  brokenSignatures = new Map(
+    [...earlier].map(([name, folder]) => [name, declarations.brokenSignatures(folder, present)])
+  )
   const types = declarations.names(present)
-  surface = { types, names: await runtimeNames(types), commands: await commandNames(), output: await outputNames(scratch) }
+  surface = {
+    types,
+    names: await runtimeNames(types),
+    commands: await commandNames(),
+    output: await outputNames(scratch)
+  }
 })
 
 afterAll(() => rmSync(scratch, { recursive: true, force: true }))
@@ -49,7 +67,13 @@ describe.each(releases)('release $name', release => {
     ['every command, flag and exit code is in the help', 'commands'],
     ['a configuration file starts a peer, and --json has every field', 'output']
   ] as const)('%s', (_title, check) => {
-    expect(unexcused(release.name, check, missingNames(release.json<Surface>('surface.json')[check], surface[check]))).toEqual([])
+    expect(
+      unexcused(
+        release.name,
+        check,
+        missingNames(release.json<Surface>('surface.json')[check], surface[check])
+      )
+    ).toEqual([])
   })
 
   const { http } = release.json<Surface>('surface.json')
@@ -72,16 +96,23 @@ describe.each(releases)('release $name', release => {
   test("its typed programs and its page compile against its own declarations, and against today's", () => {
     const programs = release.json<Files>('typed-programs.json.gz')
     expect(compilerErrors(projectWith(release.json('declarations.json.gz')), programs)).toEqual([])
-    expect(unexcused(release.name, 'compiling', compilerErrors(projectWith(today), programs))).toEqual([])
+    expect(
+      unexcused(release.name, 'compiling', compilerErrors(projectWith(today), programs))
+    ).toEqual([])
   })
 })
 
-test.each(compatibleReleases)('no signature of $name has changed in a way that stops a program from compiling', ({ name }) => {
-  expect(brokenSignatures.get(name)).toEqual([])
-})
+test.each(compatibleReleases)(
+  'no signature of $name has changed in a way that stops a program from compiling',
+  ({ name }) => {
+    expect(brokenSignatures.get(name)).toEqual([])
+  }
+)
 
 test('the page on upgrading explains every contradiction between the releases', () => {
   const page = readText('docs/upgrading.md')
-  const unexplained = Object.values(contradictions).flatMap(cases => cases.filter(({ advice }) => !advice.test(page)))
+  const unexplained = Object.values(contradictions).flatMap(cases =>
+    cases.filter(({ advice }) => !advice.test(page))
+  )
   expect(unexplained, 'say on the page what the reader must change').toEqual([])
 })

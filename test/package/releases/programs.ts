@@ -9,7 +9,9 @@ export type Files = Readonly<Record<string, string>>
 
 export function readFiles(folder: string, patterns: readonly string[]): Files {
   const paths = globSync([...patterns], { cwd: folder }).map(path => path.replaceAll('\\', '/'))
-  return Object.fromEntries(paths.toSorted().map(path => [path, readFileSync(join(folder, path), 'utf8')]))
+  return Object.fromEntries(
+    paths.toSorted().map(path => [path, readFileSync(join(folder, path), 'utf8')])
+  )
 }
 
 export function writeFiles(folder: string, files: Files): void {
@@ -19,8 +21,12 @@ export function writeFiles(folder: string, files: Files): void {
   }
 }
 
-/** What describes a built package without running it: its exports, its type declarations and its schema. */
-export const declarationsOf = (folder: string): Files => readFiles(folder, ['package.json', 'dist/**/*.d.ts', 'dist/**/wire.proto'])
+/**
+ * What describes a built package without running it: its exports, its type declarations and its
+ * schema.
+ */
+export const declarationsOf = (folder: string): Files =>
+  readFiles(folder, ['package.json', 'dist/**/*.d.ts', 'dist/**/wire.proto'])
 
 /** A folder below which the project's development dependencies can be imported. */
 export function workspaceIn(parent: string): string {
@@ -29,11 +35,18 @@ export function workspaceIn(parent: string): string {
   return workspace
 }
 
-/** Makes `project` a project that depends on these declarations, and answers the folder of the package. */
+/**
+ * Makes `project` a project that depends on these declarations, and answers the folder of the
+ * package.
+ */
 export function installDeclarations(project: string, declarations: Files): string {
   const folder = join(project, 'node_modules', 'dynamesh')
-  // The compiler takes two packages of one name and version for the same, and would read only the first.
-  const manifest = { ...(JSON.parse(declarations['package.json'] ?? '') as object), version: undefined }
+  // The compiler takes two packages of one name and version for the same, and would read only the
+  // first.
+  const manifest = {
+    ...(JSON.parse(declarations['package.json'] ?? '') as object),
+    version: undefined
+  }
   writeFiles(folder, { ...declarations, 'package.json': JSON.stringify(manifest) })
   return folder
 }
@@ -53,22 +66,43 @@ const compilerOptions = {
 /** The documents' programs and the examples' servers run under Node.js, and pages in a bundler. */
 const servers = 'web/examples/*/server'
 const configurations = {
-  'nodejs.json': { include: ['*.mts', servers], compilerOptions: { ...compilerOptions, module: 'nodenext', types: ['node'] } },
+  'nodejs.json': {
+    include: ['*.mts', servers],
+    compilerOptions: { ...compilerOptions, module: 'nodenext', types: ['node'] }
+  },
   'page.json': {
     include: ['web'],
     exclude: [servers],
-    compilerOptions: { ...compilerOptions, module: 'preserve', customConditions: ['browser'], jsx: 'react-jsx', jsxImportSource: 'preact' }
+    compilerOptions: {
+      ...compilerOptions,
+      module: 'preserve',
+      customConditions: ['browser'],
+      jsx: 'react-jsx',
+      jsxImportSource: 'preact'
+    }
   }
 }
 
-/** What the compiler has against the programs, in a project that has installed declarations. Each is `file(line,column): error …`. */
+/**
+ * What the compiler has against the programs, in a project that has installed declarations. Each is
+ * `file(line,column): error …`.
+ */
 export function compilerErrors(project: string, programs: Files): readonly string[] {
   writeFiles(project, { ...programs, 'package.json': JSON.stringify({ type: 'module' }) })
   return Object.entries(configurations).flatMap(([name, configuration]) => {
     writeFileSync(join(project, name), JSON.stringify(configuration))
-    const { exitCode, stdout, stderr } = run(project, tool('tsc'), ['-p', name, '--pretty', 'false', '--checkers', '1'])
+    const { exitCode, stdout, stderr } = run(project, tool('tsc'), [
+      '-p',
+      name,
+      '--pretty',
+      'false',
+      '--checkers',
+      '1'
+    ])
     const errors = stdout.split('\n').filter(line => line.includes('error TS'))
-    return exitCode !== 0 && errors.length === 0 ? [`the compiler failed: ${stdout}${stderr}`] : errors
+    return exitCode !== 0 && errors.length === 0
+      ? [`the compiler failed: ${stdout}${stderr}`]
+      : errors
   })
 }
 
@@ -79,10 +113,14 @@ export const printsOf = (source: string): readonly string[] =>
 const separator = '--- the next program ---'
 
 /**
- * The lines that each program prints with today's build, in an empty folder of its own. They run one after the other in one process,
- * because loading the library is most of what each would cost. That process must end by itself.
+ * The lines that each program prints with today's build, in an empty folder of its own. They run
+ * one after the other in one process, because loading the library is most of what each would cost.
+ * That process must end by itself.
  */
-export function runPrograms(workspace: string, programs: Files): Readonly<Record<string, readonly string[]>> {
+export function runPrograms(
+  workspace: string,
+  programs: Files
+): Readonly<Record<string, readonly string[]>> {
   const project = mkdtempSync(join(workspace, 'programs-'))
   const names = Object.keys(programs)
   const runner = names.flatMap((name, at) => [
@@ -92,7 +130,12 @@ export function runPrograms(workspace: string, programs: Files): Readonly<Record
     `await new Promise(resolve => process.once('beforeExit', () => setImmediate(resolve)))`,
     `console.log('${separator}')`
   ])
-  writeFiles(project, Object.fromEntries(Object.entries(programs).map(([name, source], at) => [`${at}/${name}`, source])))
+  writeFiles(
+    project,
+    Object.fromEntries(
+      Object.entries(programs).map(([name, source], at) => [`${at}/${name}`, source])
+    )
+  )
   writeFiles(project, { 'run.mjs': runner.join('\n') })
   mkdirSync(join(project, 'node_modules'))
   symlinkSync(projectFolder, join(project, 'node_modules', 'dynamesh'), 'junction')

@@ -1,4 +1,7 @@
-/** What each release stored opens with today's code, whole. Every test works on a copy of the release's files. */
+/**
+ * What each release stored opens with today's code, whole. Every test works on a copy of the
+ * release's files.
+ */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -10,7 +13,14 @@ import { startBrowser } from '../../setup/launch.ts'
 import type { DatabaseDump } from '../../setup/releases/database-dump.ts'
 import { Device, serveDevicePage } from '../../setup/releases/device.ts'
 import { compatibleReleases, releases, type Release } from '../../setup/releases/fixtures.ts'
-import { hintsOf, keysOf, loopback, serverLosses, startFolders, stopAll } from '../../setup/releases/servers.ts'
+import {
+  hintsOf,
+  keysOf,
+  loopback,
+  serverLosses,
+  startFolders,
+  stopAll
+} from '../../setup/releases/servers.ts'
 import { collectionOf, keyOf, writeOn } from '../../setup/releases/stored-data.ts'
 import type { TabPage } from '../../setup/tab-page.ts'
 import { eventually, until } from '../../setup/until.ts'
@@ -41,7 +51,10 @@ async function start(options: PeerOptions): Promise<Peer> {
   return peer
 }
 
-async function startCluster(release: Release, copy = release.unpack('folders.tar.gz', scratch)): Promise<readonly [Peer, ...Peer[]]> {
+async function startCluster(
+  release: Release,
+  copy = release.unpack('folders.tar.gz', scratch)
+): Promise<readonly [Peer, ...Peer[]]> {
   return (await startFolders(release, copy, start)) as readonly [Peer, ...Peer[]]
 }
 
@@ -53,28 +66,56 @@ async function openDevice(release: Release): Promise<Device> {
 }
 
 describe.each(releases)('release $name', release => {
-  const { options, folders, data, hinted = [], context, feed, jobs, backup, ticket, device: stored } = release.expected
+  const {
+    options,
+    folders,
+    data,
+    hinted = [],
+    context,
+    feed,
+    jobs,
+    backup,
+    ticket,
+    device: stored
+  } = release.expected
 
   // A folder is opened alone, so that no other replica can hide a loss.
-  test.each(Object.entries(folders))('the folder %s has its peer id, its members, its hints and every value', async (name, folder) => {
-    const peer = await start({ ...options, storage: join(release.unpack('folders.tar.gz', scratch), name) })
-    const idsOf = (members: readonly { readonly peerId: string }[]): readonly string[] => members.map(({ peerId }) => peerId).toSorted()
-    expect(peer.peerId).toBe(folder.peerId)
-    expect(idsOf(peer.members())).toEqual(idsOf(Object.values(folders)))
-    expect(hintsOf(peer)).toBe(folder.hints)
-    // One owner cannot vouch that a document is empty, so a deleted one would not load.
-    const documents = data.documents?.filter(({ isDeleted }) => isDeleted !== true) ?? []
-    expect(await serverLosses(peer, { ...(folder.lacksHinted === true ? data : release.data), documents }, { r: 1 })).toEqual([])
-    expect(await keysOf(peer)).toHaveLength(folder.keys)
-  })
+  test.each(Object.entries(folders))(
+    'the folder %s has its peer id, its members, its hints and every value',
+    async (name, folder) => {
+      const peer = await start({
+        ...options,
+        storage: join(release.unpack('folders.tar.gz', scratch), name)
+      })
+      const idsOf = (members: readonly { readonly peerId: string }[]): readonly string[] =>
+        members.map(({ peerId }) => peerId).toSorted()
+      expect(peer.peerId).toBe(folder.peerId)
+      expect(idsOf(peer.members())).toEqual(idsOf(Object.values(folders)))
+      expect(hintsOf(peer)).toBe(folder.hints)
+      // One owner cannot vouch that a document is empty, so a deleted one would not load.
+      const documents = data.documents?.filter(({ isDeleted }) => isDeleted !== true) ?? []
+      expect(
+        await serverLosses(
+          peer,
+          { ...(folder.lacksHinted === true ? data : release.data), documents },
+          { r: 1 }
+        )
+      ).toEqual([])
+      expect(await keysOf(peer)).toHaveLength(folder.keys)
+    }
+  )
 
   test('the folders form their cluster, deliver their hints, take writes, and have everything after a restart', async () => {
     const copy = release.unpack('folders.tar.gz', scratch)
     const peers = await startCluster(release, copy)
     await until(() => peers.every(peer => hintsOf(peer) === 0))
     for (const peer of peers)
-      expect((await keysOf(peer)).map(({ text }) => text)).toEqual(expect.arrayContaining(hinted.map(({ key }) => key)))
-    expect(await serverLosses(peers.at(-1) ?? peers[0], release.data, { r: peers.length })).toEqual([])
+      expect((await keysOf(peer)).map(({ text }) => text)).toEqual(
+        expect.arrayContaining(hinted.map(({ key }) => key))
+      )
+    expect(await serverLosses(peers.at(-1) ?? peers[0], release.data, { r: peers.length })).toEqual(
+      []
+    )
     const written = await writeOn({ library, peer: peers[0] }, release.data)
     await stopAll(peers)
     const [restarted] = await startCluster(release, copy)
@@ -91,17 +132,33 @@ describe.each(releases)('release $name', release => {
   if (feed !== undefined && jobs !== undefined)
     test('a saved cursor is resumed at every peer, and a request that was counted is not counted again', async () => {
       const peers = await startCluster(release)
-      for (const peer of peers) expect(await caughtUp(peer, feed.list, feed.saved)).toMatchObject({ wasReset: false, copy: feed.items })
-      const counters = collectionOf<number>({ library, peer: peers.at(-1) ?? peers[0] }, jobs.counters)
+      for (const peer of peers)
+        expect(await caughtUp(peer, feed.list, feed.saved)).toMatchObject({
+          wasReset: false,
+          copy: feed.items
+        })
+      const counters = collectionOf<number>(
+        { library, peer: peers.at(-1) ?? peers[0] },
+        jobs.counters
+      )
       for (const id of Object.keys(jobs.counters.entries))
-        for (const requestId of jobs.requestIds) await counters.update(id, count => (count ?? 0) + 1, { requestId })
-      expect(await serverLosses(peers[0], { keys: [], collections: [jobs.counters] }, { r: peers.length })).toEqual([])
+        for (const requestId of jobs.requestIds)
+          await counters.update(id, count => (count ?? 0) + 1, { requestId })
+      expect(
+        await serverLosses(
+          peers[0],
+          { keys: [], collections: [jobs.counters] },
+          { r: peers.length }
+        )
+      ).toEqual([])
     })
 
   if (backup !== undefined)
     test('a backup fills a new cluster with every value', async () => {
       const peer = await start({ ...options, storage: mkdtempSync(join(scratch, 'restored-')) })
-      expect(await peer.import(new Uint8Array(release.bytes('backup.gz')), { stale: 'restore' })).toMatchObject(backup)
+      expect(
+        await peer.import(new Uint8Array(release.bytes('backup.gz')), { stale: 'restore' })
+      ).toMatchObject(backup)
       expect(await serverLosses(peer, release.data)).toEqual([])
     })
 
@@ -147,7 +204,9 @@ describe.each(releases)('release $name', release => {
       expect(await device.call('losses', stored.data)).toEqual([])
       expect(await device.call('losses', offline)).toEqual([])
       const peers = await startCluster(release)
-      expect(await serverLosses(peers[0], { keys: offline.keys.map(({ key }) => ({ key, values: [] })) })).toEqual([])
+      expect(
+        await serverLosses(peers[0], { keys: offline.keys.map(({ key }) => ({ key, values: [] })) })
+      ).toEqual([])
       await device.call(
         'join',
         peers.flatMap(peer => peer.status().addresses.filter(address => address.includes('/ws/')))
@@ -157,14 +216,20 @@ describe.each(releases)('release $name', release => {
 })
 
 // This belongs with `formats.test.ts`, and stands here to share the browser.
-test.each(compatibleReleases)("a browser's database has the name and the object stores of $name, or a higher version", async release => {
-  const device = await Device.open(browser, page)
-  onTestFinished(() => device.close())
-  await device.call('start', release.expected.device.options)
-  await device.call('stop')
-  const formatOf = (dumps: readonly DatabaseDump[]) => ({
-    number: Math.max(...dumps.map(({ version }) => version)),
-    content: dumps.map(({ name, stores }) => [name, ...Object.keys(stores)])
-  })
-  expectSameFormat(formatOf(release.json('device.json.gz')), formatOf(await device.call('dumpDatabases')))
-})
+test.each(compatibleReleases)(
+  "a browser's database has the name and the object stores of $name, or a higher version",
+  async release => {
+    const device = await Device.open(browser, page)
+    onTestFinished(() => device.close())
+    await device.call('start', release.expected.device.options)
+    await device.call('stop')
+    const formatOf = (dumps: readonly DatabaseDump[]) => ({
+      number: Math.max(...dumps.map(({ version }) => version)),
+      content: dumps.map(({ name, stores }) => [name, ...Object.keys(stores)])
+    })
+    expectSameFormat(
+      formatOf(release.json('device.json.gz')),
+      formatOf(await device.call('dumpDatabases'))
+    )
+  }
+)

@@ -1,4 +1,7 @@
-/** The public names of today's build, as lists under headings. A later release may add names, and may lack none. */
+/**
+ * The public names of today's build, as lists under headings. A later release may add names, and
+ * may lack none.
+ */
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type * as Core from '../../../src/entry/core.ts'
@@ -9,25 +12,43 @@ import { runCommand } from '../../setup/test-terminal.ts'
 import { entriesOf, sortedNames, type Names } from './declarations.ts'
 
 /** The file `surface.json` of a release. */
-export type Surface = Readonly<Record<'names' | 'types' | 'commands' | 'output', Names>> & { readonly http?: Names }
+export type Surface = Readonly<Record<'names' | 'types' | 'commands' | 'output', Names>> & {
+  readonly http?: Names
+}
 
-/** Inside the project the package's own name leads to `dist/`, by the same `exports` that a user's import goes through. */
-const built = <Module = object>(specifier: string): Promise<Module> => import(specifier) as Promise<Module>
+/**
+ * Inside the project the package's own name leads to `dist/`, by the same `exports` that a user's
+ * import goes through.
+ */
+const built = <Module = object>(specifier: string): Promise<Module> =>
+  import(specifier) as Promise<Module>
 
-/** What is there when a program runs: the exports, the error codes, and those of the declared members that a peer really has. */
+/**
+ * What is there when a program runs: the exports, the error codes, and those of the declared
+ * members that a peer really has.
+ */
 export async function runtimeNames(declared: Names): Promise<Names> {
   const found: Record<string, readonly string[]> = {}
-  for (const { specifier } of entriesOf(projectFolder)) found[`exports of ${specifier}`] = sortedNames(Object.keys(await built(specifier)))
+  for (const { specifier } of entriesOf(projectFolder))
+    found[`exports of ${specifier}`] = sortedNames(Object.keys(await built(specifier)))
   const { errorCodes } = await built<typeof Core>('dynamesh/core')
   const { createPeer } = await built<typeof Nodejs>('dynamesh')
   const peer = await createPeer({ cluster: 'shop', storage: 'memory', listen: [] })
   const members = (declared['members of Peer in dynamesh'] ?? []).filter(name => name in peer)
   await peer.stop()
-  for (const each of errorCodes()) found[`the error ${each.code}`] = [`class ${each.class}`, `retryable ${each.retryable}`]
-  return { ...found, 'error codes': sortedNames(errorCodes().map(({ code }) => code)), 'members of a peer': members }
+  for (const each of errorCodes())
+    found[`the error ${each.code}`] = [`class ${each.class}`, `retryable ${each.retryable}`]
+  return {
+    ...found,
+    'error codes': sortedNames(errorCodes().map(({ code }) => code)),
+    'members of a peer': members
+  }
 }
 
-/** The commands, flags and exit codes, as `--help` lists them. The flags of `start` are also the fields of its configuration file. */
+/**
+ * The commands, flags and exit codes, as `--help` lists them. The flags of `start` are also the
+ * fields of its configuration file.
+ */
 export async function commandNames(): Promise<Names> {
   const listed = (help: string, title: string, name: RegExp): readonly string[] => {
     const section = help.split('\n\n').find(part => part.startsWith(`${title}:`))
@@ -35,9 +56,16 @@ export async function commandNames(): Promise<Names> {
   }
   const { text: help } = await runCommand(['--help'])
   const commands = listed(help, 'Commands', /(?<=^ {2})[a-z]+/gm)
-  const found: Record<string, readonly string[]> = { commands, 'exit codes': listed(help, 'Exit codes', /(?<=^ {1,4})\d+/gm) }
+  const found: Record<string, readonly string[]> = {
+    commands,
+    'exit codes': listed(help, 'Exit codes', /(?<=^ {1,4})\d+/gm)
+  }
   for (const command of commands)
-    found[`flags of ${command}`] = listed((await runCommand([command, '--help'])).text, 'Flags', /(?<=^ {2})--[\w-]+(, -\w)?/gm)
+    found[`flags of ${command}`] = listed(
+      (await runCommand([command, '--help'])).text,
+      'Flags',
+      /(?<=^ {2})--[\w-]+(, -\w)?/gm
+    )
   return found
 }
 
@@ -56,7 +84,10 @@ const configuration = {
   announce: []
 }
 
-/** Fixtures name these lines, and each works on what those before it left. So new lines go before `leave`, and none is changed. */
+/**
+ * Fixtures name these lines, and each works on what those before it left. So new lines go before
+ * `leave`, and none is changed.
+ */
 const commandLines = [
   'put a --value one',
   'put a --value two --add-sibling',
@@ -78,7 +109,9 @@ const commandLines = [
 function fieldsOf(value: unknown, path = ''): readonly string[] {
   if (typeof value !== 'object' || value === null) return []
   return Object.entries(value).flatMap(([name, field]) => {
-    const below = Array.isArray(value) ? `${path}[]` : `${path}.${name.startsWith('12D3Koo') ? 'PEER' : name}`
+    const below = Array.isArray(value)
+      ? `${path}[]`
+      : `${path}.${name.startsWith('12D3Koo') ? 'PEER' : name}`
     return [below, ...fieldsOf(field, below)]
   })
 }
@@ -88,11 +121,16 @@ function printedValues(text: string): readonly unknown[] {
   try {
     return [JSON.parse(text)]
   } catch {
-    return text.split('\n').flatMap((line): unknown => (line.startsWith('{') ? [JSON.parse(line)] : []))
+    return text
+      .split('\n')
+      .flatMap((line): unknown => (line.startsWith('{') ? [JSON.parse(line)] : []))
   }
 }
 
-/** The exit codes and the fields that `--json` prints, from a peer that is started with a configuration file. */
+/**
+ * The exit codes and the fields that `--json` prints, from a peer that is started with a
+ * configuration file.
+ */
 export async function outputNames(scratch: string): Promise<Names> {
   const folder = mkdtempSync(join(scratch, 'output-'))
   const [data, file] = [join(folder, 'data'), join(folder, 'config.json')]
@@ -103,7 +141,12 @@ export async function outputNames(scratch: string): Promise<Names> {
       '--json of start': sortedNames(fieldsOf(await peer.event(({ event }) => event === 'ready')))
     }
     for (const line of commandLines) {
-      const { code, text, stderr } = await runCommand([...line.split(' '), '--data', data, '--json'])
+      const { code, text, stderr } = await runCommand([
+        ...line.split(' '),
+        '--data',
+        data,
+        '--json'
+      ])
       const fields = printedValues(text === '' ? stderr : text).flatMap(value => fieldsOf(value))
       found[`--json of ${line}`] = [`exit code ${code}`, ...sortedNames(fields)]
     }
@@ -116,6 +159,8 @@ export async function outputNames(scratch: string): Promise<Names> {
 /** A sentence for each promised name that is not there. */
 export function missingNames(promised: Names, present: Names): readonly string[] {
   return Object.entries(promised).flatMap(([heading, names]) =>
-    names.filter(name => present[heading]?.includes(name) !== true).map(name => `${heading}: ${name} is gone`)
+    names
+      .filter(name => present[heading]?.includes(name) !== true)
+      .map(name => `${heading}: ${name} is gone`)
   )
 }

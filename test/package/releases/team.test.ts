@@ -14,13 +14,21 @@ import { releases } from '../../setup/releases/fixtures.ts'
 import { loopback, serverLosses, untilMet } from '../../setup/releases/servers.ts'
 import type { StoredCollection } from '../../setup/releases/stored-data.ts'
 import { eventually, until } from '../../setup/until.ts'
-import { clientInProcess, clientOptions, everyGrant, grantsWithoutPrices, startServer, ticketOf } from './team.ts'
+import {
+  clientInProcess,
+  clientOptions,
+  everyGrant,
+  grantsWithoutPrices,
+  startServer,
+  ticketOf
+} from './team.ts'
 import type { Client, StoredClient, Team } from './team.ts'
 
 const scratch = mkdtempSync(join(tmpdir(), 'dynamesh-releases-'))
 afterAll(() => rmSync(scratch, { recursive: true, force: true }))
 
-const addressesOf = (server: Peer): readonly string[] => server.status().addresses.filter(address => address.includes('/ws/'))
+const addressesOf = (server: Peer): readonly string[] =>
+  server.status().addresses.filter(address => address.includes('/ws/'))
 
 const outcomeOf = (call: Promise<unknown>): Promise<unknown> =>
   call.then(
@@ -43,10 +51,20 @@ describe.each(releases.filter(release => release.has('team.json')))('release $na
   const newTicket: PeerOptions['ticket'] = ({ peerId }) => ticketOf(key, peerId, everyGrant)
 
   /** Whether the server answers the client of this folder, or else the code of its refusal. */
-  async function admission(server: Peer, folder: string, ticket: PeerOptions['ticket']): Promise<string> {
-    await using client = await library.createPeer({ ...clientOptions(key, folder, addressesOf(server)), ticket })
-    const isAnswered = async (): Promise<boolean> => (await client.get('board/motto').catch(() => undefined))?.from === 'owners'
-    return await until(async () => client.status().refusal?.code ?? ((await isAnswered()) && 'admitted'))
+  async function admission(
+    server: Peer,
+    folder: string,
+    ticket: PeerOptions['ticket']
+  ): Promise<string> {
+    await using client = await library.createPeer({
+      ...clientOptions(key, folder, addressesOf(server)),
+      ticket
+    })
+    const isAnswered = async (): Promise<boolean> =>
+      (await client.get('board/motto').catch(() => undefined))?.from === 'owners'
+    return await until(
+      async () => client.status().refusal?.code ?? ((await isAnswered()) && 'admitted')
+    )
   }
 
   /** Each write comes again, as from a client that never had its answer. */
@@ -57,7 +75,11 @@ describe.each(releases.filter(release => release.has('team.json')))('release $na
     }
   }
 
-  async function expectClientGoesOn(open: (ticketFor: TicketRoute) => Client | Promise<Client>, storage: string, stored: StoredClient) {
+  async function expectClientGoesOn(
+    open: (ticketFor: TicketRoute) => Client | Promise<Client>,
+    storage: string,
+    stored: StoredClient
+  ) {
     const screenOf = ({ entries }: StoredCollection, from: string) => ({
       from,
       isWhole: true,
@@ -114,7 +136,10 @@ describe.each(releases.filter(release => release.has('team.json')))('release $na
     await expectStillDeleted(hub)
     const returned = await serve(join(copy, 'evicted'), { join: addressesOf(hub) })
     await untilMet([hub, returned])
-    const keys = [...team.undelivered.keys, ...team.buried.map(buried => ({ key: buried.key, values: [] }))]
+    const keys = [
+      ...team.undelivered.keys,
+      ...team.buried.map(buried => ({ key: buried.key, values: [] }))
+    ]
     await eventually(async () => expect(await serverLosses(hub, { keys }, { r: 2 })).toEqual([]))
   })
 
@@ -131,7 +156,9 @@ describe.each(releases.filter(release => release.has('team.json')))('release $na
   /** The ticket of a client lasts an hour. So the wall clock runs on from when it was issued. */
   function putClockBack(): void {
     const startedMs = performance.now()
-    const clock = vi.spyOn(Date, 'now').mockImplementation(() => team.issuedAt + Math.ceil(performance.now() - startedMs))
+    const clock = vi
+      .spyOn(Date, 'now')
+      .mockImplementation(() => team.issuedAt + Math.ceil(performance.now() - startedMs))
     onTestFinished(() => clock.mockRestore())
   }
 
@@ -161,12 +188,18 @@ describe.each(releases.filter(release => release.has('team.json')))('release $na
       [['votes', 'first'], 'allowed'],
       [['votes', 'second'], 'ERR_LIST_FULL']
     ]
-    for (const [name, outcome] of writes) expect(await outcomeOf(guest.put(name, null, 'new', { w: 1 })), String(name)).toBe(outcome)
+    for (const [name, outcome] of writes)
+      expect(await outcomeOf(guest.put(name, null, 'new', { w: 1 })), String(name)).toBe(outcome)
     expect((await hub.get('room:999/topic')).texts).toEqual(['new'])
-    expect([await outcomeOf(guest.range('prices')), await outcomeOf(guest.range('likes'))]).toEqual(['allowed', 'ERR_FORBIDDEN'])
+    expect([await outcomeOf(guest.range('prices')), await outcomeOf(guest.range('likes'))]).toEqual(
+      ['allowed', 'ERR_FORBIDDEN']
+    )
 
     // The ticket allows one watch.
-    const [first, second] = [guest.watch('room:0/topic')[Symbol.asyncIterator](), guest.watch('room:1/topic')[Symbol.asyncIterator]()]
+    const [first, second] = [
+      guest.watch('room:0/topic')[Symbol.asyncIterator](),
+      guest.watch('room:1/topic')[Symbol.asyncIterator]()
+    ]
     expect(await outcomeOf(first.next())).toBe('allowed')
     const readOn = async (): Promise<void> => {
       while ((await second.next()).done !== true);

@@ -6,7 +6,11 @@
 import * as library from '../../../src/entry/nodejs.ts'
 import type { Peer, PeerOptions, TicketOptions } from '../../../src/entry/nodejs.ts'
 import { patienceMs } from '../../setup/patience.ts'
-import { deviceCalls, type DeviceCalls, type TicketRoute } from '../../setup/releases/device-script.ts'
+import {
+  deviceCalls,
+  type DeviceCalls,
+  type TicketRoute
+} from '../../setup/releases/device-script.ts'
 import type { Device } from '../../setup/releases/device.ts'
 import type { StoredCollection, StoredData } from '../../setup/releases/stored-data.ts'
 
@@ -26,7 +30,11 @@ export interface Team {
   /**
    * Writes that were deleted, and whose tombstones are reaped. The evicted server still has them.
    */
-  readonly buried: readonly { readonly key: string; readonly value: string; readonly requestId: string }[]
+  readonly buried: readonly {
+    readonly key: string
+    readonly value: string
+    readonly requestId: string
+  }[]
   /** What only the evicted server has. */
   readonly undelivered: StoredData
   /** What the server has, what each client shows offline, and what both have once they have met. */
@@ -36,7 +44,11 @@ export interface Team {
   /** The list that each client keeps whole, as it has it offline and after it has caught up. */
   readonly kept: { readonly offline: StoredCollection; readonly merged: StoredCollection }
   /** Each client has an unsent update with this id. */
-  readonly counted: { readonly counters: StoredCollection; readonly id: string; readonly requestId: string }
+  readonly counted: {
+    readonly counters: StoredCollection
+    readonly id: string
+    readonly requestId: string
+  }
   /** Each client was refused this write, for want of a grant. */
   readonly refused: { readonly reasons: readonly string[]; readonly data: StoredData }
   readonly clients: Readonly<Record<'folder' | 'database', StoredClient>>
@@ -54,17 +66,37 @@ const cluster = 'team'
 export const everyGrant: Terms = { grants: [{ prefix: [], read: true, write: true }] }
 
 export const grantsWithoutPrices: Terms = {
-  grants: [{ prefix: [], read: true }, ...['board', 'costs', 'likes', 'tasks'].map(prefix => ({ prefix, read: true, write: true }))]
+  grants: [
+    { prefix: [], read: true },
+    ...['board', 'costs', 'likes', 'tasks'].map(prefix => ({ prefix, read: true, write: true }))
+  ]
 }
 
-export const ticketOf = (key: string, peerId: string, terms: Terms): string => library.issueTicket(key, { cluster, peerId, ...terms })
+export const ticketOf = (key: string, peerId: string, terms: Terms): string =>
+  library.issueTicket(key, { cluster, peerId, ...terms })
 
 /** The options of a client, without its ticket. */
-export function clientOptions(key: string, storage: string, join: readonly string[] = []): PeerOptions {
-  return { cluster, authority: library.authorityOf(key), storage, join, listen: [], durable: false, timeoutMs: patienceMs }
+export function clientOptions(
+  key: string,
+  storage: string,
+  join: readonly string[] = []
+): PeerOptions {
+  return {
+    cluster,
+    authority: library.authorityOf(key),
+    storage,
+    join,
+    listen: [],
+    durable: false,
+    timeoutMs: patienceMs
+  }
 }
 
-export function startServer(key: string, storage: string, more: Partial<PeerOptions>): Promise<Peer> {
+export function startServer(
+  key: string,
+  storage: string,
+  more: Partial<PeerOptions>
+): Promise<Peer> {
   const ticket: PeerOptions['ticket'] = ({ peerId }) => ticketOf(key, peerId, { role: 'operator' })
   return library.createPeer({ ...clientOptions(key, storage), durable: true, ticket, ...more })
 }

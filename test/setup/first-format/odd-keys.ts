@@ -1,4 +1,7 @@
-/** Keys at the edges of what the first release took for a collection's entry. Each has the JSON text of its index as its value. */
+/**
+ * Keys at the edges of what the first release took for a collection's entry. Each has the JSON text
+ * of its index as its value.
+ */
 export interface OddKey {
   readonly key: string | Uint8Array
   /** The collection and id that must find it too. */

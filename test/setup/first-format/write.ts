@@ -1,5 +1,6 @@
 /**
- * Writes `storages.json.gz` with the code of the first two releases. The file never changes: this script says what is in it.
+ * Writes `storages.json.gz` with the code of the first two releases. The file never changes: this
+ * script says what is in it.
  *
  *     node test/setup/first-format/write.ts CHECKOUT_OF_ab2b810 CHECKOUT_OF_817c4ac
  */
@@ -11,17 +12,34 @@ import { pathToFileURL } from 'node:url'
 import { gzipSync } from 'node:zlib'
 import type * as Library from '../../../src/entry/nodejs.ts'
 import { rowsOnDisk } from '../disk-rows.ts'
-import { clusterEntries, clusterName, fixtureFile, requestIds, type DumpedPeer, type Fixture } from './fixture.ts'
+import {
+  clusterEntries,
+  clusterName,
+  fixtureFile,
+  requestIds,
+  type DumpedPeer,
+  type Fixture
+} from './fixture.ts'
 import { oddKeys } from './odd-keys.ts'
 
-const load = (checkout = ''): Promise<typeof Library> => import(pathToFileURL(join(checkout, 'src/entry/nodejs.ts')).href)
+const load = (checkout = ''): Promise<typeof Library> =>
+  import(pathToFileURL(join(checkout, 'src/entry/nodejs.ts')).href)
 const [first, second] = [await load(process.argv[2]), await load(process.argv[3])]
 const place = mkdtempSync(join(tmpdir(), 'dynamesh-first-format-'))
 const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64')
 
-function start(release: typeof Library, name: string, others: readonly Library.Peer[] = []): Promise<Library.Peer> {
+function start(
+  release: typeof Library,
+  name: string,
+  others: readonly Library.Peer[] = []
+): Promise<Library.Peer> {
   const addresses = others.flatMap(other => other.status().addresses.slice(0, 1))
-  return release.createPeer({ cluster: clusterName, storage: join(place, name), listen: ['/ip4/127.0.0.1/tcp/0'], join: addresses })
+  return release.createPeer({
+    cluster: clusterName,
+    storage: join(place, name),
+    listen: ['/ip4/127.0.0.1/tcp/0'],
+    join: addresses
+  })
 }
 
 async function dumped({ peerId }: Library.Peer, name: string): Promise<DumpedPeer> {
@@ -35,7 +53,8 @@ async function writeSingle(): Promise<Omit<Fixture, 'cluster'>> {
   for (const key of ['plain', 'cart:1', 'both:x']) await peer.put(key, null, '["old"]')
   await peer.put(Uint8Array.of(0xff, 0, 4, ...Buffer.from('bothx')), null, '["binary"]')
   await peer.put('cart:42', null, '["milk"]')
-  const tokenOf = async (key: string): Promise<string> => Buffer.from((await peer.get(key)).context).toString('base64url')
+  const tokenOf = async (key: string): Promise<string> =>
+    Buffer.from((await peer.get(key)).context).toString('base64url')
   const tokens = { halfSeen: await tokenOf('cart:42'), empty: await tokenOf('cart:unwritten') }
   await peer.put('cart:42', null, '["tea"]')
   await peer.delete('cart:gone', (await peer.put('cart:gone', null, '["gone"]')).context)
@@ -48,7 +67,8 @@ async function writeSingle(): Promise<Omit<Fixture, 'cluster'>> {
   const single = await dumped(peer, 'single')
   const later = await start(second, 'single')
   for (const key of ['cart:42', 'ids']) await later.get(key).catch(() => undefined)
-  for (const key of ['plain', 'cart:1', ['cart', '42'], 'new:key'] as const) await later.put(key, null, '["later"]')
+  for (const key of ['plain', 'cart:1', ['cart', '42'], 'new:key'] as const)
+    await later.put(key, null, '["later"]')
   await pause(6000)
   await later.stop()
   return { single, mixed: await dumped(later, 'single'), tokens }
@@ -57,9 +77,15 @@ async function writeSingle(): Promise<Omit<Fixture, 'cluster'>> {
 async function writeCluster(): Promise<Fixture['cluster']> {
   const peers: Library.Peer[] = []
   for (let index = 0; index < 5; index++) peers.push(await start(first, `peer-${index}`, peers))
-  while (!peers.every(peer => peer.members().filter(({ status }) => status === 'up').length === peers.length)) await pause(100)
+  while (
+    !peers.every(
+      peer => peer.members().filter(({ status }) => status === 'up').length === peers.length
+    )
+  )
+    await pause(100)
   const [writer, away] = [peers[0], peers[4]] as [Library.Peer, Library.Peer]
-  for (let id = 0; id < clusterEntries; id++) await writer.put(`cart:${id}`, null, '["first"]', { w: 3 })
+  for (let id = 0; id < clusterEntries; id++)
+    await writer.put(`cart:${id}`, null, '["first"]', { w: 3 })
   await pause(6000)
   await away.stop()
   for (let id = 0; id < clusterEntries; id++) {

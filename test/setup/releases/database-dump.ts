@@ -1,4 +1,7 @@
-/** All IndexedDB databases of a page's origin as JSON, and back. It knows nothing of what the project stores in them. */
+/**
+ * All IndexedDB databases of a page's origin as JSON, and back. It knows nothing of what the
+ * project stores in them.
+ */
 import { openDB } from 'idb'
 
 export interface DatabaseDump {
@@ -17,11 +20,22 @@ const mapFields = (record: object, change: (field: unknown) => unknown): object 
 
 function dumped(value: unknown): unknown {
   if (value instanceof ArrayBuffer || value instanceof Uint8Array) {
-    const letters = Array.from(value instanceof ArrayBuffer ? new Uint8Array(value) : value, byte => String.fromCharCode(byte))
-    return { $: value instanceof ArrayBuffer ? 'ArrayBuffer' : 'Uint8Array', base64: btoa(letters.join('')) } satisfies DumpedBytes
+    const letters = Array.from(value instanceof ArrayBuffer ? new Uint8Array(value) : value, byte =>
+      String.fromCharCode(byte)
+    )
+    return {
+      $: value instanceof ArrayBuffer ? 'ArrayBuffer' : 'Uint8Array',
+      base64: btoa(letters.join(''))
+    } satisfies DumpedBytes
   }
   if (Array.isArray(value)) return value.map(dumped)
-  if (value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)) return value
+  if (
+    value === null ||
+    typeof value === 'string' ||
+    typeof value === 'boolean' ||
+    Number.isFinite(value)
+  )
+    return value
   if (typeof value === 'object' && value.constructor === Object) return mapFields(value, dumped)
   throw new Error(`a dump cannot hold ${Object.prototype.toString.call(value)}`)
 }
@@ -59,7 +73,8 @@ export async function loadDatabases(dumps: readonly DatabaseDump[]): Promise<voi
       upgrade: created => {
         for (const [storeName, records] of Object.entries(stores)) {
           const store = created.createObjectStore(storeName)
-          for (const [key, value] of records) void store.put(restored(value), restored(key) as IDBValidKey)
+          for (const [key, value] of records)
+            void store.put(restored(value), restored(key) as IDBValidKey)
         }
       }
     })

@@ -1,14 +1,34 @@
-/** The script of the page in `device.ts`: one peer, and what a test may ask of it. Arguments and answers are plain JSON. */
-import type { GetOptions, LiveEntries, Peer, PeerOptions, PutOptions } from '../../../src/entry/public.ts'
+/**
+ * The script of the page in `device.ts`: one peer, and what a test may ask of it. Arguments and
+ * answers are plain JSON.
+ */
+import type {
+  GetOptions,
+  LiveEntries,
+  Peer,
+  PeerOptions,
+  PutOptions
+} from '../../../src/entry/public.ts'
 import { dumpDatabases, loadDatabases } from './database-dump.ts'
-import { collectionOf, lossesOf, writeOn, type Library, type Store, type StoredCollection, type StoredData } from './stored-data.ts'
+import {
+  collectionOf,
+  lossesOf,
+  writeOn,
+  type Library,
+  type Store,
+  type StoredCollection,
+  type StoredData
+} from './stored-data.ts'
 
 export type DeviceCalls = ReturnType<typeof deviceCalls>
 
 /** Stands for the route of an app that issues tickets. */
 export type TicketRoute = (peerId: string) => string | Promise<string>
 
-export function deviceCalls(library: Library & { createPeer(options: PeerOptions): Promise<Peer> }, ticketFor?: TicketRoute) {
+export function deviceCalls(
+  library: Library & { createPeer(options: PeerOptions): Promise<Peer> },
+  ticketFor?: TicketRoute
+) {
   let started: Store | undefined
   let watched: readonly string[] | undefined
   let shown: LiveEntries<unknown> | undefined
@@ -21,7 +41,8 @@ export function deviceCalls(library: Library & { createPeer(options: PeerOptions
     dumpDatabases,
     /** Answers the peer id. */
     start: async (options: PeerOptions): Promise<string> => {
-      const access: Pick<PeerOptions, 'ticket'> = ticketFor === undefined ? {} : { ticket: ({ peerId }) => ticketFor(peerId) }
+      const access: Pick<PeerOptions, 'ticket'> =
+        ticketFor === undefined ? {} : { ticket: ({ peerId }) => ticketFor(peerId) }
       started = { library, peer: await library.createPeer({ ...options, ...access }) }
       return started.peer.peerId
     },
@@ -31,13 +52,22 @@ export function deviceCalls(library: Library & { createPeer(options: PeerOptions
     renewTicket: () => store().peer.renewTicket(),
     /** Each write that no server has, in the form that the fixtures have. */
     outbox: async () =>
-      (await store().peer.outbox()).map(({ id, state, list = '', item, madeAt }) => ({ id, state, name: `${list}/${item}`, madeAt })),
+      (await store().peer.outbox()).map(({ id, state, list = '', item, madeAt }) => ({
+        id,
+        state,
+        name: `${list}/${item}`,
+        madeAt
+      })),
     /** Why each refused write was refused. */
     refusals: (): Promise<readonly string[]> =>
       new Promise(resolve => {
         store()
           .peer.refused()
-          .subscribe(writes => writes.length > 0 && resolve(writes.map(({ list, item, error }) => `${list}/${item} ${error.code}`)))
+          .subscribe(
+            writes =>
+              writes.length > 0 &&
+              resolve(writes.map(({ list, item, error }) => `${list}/${item} ${error.code}`))
+          )
       }),
     metrics: () => store().peer.metrics(),
     losses: (data: StoredData, options: GetOptions = {}) => lossesOf(store(), data, options),
@@ -48,7 +78,9 @@ export function deviceCalls(library: Library & { createPeer(options: PeerOptions
     /** Replaces what the key has. `null` deletes it. */
     replace: async (key: string, value: string | null): Promise<void> => {
       const { context } = await store().peer.get(key)
-      await (value === null ? store().peer.delete(key, context) : store().peer.put(key, context, value))
+      await (value === null
+        ? store().peer.delete(key, context)
+        : store().peer.put(key, context, value))
     },
     /** Gives each entry that `stored` names its value. `null` deletes the entry. */
     edit: async (stored: StoredCollection): Promise<void> => {
@@ -77,8 +109,14 @@ export function deviceCalls(library: Library & { createPeer(options: PeerOptions
     },
     watched: () => watched,
     /** Adds 1 to an entry of a collection of counters, in each of `times` writes. */
-    count: async (counters: StoredCollection, id: string, times: number, options: { readonly requestId?: string } = {}): Promise<void> => {
-      for (let turn = 0; turn < times; turn++) await collectionOf<number>(store(), counters).update(id, count => (count ?? 0) + 1, options)
+    count: async (
+      counters: StoredCollection,
+      id: string,
+      times: number,
+      options: { readonly requestId?: string } = {}
+    ): Promise<void> => {
+      for (let turn = 0; turn < times; turn++)
+        await collectionOf<number>(store(), counters).update(id, count => (count ?? 0) + 1, options)
     }
   }
 }

@@ -1,4 +1,7 @@
-/** A page in Chromium that runs one peer of a given build of the library, and is driven from Node.js. */
+/**
+ * A page in Chromium that runs one peer of a given build of the library, and is driven from
+ * Node.js.
+ */
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
@@ -8,10 +11,13 @@ import { serveTabPage, type TabPage } from '../tab-page.ts'
 import type { DeviceCalls, TicketRoute } from './device-script.ts'
 
 /**
- * Serves the page. Its entry is written below `folder`, and imports `library` from there: a file, or `dynamesh` if the folder is a project
- * that has installed it.
+ * Serves the page. Its entry is written below `folder`, and imports `library` from there: a file,
+ * or `dynamesh` if the folder is a project that has installed it.
  */
-export function serveDevicePage(folder: string, library = join(projectFolder, 'src', 'entry', 'browser-split.ts')): Promise<TabPage> {
+export function serveDevicePage(
+  folder: string,
+  library = join(projectFolder, 'src', 'entry', 'browser-split.ts')
+): Promise<TabPage> {
   const entry = join(mkdtempSync(join(folder, 'page-')), 'entry.js')
   const lines = [
     `import * as library from ${JSON.stringify(library)}`,
@@ -41,10 +47,13 @@ export class Device {
     name: Name,
     ...values: Parameters<DeviceCalls[Name]>
   ): Promise<Awaited<ReturnType<DeviceCalls[Name]>>> {
-    // Playwright carries one long text much faster than the thousands of small objects of a database.
+    // Playwright carries one long text much faster than the thousands of small objects of a
+    // database.
     const answer = await this.#page.evaluate(
       async ([called, json]) => {
-        const { device } = globalThis as unknown as { device: Record<typeof called, (...values: unknown[]) => unknown> }
+        const { device } = globalThis as unknown as {
+          device: Record<typeof called, (...values: unknown[]) => unknown>
+        }
         return JSON.stringify((await device[called](...JSON.parse(json))) ?? null)
       },
       [name, JSON.stringify(values)] as const

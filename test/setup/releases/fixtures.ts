@@ -1,4 +1,7 @@
-/** The releases whose promises the project keeps. Each has a folder of files in `test/package/releases/`, and those files never change. */
+/**
+ * The releases whose promises the project keeps. Each has a folder of files in
+ * `test/package/releases/`, and those files never change.
+ */
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -35,9 +38,17 @@ export interface Expected {
   readonly data: StoredData
   readonly hinted?: readonly StoredEntry[]
   /** A context of `key` that has seen every value but those that are `unseen`. */
-  readonly context: { readonly key: string; readonly token: string; readonly unseen: readonly StoredValue[] }
+  readonly context: {
+    readonly key: string
+    readonly token: string
+    readonly unseen: readonly StoredValue[]
+  }
   /** A list that has changed since its reader saved. `items` is what the list has now. */
-  readonly feed?: { readonly list: string; readonly saved: FollowedList; readonly items: FollowedList['copy'] }
+  readonly feed?: {
+    readonly list: string
+    readonly saved: FollowedList
+    readonly items: FollowedList['copy']
+  }
   /** The one counter of this collection has counted each of these requests. */
   readonly jobs?: { readonly counters: StoredCollection; readonly requestIds: readonly string[] }
   readonly backup?: { readonly copies: number; readonly skipped: number }
@@ -52,7 +63,10 @@ export interface Expected {
     readonly data: StoredData
   }
   readonly device: {
-    readonly options: ClusterOptions & { readonly storage: string; readonly listen: readonly string[] }
+    readonly options: ClusterOptions & {
+      readonly storage: string
+      readonly listen: readonly string[]
+    }
     readonly peerId: string
     readonly data: StoredData
     /** What the device wrote without a network, and has not delivered yet. */
@@ -70,7 +84,10 @@ export class Release {
   constructor(name: string) {
     this.name = name
     this.folder = join(releasesFolder, name)
-    const { commit, committedAt } = this.json<{ readonly commit: string; readonly committedAt: string }>('release.json')
+    const { commit, committedAt } = this.json<{
+      readonly commit: string
+      readonly committedAt: string
+    }>('release.json')
     this.commit = commit
     this.committedAt = committedAt
     this.expected = this.json('expected.json')
@@ -111,7 +128,9 @@ export const releases: readonly Release[] = readdirSync(releasesFolder, { withFi
   .toSorted((a, b) => Date.parse(a.committedAt) - Date.parse(b.committedAt))
 
 /** The releases that work beside today's code, and that a storage can be rolled back to. */
-export const compatibleReleases: readonly Release[] = releases.filter(({ name }) => name !== 'ab2b810')
+export const compatibleReleases: readonly Release[] = releases.filter(
+  ({ name }) => name !== 'ab2b810'
+)
 
 export function newestRelease(): Release {
   const newest = releases.at(-1)

@@ -12,7 +12,8 @@ import { described, failuresOf, lossesOf, type Probe, type StoredData } from './
 
 export const loopback: readonly string[] = ['/ip4/127.0.0.1/tcp/0', '/ip4/127.0.0.1/tcp/0/ws']
 
-export const hintsOf = (peer: Peer): number => peer.status().hints.reduce((sum, { count }) => sum + count, 0)
+export const hintsOf = (peer: Peer): number =>
+  peer.status().hints.reduce((sum, { count }) => sum + count, 0)
 
 export async function stopAll(peers: readonly Peer[]): Promise<void> {
   await Promise.all(peers.map(peer => peer.stop()))
@@ -25,11 +26,17 @@ export async function keysOf(peer: Peer): Promise<readonly library.KeyInfo[]> {
 }
 
 export function untilMet(peers: readonly Peer[]): Promise<void> {
-  const isUp = ({ status, reachability }: library.MemberInfo): boolean => status === 'up' && ['self', 'reachable'].includes(reachability)
-  return poll('the peers meet', () => peers.every(peer => peer.members().filter(isUp).length === peers.length))
+  const isUp = ({ status, reachability }: library.MemberInfo): boolean =>
+    status === 'up' && ['self', 'reachable'].includes(reachability)
+  return poll('the peers meet', () =>
+    peers.every(peer => peer.members().filter(isUp).length === peers.length)
+  )
 }
 
-/** Starts a peer on each folder in `copy`. The folders hold no addresses, so each peer joins those before it. */
+/**
+ * Starts a peer on each folder in `copy`. The folders hold no addresses, so each peer joins those
+ * before it.
+ */
 export async function startFolders(
   release: Release,
   copy: string,
@@ -39,7 +46,9 @@ export async function startFolders(
   const peers: Peer[] = []
   for (const name of Object.keys(folders)) {
     const addresses = peers.flatMap(peer => peer.status().addresses.slice(0, 1))
-    peers.push(await start({ ...options, storage: join(copy, name), listen: loopback, join: addresses }))
+    peers.push(
+      await start({ ...options, storage: join(copy, name), listen: loopback, join: addresses })
+    )
   }
   await untilMet(peers)
   return peers
@@ -51,11 +60,17 @@ export interface Card {
 }
 
 export function cardsOf(peer: Peer, name: string): Collection<Card> {
-  return peer.collection(name, { of: library.record({ title: library.text(), place: place('open') }) })
+  return peer.collection(name, {
+    of: library.record({ title: library.text(), place: place('open') })
+  })
 }
 
 /** What the peer does not show of `data`. Unlike a page, it also reads what the bindings store. */
-export async function serverLosses(peer: Peer, data: StoredData, options?: GetOptions): Promise<readonly string[]> {
+export async function serverLosses(
+  peer: Peer,
+  data: StoredData,
+  options?: GetOptions
+): Promise<readonly string[]> {
   const documents = (data.documents ?? []).map(({ key, content }) => ({
     name: `the Yjs document ${[key].flat().join('/')}`,
     expected: content,
@@ -64,7 +79,11 @@ export async function serverLosses(peer: Peer, data: StoredData, options?: GetOp
       const synced = syncDoc(peer, key, doc)
       await synced.loaded
       await synced.stop()
-      return { text: await described(doc.getText('text').toJSON()), list: doc.getArray('list').toJSON(), map: doc.getMap('map').toJSON() }
+      return {
+        text: await described(doc.getText('text').toJSON()),
+        list: doc.getArray('list').toJSON(),
+        map: doc.getMap('map').toJSON()
+      }
     }
   }))
   const levels = (data.levels ?? []).map(({ list, entries }) => ({
@@ -81,10 +100,18 @@ export async function serverLosses(peer: Peer, data: StoredData, options?: GetOp
     name: `the order of the cards in ${name}`,
     expected: columns,
     read: async () => {
-      const sorted = inColumns((await cardsOf(peer, name).entries(options)).entries, Object.keys(columns))
-      return Object.fromEntries([...sorted].map(([column, cards]) => [column, cards.map(({ id }) => id)]))
+      const sorted = inColumns(
+        (await cardsOf(peer, name).entries(options)).entries,
+        Object.keys(columns)
+      )
+      return Object.fromEntries(
+        [...sorted].map(([column, cards]) => [column, cards.map(({ id }) => id)])
+      )
     }
   }))
   const bindings: readonly Probe[] = [...documents, ...levels, ...orders]
-  return [...(await lossesOf({ library, peer }, data, options)), ...(bindings.length === 0 ? [] : await failuresOf(bindings))]
+  return [
+    ...(await lossesOf({ library, peer }, data, options)),
+    ...(bindings.length === 0 ? [] : await failuresOf(bindings))
+  ]
 }

@@ -1,9 +1,21 @@
-/** An app with one list, for a page or any kind of worker. While it writes, it adds items and counts them in an entry that all tabs share. */
-import { counter, createPeer, isStoreError, record, text, type PeerOptions } from '../../../src/entry/browser-split.ts'
+/**
+ * An app with one list, for a page or any kind of worker. While it writes, it adds items and counts
+ * them in an entry that all tabs share.
+ */
+import {
+  counter,
+  createPeer,
+  isStoreError,
+  record,
+  text,
+  type PeerOptions
+} from '../../../src/entry/browser-split.ts'
 
 /** Tells the test at once, so that a tab that dies takes no acknowledgement with it. */
-const tell = (kind: 'ack' | 'count' | 'counted' | 'error', what = ''): void => console.log(`app ${kind} ${what}`)
-const failed = (error: unknown): void => tell('error', isStoreError(error) ? `${error.code} ${error.message}` : String(error))
+const tell = (kind: 'ack' | 'count' | 'counted' | 'error', what = ''): void =>
+  console.log(`app ${kind} ${what}`)
+const failed = (error: unknown): void =>
+  tell('error', isStoreError(error) ? `${error.code} ${error.message}` : String(error))
 
 async function start(options: PeerOptions) {
   const peer = await createPeer(options)
@@ -51,7 +63,10 @@ declare global {
   var started: Promise<unknown>
 }
 
-/** A worker starts when it is sent options, adds an item, and answers with its status or its error's code. */
+/**
+ * A worker starts when it is sent options, adds an item, and answers with its status or its error's
+ * code.
+ */
 async function work({ data, ports: [port] }: MessageEvent<PeerOptions>): Promise<void> {
   try {
     const { peer, add } = await start(data)
@@ -64,8 +79,13 @@ async function work({ data, ports: [port] }: MessageEvent<PeerOptions>): Promise
 
 if (typeof document === 'undefined') {
   const listen = (event: MessageEvent<PeerOptions>): void => void work(event)
-  Object.assign(globalThis, { onmessage: listen, onconnect: ({ ports }: MessageEvent) => ports.forEach(port => (port.onmessage = listen)) })
+  Object.assign(globalThis, {
+    onmessage: listen,
+    onconnect: ({ ports }: MessageEvent) => ports.forEach(port => (port.onmessage = listen))
+  })
 } else {
-  const options = JSON.parse(new URLSearchParams(location.search).get('options') ?? '') as PeerOptions
+  const options = JSON.parse(
+    new URLSearchParams(location.search).get('options') ?? ''
+  ) as PeerOptions
   globalThis.started = start(options).then(running => void (globalThis.app = running))
 }

@@ -1,4 +1,7 @@
-/** A site with `app.ts`, its edge peer, a real Chromium, the ways in which a tab dies, and a ledger of what the tabs acknowledged. */
+/**
+ * A site with `app.ts`, its edge peer, a real Chromium, the ways in which a tab dies, and a ledger
+ * of what the tabs acknowledged.
+ */
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { createServer } from 'node:http'
@@ -9,13 +12,25 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import type { BrowserContext, Page } from 'playwright'
 import { build, type Rolldown } from 'vite'
-import { counter, createPeer, createSecret, record, text, type Entry, type Peer, type PeerOptions } from '../../../src/entry/nodejs.ts'
+import {
+  counter,
+  createPeer,
+  createSecret,
+  record,
+  text,
+  type Entry,
+  type Peer,
+  type PeerOptions
+} from '../../../src/entry/nodejs.ts'
 import { libraryVersion } from '../../../src/store/tabs/channel.ts'
 import { openProfile } from '../launch.ts'
 
 /** Each ends a tab, and may return a function that brings it back. */
 export const deaths: Readonly<
-  Record<'closed' | 'crashed' | 'navigated' | 'frozen' | 'hanging', (page: Page) => Promise<(() => Promise<unknown>) | void>>
+  Record<
+    'closed' | 'crashed' | 'navigated' | 'frozen' | 'hanging',
+    (page: Page) => Promise<(() => Promise<unknown>) | void>
+  >
 > = {
   closed: page => page.close(),
   crashed: async page => {
@@ -24,7 +39,8 @@ export const deaths: Readonly<
     await page.waitForEvent('crash')
   },
   navigated: async page => void (await page.goto(new URL('/empty', page.url()).href)),
-  // Playwright keeps every page visible, and Chromium freezes only hidden ones. So the event is ours, and the debugger stops the page.
+  // Playwright keeps every page visible, and Chromium freezes only hidden ones. So the event is
+  // ours, and the debugger stops the page.
   frozen: page =>
     halt(
       page,
@@ -49,7 +65,10 @@ async function halt(page: Page, expression: string): Promise<() => Promise<unkno
 }
 
 /** Polls until `problem` finds none. */
-export async function eventually(problem: () => Promise<string | undefined>, timeoutMs = 90_000): Promise<void> {
+export async function eventually(
+  problem: () => Promise<string | undefined>,
+  timeoutMs = 90_000
+): Promise<void> {
   const over = AbortSignal.timeout(timeoutMs)
   for (let found = await problem(); found !== undefined; found = await problem()) {
     if (over.aborted) throw new Error(found)
@@ -88,7 +107,12 @@ export class Site {
   /** On an empty folder, so with a new identity. */
   async startEdge(): Promise<void> {
     const storage = await mkdtemp(join(this.#folder, 'edge-'))
-    const edge = await createPeer({ cluster: 'list', secret: this.#secret, storage, listen: ['/ip4/127.0.0.1/tcp/0/ws'] })
+    const edge = await createPeer({
+      cluster: 'list',
+      secret: this.#secret,
+      storage,
+      listen: ['/ip4/127.0.0.1/tcp/0/ws']
+    })
     this.edge = edge
     this.#ends.push(() => edge.stop())
   }
@@ -108,7 +132,9 @@ export class Site {
       if (kind === 'counted') this.counts.acknowledged += 1
       if (kind === 'error') this.errors.push(what)
     })
-    await page.goto(`${this.url}${path}?options=${encodeURIComponent(JSON.stringify(this.options))}`)
+    await page.goto(
+      `${this.url}${path}?options=${encodeURIComponent(JSON.stringify(this.options))}`
+    )
     await page.evaluate(() => started)
     this.tabs.add(page)
     return page
@@ -117,21 +143,32 @@ export class Site {
   async leader(): Promise<Page> {
     let leaders: Page[] = []
     await eventually(async () => {
-      const roles = await Promise.all([...this.tabs].map(page => page.evaluate(() => app.peer.status().tab)))
+      const roles = await Promise.all(
+        [...this.tabs].map(page => page.evaluate(() => app.peer.status().tab))
+      )
       leaders = [...this.tabs].filter((_, index) => roles[index] === 'leader')
       return leaders.length === 1 ? undefined : `the tabs are ${roles.join()}`
     })
     return leaders[0] as Page
   }
 
-  /** Ends the leader. Returns the time until another tab leads, and until all have a write acknowledged. */
-  async killLeader(way: keyof typeof deaths): Promise<{ readonly leadsMs: number; readonly writesMs: number }> {
+  /**
+   * Ends the leader. Returns the time until another tab leads, and until all have a write
+   * acknowledged.
+   */
+  async killLeader(
+    way: keyof typeof deaths
+  ): Promise<{ readonly leadsMs: number; readonly writesMs: number }> {
     const page = await this.leader()
     this.tabs.delete(page)
     const revive = await deaths[way](page)
     const diedMs = performance.now()
-    const timed = (work: Promise<unknown>): Promise<number> => work.then(() => Math.round(performance.now() - diedMs))
-    const [leadsMs, writesMs] = await Promise.all([timed(this.leader()), timed(this.inAll(() => app.add()))])
+    const timed = (work: Promise<unknown>): Promise<number> =>
+      work.then(() => Math.round(performance.now() - diedMs))
+    const [leadsMs, writesMs] = await Promise.all([
+      timed(this.leader()),
+      timed(this.inAll(() => app.add()))
+    ])
     if (revive === undefined) await page.close()
     else {
       await revive()
@@ -145,40 +182,66 @@ export class Site {
     return Promise.all([...this.tabs].map(page => page.evaluate(run)))
   }
 
-  /** Ends the load, and waits until the watch of every tab and the edge peer show all acknowledged writes, each counted once. */
+  /**
+   * Ends the load, and waits until the watch of every tab and the edge peer show all acknowledged
+   * writes, each counted once.
+   */
   async verify(): Promise<void> {
     await this.inAll(() => app.rest())
     const items = this.edge.collection('items', { of: record({ title: text(), count: counter() }) })
-    const problemOf = (entries: readonly Entry<{ readonly count: number }>[], reader: number): string | undefined => {
+    const problemOf = (
+      entries: readonly Entry<{ readonly count: number }>[],
+      reader: number
+    ): string | undefined => {
       const values = new Map(entries.map(({ id, value }) => [id, value]))
       const missing = [...this.acknowledged].filter(id => !values.has(id)).length
       const total = values.get('total')?.count ?? 0
-      if (missing === 0 && total >= this.counts.acknowledged && total <= this.counts.begun) return undefined
+      if (missing === 0 && total >= this.counts.acknowledged && total <= this.counts.begun)
+        return undefined
       return `${reader === 0 ? 'the edge peer' : `tab ${reader}`} lacks ${missing} items, and counts ${total} of ${JSON.stringify(this.counts)}`
     }
     await eventually(async () => {
       const { entries } = await items.entries().catch(() => ({ entries: [] }))
-      return [entries, ...(await this.inAll(() => app.list.snapshot().entries))].map(problemOf).find(Boolean)
+      return [entries, ...(await this.inAll(() => app.list.snapshot().entries))]
+        .map(problemOf)
+        .find(Boolean)
     })
   }
 
   async #serve(): Promise<void> {
     const input = fileURLToPath(new URL('app.ts', import.meta.url))
-    const rolldownOptions = { input, output: { entryFileNames: '[name].js', chunkFileNames: '[name].js' } }
+    const rolldownOptions = {
+      input,
+      output: { entryFileNames: '[name].js', chunkFileNames: '[name].js' }
+    }
     const built = await build({
       configFile: false,
       logLevel: 'error',
       build: { write: false, target: 'es2023', modulePreload: false, rolldownOptions }
     })
-    const scripts = new Map((built as Rolldown.RolldownOutput).output.map(file => [file.fileName, 'code' in file ? file.code : '']))
+    const scripts = new Map(
+      (built as Rolldown.RolldownOutput).output.map(file => [
+        file.fileName,
+        'code' in file ? file.code : ''
+      ])
+    )
     const server = createServer(({ url = '' }, response) => {
       const name = new URL(url, this.url).pathname.split('/').at(-1) ?? ''
-      const script = scripts.get(name)?.replaceAll(`\`${libraryVersion}\``, url.startsWith('/newer/') ? '"99.0.0"' : '$&')
-      if (name === 'dynamesh.json') return void response.end(JSON.stringify({ cluster: 'list', join: this.edge.status().addresses }))
+      const script = scripts
+        .get(name)
+        ?.replaceAll(`\`${libraryVersion}\``, url.startsWith('/newer/') ? '"99.0.0"' : '$&')
+      if (name === 'dynamesh.json')
+        return void response.end(
+          JSON.stringify({ cluster: 'list', join: this.edge.status().addresses })
+        )
       if (script === undefined)
-        return void response.setHeader('content-type', 'text/html').end(name === '' ? '<script type="module" src="app.js"></script>' : '')
+        return void response
+          .setHeader('content-type', 'text/html')
+          .end(name === '' ? '<script type="module" src="app.js"></script>' : '')
       response.setHeader('content-type', 'text/javascript')
-      void (name.includes('engine') ? this.engine : Promise.resolve()).then(() => response.end(script))
+      void (name.includes('engine') ? this.engine : Promise.resolve()).then(() =>
+        response.end(script)
+      )
     })
     await once(server.listen(0, '127.0.0.1'), 'listening')
     this.#ends.push(() => server.close().closeAllConnections())

@@ -1,18 +1,39 @@
-/** A React app whose rows are controlled text fields, straight from a live list. It keeps no state of its own for what is typed. */
+/**
+ * A React app whose rows are controlled text fields, straight from a live list. It keeps no state
+ * of its own for what is typed.
+ */
 import { createElement, memo, Suspense, useLayoutEffect, useState, type ChangeEvent } from 'react'
 import { createRoot } from 'react-dom/client'
-import { createPeer, record, text, type Entry, type PeerOptions } from '../../../src/entry/browser-split.ts'
+import {
+  createPeer,
+  record,
+  text,
+  type Entry,
+  type PeerOptions
+} from '../../../src/entry/browser-split.ts'
 import { useEntries } from '../../../src/bindings/react/live-hooks.ts'
 
 const options = JSON.parse(new URLSearchParams(location.search).get('options') ?? '') as PeerOptions
 const peer = await createPeer(options)
 const notes = () => peer.collection('notes', { of: record({ title: text() }) })
 
-/** What has happened, in order. `drawn` means that React has changed the page, and `frame` that the browser is about to paint it. */
-const log: { readonly what: 'called' | 'drawn' | 'frame' | 'answered' | 'loading'; readonly detail: string; readonly atMs: number }[] = []
-const note = (what: (typeof log)[number]['what'], detail = ''): void => void log.push({ what, detail, atMs: performance.now() })
+/**
+ * What has happened, in order. `drawn` means that React has changed the page, and `frame` that the
+ * browser is about to paint it.
+ */
+const log: {
+  readonly what: 'called' | 'drawn' | 'frame' | 'answered' | 'loading'
+  readonly detail: string
+  readonly atMs: number
+}[] = []
+const note = (what: (typeof log)[number]['what'], detail = ''): void =>
+  void log.push({ what, detail, atMs: performance.now() })
 
-const Row = memo(function Row({ entry: { id, value } }: { readonly entry: Entry<{ readonly title: string }> }) {
+const Row = memo(function Row({
+  entry: { id, value }
+}: {
+  readonly entry: Entry<{ readonly title: string }>
+}) {
   useLayoutEffect(() => note('drawn', `${id} ${value.title}`))
   const onChange = ({ target: { value: title } }: ChangeEvent<HTMLInputElement>): void => {
     note('called', `${id} ${title}`)
@@ -25,7 +46,9 @@ const Row = memo(function Row({ entry: { id, value } }: { readonly entry: Entry<
 })
 
 function Rows({ limit }: { readonly limit: number }) {
-  return useEntries(notes(), { limit, suspend: true }).entries.map(entry => createElement(Row, { key: entry.id, entry }))
+  return useEntries(notes(), { limit, suspend: true }).entries.map(entry =>
+    createElement(Row, { key: entry.id, entry })
+  )
 }
 
 function Loading() {

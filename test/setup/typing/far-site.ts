@@ -1,4 +1,7 @@
-/** `app.ts` in a leading and a following tab of a real Chromium, 300 ms of round trip away from their server. */
+/**
+ * `app.ts` in a leading and a following tab of a real Chromium, 300 ms of round trip away from
+ * their server.
+ */
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { connect, createServer, type AddressInfo } from 'node:net'
@@ -41,8 +44,15 @@ export async function startFarSite(rows: number, limit: number): Promise<FarSite
     const [port = 0] = await freePorts('127.0.0.1', 1)
     const line = await slowLine(port)
     ends.push(line.close)
-    const addresses = { listen: [`/ip4/127.0.0.1/tcp/${port}/ws`], announce: [`/ip4/127.0.0.1/tcp/${line.port}/ws`] }
-    const server = await createPeer({ cluster: 'notes', storage: join(folder, 'server'), ...addresses })
+    const addresses = {
+      listen: [`/ip4/127.0.0.1/tcp/${port}/ws`],
+      announce: [`/ip4/127.0.0.1/tcp/${line.port}/ws`]
+    }
+    const server = await createPeer({
+      cluster: 'notes',
+      storage: join(folder, 'server'),
+      ...addresses
+    })
     ends.push(() => server.stop())
     const notes = server.collection('notes', { of: record({ title: text() }) })
     for (let index = 0; index < rows; index++) await notes.put(rowId(index), { title: 'ab' })
@@ -50,7 +60,11 @@ export async function startFarSite(rows: number, limit: number): Promise<FarSite
     ends.push(() => site.close())
     const browser = await openProfile(join(folder, 'browser'))
     ends.push(() => browser.close())
-    const options = JSON.stringify({ cluster: 'notes', storage: 'notes', join: server.status().addresses })
+    const options = JSON.stringify({
+      cluster: 'notes',
+      storage: 'notes',
+      join: server.status().addresses
+    })
     const errors: string[] = []
     const open = async (): Promise<Page> => {
       const page = await browser.newPage()
@@ -60,7 +74,13 @@ export async function startFarSite(rows: number, limit: number): Promise<FarSite
       await page.waitForFunction(() => typing.isCurrent())
       return page
     }
-    return { notes, tabs: { leader: await open(), follower: await open() }, errors, hold: line.hold, stop }
+    return {
+      notes,
+      tabs: { leader: await open(), follower: await open() },
+      errors,
+      hold: line.hold,
+      stop
+    }
   } catch (error) {
     await stop()
     throw error
@@ -68,13 +88,18 @@ export async function startFarSite(rows: number, limit: number): Promise<FarSite
 }
 
 /** Forwards to a port of this machine, and delays each direction by half the round trip. */
-async function slowLine(to: number): Promise<{ port: number; hold: () => () => void; close: () => void }> {
+async function slowLine(
+  to: number
+): Promise<{ port: number; hold: () => () => void; close: () => void }> {
   let released = Promise.resolve()
   const server = createServer({ noDelay: true }, near => {
     const far = connect({ port: to, host: '127.0.0.1', noDelay: true })
     near.on('data', data => setTimeout(() => far.write(data), roundTripMs / 2))
-    far.on('data', data => setTimeout(() => void released.then(() => near.write(data)), roundTripMs / 2))
-    for (const socket of [near, far]) socket.on('error', () => undefined).on('close', () => [near, far].map(each => each.destroy()))
+    far.on('data', data =>
+      setTimeout(() => void released.then(() => near.write(data)), roundTripMs / 2)
+    )
+    for (const socket of [near, far])
+      socket.on('error', () => undefined).on('close', () => [near, far].map(each => each.destroy()))
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const hold = (): (() => void) => {

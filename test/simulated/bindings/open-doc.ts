@@ -7,7 +7,10 @@ import type { KeyInput, Peer, StoreError } from '../../../src/entry/public.ts'
 import type { DocOptions, SyncedDoc } from '../../../src/entry/yjs.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 
-export interface Opening extends Pick<DocOptions, 'awareness'>, Partial<Pick<Surroundings, 'partBytesMax' | 'recordsPerCompaction'>> {
+export interface Opening
+  extends
+    Pick<DocOptions, 'awareness'>,
+    Partial<Pick<Surroundings, 'partBytesMax' | 'recordsPerCompaction'>> {
   readonly key?: KeyInput
   readonly doc?: Doc
 }
@@ -48,7 +51,13 @@ export async function openNote(
     peer,
     doc,
     errors,
-    synced: new DocSync(peer, key, doc, { awareness, onError: error => errors.push(error) }, surroundings),
+    synced: new DocSync(
+      peer,
+      key,
+      doc,
+      { awareness, onError: error => errors.push(error) },
+      surroundings
+    ),
     text: () => doc.getText().toJSON(),
     type: letters => doc.getText().insert(doc.getText().length, letters),
     freeze: () => (isFrozen = true)
@@ -56,7 +65,11 @@ export async function openNote(
 }
 
 /** The text that somebody sees who opens the document now. */
-export async function storedText(cluster: Cluster, at: PeerId, key: KeyInput = 'note'): Promise<string> {
+export async function storedText(
+  cluster: Cluster,
+  at: PeerId,
+  key: KeyInput = 'note'
+): Promise<string> {
   const note = await openNote(cluster, at, { key })
   await cluster.ask(at, async () => note.synced.loaded)
   await cluster.run(1000)

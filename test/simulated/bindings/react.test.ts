@@ -1,11 +1,21 @@
-/** The hooks on a server. `e2e/shopping-list.test.ts` has them in a browser, under StrictMode and Suspense. */
+/**
+ * The hooks on a server. `e2e/shopping-list.test.ts` has them in a browser, under StrictMode and
+ * Suspense.
+ */
 import { registerHooks } from 'node:module'
 import { setImmediate } from 'node:timers/promises'
 import { createElement, Suspense } from 'react'
 import { renderToString } from 'react-dom/server'
 import { expect, onTestFinished, test } from 'vitest'
 import { text } from '../../../src/entry/public.ts'
-import { useEntries, useEntry, usePeer, usePresence, useRefused, useSyncState } from '../../../src/entry/react.ts'
+import {
+  useEntries,
+  useEntry,
+  usePeer,
+  usePresence,
+  useRefused,
+  useSyncState
+} from '../../../src/entry/react.ts'
 import { ada, clusterOf } from '../../setup/cast.ts'
 
 test('server rendering shows that nothing is known, and does not even load a peer', async () => {
@@ -36,7 +46,8 @@ test('server rendering shows that nothing is known, and does not even load a pee
 test('a component suspends until its first read', async () => {
   const cluster = await clusterOf(1)
   const peer = await cluster.ask(ada, async each => each)
-  const Notes = (): string => `${useEntries(peer.collection('notes', { of: text() }), { suspend: true }).entries.length} notes`
+  const Notes = (): string =>
+    `${useEntries(peer.collection('notes', { of: text() }), { suspend: true }).entries.length} notes`
   const page = createElement(Suspense, { fallback: 'loading' }, createElement(Notes))
   expect(renderToString(page)).toContain('>loading<')
   await cluster.run(1000)

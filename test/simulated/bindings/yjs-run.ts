@@ -1,6 +1,7 @@
 /**
- * One random run of a shared text. Three devices and a server edit it, compact it, crash, reload, lose their grant, and stay away until
- * tombstones have been reaped. Each inserted letter is unique, so the checks can name the edit that is missing.
+ * One random run of a shared text. Three devices and a server edit it, compact it, crash, reload,
+ * lose their grant, and stay away until tombstones have been reaped. Each inserted letter is
+ * unique, so the checks can name the edit that is missing.
  */
 import { applyUpdate, Doc } from 'yjs'
 import { parsedName } from '../../../src/bindings/yjs/log-items.ts'
@@ -63,7 +64,8 @@ class TextRun {
 
   async play(): Promise<Outcome> {
     const cluster = this.#cluster
-    for (let index = 0; index < 4; index++) this.#users.push(await this.#newUser(index === 0 ? this.#servers[0] : undefined))
+    for (let index = 0; index < 4; index++)
+      this.#users.push(await this.#newUser(index === 0 ? this.#servers[0] : undefined))
     for (let step = 0; step < steps && this.#problems.length === 0; step++) {
       await this.#step(this.#pick(this.#users))
       await cluster.run(this.#pick([1, 3, 10, 30, 100, 300, 1000]))
@@ -99,7 +101,9 @@ class TextRun {
       user.unsaved.push({ letter, isDelete: true })
       text.delete(at, 1)
     } else {
-      const letters = Array.from({ length: random.below(15) === 0 ? 80 : 1 }, () => String.fromCharCode(0x1000 + this.#letters++))
+      const letters = Array.from({ length: random.below(15) === 0 ? 80 : 1 }, () =>
+        String.fromCharCode(0x1000 + this.#letters++)
+      )
       user.unsaved.push(...letters.map(letter => ({ letter, isDelete: false })))
       text.insert(random.below(text.length + 1), letters.join(''))
     }
@@ -112,7 +116,10 @@ class TextRun {
     note.synced.saved().then(promise, () => undefined)
   }
 
-  /** A new device shows everything that was on the servers when it opened the document, whatever is being compacted. */
+  /**
+   * A new device shows everything that was on the servers when it opened the document, whatever is
+   * being compacted.
+   */
   async #lookAfresh(): Promise<void> {
     const cluster = this.#cluster
     if (!this.#isCalm) return
@@ -122,12 +129,19 @@ class TextRun {
     for (const user of this.#users) for (let count = 0; count < 2; count++) this.#edit(user)
     await cluster.runUntil(this.#nextSnapshot(), 5000)
     const note = await openNote(cluster, peer)
-    this.#check('a new device', await cluster.ask(peer, () => note.synced.loaded.then(note.text)), promised)
+    this.#check(
+      'a new device',
+      await cluster.ask(peer, () => note.synced.loaded.then(note.text)),
+      promised
+    )
     note.freeze()
     cluster.crash(peer)
   }
 
-  /** A server that was away lags for a while, and a feed reads one owner. So a first download proves nothing until then. */
+  /**
+   * A server that was away lags for a while, and a feed reads one owner. So a first download proves
+   * nothing until then.
+   */
   async #crashServer(): Promise<void> {
     if (!this.#isCalm) return
     const server = this.#pick(this.#servers.slice(1))
@@ -161,7 +175,10 @@ class TextRun {
     user.note = await openNote(this.#cluster, user.peer, sizes)
   }
 
-  /** The device never returns, and what was only on it is gone. It goes a moment after it has begun to send a snapshot. */
+  /**
+   * The device never returns, and what was only on it is gone. It goes a moment after it has begun
+   * to send a snapshot.
+   */
   async #loseDuringCompaction(user: User): Promise<void> {
     const cluster = this.#cluster
     const isCompacting = this.#nextSnapshot(user.peer)
@@ -176,7 +193,10 @@ class TextRun {
     this.#users[this.#users.indexOf(user)] = await this.#newUser(undefined)
   }
 
-  /** Offline edits are refused. The application discards them or not, the grant comes back, and the user goes on typing. */
+  /**
+   * Offline edits are refused. The application discards them or not, the grant comes back, and the
+   * user goes on typing.
+   */
   async #refuse(user: User): Promise<void> {
     const cluster = this.#cluster
     const grant = async (mayWrite: boolean): Promise<void> => {
@@ -199,9 +219,14 @@ class TextRun {
             .map(write => write.discard())
         )
       )
-      // The user has given up what is not in the `Doc` any more. The rest is promised again by the next save.
+      // The user has given up what is not in the `Doc` any more. The rest is promised again by the
+      // next save.
       const shown = user.note.text()
-      user.unsaved.push(...user.saved.splice(0).filter(({ letter, isDelete }) => !isDelete && shown.includes(letter)))
+      user.unsaved.push(
+        ...user.saved
+          .splice(0)
+          .filter(({ letter, isDelete }) => !isDelete && shown.includes(letter))
+      )
     }
     await grant(true)
     this.#edit(user)
@@ -212,11 +237,17 @@ class TextRun {
     for (const user of this.#users) this.#connect(user, true)
     await cluster.run(90_000)
     const text = await storedText(cluster, await this.#addDevice(() => false))
-    this.#check('the end', text, [...this.#onServer, ...this.#users.flatMap(({ saved, unsaved }) => [...saved, ...unsaved])])
+    this.#check('the end', text, [
+      ...this.#onServer,
+      ...this.#users.flatMap(({ saved, unsaved }) => [...saved, ...unsaved])
+    ])
     this.#check("the servers' disks at the end", this.#textOnDisks(), this.#onServer)
     for (const [index, { note }] of this.#users.entries()) {
-      if (note.text() !== text) this.#problems.push(`user ${index} ends with another text than a new device`)
-      const strange = note.errors.filter(({ class: kind }) => kind === 'CorruptionError' || kind === 'InternalError')
+      if (note.text() !== text)
+        this.#problems.push(`user ${index} ends with another text than a new device`)
+      const strange = note.errors.filter(
+        ({ class: kind }) => kind === 'CorruptionError' || kind === 'InternalError'
+      )
       this.#problems.push(...strange.map(({ message }) => `user ${index} was told: ${message}`))
     }
   }
@@ -231,16 +262,29 @@ class TextRun {
     const isLost = ({ letter, isDelete }: Edit): boolean =>
       isDelete ? text.includes(letter) : !text.includes(letter) && !this.#erased.has(letter)
     const lost = edits.filter(isLost).length
-    if (lost > 0) this.#problems.push(`${where}: ${lost} of ${edits.length} promised edits are missing`)
+    if (lost > 0)
+      this.#problems.push(`${where}: ${lost} of ${edits.length} promised edits are missing`)
   }
 
-  /** The text in the merge of what the servers have stored. It does not use the code that reads a log. */
+  /**
+   * The text in the merge of what the servers have stored. It does not use the code that reads a
+   * log.
+   */
   #textOnDisks(): string {
     const cluster = this.#cluster
     const records = new Map<string, Uint8Array[][]>()
-    for (const key of new Set(this.#servers.flatMap(server => cluster.keys(server)).filter(each => each.startsWith(log)))) {
-      const { siblings } = this.#servers.flatMap(server => cluster.copy(server, key) ?? []).reduce((a, b) => mergeRecords(a, b))
-      const { record = key, part = 0, parts = 1, generation = 0 } = parsedName(key.slice(log.length)) ?? {}
+    for (const key of new Set(
+      this.#servers.flatMap(server => cluster.keys(server)).filter(each => each.startsWith(log))
+    )) {
+      const { siblings } = this.#servers
+        .flatMap(server => cluster.copy(server, key) ?? [])
+        .reduce((a, b) => mergeRecords(a, b))
+      const {
+        record = key,
+        part = 0,
+        parts = 1,
+        generation = 0
+      } = parsedName(key.slice(log.length)) ?? {}
       const values = records.get(record) ?? Array.from({ length: parts }, () => [])
       values[part] = siblings.flatMap(({ value }) => value ?? [])
       records.set(record, values)
@@ -249,7 +293,10 @@ class TextRun {
     const doc = new Doc()
     for (const parts of records.values()) {
       if (parts.some(({ length }) => length === 0)) continue
-      const updates = parts.length === 1 ? parts.flat() : [concatBytes(...parts.flatMap(values => values.slice(0, 1)))]
+      const updates =
+        parts.length === 1
+          ? parts.flat()
+          : [concatBytes(...parts.flatMap(values => values.slice(0, 1)))]
       for (const update of updates) applyUpdate(doc, update)
     }
     return doc.getText().toJSON()
@@ -260,7 +307,10 @@ class TextRun {
     let isSent = false
     this.#cluster.observer = {
       sent: (from, _to, message) => {
-        isSent ||= from === (by ?? from) && message.type === 'forward-put' && /@yjs[1-9]/.test(new TextDecoder().decode(message.key))
+        isSent ||=
+          from === (by ?? from) &&
+          message.type === 'forward-put' &&
+          /@yjs[1-9]/.test(new TextDecoder().decode(message.key))
       }
     }
     return () => isSent

@@ -1,4 +1,7 @@
-/** Yjs documents as applications use them. `yjs-under-faults.test.ts` has random runs, and `e2e/shared-text.test.ts` a real editor. */
+/**
+ * Yjs documents as applications use them. `yjs-under-faults.test.ts` has random runs, and
+ * `e2e/shared-text.test.ts` a real editor.
+ */
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { Awareness } from 'y-protocols/awareness'
 import {
@@ -87,7 +90,9 @@ describe('the log of a document', () => {
       await cluster.ask(ada, note.synced.saved)
     }
     await cluster.run(10_000)
-    expect((await itemsOf(cluster)).map(({ itemText }) => itemText?.slice(0, 3))).toEqual(Array(6).fill('11.'))
+    expect((await itemsOf(cluster)).map(({ itemText }) => itemText?.slice(0, 3))).toEqual(
+      Array(6).fill('11.')
+    )
     expect((await storedText(cluster, ada)) === note.text()).toBe(true)
     expect(note.errors).toEqual([])
   })
@@ -122,10 +127,14 @@ describe('the log of a document', () => {
   test('loses no item while the snapshot is only on the device', async () => {
     const { cluster, device } = await withDevice()
     const note = await openNote(cluster, device, { recordsPerCompaction: 5 })
-    cluster.withholds = ({ message }) => message.type === 'forward-put' && new TextDecoder().decode(message.key).includes(`${log}11.`)
+    cluster.withholds = ({ message }) =>
+      message.type === 'forward-put' && new TextDecoder().decode(message.key).includes(`${log}11.`)
     await typeSlowly(cluster, note, 'hello')
     await cluster.run(60_000)
-    expect([(await cluster.ask(device, peer => peer.outbox())).length, (await itemsOf(cluster)).length]).toEqual([1, 5])
+    expect([
+      (await cluster.ask(device, peer => peer.outbox())).length,
+      (await itemsOf(cluster)).length
+    ]).toEqual([1, 5])
     cluster.withholds = () => false
     await cluster.run(60_000)
     expect([await storedText(cluster, ada), (await itemsOf(cluster)).length]).toEqual(['hello', 1])
@@ -133,25 +142,39 @@ describe('the log of a document', () => {
 
   test('is compacted by no reader', async () => {
     const { cluster, device } = await withDevice(readOnly)
-    const [writer, reader] = [await openNote(cluster, ada), await openNote(cluster, device, { recordsPerCompaction: 2 })]
+    const [writer, reader] = [
+      await openNote(cluster, ada),
+      await openNote(cluster, device, { recordsPerCompaction: 2 })
+    ]
     await typeSlowly(cluster, writer, 'hello')
     await cluster.run(10_000)
-    expect([reader.text(), reader.errors, (await itemsOf(cluster)).length]).toEqual(['hello', [], 5])
+    expect([reader.text(), reader.errors, (await itemsOf(cluster)).length]).toEqual([
+      'hello',
+      [],
+      5
+    ])
   })
 
   test('makes room in a list that the grant bounds', async () => {
-    const { cluster, device } = await withDevice({ grants: [{ prefix: 'note', read: true, write: true, itemsMax: 10 }] })
+    const { cluster, device } = await withDevice({
+      grants: [{ prefix: 'note', read: true, write: true, itemsMax: 10 }]
+    })
     const note = await openNote(cluster, device)
     await typeSlowly(cluster, note, 'x'.repeat(40))
     await cluster.run(20_000)
     expect(await storedText(cluster, ada)).toBe('x'.repeat(40))
-    expect(note.synced.status.snapshot()).toEqual({ isLoaded: true, sync: 'on the server', error: undefined })
+    expect(note.synced.status.snapshot()).toEqual({
+      isLoaded: true,
+      sync: 'on the server',
+      error: undefined
+    })
   })
 
   test('is deleted with its key, which lists the document until then', async () => {
     const cluster = await clusterOf(1)
     const key = ['notes', 'today'] as const
-    const listed = async () => (await cluster.ask(ada, peer => peer.range('notes'))).entries.map(({ itemText }) => itemText)
+    const listed = async () =>
+      (await cluster.ask(ada, peer => peer.range('notes'))).entries.map(({ itemText }) => itemText)
     const note = await openNote(cluster, ada, { key })
     await typeSlowly(cluster, note, 'abc')
     await cluster.ask(ada, note.synced.stop)
@@ -160,19 +183,30 @@ describe('the log of a document', () => {
     expect([await listed(), await storedText(cluster, ada, key)]).toEqual([[], ''])
   })
 
-  test.each(['listed', 'opened'])('is not deleted in part by an offline device that has only %s it', async how => {
-    const { cluster, device } = await withDevice()
-    const note = await openNote(cluster, ada)
-    await typeSlowly(cluster, note, 'old')
-    await (how === 'opened' ? storedText(cluster, device) : cluster.ask(device, peer => peer.get('note')))
-    await cutOff(cluster, device)
-    await typeSlowly(cluster, note, ' new')
-    await expect(cluster.ask(device, peer => deleteDoc(peer, 'note'))).rejects.toMatchObject({ code: 'ERR_NOT_KNOWN_YET', outcome: 'none' })
-    await heal(cluster)
-    expect([await storedText(cluster, ada), cluster.copyValues(ada, 'note').length]).toEqual(['old new', 1])
-    await cluster.ask(device, peer => deleteDoc(peer, 'note'))
-    expect([await itemsOf(cluster), cluster.copyValues(ada, 'note')]).toEqual([[], []])
-  })
+  test.each(['listed', 'opened'])(
+    'is not deleted in part by an offline device that has only %s it',
+    async how => {
+      const { cluster, device } = await withDevice()
+      const note = await openNote(cluster, ada)
+      await typeSlowly(cluster, note, 'old')
+      await (how === 'opened'
+        ? storedText(cluster, device)
+        : cluster.ask(device, peer => peer.get('note')))
+      await cutOff(cluster, device)
+      await typeSlowly(cluster, note, ' new')
+      await expect(cluster.ask(device, peer => deleteDoc(peer, 'note'))).rejects.toMatchObject({
+        code: 'ERR_NOT_KNOWN_YET',
+        outcome: 'none'
+      })
+      await heal(cluster)
+      expect([await storedText(cluster, ada), cluster.copyValues(ada, 'note').length]).toEqual([
+        'old new',
+        1
+      ])
+      await cluster.ask(device, peer => deleteDoc(peer, 'note'))
+      expect([await itemsOf(cluster), cluster.copyValues(ada, 'note')]).toEqual([[], []])
+    }
+  )
 
   test('gets the whole text again from somebody who types after the document was deleted', async () => {
     const cluster = await clusterOf(1)
@@ -182,15 +216,26 @@ describe('the log of a document', () => {
     await cluster.run(1000)
     expect(await storedText(cluster, ada)).toBe('')
     await typeSlowly(cluster, note, 'd')
-    expect([await storedText(cluster, ada), cluster.copyValues(ada, 'note').length]).toEqual(['abcd', 1])
+    expect([await storedText(cluster, ada), cluster.copyValues(ada, 'note').length]).toEqual([
+      'abcd',
+      1
+    ])
   })
 
   test('is another for each key, also where their paths are the same', () => {
     const long = 'x'.repeat(1000)
-    const short: readonly KeyInput[] = ['a/b/c', ['a/b', 'c'], ['a', 'b/c'], 'a/b/c:@yjs.1', Uint8Array.of(0xfe, 0)]
+    const short: readonly KeyInput[] = [
+      'a/b/c',
+      ['a/b', 'c'],
+      ['a', 'b/c'],
+      'a/b/c:@yjs.1',
+      Uint8Array.of(0xfe, 0)
+    ]
     const logs = [...short, `${long}a`, `${long}b`].map(key => logOf(keyBytes(key)))
     expect(new Set(logs.map(String)).size).toBe(logs.length)
-    expect(logs.slice(0, short.length).map(each => documentOf(itemKey(each, Uint8Array.of(1))))).toEqual(short.map(keyBytes))
+    expect(
+      logs.slice(0, short.length).map(each => documentOf(itemKey(each, Uint8Array.of(1))))
+    ).toEqual(short.map(keyBytes))
   })
 })
 
@@ -203,11 +248,16 @@ describe('a document of 817c4ac', () => {
     await cluster.run(1000)
     await typeSlowly(cluster, note, ' and new')
     await cluster.run(10_000)
-    expect((await cluster.ask(ada, peer => peer.get('note'))).values).toEqual([encodeStateAsUpdate(old)])
+    expect((await cluster.ask(ada, peer => peer.get('note'))).values).toEqual([
+      encodeStateAsUpdate(old)
+    ])
     old.getText().insert(0, 'very ')
     await cluster.ask(ada, peer => peer.put('note', first.context, encodeStateAsUpdate(old)))
     await cluster.run(1000)
-    expect([note.text(), await storedText(cluster, ada)]).toEqual(['very old and new', 'very old and new'])
+    expect([note.text(), await storedText(cluster, ada)]).toEqual([
+      'very old and new',
+      'very old and new'
+    ])
   })
 
   const longest = 'k'.repeat(1024)
@@ -237,7 +287,8 @@ describe('a document of 817c4ac', () => {
     const { cluster, device, setTerms } = await withDevice(own('notes'))
     const key = ['notes', 'today'] as const
     const scopes = [{ key }, { list: 'notes' }, { key: ['notes', 'other'] as const }]
-    const states = () => cluster.ask(device, async peer => scopes.map(scope => peer.sync(scope).snapshot()))
+    const states = () =>
+      cluster.ask(device, async peer => scopes.map(scope => peer.sync(scope).snapshot()))
     const before = await openNote(cluster, device, { key })
     await typeSlowly(cluster, before, 'online')
     await cutOff(cluster, device)
@@ -280,11 +331,20 @@ describe('offline', () => {
     await cluster.restart(device)
 
     const note = await openNote(cluster, device)
-    expect(await cluster.ask(device, () => note.synced.loaded.then(note.text))).toBe('x'.repeat(200))
+    expect(await cluster.ask(device, () => note.synced.loaded.then(note.text))).toBe(
+      'x'.repeat(200)
+    )
     await cluster.run(10_000)
-    expect(note.synced.status.snapshot()).toEqual({ isLoaded: true, sync: 'waiting for the network', error: undefined })
+    expect(note.synced.status.snapshot()).toEqual({
+      isLoaded: true,
+      sync: 'waiting for the network',
+      error: undefined
+    })
     await heal(cluster)
-    expect([note.synced.status.snapshot().sync, await storedText(cluster, ada)]).toEqual(['on the server', 'x'.repeat(200)])
+    expect([note.synced.status.snapshot().sync, await storedText(cluster, ada)]).toEqual([
+      'on the server',
+      'x'.repeat(200)
+    ])
   })
 
   test.each(['retry', 'discard'] as const)(
@@ -298,7 +358,10 @@ describe('offline', () => {
       await typeSlowly(cluster, note, 'refused')
       await setTerms({ grants: [{ prefix: 'note', read: true, write: true, itemsMax: 1 }] })
       await heal(cluster)
-      expect(note.synced.status.snapshot()).toMatchObject({ sync: 'refused', error: { code: 'ERR_LIST_FULL' } })
+      expect(note.synced.status.snapshot()).toMatchObject({
+        sync: 'refused',
+        error: { code: 'ERR_LIST_FULL' }
+      })
       expect(codesOf(note)).toContain('ERR_LIST_FULL')
       expect(await cluster.code(device, note.synced.saved)).toBe('ERR_LIST_FULL')
 
@@ -314,7 +377,10 @@ describe('offline', () => {
         )
       )
       await cluster.run(10_000)
-      expect([note.synced.status.snapshot().sync, await storedText(cluster, ada)]).toEqual(['on the server', 'refused!'])
+      expect([note.synced.status.snapshot().sync, await storedText(cluster, ada)]).toEqual([
+        'on the server',
+        'refused!'
+      ])
     }
   )
 })
@@ -335,7 +401,11 @@ describe('a failure', () => {
     expect(await cluster.code(device, mine.synced.saved)).toBe('ERR_FORBIDDEN')
     await setTerms(own('note'))
     await cluster.run(20_000)
-    expect([mine.text(), theirs.text(), states.at(-1)]).toEqual(['zero one two', 'zero one two', 'on the server'])
+    expect([mine.text(), theirs.text(), states.at(-1)]).toEqual([
+      'zero one two',
+      'zero one two',
+      'on the server'
+    ])
   })
 
   test('to read rejects `loaded`', async () => {
@@ -351,31 +421,49 @@ describe('a failure', () => {
     await cutOff(cluster, ada)
     note.type('b')
     await cluster.run(60_000)
-    expect([codesOf(note), note.synced.status.snapshot().sync]).toEqual([['ERR_WRITE_QUORUM'], 'refused'])
+    expect([codesOf(note), note.synced.status.snapshot().sync]).toEqual([
+      ['ERR_WRITE_QUORUM'],
+      'refused'
+    ])
     await heal(cluster)
-    expect([note.synced.status.snapshot().sync, await storedText(cluster, ben)]).toEqual(['on the server', 'ab'])
+    expect([note.synced.status.snapshot().sync, await storedText(cluster, ben)]).toEqual([
+      'on the server',
+      'ab'
+    ])
     expect((await itemsOf(cluster)).map(({ values }) => values.length)).toEqual([1, 1])
   })
 
   test.each<[string, KeyInput, Uint8Array]>([
     ['text in the key', 'note', new TextEncoder().encode('hello')],
     ["Yjs's second format in the key", 'note', encodeStateAsUpdateV2(docWith('recipe'))],
-    ['half an update in the log', [log, '0.other.0'], encodeStateAsUpdate(docWith('recipe')).slice(0, 12)],
+    [
+      'half an update in the log',
+      [log, '0.other.0'],
+      encodeStateAsUpdate(docWith('recipe')).slice(0, 12)
+    ],
     ['a foreign item in the log', [log, 'readme'], encodeStateAsUpdate(docWith('recipe'))]
-  ])('to read a value is told, and the value outlasts saves and compactions: %s', async (_title, key, value) => {
-    const cluster = await clusterOf(1)
-    await cluster.ask(ada, peer => peer.put(key, null, value))
-    const note = await openNote(cluster, ada, { recordsPerCompaction: 3 })
-    await typeSlowly(cluster, note, 'abcdef')
-    await cluster.run(10_000)
-    expect(note.errors).toMatchObject([{ code: 'ERR_VALUE_MALFORMED', details: { key: keyBytes(key) } }])
-    expect([note.synced.status.snapshot().sync, await storedText(cluster, ada)]).toEqual(['refused', 'abcdef'])
-    const { values, context } = await cluster.ask(ada, peer => peer.get(key))
-    expect(values).toEqual([value])
-    await cluster.ask(ada, peer => peer.delete(key, context))
-    await cluster.run(1000)
-    expect(note.synced.status.snapshot().error).toBeUndefined()
-  })
+  ])(
+    'to read a value is told, and the value outlasts saves and compactions: %s',
+    async (_title, key, value) => {
+      const cluster = await clusterOf(1)
+      await cluster.ask(ada, peer => peer.put(key, null, value))
+      const note = await openNote(cluster, ada, { recordsPerCompaction: 3 })
+      await typeSlowly(cluster, note, 'abcdef')
+      await cluster.run(10_000)
+      expect(note.errors).toMatchObject([
+        { code: 'ERR_VALUE_MALFORMED', details: { key: keyBytes(key) } }
+      ])
+      expect([note.synced.status.snapshot().sync, await storedText(cluster, ada)]).toEqual([
+        'refused',
+        'abcdef'
+      ])
+      const { values, context } = await cluster.ask(ada, peer => peer.get(key))
+      expect(values).toEqual([value])
+      await cluster.ask(ada, peer => peer.delete(key, context))
+      await cluster.run(1000)
+      expect(note.synced.status.snapshot().error).toBeUndefined()
+    }
+  )
 
   test('of an observer is not blamed on the value, and stops nothing', async () => {
     const cluster = await clusterOf(1)
@@ -403,7 +491,9 @@ describe('a failure', () => {
     const peer = await (await clusterOf(1)).ask(ada, async each => each)
     expect(() => syncDoc(peer, '', new Doc())).toThrow('key is empty')
     expect(() => syncDoc(peer, 'note', new Doc().getText() as never)).toThrow('needs a Doc')
-    expect(() => syncDoc(peer, 'note', new Doc(), { awareness: true as never })).toThrow('must be an Awareness')
+    expect(() => syncDoc(peer, 'note', new Doc(), { awareness: true as never })).toThrow(
+      'must be an Awareness'
+    )
   })
 })
 
@@ -421,11 +511,11 @@ test('a format that Yjs removes as redundant is no edit of a reader, and is save
   const viewer = await openNote(cluster, device, { doc })
   await cluster.run(1000)
   expect(origins).toContain(null)
-  expect([viewer.synced.status.snapshot().sync, viewer.peer.sync().snapshot(), viewer.errors]).toEqual([
-    'on the server',
-    'on the server',
-    []
-  ])
+  expect([
+    viewer.synced.status.snapshot().sync,
+    viewer.peer.sync().snapshot(),
+    viewer.errors
+  ]).toEqual(['on the server', 'on the server', []])
 
   await setTerms(own('note'))
   shown.format(0, 5, { bold: null })
@@ -472,20 +562,33 @@ describe('an awareness', () => {
     const [events, { clientID }]: [unknown[], Doc] = [[], theirs.doc]
     mine.awareness.on('change', (change: unknown) => events.push(change))
     await cluster.run(2000)
-    theirs.awareness.setLocalStateField('cursor', createRelativePositionFromTypeIndex(theirs.doc.getText(), 0))
+    theirs.awareness.setLocalStateField(
+      'cursor',
+      createRelativePositionFromTypeIndex(theirs.doc.getText(), 0)
+    )
     await cluster.run(2000)
-    expect(mine.others()).toEqual([[clientID, { user: { name: 'Ben' }, cursor: { type: null, tname: '', item: null, assoc: 0 } }]])
+    expect(mine.others()).toEqual([
+      [clientID, { user: { name: 'Ben' }, cursor: { type: null, tname: '', item: null, assoc: 0 } }]
+    ])
     await cluster.ask(tab, theirs.synced.stop)
     await cluster.run(2000)
     const none = { added: [], updated: [], removed: [] }
-    expect(events).toEqual((['added', 'updated', 'removed'] as const).map(kind => ({ ...none, [kind]: [clientID] })))
+    expect(events).toEqual(
+      (['added', 'updated', 'removed'] as const).map(kind => ({ ...none, [kind]: [clientID] }))
+    )
     expect([mine.others(), theirs.others()]).toEqual([[], []])
   })
 
   test('ignores visitors that say something else, and tells of a state that is too large', async () => {
     const cluster = await clusterOf(1)
     const mine = await enter(cluster, ada, 'Ada')
-    for (const state of ['text', [1], [2, null], [-1.5, {}], [mine.doc.clientID, { user: 'thief' }]]) {
+    for (const state of [
+      'text',
+      [1],
+      [2, null],
+      [-1.5, {}],
+      [mine.doc.clientID, { user: 'thief' }]
+    ]) {
       const room = mine.peer.presence<unknown>(log)
       room.set({ name: '', state })
       room.subscribe(() => undefined)
@@ -494,6 +597,9 @@ describe('an awareness', () => {
     expect([...mine.awareness.getStates().values()]).toEqual([{ user: { name: 'Ada' } }])
     for (const letter of 'ab') mine.awareness.setLocalStateField('photo', letter.repeat(2000))
     await cluster.run(100)
-    expect([codesOf(mine), mine.synced.status.snapshot().error]).toEqual([['ERR_VALUE_TOO_LARGE'], undefined])
+    expect([codesOf(mine), mine.synced.status.snapshot().error]).toEqual([
+      ['ERR_VALUE_TOO_LARGE'],
+      undefined
+    ])
   })
 })

@@ -1,4 +1,7 @@
-/** Dynamo (SOSP 2007), sections 4.1 System Interface, 4.2 Partitioning Algorithm, 4.3 Replication: one test per claim. */
+/**
+ * Dynamo (SOSP 2007), sections 4.1 System Interface, 4.2 Partitioning Algorithm, 4.3 Replication:
+ * one test per claim.
+ */
 import { describe, expect, test } from 'vitest'
 import { toHex } from '../../../src/core/bytes.ts'
 import { encodeUtf8 } from '../../../src/core/codec.ts'
@@ -70,22 +73,30 @@ describe('4.1 System Interface', () => {
     const { context } = await (await clusterOf(1)).put(ada, 'cart', 'v')
     const token = sealContext(seal, key, context)
     expect(context).toMatchObject(openContext(seal, key, token))
-    expect(() => openContext(seal, encodeUtf8('other'), token)).toThrow(expect.objectContaining({ code: 'ERR_CONTEXT_FOREIGN' }))
-    expect(() => openContext(seal, key, token.subarray(1))).toThrow(expect.objectContaining({ code: 'ERR_CONTEXT_MALFORMED' }))
+    expect(() => openContext(seal, encodeUtf8('other'), token)).toThrow(
+      expect.objectContaining({ code: 'ERR_CONTEXT_FOREIGN' })
+    )
+    expect(() => openContext(seal, key, token.subarray(1))).toThrow(
+      expect.objectContaining({ code: 'ERR_CONTEXT_MALFORMED' })
+    )
   })
 
   test('the context is stored along with the object', async () => {
     const cluster = await clusterOf(3)
     const first = await cluster.put(ada, 'k', 'one', { quorum: 3 })
-    const { dot, context } = await cluster.put(ben, 'k', 'two', { quorum: 3, context: first.context })
+    const { dot, context } = await cluster.put(ben, 'k', 'two', {
+      quorum: 3,
+      context: first.context
+    })
     for (const peer of cluster.peers) {
       cluster.crash(peer, 'lost')
       const stored = cluster.copy(peer, 'k')
       expect(stored?.siblings.map(sibling => sibling.dot)).toEqual([dot])
-      expect(stored === undefined ? [] : [descends(stored.context, context.context), descends(context.context, stored.context)]).toEqual([
-        true,
-        true
-      ])
+      expect(
+        stored === undefined
+          ? []
+          : [descends(stored.context, context.context), descends(context.context, stored.context)]
+      ).toEqual([true, true])
     }
   })
 
@@ -94,7 +105,9 @@ describe('4.1 System Interface', () => {
     const everyByte = Uint8Array.from({ length: 256 }, (_, byte) => byte)
     const key = Uint8Array.of(0xff, 0x00, 0xc3, 0x28)
     await cluster.ask(ada, peer => peer.put(key, undefined, everyByte, { w: 3 }))
-    expect(await cluster.ask(ben, peer => peer.get(key, { r: 3 }))).toMatchObject({ values: [everyByte] })
+    expect(await cluster.ask(ben, peer => peer.get(key, { r: 3 }))).toMatchObject({
+      values: [everyByte]
+    })
   })
 
   test('a MD5 hash of the key is its 128-bit identifier, which determines the nodes that serve the key', async () => {
@@ -110,11 +123,17 @@ describe('4.1 System Interface', () => {
 
 describe('4.2 Partitioning Algorithm', () => {
   test('the positions are a fixed ring: whatever the membership, a key is at the same place, from the first partition to the last', () => {
-    const ends = [new Uint8Array(16), new Uint8Array(16).fill(0xff)].map(each => partitionOf(each, 1024))
+    const ends = [new Uint8Array(16), new Uint8Array(16).fill(0xff)].map(each =>
+      partitionOf(each, 1024)
+    )
     expect(ends).toEqual([0, 1023])
     const rings = [3, 5, 30].map(peers => ringOf(peers))
-    for (let key = 0; key < 20; key++) expect(new Set(rings.map(ring => partitionOfKey(ring, encodeUtf8(`key-${key}`)))).size).toBe(1)
-    for (const ring of rings) expect(() => ring.owners(1024)).toThrow(expect.objectContaining({ code: 'ERR_OPTIONS' }))
+    for (let key = 0; key < 20; key++)
+      expect(new Set(rings.map(ring => partitionOfKey(ring, encodeUtf8(`key-${key}`)))).size).toBe(
+        1
+      )
+    for (const ring of rings)
+      expect(() => ring.owners(1024)).toThrow(expect.objectContaining({ code: 'ERR_OPTIONS' }))
   })
 
   test('each node is at many places of the ring, not at one', () => {
@@ -128,7 +147,10 @@ describe('4.2 Partitioning Algorithm', () => {
 
   test('an arrival or a departure does not move unrelated replicas', () => {
     const [before, after] = [ringOf(10, () => 1, 9), ringOf(10)]
-    const moved = [...gained(before, after).values()].reduce((sum, partitions) => sum + partitions, 0)
+    const moved = [...gained(before, after).values()].reduce(
+      (sum, partitions) => sum + partitions,
+      0
+    )
     expect(moved).toBeLessThan((1024 * 3 * 1.2) / 10)
   })
 
@@ -155,7 +177,9 @@ describe('4.2 Partitioning Algorithm', () => {
 
   test('the share of a node follows its capacity', () => {
     const load = loads(ringOf(9, index => (index === 0 ? 2 : 1)))
-    const others = [...load].filter(([peer]) => peer !== peerName(0)).map(([, partitions]) => partitions)
+    const others = [...load]
+      .filter(([peer]) => peer !== peerName(0))
+      .map(([, partitions]) => partitions)
     const mean = others.reduce((sum, partitions) => sum + partitions, 0) / others.length
     expect((load.get(peerName(0)) ?? 0) / mean).toBeGreaterThan(1.6)
     expect((load.get(peerName(0)) ?? 0) / mean).toBeLessThan(2.3)
@@ -175,7 +199,9 @@ describe('4.3 Replication', () => {
   test('the coordinator stores the item itself and replicates it at the other N-1 nodes', async () => {
     const cluster = await clusterOf(5)
     const sentTo = new Set<PeerId>()
-    cluster.observer = { sent: (_from, to, message) => (message.type === 'replicate' ? sentTo.add(to) : undefined) }
+    cluster.observer = {
+      sent: (_from, to, message) => (message.type === 'replicate' ? sentTo.add(to) : undefined)
+    }
     const { coordinator = ada } = await cluster.put(ada, 'k', 'v', { quorum: 3 })
     expect(cluster.copyValues(coordinator, 'k')).toEqual(['v'])
     expect([...sentTo].sort()).toEqual(

@@ -5,7 +5,12 @@ import { decodeUtf8, encodeUtf8 } from '../../../src/core/codec.ts'
 import { formatDot } from '../../../src/core/versions/dot.ts'
 import type { Actor, PeerId } from '../../../src/core/identifiers.ts'
 import { contextActorsMax } from '../../../src/core/limits.ts'
-import { mergeRecords, nothingSeen, type Seen, type WholeRecord } from '../../../src/core/versions/record.ts'
+import {
+  mergeRecords,
+  nothingSeen,
+  type Seen,
+  type WholeRecord
+} from '../../../src/core/versions/record.ts'
 import { compareRecords } from '../../../src/core/versions/order.ts'
 import { toldWhole } from '../../../src/core/versions/record-values.ts'
 import { decodeRow, prefixes } from '../../../src/protocol/machine/storage-layout.ts'
@@ -16,7 +21,12 @@ import { goodNetwork } from '../../../src/simulation/cluster/simulated-network.t
 import { ada, aRequest, ben, clusterOf, cyd } from '../../setup/cast.ts'
 
 /** A shopping cart as the paper's application keeps it: merged by union. */
-async function addToCart(cluster: Cluster, peer: typeof ada, item: string, quorum: number): Promise<void> {
+async function addToCart(
+  cluster: Cluster,
+  peer: typeof ada,
+  item: string,
+  quorum: number
+): Promise<void> {
   const { values, context } = await cluster.get(peer, 'cart', { quorum })
   const items = new Set([...values.flatMap(value => value.split(',')), item])
   const written = await cluster.put(peer, 'cart', [...items].sort().join(), { context, quorum })
@@ -31,13 +41,20 @@ class Figure {
 
   constructor(cluster: Cluster, names: Readonly<Record<string, PeerId>>) {
     this.#cluster = cluster
-    this.#names = new Map(Object.entries(names).map(([name, peer]) => [cluster.peer(peer).ringPeer?.operations.mintingId ?? '', name]))
+    this.#names = new Map(
+      Object.entries(names).map(([name, peer]) => [
+        cluster.peer(peer).ringPeer?.operations.mintingId ?? '',
+        name
+      ])
+    )
   }
 
   async write(version: string, at: PeerId, context: Seen, quorum: number): Promise<Seen> {
     const written = await this.#cluster.put(at, 'k', version, { context, quorum })
     expect(written.coordinator).toBe(at)
-    this.lines.push(`${this.#nameOf(written.dot?.actor ?? '')} writes ${version} ${this.#clock(written.context)}`)
+    this.lines.push(
+      `${this.#nameOf(written.dot?.actor ?? '')} writes ${version} ${this.#clock(written.context)}`
+    )
     return written.context
   }
 
@@ -105,7 +122,10 @@ describe('4.4 Data Versioning', () => {
     await addToCart(cluster, ada, 'pen', 1)
     cluster.heal()
     await cluster.settle()
-    expect((await cluster.get(cyd, 'cart', { quorum: 3 })).values).toEqual(['book,lamp', 'book,pen'])
+    expect((await cluster.get(cyd, 'cart', { quorum: 3 })).values).toEqual([
+      'book,lamp',
+      'book,pen'
+    ])
   })
 
   test('the result of each modification is a new and immutable version: it has the same value at every replica', async () => {
@@ -135,8 +155,11 @@ describe('4.4 Data Versioning', () => {
     }
     await cluster.settle()
     expect(changed).toBe(0)
-    // A write that met a restart may have been coordinated twice, and is two versions with the same value.
-    expect(new Set(versions.values())).toEqual(new Set(Array.from({ length: 40 }, (_, write) => `v${write}`)))
+    // A write that met a restart may have been coordinated twice, and is two versions with the same
+    // value.
+    expect(new Set(versions.values())).toEqual(
+      new Set(Array.from({ length: 40 }, (_, write) => `v${write}`))
+    )
   })
 
   test('there may be not just two but several versions of the same data', async () => {
@@ -145,21 +168,41 @@ describe('4.4 Data Versioning', () => {
     const { context } = await cluster.get(ada, 'k', { quorum: 3 })
     cluster.partition(...cluster.peers.map(peer => [peer]))
     await cluster.run(20_000)
-    for (const peer of cluster.peers) await cluster.put(peer, 'k', `of ${peer}`, { context, quorum: 1 })
+    for (const peer of cluster.peers)
+      await cluster.put(peer, 'k', `of ${peer}`, { context, quorum: 1 })
     cluster.heal()
     await cluster.settle()
-    expect((await cluster.get(ada, 'k', { quorum: 3 })).values).toEqual(cluster.peers.map(peer => `of ${peer}`).sort())
+    expect((await cluster.get(ada, 'k', { quorum: 3 })).values).toEqual(
+      cluster.peers.map(peer => `of ${peer}`).sort()
+    )
   })
 
   test('counters that are less than or equal in all entries make a version an ancestor, which can be forgotten; else both are kept', () => {
-    const version = (name: string, ...counters: readonly [actor: string, counter: number][]): WholeRecord => {
-      const dots = counters.map(([actor, counter]) => ({ actor: actor.padStart(24, '0') as Actor, counter }))
-      const all = dots.flatMap(({ actor, counter }) => Array.from({ length: counter }, (_, index) => ({ actor, counter: index + 1 })))
+    const version = (
+      name: string,
+      ...counters: readonly [actor: string, counter: number][]
+    ): WholeRecord => {
+      const dots = counters.map(([actor, counter]) => ({
+        actor: actor.padStart(24, '0') as Actor,
+        counter
+      }))
+      const all = dots.flatMap(({ actor, counter }) =>
+        Array.from({ length: counter }, (_, index) => ({ actor, counter: index + 1 }))
+      )
       const [dot] = dots
       if (dot === undefined) throw new Error('a version has a writer')
       return {
         context: withDots(emptyContext, all),
-        siblings: [{ dot, request: aRequest(Number(name.slice(1))), wallTime: 0, clusterMs: 1, value: encodeUtf8(name), superseded: [] }]
+        siblings: [
+          {
+            dot,
+            request: aRequest(Number(name.slice(1))),
+            wallTime: 0,
+            clusterMs: 1,
+            value: encodeUtf8(name),
+            superseded: []
+          }
+        ]
       }
     }
     const d2 = version('D2', ['aa', 2])
@@ -182,7 +225,9 @@ describe('4.4 Data Versioning', () => {
     cluster.heal()
     await cluster.settle()
     await addToCart(cluster, cyd, 'desk', 3)
-    expect((await cluster.get(ben, 'cart', { quorum: 3 })).values).toEqual(['book,desk,ink,lamp,pen'])
+    expect((await cluster.get(ben, 'cart', { quorum: 3 })).values).toEqual([
+      'book,desk,ink,lamp,pen'
+    ])
   })
 
   test('deleted items can resurface when divergent carts are merged', async () => {
@@ -203,7 +248,14 @@ describe('4.4 Data Versioning', () => {
     const cluster = await clusterOf(3)
     let context: Seen | undefined
     for (let version = 1; version <= 20; version++)
-      context = (await cluster.put(cluster.peers[version % 3] ?? ada, 'k', `v${version}`, context === undefined ? {} : { context })).context
+      context = (
+        await cluster.put(
+          cluster.peers[version % 3] ?? ada,
+          'k',
+          `v${version}`,
+          context === undefined ? {} : { context }
+        )
+      ).context
     expect((await cluster.get(ben, 'k', { quorum: 3 })).values).toEqual(['v20'])
   })
 
@@ -254,7 +306,10 @@ describe('4.4 Data Versioning', () => {
     const cluster = await clusterOf(6)
     let context: Seen = nothingSeen
     for (let write = 0; write < 200; write++)
-      ({ context } = await cluster.put(cluster.peers[write % 6] ?? ada, 'k', `v${write}`, { quorum: 3, context }))
+      ({ context } = await cluster.put(cluster.peers[write % 6] ?? ada, 'k', `v${write}`, {
+        quorum: 3,
+        context
+      }))
     expect(context.context.vector.size).toBeLessThanOrEqual(3)
   })
 
@@ -284,7 +339,10 @@ describe('4.4 Data Versioning', () => {
         actor: `ffff${(write * contextActorsMax + index).toString(16).padStart(20, '0')}` as Actor,
         counter: 1
       }))
-      await cluster.put(ada, 'k', `v${write}`, { context: { ...context, context: withDots(context.context, strangers) }, quorum: 3 })
+      await cluster.put(ada, 'k', `v${write}`, {
+        context: { ...context, context: withDots(context.context, strangers) },
+        quorum: 3
+      })
       ;({ context } = await cluster.get(ben, 'k', { quorum: 3 }))
       expect(context.context.vector.size).toBe(contextActorsMax)
     }

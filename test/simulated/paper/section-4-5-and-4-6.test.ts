@@ -1,5 +1,6 @@
 /**
- * Dynamo (SOSP 2007), sections 4.5 Execution of get () and put () operations, 4.6 Handling Failures: Hinted Handoff: one test per claim.
+ * Dynamo (SOSP 2007), sections 4.5 Execution of get () and put () operations, 4.6 Handling
+ * Failures: Hinted Handoff: one test per claim.
  */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
@@ -11,7 +12,8 @@ describe('4.5 Execution of get () and put () operations', () => {
     const cluster = await clusterOf(6)
     for (const [index, writer] of cluster.peers.entries()) {
       expect((await cluster.put(writer, `key-${index}`, `by ${writer}`)).status).toBe('ok')
-      for (const reader of cluster.peers) expect((await cluster.get(reader, `key-${index}`)).values).toEqual([`by ${writer}`])
+      for (const reader of cluster.peers)
+        expect((await cluster.get(reader, `key-${index}`)).values).toEqual([`by ${writer}`])
     }
   })
 
@@ -19,7 +21,8 @@ describe('4.5 Execution of get () and put () operations', () => {
     const cluster = await clusterOf(6)
     const asked = new Set<PeerId>()
     cluster.observer = {
-      sent: (_from, to, message) => (message.type === 'fetch' || message.type === 'replicate' ? asked.add(to) : undefined)
+      sent: (_from, to, message) =>
+        message.type === 'fetch' || message.type === 'replicate' ? asked.add(to) : undefined
     }
     await cluster.put(ada, 'k', 'v', { quorum: 3 })
     await cluster.get(ada, 'k', { quorum: 3 })
@@ -41,8 +44,13 @@ describe('4.5 Execution of get () and put () operations', () => {
       const owners = cluster.owners(`key-${key}`)
       for (const caller of cluster.peers) {
         const forwarded = new Set<PeerId>()
-        cluster.observer = { sent: (_from, to, message) => (message.type === 'forward-put' ? forwarded.add(to) : undefined) }
-        const { coordinator } = await cluster.put(caller, `key-${key}`, `by ${caller}`, { quorum: 1 })
+        cluster.observer = {
+          sent: (_from, to, message) =>
+            message.type === 'forward-put' ? forwarded.add(to) : undefined
+        }
+        const { coordinator } = await cluster.put(caller, `key-${key}`, `by ${caller}`, {
+          quorum: 1
+        })
         const isOwner = owners.includes(caller)
         expect(coordinator).toBe(isOwner ? caller : owners[0])
         expect([...forwarded]).toEqual(isOwner ? [] : [owners[0]])
@@ -58,12 +66,18 @@ describe('4.5 Execution of get () and put () operations', () => {
       expect(new Set(written.acknowledged).size).toBeGreaterThanOrEqual(quorum)
       for (const peer of written.acknowledged) expect(cluster.copyValues(peer, key)).toEqual(['v'])
       await cluster.run(1000)
-      expect(new Set((await cluster.get(ada, key, { quorum })).replied).size).toBeGreaterThanOrEqual(quorum)
+      expect(
+        new Set((await cluster.get(ada, key, { quorum })).replied).size
+      ).toBeGreaterThanOrEqual(quorum)
     }
     const key = keyOwnedBy(cluster, ada, ben, cyd)
     for (const silent of [ben, cyd]) cluster.network.block(silent, ada)
-    expect((await cluster.put(ada, key, 'v', { quorum: 2, sloppy: false, timeoutMs: 3000 })).status).toBe('quorum')
-    expect((await cluster.get(ada, key, { quorum: 2, sloppy: false, timeoutMs: 3000 })).status).toBe('quorum')
+    expect(
+      (await cluster.put(ada, key, 'v', { quorum: 2, sloppy: false, timeoutMs: 3000 })).status
+    ).toBe('quorum')
+    expect(
+      (await cluster.get(ada, key, { quorum: 2, sloppy: false, timeoutMs: 3000 })).status
+    ).toBe('quorum')
   })
 
   test('R + W > N: a read sees the last acknowledged write whichever nodes answer', async () => {
@@ -72,7 +86,12 @@ describe('4.5 Execution of get () and put () operations', () => {
     for (let round = 1; round <= 15; round++) {
       const slow = cluster.peers[round % 3] ?? ada
       for (const other of cluster.peers) if (other !== slow) cluster.network.clog(other, slow, 500)
-      context = (await cluster.put(cluster.peers[(round + 1) % 3] ?? ada, 'k', `v${round}`, { quorum: 2, context })).context
+      context = (
+        await cluster.put(cluster.peers[(round + 1) % 3] ?? ada, 'k', `v${round}`, {
+          quorum: 2,
+          context
+        })
+      ).context
       expect((await cluster.get(slow, 'k', { quorum: 2 })).values).toEqual([`v${round}`])
     }
   })
@@ -89,7 +108,11 @@ describe('4.5 Execution of get () and put () operations', () => {
   test('the coordinator generates the version: its own actor mints the dot', async () => {
     const cluster = await clusterOf(3)
     const written = await cluster.put(ada, 'k', 'v')
-    expect(written.dot?.actor.startsWith(cluster.peer(written.coordinator ?? ada).ringPeer?.operations.mintingId ?? '?')).toBe(true)
+    expect(
+      written.dot?.actor.startsWith(
+        cluster.peer(written.coordinator ?? ada).ringPeer?.operations.mintingId ?? '?'
+      )
+    ).toBe(true)
   })
 
   test.each(['get', 'put'] as const)(
@@ -122,7 +145,9 @@ describe('4.5 Execution of get () and put () operations', () => {
     const owners = cluster.owners('k')
     const reader = cluster.peers.find(peer => !owners.includes(peer)) ?? ada
     const asked: PeerId[] = []
-    cluster.observer = { sent: (_from, to, message) => (message.type === 'fetch' ? void asked.push(to) : undefined) }
+    cluster.observer = {
+      sent: (_from, to, message) => (message.type === 'fetch' ? void asked.push(to) : undefined)
+    }
     cluster.network.clog(owners[2] ?? ada, reader, 300)
     const { replied } = await cluster.get(reader, 'k', { quorum: 2 })
     expect(asked.toSorted()).toEqual(owners.toSorted())
@@ -137,7 +162,10 @@ describe('4.5 Execution of get () and put () operations', () => {
     await cluster.put(first, 'k', 'new', { quorum: 2, context })
     expect(cluster.copyValues(last, 'k')).toEqual(['old'])
     const repaired: PeerId[] = []
-    cluster.observer = { reported: (_peer, event) => (event.type === 'repair-sent' ? void repaired.push(event.target) : undefined) }
+    cluster.observer = {
+      reported: (_peer, event) =>
+        event.type === 'repair-sent' ? void repaired.push(event.target) : undefined
+    }
     expect((await cluster.get(second, 'k', { quorum: 3 })).values).toEqual(['new'])
     await cluster.run(100)
     expect(repaired).toEqual([last])
@@ -152,7 +180,9 @@ describe('4.6 Handling Failures: Hinted Handoff', () => {
       cluster.crash(down)
       const other = cluster.peers.find(peer => peer !== down) ?? ada
       for (let key = 0; key < 10; key++) {
-        expect((await cluster.put(other, `key-${key}`, `without ${down}`, { quorum: 2 })).status).toBe('ok')
+        expect(
+          (await cluster.put(other, `key-${key}`, `without ${down}`, { quorum: 2 })).status
+        ).toBe('ok')
         expect((await cluster.get(other, `key-${key}`, { quorum: 2 })).status).toBe('ok')
       }
       cluster.start(down)
@@ -166,7 +196,9 @@ describe('4.6 Handling Failures: Hinted Handoff', () => {
     cluster.crash(ada)
     await cluster.run(10_000)
     expect((await cluster.put(ben, key, 'v', { quorum: 3 })).hinted).toEqual([dee])
-    expect(cluster.peer(dee).ringPeer?.hints.waiting()).toEqual([expect.objectContaining({ target: ada, count: 1 })])
+    expect(cluster.peer(dee).ringPeer?.hints.waiting()).toEqual([
+      expect.objectContaining({ target: ada, count: 1 })
+    ])
     cluster.start(ada)
     await cluster.settle()
     await cluster.run(100)
@@ -216,7 +248,11 @@ describe('4.6 Handling Failures: Hinted Handoff', () => {
     const key = keyOwnedBy(cluster, ada, ben, cyd)
     for (const owner of [ada, ben, cyd]) cluster.crash(owner)
     await cluster.run(20_000)
-    expect(await cluster.put(dee, key, 'v', { quorum: 1 })).toMatchObject({ status: 'ok', acknowledged: [dee], hinted: [dee] })
+    expect(await cluster.put(dee, key, 'v', { quorum: 1 })).toMatchObject({
+      status: 'ok',
+      acknowledged: [dee],
+      hinted: [dee]
+    })
     for (const owner of [ada, ben, cyd]) cluster.start(owner)
     await cluster.settle()
     await cluster.run(100)
@@ -230,7 +266,8 @@ describe('4.6 Handling Failures: Hinted Handoff', () => {
     for (const key of keys) await cluster.put(ada, key, key, { quorum: 2 })
     for (const peer of [ada, dee]) cluster.crash(peer)
     await cluster.run(10_000)
-    for (const key of keys) expect((await cluster.get(eve, key, { quorum: 2 })).values).toEqual([key])
+    for (const key of keys)
+      expect((await cluster.get(eve, key, { quorum: 2 })).values).toEqual([key])
   })
 
   test("a fallback replaces a hung node after the coordinator's timeout, within the same request", async () => {
@@ -239,7 +276,10 @@ describe('4.6 Handling Failures: Hinted Handoff', () => {
     cluster.peer(cyd).pause(60_000)
     cluster.peer(ben).pause(60_000)
     const startMs = cluster.time.nowMs
-    expect(await cluster.put(ada, key, 'v', { quorum: 2 })).toMatchObject({ status: 'ok', hinted: [dee] })
+    expect(await cluster.put(ada, key, 'v', { quorum: 2 })).toMatchObject({
+      status: 'ok',
+      hinted: [dee]
+    })
     expect(cluster.time.nowMs - startMs).toBeLessThan(waits.replyMs * 2)
   })
 })

@@ -1,4 +1,7 @@
-/** Dynamo (SOSP 2007), section 4.7 Handling permanent failures: Replica synchronization: one test per claim. */
+/**
+ * Dynamo (SOSP 2007), section 4.7 Handling permanent failures: Replica synchronization: one test
+ * per claim.
+ */
 import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
 import { describe, expect, test } from 'vitest'
 import { encodeUtf8 } from '../../../src/core/codec.ts'
@@ -29,11 +32,14 @@ async function equalCluster(peers: number, keys: readonly string[]): Promise<Clu
 }
 
 /** Messages of anti-entropy from now on, and whom they go to. */
-function exchanged(cluster: Cluster): { readonly from: PeerId; readonly to: PeerId; readonly message: Message }[] {
+function exchanged(
+  cluster: Cluster
+): { readonly from: PeerId; readonly to: PeerId; readonly message: Message }[] {
   const found: { from: PeerId; to: PeerId; message: Message }[] = []
   cluster.observer = {
     sent: (from, to, message) => {
-      if (message.type === 'compare' || message.type === 'compared' || message.type === 'handoff') found.push({ from, to, message })
+      if (message.type === 'compare' || message.type === 'compared' || message.type === 'handoff')
+        found.push({ from, to, message })
     }
   }
   return found
@@ -43,14 +49,24 @@ function exchanged(cluster: Cluster): { readonly from: PeerId; readonly to: Peer
 async function loseHintedWrite(cluster: Cluster, key: string): Promise<void> {
   cluster.crash(cyd)
   await cluster.run(10_000)
-  expect((await cluster.put(ada, key, 'new', { quorum: 3, context: (await cluster.get(ada, key)).context })).hinted).toEqual([dee])
+  expect(
+    (
+      await cluster.put(ada, key, 'new', {
+        quorum: 3,
+        context: (await cluster.get(ada, key)).context
+      })
+    ).hinted
+  ).toEqual([dee])
   cluster.crash(dee)
   cluster.peer(dee).storage.wipe()
   for (const peer of [cyd, dee]) cluster.start(peer)
   await cluster.settle()
 }
 
-function trieOf(keys: readonly string[], hashOf: (key: string) => Uint8Array = key => sha256(encodeUtf8(key))): MerkleTrie {
+function trieOf(
+  keys: readonly string[],
+  hashOf: (key: string) => Uint8Array = key => sha256(encodeUtf8(key))
+): MerkleTrie {
   const trie = new MerkleTrie(16)
   for (const key of keys) trie.set(position(encodeUtf8(key)), hashOf(key))
   return trie
@@ -69,10 +85,15 @@ describe('4.7 Handling permanent failures: Replica synchronization', () => {
   test('a parent stands for its children: where one key differs, so do the nodes above it, and no other branch', () => {
     const keys = keysOf(1000)
     const changed = 'key500'
-    const [a, b] = [trieOf(keys), trieOf(keys, key => sha256(encodeUtf8(key === changed ? 'something else' : key)))]
+    const [a, b] = [
+      trieOf(keys),
+      trieOf(keys, key => sha256(encodeUtf8(key === changed ? 'something else' : key)))
+    ]
     for (const depth of [4, 8, 12]) {
       const differing = Array.from({ length: 2 ** depth }, (_, prefix) => prefix).filter(
-        prefix => a.sum(depth, prefix).high !== b.sum(depth, prefix).high || a.sum(depth, prefix).low !== b.sum(depth, prefix).low
+        prefix =>
+          a.sum(depth, prefix).high !== b.sum(depth, prefix).high ||
+          a.sum(depth, prefix).low !== b.sum(depth, prefix).low
       )
       const [first = 0, second = 0] = position(encodeUtf8(changed))
       expect(differing).toEqual([((first << 8) | second) >>> (16 - depth)])
@@ -83,11 +104,14 @@ describe('4.7 Handling permanent failures: Replica synchronization', () => {
     const keys = keysOf(1000)
     const [a, b] = [trieOf(keys), trieOf(keys.toReversed())]
     const roots = (trie: MerkleTrie): string[] =>
-      Array.from({ length: 16 }, (_, partition) => trie.sum(4, partition)).map(({ high, low, count }) => `${high} ${low} ${count}`)
+      Array.from({ length: 16 }, (_, partition) => trie.sum(4, partition)).map(
+        ({ high, low, count }) => `${high} ${low} ${count}`
+      )
     expect(roots(a)).toEqual(roots(b))
     const entries = (trie: MerkleTrie): string[] => {
       const found: string[] = []
-      for (let partition = 0; partition < 16; partition++) trie.visit(4, partition, (...entry) => found.push(entry.join()) > 0)
+      for (let partition = 0; partition < 16; partition++)
+        trie.visit(4, partition, (...entry) => found.push(entry.join()) > 0)
       return found.toSorted()
     }
     expect(entries(a)).toEqual(entries(b))
@@ -99,7 +123,9 @@ describe('4.7 Handling permanent failures: Replica synchronization', () => {
     const sent = exchanged(cluster)
     await cluster.run(120_000)
     expect(sent.length).toBeGreaterThan(10)
-    expect(new Set(sent.map(({ message }) => message.type))).toEqual(new Set(['compare', 'compared']))
+    expect(new Set(sent.map(({ message }) => message.type))).toEqual(
+      new Set(['compare', 'compared'])
+    )
     for (const { message } of sent) expect(bytesOf(message).length).toBeLessThan(64)
   })
 
@@ -114,7 +140,9 @@ describe('4.7 Handling permanent failures: Replica synchronization', () => {
       // Only what ada and cyd share is looked at here: dee refills its disk at the same time.
       const sent = exchanged(cluster).values()
       await cluster.runUntil(() => cluster.copyValues(cyd, key).join() === 'new')
-      const messages = [...sent].filter(({ from, to }) => from !== dee && to !== dee).map(({ message }) => message)
+      const messages = [...sent]
+        .filter(({ from, to }) => from !== dee && to !== dee)
+        .map(({ message }) => message)
       const bytes = messages.reduce((sum, message) => sum + bytesOf(message).length, 0)
       const records = messages
         .flatMap(message => (message.type === 'handoff' ? message.entries : []))
@@ -124,27 +152,35 @@ describe('4.7 Handling permanent failures: Replica synchronization', () => {
     }
   )
 
-  test('few disk reads are needed: none while nothing differs, and then about one for a key that does', long, async () => {
-    const keys = keysOf(500)
-    const cluster = await equalCluster(4, keys)
-    const key = keyOwnedBy(cluster, ada, ben, cyd)
-    const reads = new Map<PeerId, number>()
-    for (const peer of cluster.peers) {
-      const { storage } = cluster.peer(peer)
-      const count = (): void => void reads.set(peer, (reads.get(peer) ?? 0) + 1)
-      const [read, scan] = [storage.read.bind(storage), storage.scan.bind(storage)]
-      // The scrub reads all rows whether or not replicas differ. It reads copies together with their index rows.
-      storage.read = keys => (keys.some(row => row[0] === prefixes.index[0]) ? undefined : count(), read(keys))
-      storage.scan = range => (range.prefix.length > 1 ? count() : undefined, scan(range))
+  test(
+    'few disk reads are needed: none while nothing differs, and then about one for a key that does',
+    long,
+    async () => {
+      const keys = keysOf(500)
+      const cluster = await equalCluster(4, keys)
+      const key = keyOwnedBy(cluster, ada, ben, cyd)
+      const reads = new Map<PeerId, number>()
+      for (const peer of cluster.peers) {
+        const { storage } = cluster.peer(peer)
+        const count = (): void => void reads.set(peer, (reads.get(peer) ?? 0) + 1)
+        const [read, scan] = [storage.read.bind(storage), storage.scan.bind(storage)]
+        // The scrub reads all rows whether or not replicas differ. It reads copies together with
+        // their index rows.
+        storage.read = keys => (
+          keys.some(row => row[0] === prefixes.index[0]) ? undefined : count(),
+          read(keys)
+        )
+        storage.scan = range => (range.prefix.length > 1 ? count() : undefined, scan(range))
+      }
+      await cluster.run(120_000)
+      expect([...reads]).toEqual([])
+      await loseHintedWrite(cluster, key)
+      reads.clear()
+      await cluster.runUntil(() => cluster.copyValues(cyd, key).join() === 'new')
+      expect(reads.get(cyd) ?? 0).toBeLessThan(10)
+      expect(reads.get(ada) ?? 0).toBeLessThan(10)
     }
-    await cluster.run(120_000)
-    expect([...reads]).toEqual([])
-    await loseHintedWrite(cluster, key)
-    reads.clear()
-    await cluster.runUntil(() => cluster.copyValues(cyd, key).join() === 'new')
-    expect(reads.get(cyd) ?? 0).toBeLessThan(10)
-    expect(reads.get(ada) ?? 0).toBeLessThan(10)
-  })
+  )
 
   test('two nodes compare the key ranges that they host in common, and no others', async () => {
     const keys = keysOf(400)
@@ -152,14 +188,19 @@ describe('4.7 Handling permanent failures: Replica synchronization', () => {
     const key = keyOwnedBy(cluster, ada, ben, cyd)
     const sent = exchanged(cluster)
     await loseHintedWrite(cluster, key)
-    for (let second = 0; second < 300 && divergences(cluster, keys).length > 0; second++) await cluster.run(1000)
+    for (let second = 0; second < 300 && divergences(cluster, keys).length > 0; second++)
+      await cluster.run(1000)
     const ring = cluster.peer(ada).ringPeer?.ring()
     if (ring === undefined) throw new Error('ada runs')
     const below = sent.flatMap(({ from, to, message }) =>
       message.type === 'compare'
         ? message.prefixes
             .filter(({ depth }) => depth >= 4)
-            .map(({ depth, prefix }) => ({ from, to, partition: Math.floor(prefix / 2 ** (depth - 4)) }))
+            .map(({ depth, prefix }) => ({
+              from,
+              to,
+              partition: Math.floor(prefix / 2 ** (depth - 4))
+            }))
         : []
     )
     expect(below.length).toBeGreaterThan(0)
@@ -170,7 +211,8 @@ describe('4.7 Handling permanent failures: Replica synchronization', () => {
     for (const { from, to, message } of sent) {
       if (message.type !== 'handoff') continue
       for (const { key: given } of message.entries)
-        for (const peer of [from, to]) expect(ring.isOwner(peer, partitionOfKey(ring, given))).toBe(true)
+        for (const peer of [from, to])
+          expect(ring.isOwner(peer, partitionOfKey(ring, given))).toBe(true)
     }
   })
 
@@ -182,6 +224,8 @@ describe('4.7 Handling permanent failures: Replica synchronization', () => {
     const sent = exchanged(cluster)
     await cluster.run(120_000)
     expect(divergences(cluster, keys)).toEqual([])
-    expect(sent.flatMap(({ message }) => (message.type === 'compared' ? message.nodes : []))).toEqual([])
+    expect(
+      sent.flatMap(({ message }) => (message.type === 'compared' ? message.nodes : []))
+    ).toEqual([])
   })
 })

@@ -34,14 +34,23 @@ describe('4.8.1 Ring Membership', () => {
   })
 
   test('membership changes form a history, as nodes can be removed and added back: the latest counts, in whatever order they are heard of', async () => {
-    const cluster = await clusterOf(3, { profile: index => ({ durable: index < 2 }), evictAfterMs: 20_000 })
+    const cluster = await clusterOf(3, {
+      profile: index => ({ durable: index < 2 }),
+      evictAfterMs: 20_000
+    })
     const incarnations: number[] = []
     for (let round = 0; round < 3; round++) {
       incarnations.push(cluster.peer(ada).ringPeer?.view.get(cyd)?.incarnation ?? 0)
       cluster.crash(cyd)
-      expect(await cluster.runUntil(() => cluster.peer(ada).ringPeer?.view.get(cyd)?.status === 'evicted')).toBe(true)
+      expect(
+        await cluster.runUntil(
+          () => cluster.peer(ada).ringPeer?.view.get(cyd)?.status === 'evicted'
+        )
+      ).toBe(true)
       cluster.start(cyd)
-      expect(await cluster.runUntil(() => cluster.peer(ada).ringPeer?.view.get(cyd)?.status === 'up')).toBe(true)
+      expect(
+        await cluster.runUntil(() => cluster.peer(ada).ringPeer?.view.get(cyd)?.status === 'up')
+      ).toBe(true)
       await cluster.settle()
     }
     expect(incarnations).toEqual(incarnations.toSorted((a, b) => a - b))
@@ -50,7 +59,9 @@ describe('4.8.1 Ring Membership', () => {
     const record = cluster.peer(ada).ringPeer?.view.get(cyd)
     if (record === undefined) throw new Error('cyd is a member')
     const older = history.map(each => ({ ...record, ...each }))
-    const views = [older, older.toReversed()].map(order => order.reduce((view, each) => mergeMember(view, each).view, emptyView))
+    const views = [older, older.toReversed()].map(order =>
+      order.reduce((view, each) => mergeMember(view, each).view, emptyView)
+    )
     expect(new Set(views.map(({ digest }) => digest)).size).toBe(1)
     expect(views[0]?.get(cyd)?.incarnation).toBe(incarnations[2])
   })
@@ -60,10 +71,14 @@ describe('4.8.1 Ring Membership', () => {
     cluster.add()
     await cluster.settle()
     const rings = cluster.peers.map(peer => cluster.peer(peer).ringPeer?.ring())
-    for (let partition = 0; partition < 16; partition++) expect(new Set(rings.map(ring => ring?.owners(partition).join())).size).toBe(1)
+    for (let partition = 0; partition < 16; partition++)
+      expect(new Set(rings.map(ring => ring?.owners(partition).join())).size).toBe(1)
     for (let key = 0; key < 20; key++) {
       const hops: string[] = []
-      cluster.observer = { sent: (_from, to, message) => (message.type === 'forward-put' ? void hops.push(to) : undefined) }
+      cluster.observer = {
+        sent: (_from, to, message) =>
+          message.type === 'forward-put' ? void hops.push(to) : undefined
+      }
       for (const caller of cluster.peers) {
         hops.length = 0
         await cluster.put(caller, `key-${key}`, 'v', { quorum: 1 })
@@ -97,7 +112,9 @@ describe('4.8.1 Ring Membership', () => {
     }
     await cluster.run(membershipMs.exchange * 40)
     for (const peer of cluster.peers)
-      expect([...(contacts.get(peer) ?? [])].sort()).toEqual(cluster.peers.filter(other => other !== peer).sort())
+      expect([...(contacts.get(peer) ?? [])].sort()).toEqual(
+        cluster.peers.filter(other => other !== peer).sort()
+      )
   })
 })
 
@@ -117,7 +134,9 @@ describe('4.8.2 External Discovery', () => {
     await cluster.run(30_000)
     expect(cluster.peer(fourth).ringPeer?.view.get(fifth)?.peerId).toBe(fifth)
     expect(cluster.peer(fifth).ringPeer?.view.get(fourth)?.peerId).toBe(fourth)
-    expect(cluster.peer(fourth).ringPeer?.ring().digest).toBe(cluster.peer(fifth).ringPeer?.ring().digest)
+    expect(cluster.peer(fourth).ringPeer?.ring().digest).toBe(
+      cluster.peer(fifth).ringPeer?.ring().digest
+    )
     cluster.heal()
     expect(await cluster.settle()).toBe(true)
     expect(cluster.network.isConnected(fourth, fifth)).toBe(true)
@@ -126,12 +145,15 @@ describe('4.8.2 External Discovery', () => {
   test('seeds are fully functional nodes of the ring, and nothing more: the ring goes on, and takes in newcomers, without the seeds', async () => {
     const cluster = await clusterOf(4)
     const entrances = cluster.peers.slice(0, 1)
-    for (const seed of entrances) expect(cluster.peer(cyd).ringPeer?.ring().partitionsOf(seed).length).toBeGreaterThan(0)
+    for (const seed of entrances)
+      expect(cluster.peer(cyd).ringPeer?.ring().partitionsOf(seed).length).toBeGreaterThan(0)
     cluster.crash(ada)
     await cluster.run(10_000)
     expect((await cluster.put(dee, 'k', 'v')).status).toBe('ok')
     const newcomer = cluster.add()
-    expect(await cluster.runUntil(() => cluster.peer(newcomer).ringPeer?.status === 'up')).toBe(true)
+    expect(await cluster.runUntil(() => cluster.peer(newcomer).ringPeer?.status === 'up')).toBe(
+      true
+    )
     expect((await cluster.get(newcomer, 'k')).values).toEqual(['v'])
   })
 })
@@ -148,12 +170,17 @@ describe('4.8.3 Failure Detection', () => {
 
   test('A uses alternate nodes for what B would serve, and checks on B until it is back', async () => {
     const cluster = await clusterOf(4)
-    const key = cluster.keyWhere(owners => owners.includes(ada) && owners.includes(ben) && !owners.includes(dee))
+    const key = cluster.keyWhere(
+      owners => owners.includes(ada) && owners.includes(ben) && !owners.includes(dee)
+    )
     cluster.peer(ben).pause(10_000)
     await cluster.put(ada, key, 'v', { quorum: 3 })
     await cluster.runUntil(() => cluster.peer(ada).ringPeer?.opinion(ben) === 'suspect', 1000)
     const startMs = cluster.time.nowMs
-    expect(await cluster.put(ada, key, 'w', { quorum: 3 })).toMatchObject({ status: 'ok', hinted: [dee] })
+    expect(await cluster.put(ada, key, 'w', { quorum: 3 })).toMatchObject({
+      status: 'ok',
+      hinted: [dee]
+    })
     expect(cluster.time.nowMs - startMs).toBeLessThan(200)
     await cluster.run(20_000)
     expect(cluster.peer(ada).ringPeer?.opinion(ben)).toBe('reachable')
@@ -164,7 +191,11 @@ describe('4.8.3 Failure Detection', () => {
     const cluster = await clusterOf(4)
     cluster.peer(ben).pause(60_000)
     const startMs = cluster.time.nowMs
-    for (let request = 0; request < 1000 && cluster.peer(ada).ringPeer?.opinion(ben) !== 'suspect'; request++)
+    for (
+      let request = 0;
+      request < 1000 && cluster.peer(ada).ringPeer?.opinion(ben) !== 'suspect';
+      request++
+    )
       await cluster.get(ada, `k${request}`, { quorum: 2 })
     expect(cluster.peer(ada).ringPeer?.opinion(ben)).toBe('suspect')
     expect(cluster.time.nowMs - startMs).toBeLessThan(3000)
@@ -175,7 +206,8 @@ describe('4.8.3 Failure Detection', () => {
     await cluster.run(10_000)
     const sent: string[] = []
     cluster.observer = {
-      sent: (_from, _to, message) => void sent.push(message.type === 'ping' && message.timeMs > 0 ? 'time' : message.type)
+      sent: (_from, _to, message) =>
+        void sent.push(message.type === 'ping' && message.timeMs > 0 ? 'time' : message.type)
     }
     await cluster.run(600_000)
     expect(sent.filter(type => type === 'ping')).toEqual([])

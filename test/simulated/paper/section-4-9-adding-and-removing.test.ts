@@ -22,8 +22,14 @@ function ownersOf(cluster: Cluster): ReadonlyMap<string, readonly PeerId[]> {
 }
 
 /** Keys that `peer` owns and did not own before. */
-function gainedBy(peer: PeerId, before: ReadonlyMap<string, readonly PeerId[]>, cluster: Cluster): readonly string[] {
-  return keys.filter(key => cluster.owners(key).includes(peer) && before.get(key)?.includes(peer) !== true)
+function gainedBy(
+  peer: PeerId,
+  before: ReadonlyMap<string, readonly PeerId[]>,
+  cluster: Cluster
+): readonly string[] {
+  return keys.filter(
+    key => cluster.owners(key).includes(peer) && before.get(key)?.includes(peer) !== true
+  )
 }
 
 async function join(cluster: Cluster): Promise<PeerId> {
@@ -50,7 +56,11 @@ describe('4.9 Adding/Removing Storage Nodes', () => {
     const gained = after.partitionsOf(newcomer)
     const runs = gained.filter(partition => !gained.includes((partition + 1) % 64)).length
     expect(runs).toBeGreaterThan(8)
-    const givers = new Set(gained.flatMap(partition => before.owners(partition).filter(owner => !after.isOwner(owner, partition))))
+    const givers = new Set(
+      gained.flatMap(partition =>
+        before.owners(partition).filter(owner => !after.isOwner(owner, partition))
+      )
+    )
     expect(givers.size).toBeGreaterThanOrEqual(5)
   })
 
@@ -75,9 +85,13 @@ describe('4.9 Adding/Removing Storage Nodes', () => {
       }
     }
     const newcomer = await join(cluster)
-    const moved = keys.filter(key => !before.get(key)?.every(owner => cluster.owners(key).includes(owner)))
+    const moved = keys.filter(
+      key => !before.get(key)?.every(owner => cluster.owners(key).includes(owner))
+    )
     expect(sentTo.get(newcomer)?.size).toBe(gainedBy(newcomer, before, cluster).length)
-    expect(new Set([...sentTo.values()].flatMap(found => [...found])).size).toBeLessThanOrEqual(moved.length)
+    expect(new Set([...sentTo.values()].flatMap(found => [...found])).size).toBeLessThanOrEqual(
+      moved.length
+    )
     expect(moved.length).toBeLessThan(keys.length)
   })
 
@@ -106,7 +120,8 @@ describe('4.9 Adding/Removing Storage Nodes', () => {
     expect(cluster.keys(cyd)).toEqual([])
     const lost = keys.filter(key => before.get(key)?.includes(cyd) === true)
     expect(lost.length).toBeGreaterThan(80)
-    for (const key of keys) expect((await cluster.get(ada, key, { quorum: 3 })).values).toEqual([`value of ${key}`])
+    for (const key of keys)
+      expect((await cluster.get(ada, key, { quorum: 3 })).values).toEqual([`value of ${key}`])
     expect(await cluster.runUntil(() => divergences(cluster, keys).length === 0)).toBe(true)
   })
 
@@ -115,7 +130,8 @@ describe('4.9 Adding/Removing Storage Nodes', () => {
     const before = ownersOf(cluster)
     await leave(cluster, await join(cluster))
     expect(ownersOf(cluster)).toEqual(before)
-    for (const key of keys) expect(holders(cluster, key)).toEqual([...(before.get(key) ?? [])].sort())
+    for (const key of keys)
+      expect(holders(cluster, key)).toEqual([...(before.get(key) ?? [])].sort())
   })
 
   test('requests go on while nodes are added and removed', async () => {

@@ -59,7 +59,11 @@ describe('6 Patterns of use', () => {
     cluster.heal()
     await cluster.settle()
     const { siblings } = await recordAt(cluster, cyd, 'session')
-    const dated = siblings.map(({ wallTime, dot, value }) => ({ hybridTime: wallTime, dot: formatDot(dot), value }))
+    const dated = siblings.map(({ wallTime, dot, value }) => ({
+      hybridTime: wallTime,
+      dot: formatDot(dot),
+      value
+    }))
     expect(dated).toHaveLength(2)
     expect(lastWritten(dated)?.value).toEqual(encodeUtf8('of a clock that is ahead'))
   })
@@ -68,8 +72,16 @@ describe('6 Patterns of use', () => {
     const cluster = await clusterOf(3)
     let { context } = await cluster.put(ada, 'product', 'v0', { quorum: 3 })
     for (let version = 1; version <= 10; version++) {
-      ;({ context } = await cluster.put(cluster.peers[version % 3] ?? ada, 'product', `v${version}`, { quorum: 3, context }))
-      for (const reader of cluster.peers) expect((await cluster.get(reader, 'product', { quorum: 1 })).values).toEqual([`v${version}`])
+      ;({ context } = await cluster.put(
+        cluster.peers[version % 3] ?? ada,
+        'product',
+        `v${version}`,
+        { quorum: 3, context }
+      ))
+      for (const reader of cluster.peers)
+        expect((await cluster.get(reader, 'product', { quorum: 1 })).values).toEqual([
+          `v${version}`
+        ])
     }
     for (const peer of [ada, ben]) cluster.crash(peer)
     await cluster.run(10_000)
@@ -153,21 +165,33 @@ describe('6.1 Balancing Performance and Durability', () => {
     const tookMs = await timed(cluster, () => cluster.put(ada, 'k', 'v', { quorum: 2 }))
     for (const peer of cluster.peers) cluster.crash(peer, 'lost')
     expect(tookMs).toBeGreaterThan(200)
-    expect(cluster.peers.filter(peer => cluster.copyValues(peer, 'k').includes('v')).length).toBeGreaterThanOrEqual(2)
+    expect(
+      cluster.peers.filter(peer => cluster.copyValues(peer, 'k').includes('v')).length
+    ).toBeGreaterThanOrEqual(2)
   })
 })
 
 describe('6.2 Ensuring Uniform Load distribution', () => {
-  const peersOf = (count: number, seed: number): string[] => Array.from({ length: count }, (_, index) => `${seed}.${index}`)
+  const peersOf = (count: number, seed: number): string[] =>
+    Array.from({ length: count }, (_, index) => `${seed}.${index}`)
   const membersOf = (peers: readonly string[]): RingMember[] =>
     peers.map(peer => ({ peerId: peer as PeerId, weight: 1, durable: true, zone: undefined }))
   const efficiency = (loads: readonly number[]): number => mean(loads) / Math.max(...loads)
-  const named = (owners: readonly (readonly number[])[]): number[] => [...loadsOf(owners.map(row => row.map(String))).values()]
+  const named = (owners: readonly (readonly number[])[]): number[] => [
+    ...loadsOf(owners.map(row => row.map(String))).values()
+  ]
 
-  /** The share of nodes whose requests deviate from the mean by more than 15 %, for requests to `popularKeys` keys. */
+  /**
+   * The share of nodes whose requests deviate from the mean by more than 15 %, for requests to
+   * `popularKeys` keys.
+   */
   function imbalance(popularKeys: number): number {
     const shares = [1, 2, 3].map(seed => {
-      const ring = createRing(membersOf(peersOf(30, seed)), { cluster: 'paper', partitions: 1024, replicas: 3 })
+      const ring = createRing(membersOf(peersOf(30, seed)), {
+        cluster: 'paper',
+        partitions: 1024,
+        replicas: 3
+      })
       const random = prng(`requests ${seed}`)
       const loads = new Map<PeerId, number>(ring.members.map(({ peerId }) => [peerId, 0]))
       for (let key = 0; key < popularKeys; key++) {
@@ -209,14 +233,27 @@ describe('6.2 Ensuring Uniform Load distribution', () => {
   )
 
   test('strategies 2 and 3 decouple partitioning from placement: whoever comes or goes, a key stays in its partition', () => {
-    const rings = [5, 6, 30].map(count => createRing(membersOf(peersOf(count, 1)), { cluster: 'paper', partitions: 1024, replicas: 3 }))
-    for (let key = 0; key < 200; key++) expect(new Set(rings.map(ring => partitionOfKey(ring, encodeUtf8(`key-${key}`)))).size).toBe(1)
+    const rings = [5, 6, 30].map(count =>
+      createRing(membersOf(peersOf(count, 1)), { cluster: 'paper', partitions: 1024, replicas: 3 })
+    )
+    for (let key = 0; key < 200; key++)
+      expect(new Set(rings.map(ring => partitionOfKey(ring, encodeUtf8(`key-${key}`)))).size).toBe(
+        1
+      )
   })
 
   test('strategy 3 keeps Q/S partitions for each node through joins and leaves, here without the coordination that the paper needs', () => {
     for (const count of [10, 11, 12, 11, 10, 9]) {
-      const ring = createRing(membersOf(peersOf(count, 7)), { cluster: 'paper', partitions: 1024, replicas: 3 })
-      const again = createRing(membersOf(peersOf(count, 7).toReversed()), { cluster: 'paper', partitions: 1024, replicas: 3 })
+      const ring = createRing(membersOf(peersOf(count, 7)), {
+        cluster: 'paper',
+        partitions: 1024,
+        replicas: 3
+      })
+      const again = createRing(membersOf(peersOf(count, 7).toReversed()), {
+        cluster: 'paper',
+        partitions: 1024,
+        replicas: 3
+      })
       const loads = ring.members.map(({ peerId }) => ring.partitionsOf(peerId).length)
       expect(efficiency(loads)).toBeGreaterThan(0.93)
       expect(again.digest).toBe(ring.digest)
@@ -250,7 +287,8 @@ describe('6.3 Divergent Versions: When and How Many?', () => {
     const { context } = await cluster.put(ada, 'cart', 'v', { quorum: 3 })
     cluster.partition([ada, ben], [cyd, dee])
     await cluster.run(20_000)
-    for (const peer of [ada, cyd]) await cluster.put(peer, 'cart', `of ${peer}`, { context, quorum: 1 })
+    for (const peer of [ada, cyd])
+      await cluster.put(peer, 'cart', `of ${peer}`, { context, quorum: 1 })
     cluster.heal()
     await cluster.settle()
     expect((await cluster.get(ben, 'cart', { quorum: 3 })).values).toEqual(['of ada', 'of cyd'])
@@ -262,7 +300,13 @@ describe('6.3 Divergent Versions: When and How Many?', () => {
       const { context } = await cluster.put(ada, 'cart', 'v', { quorum: 3 })
       let open = writers
       for (let writer = 0; writer < writers; writer++)
-        cluster.startPut(cluster.peers[writer % 6] ?? ada, 'cart', `of ${writer}`, { context }, () => void (open -= 1))
+        cluster.startPut(
+          cluster.peers[writer % 6] ?? ada,
+          'cart',
+          `of ${writer}`,
+          { context },
+          () => void (open -= 1)
+        )
       await cluster.runUntil(() => open === 0)
       return (await cluster.get(ben, 'cart', { quorum: 3 })).values.length
     }
@@ -271,7 +315,10 @@ describe('6.3 Divergent Versions: When and How Many?', () => {
 })
 
 describe('6.4 Client-driven or Server-driven Coordination', () => {
-  /** Five peers that store, and fay, a client: she takes part in the ring's membership and stores nothing. */
+  /**
+   * Five peers that store, and fay, a client: she takes part in the ring's membership and stores
+   * nothing.
+   */
   const withClient = (): Promise<Cluster> =>
     clusterOf(6, {
       profile: index => ({ weight: index === 5 ? 0 : 1 }),
@@ -283,7 +330,9 @@ describe('6.4 Client-driven or Server-driven Coordination', () => {
   test('a client determines by itself which nodes form the preference list of any key, and is in none', async () => {
     const cluster = await withClient()
     for (let key = 0; key < 50; key++) {
-      expect(cluster.preferenceList(`key-${key}`, fay)).toEqual(cluster.preferenceList(`key-${key}`, ada))
+      expect(cluster.preferenceList(`key-${key}`, fay)).toEqual(
+        cluster.preferenceList(`key-${key}`, ada)
+      )
       expect(cluster.preferenceList(`key-${key}`, fay)).not.toContain(fay)
     }
   })
@@ -292,17 +341,25 @@ describe('6.4 Client-driven or Server-driven Coordination', () => {
     const cluster = await withClient()
     await cluster.put(ada, 'k', 'v', { quorum: 3 })
     const senders = new Set<PeerId>()
-    cluster.observer = { sent: (from, _to, message) => (message.type === 'fetch' ? senders.add(from) : undefined) }
-    expect(await timed(cluster, () => cluster.get(fay, 'k', { quorum: 2 }))).toBeLessThan(roundTripMs * 1.5)
+    cluster.observer = {
+      sent: (from, _to, message) => (message.type === 'fetch' ? senders.add(from) : undefined)
+    }
+    expect(await timed(cluster, () => cluster.get(fay, 'k', { quorum: 2 }))).toBeLessThan(
+      roundTripMs * 1.5
+    )
     expect([...senders]).toEqual([fay])
   })
 
   test('writes are forwarded to a node of the preference list, which costs a hop that a writer on the list does not pay', async () => {
     const cluster = await withClient()
     const key = keyOwnedBy(cluster, ada, ben, cyd)
-    const byOwner = await timed(cluster, async () => expect((await cluster.put(ada, key, 'v', { quorum: 2 })).coordinator).toBe(ada))
+    const byOwner = await timed(cluster, async () =>
+      expect((await cluster.put(ada, key, 'v', { quorum: 2 })).coordinator).toBe(ada)
+    )
     const byClient = await timed(cluster, async () =>
-      expect([ada, ben, cyd]).toContain((await cluster.put(fay, key, 'w', { quorum: 2 })).coordinator)
+      expect([ada, ben, cyd]).toContain(
+        (await cluster.put(fay, key, 'w', { quorum: 2 })).coordinator
+      )
     )
     expect(byClient - byOwner).toBeGreaterThan(roundTripMs * 0.8)
     expect(byClient - byOwner).toBeLessThan(roundTripMs * 1.5)
@@ -310,7 +367,10 @@ describe('6.4 Client-driven or Server-driven Coordination', () => {
   })
 
   test('no load balancer is needed: the near uniform assignment of keys spreads the coordination of what one client writes', async () => {
-    const cluster = await clusterOf(6, { partitions: 1024, profile: index => ({ weight: index === 5 ? 0 : 1 }) })
+    const cluster = await clusterOf(6, {
+      partitions: 1024,
+      profile: index => ({ weight: index === 5 ? 0 : 1 })
+    })
     const coordinated = new Map<PeerId, number>()
     for (let key = 0; key < 500; key++) {
       const { coordinator = fay } = await cluster.put(fay, `key-${key}`, 'v', { quorum: 1 })
@@ -335,7 +395,9 @@ describe('6.4 Client-driven or Server-driven Coordination', () => {
     const { context } = await cluster.get(fay, 'k')
     expect((await cluster.put(fay, 'k', 'w', { context })).status).toBe('ok')
     await cluster.run(membershipMs.exchange * 3)
-    expect(cluster.peer(fay).ringPeer?.ring().digest).toBe(cluster.peer(ada).ringPeer?.ring().digest)
+    expect(cluster.peer(fay).ringPeer?.ring().digest).toBe(
+      cluster.peer(ada).ringPeer?.ring().digest
+    )
   })
 })
 
@@ -353,66 +415,89 @@ describe('6.5 Balancing background vs. foreground tasks', () => {
     return cluster
   }
 
-  test('replica synchronization and handoff use a lane of their own, with its own flow control; nothing else does', long, async () => {
-    const cluster = await loadedCluster()
-    const lanes = new Map<string, Set<string>>()
-    cluster.observer = {
-      sent: (from, to, { type }, lane) => {
-        if (from !== to) lanes.set(type, (lanes.get(type) ?? new Set()).add(lane))
+  test(
+    'replica synchronization and handoff use a lane of their own, with its own flow control; nothing else does',
+    long,
+    async () => {
+      const cluster = await loadedCluster()
+      const lanes = new Map<string, Set<string>>()
+      cluster.observer = {
+        sent: (from, to, { type }, lane) => {
+          if (from !== to) lanes.set(type, (lanes.get(type) ?? new Set()).add(lane))
+        }
+      }
+      cluster.crash(dee)
+      cluster.peer(dee).storage.wipe()
+      cluster.start(dee)
+      cluster.add()
+      for (let request = 0; request < 50; request++) {
+        await cluster.put(ada, `key-${request}`, 'v')
+        await cluster.get(ben, `key-${request}`)
+      }
+      await cluster.settle()
+      await cluster.run(60_000)
+      for (const type of ['handoff', 'compare', 'fetch', 'replicate'])
+        expect([...lanes.keys()]).toContain(type)
+      for (const [type, used] of lanes) {
+        // Small read repairs use the request lane.
+        if (background.has(type))
+          expect([type, ...used].filter(each => type !== 'handoff' || each !== 'request')).toEqual([
+            type,
+            'bulk'
+          ])
+        if (
+          ['fetch', 'fetched', 'replicate', 'replicated', 'forward-put', 'put-result'].includes(
+            type
+          )
+        )
+          expect([type, ...used]).toEqual([type, 'request'])
       }
     }
-    cluster.crash(dee)
-    cluster.peer(dee).storage.wipe()
-    cluster.start(dee)
-    cluster.add()
-    for (let request = 0; request < 50; request++) {
-      await cluster.put(ada, `key-${request}`, 'v')
-      await cluster.get(ben, `key-${request}`)
-    }
-    await cluster.settle()
-    await cluster.run(60_000)
-    for (const type of ['handoff', 'compare', 'fetch', 'replicate']) expect([...lanes.keys()]).toContain(type)
-    for (const [type, used] of lanes) {
-      // Small read repairs use the request lane.
-      if (background.has(type)) expect([type, ...used].filter(each => type !== 'handoff' || each !== 'request')).toEqual([type, 'bulk'])
-      if (['fetch', 'fetched', 'replicate', 'replicated', 'forward-put', 'put-result'].includes(type))
-        expect([type, ...used]).toEqual([type, 'request'])
-    }
-  })
+  )
 
-  test('a background task has a few bounded slices in flight to each node, and takes the next when one is done', long, async () => {
-    const cluster = await loadedCluster()
-    const underWay = new Map<string, number>()
-    const most = { slices: 0, entries: 0, bytes: 0 }
-    cluster.observer = {
-      sent: (from, to, message) => {
-        if (message.type === 'handed-off') underWay.set(`${to}/${from}`, (underWay.get(`${to}/${from}`) ?? 0) - 1)
-        if (message.type !== 'handoff') return
-        const link = `${from}/${to}`
-        underWay.set(link, (underWay.get(link) ?? 0) + 1)
-        most.slices = Math.max(most.slices, underWay.get(link) ?? 0)
-        most.entries = Math.max(most.entries, message.entries.length)
-        const bytes = message.entries.reduce((sum, { key, record }) => sum + key.length + valueBytes(record), 0)
-        most.bytes = Math.max(most.bytes, bytes)
+  test(
+    'a background task has a few bounded slices in flight to each node, and takes the next when one is done',
+    long,
+    async () => {
+      const cluster = await loadedCluster()
+      const underWay = new Map<string, number>()
+      const most = { slices: 0, entries: 0, bytes: 0 }
+      cluster.observer = {
+        sent: (from, to, message) => {
+          if (message.type === 'handed-off')
+            underWay.set(`${to}/${from}`, (underWay.get(`${to}/${from}`) ?? 0) - 1)
+          if (message.type !== 'handoff') return
+          const link = `${from}/${to}`
+          underWay.set(link, (underWay.get(link) ?? 0) + 1)
+          most.slices = Math.max(most.slices, underWay.get(link) ?? 0)
+          most.entries = Math.max(most.entries, message.entries.length)
+          const bytes = message.entries.reduce(
+            (sum, { key, record }) => sum + key.length + valueBytes(record),
+            0
+          )
+          most.bytes = Math.max(most.bytes, bytes)
+        }
       }
+      cluster.add()
+      await cluster.settle()
+      expect(most.slices).toBeLessThanOrEqual(transferSlicesMax)
+      expect(most.entries).toBeLessThanOrEqual(transferPageRows)
+      expect(most.entries).toBeGreaterThan(10)
+      expect(most.bytes).toBeLessThanOrEqual(handoffBytesMax)
     }
-    cluster.add()
-    await cluster.settle()
-    expect(most.slices).toBeLessThanOrEqual(transferSlicesMax)
-    expect(most.entries).toBeLessThanOrEqual(transferPageRows)
-    expect(most.entries).toBeGreaterThan(10)
-    expect(most.bytes).toBeLessThanOrEqual(handoffBytesMax)
-  })
+  )
 
   test(
     'an admission controller gives background tasks less while foreground operations are slow, and more again when they are not; they still end',
     long,
     async () => {
       const cluster = await loadedCluster()
-      const rate = (peer: PeerId): number => cluster.peer(peer).ringPeer?.admission.recordsPerSecond ?? Number.NaN
+      const rate = (peer: PeerId): number =>
+        cluster.peer(peer).ringPeer?.admission.recordsPerSecond ?? Number.NaN
       const atWork = async (rounds: number): Promise<void> => {
         for (let round = 0; round < rounds; round++) {
-          for (const peer of [ada, ben, cyd, dee]) cluster.startPut(peer, `key-${round}`, 'v', { quorum: 2 }, () => undefined)
+          for (const peer of [ada, ben, cyd, dee])
+            cluster.startPut(peer, `key-${round}`, 'v', { quorum: 2 }, () => undefined)
           await cluster.run(100)
         }
       }
@@ -430,7 +515,8 @@ describe('6.5 Balancing background vs. foreground tasks', () => {
       await atWork(10)
       const recovering = givers.map(rate)
       await atWork(20)
-      for (const [number, peer] of givers.entries()) expect(rate(peer)).toBeGreaterThanOrEqual(recovering[number] ?? 0)
+      for (const [number, peer] of givers.entries())
+        expect(rate(peer)).toBeGreaterThanOrEqual(recovering[number] ?? 0)
       await cluster.run(10_000)
       await cluster.put(ada, 'key-0', 'v')
       expect(Math.max(...givers.map(rate))).toBe(backgroundRecordsPerSecondMax)
@@ -444,7 +530,10 @@ describe('6.5 Balancing background vs. foreground tasks', () => {
       const cluster = await loadedCluster()
       const rows = cluster.keys(dee).length
       let most = 0
-      cluster.observer = { becameDurable: peer => (peer === dee ? void (most = Math.max(most, cluster.hintCount(dee))) : undefined) }
+      cluster.observer = {
+        becameDurable: peer =>
+          peer === dee ? void (most = Math.max(most, cluster.hintCount(dee))) : undefined
+      }
       cluster.peer(dee).leave()
       expect(await cluster.runUntil(() => cluster.departed.has(dee))).toBe(true)
       expect(rows * 3).toBeGreaterThan(transferHintsMax * 3)
@@ -454,22 +543,27 @@ describe('6.5 Balancing background vs. foreground tasks', () => {
     }
   )
 
-  // Virtual disks do not slow each other down, so this shows that no request waits behind background work by the protocol's own doing.
-  test('regular puts and gets are not affected significantly while everything moves', long, async () => {
-    const cluster = await loadedCluster()
-    const worst = async (): Promise<number> => {
-      const latencies: number[] = []
-      for (let request = 0; request < 60; request++) {
-        latencies.push(await timed(cluster, () => cluster.get(ada, `key-${request * 7}`)))
-        latencies.push(await timed(cluster, () => cluster.put(ben, `other-${request}`, 'v')))
+  // Virtual disks do not slow each other down, so this shows that no request waits behind
+  // background work by the protocol's own doing.
+  test(
+    'regular puts and gets are not affected significantly while everything moves',
+    long,
+    async () => {
+      const cluster = await loadedCluster()
+      const worst = async (): Promise<number> => {
+        const latencies: number[] = []
+        for (let request = 0; request < 60; request++) {
+          latencies.push(await timed(cluster, () => cluster.get(ada, `key-${request * 7}`)))
+          latencies.push(await timed(cluster, () => cluster.put(ben, `other-${request}`, 'v')))
+        }
+        return Math.max(...latencies)
       }
-      return Math.max(...latencies)
+      const idleMs = await worst()
+      const newcomer = cluster.add()
+      await cluster.runUntil(() => cluster.keys(newcomer).length > 0)
+      const busyMs = await worst()
+      expect(cluster.peer(newcomer).ringPeer?.status).toBeDefined()
+      expect(busyMs).toBeLessThan(idleMs * 1.5 + 5)
     }
-    const idleMs = await worst()
-    const newcomer = cluster.add()
-    await cluster.runUntil(() => cluster.keys(newcomer).length > 0)
-    const busyMs = await worst()
-    expect(cluster.peer(newcomer).ringPeer?.status).toBeDefined()
-    expect(busyMs).toBeLessThan(idleMs * 1.5 + 5)
-  })
+  )
 })

@@ -82,13 +82,14 @@ export const absenceBugs: readonly PlantedBug[] = [
     name: 'servers-forgotten-for-a-newcomer',
     breaks: 'a device takes a new server of its own cluster for a rebuilt cluster',
     file: 'protocol/membership/recognition.ts',
-    find: ' || servers.some(server => this.parts.membership.view.get(server) !== undefined)',
-    replace: ' || servers.length === 0',
+    find: '=\n      serving.length === 0 ||\n      servers.some(server => this.parts.membership.view.get(server) !== undefined)',
+    replace: '= serving.length === 0 || servers.length === 0',
     foundBy: rebuilt
   },
   {
     name: 'dead-servers-from-a-device',
-    breaks: 'a device of the new cluster learns the lost servers again from one that has not met the new ones',
+    breaks:
+      'a device of the new cluster learns the lost servers again from one that has not met the new ones',
     file: 'protocol/membership/recognition.ts',
     find: 'this.#mayTake(from, message.records)',
     replace: 'this.#mayTake(from, [])',

@@ -11,8 +11,8 @@ export const accessBugs: readonly PlantedBug[] = [
     name: 'room-grant-covers-keys',
     breaks: 'a grant for a room stores data',
     file: 'core/members/grants.ts',
-    find: '.filter(grant => !isForRooms(grant))',
-    replace: '',
+    find: 'key)].filter(\n    grant => !isForRooms(grant)\n  )',
+    replace: 'key)]',
     foundBy: scope
   },
   {
@@ -43,8 +43,8 @@ export const accessBugs: readonly PlantedBug[] = [
     name: 'cutoff-not-checked-in-hello',
     breaks: 'a device is let in with a ticket that was ended',
     file: 'protocol/access/gate.ts',
-    find: 'if (this.parts.cutoffs.ends(peer, terms)) return { code',
-    replace: 'if (terms.issuedMs < 0) return { code',
+    find: '(this.parts.cutoffs.ends(peer, terms))\n     ',
+    replace: '(terms.issuedMs < 0)',
     foundBy: cutoffs
   },
   {
@@ -83,8 +83,8 @@ export const accessBugs: readonly PlantedBug[] = [
     name: 'watches-outlive-their-grant',
     breaks: 'a list stays on the screen, without an error, after its grant was taken back',
     file: 'store/service/start.ts',
-    find: 'if (readsLess) for',
-    replace: 'if (readsLess && ticket.length === 0) for',
+    find: '(readsLess)',
+    replace: '(readsLess && ticket.length === 0)',
     foundBy: cutoffs
   },
   {

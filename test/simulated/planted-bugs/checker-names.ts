@@ -66,5 +66,9 @@ const checkers: readonly (readonly [pattern: RegExp, name: string])[] = [
 
 /** Names of all checkers that `problems` came from, each once. */
 export function checkersOf(problems: readonly string[]): readonly string[] {
-  return [...new Set(problems.map(problem => checkers.find(([pattern]) => pattern.test(problem))?.[1] ?? problem))]
+  return [
+    ...new Set(
+      problems.map(problem => checkers.find(([pattern]) => pattern.test(problem))?.[1] ?? problem)
+    )
+  ]
 }

@@ -33,8 +33,8 @@ export const editBugs: readonly PlantedBug[] = [
     name: 'edit-replaces-unseen',
     breaks: 'an edit supersedes a write that its screen had not shown',
     file: 'store/collections/editor.ts',
-    find: 'unseen.length === 0 ?',
-    replace: 'unseen.length >= 0 ?',
+    find: 'unseen.length ===',
+    replace: 'unseen.length >=',
     foundBy: 'simulated/scenarios/edits-at-once.test.ts'
   },
   {

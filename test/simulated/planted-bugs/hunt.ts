@@ -1,6 +1,7 @@
 /**
- * Simulates seeds on one copy of the sources until one fails, and reports each to the parent. It is a separate process, because each
- * copy has its own modules, and a planted bug may loop for ever or exhaust the memory.
+ * Simulates seeds on one copy of the sources until one fails, and reports each to the parent. It is
+ * a separate process, because each copy has its own modules, and a planted bug may loop for ever or
+ * exhaust the memory.
  *
  *   node hunt.ts FOLDER SEED,SEED,… [devices]
  *
@@ -25,7 +26,9 @@ type Simulate = (options: {
 }) => Promise<{ readonly problems: readonly string[] }>
 
 const [folder = '', seeds = '', kind] = process.argv.slice(2)
-const { simulate } = (await import(pathToFileURL(join(folder, 'src', 'simulation', 'run', 'simulate.ts')).href)) as { simulate: Simulate }
+const { simulate } = (await import(
+  pathToFileURL(join(folder, 'src', 'simulation', 'run', 'simulate.ts')).href
+)) as { simulate: Simulate }
 
 for (const seed of seeds.split(',').map(Number)) {
   const problems = await problemsOf(seed)

@@ -31,8 +31,15 @@ export function isFoundBy({ folder }: Planting, test: string): Promise<boolean> 
   return once(child, 'exit').then(([code]) => code === 1)
 }
 
-/** Runs `seeds` with the sources of `planting`, until one fails. With `devices` these are runs with users' devices. */
-export function hunt({ folder }: Planting, seeds: readonly number[], devices = false): Promise<Catch> {
+/**
+ * Runs `seeds` with the sources of `planting`, until one fails. With `devices` these are runs with
+ * users' devices.
+ */
+export function hunt(
+  { folder }: Planting,
+  seeds: readonly number[],
+  devices = false
+): Promise<Catch> {
   const startedAt = performance.now()
   return new Promise(resolve => {
     const child = fork(script, [folder, seeds.join(), devices ? 'devices' : 'keys'], {
@@ -57,8 +64,10 @@ export function hunt({ folder }: Planting, seeds: readonly number[], devices = f
       const ms = performance.now() - startedAt
       const seed = seeds[done]
       if (problems.length > 0) resolve({ seed, problems, ms })
-      else if (isTooSlow) resolve({ seed, problems: [`the run did not end within ${seedTimeoutMs / 1000} s`], ms })
-      else if (code !== 0) resolve({ seed, problems: [`the run's process ended with ${code ?? 'a signal'}`], ms })
+      else if (isTooSlow)
+        resolve({ seed, problems: [`the run did not end within ${seedTimeoutMs / 1000} s`], ms })
+      else if (code !== 0)
+        resolve({ seed, problems: [`the run's process ended with ${code ?? 'a signal'}`], ms })
       else resolve({ seed: undefined, problems: [], ms })
     })
   })

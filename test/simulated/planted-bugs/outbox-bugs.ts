@@ -19,7 +19,8 @@ export const outboxBugs: readonly PlantedBug[] = [
     breaks: 'an entry that may have been sent is a new write after a reload',
     file: 'store/outbox/entry-row.ts',
     find: 'new Entry(number, row, row.madeAtMs)',
-    replace: 'new Entry(number, { ...row, request: `ffff${row.request.slice(4)}` as RequestId }, row.madeAtMs)',
+    replace:
+      'new Entry(number, { ...row, request: `ffff${row.request.slice(4)}` as RequestId }, row.madeAtMs)',
     foundBy
   },
   {
@@ -42,13 +43,14 @@ export const outboxBugs: readonly PlantedBug[] = [
     name: 'series-of-earlier-run-continued',
     breaks: 'an edit on a restored device is taken for one of its other life, and is lost',
     file: 'store/outbox/entry-series.ts',
-    find: 'last.isEndOfSeries ? nextInSeries(earlier[0] as RequestId, entry.madeAtMs - last.madeAtMs) : undefined',
+    find: 'last.isEndOfSeries\n    ? nextInSeries(earlier[0] as RequestId, entry.madeAtMs - last.madeAtMs)\n    : undefined',
     replace: 'nextInSeries(earlier[0] as RequestId, 1)',
     foundBy: byOldWrites
   },
   {
     name: 'any-place-of-series-counts',
-    breaks: 'the later edits of a series are lost once a copy of the folder has delivered an earlier one',
+    breaks:
+      'the later edits of a series are lost once a copy of the folder has delivered an earlier one',
     file: 'core/versions/series.ts',
     find: 'request >= edit && ',
     replace: '',
@@ -104,7 +106,8 @@ export const outboxBugs: readonly PlantedBug[] = [
   },
   {
     name: 'delivered-write-never-ages',
-    breaks: 'a device shows its own write after somebody has deleted it and the tombstone was reaped',
+    breaks:
+      'a device shows its own write after somebody has deleted it and the tombstone was reaped',
     file: 'store/outbox/retention.ts',
     find: 'ageMs >= protocol.tombstoneGraceMs / 2',
     replace: 'ageMs < 0',
@@ -154,8 +157,8 @@ export const outboxBugs: readonly PlantedBug[] = [
     name: 'repeated-write-is-given-up',
     breaks: 'a repeated write that its owners have lost counts as deleted',
     file: 'store/outbox/outbox.ts',
-    find: '(entry.wasMissed || !entry.isKept) && !isJustMade(this.#parts, entry)',
-    replace: '!entry.wasMissed',
+    find: '(\n      entry.receipt?.isRepeated === true &&\n      (entry.wasMissed || !entry.isKept) &&\n      !isJustMade(this.#parts, entry)\n    )',
+    replace: 'entry.receipt?.isRepeated === true && !entry.wasMissed',
     foundBy
   },
   {

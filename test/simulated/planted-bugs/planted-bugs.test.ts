@@ -1,4 +1,7 @@
-/** The list of planted bugs fits the sources, and the simulator finds bugs; `npm run long -- planted-bugs` goes through the whole list. */
+/**
+ * The list of planted bugs fits the sources, and the simulator finds bugs;
+ * `npm run long -- planted-bugs` goes through the whole list.
+ */
 import { describe, expect, test } from 'vitest'
 import { sampleOf } from '../../setup/sample.ts'
 import { checkersOf } from './checker-names.ts'

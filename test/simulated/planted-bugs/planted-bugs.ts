@@ -1,9 +1,11 @@
 /**
- * One-line bugs that the simulator must find. If you change one of these lines, move its bug to the code that now has the same job. A bug
- * that the simulator no longer finds shows a hole in its workload, its faults or its checkers.
+ * One-line bugs that the simulator must find. If you change one of these lines, move its bug to the
+ * code that now has the same job. A bug that the simulator no longer finds shows a hole in its
+ * workload, its faults or its checkers.
  *
- * Some bugs are left to `test/simulated/scenarios`, because few seeds reach them: a hint counts although its write failed; one damaged row causes the
- * loss of others; a copy whose actor was truncated restarts its counter; epochs are leased twice.
+ * Some bugs are left to `test/simulated/scenarios`, because few seeds reach them: a hint counts
+ * although its write failed; one damaged row causes the loss of others; a copy whose actor was
+ * truncated restarts its counter; epochs are leased twice.
  */
 import { absenceBugs } from './absence-bugs.ts'
 import { accessBugs } from './access-bugs.ts'
@@ -118,8 +120,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'renewal-taken-for-new',
     breaks: 'a late edit is lost although its entry was renewed in time',
     file: 'core/versions/overdue.ts',
-    find: 'name === undefined ? [0,',
-    replace: 'name === undefined || wallTime > 0 ? [0,',
+    find: 'name === undefined',
+    replace: 'name === undefined || wallTime > 0',
     foundBy: 'simulated/scenarios/expiry.test.ts'
   },
   {
@@ -297,7 +299,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'a read is empty when the holder of the latest value loses it',
     file: 'protocol/requests/get-coordinator.ts',
     find: 'this.#mergeAgain()\n    return this.#firstMissing()',
-    replace: 'this.#merged = siblingsAlone(this.#merged.siblings.filter(held => held.dot !== dot)); return this.#firstMissing()',
+    replace:
+      'this.#merged = siblingsAlone(this.#merged.siblings.filter(held => held.dot !== dot)); return this.#firstMissing()',
     foundBy: 'simulated/scenarios/digest-reads.test.ts'
   },
   {
@@ -318,7 +321,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'last-write-by-the-wall-clock',
-    breaks: 'under last-write-wins, a write loses to an earlier one after the wall clock was set back',
+    breaks:
+      'under last-write-wins, a write loses to an earlier one after the wall clock was set back',
     file: 'core/versions/hybrid-clock.ts',
     find: 'Math.max(latest, time + 1)',
     replace: 'Math.max(latest, 0)'
@@ -374,10 +378,11 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'dot-claims-its-past',
-    breaks: 'a caller who has seen one write counts as having seen all earlier ones of that replica',
+    breaks:
+      'a caller who has seen one write counts as having seen all earlier ones of that replica',
     file: 'core/versions/causal-context.ts',
-    find: 'if (dot.counter === counter + 1) folded',
-    replace: 'if (dot.counter > counter) folded'
+    find: '=== counter + 1)',
+    replace: '> counter)'
   },
   {
     name: 'put-ignores-context',
@@ -395,10 +400,11 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'delta-has-whole-context',
-    breaks: "a put is replicated with the coordinator's whole context, and erases siblings that its caller has never seen",
+    breaks:
+      "a put is replicated with the coordinator's whole context, and erases siblings that its caller has never seen",
     file: 'protocol/replica/replica-operation.ts',
-    find: 'record: merged }, dot, delta,',
-    replace: 'record: merged }, dot, { context: merged.context, siblings: delta.siblings },'
+    find: 'dot,\n      delta,',
+    replace: 'dot,\n      { context: merged.context, siblings: delta.siblings },'
   },
   {
     name: 'last-write-wins',
@@ -444,7 +450,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'effects that wait for a write are performed before it is durable',
     file: 'protocol/replica/replica.ts',
     find: "this.io.emit({ kind: 'write', batch, then, done,",
-    replace: "for (const early of then) this.io.emit(early); this.io.emit({ kind: 'write', batch, done,"
+    replace:
+      "for (const early of then) this.io.emit(early); this.io.emit({ kind: 'write', batch, done,"
   },
   {
     name: 'same-dot-after-failed-write',
@@ -479,7 +486,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'a peer treats the loss of its storage as single failed calls',
     file: 'store/engine/driver.ts',
     find: 'if (isStoreError(error) && goneCodes.has(code)) this.#parts.storageGone(error)',
-    replace: "if (isStoreError(error) && code === 'ERR_STORE_LOCKED') this.#parts.storageGone(error)"
+    replace:
+      "if (isStoreError(error) && code === 'ERR_STORE_LOCKED') this.#parts.storageGone(error)"
   },
   {
     name: 'failed-write-stays',
@@ -501,15 +509,15 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'one-short-of-a-quorum',
     breaks: 'a write is acknowledged one peer short of W',
     file: 'protocol/requests/put-coordinator.ts',
-    find: 'return acknowledged.length >= needed && isHeldIn',
-    replace: 'return acknowledged.length + 1 >= needed && isHeldIn'
+    find: ' acknowledged.length >=',
+    replace: ' acknowledged.length + 1 >='
   },
   {
     name: 'asked-counts-as-answered',
     breaks: 'a peer that was asked counts as one that acknowledged',
     file: 'protocol/requests/put-coordinator.ts',
-    find: 'return acknowledged.length >= needed && isHeldIn',
-    replace: 'return acknowledged.length + pending.length >= needed && isHeldIn'
+    find: ' acknowledged.length >=',
+    replace: ' acknowledged.length + pending.length >='
   },
   {
     name: 'refusal-counts',
@@ -560,8 +568,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'write-by-one-ring',
     breaks: 'during a ring change, a write needs a quorum only in the next ring',
     file: 'protocol/requests/put-coordinator.ts',
-    find: 'isHeldIn(rings.next) && (rings.serving === rings.next || isHeldIn(rings.serving))',
-    replace: 'isHeldIn(rings.next)',
+    find: '(\n      acknowledged.length >= needed &&\n      isHeldIn(rings.next) &&\n      (rings.serving === rings.next || isHeldIn(rings.serving))\n    )',
+    replace: 'acknowledged.length >= needed && isHeldIn(rings.next)',
     foundBy: 'simulated/scenarios/writes-while-joining.test.ts'
   },
   {
@@ -578,7 +586,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'a peer that restarts while it joins says "not found" for keys that it never got',
     file: 'protocol/handoff/transfer.ts',
     find: "if (!isSettled) this.parts.gaps.doubtAll('restart')",
-    replace: "if (!isSettled && !this.parts.routing.isJoining(this.parts.routing.self)) this.parts.gaps.doubtAll('restart')",
+    replace:
+      "if (!isSettled && !this.parts.routing.isJoining(this.parts.routing.self)) this.parts.gaps.doubtAll('restart')",
     foundBy: 'simulated/scenarios/reads-while-moving.test.ts'
   },
   {
@@ -593,7 +602,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'a read does not repair an owner that lacks a delete',
     file: 'protocol/requests/read-repair.ts',
     find: 'if (merged === emptyRecord) return []',
-    replace: 'if (merged === emptyRecord || merged.siblings.every(({ value }) => value === undefined)) return []'
+    replace:
+      'if (merged === emptyRecord || merged.siblings.every(({ value }) => value === undefined)) return []'
   },
   {
     name: 'reads-repair-fallbacks',
@@ -620,7 +630,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'compares-once',
-    breaks: 'anti-entropy treats a write under way as lost, because it does not check that the difference lasts',
+    breaks:
+      'anti-entropy treats a write under way as lost, because it does not check that the difference lasts',
     file: 'protocol/anti-entropy/anti-entropy.ts',
     find: 'found.lacking.filter(difference => seen.has(nameOf(difference)))',
     replace: 'found.lacking',
@@ -662,7 +673,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'a hint is deleted when it is sent, not when it is acknowledged',
     file: 'protocol/handoff/hinted-handoff.ts',
     find: "if (typeof reply === 'string') return reply",
-    replace: "if (typeof reply === 'string') return yield* all(entries, ({ key, copy }) => this.#dropHint(target, key, copy)), reply"
+    replace:
+      "if (typeof reply === 'string') return yield* all(entries, ({ key, copy }) => this.#dropHint(target, key, copy)), reply"
   },
   {
     name: 'hint-gone-though-refused',
@@ -725,10 +737,12 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'fallback-coordinator-hints-once',
-    breaks: 'a fallback that coordinates keeps hints only for owners that cannot be reached at the moment',
+    breaks:
+      'a fallback that coordinates keeps hints only for owners that cannot be reached at the moment',
     file: 'protocol/requests/sending-plan.ts',
     find: 'isFallback || routing.isClosed() ? others :',
-    replace: 'routing.isClosed() ? others : isFallback ? others.filter(owner => !recipients.has(owner)) :',
+    replace:
+      'routing.isClosed() ? others : isFallback ? others.filter(owner => !recipients.has(owner)) :',
     foundBy: 'simulated/scenarios/last-copies.test.ts'
   },
   {
@@ -743,8 +757,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'stand-in-gets-no-hint',
     breaks: 'a fallback is not told which owner to keep a hint for',
     file: 'protocol/requests/put-coordinator.ts',
-    find: 'record, hintFor, isOwn })',
-    replace: 'record, hintFor: [], isOwn })',
+    find: ' hintFor,',
+    replace: ' hintFor: [],',
     foundBy: 'simulated/scenarios/hints.test.ts'
   },
   {
@@ -766,15 +780,17 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'obligation-lost-on-full-disk',
-    breaks: 'a partition counts as confirmed although the hint for a missing copy could not be stored',
+    breaks:
+      'a partition counts as confirmed although the hint for a missing copy could not be stored',
     file: 'protocol/handoff/delivery.ts',
-    find: '.includes(false)) yield* this.io.sleep(storageRetryMs)',
-    replace: '.length < 0) yield* this.io.sleep(storageRetryMs)',
+    find: 'keep)).includes(false))\n     ',
+    replace: 'keep)).length < 0)',
     foundBy: 'simulated/scenarios/last-copies.test.ts'
   },
   {
     name: 'heirs-noted-late',
-    breaks: 'a peer leaves with the only copies when its heirs are evicted while it waits for its outbox',
+    breaks:
+      'a peer leaves with the only copies when its heirs are evicted while it waits for its outbox',
     file: 'store/service/lifecycle.ts',
     find: 'depart(this.run, heirs)',
     replace: 'depart(this.run, heirs.slice(0, 0))',
@@ -820,7 +836,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'dropped-before-confirmed',
-    breaks: 'a peer that stops being an owner drops its copies when the first owner has confirmed them',
+    breaks:
+      'a peer that stops being an owner drops its copies when the first owner has confirmed them',
     file: 'protocol/handoff/transfer.ts',
     find: 'if (owed.waiting.size > 0) return',
     replace: 'if (owed.waiting.size > owed.targets.length) return'
@@ -865,8 +882,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'left-with-its-hints',
     breaks: 'a leaving peer stops before its hints are delivered',
     file: 'protocol/absence/departure.ts',
-    find: 'return hints.waiting().length === 0',
-    replace: 'return true'
+    find: '(\n        hints.waiting().length === 0 &&\n        !otherMembers(routing).some(heir => graveExchange.owes(heir))\n      )',
+    replace: 'true && !otherMembers(routing).some(heir => graveExchange.owes(heir))'
   },
   {
     name: 'left-unheard',
@@ -892,9 +909,10 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'ring-by-number-of-members',
-    breaks: 'the ring is recomputed only when the number of members changes, so peers disagree on it',
+    breaks:
+      'the ring is recomputed only when the number of members changes, so peers disagree on it',
     file: 'protocol/membership/rings.ts',
-    find: 'members.length === others.length && members.every((member, place) => isSame(member, others[place]))',
+    find: '(\n    members.length === others.length &&\n    members.every((member, place) => isSame(member, others[place]))\n  )',
     replace: 'members.length === others.length'
   },
   {
@@ -975,8 +993,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'reaped-value',
     breaks: 'a record that still holds a value is taken for a delete',
     file: 'core/versions/record.ts',
-    find: 'return record.siblings.length > 0 && maximalSiblings(record).every(sibling => sibling.value === undefined)',
-    replace: 'return record.siblings.length > 0 && maximalSiblings(record).some(sibling => sibling.value === undefined)'
+    find: 'maximalSiblings(record).every(sibling',
+    replace: 'maximalSiblings(record).some(sibling'
   },
 
   // Damaged, lost and rolled-back disks.
@@ -997,10 +1015,12 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'sum-written-over-its-mark',
-    breaks: 'the first write to a partition leaves its sum on the disk, which is wrong after a crash',
+    breaks:
+      'the first write to a partition leaves its sum on the disk, which is wrong after a crash',
     file: 'protocol/partition/partition-sums.ts',
     find: 'return open.isMarked ? undefined : markOperation(partition, this.#sumOf(partition).count)',
-    replace: 'return open.isMarked || partition >= 0 ? undefined : markOperation(partition, this.#sumOf(partition).count)'
+    replace:
+      'return open.isMarked || partition >= 0 ? undefined : markOperation(partition, this.#sumOf(partition).count)'
   },
   {
     name: 'sum-of-failed-write',
@@ -1023,7 +1043,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'a watch shows the latest reply even if it is from a stale replica',
     file: 'store/watch/held-items.ts',
     find: "const isEarlier = order === 'equal' || (order === 'newer' && record.siblings.length > 0)",
-    replace: "if (order === 'newer' && record.siblings.length > 0) item.record = record; const isEarlier = order === 'equal'",
+    replace:
+      "if (order === 'newer' && record.siblings.length > 0) item.record = record; const isEarlier = order === 'equal'",
     foundBy: 'simulated/scenarios/watching.test.ts'
   },
 

@@ -1,5 +1,13 @@
 /** Plants a bug in a copy of the sources, so that the simulator can be run with it. */
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync
+} from 'node:fs'
 import { spawnSync } from 'node:child_process'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -8,7 +16,9 @@ import type { PlantedBug } from './planted-bugs.ts'
 
 const projectFolder = fileURLToPath(new URL('../../..', import.meta.url))
 /** The files to copy for a simulation, and for a test. */
-const simulated = ['core', 'ports', 'protocol', 'store', 'simulation'].map(layer => join('src', layer))
+const simulated = ['core', 'ports', 'protocol', 'store', 'simulation'].map(layer =>
+  join('src', layer)
+)
 const tested = ['src', 'test', 'vite.config.ts']
 
 /** A temporary copy of the sources. */
@@ -22,11 +32,17 @@ export function occurrences({ file, find }: PlantedBug): number {
   return readFileSync(join(projectFolder, 'src', file), 'utf8').split(find).length - 1
 }
 
-/** Copies the sources and plants `bug`, if given. Throws unless the bug's text occurs exactly once. */
+/**
+ * Copies the sources and plants `bug`, if given. Throws unless the bug's text occurs exactly once.
+ */
 export function plant(bug: PlantedBug | undefined): Planting {
   const folder = mkdtempSync(join(tmpdir(), 'dynamesh-planted-'))
   mkdirSync(join(folder, 'src'))
-  for (const part of ['package.json', 'tsconfig.json', ...(bug?.foundBy === undefined ? simulated : tested)])
+  for (const part of [
+    'package.json',
+    'tsconfig.json',
+    ...(bug?.foundBy === undefined ? simulated : tested)
+  ])
     cpSync(join(projectFolder, part), join(folder, part), { recursive: true })
   symlinkSync(join(projectFolder, 'node_modules'), join(folder, 'node_modules'), 'junction')
   if (bug !== undefined) replaceOnce(join(folder, 'src', bug.file), bug)
@@ -35,16 +51,23 @@ export function plant(bug: PlantedBug | undefined): Planting {
 
 function replaceOnce(path: string, { name, file, find, replace }: PlantedBug): void {
   const pieces = readFileSync(path, 'utf8').split(find)
-  if (pieces.length !== 2) throw new Error(`${name}: its text is ${pieces.length - 1} times in src/${file}, not once`)
+  if (pieces.length !== 2)
+    throw new Error(`${name}: its text is ${pieces.length - 1} times in src/${file}, not once`)
   writeFileSync(path, pieces.join(replace))
 }
 
-/** Empty when the copy compiles. A bug that the compiler catches proves nothing about the simulator. */
+/**
+ * Empty when the copy compiles. A bug that the compiler catches proves nothing about the simulator.
+ */
 export function compilerErrors({ folder }: Planting): string {
   const compiler = join(projectFolder, 'node_modules', '@typescript', 'native', 'bin', 'tsc')
   const options = ['--noEmit', '--noUnusedLocals', 'false', '--noUnusedParameters', 'false']
-  const { status, stdout } = spawnSync(process.execPath, [compiler, '-p', join(folder, 'src', 'protocol'), ...options], {
-    encoding: 'utf8'
-  })
+  const { status, stdout } = spawnSync(
+    process.execPath,
+    [compiler, '-p', join(folder, 'src', 'protocol'), ...options],
+    {
+      encoding: 'utf8'
+    }
+  )
   return status === 0 ? '' : stdout.trim()
 }

@@ -26,7 +26,8 @@ export const presenceBugs: readonly PlantedBug[] = [
     breaks: 'a visitor takes the place of another peer’s',
     file: 'protocol/presence/hosted-room.ts',
     find: 'const name = nameOf(peer, id)',
-    replace: 'const name = [...this.#leases.keys()].find(each => each.endsWith(id)) ?? nameOf(peer, id)',
+    replace:
+      'const name = [...this.#leases.keys()].find(each => each.endsWith(id)) ?? nameOf(peer, id)',
     foundBy
   },
   {
@@ -50,7 +51,8 @@ export const presenceBugs: readonly PlantedBug[] = [
     breaks: 'visitors that have chosen different hosts never meet again',
     file: 'protocol/presence/visited-room.ts',
     find: 'if (host === this.#link?.host) return',
-    replace: 'if (this.#link !== undefined && (host === this.#link.host || candidates.includes(this.#link.host))) return',
+    replace:
+      'if (this.#link !== undefined && (host === this.#link.host || candidates.includes(this.#link.host))) return',
     foundBy
   },
   {
@@ -81,8 +83,8 @@ export const presenceBugs: readonly PlantedBug[] = [
     name: 'frozen-tab-renewed',
     breaks: 'a closed tab stays in the room twice as long',
     file: 'protocol/presence/visited-room.ts',
-    find: '? !this.#isStale(own) :',
-    replace: '? true :',
+    find: '!this.#isStale(own)',
+    replace: 'true',
     foundBy
   },
   {

@@ -1,5 +1,6 @@
 /**
- * `npm run long -- planted-bugs`: plants each bug in a copy of the sources, and searches for a seed that finds it.
+ * `npm run long -- planted-bugs`: plants each bug in a copy of the sources, and searches for a seed
+ * that finds it.
  *
  *   npm run long -- planted-bugs                        all bugs, on both cores
  *   npm run long -- planted-bugs --only NAME         one bug; may be given several times
@@ -9,9 +10,10 @@
  *   npm run long -- planted-bugs --devices --only NAME   searches with the runs on devices, also for a bug that has a test
  *   npm run long -- planted-bugs --keep              writes down which seed found which bug
  *
- * A bug that seeds rarely reach is found by a test (`foundBy`). Seeds that found bugs before (`finding-seeds.json`) are tried first;
- * `npm test` runs them all. The unchanged sources must pass those seeds, or their failure proves nothing. Exits with 1 when one of them
- * fails, or when a bug was not found.
+ * A bug that seeds rarely reach is found by a test (`foundBy`). Seeds that found bugs before
+ * (`finding-seeds.json`) are tried first; `npm test` runs them all. The unchanged sources must pass
+ * those seeds, or their failure proves nothing. Exits with 1 when one of them fails, or when a bug
+ * was not found.
  */
 import { writeFile } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
@@ -33,12 +35,22 @@ const { values } = parseArgs({
   }
 })
 const seeds = Number(values.seeds)
-const range = values.at?.split(',').map(Number) ?? Array.from({ length: seeds }, (_, index) => index + 1)
+const range =
+  values.at?.split(',').map(Number) ?? Array.from({ length: seeds }, (_, index) => index + 1)
 const workers = Number(values.workers)
 const known: Record<string, number> = { ...findingSeeds }
-const named = plantedBugs.filter(({ name }) => values.only === undefined || values.only.includes(name))
-const bugs = values.devices ? named.map(({ foundBy: _test, ...bug }): PlantedBug => ({ ...bug, devices: true })) : named
-const isUsable = Number.isInteger(seeds) && seeds > 0 && Number.isInteger(workers) && workers > 0 && bugs.length > 0
+const named = plantedBugs.filter(
+  ({ name }) => values.only === undefined || values.only.includes(name)
+)
+const bugs = values.devices
+  ? named.map(({ foundBy: _test, ...bug }): PlantedBug => ({ ...bug, devices: true }))
+  : named
+const isUsable =
+  Number.isInteger(seeds) &&
+  seeds > 0 &&
+  Number.isInteger(workers) &&
+  workers > 0 &&
+  bugs.length > 0
 
 if (isUsable) {
   const startedAt = performance.now()
@@ -46,9 +58,14 @@ if (isUsable) {
   const clean = await control(false)
   const cleanWithDevices = await control(true)
   const seconds = (performance.now() - startedAt) / 1000
-  console.log(`\n${found} of ${bugs.length} planted bugs were found within ${range.length} seeds, in ${seconds.toFixed(0)} s`)
+  console.log(
+    `\n${found} of ${bugs.length} planted bugs were found within ${range.length} seeds, in ${seconds.toFixed(0)} s`
+  )
   if (values.keep && !values.devices)
-    await writeFile(new URL('finding-seeds.json', import.meta.url), `${JSON.stringify(sorted(known), undefined, 2)}\n`)
+    await writeFile(
+      new URL('finding-seeds.json', import.meta.url),
+      `${JSON.stringify(sorted(known), undefined, 2)}\n`
+    )
   process.exitCode = clean && cleanWithDevices && found === bugs.length ? 0 : 1
 } else {
   console.error(
@@ -69,7 +86,9 @@ function sorted(seedsByBug: Readonly<Record<string, number>>): Readonly<Record<s
 
 /** The seeds that found these bugs, in runs with devices or in runs without. */
 function seedsOf(some: readonly PlantedBug[], withDevices: boolean): readonly number[] {
-  return some.flatMap(({ name, devices = false }) => (devices === withDevices ? (known[name] ?? []) : []))
+  return some.flatMap(({ name, devices = false }) =>
+    devices === withDevices ? (known[name] ?? []) : []
+  )
 }
 
 /** True when the unchanged sources pass the seeds that found bugs. */
@@ -83,12 +102,16 @@ async function control(devices: boolean): Promise<boolean> {
     const work = async (): Promise<void> => {
       for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
         const { seed, problems } = await hunt(planting, [next], devices)
-        if (seed !== undefined) console.log(`without any bug seed ${seed} fails: ${problems[0] ?? ''}`)
+        if (seed !== undefined)
+          console.log(`without any bug seed ${seed} fails: ${problems[0] ?? ''}`)
         clean &&= seed === undefined
       }
     }
     await Promise.all(Array.from({ length: workers }, work))
-    if (clean) console.log(`\ncontrol: the sources as they are pass the ${caughtBy.size} seeds that found bugs`)
+    if (clean)
+      console.log(
+        `\ncontrol: the sources as they are pass the ${caughtBy.size} seeds that found bugs`
+      )
     return clean
   } finally {
     planting.remove()
@@ -120,11 +143,22 @@ async function huntOne(bug: PlantedBug): Promise<boolean> {
     if (bug.foundBy !== undefined) {
       delete known[bug.name]
       const isFound = await isFoundBy(planting, bug.foundBy)
-      console.log(line(bug.name, 'test', '-', isFound ? bug.foundBy : `NOT FOUND by ${bug.foundBy}: ${bug.breaks}`))
+      console.log(
+        line(
+          bug.name,
+          'test',
+          '-',
+          isFound ? bug.foundBy : `NOT FOUND by ${bug.foundBy}: ${bug.breaks}`
+        )
+      )
       return isFound
     }
     const { devices = false } = bug
-    const caught = await hunt(planting, [...new Set([...seedsOf([bug, ...plantedBugs], devices), ...range])], devices)
+    const caught = await hunt(
+      planting,
+      [...new Set([...seedsOf([bug, ...plantedBugs], devices), ...range])],
+      devices
+    )
     if (caught.seed === undefined) delete known[bug.name]
     else known[bug.name] = caught.seed
     tell(bug, caught)

@@ -87,7 +87,8 @@ export const viewBugs: readonly PlantedBug[] = [
   },
   {
     name: 'kept-copy-is-no-echo',
-    breaks: 'after a reload, an own write that is not acknowledged yet comes back beside its delete',
+    breaks:
+      'after a reload, an own write that is not acknowledged yet comes back beside its delete',
     file: 'store/outbox/entries.ts',
     find: 'entry.noteEcho(confirmed)',
     replace: 'void confirmed',

@@ -1,5 +1,6 @@
 /**
- * Replicas that nobody reads are repaired by comparing Merkle tries (the paper, section 4.7). No test here reads or writes while it waits.
+ * Replicas that nobody reads are repaired by comparing Merkle tries (the paper, section 4.7). No
+ * test here reads or writes while it waits.
  */
 import { describe, expect, test } from 'vitest'
 import { encodeUtf8 } from '../../../src/core/codec.ts'
@@ -29,11 +30,17 @@ function watch(cluster: Cluster): {
   /** The recipient of each copy that was sent with its values. */
   readonly given: PeerId[]
 } {
-  const seen = { messages: [] as Message[], lacking: [] as PeerId[], counted: [] as string[], given: [] as PeerId[] }
+  const seen = {
+    messages: [] as Message[],
+    lacking: [] as PeerId[],
+    counted: [] as string[],
+    given: [] as PeerId[]
+  }
   cluster.observer = {
     sent: (_from, to, message) => {
       if (message.type === 'compare' || message.type === 'compared') seen.messages.push(message)
-      if (message.type === 'handoff') for (const { record } of message.entries) if (isWhole(record)) seen.given.push(to)
+      if (message.type === 'handoff')
+        for (const { record } of message.entries) if (isWhole(record)) seen.given.push(to)
     },
     reported: (_peer, event) => {
       if (event.type === 'difference-found') seen.lacking.push(event.peer)
@@ -45,7 +52,8 @@ function watch(cluster: Cluster): {
 
 /** Lets time pass until all owners are equal, for five minutes at most. */
 async function converged(cluster: Cluster, keys: readonly string[]): Promise<boolean> {
-  for (let second = 0; second < 300 && divergences(cluster, keys).length > 0; second++) await cluster.run(1000)
+  for (let second = 0; second < 300 && divergences(cluster, keys).length > 0; second++)
+    await cluster.run(1000)
   return divergences(cluster, keys).length === 0
 }
 
@@ -57,7 +65,13 @@ const hot = Array.from({ length: 50 }, (_, index) => `hot-${index}`)
 /** Writes to one key after the other, so that some write is in flight at any time. */
 async function writeWhile(cluster: Cluster, isToGoOn: () => boolean): Promise<void> {
   for (let write = 0; isToGoOn(); write++) {
-    cluster.startPut(cluster.peers[write % 3] ?? ada, hot[write % hot.length] ?? 'hot', `${write}`, { quorum: 1 }, () => undefined)
+    cluster.startPut(
+      cluster.peers[write % 3] ?? ada,
+      hot[write % hot.length] ?? 'hot',
+      `${write}`,
+      { quorum: 1 },
+      () => undefined
+    )
     await cluster.run(40)
   }
 }
@@ -81,10 +95,15 @@ describe('anti-entropy', () => {
     const keys = keysOf(20)
     for (const key of keys) await cluster.put(ada, key, 'old', { quorum: 3 })
     const stale = cluster.peer(ben).storage.snapshot()
-    for (const key of keys.slice(0, 5)) await cluster.put(ada, key, 'new', { quorum: 3, context: (await cluster.get(ada, key)).context })
+    for (const key of keys.slice(0, 5))
+      await cluster.put(ada, key, 'new', {
+        quorum: 3,
+        context: (await cluster.get(ada, key)).context
+      })
     await cluster.stop(ben)
     for (const [, { key, value }] of stale)
-      if (key[0] === prefixes.row[0] || key[0] === prefixes.index[0]) cluster.peer(ben).storage.tamper({ type: 'put', key, value })
+      if (key[0] === prefixes.row[0] || key[0] === prefixes.index[0])
+        cluster.peer(ben).storage.tamper({ type: 'put', key, value })
     cluster.start(ben)
     expect(await cluster.settle()).toBe(true)
     const seen = watch(cluster)
@@ -95,21 +114,30 @@ describe('anti-entropy', () => {
     expect(seen.given.length).toBeLessThanOrEqual(10)
   })
 
-  test('takes no longer among ten peers than among three: every pair of owners is compared about every ten seconds', long, async () => {
-    for (let seed = 1; seed <= 5; seed++) {
-      const cluster = await clusterOf(10, { seed })
-      const keys = keysOf(100)
-      for (const key of keys) await cluster.put(ada, key, 'old', { quorum: 3 })
-      const stale = cluster.peer(ben).storage.snapshot()
-      for (const key of keys) await cluster.put(ada, key, 'new', { quorum: 3, context: (await cluster.get(ada, key)).context })
-      await cluster.stop(ben)
-      for (const [, { key, value }] of stale)
-        if (key[0] === prefixes.row[0] || key[0] === prefixes.index[0]) cluster.peer(ben).storage.tamper({ type: 'put', key, value })
-      cluster.start(ben)
-      await cluster.run(20_000)
-      expect(divergences(cluster, keys), `seed ${seed}`).toEqual([])
+  test(
+    'takes no longer among ten peers than among three: every pair of owners is compared about every ten seconds',
+    long,
+    async () => {
+      for (let seed = 1; seed <= 5; seed++) {
+        const cluster = await clusterOf(10, { seed })
+        const keys = keysOf(100)
+        for (const key of keys) await cluster.put(ada, key, 'old', { quorum: 3 })
+        const stale = cluster.peer(ben).storage.snapshot()
+        for (const key of keys)
+          await cluster.put(ada, key, 'new', {
+            quorum: 3,
+            context: (await cluster.get(ada, key)).context
+          })
+        await cluster.stop(ben)
+        for (const [, { key, value }] of stale)
+          if (key[0] === prefixes.row[0] || key[0] === prefixes.index[0])
+            cluster.peer(ben).storage.tamper({ type: 'put', key, value })
+        cluster.start(ben)
+        await cluster.run(20_000)
+        expect(divergences(cluster, keys), `seed ${seed}`).toEqual([])
+      }
     }
-  })
+  )
 
   test('merges concurrent versions on both sides, and repairs deletes like values', async () => {
     const cluster = await clusterOf(2, { replicas: 2 })
@@ -127,7 +155,8 @@ describe('anti-entropy', () => {
     await cluster.settle()
     await cluster.stop(ada)
     await cluster.put(ben, 'both', 'of ben', { quorum: 1 })
-    for (const { key } of cluster.peer(ben).storage.rows(prefixes.hint)) cluster.peer(ben).storage.tamper({ type: 'delete', key })
+    for (const { key } of cluster.peer(ben).storage.rows(prefixes.hint))
+      cluster.peer(ben).storage.tamper({ type: 'delete', key })
     cluster.crash(ben, 'kept')
     cluster.start(ben)
     cluster.start(ada)
@@ -198,7 +227,10 @@ describe('anti-entropy', () => {
     cluster.peer(cyd).storage.wipe()
     cluster.start(cyd)
     for (let write = 0; write < 200 && divergences(cluster, keys).length > 0; write++) {
-      await cluster.put(ada, 'other', `${write}`, { context: (await cluster.get(ada, 'other')).context, quorum: 2 })
+      await cluster.put(ada, 'other', `${write}`, {
+        context: (await cluster.get(ada, 'other')).context,
+        quorum: 2
+      })
       await cluster.run(400)
     }
     expect(divergences(cluster, keys)).toEqual([])
@@ -207,7 +239,8 @@ describe('anti-entropy', () => {
   test('sends no more copies once all replicas are equal', async () => {
     const cluster = await clusterOf(5)
     const keys = keysOf(50)
-    for (const [index, key] of keys.entries()) await cluster.put(cluster.peers[index % 5] ?? ada, key, key, { quorum: 3 })
+    for (const [index, key] of keys.entries())
+      await cluster.put(cluster.peers[index % 5] ?? ada, key, key, { quorum: 3 })
     cluster.crash(ben)
     cluster.peer(ben).storage.wipe()
     cluster.start(ben)
@@ -225,7 +258,10 @@ describe('the index', () => {
   test('has a row per key that is written with its record, in one batch', async () => {
     const cluster = await clusterOf(3)
     const batches: (readonly string[])[] = []
-    cluster.observer = { becameDurable: (_peer, batch) => batches.push(batch.map(({ key }) => String.fromCharCode(key[0] ?? 0))) }
+    cluster.observer = {
+      becameDurable: (_peer, batch) =>
+        batches.push(batch.map(({ key }) => String.fromCharCode(key[0] ?? 0)))
+    }
     await cluster.put(ada, 'k', 'v', { quorum: 3 })
     for (const batch of batches) expect(batch.includes('t')).toBe(batch.includes('r'))
     expect(batches.filter(batch => batch.includes('t')).length).toBeGreaterThanOrEqual(3)
@@ -240,7 +276,10 @@ describe('a difference that was seen once', () => {
   test('is discarded after a member joins and leaves: the ring is the same again, but copies have moved', async () => {
     const cluster = await clusterOf(3, slow)
     const seen = watch(cluster)
-    await writeWhile(cluster, () => cluster.time.nowMs < 200_000 && !seen.counted.includes('comparison.different'))
+    await writeWhile(
+      cluster,
+      () => cluster.time.nowMs < 200_000 && !seen.counted.includes('comparison.different')
+    )
     expect(seen.counted).toContain('comparison.different')
     const ring = cluster.peer(ada).ringPeer?.ring().digest
     const visitor = cluster.add({ durable: false })
@@ -264,7 +303,9 @@ describe('a copy that is handed off', () => {
     cluster.crash(owner)
     await cluster.run(20_000)
     await cluster.put(ada, key, 'v', { quorum: 3 })
-    cluster.observer = { reported: (peer, event) => event.type === 'key-dropped' && dropped.push(peer) }
+    cluster.observer = {
+      reported: (peer, event) => event.type === 'key-dropped' && dropped.push(peer)
+    }
     cluster.start(owner)
     await cluster.settle()
     await cluster.run(1000)
@@ -279,10 +320,14 @@ describe('a copy that is handed off', () => {
 
 describe('a peer that lies in a comparison', () => {
   /** Replaces ben's replies to ada's comparison requests. */
-  async function lied(cluster: Cluster, answer: (id: number) => Message): Promise<ReturnType<typeof watch>> {
+  async function lied(
+    cluster: Cluster,
+    answer: (id: number) => Message
+  ): Promise<ReturnType<typeof watch>> {
     for (const key of keysOf(20)) await cluster.put(ada, key, key, { quorum: 3 })
     await cluster.run(10_000)
-    cluster.withholds = ({ to, message }) => to === ada && message.type === 'compared' && message.nodes.length === 0
+    cluster.withholds = ({ to, message }) =>
+      to === ada && message.type === 'compared' && message.nodes.length === 0
     const seen = watch(cluster)
     const { observer } = cluster
     cluster.observer = {
@@ -300,7 +345,13 @@ describe('a peer that lies in a comparison', () => {
   test('about a node that no trie has: the comparison ends and is counted, and nothing is sent or lost', async () => {
     const cluster = await clusterOf(3)
     const node = { number: 0, digests: new Uint8Array(24), entries: new Uint8Array(0) }
-    const seen = await lied(cluster, id => ({ type: 'compared', id, isOwner: true, later: [], nodes: [node] }))
+    const seen = await lied(cluster, id => ({
+      type: 'compared',
+      id,
+      isOwner: true,
+      later: [],
+      nodes: [node]
+    }))
     expect(seen.counted).toContain('refused.ERR_AE_INVALID')
     expect(seen.given).toEqual([])
     expect(divergences(cluster, keysOf(20))).toEqual([])
@@ -309,7 +360,13 @@ describe('a peer that lies in a comparison', () => {
   test('by claiming to hold nothing is sent the copies that it owns in bounded batches, and nothing is lost', async () => {
     const cluster = await clusterOf(3)
     const node = { number: 0, digests: new Uint8Array(0), entries: new Uint8Array(0) }
-    const seen = await lied(cluster, id => ({ type: 'compared', id, isOwner: true, later: [], nodes: [node] }))
+    const seen = await lied(cluster, id => ({
+      type: 'compared',
+      id,
+      isOwner: true,
+      later: [],
+      nodes: [node]
+    }))
     expect(new Set(seen.given)).toEqual(new Set([ben]))
     expect(divergences(cluster, keysOf(20))).toEqual([])
   })

@@ -28,11 +28,23 @@ export function own(prefix: TicketGrant['prefix']): Terms {
 export class GuardedCluster extends Cluster {
   /** Adds a peer. `terms` is its login route, which may throw. */
   admit(terms: () => Terms, profile: PeerProfile = {}, name?: PeerId): PeerId {
-    return this.add({ ...profile, entry: { authority, ticket: ({ peerId }) => this.ticket({ peerId, ...terms() }) } }, undefined, name)
+    return this.add(
+      {
+        ...profile,
+        entry: { authority, ticket: ({ peerId }) => this.ticket({ peerId, ...terms() }) }
+      },
+      undefined,
+      name
+    )
   }
 
   ticket(terms: Terms): string {
-    return issuedTicket(simulatedSigner(authority), { cluster: 'simulation', ...terms }, new PeerClock(this.time, 0).wallMs(), () => true)
+    return issuedTicket(
+      simulatedSigner(authority),
+      { cluster: 'simulation', ...terms },
+      new PeerClock(this.time, 0).wallMs(),
+      () => true
+    )
   }
 
   async client(terms: Terms | (() => Terms), profile: PeerProfile = {}): Promise<PeerId> {
@@ -59,12 +71,17 @@ export class GuardedCluster extends Cluster {
   }
 
   /** Sends messages past the sender's own code. Returns the replies with their ids. */
-  async raw(from: PeerId, to: PeerId, ...messages: readonly Message[]): Promise<readonly Message[]> {
+  async raw(
+    from: PeerId,
+    to: PeerId,
+    ...messages: readonly Message[]
+  ): Promise<readonly Message[]> {
     const ids = new Set(messages.flatMap(message => ('id' in message ? [message.id] : [])))
     const replies: Message[] = []
     await this.connect(from, to)
     this.observer = {
-      sent: (_by, receiver, reply) => void (receiver === from && 'id' in reply && ids.has(reply.id) && replies.push(reply))
+      sent: (_by, receiver, reply) =>
+        void (receiver === from && 'id' in reply && ids.has(reply.id) && replies.push(reply))
     }
     for (const message of messages) this.peer(to).frame(from, bytesOf(message))
     await this.run(200)
@@ -86,9 +103,13 @@ export class GuardedCluster extends Cluster {
   }
 }
 
-export async function guardedCluster(members = 3, options: ClusterOptions = {}): Promise<GuardedCluster> {
+export async function guardedCluster(
+  members = 3,
+  options: ClusterOptions = {}
+): Promise<GuardedCluster> {
   const cluster = new GuardedCluster({ trace: false, ...options, peers: 0 })
-  for (let index = 0; index < members; index++) cluster.admit(() => ({ role: index === 0 ? 'operator' : 'replica' }))
+  for (let index = 0; index < members; index++)
+    cluster.admit(() => ({ role: index === 0 ? 'operator' : 'replica' }))
   await cluster.comeUp()
   return cluster
 }

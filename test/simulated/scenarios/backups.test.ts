@@ -13,7 +13,8 @@ async function listed<Item>(items: AsyncIterable<Item>): Promise<readonly Item[]
   return list
 }
 
-const backupOf = (cluster: Cluster, name: PeerId): Promise<readonly Uint8Array[]> => cluster.ask(name, peer => listed(peer.export()))
+const backupOf = (cluster: Cluster, name: PeerId): Promise<readonly Uint8Array[]> =>
+  cluster.ask(name, peer => listed(peer.export()))
 
 async function valuesOf(cluster: Cluster, ...keys: readonly string[]): Promise<readonly string[]> {
   const values: string[] = []
@@ -35,18 +36,26 @@ test('a backup refills a new cluster of another size, with siblings, large copie
     return peer.import(backup)
   })
   expect(result).toEqual({ copies: 150, skipped: 0 })
-  expect(progress.some(({ copiesDone, copies }) => copiesDone > 0 && copiesDone < copies)).toBe(true)
+  expect(progress.some(({ copiesDone, copies }) => copiesDone > 0 && copiesDone < copies)).toBe(
+    true
+  )
   expect(progress.at(-1)).toEqual({ direction: 'import', copiesDone: 150, copies: 150 })
   expect(divergences(cluster, keys)).toEqual([])
-  for (const key of keys) expect(cluster.copy(cluster.owners(key)[0] ?? ada, key)).toEqual(lost.copy(ada, key))
+  for (const key of keys)
+    expect(cluster.copy(cluster.owners(key)[0] ?? ada, key)).toEqual(lost.copy(ada, key))
 })
 
 test('a restored disk mints no dot twice, and undoes no later write or delete', async () => {
   const cluster = await clusterOf(2)
-  const [cart, note] = [await cluster.put(ada, 'cart', 'old'), await cluster.put(ada, 'note', 'old')]
+  const [cart, note] = [
+    await cluster.put(ada, 'cart', 'old'),
+    await cluster.put(ada, 'note', 'old')
+  ]
   const backup = await backupOf(cluster, ada)
   const seeds = cluster.peer(ada).storage.rows(metaKey('seed'))
-  expect(seeds.map(({ value }) => Buffer.concat(backup).includes(Buffer.from(value)))).toEqual([false])
+  expect(seeds.map(({ value }) => Buffer.concat(backup).includes(Buffer.from(value)))).toEqual([
+    false
+  ])
   await cluster.put(ada, 'cart', 'after the backup', { context: cart.context })
   await cluster.delete(ada, 'note', note.context)
   await cutOff(cluster, ada)
@@ -59,7 +68,10 @@ test('a restored disk mints no dot twice, and undoes no later write or delete', 
   cluster.heal()
   await cluster.settle()
   await cluster.ask(ada, peer => peer.import(backup))
-  expect(await valuesOf(cluster, 'cart', 'note')).toEqual(['after the backup,after the restore', ''])
+  expect(await valuesOf(cluster, 'cart', 'note')).toEqual([
+    'after the backup,after the restore',
+    ''
+  ])
 })
 
 test('an old backup brings back a reaped delete only on request, and its unsent writes can be taken alone', async () => {
@@ -75,8 +87,12 @@ test('an old backup brings back a reaped delete only on request, and its unsent 
   expect(await cluster.runUntil(() => holders(cluster, 'deleted').length === 0, 300_000)).toBe(true)
   // Owners remember a reaped key for a while, but not over a restart.
   for (const peer of [ada, ben]) await cluster.restart(peer)
-  await expect(cluster.ask(ada, peer => peer.import(ofServer))).rejects.toMatchObject({ code: 'ERR_BACKUP_STALE', outcome: 'none' })
-  for (const backup of [ofServer, ofTab]) await cluster.ask(ada, peer => peer.import(backup, { stale: 'skip' }))
+  await expect(cluster.ask(ada, peer => peer.import(ofServer))).rejects.toMatchObject({
+    code: 'ERR_BACKUP_STALE',
+    outcome: 'none'
+  })
+  for (const backup of [ofServer, ofTab])
+    await cluster.ask(ada, peer => peer.import(backup, { stale: 'skip' }))
   expect(await valuesOf(cluster, 'deleted', 'unsent')).toEqual(['', 'draft'])
   await cluster.ask(ada, peer => peer.import(ofServer, { stale: 'restore' }))
   expect(await valuesOf(cluster, 'deleted')).toEqual(['old'])
@@ -103,8 +119,14 @@ test('every cut, every changed byte, a missing block and a tail are noticed, and
   const broken = [...bytes].flatMap((byte, at) => [bytes.subarray(0, at), bytes.with(at, byte ^ 1)])
   for (const backup of [...broken, chunks.toSpliced(1, 1), [...chunks, Uint8Array.of(0)]])
     await expect(listed(readBackup(backup))).rejects.toMatchObject({ code: 'ERR_BACKUP_CORRUPT' })
-  await expect(empty.ask(ada, peer => peer.import(bytes.with(bytes.indexOf('milk'), 0)))).rejects.toMatchObject({ outcome: 'none' })
-  await expect(empty.ask(ada, peer => peer.import('a file name' as never))).rejects.toMatchObject({ code: 'ERR_OPTIONS' })
+  await expect(
+    empty.ask(ada, peer => peer.import(bytes.with(bytes.indexOf('milk'), 0)))
+  ).rejects.toMatchObject({ outcome: 'none' })
+  await expect(empty.ask(ada, peer => peer.import('a file name' as never))).rejects.toMatchObject({
+    code: 'ERR_OPTIONS'
+  })
   expect(empty.keys(ada)).toEqual([])
-  await expect(empty.ask(ada, peer => peer.import(bytes.subarray(0, -1)))).rejects.toMatchObject({ outcome: 'indeterminate' })
+  await expect(empty.ask(ada, peer => peer.import(bytes.subarray(0, -1)))).rejects.toMatchObject({
+    outcome: 'indeterminate'
+  })
 })

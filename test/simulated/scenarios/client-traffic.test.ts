@@ -10,22 +10,28 @@ const framingBytes = 41
 async function bytesDuring(cluster: GuardedCluster, client: PeerId, ms: number): Promise<number> {
   let bytes = 0
   cluster.observer = {
-    sent: (from, to, message) => void (bytes += from !== to && [from, to].includes(client) ? bytesOf(message).length + framingBytes : 0)
+    sent: (from, to, message) =>
+      void (bytes +=
+        from !== to && [from, to].includes(client) ? bytesOf(message).length + framingBytes : 0)
   }
   await cluster.run(ms)
   return bytes
 }
 
 const knowsAll = (cluster: GuardedCluster, client: PeerId): boolean =>
-  cluster.inside(client).membership.shared.digest === cluster.inside(cluster.peers[0] as PeerId).view.digest
+  cluster.inside(client).membership.shared.digest ===
+  cluster.inside(cluster.peers[0] as PeerId).view.digest
 
-test.each([0, 1])('after %i restarts, the messages of a client at rest cost at most 3 bytes a second', async restarts => {
-  const cluster = await guardedCluster()
-  const client = await cluster.client(own('a'))
-  if (restarts > 0) await cluster.restart(client)
-  await cluster.run(10_000)
-  expect(await bytesDuring(cluster, client, 600_000)).toBeLessThanOrEqual(3 * 600)
-})
+test.each([0, 1])(
+  'after %i restarts, the messages of a client at rest cost at most 3 bytes a second',
+  async restarts => {
+    const cluster = await guardedCluster()
+    const client = await cluster.client(own('a'))
+    if (restarts > 0) await cluster.restart(client)
+    await cluster.run(10_000)
+    expect(await bytesDuring(cluster, client, 600_000)).toBeLessThanOrEqual(3 * 600)
+  }
+)
 
 test('the messages of a client that comes back online cost at most 1 kB', async () => {
   const cluster = await guardedCluster()

@@ -1,6 +1,6 @@
 /**
- * Clients share keys while the cluster fails around them. Each value is the list of the writes that led to it. So a write is lost if it is
- * in no final value, unless a delete had read it.
+ * Clients share keys while the cluster fails around them. Each value is the list of the writes that
+ * led to it. So a write is lost if it is in no final value, unless a delete had read it.
  */
 import { expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
@@ -28,7 +28,10 @@ class History {
   readonly replaced = new Set<string | undefined>()
 
   async edit(cluster: GuardedCluster, client: PeerId, random: Prng, name: string): Promise<void> {
-    const [key, kind] = [pick(random, keys), pick(random, ['update', 'update', 'update', 'put', 'put', 'delete'])]
+    const [key, kind] = [
+      pick(random, keys),
+      pick(random, ['update', 'update', 'update', 'put', 'put', 'delete'])
+    ]
     let read: readonly (string | undefined)[] = []
     const next = (): string => [...writesIn(read), name].join(' ')
     const code = await cluster.code(client, async peer => {
@@ -62,7 +65,8 @@ test.each(Array.from({ length: sample(12) }, (_, seed) => seed))(
       }
       clients.push(await cluster.client(login))
     }
-    const present = (): readonly PeerId[] => cluster.peers.filter(peer => !cluster.departed.has(peer))
+    const present = (): readonly PeerId[] =>
+      cluster.peers.filter(peer => !cluster.departed.has(peer))
     const recover = (): void => {
       cluster.heal()
       signedOut.clear()
@@ -105,7 +109,10 @@ test.each(Array.from({ length: sample(12) }, (_, seed) => seed))(
     const final: (string | undefined)[] = []
     for (const key of keys) {
       const owners = cluster.owners(key)
-      expect(new Set(owners.map(owner => cluster.copy(owner, key)).map(copy => copy && recordHash(copy))).size).toBe(1)
+      expect(
+        new Set(owners.map(owner => cluster.copy(owner, key)).map(copy => copy && recordHash(copy)))
+          .size
+      ).toBe(1)
       const values = cluster.copyValues(owners[0] as PeerId, key)
       for (const client of clients) expect(await cluster.texts(client, key)).toEqual(values)
       final.push(...values)

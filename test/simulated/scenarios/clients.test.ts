@@ -18,12 +18,18 @@ test('a client reads and writes under its grants, and every other call is refuse
       { prefix: 'news', read: true }
     ]
   })
-  const notes = (peer: Peer, user: string) => peer.collection('user', { of: record({ title: text() }) }).in(user)
-  expect(await cluster.ask(client, peer => peer.put('user:4/cart', null, 'milk'))).toMatchObject({ durable: true, w: 2 })
+  const notes = (peer: Peer, user: string) =>
+    peer.collection('user', { of: record({ title: text() }) }).in(user)
+  expect(await cluster.ask(client, peer => peer.put('user:4/cart', null, 'milk'))).toMatchObject({
+    durable: true,
+    w: 2
+  })
   await cluster.ask(client, peer => peer.update('user:4/cart', () => 'tea'))
   expect(await cluster.texts(ben, 'user:4/cart')).toEqual(['tea'])
   await cluster.ask(client, peer => notes(peer, '4').put('a', { title: 'mine' }))
-  expect((await cluster.ask(client, peer => peer.range('user:4', { from: 'a', to: 'b' }))).entries).toHaveLength(1)
+  expect(
+    (await cluster.ask(client, peer => peer.range('user:4', { from: 'a', to: 'b' }))).entries
+  ).toHaveLength(1)
   expect(await cluster.texts(client, 'news')).toEqual([])
   const refused: readonly ((peer: Peer) => Promise<unknown>)[] = [
     peer => peer.get('user:42/cart'),
@@ -37,9 +43,11 @@ test('a client reads and writes under its grants, and every other call is refuse
     peer => peer.evict(ben, { force: true }),
     peer => peer.revoke(ben)
   ]
-  for (const call of refused) expect(await cluster.code(client, call), String(call)).toBe('ERR_FORBIDDEN')
+  for (const call of refused)
+    expect(await cluster.code(client, call), String(call)).toBe('ERR_FORBIDDEN')
   await cutOff(cluster, client)
-  for (const call of refused) expect(await cluster.code(client, call), String(call)).toBe('ERR_FORBIDDEN')
+  for (const call of refused)
+    expect(await cluster.code(client, call), String(call)).toBe('ERR_FORBIDDEN')
 })
 
 test('a live list shows the refusal once while the login has expired, and goes on after the next login', async () => {
@@ -61,9 +69,13 @@ test('a live list shows the refusal once while the login has expired, and goes o
 
 test('clients with a grant for a room see each other there', async () => {
   const cluster = await guardedCluster()
-  const clients = [await cluster.client(own(':presence:hall')), await cluster.client(own(':presence:hall'))]
+  const clients = [
+    await cluster.client(own(':presence:hall')),
+    await cluster.client(own(':presence:hall'))
+  ]
   const rooms = []
-  for (const client of clients) rooms.push(await cluster.ask(client, async peer => peer.presence('hall')))
+  for (const client of clients)
+    rooms.push(await cluster.ask(client, async peer => peer.presence('hall')))
   for (const room of rooms) {
     room.set({ name: 'guest', state: undefined })
     room.subscribe(() => undefined)
@@ -74,18 +86,26 @@ test('clients with a grant for a room see each other there', async () => {
 
 test('clients are in no view, learn nothing of each other, and leave nothing behind', async () => {
   const cluster = await guardedCluster()
-  const [first, second] = [await cluster.client(own('a'), { weight: 64, durable: true }), await cluster.client(own('b'))]
+  const [first, second] = [
+    await cluster.client(own('a'), { weight: 64, durable: true }),
+    await cluster.client(own('b'))
+  ]
   await cluster.restart(first)
   await cluster.run(40_000)
   expect(cluster.inside(first).status).toBe('up')
   expect(cluster.inside(second).view.get(first)).toBeUndefined()
   expect(cluster.peer(second).admit(first, cluster.peer(first).hello())).toBe(false)
-  for (const client of [first, second]) await cluster.code(client, peer => peer.get(client === first ? 'a' : 'b', { r: 3 }))
+  for (const client of [first, second])
+    await cluster.code(client, peer => peer.get(client === first ? 'a' : 'b', { r: 3 }))
   expect(cluster.inside(ada).gate.clients.size).toBe(2)
   for (const client of [first, second]) await cluster.stop(client)
   await cluster.run(100)
   const { view, gate, detector } = cluster.inside(ada)
-  expect([view.present, gate.clients.size, detector.opinion(first)]).toEqual([[ada, ben, cyd], 0, 'unknown'])
+  expect([view.present, gate.clients.size, detector.opinion(first)]).toEqual([
+    [ada, ben, cyd],
+    0,
+    'unknown'
+  ])
   expect(cluster.peer(ada).storage.rows(prefixes.member)).toHaveLength(3)
 })
 
@@ -96,28 +116,44 @@ test.each([1, 2, 3])(
     let login = (): Terms => ({ ...own('u'), lifetimeMs: 10_000 })
     const working = login
     const client = await cluster.client(() => login())
-    for (const key of ['u:edited', 'u:deleted', 'u:both']) await cluster.ask(client, peer => peer.put(key, null, 'old'))
+    for (const key of ['u:edited', 'u:deleted', 'u:both'])
+      await cluster.ask(client, peer => peer.put(key, null, 'old'))
     login = unreachable
     await cutOff(cluster, client)
-    expect(await cluster.ask(client, peer => peer.update('u:edited', () => 'first'))).toMatchObject({ durable: false })
+    expect(await cluster.ask(client, peer => peer.update('u:edited', () => 'first'))).toMatchObject(
+      { durable: false }
+    )
     await cluster.restart(client)
     const large = 'x'.repeat(10_000)
     await cluster.ask(client, peer => peer.update('u:edited', () => large))
     await cluster.ask(client, peer => peer.delete('u:deleted', null, { force: true }))
     await cluster.ask(client, peer => peer.update('u:both', () => 'here'))
     await cluster.ask(ben, peer => peer.update('u:both', () => 'there'))
-    expect(await cluster.code(client, peer => peer.put('u:firm', null, 'x', { w: 2 }))).toBe('ERR_WRITE_QUORUM')
+    expect(await cluster.code(client, peer => peer.put('u:firm', null, 'x', { w: 2 }))).toBe(
+      'ERR_WRITE_QUORUM'
+    )
     cluster.admit(() => ({ role: 'replica' }))
     cluster.heal()
     await cluster.run(10_000)
     expect(await cluster.texts(ada, 'u:edited')).toEqual(['old'])
     login = working
-    cluster.network.quality = { ...cluster.network.quality, lossPerMille: 50, duplicatePerMille: 50 }
+    cluster.network.quality = {
+      ...cluster.network.quality,
+      lossPerMille: 50,
+      duplicatePerMille: 50
+    }
     const sync = await cluster.ask(client, async peer => peer.sync({ key: 'u:edited' }))
-    expect(await cluster.runUntil(() => sync.snapshot() === 'on the server' && hintsLeft(cluster) === 0)).toBe(true)
+    expect(
+      await cluster.runUntil(() => sync.snapshot() === 'on the server' && hintsLeft(cluster) === 0)
+    ).toBe(true)
     await cluster.run(30_000)
-    for (const [key, values] of Object.entries({ 'u:edited': [large], 'u:deleted': [], 'u:both': ['here', 'there'] }))
-      for (const owner of cluster.owners(key)) expect(cluster.copyValues(owner, key)).toEqual(values)
+    for (const [key, values] of Object.entries({
+      'u:edited': [large],
+      'u:deleted': [],
+      'u:both': ['here', 'there']
+    }))
+      for (const owner of cluster.owners(key))
+        expect(cluster.copyValues(owner, key)).toEqual(values)
   }
 )
 
@@ -126,13 +162,17 @@ test('a device that has never had a ticket takes writes, and delivers those that
   let login: () => Terms = unreachable
   const client = await cluster.client(() => login())
   for (const key of ['theirs', 'mine'])
-    expect(await cluster.ask(client, peer => peer.put(key, null, 'early'))).toMatchObject({ durable: false })
+    expect(await cluster.ask(client, peer => peer.put(key, null, 'early'))).toMatchObject({
+      durable: false
+    })
   await cluster.restart(client)
   expect(await cluster.texts(client, 'mine')).toEqual(['early'])
   login = () => own('mine')
   await cluster.run(60_000)
   expect(cluster.keys(ada)).toEqual(['mine'])
-  expect(await cluster.ask(client, peer => peer.outbox())).toMatchObject([{ item: 'theirs', state: 'refused' }])
+  expect(await cluster.ask(client, peer => peer.outbox())).toMatchObject([
+    { item: 'theirs', state: 'refused' }
+  ])
 })
 
 test('a client does not conflict with itself at a coordinator that missed its last write', async () => {
@@ -146,7 +186,9 @@ test('a client does not conflict with itself at a coordinator that missed its la
   await cluster.connect(client, first)
   await cluster.run(1000)
   expect(cluster.copy(first, 'k')).toBeUndefined()
-  expect(await cluster.ask(client, peer => peer.put('k', context, 'new'))).toMatchObject({ coordinator: first })
+  expect(await cluster.ask(client, peer => peer.put('k', context, 'new'))).toMatchObject({
+    coordinator: first
+  })
   for (const peer of cluster.peers) expect(await cluster.texts(peer, 'k')).toEqual(['new'])
 })
 
@@ -155,7 +197,9 @@ test.each([0, -86_400_000, 86_400_000])(
   async wallSkewMs => {
     const cluster = await guardedCluster()
     let logins = 0
-    const client = await cluster.client(() => ({ ...own('k'), lifetimeMs: 10_000 + logins++ }), { wallSkewMs })
+    const client = await cluster.client(() => ({ ...own('k'), lifetimeMs: 10_000 + logins++ }), {
+      wallSkewMs
+    })
     const { dials } = cluster.network.statistics
     for (let second = 0; second < 60; second++) {
       await cluster.ask(client, peer => peer.update('k', () => `${second}`, { r: 3, w: 3 }))
@@ -169,7 +213,9 @@ test.each([0, -86_400_000, 86_400_000])(
 test("a clock that is ahead by almost a ticket's lifetime does not flood the login route", async () => {
   const cluster = await guardedCluster(1)
   let logins = 0
-  await cluster.client(() => ({ ...own('k'), lifetimeMs: 3_600_000 + logins++ }), { wallSkewMs: 3_599_000 })
+  await cluster.client(() => ({ ...own('k'), lifetimeMs: 3_600_000 + logins++ }), {
+    wallSkewMs: 3_599_000
+  })
   await cluster.run(60_000)
   expect(logins).toBeLessThan(10)
 })
@@ -196,10 +242,15 @@ test('a device that is back online asks for a ticket as soon as a peer refuses i
 test('an expired ticket ends connections and requests, not membership', async () => {
   const cluster = await guardedCluster()
   let isDown = false
-  const replica = cluster.admit(() => (isDown ? unreachable() : { role: 'replica', lifetimeMs: 10_000 }))
-  const client = await cluster.client(() => (isDown ? unreachable() : { ...own('k'), lifetimeMs: 10_000 }))
+  const replica = cluster.admit(() =>
+    isDown ? unreachable() : { role: 'replica', lifetimeMs: 10_000 }
+  )
+  const client = await cluster.client(() =>
+    isDown ? unreachable() : { ...own('k'), lifetimeMs: 10_000 }
+  )
   await cluster.run(30_000)
-  const isBack = (): boolean => cluster.network.isConnected(ada, replica) && cluster.network.connectionsOf(client).length > 0
+  const isBack = (): boolean =>
+    cluster.network.isConnected(ada, replica) && cluster.network.connectionsOf(client).length > 0
   expect(isBack()).toBe(true)
   const { digest } = cluster.inside(ada).ring()
   isDown = true
@@ -217,9 +268,14 @@ test('an expired ticket ends connections and requests, not membership', async ()
 test('replicas take the contexts of each other, and none that a client could have made', async () => {
   const cluster = await guardedCluster()
   const client = await cluster.client(own('k'))
-  const [ofReplica, ofClient] = [await cluster.ask(ada, peer => peer.put('k', null, 'a')), await cluster.ask(client, peer => peer.get('k'))]
+  const [ofReplica, ofClient] = [
+    await cluster.ask(ada, peer => peer.put('k', null, 'a')),
+    await cluster.ask(client, peer => peer.get('k'))
+  ]
   expect(await cluster.code(ben, peer => peer.put('k', ofReplica.context, 'b'))).toBe('ok')
-  expect(await cluster.code(ben, peer => peer.put('k', ofClient.context, 'c'))).toBe('ERR_CONTEXT_FOREIGN')
+  expect(await cluster.code(ben, peer => peer.put('k', ofClient.context, 'c'))).toBe(
+    'ERR_CONTEXT_FOREIGN'
+  )
 })
 
 test('offline writes that the owners refuse do not hold back a later one', async () => {
@@ -227,7 +283,8 @@ test('offline writes that the owners refuse do not hold back a later one', async
   let terms = own('old')
   const client = await cluster.client(() => terms)
   await cutOff(cluster, client)
-  for (let index = 0; index < 100; index++) await cluster.ask(client, peer => peer.put(`old:${index}`, null, 'refused'))
+  for (let index = 0; index < 100; index++)
+    await cluster.ask(client, peer => peer.put(`old:${index}`, null, 'refused'))
   terms = own('new')
   await cluster.code(client, peer => peer.renewTicket())
   await cluster.ask(client, peer => peer.put('new', null, 'granted'))

@@ -4,7 +4,18 @@ import { Doc } from 'yjs'
 import { z } from 'zod'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { prng } from '../../../src/core/prng.ts'
-import { counter, flag, json, map, record, register, set, text, type Peer, type StoreError } from '../../../src/entry/public.ts'
+import {
+  counter,
+  flag,
+  json,
+  map,
+  record,
+  register,
+  set,
+  text,
+  type Peer,
+  type StoreError
+} from '../../../src/entry/public.ts'
 import { syncDoc } from '../../../src/entry/yjs.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { decodeStore } from '../../../src/store/collections/data-types/dot-store.ts'
@@ -15,7 +26,8 @@ const items = (peer: Peer) => peer.collection('items', { of: record(fields) })
 const likes = (peer: Peer) => peer.collection('likes', { of: counter() })
 const milk = { title: 'milk', done: false }
 const plusOne = (count = 0): number => count + 1
-const likesAt = async (cluster: Cluster, at: PeerId) => (await cluster.ask(at, peer => likes(peer).get('post'))).value
+const likesAt = async (cluster: Cluster, at: PeerId) =>
+  (await cluster.ask(at, peer => likes(peer).get('post'))).value
 
 async function onOnePeer(use: (peer: Peer) => Promise<void>): Promise<void> {
   await (await clusterOf(1)).ask(ada, peer => use(peer).then(() => true))
@@ -33,14 +45,21 @@ describe('a collection', () => {
     const known: boolean[] = []
     list.subscribe(({ isKnown }) => known.push(isKnown))
     await cluster.ask(ada, peer =>
-      Promise.all([items(peer).put('c', milk), items(peer).in('other').put('x', milk), peer.put(['items', 'b'], null, 'junk')])
+      Promise.all([
+        items(peer).put('c', milk),
+        items(peer).in('other').put('x', milk),
+        peer.put(['items', 'b'], null, 'junk')
+      ])
     )
     await cluster.run(2000)
     const [unchanged] = list.snapshot().entries
     await cluster.ask(ben, peer => items(peer).put('a', milk))
     await cluster.run(2000)
     expect(known.slice(0, 2)).toEqual([false, true])
-    expect(list.snapshot()).toMatchObject({ entries: [{ id: 'a', value: milk }, { id: 'c' }], unreadable: [{ id: 'b' }] })
+    expect(list.snapshot()).toMatchObject({
+      entries: [{ id: 'a', value: milk }, { id: 'c' }],
+      unreadable: [{ id: 'b' }]
+    })
     expect(list.snapshot().entries[1]).toBe(unchanged)
   })
 
@@ -58,10 +77,17 @@ describe('a collection', () => {
       const { dot } = await items(peer).put('a', milk)
       expect(await items(peer).update('a', () => undefined)).toBeUndefined()
       for (const wrong of [{ title: 1, done: true }, { title: '' }, { ...milk, extra: 1 }, null])
-        await expect(items(peer).put('a', wrong as never)).rejects.toMatchObject({ code: 'ERR_VALUE_TYPE' })
+        await expect(items(peer).put('a', wrong as never)).rejects.toMatchObject({
+          code: 'ERR_VALUE_TYPE'
+        })
       await peer.put(['items', 'a'], null, 'junk')
-      await expect(items(peer).update('a', () => milk)).rejects.toMatchObject({ code: 'ERR_VALUE_MALFORMED' })
-      expect(await items(peer).get('a')).toMatchObject({ value: milk, error: { code: 'ERR_VALUE_MALFORMED' } })
+      await expect(items(peer).update('a', () => milk)).rejects.toMatchObject({
+        code: 'ERR_VALUE_MALFORMED'
+      })
+      expect(await items(peer).get('a')).toMatchObject({
+        value: milk,
+        error: { code: 'ERR_VALUE_MALFORMED' }
+      })
       expect((await peer.get(['items', 'a'])).siblings).toMatchObject([{ dot }, { text: 'junk' }])
     }))
 
@@ -71,7 +97,10 @@ describe('a collection', () => {
     await cluster.ask(tab, peer => items(peer).put('a', milk))
     await cutOff(cluster, tab)
     await cluster.ask(tab, peer =>
-      Promise.all([items(peer).update('a', item => item && { ...item, done: true }), items(peer).put('b', milk)])
+      Promise.all([
+        items(peer).update('a', item => item && { ...item, done: true }),
+        items(peer).put('b', milk)
+      ])
     )
     await cluster.ask(ada, peer => items(peer).delete('a'))
     await heal(cluster)
@@ -83,7 +112,9 @@ describe('a collection', () => {
 
   test('of an old client keeps the fields, values and version of a new one', () =>
     onOnePeer(async peer => {
-      const old = peer.collection('items', { of: record({ ...fields, unit: register<string>('kg', z.enum(['kg'])) }) })
+      const old = peer.collection('items', {
+        of: record({ ...fields, unit: register<string>('kg', z.enum(['kg'])) })
+      })
       const next = peer.collection('items', {
         of: record({ ...fields, unit: text(), tags: set() }),
         schema: z.object({ title: z.string().min(1) }),
@@ -93,8 +124,15 @@ describe('a collection', () => {
       await old.put('a', { ...milk, unit: 'kg' })
       await next.update('a', item => item && { ...item, unit: 'l', tags: [...item.tags, 'new'] })
       await old.update('a', item => item && { ...item, done: true })
-      expect((await next.get('a')).value).toEqual({ title: 'milk', done: true, unit: 'l', tags: ['new', 'old'] })
-      await expect(next.update('a', item => item && { ...item, title: '' })).rejects.toMatchObject({ details: { paths: ['$.title'] } })
+      expect((await next.get('a')).value).toEqual({
+        title: 'milk',
+        done: true,
+        unit: 'l',
+        tags: ['new', 'old']
+      })
+      await expect(next.update('a', item => item && { ...item, title: '' })).rejects.toMatchObject({
+        details: { paths: ['$.title'] }
+      })
     }))
 
   test('gives a merge the writers and times, and finds one that depends on order', () =>
@@ -110,9 +148,9 @@ describe('a collection', () => {
       })
       for (const value of ['x', 'y']) await good.put('a', null, value)
       expect((await good.get('a')).value).toMatch(/^\d+ ada x,\d+ ada y$/)
-      await expect(peer.collection('notes', { ...checked, merge: values => values.join() }).get('a')).rejects.toThrow(
-        'depends on the order'
-      )
+      await expect(
+        peer.collection('notes', { ...checked, merge: values => values.join() }).get('a')
+      ).rejects.toThrow('depends on the order')
     }))
 })
 
@@ -121,12 +159,16 @@ describe('a counter', () => {
     const cluster = await clusterOf(2)
     const tab = await addTab(cluster, 1)
     for (let reload = 0; reload < 5; reload++) {
-      await cluster.ask(tab, peer => Promise.all([1, 2, 3].map(() => likes(peer).update('post', plusOne))))
+      await cluster.ask(tab, peer =>
+        Promise.all([1, 2, 3].map(() => likes(peer).update('post', plusOne)))
+      )
       await cluster.restart(tab)
       await cluster.settle()
     }
     expect(await likesAt(cluster, ada)).toBe(15)
-    expect(cluster.copyValues(ada, 'likes/post').map(value => decodeStore(Buffer.from(value)).seen.size)).toEqual([5])
+    expect(
+      cluster.copyValues(ada, 'likes/post').map(value => decodeStore(Buffer.from(value)).seen.size)
+    ).toEqual([5])
   })
 
   test.each([
@@ -139,51 +181,61 @@ describe('a counter', () => {
     const before = cluster.copyValues(ada, 'likes/post').join()
     const [first = ada] = cluster.owners('likes/post')
     cluster.withholds = ({ message, to }) =>
-      ['replicate', 'handoff'].includes(message.type) || (message.type === 'forward-put' && to !== first)
+      ['replicate', 'handoff'].includes(message.type) ||
+      (message.type === 'forward-put' && to !== first)
     const error = (await cluster
       .ask(tab, peer => likes(peer).update('post', plusOne, { w: 2 }))
       .catch((thrown: unknown) => thrown)) as StoreError
     expect(error.outcome).toBe('indeterminate')
-    expect([ada, ben, cyd].filter(peer => cluster.copyValues(peer, 'likes/post').join() !== before)).toEqual([first])
+    expect(
+      [ada, ben, cyd].filter(peer => cluster.copyValues(peer, 'likes/post').join() !== before)
+    ).toEqual([first])
     if (!isRetry) await cluster.restart(tab)
     await cutOff(cluster, first)
     cluster.withholds = () => false
     await cluster.ask(tab, peer =>
-      likes(peer).update('post', plusOne, { requestId: isRetry ? String(error.details['requestId']) : undefined })
+      likes(peer).update('post', plusOne, {
+        requestId: isRetry ? String(error.details['requestId']) : undefined
+      })
     )
     await heal(cluster)
     expect(await likesAt(cluster, first)).toBe(count)
   })
 
-  test.each([1, 2, 3, 4])('loses and doubles nothing through partitions, restarts and stale reads (seed %i)', async seed => {
-    const cluster = await clusterOf(5, { seed, profile: index => ({ durable: index < 2 }) })
-    const random = prng(seed)
-    const any = (): PeerId => cluster.peers[random.below(5)] ?? ada
-    await cluster.ask(ada, peer => likes(peer).put('post', 0, { w: 3 }))
-    let [sure, unsure] = [0, 0]
-    const add = (peer: Peer) =>
-      likes(peer)
-        .update('post', plusOne, { r: 1, w: 1 })
-        .then(
-          () => sure++,
-          (error: unknown) => (unsure += Number((error as StoreError).outcome !== 'none'))
+  test.each([1, 2, 3, 4])(
+    'loses and doubles nothing through partitions, restarts and stale reads (seed %i)',
+    async seed => {
+      const cluster = await clusterOf(5, { seed, profile: index => ({ durable: index < 2 }) })
+      const random = prng(seed)
+      const any = (): PeerId => cluster.peers[random.below(5)] ?? ada
+      await cluster.ask(ada, peer => likes(peer).put('post', 0, { w: 3 }))
+      let [sure, unsure] = [0, 0]
+      const add = (peer: Peer) =>
+        likes(peer)
+          .update('post', plusOne, { r: 1, w: 1 })
+          .then(
+            () => sure++,
+            (error: unknown) => (unsure += Number((error as StoreError).outcome !== 'none'))
+          )
+      for (let round = 0; round < 12; round++) {
+        const side = [any(), any()]
+        cluster.heal()
+        cluster.partition(
+          side,
+          cluster.peers.filter(peer => !side.includes(peer))
         )
-    for (let round = 0; round < 12; round++) {
-      const side = [any(), any()]
-      cluster.heal()
-      cluster.partition(
-        side,
-        cluster.peers.filter(peer => !side.includes(peer))
-      )
-      await cluster.restart(any())
-      await cluster.run(6000)
-      await cluster.ask(ada, () => Promise.all([any(), any(), any(), any()].map(peer => cluster.peer(peer).call(add))))
+        await cluster.restart(any())
+        await cluster.run(6000)
+        await cluster.ask(ada, () =>
+          Promise.all([any(), any(), any(), any()].map(peer => cluster.peer(peer).call(add)))
+        )
+      }
+      await heal(cluster)
+      expect(sure).toBeGreaterThan(30)
+      expect(await likesAt(cluster, ada)).toBeGreaterThanOrEqual(sure)
+      expect(await likesAt(cluster, ada)).toBeLessThanOrEqual(sure + unsure)
     }
-    await heal(cluster)
-    expect(sure).toBeGreaterThan(30)
-    expect(await likesAt(cluster, ada)).toBeGreaterThanOrEqual(sure)
-    expect(await likesAt(cluster, ada)).toBeLessThanOrEqual(sure + unsure)
-  })
+  )
 })
 
 test('presence follows visitors with wrong clocks as they come, change, leave and crash, and stores nothing', async () => {
@@ -196,7 +248,13 @@ test('presence follows visitors with wrong clocks as they come, change, leave an
       const room = peer.presence<number>('kitchen')
       const shown: string[] = []
       room.set({ name, state: 0 })
-      return { room, shown, leave: room.subscribe(visitors => shown.push(visitors.map(each => `${each.name}${each.state ?? ''}`).join())) }
+      return {
+        room,
+        shown,
+        leave: room.subscribe(visitors =>
+          shown.push(visitors.map(each => `${each.name}${each.state ?? ''}`).join())
+        )
+      }
     })
   const a = await enter(ada, 'A')
   const b = await enter(tabs[0], 'B')
@@ -225,40 +283,48 @@ test('one event tells of every change of members', async () => {
   const cluster = await clusterOf(1)
   const peer = await cluster.ask(ada, async each => each)
   const heard: string[] = []
-  peer.addEventListener('members:changed', ({ detail }) => heard.push(`${detail.status} ${detail.reachability}`))
+  peer.addEventListener('members:changed', ({ detail }) =>
+    heard.push(`${detail.status} ${detail.reachability}`)
+  )
   cluster.crash(await addTab(cluster, 1))
   await cluster.run(30_000)
   expect(heard).toEqual(expect.arrayContaining(['up reachable', 'up suspect']))
 })
 
-test.each([1, 2, 3, 4])('the sync state of tab %i says "on the server" only when it is, also after a reload', async index => {
-  const cluster = await clusterOf(5, { profile: each => ({ durable: each === 0 }) })
-  const tab = cluster.peers[index] ?? ben
-  const states = () =>
-    cluster.ask(tab, async peer =>
-      [peer.sync(), items(peer).sync(), items(peer).sync('a'), items(peer).sync('b')].map(sync => sync.snapshot())
-    )
-  await cutOff(cluster, ada)
-  const shown: string[] = []
-  await cluster.ask(tab, peer => {
-    peer.sync().subscribe(state => shown.push(state))
-    return items(peer).put('a', milk)
-  })
-  await cluster.run(1000)
-  const waiting = 'waiting for the network'
-  expect(shown).toEqual(['on the server', 'saving', waiting])
-  await cluster.restart(tab)
-  await cluster.run(6000)
-  expect(await states()).toEqual([waiting, waiting, waiting, 'on the server'])
-  for (const other of cluster.peers) if (other !== ada && other !== tab) cluster.crash(other)
-  cluster.withholds = ({ message }) => ['handoff', 'replicate', 'forward-put'].includes(message.type)
-  await heal(cluster)
-  expect((await states())[0]).toBe('saved here')
-  cluster.withholds = () => false
-  await cluster.run(60_000)
-  expect(new Set(await states())).toEqual(new Set(['on the server']))
-  expect(cluster.copyValues(ada, 'items/a')).toHaveLength(1)
-})
+test.each([1, 2, 3, 4])(
+  'the sync state of tab %i says "on the server" only when it is, also after a reload',
+  async index => {
+    const cluster = await clusterOf(5, { profile: each => ({ durable: each === 0 }) })
+    const tab = cluster.peers[index] ?? ben
+    const states = () =>
+      cluster.ask(tab, async peer =>
+        [peer.sync(), items(peer).sync(), items(peer).sync('a'), items(peer).sync('b')].map(sync =>
+          sync.snapshot()
+        )
+      )
+    await cutOff(cluster, ada)
+    const shown: string[] = []
+    await cluster.ask(tab, peer => {
+      peer.sync().subscribe(state => shown.push(state))
+      return items(peer).put('a', milk)
+    })
+    await cluster.run(1000)
+    const waiting = 'waiting for the network'
+    expect(shown).toEqual(['on the server', 'saving', waiting])
+    await cluster.restart(tab)
+    await cluster.run(6000)
+    expect(await states()).toEqual([waiting, waiting, waiting, 'on the server'])
+    for (const other of cluster.peers) if (other !== ada && other !== tab) cluster.crash(other)
+    cluster.withholds = ({ message }) =>
+      ['handoff', 'replicate', 'forward-put'].includes(message.type)
+    await heal(cluster)
+    expect((await states())[0]).toBe('saved here')
+    cluster.withholds = () => false
+    await cluster.run(60_000)
+    expect(new Set(await states())).toEqual(new Set(['on the server']))
+    expect(cluster.copyValues(ada, 'items/a')).toHaveLength(1)
+  }
+)
 
 test('a Yjs text has the edits of both sides of a partition', async () => {
   const cluster = await clusterOf(3)
@@ -273,36 +339,55 @@ test('a Yjs text has the edits of both sides of a partition', async () => {
   for (const letter of ', tea') right.getText().insert(right.getText().length, letter)
   await cluster.run(3000)
   await heal(cluster)
-  expect([left, right].map(doc => doc.getText().toJSON())).toEqual(['oat milk, tea', 'oat milk, tea'])
+  expect([left, right].map(doc => doc.getText().toJSON())).toEqual([
+    'oat milk, tea',
+    'oat milk, tea'
+  ])
 })
 
 test('two devices that upgrade an entry count once, and undo no removal', async () => {
   const cluster = await clusterOf(2)
   const tab = await addTab(cluster, 1)
   const of = record({ ...fields, amount: counter(), shops: set() })
-  const newer = (peer: Peer) => peer.collection('items', { of, version: 2, upgrade: item => ({ ...item, amount: 10, shops: ['market'] }) })
+  const newer = (peer: Peer) =>
+    peer.collection('items', {
+      of,
+      version: 2,
+      upgrade: item => ({ ...item, amount: 10, shops: ['market'] })
+    })
   await cluster.ask(tab, peer => items(peer).put('a', milk))
   await cutOff(cluster, tab)
   await cluster.ask(tab, peer => newer(peer).update('a', item => item && { ...item, done: true }))
   await cluster.ask(ada, peer => newer(peer).update('a', item => item && { ...item, shops: [] }))
   await heal(cluster)
-  expect((await cluster.ask(ben, peer => newer(peer).get('a'))).value).toEqual({ ...milk, done: true, amount: 10, shops: [] })
+  expect((await cluster.ask(ben, peer => newer(peer).get('a'))).value).toEqual({
+    ...milk,
+    done: true,
+    amount: 10,
+    shops: []
+  })
 })
 
 test('a map entry that an old client edits outlasts its removal with all fields; reordered fields are no edit', async () => {
   const cluster = await clusterOf(2)
   const tab = await addTab(cluster, 1)
   const older = (peer: Peer) => peer.collection('carts', { of: map(record(fields)) })
-  const newer = (peer: Peer) => peer.collection('carts', { of: map(record({ ...fields, note: text() })) })
+  const newer = (peer: Peer) =>
+    peer.collection('carts', { of: map(record({ ...fields, note: text() })) })
   const noted = { ...milk, note: 'cold' }
   await cluster.ask(tab, peer => newer(peer).put('a', { edited: noted, reordered: noted }))
   await cutOff(cluster, tab)
   await cluster.ask(tab, peer =>
-    older(peer).update('a', () => ({ edited: { ...milk, done: true }, reordered: { done: false, title: 'milk' } }))
+    older(peer).update('a', () => ({
+      edited: { ...milk, done: true },
+      reordered: { done: false, title: 'milk' }
+    }))
   )
   await cluster.ask(ada, peer => newer(peer).put('a', {}))
   await heal(cluster)
-  expect((await cluster.ask(ben, peer => newer(peer).get('a'))).value).toEqual({ edited: { ...noted, done: true } })
+  expect((await cluster.ask(ben, peer => newer(peer).get('a'))).value).toEqual({
+    edited: { ...noted, done: true }
+  })
 })
 
 test('an upgrade brings back no map entry that an old client has removed', async () => {
@@ -313,12 +398,15 @@ test('an upgrade brings back no map entry that an old client has removed', async
     peer.collection('carts', {
       of: map(record({ ...fields, note: text() })),
       version: 2,
-      upgrade: cart => Object.fromEntries(Object.entries(cart).map(([id, item]) => [id, { ...item, note: 'new' }]))
+      upgrade: cart =>
+        Object.fromEntries(Object.entries(cart).map(([id, item]) => [id, { ...item, note: 'new' }]))
     })
   await cluster.ask(tab, peer => older(peer).put('a', { removed: milk, left: milk }))
   await cutOff(cluster, tab)
   await cluster.ask(tab, peer => older(peer).put('a', { left: milk }))
   await cluster.ask(ada, peer => newer(peer).update('a', cart => cart))
   await heal(cluster)
-  expect((await cluster.ask(ben, peer => newer(peer).get('a'))).value).toEqual({ left: { ...milk, note: 'new' } })
+  expect((await cluster.ask(ben, peer => newer(peer).get('a'))).value).toEqual({
+    left: { ...milk, note: 'new' }
+  })
 })

@@ -1,4 +1,7 @@
-/** The app's server changes a device's grants, and ends the tickets that it has issued to that device. */
+/**
+ * The app's server changes a device's grants, and ends the tickets that it has issued to that
+ * device.
+ */
 import { expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { cutoffGraceMs } from '../../../src/core/limits.ts'
@@ -8,7 +11,14 @@ import { ticketsOf } from '../../../src/protocol/wire/messages.ts'
 import { simulatedSigner } from '../../../src/simulation/cluster/simulated-identity.ts'
 import { parseTicketText } from '../../../src/store/access/ticket-text.ts'
 import { ada, ben, cyd } from '../../setup/cast.ts'
-import { authority, guardedCluster, idOf, own, type GuardedCluster, type Terms } from './authority.ts'
+import {
+  authority,
+  guardedCluster,
+  idOf,
+  own,
+  type GuardedCluster,
+  type Terms
+} from './authority.ts'
 
 function boards(...names: readonly string[]): Terms {
   return { grants: names.map(prefix => ({ prefix, read: true, write: true })) }
@@ -17,7 +27,11 @@ function boards(...names: readonly string[]): Terms {
 /** A device that keeps its first ticket, whatever it is told. */
 async function stubborn(cluster: GuardedCluster): Promise<PeerId> {
   const peerId = idOf('stubborn')
-  cluster.add({ durable: false, entry: { authority, ticket: cluster.ticket({ peerId, ...own('k') }) } }, undefined, peerId)
+  cluster.add(
+    { durable: false, entry: { authority, ticket: cluster.ticket({ peerId, ...own('k') }) } },
+    undefined,
+    peerId
+  )
   await cluster.run(2000)
   return peerId
 }
@@ -31,21 +45,30 @@ test('the list, entry and room of a grant that is taken back say so, and come ba
   const cluster = await guardedCluster(5)
   let terms = boards('a', 'b')
   const client = await cluster.client(() => terms)
-  await cluster.ask(ada, peer => Promise.all(['a', 'b'].map(name => peer.collection(name, { of: text() }).put('1', 'card'))))
+  await cluster.ask(ada, peer =>
+    Promise.all(['a', 'b'].map(name => peer.collection(name, { of: text() }).put('1', 'card')))
+  )
   const [list, entry, room, kept] = await cluster.ask(client, async peer => {
     const [a, b] = [peer.collection('a', { of: text() }), peer.collection('b', { of: text() })]
     return [a.live(), a.liveEntry('1'), peer.presence('a'), b.live()] as const
   })
-  const plain = await cluster.ask(client, async peer => peer.collection('a', { of: text() }).in('x').liveEntry('1'))
+  const plain = await cluster.ask(client, async peer =>
+    peer.collection('a', { of: text() }).in('x').liveEntry('1')
+  )
   const troubles: unknown[] = []
   for (const each of [list, entry, room, plain]) each.subscribe(() => undefined)
   kept.subscribe(({ error }) => error && troubles.push(error.code))
-  const errors = (): readonly unknown[] => [list, entry, room, plain].map(each => each.snapshot().error?.code)
+  const errors = (): readonly unknown[] =>
+    [list, entry, room, plain].map(each => each.snapshot().error?.code)
   await cluster.run(2000)
   const connections = cluster.network.connectionsOf(client)
 
   terms = boards('b')
-  expect(await cluster.ask(ada, peer => peer.expireTickets(client))).toEqual({ peerId: client, confirmed: true, warnings: [] })
+  expect(await cluster.ask(ada, peer => peer.expireTickets(client))).toEqual({
+    peerId: client,
+    confirmed: true,
+    warnings: []
+  })
   await cluster.run(cutoffGraceMs + 500)
   expect(errors()).toEqual(['ERR_FORBIDDEN', 'ERR_FORBIDDEN', 'ERR_FORBIDDEN', 'ERR_FORBIDDEN'])
   expect(list.snapshot().entries).toEqual([])
@@ -54,7 +77,11 @@ test('the list, entry and room of a grant that is taken back say so, and come ba
   await cluster.ask(ada, peer => peer.expireTickets(client))
   await cluster.run(5000)
   expect(errors()).toEqual([undefined, undefined, undefined, undefined])
-  expect([list.snapshot().entries.length, kept.snapshot().entries.length, troubles]).toEqual([1, 1, []])
+  expect([list.snapshot().entries.length, kept.snapshot().entries.length, troubles]).toEqual([
+    1,
+    1,
+    []
+  ])
   expect(cluster.network.connectionsOf(client)).toEqual(connections)
 })
 
@@ -64,13 +91,19 @@ test('of the unsent edits of a device, those under the lost grant are refused, a
   const client = await cluster.client(() => ({ ...terms, lifetimeMs: 100_000 }))
   cluster.partition([client], [ada, ben, cyd])
   await cluster.run(30_000)
-  for (const key of ['a/1', 'b/1']) await cluster.ask(client, peer => peer.put(key, null, 'offline'))
+  for (const key of ['a/1', 'b/1'])
+    await cluster.ask(client, peer => peer.put(key, null, 'offline'))
   terms = boards('b')
   await cluster.ask(ada, peer => peer.expireTickets(client))
   cluster.heal()
   await cluster.run(60_000)
-  expect([await cluster.texts(ada, 'a/1'), await cluster.texts(ada, 'b/1')]).toEqual([[], ['offline']])
-  expect(await cluster.ask(client, peer => peer.outbox())).toMatchObject([{ item: 'a/1', state: 'refused' }])
+  expect([await cluster.texts(ada, 'a/1'), await cluster.texts(ada, 'b/1')]).toEqual([
+    [],
+    ['offline']
+  ])
+  expect(await cluster.ask(client, peer => peer.outbox())).toMatchObject([
+    { item: 'a/1', state: 'refused' }
+  ])
 })
 
 test('a device that keeps its ticket is locked out at all members: also at one that was away, at a new one, and after restarts', async () => {
@@ -88,7 +121,9 @@ test('a device that keeps its ticket is locked out at all members: also at one t
   cluster.start(ada)
   await cluster.run(1000)
   expect(admitting(cluster, client)).toEqual([])
-  expect(await cluster.ask(client, peer => peer.put('k', null, 'late'))).toMatchObject({ durable: false })
+  expect(await cluster.ask(client, peer => peer.put('k', null, 'late'))).toMatchObject({
+    durable: false
+  })
   expect(cluster.inside(ben).revocations.has(client)).toBe(false)
 })
 
@@ -101,7 +136,9 @@ test('a device cannot go back to its earlier ticket', async () => {
   await cluster.ask(ada, peer => peer.expireTickets(client))
   await cluster.run(15_000)
   await cluster.raw(client, ada, ticketsOf({ ticket: earlier }))
-  expect(['a', 'b'].map(key => cluster.inside(ada).gate.mayRead(client, new TextEncoder().encode(key)))).toEqual([false, true])
+  expect(
+    ['a', 'b'].map(key => cluster.inside(ada).gate.mayRead(client, new TextEncoder().encode(key)))
+  ).toEqual([false, true])
 })
 
 test('a device whose ticket route fails meanwhile keeps its edits, and goes on by itself', async () => {
@@ -114,7 +151,9 @@ test('a device whose ticket route fails meanwhile keeps its edits, and goes on b
   isDown = true
   await cluster.ask(ada, peer => peer.expireTickets(client))
   await cluster.run(8000)
-  expect(await cluster.ask(client, peer => peer.put('k', null, 'kept'))).toMatchObject({ durable: false })
+  expect(await cluster.ask(client, peer => peer.put('k', null, 'kept'))).toMatchObject({
+    durable: false
+  })
   isDown = false
   await cluster.run(40_000)
   expect(await cluster.texts(ada, 'k')).toEqual(['kept'])
@@ -135,7 +174,12 @@ test('only an operator ends tickets, and only those of clients', async () => {
     signature,
     ticket: cluster.inside(cyd).view.get(issuer)?.ticket as Uint8Array
   }))
-  await cluster.raw(ben, cyd, { type: 'cutoffs', notes, digests: new Uint8Array(), isAnswer: false })
+  await cluster.raw(ben, cyd, {
+    type: 'cutoffs',
+    notes,
+    digests: new Uint8Array(),
+    isAnswer: false
+  })
   await cluster.ask(ada, peer => peer.expireTickets(server))
   // A restart would give the server a new ticket. A new connection shows the one that it has.
   cluster.partition([server], [ada, ben, cyd, client])
@@ -149,7 +193,10 @@ test('only an operator ends tickets, and only those of clients', async () => {
 test('a cutoff is forgotten once the tickets that it ends have expired', async () => {
   const cluster = await guardedCluster(1)
   const visitor = idOf('visitor')
-  const isKnown = (): boolean => cluster.inside(ada).cutoffs.ends(visitor, { role: 'client', grants: [], issuedMs: 1, expiresMs: 2 })
+  const isKnown = (): boolean =>
+    cluster
+      .inside(ada)
+      .cutoffs.ends(visitor, { role: 'client', grants: [], issuedMs: 1, expiresMs: 2 })
   await cluster.ask(ada, peer => peer.expireTickets(visitor, { lifetimeMs: 3_600_000 }))
   await cluster.run(3_600_000)
   expect(isKnown()).toBe(true)

@@ -1,4 +1,7 @@
-/** Corrupt rows on disk are detected on access or by the scrub, and restored from memory or from the other owners. */
+/**
+ * Corrupt rows on disk are detected on access or by the scrub, and restored from memory or from the
+ * other owners.
+ */
 import { describe, expect, test } from 'vitest'
 import { encodeUtf8 } from '../../../src/core/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
@@ -6,7 +9,14 @@ import { contactKey } from '../../../src/protocol/membership/contact-note.ts'
 import { indexOperation } from '../../../src/protocol/partition/index-rows.ts'
 import { indexedKey } from '../../../src/protocol/partition/key-index.ts'
 import { replicaIdKey } from '../../../src/protocol/membership/membership.ts'
-import { epochLeaseKey, memberKey, metaKey, prefixes, rowKey, spareKey } from '../../../src/protocol/machine/storage-layout.ts'
+import {
+  epochLeaseKey,
+  memberKey,
+  metaKey,
+  prefixes,
+  rowKey,
+  spareKey
+} from '../../../src/protocol/machine/storage-layout.ts'
 import { hintKey } from '../../../src/protocol/machine/hint-keys.ts'
 import { settledRingKey } from '../../../src/protocol/handoff/transfer.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
@@ -15,7 +25,10 @@ import { ada, ben, clusterOf, cyd, dee, hintsLeft, holders } from '../../setup/c
 import { inTurn } from '../../setup/in-turn.ts'
 
 const EVERYTHING = new Uint8Array()
-/** Enough time to scrub the few rows of these clusters, and for anti-entropy to repair the damage found. */
+/**
+ * Enough time to scrub the few rows of these clusters, and for anti-entropy to repair the damage
+ * found.
+ */
 const aWhileMs = 120_000
 
 /** Counts the damaged rows that peers report. */
@@ -34,7 +47,11 @@ function flip(cluster: Cluster, peer: PeerId, storageKey: Uint8Array): void {
 }
 
 /** Stops a peer, damages the row, starts the peer: nothing of the row is left in memory. */
-async function flipUnseen(cluster: Cluster, peer: PeerId, ...storageKeys: readonly Uint8Array[]): Promise<void> {
+async function flipUnseen(
+  cluster: Cluster,
+  peer: PeerId,
+  ...storageKeys: readonly Uint8Array[]
+): Promise<void> {
   await cluster.stop(peer)
   for (const storageKey of storageKeys) flip(cluster, peer, storageKey)
   cluster.start(peer)
@@ -68,7 +85,9 @@ describe('a damaged copy', () => {
     await cluster.put(ada, 'k', 'v', { quorum: 3 })
     await flipUnseen(cluster, ben, copy)
     expect(cluster.copyValues(ben, 'k')).toEqual([])
-    expect(await cluster.runUntil(() => divergences(cluster, ['k']).length === 0, aWhileMs)).toBe(true)
+    expect(await cluster.runUntil(() => divergences(cluster, ['k']).length === 0, aWhileMs)).toBe(
+      true
+    )
     expect(cluster.copyValues(ben, 'k')).toEqual(['v'])
     expect(told).toEqual(new Map([[ben, 1]]))
     expect(damagedAt(cluster, ben)).toBe(0)
@@ -128,8 +147,11 @@ describe('a damaged copy', () => {
     await flipUnseen(cluster, ben, rowKey(encodeUtf8('key-7')))
     cluster.add()
     await cluster.settle()
-    expect(await cluster.runUntil(() => divergences(cluster, keys).length === 0, aWhileMs)).toBe(true)
-    for (const key of keys) expect((await cluster.get(dee, key, { quorum: 3 })).values).toEqual([key])
+    expect(await cluster.runUntil(() => divergences(cluster, keys).length === 0, aWhileMs)).toBe(
+      true
+    )
+    for (const key of keys)
+      expect((await cluster.get(dee, key, { quorum: 3 })).values).toEqual([key])
   })
 })
 
@@ -140,7 +162,9 @@ describe('a copy that is gone without a trace, while its index row stays', () =>
     await cluster.put(ada, 'k', 'v', { quorum: 3 })
     await loseUnseen(cluster, ben, copy)
     expect(cluster.copyValues(ben, 'k')).toEqual([])
-    expect(await cluster.runUntil(() => divergences(cluster, ['k']).length === 0, aWhileMs)).toBe(true)
+    expect(await cluster.runUntil(() => divergences(cluster, ['k']).length === 0, aWhileMs)).toBe(
+      true
+    )
     expect(cluster.copyValues(ben, 'k')).toEqual(['v'])
     expect(told).toEqual(new Map([[ben, 1]]))
   })
@@ -149,7 +173,12 @@ describe('a copy that is gone without a trace, while its index row stays', () =>
     const cluster = await clusterOf(1)
     const before = (await cluster.put(ada, 'k', 'v1')).dot
     await loseUnseen(cluster, ada, copy)
-    expect(await cluster.runUntil(() => cluster.peer(ada).storage.rows(prefixes.index).length === 0, aWhileMs)).toBe(true)
+    expect(
+      await cluster.runUntil(
+        () => cluster.peer(ada).storage.rows(prefixes.index).length === 0,
+        aWhileMs
+      )
+    ).toBe(true)
     expect((await cluster.put(ada, 'k', 'v2')).dot?.actor).not.toBe(before?.actor)
   })
 
@@ -180,7 +209,9 @@ describe('a damaged index row', () => {
     const cluster = await clusterOf(3)
     await cluster.put(ada, 'k', 'v', { quorum: 3 })
     await flipUnseen(cluster, ben, indexKey('k'), copy)
-    expect(await cluster.runUntil(() => divergences(cluster, ['k']).length === 0, aWhileMs)).toBe(true)
+    expect(await cluster.runUntil(() => divergences(cluster, ['k']).length === 0, aWhileMs)).toBe(
+      true
+    )
     expect(cluster.peer(ben).storage.rows(prefixes.index)).toHaveLength(1)
   })
 })
@@ -218,8 +249,12 @@ describe('a damaged hint', () => {
 
   async function expectHome(cluster: Cluster, key: string): Promise<void> {
     cluster.start(ben)
-    expect(await cluster.runUntil(() => divergences(cluster, [key]).length === 0, aWhileMs)).toBe(true)
-    expect(holders(cluster, key)).toEqual(cluster.peers.filter(peer => cluster.owners(key).includes(peer)))
+    expect(await cluster.runUntil(() => divergences(cluster, [key]).length === 0, aWhileMs)).toBe(
+      true
+    )
+    expect(holders(cluster, key)).toEqual(
+      cluster.peers.filter(peer => cluster.owners(key).includes(peer))
+    )
     expect(hintsLeft(cluster)).toBe(0)
   }
 
@@ -249,7 +284,11 @@ describe('a damaged hint', () => {
     await cluster.stop(dee)
     const { storage } = cluster.peer(dee)
     storage.tamper({ type: 'delete', key: hintKey(ben, encodeUtf8(key)) })
-    storage.tamper({ type: 'put', key: hintKey(ben, encodeUtf8('rotten')), value: Uint8Array.of(1) })
+    storage.tamper({
+      type: 'put',
+      key: hintKey(ben, encodeUtf8('rotten')),
+      value: Uint8Array.of(1)
+    })
     flip(cluster, dee, hintKey(ben, encodeUtf8('rotten')))
     cluster.start(dee)
     await expectHome(cluster, key)
@@ -264,7 +303,9 @@ describe('a damaged hint', () => {
     const { storage } = cluster.peer(dee)
     await flipUnseen(cluster, dee, ...storage.rows(prefixes.hint).map(row => row.key))
     cluster.heal()
-    expect(await cluster.runUntil(() => divergences(cluster, [key]).length === 0, aWhileMs)).toBe(true)
+    expect(await cluster.runUntil(() => divergences(cluster, [key]).length === 0, aWhileMs)).toBe(
+      true
+    )
     expect((await cluster.get(ada, key)).values).toEqual(['alone'])
   })
 })
@@ -275,8 +316,14 @@ describe('a damaged metadata row', () => {
     for (const key of ['a', 'b', 'c']) await cluster.put(ben, key, 'before', { quorum: 3 })
     await flipUnseen(cluster, ben, epochLeaseKey)
     await cluster.settle()
-    const old = await inTurn(['a', 'b', 'c'], async key => (await cluster.put(ben, key, 'after', { quorum: 3 })).dot?.actor)
-    const born = await inTurn(['d', 'e', 'f'], async key => (await cluster.put(ben, key, 'new', { quorum: 3 })).dot?.actor)
+    const old = await inTurn(
+      ['a', 'b', 'c'],
+      async key => (await cluster.put(ben, key, 'after', { quorum: 3 })).dot?.actor
+    )
+    const born = await inTurn(
+      ['d', 'e', 'f'],
+      async key => (await cluster.put(ben, key, 'new', { quorum: 3 })).dot?.actor
+    )
     expect(new Set([...old, ...born]).size).toBe(6)
   })
 
@@ -284,19 +331,22 @@ describe('a damaged metadata row', () => {
     ['the replica id', replicaIdKey],
     ['the epoch lease', epochLeaseKey],
     ['the settled ring', settledRingKey]
-  ])('%s: the peer goes on under a new replica id, and loses nothing', async (_what, storageKey) => {
-    const cluster = await clusterOf(3)
-    const [first = ben] = cluster.owners('k')
-    const before = await cluster.put(first, 'k', 'v1', { quorum: 3 })
-    const replica = replicaId(cluster, first)
-    await flipUnseen(cluster, first, storageKey)
-    expect(replicaId(cluster, first)).not.toBe(replica)
-    await cluster.settle()
-    const after = await cluster.put(first, 'k', 'v2', { quorum: 3, context: before.context })
-    expect(after.dot?.actor).not.toBe(before.dot?.actor)
-    expect((await cluster.get(ada, 'k', { quorum: 3 })).values).toEqual(['v2'])
-    expect(damagedAt(cluster, first)).toBe(0)
-  })
+  ])(
+    '%s: the peer goes on under a new replica id, and loses nothing',
+    async (_what, storageKey) => {
+      const cluster = await clusterOf(3)
+      const [first = ben] = cluster.owners('k')
+      const before = await cluster.put(first, 'k', 'v1', { quorum: 3 })
+      const replica = replicaId(cluster, first)
+      await flipUnseen(cluster, first, storageKey)
+      expect(replicaId(cluster, first)).not.toBe(replica)
+      await cluster.settle()
+      const after = await cluster.put(first, 'k', 'v2', { quorum: 3, context: before.context })
+      expect(after.dot?.actor).not.toBe(before.dot?.actor)
+      expect((await cluster.get(ada, 'k', { quorum: 3 })).values).toEqual(['v2'])
+      expect(damagedAt(cluster, first)).toBe(0)
+    }
+  )
 
   test.each([
     ['the replica id', replicaIdKey],
@@ -306,16 +356,19 @@ describe('a damaged metadata row', () => {
     ['the note of contacts', contactKey],
     ['its own member record', memberKey(ben)],
     ["another's member record", memberKey(ada)]
-  ])('%s is written again while the peer runs, which keeps its replica id', async (_what, storageKey) => {
-    const cluster = await clusterOf(3)
-    await cluster.put(ben, 'k', 'v', { quorum: 3 })
-    const replica = replicaId(cluster, ben)
-    flip(cluster, ben, storageKey)
-    expect(await cluster.runUntil(() => damagedAt(cluster, ben) === 0, aWhileMs)).toBe(true)
-    await cluster.restart(ben)
-    expect(replicaId(cluster, ben)).toBe(replica)
-    expect(await cluster.settle()).toBe(true)
-  })
+  ])(
+    '%s is written again while the peer runs, which keeps its replica id',
+    async (_what, storageKey) => {
+      const cluster = await clusterOf(3)
+      await cluster.put(ben, 'k', 'v', { quorum: 3 })
+      const replica = replicaId(cluster, ben)
+      flip(cluster, ben, storageKey)
+      expect(await cluster.runUntil(() => damagedAt(cluster, ben) === 0, aWhileMs)).toBe(true)
+      await cluster.restart(ben)
+      expect(replicaId(cluster, ben)).toBe(replica)
+      expect(await cluster.settle()).toBe(true)
+    }
+  )
 
   test('its own member record and all others: it joins again and has its place back', async () => {
     const cluster = await clusterOf(3)
@@ -333,11 +386,14 @@ describe('a damaged metadata row', () => {
     await cluster.put(ada, 'k', 'v', { quorum: 3 })
     const before = replicaId(cluster, ben)
     const { storage } = cluster.peer(ben)
-    for (const name of ['seed', 'cluster']) for (const key of [metaKey(name), spareKey(name)]) flip(cluster, ben, key)
+    for (const name of ['seed', 'cluster'])
+      for (const key of [metaKey(name), spareKey(name)]) flip(cluster, ben, key)
     storage.unplug(true)
     await cluster.put(ben, 'k', 'late')
     storage.plugIn()
-    expect(await cluster.runUntil(() => cluster.isSettled() && damagedAt(cluster, ben) === 0, aWhileMs)).toBe(true)
+    expect(
+      await cluster.runUntil(() => cluster.isSettled() && damagedAt(cluster, ben) === 0, aWhileMs)
+    ).toBe(true)
     expect(divergences(cluster, ['k'])).toEqual([])
     expect(replicaId(cluster, ben)).toBe(before)
   })
@@ -358,9 +414,15 @@ test('a disk with half its rows corrupt is repaired and refilled', async () => {
   for (const key of keys) await cluster.put(ada, key, key, { quorum: 3 })
   await cluster.stop(ben)
   const { storage } = cluster.peer(ben)
-  for (const [index, { key }] of storage.rows(EVERYTHING).entries()) if (index % 2 === 0) storage.flip(key)
+  for (const [index, { key }] of storage.rows(EVERYTHING).entries())
+    if (index % 2 === 0) storage.flip(key)
   cluster.start(ben)
-  for (let look = 0; look < 200 && damagedAt(cluster, ben) + divergences(cluster, keys).length > 0; look++) await cluster.run(1000)
+  for (
+    let look = 0;
+    look < 200 && damagedAt(cluster, ben) + divergences(cluster, keys).length > 0;
+    look++
+  )
+    await cluster.run(1000)
   expect([damagedAt(cluster, ben), divergences(cluster, keys)]).toEqual([0, []])
   expect(storage.rows(prefixes.index)).toHaveLength(keys.length)
 })

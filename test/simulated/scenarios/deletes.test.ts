@@ -1,4 +1,7 @@
-/** Deletes: they replicate and are repaired like values, are forgotten by all owners together, and stay deleted. */
+/**
+ * Deletes: they replicate and are repaired like values, are forgotten by all owners together, and
+ * stay deleted.
+ */
 import { describe, expect, test } from 'vitest'
 import { encodeUtf8 } from '../../../src/core/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
@@ -20,11 +23,19 @@ function forgetful(peers: number, options: Parameters<typeof clusterOf>[1] = {})
   return clusterOf(peers, { tombstoneGraceMs: graceMs, ...options })
 }
 
-async function deleteAll(cluster: Cluster, key: string, peer: PeerId = ada, quorum = 3): Promise<PutAnswer> {
+async function deleteAll(
+  cluster: Cluster,
+  key: string,
+  peer: PeerId = ada,
+  quorum = 3
+): Promise<PutAnswer> {
   return cluster.delete(peer, key, (await cluster.get(peer, key)).context, { quorum })
 }
 
-/** Everything on a peer's disk that has to do with a key: replica row, index row, tombstone row, hints. Kept copies do not count. */
+/**
+ * Everything on a peer's disk that has to do with a key: replica row, index row, tombstone row,
+ * hints. Kept copies do not count.
+ */
 function traces(cluster: Cluster, peer: PeerId, key: string): readonly string[] {
   const suffix = encodeUtf8(key).join()
   return Object.entries(prefixes)
@@ -44,7 +55,8 @@ function tombstoneRows(cluster: Cluster, peer: PeerId): number {
 /** First owner of a key, then the others. */
 function ownersOf(cluster: Cluster, key: string): readonly [PeerId, PeerId, PeerId] {
   const [first, second, third] = cluster.owners(key)
-  if (first === undefined || second === undefined || third === undefined) throw new Error('three owners are expected')
+  if (first === undefined || second === undefined || third === undefined)
+    throw new Error('three owners are expected')
   return [first, second, third]
 }
 
@@ -116,7 +128,13 @@ describe('a tombstone', () => {
     let open = keys.length * 2
     for (const key of keys) {
       cluster.startPut(ada, key, 'v', { quorum: 3 }, written =>
-        cluster.startPut(ada, key, undefined, { quorum: 3, context: written.context }, () => (open -= 2))
+        cluster.startPut(
+          ada,
+          key,
+          undefined,
+          { quorum: 3, context: written.context },
+          () => (open -= 2)
+        )
       )
     }
     await cluster.runUntil(() => open === 0)
@@ -147,7 +165,8 @@ describe('a tombstone', () => {
     await deleteAll(cluster, 'k')
     await cluster.stop(ada)
     const { storage } = cluster.peer(ada)
-    for (const prefix of [prefixes.row, prefixes.index]) for (const { key } of storage.rows(prefix)) storage.tamper({ type: 'delete', key })
+    for (const prefix of [prefixes.row, prefixes.index])
+      for (const { key } of storage.rows(prefix)) storage.tamper({ type: 'delete', key })
     cluster.start(ada)
     await cluster.run(reapedWithinMs)
     expect(tombstoneRows(cluster, ada)).toBe(0)
@@ -172,7 +191,8 @@ describe('nothing is reaped', () => {
     await cluster.put(ada, 'k', 'v', { quorum: 3 })
     await deleteAll(cluster, 'k')
     const [first, second, third] = ownersOf(cluster, 'k')
-    cluster.withholds = ({ to, message }) => to === third && message.type === 'reap' && !message.isOrder
+    cluster.withholds = ({ to, message }) =>
+      to === third && message.type === 'reap' && !message.isOrder
     await cluster.run(3 * reapedWithinMs)
     expect(holders(cluster, 'k')).toEqual(expect.arrayContaining([first, second]))
   })
@@ -199,7 +219,9 @@ describe('nothing is reaped', () => {
     const [first, second, third] = ownersOf(cluster, 'k')
     cluster.network.block(first, third)
     await cluster.run(5000)
-    expect((await cluster.delete(first, 'k', context, { quorum: 2 })).acknowledged.toSorted()).toEqual([first, second].toSorted())
+    expect(
+      (await cluster.delete(first, 'k', context, { quorum: 2 })).acknowledged.toSorted()
+    ).toEqual([first, second].toSorted())
     await cluster.run(graceMs * 2)
     expect(cluster.hintCount(first)).toBe(1)
     expect(holders(cluster, 'k')).toEqual([ada, ben, cyd])
@@ -223,20 +245,23 @@ describe('a write that races with reaping', () => {
     expect(await cluster.runUntil(() => ordered, graceMs * 2)).toBe(true)
   }
 
-  test.each([0, 1, 2, 3, 5, 8, 13])('survives when made at any owner %i ms after the reap order', async afterMs => {
-    for (const writer of [0, 1, 2]) {
-      const cluster = await forgetful(3)
-      await cluster.put(ada, 'k', 'v', { quorum: 3 })
-      await deleteAll(cluster, 'k')
-      await untilOrder(cluster)
-      await cluster.run(afterMs)
-      const peer = ownersOf(cluster, 'k')[writer] ?? ada
-      expect((await cluster.put(peer, 'k', 'new', { quorum: 1 })).status).toBe('ok')
-      await cluster.run(60_000)
-      expect((await cluster.get(ada, 'k', { quorum: 3 })).values).toEqual(['new'])
-      expect(divergences(cluster, ['k'])).toEqual([])
+  test.each([0, 1, 2, 3, 5, 8, 13])(
+    'survives when made at any owner %i ms after the reap order',
+    async afterMs => {
+      for (const writer of [0, 1, 2]) {
+        const cluster = await forgetful(3)
+        await cluster.put(ada, 'k', 'v', { quorum: 3 })
+        await deleteAll(cluster, 'k')
+        await untilOrder(cluster)
+        await cluster.run(afterMs)
+        const peer = ownersOf(cluster, 'k')[writer] ?? ada
+        expect((await cluster.put(peer, 'k', 'new', { quorum: 1 })).status).toBe('ok')
+        await cluster.run(60_000)
+        expect((await cluster.get(ada, 'k', { quorum: 3 })).values).toEqual(['new'])
+        expect(divergences(cluster, ['k'])).toEqual([])
+      }
     }
-  })
+  )
 
   test('and that was on its way since before the delete does not bring the value back', async () => {
     const cluster = await forgetful(3)
@@ -247,43 +272,51 @@ describe('a write that races with reaping', () => {
     expect(holders(cluster, 'k')).toEqual([])
     if (stale === undefined) throw new Error('ada held the value')
     for (const peer of cluster.peers)
-      cluster.peer(peer).frame(ada, bytesOf({ type: 'handoff', id: 1, entries: [{ key: encodeUtf8('k'), record: stale }] }))
+      cluster
+        .peer(peer)
+        .frame(
+          ada,
+          bytesOf({ type: 'handoff', id: 1, entries: [{ key: encodeUtf8('k'), record: stale }] })
+        )
     await cluster.run(30_000)
     expect(holders(cluster, 'k')).toEqual([])
   })
 })
 
 describe('a crash in the middle of reaping', () => {
-  test.each([0, 1, 2])('at every effect, of owner number %i, loses and resurrects nothing', async number => {
-    let crashes = 0
-    for (const effect of sweep(40)) {
-      const cluster = await forgetful(3)
-      await cluster.put(ada, 'k', 'v', { quorum: 3 })
-      await deleteAll(cluster, 'k')
-      await cluster.put(ada, 'other', 'stays', { quorum: 3 })
-      const victim = ownersOf(cluster, 'k')[number] ?? ada
-      let isArmed = false
-      cluster.observer = {
-        sent: (_from, _to, { type }) => {
-          if (type !== 'reap' || isArmed) return
-          isArmed = true
-          cluster.peer(victim).crashBeforeEffect(effect, () => {
-            crashes += 1
-            cluster.time.after(2000, () => cluster.start(victim))
-          })
+  test.each([0, 1, 2])(
+    'at every effect, of owner number %i, loses and resurrects nothing',
+    async number => {
+      let crashes = 0
+      for (const effect of sweep(40)) {
+        const cluster = await forgetful(3)
+        await cluster.put(ada, 'k', 'v', { quorum: 3 })
+        await deleteAll(cluster, 'k')
+        await cluster.put(ada, 'other', 'stays', { quorum: 3 })
+        const victim = ownersOf(cluster, 'k')[number] ?? ada
+        let isArmed = false
+        cluster.observer = {
+          sent: (_from, _to, { type }) => {
+            if (type !== 'reap' || isArmed) return
+            isArmed = true
+            cluster.peer(victim).crashBeforeEffect(effect, () => {
+              crashes += 1
+              cluster.time.after(2000, () => cluster.start(victim))
+            })
+          }
         }
+        await cluster.run(reapedWithinMs)
+        cluster.observer = {}
+        cluster.peer(victim).crashBeforeEffect(Number.POSITIVE_INFINITY)
+        cluster.start(victim)
+        await cluster.settle()
+        await cluster.run(graceMs)
+        for (const peer of cluster.peers) expect(traces(cluster, peer, 'k')).toEqual([])
+        expect((await cluster.get(ben, 'other', { quorum: 3 })).values).toEqual(['stays'])
       }
-      await cluster.run(reapedWithinMs)
-      cluster.observer = {}
-      cluster.peer(victim).crashBeforeEffect(Number.POSITIVE_INFINITY)
-      cluster.start(victim)
-      await cluster.settle()
-      await cluster.run(graceMs)
-      for (const peer of cluster.peers) expect(traces(cluster, peer, 'k')).toEqual([])
-      expect((await cluster.get(ben, 'other', { quorum: 3 })).values).toEqual(['stays'])
+      expect(crashes).toBeGreaterThan(sample(10))
     }
-    expect(crashes).toBeGreaterThan(sample(10))
-  })
+  )
 })
 
 describe('a key that is created again', () => {
@@ -324,8 +357,13 @@ describe('a key that is created again', () => {
     await cluster.run(30_000)
     for (const peer of cluster.peers) expect(cluster.copyValues(peer, 'k')).toEqual(['again'])
     expect(
-      new Set(cluster.peers.map(peer => recordHash(cluster.copy(peer, 'k') ?? { context: { vector: new Map(), loose: [] }, siblings: [] })))
-        .size
+      new Set(
+        cluster.peers.map(peer =>
+          recordHash(
+            cluster.copy(peer, 'k') ?? { context: { vector: new Map(), loose: [] }, siblings: [] }
+          )
+        )
+      ).size
     ).toBe(1)
   })
 })

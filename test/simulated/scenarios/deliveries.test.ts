@@ -1,14 +1,23 @@
-/** Copies that a new owner lacks travel straight from their rows: fast while nobody is asking, and with hints where that fails. */
+/**
+ * Copies that a new owner lacks travel straight from their rows: fast while nobody is asking, and
+ * with hints where that fails.
+ */
 import { describe, expect, test } from 'vitest'
 import { encodeUtf8 } from '../../../src/core/codec.ts'
-import { handoffBytesMax, hintBatchMax, transferPageRows, transferSlicesMax } from '../../../src/core/limits.ts'
+import {
+  handoffBytesMax,
+  hintBatchMax,
+  transferPageRows,
+  transferSlicesMax
+} from '../../../src/core/limits.ts'
 import { partitionOf, position } from '../../../src/core/ring/position.ts'
 import { bytesAtHand } from '../../../src/core/versions/record-size.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { ada, clusterOf } from '../../setup/cast.ts'
 import { fill } from './movement.ts'
 
-const keysOf = (count: number): readonly string[] => Array.from({ length: count }, (_, index) => `key-${index}`)
+const keysOf = (count: number): readonly string[] =>
+  Array.from({ length: count }, (_, index) => `key-${index}`)
 
 const partitions = 8
 
@@ -20,8 +29,13 @@ async function server(keys: readonly string[], replicas = 3): Promise<Cluster> {
   return cluster
 }
 
-/** What ada sends from now on. `slices` is the most in flight at once; `entries` and `bytes` are of the largest one. */
-function watch(cluster: Cluster): Record<'slices' | 'entries' | 'bytes' | 'copies' | 'hints', number> {
+/**
+ * What ada sends from now on. `slices` is the most in flight at once; `entries` and `bytes` are of
+ * the largest one.
+ */
+function watch(
+  cluster: Cluster
+): Record<'slices' | 'entries' | 'bytes' | 'copies' | 'hints', number> {
   const seen = { slices: 0, entries: 0, bytes: 0, copies: 0, hints: 0 }
   let open = 0
   cluster.observer = {
@@ -29,7 +43,10 @@ function watch(cluster: Cluster): Record<'slices' | 'entries' | 'bytes' | 'copie
     sent: (from, to, message) => {
       if (to === ada && message.type === 'handed-off') open -= 1
       if (from !== ada || message.type !== 'handoff') return
-      const bytes = message.entries.reduce((sum, { key, record }) => sum + key.length + bytesAtHand(record), 0)
+      const bytes = message.entries.reduce(
+        (sum, { key, record }) => sum + key.length + bytesAtHand(record),
+        0
+      )
       seen.slices = Math.max(seen.slices, ++open)
       seen.entries = Math.max(seen.entries, message.entries.length)
       seen.bytes = Math.max(seen.bytes, bytes)
@@ -54,22 +71,25 @@ describe('a server that gives its copies', () => {
     expect(seen.slices).toBeLessThanOrEqual(transferSlicesMax)
   })
 
-  test.each(['while it has many requests', 'to a tab'])('sends one small slice at a time %s', async when => {
-    const cluster = await server(keys.slice(0, 400))
-    let isAsking = when !== 'to a tab'
-    const ask = (): void => {
-      if (!isAsking) return
-      cluster.startPut(ada, `asked-${cluster.time.nowMs}`, 'v', { quorum: 1 }, () => undefined)
-      cluster.time.after(10, ask)
+  test.each(['while it has many requests', 'to a tab'])(
+    'sends one small slice at a time %s',
+    async when => {
+      const cluster = await server(keys.slice(0, 400))
+      let isAsking = when !== 'to a tab'
+      const ask = (): void => {
+        if (!isAsking) return
+        cluster.startPut(ada, `asked-${cluster.time.nowMs}`, 'v', { quorum: 1 }, () => undefined)
+        cluster.time.after(10, ask)
+      }
+      ask()
+      await cluster.run(600)
+      const seen = watch(cluster)
+      const newcomer = cluster.add({ durable: isAsking })
+      await cluster.runUntil(() => cluster.keys(newcomer).length >= 400)
+      isAsking = false
+      expect(seen).toMatchObject({ slices: 1, entries: hintBatchMax })
     }
-    ask()
-    await cluster.run(600)
-    const seen = watch(cluster)
-    const newcomer = cluster.add({ durable: isAsking })
-    await cluster.runUntil(() => cluster.keys(newcomer).length >= 400)
-    isAsking = false
-    expect(seen).toMatchObject({ slices: 1, entries: hintBatchMax })
-  })
+  )
 
   test('keeps slices of large values within the size of a message', async () => {
     const cluster = await server([])

@@ -27,7 +27,11 @@ export const kinds: Readonly<Record<string, (options?: ClusterOptions) => Promis
   }
 }
 
-export async function texts(cluster: Cluster, peer: PeerId, key: string): Promise<readonly (string | undefined)[]> {
+export async function texts(
+  cluster: Cluster,
+  peer: PeerId,
+  key: string
+): Promise<readonly (string | undefined)[]> {
   return (await cluster.ask(peer, it => it.get(key))).texts.toSorted()
 }
 
@@ -52,6 +56,12 @@ export function backupOf({ cluster, device }: Scene): Promise<readonly Uint8Arra
   })
 }
 
-export async function edit(cluster: Cluster, peer: PeerId, key: string, times: number): Promise<void> {
-  for (let time = 1; time <= times; time++) await cluster.ask(peer, it => it.update(key, () => `edit ${time}`))
+export async function edit(
+  cluster: Cluster,
+  peer: PeerId,
+  key: string,
+  times: number
+): Promise<void> {
+  for (let time = 1; time <= times; time++)
+    await cluster.ask(peer, it => it.update(key, () => `edit ${time}`))
 }

@@ -1,4 +1,7 @@
-/** An acknowledged write is on a durable disk whenever one is reachable, no matter which peer issued it. */
+/**
+ * An acknowledged write is on a durable disk whenever one is reachable, no matter which peer issued
+ * it.
+ */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
@@ -6,7 +9,9 @@ import { ada, ben, clusterOf, cyd, dee, eve } from '../../setup/cast.ts'
 
 /** The servers ada and ben, and the tabs cyd, dee and eve. */
 async function serversAndTabs(): Promise<Cluster> {
-  return await clusterOf(5, { profile: index => (index < 2 ? { weight: 1, durable: true } : { weight: 1, durable: false }) })
+  return await clusterOf(5, {
+    profile: index => (index < 2 ? { weight: 1, durable: true } : { weight: 1, durable: false })
+  })
 }
 
 const servers: readonly PeerId[] = [ada, ben]
@@ -17,9 +22,12 @@ describe('a put', () => {
     const cluster = await serversAndTabs()
     for (let key = 0; key < 20; key++) {
       const coordinators: (PeerId | undefined)[] = []
-      for (const peer of cluster.peers) coordinators.push((await cluster.put(peer, `k${key}`, 'v', { quorum: 1 })).coordinator)
+      for (const peer of cluster.peers)
+        coordinators.push((await cluster.put(peer, `k${key}`, 'v', { quorum: 1 })).coordinator)
       const owners = cluster.owners(`k${key}`).filter(owner => servers.includes(owner))
-      expect(coordinators).toEqual(cluster.peers.map(peer => (owners.includes(peer) ? peer : owners[0])))
+      expect(coordinators).toEqual(
+        cluster.peers.map(peer => (owners.includes(peer) ? peer : owners[0]))
+      )
       // Puts that follow each other at once would keep their coordinator.
       await cluster.run(100)
     }
@@ -28,10 +36,13 @@ describe('a put', () => {
   test('is not lost when all tabs close right after the acknowledgement', async () => {
     const cluster = await serversAndTabs()
     for (let key = 0; key < 20; key++)
-      expect(await cluster.put(tabs[key % 3] ?? cyd, `k${key}`, 'last', { quorum: 2 })).toMatchObject({ status: 'ok', durable: true })
+      expect(
+        await cluster.put(tabs[key % 3] ?? cyd, `k${key}`, 'last', { quorum: 2 })
+      ).toMatchObject({ status: 'ok', durable: true })
     for (const tab of tabs) cluster.crash(tab, 'lost')
     await cluster.run(10_000)
-    for (let key = 0; key < 20; key++) expect((await cluster.get(ada, `k${key}`)).values).toEqual(['last'])
+    for (let key = 0; key < 20; key++)
+      expect((await cluster.get(ada, `k${key}`)).values).toEqual(['last'])
   })
 
   test('is coordinated by a durable fallback where no durable owner can be reached', async () => {
@@ -39,7 +50,11 @@ describe('a put', () => {
     const key = cluster.keyWhere(owners => !owners.includes(cyd))
     for (const server of servers) cluster.crash(server)
     await cluster.run(10_000)
-    expect(await cluster.put(dee, key, 'v')).toMatchObject({ status: 'ok', coordinator: cyd, durable: true })
+    expect(await cluster.put(dee, key, 'v')).toMatchObject({
+      status: 'ok',
+      coordinator: cyd,
+      durable: true
+    })
   })
 
   test('is accepted by tabs alone if no durable peer is reachable, says so, and is handed off when one returns', async () => {
@@ -58,8 +73,11 @@ describe('a put', () => {
     const cluster = await clusterOf(5, { profile: () => ({ durable: false }) })
     const owners = cluster.owners('k')
     const coordinators: (PeerId | undefined)[] = []
-    for (const peer of cluster.peers) coordinators.push((await cluster.put(peer, 'k', 'v')).coordinator)
-    expect(coordinators).toEqual(cluster.peers.map(peer => (owners.includes(peer) ? peer : owners[0])))
+    for (const peer of cluster.peers)
+      coordinators.push((await cluster.put(peer, 'k', 'v')).coordinator)
+    expect(coordinators).toEqual(
+      cluster.peers.map(peer => (owners.includes(peer) ? peer : owners[0]))
+    )
   })
 
   test('goes to another tab while the disk of the owning tab hangs', async () => {

@@ -1,4 +1,7 @@
-/** Calls and types of a peer as programs of commit ab2b810 used them, beside those of 817c4ac. `npm run typecheck` checks the types. */
+/**
+ * Calls and types of a peer as programs of commit ab2b810 used them, beside those of 817c4ac.
+ * `npm run typecheck` checks the types.
+ */
 import { describe, expect, expectTypeOf, test } from 'vitest'
 import { toBase64Url } from '../../../src/core/bytes.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
@@ -26,7 +29,10 @@ describe('the type Collection', () => {
   test('takes a collection with a codec, whose writes have a context', async () => {
     const cluster = await clusterOf(1)
     await cluster.ask(ada, async peer => {
-      const all: Collection<Cart>[] = [peer.collection('a', cartOptions), peer.collection('b', { codec: json<Cart>(), merge })]
+      const all: Collection<Cart>[] = [
+        peer.collection('a', cartOptions),
+        peer.collection('b', { codec: json<Cart>(), merge })
+      ]
       for (const carts of all) {
         const first = await carts.put('42', null, ['milk'], { w: 1 })
         let context: Uint8Array = Uint8Array.from(first.context)
@@ -44,15 +50,24 @@ describe('the type Collection', () => {
     const cluster = await clusterOf(1)
     await cluster.ask(ada, async peer => {
       const options: CollectionOptions<number> = { of: counter() }
-      const all: Collection<number>[] = [peer.collection('a', options), peer.collection('b', { of: counter() }).in('group')]
+      const all: Collection<number>[] = [
+        peer.collection('a', options),
+        peer.collection('b', { of: counter() }).in('group')
+      ]
       for (const likes of all) {
         await likes.put('post', 2, { w: 1 })
-        expectTypeOf(await likes.update('post', count => count && count + 1)).toEqualTypeOf<PutResult | undefined>()
+        expectTypeOf(await likes.update('post', count => count && count + 1)).toEqualTypeOf<
+          PutResult | undefined
+        >()
         expect((await likes.get('post')).value).toBe(3)
         expect(await likes.delete('post')).toMatchObject({ existed: true })
       }
-      expectTypeOf(peer.collection('c', { of: counter() })).toEqualTypeOf<DataTypeCollection<number>>()
-      expectTypeOf(peer.collection('d', { codec: json<Cart>(), merge })).toEqualTypeOf<CodecCollection<Cart>>()
+      expectTypeOf(peer.collection('c', { of: counter() })).toEqualTypeOf<
+        DataTypeCollection<number>
+      >()
+      expectTypeOf(peer.collection('d', { codec: json<Cart>(), merge })).toEqualTypeOf<
+        CodecCollection<Cart>
+      >()
     })
   })
 })
@@ -73,7 +88,9 @@ test.each([
       break
     }
     expect((await peer.get(`cart:${id}`)).texts).toEqual([])
-    const likes = peer.collection('like', { of: encrypted(counter(), [{ id: 'a', key: new Uint8Array(32).fill(7) }]) })
+    const likes = peer.collection('like', {
+      of: encrypted(counter(), [{ id: 'a', key: new Uint8Array(32).fill(7) }])
+    })
     await likes.put(id, 1)
     expect((await likes.get(id)).value).toBe(1)
   })
@@ -81,7 +98,9 @@ test.each([
 
 test('an id that fits into no key is refused', async () => {
   const cluster = await clusterOf(1)
-  const read = cluster.ask(ada, peer => peer.collection('cart', cartOptions).get('x'.repeat(keyBytesMax - 'cart'.length)))
+  const read = cluster.ask(ada, peer =>
+    peer.collection('cart', cartOptions).get('x'.repeat(keyBytesMax - 'cart'.length))
+  )
   await expect(read).rejects.toMatchObject({ code: 'ERR_KEY_TOO_LARGE' })
 })
 
@@ -92,7 +111,8 @@ test('a repair in the background is told by the former events and counters too',
   await cluster.put(ada, 'k', 'new', { context: (await cluster.get(ada, 'k')).context })
   await cluster.stop(ben)
   for (const [, { key, value }] of stale)
-    if (key[0] === prefixes.row[0] || key[0] === prefixes.index[0]) cluster.peer(ben).storage.tamper({ type: 'put', key, value })
+    if (key[0] === prefixes.row[0] || key[0] === prefixes.index[0])
+      cluster.peer(ben).storage.tamper({ type: 'put', key, value })
   cluster.start(ben)
   // Either of the two may find the difference first.
   const heard: unknown[] = []
@@ -106,14 +126,21 @@ test('a repair in the background is told by the former events and counters too',
         })
       )
   await cluster.runUntil(() => finder !== undefined)
-  const found = { peer: finder === ada ? ben : ada, partition: await cluster.ask(ada, async peer => peer.place('k').partition) }
+  const found = {
+    peer: finder === ada ? ben : ada,
+    partition: await cluster.ask(ada, async peer => peer.place('k').partition)
+  }
   expect(heard).toEqual([
     ['exchange:started', found],
     ['difference:found', { ...found, copies: 1 }],
     ['exchange:finished', { ...found, repaired: 1 }]
   ])
   const metrics = await cluster.ask(finder ?? ada, async peer => peer.metrics())
-  expect(metrics).toMatchObject({ 'exchange.repaired': 1, 'comparison.repaired': 1, 'exchange.opened': metrics['comparison.opened'] })
+  expect(metrics).toMatchObject({
+    'exchange.repaired': 1,
+    'comparison.repaired': 1,
+    'exchange.opened': metrics['comparison.opened']
+  })
 })
 
 test('a state can be compared with starting', () => {

@@ -1,11 +1,24 @@
-/** What an edit is made to, and what a live value shows of it, on a device that is 300 ms of round trip away from its server. */
+/**
+ * What an edit is made to, and what a live value shows of it, on a device that is 300 ms of round
+ * trip away from its server.
+ */
 import { expect, test, vi } from 'vitest'
-import { json, text, type Peer, type StoreError, type UpdateOptions } from '../../../src/entry/public.ts'
+import {
+  json,
+  text,
+  type Peer,
+  type StoreError,
+  type UpdateOptions
+} from '../../../src/entry/public.ts'
 import { ada, addTab, aRequest, clusterOf, cutOff } from '../../setup/cast.ts'
 import { guardedCluster } from './authority.ts'
 
 const notes = (peer: Peer) => peer.collection('notes', { of: text() })
-const carts = (peer: Peer) => peer.collection('carts', { codec: json<string[]>(), merge: all => [...new Set(all.flat())].sort() })
+const carts = (peer: Peer) =>
+  peer.collection('carts', {
+    codec: json<string[]>(),
+    merge: all => [...new Set(all.flat())].sort()
+  })
 
 /** A device of weight 0 stores no copies, so all its reads and writes cross the line.*/
 async function farDevice(weight = 0) {
@@ -74,7 +87,10 @@ test('a put that still waits for the owners leaves the screen when it expires', 
   const shown = await screen()
   await cluster.run(3000)
   const peer = await cluster.ask(tab, async each => each)
-  const put = notes(peer).put('a', 'brief', { expiresAt: Math.ceil(cluster.peer(tab).clock.wallMs()) + 50, r: 1 })
+  const put = notes(peer).put('a', 'brief', {
+    expiresAt: Math.ceil(cluster.peer(tab).clock.wallMs()) + 50,
+    r: 1
+  })
   await cluster.run(60)
   expect(shown).toEqual(['one', 'brief', ''])
   await cluster.ask(tab, () => put)
@@ -100,7 +116,10 @@ test('offline an update is made to the kept copy within its call', async () => {
 test('a write that the screen had not shown yet is merged with the edit, not replaced by it', async () => {
   const { cluster, tab } = await farDevice()
   await cluster.ask(ada, peer => carts(peer).put('a', null, ['milk']))
-  const [peer, cart] = await cluster.ask(tab, async each => [each, carts(each).liveEntry('a')] as const)
+  const [peer, cart] = await cluster.ask(
+    tab,
+    async each => [each, carts(each).liveEntry('a')] as const
+  )
   cart.subscribe(() => undefined)
   await cluster.run(3000)
   const change = vi.fn((items: string[] = []) => [...items, 'tea'])
@@ -111,7 +130,9 @@ test('a write that the screen had not shown yet is merged with the edit, not rep
   await cluster.run(3000)
   expect(change.mock.calls).toEqual([[['milk']]])
   expect(cart.snapshot().value).toEqual(['jam', 'milk', 'tea'])
-  expect((await cluster.ask(ada, each => carts(each).get('a'))).values).toEqual([['jam', 'milk', 'tea']])
+  expect((await cluster.ask(ada, each => carts(each).get('a'))).values).toEqual([
+    ['jam', 'milk', 'tea']
+  ])
 })
 
 test('an edit does not take on the expiry of a write that the screen had not shown yet', async () => {
@@ -187,7 +208,10 @@ test('an edit that was made to a failed one is rejected as it leaves the screen,
       .catch((error: unknown) => failures.push(`${word} ${(error as StoreError).code}`))
   expect(list.snapshot().entries.map(({ value }) => value)).toEqual(['onetwothree'])
   await cluster.run(1)
-  expect([list.snapshot().entries, failures]).toEqual([[], ['one ERR_FORBIDDEN', 'two ERR_FORBIDDEN', 'three ERR_FORBIDDEN']])
+  expect([list.snapshot().entries, failures]).toEqual([
+    [],
+    ['one ERR_FORBIDDEN', 'two ERR_FORBIDDEN', 'three ERR_FORBIDDEN']
+  ])
 })
 
 test('the live value of an entry does not lag behind its list, so an edit is made to what both show', async () => {
@@ -210,7 +234,8 @@ test('the live value of an entry does not lag behind its list, so an edit is mad
 
 test('a retried update counts once on a device whose list is current, after another edit has followed its first attempt', async () => {
   const { cluster, tab, screen } = await farDevice()
-  const retried = (peer: Peer) => notes(peer).update('a', note => `${note} two`, { requestId: aRequest(1) })
+  const retried = (peer: Peer) =>
+    notes(peer).update('a', note => `${note} two`, { requestId: aRequest(1) })
   await cluster.ask(ada, retried)
   await cluster.ask(ada, peer => notes(peer).update('a', note => `${note} three`))
   const shown = await screen()
@@ -223,7 +248,8 @@ test('a retried update counts once on a device whose list is current, after anot
 test('a retried update counts once on such a device also if too few owners answer its read', async () => {
   const cluster = await clusterOf(3)
   const tab = await addTab(cluster, 0)
-  const retried = (peer: Peer) => notes(peer).update('a', (note = 'one') => `${note} two`, { requestId: aRequest(1) })
+  const retried = (peer: Peer) =>
+    notes(peer).update('a', (note = 'one') => `${note} two`, { requestId: aRequest(1) })
   await cluster.ask(ada, retried)
   await cluster.ask(ada, peer => notes(peer).update('a', note => `${note} three`))
   const shown = new Set<string | undefined>()

@@ -1,6 +1,15 @@
 /** Encrypted collections in a simulated cluster. */
 import { describe, expect, test } from 'vitest'
-import { asContext, counter, encrypted, json, record, text, type EncryptionKey, type Peer } from '../../../src/entry/public.ts'
+import {
+  asContext,
+  counter,
+  encrypted,
+  json,
+  record,
+  text,
+  type EncryptionKey,
+  type Peer
+} from '../../../src/entry/public.ts'
 import { ada, ben, clusterOf, cutOff, cyd } from '../../setup/cast.ts'
 
 const old = { id: 'old', key: new Uint8Array(32).fill(1) }
@@ -9,9 +18,14 @@ const refused = { code: 'ERR_DECRYPTION', outcome: 'none' }
 const notes = (peer: Peer, keys: readonly EncryptionKey[] = [old]) =>
   peer.collection('notes', { of: encrypted(record({ title: text(), likes: counter() }), keys) })
 const lists = (peer: Peer, keys: readonly EncryptionKey[] = [old]) =>
-  peer.collection('lists', { codec: encrypted(json<string[]>(), keys), merge: all => all.flat().toSorted() })
-const themes = (peer: Peer) => peer.collection('themes', { codec: encrypted(json<string>(), [old]), merge: 'last-write-wins' })
-const stored = async (peer: Peer, list: string): Promise<Buffer> => Buffer.concat((await peer.get([list, 'a'])).values)
+  peer.collection('lists', {
+    codec: encrypted(json<string[]>(), keys),
+    merge: all => all.flat().toSorted()
+  })
+const themes = (peer: Peer) =>
+  peer.collection('themes', { codec: encrypted(json<string>(), [old]), merge: 'last-write-wins' })
+const stored = async (peer: Peer, list: string): Promise<Buffer> =>
+  Buffer.concat((await peer.get([list, 'a'])).values)
 
 async function onOnePeer(use: (peer: Peer) => Promise<void>): Promise<void> {
   await (await clusterOf(1)).ask(ada, peer => use(peer).then(() => true))
@@ -30,19 +44,28 @@ describe('encrypted values', () => {
     cluster.heal()
     await cluster.run(30_000)
     await cluster.ask(cyd, async peer => {
-      expect((await notes(peer).entries()).entries).toEqual([{ id: 'a', value: { title: 'private', likes: 2 } }])
+      expect((await notes(peer).entries()).entries).toEqual([
+        { id: 'a', value: { title: 'private', likes: 2 } }
+      ])
       expect((await lists(peer).get('a')).value).toEqual(['private ada', 'private ben'])
       expect((await themes(peer).get('a')).value).toBe('private ben')
-      for (const list of ['notes', 'lists', 'themes']) expect((await stored(peer, list)).includes('private')).toBe(false)
+      for (const list of ['notes', 'lists', 'themes'])
+        expect((await stored(peer, list)).includes('private')).toBe(false)
       return true
     })
   })
 
   test('stay encrypted when concurrent updates are merged and written back', async () => {
     const cluster = await clusterOf(3)
-    const all = await Promise.all(cluster.peers.map(at => cluster.ask(at, async peer => notes(peer))))
+    const all = await Promise.all(
+      cluster.peers.map(at => cluster.ask(at, async peer => notes(peer)))
+    )
     await cluster.ask(ada, async peer => {
-      await Promise.all(all.map(each => each.update('a', note => ({ title: 'private', likes: (note?.likes ?? 0) + 1 }))))
+      await Promise.all(
+        all.map(each =>
+          each.update('a', note => ({ title: 'private', likes: (note?.likes ?? 0) + 1 }))
+        )
+      )
       expect(await notes(peer).get('a')).toMatchObject({ value: { likes: 3 }, error: undefined })
       return true
     })
@@ -53,7 +76,10 @@ describe('encrypted values', () => {
       await notes(peer).put('a', { title: 'tea', likes: 1 })
       await notes(peer, [fresh, old]).update('a', same => same)
       expect((await notes(peer, [fresh]).get('a')).value).toEqual({ title: 'tea', likes: 1 })
-      await expect(notes(peer).get('a')).rejects.toMatchObject({ ...refused, details: { keyId: 'new' } })
+      await expect(notes(peer).get('a')).rejects.toMatchObject({
+        ...refused,
+        details: { keyId: 'new' }
+      })
     }))
 
   test('do not open when a byte is changed, when cut short, as plaintext, or in another entry or cluster', () =>
@@ -63,12 +89,18 @@ describe('encrypted values', () => {
       expect(bytes).toHaveLength('["tea"]'.length + 42 + old.id.length)
       await peer.put(['lists', 'b'], null, bytes)
       await peer.put(['lists:group', 'a'], null, bytes)
-      expect(await lists(peer).entries()).toMatchObject({ entries: [{ id: 'a' }], unreadable: [{ id: 'b', error: refused }] })
+      expect(await lists(peer).entries()).toMatchObject({
+        entries: [{ id: 'a' }],
+        unreadable: [{ id: 'b', error: refused }]
+      })
       await expect(lists(peer).in('group').get('a')).rejects.toMatchObject(refused)
       Object.defineProperty(peer, 'cluster', { value: 'another', configurable: true })
       await expect(lists(peer).get('a')).rejects.toMatchObject(refused)
       Reflect.deleteProperty(peer, 'cluster')
-      for (const forged of ['["tea"]', ...[...bytes].flatMap((byte, at) => [bytes.with(at, byte ^ 1), bytes.subarray(0, at)])]) {
+      for (const forged of [
+        '["tea"]',
+        ...[...bytes].flatMap((byte, at) => [bytes.with(at, byte ^ 1), bytes.subarray(0, at)])
+      ]) {
         await peer.update(['lists', 'a'], () => forged)
         await expect(lists(peer).get('a')).rejects.toMatchObject(refused)
       }
@@ -82,7 +114,9 @@ describe('encrypted values', () => {
       const { value, error, context } = await lists(peer).get('a')
       expect({ value, error }).toMatchObject({ value: ['mine'], error: refused })
       await expect(lists(peer).put('a', context, [])).rejects.toMatchObject(refused)
-      await expect(lists(peer).put('a', asContext(context.slice()), [])).rejects.toMatchObject({ class: 'ContextError' })
+      await expect(lists(peer).put('a', asContext(context.slice()), [])).rejects.toMatchObject({
+        class: 'ContextError'
+      })
       await expect(lists(peer).delete('a', context)).rejects.toMatchObject(refused)
       await expect(lists(peer).update('a', () => [])).rejects.toMatchObject(refused)
       await expect(notes(peer).put('a', { title: '', likes: 0 })).rejects.toMatchObject(refused)
@@ -105,10 +139,21 @@ describe('encrypted values', () => {
     }))
 
   test('refuse bad keys without showing them', () => {
-    const bad = [[], old, [old, old], [null], [{ ...old, id: '' }], [{ id: 'a', key: 'hunter2' }], [{ id: 'a', key: new Uint8Array(32) }]]
+    const bad = [
+      [],
+      old,
+      [old, old],
+      [null],
+      [{ ...old, id: '' }],
+      [{ id: 'a', key: 'hunter2' }],
+      [{ id: 'a', key: new Uint8Array(32) }]
+    ]
     for (const keys of bad)
       expect(() => encrypted(json(), keys as never)).toThrow(
-        expect.objectContaining({ code: 'ERR_OPTIONS', message: expect.not.stringContaining('hunter2') })
+        expect.objectContaining({
+          code: 'ERR_OPTIONS',
+          message: expect.not.stringContaining('hunter2')
+        })
       )
   })
 })

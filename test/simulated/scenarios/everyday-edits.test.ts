@@ -11,12 +11,16 @@ test("past the ticket's rate, a collection's puts are kept and delivered", async
     for (let id = 0; id < 20; id++) await peer.collection('notes', { of: text() }).put(`${id}`, 'x')
   })
   await cluster.run(60_000)
-  expect(await cluster.ask(ada, peer => peer.collection('notes', { of: text() }).keys())).toHaveLength(20)
+  expect(
+    await cluster.ask(ada, peer => peer.collection('notes', { of: text() }).keys())
+  ).toHaveLength(20)
 })
 
 test('offline, a user deletes one item of a full list and adds another', async () => {
   const cluster = await guardedCluster()
-  const client = await cluster.client({ grants: [{ prefix: 'notes', read: true, write: true, itemsMax: 2 }] })
+  const client = await cluster.client({
+    grants: [{ prefix: 'notes', read: true, write: true, itemsMax: 2 }]
+  })
   await cluster.ask(client, async peer => {
     const notes = peer.collection('notes', { of: text() })
     for (const id of ['a', 'b']) await notes.put(id, 'x')
@@ -30,20 +34,28 @@ test('offline, a user deletes one item of a full list and adds another', async (
     peer.cutNetwork(false)
   })
   await cluster.run(30_000)
-  expect(await cluster.ask(ada, peer => peer.collection('notes', { of: text() }).keys())).toEqual(['b', 'c'])
+  expect(await cluster.ask(ada, peer => peer.collection('notes', { of: text() }).keys())).toEqual([
+    'b',
+    'c'
+  ])
 })
 
 test('offline, an id that a list lacked when it was read whole is known to be absent', async () => {
   const cluster = await guardedCluster()
   const client = await cluster.client(own('likes'))
-  await cluster.ask(client, async peer => [await peer.collection('likes', { of: counter() }).entries(), peer.cutNetwork(true)])
+  await cluster.ask(client, async peer => [
+    await peer.collection('likes', { of: counter() }).entries(),
+    peer.cutNetwork(true)
+  ])
   await cluster.run(10_000)
   await cluster.ask(client, async peer => {
     const likes = peer.collection('likes', { of: counter() })
     expect(await likes.get('post')).toMatchObject({ value: undefined, from: 'kept' })
     await likes.update('post', (count = 0) => count + 1)
     expect((await likes.get('post')).value).toBe(1)
-    await expect(likes.in('unread').get('post')).rejects.toMatchObject({ code: 'ERR_NOT_KNOWN_YET' })
+    await expect(likes.in('unread').get('post')).rejects.toMatchObject({
+      code: 'ERR_NOT_KNOWN_YET'
+    })
   })
 })
 
@@ -52,7 +64,9 @@ test('a back end that restarts on an owner has caught up only with the deletes t
   const catchUp = (saved?: string) =>
     cluster.ask(ada, async peer => {
       const changed: (string | undefined)[] = []
-      for await (const { changes, cursor, isCurrent } of peer.collection('notes', { of: text() }).changes({ cursor: saved })) {
+      for await (const { changes, cursor, isCurrent } of peer
+        .collection('notes', { of: text() })
+        .changes({ cursor: saved })) {
         changed.push(...changes.map(({ id }) => id))
         if (isCurrent) return { cursor, changed }
       }

@@ -4,12 +4,24 @@ import type { PeerId } from '../../../src/core/identifiers.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { long } from '../../setup/sample.ts'
-import { ada, ben, clusterOf, cyd, dee, eve, fay, hintsLeft, holders, isDigest } from '../../setup/cast.ts'
+import {
+  ada,
+  ben,
+  clusterOf,
+  cyd,
+  dee,
+  eve,
+  fay,
+  hintsLeft,
+  holders,
+  isDigest
+} from '../../setup/cast.ts'
 import { inTurn } from '../../setup/in-turn.ts'
 import { guardedCluster, own } from './authority.ts'
 
 const keys = Array.from({ length: 30 }, (_, index) => `key-${index}`)
-const statusAt = (cluster: Cluster, peer: PeerId, of: PeerId): string | undefined => cluster.peer(peer).ringPeer?.view.get(of)?.status
+const statusAt = (cluster: Cluster, peer: PeerId, of: PeerId): string | undefined =>
+  cluster.peer(peer).ringPeer?.view.get(of)?.status
 
 describe('a durable peer that was evicted', () => {
   test('is no longer a member at any peer, and each of its keys has a copy at a new owner at once', async () => {
@@ -64,12 +76,17 @@ describe('a durable peer that was evicted', () => {
     await cluster.run(10_000)
     cluster.peer(ada).evict(dee)
     await cluster.settle()
-    for (const key of keys) await cluster.put(ben, key, `new ${key}`, { context: (await cluster.get(ben, key)).context, quorum: 3 })
+    for (const key of keys)
+      await cluster.put(ben, key, `new ${key}`, {
+        context: (await cluster.get(ben, key)).context,
+        quorum: 3
+      })
     cluster.start(dee)
     expect(await cluster.settle()).toBe(true)
     await cluster.run(10_000)
     for (const peer of [ada, ben, cyd, dee]) expect(statusAt(cluster, peer, dee)).toBe('up')
-    for (const key of keys) expect((await cluster.get(dee, key, { quorum: 3 })).values).toEqual([`new ${key}`])
+    for (const key of keys)
+      expect((await cluster.get(dee, key, { quorum: 3 })).values).toEqual([`new ${key}`])
     expect((await cluster.get(ada, 'only here', { quorum: 3 })).values).toEqual(['written alone'])
     await cluster.run(5000)
     expect(divergences(cluster, [...keys, 'only here'])).toEqual([])
@@ -92,7 +109,10 @@ describe('a durable peer that was evicted', () => {
     const heard = new Map<string, Set<string>>()
     cluster.observer = {
       reported: (peer, { type }) => {
-        const record = peer === cyd || type !== 'members-changed' ? undefined : cluster.peer(peer).ringPeer?.view.get(cyd)
+        const record =
+          peer === cyd || type !== 'members-changed'
+            ? undefined
+            : cluster.peer(peer).ringPeer?.view.get(cyd)
         if (record?.issuer !== cyd) return
         const version = `${record.incarnation}.${record.sequence}`
         heard.set(version, (heard.get(version) ?? new Set()).add(record.status))
@@ -131,7 +151,9 @@ describe('a durable peer that was evicted', () => {
     await cluster.run(5000)
     cluster.heal()
     expect(await cluster.settle()).toBe(true)
-    expect(new Set([ada, ben, cyd, eve].map(peer => cluster.peer(peer).ringPeer?.view.digest)).size).toBe(1)
+    expect(
+      new Set([ada, ben, cyd, eve].map(peer => cluster.peer(peer).ringPeer?.view.digest)).size
+    ).toBe(1)
   })
 
   test.each([[[ada, ben]], [[cyd, eve]]])(
@@ -151,7 +173,9 @@ describe('a durable peer that was evicted', () => {
       cluster.withholds = ({ to, message }) => to === client && isDigest(message)
       cluster.heal()
       expect(await cluster.settle()).toBe(true)
-      expect(cluster.peer(client).ringPeer?.view.get(dee)?.ending).toBe(cluster.peer(ada).ringPeer?.view.get(dee)?.ending)
+      expect(cluster.peer(client).ringPeer?.view.get(dee)?.ending).toBe(
+        cluster.peer(ada).ringPeer?.view.get(dee)?.ending
+      )
     }
   )
 })
@@ -178,7 +202,10 @@ describe('a durable peer that came back with an empty disk under a new identity'
         .ringPeer?.ring()
         .members.map(({ peerId }) => peerId)
     ).toEqual([ada, ben, cyd, newcomer].sort())
-    for (const key of keys) expect(holders(cluster, key).filter(peer => peer !== dee)).toEqual([...cluster.owners(key)].sort())
+    for (const key of keys)
+      expect(holders(cluster, key).filter(peer => peer !== dee)).toEqual(
+        [...cluster.owners(key)].sort()
+      )
     expect(hintsLeft(cluster)).toBe(0)
   })
 })
@@ -192,7 +219,9 @@ describe('a transient client', () => {
     await cluster.put(client, 'k', 'from a client', { quorum: 3 })
     expect((await cluster.get(client, 'k', { quorum: 3 })).values).toEqual(['from a client'])
     await cluster.run(60_000)
-    expect(cluster.peer(client).ringPeer?.ring().digest).toBe(cluster.peer(ada).ringPeer?.ring().digest)
+    expect(cluster.peer(client).ringPeer?.ring().digest).toBe(
+      cluster.peer(ada).ringPeer?.ring().digest
+    )
     for (const peer of [ada, ben, cyd]) expect(statusAt(cluster, peer, client)).toBeUndefined()
     cluster.peer(client).leave()
     expect(await cluster.runUntil(() => cluster.departed.has(client))).toBe(true)
@@ -217,7 +246,9 @@ describe('a transient client', () => {
     let summaries = 0
     cluster.observer = {
       sent: (from, to, message) =>
-        void (summaries += Number(message.type === 'view-summary' && !isDigest(message) && [from, to].includes(client)))
+        void (summaries += Number(
+          message.type === 'view-summary' && !isDigest(message) && [from, to].includes(client)
+        ))
     }
     await cluster.run(60_000)
     expect(summaries).toBe(0)
@@ -237,7 +268,10 @@ describe('the only peer that stores anything', () => {
 
 describe('a peer that was out of the ring and comes back on its own disk', () => {
   const missing = async (cluster: Cluster): Promise<readonly string[]> => {
-    const found = await inTurn(keys, async key => ({ key, ...(await cluster.get(ada, key, { quorum: 1 })) }))
+    const found = await inTurn(keys, async key => ({
+      key,
+      ...(await cluster.get(ada, key, { quorum: 1 }))
+    }))
     return found.filter(({ key, values }) => values.join() !== `new ${key}`).map(({ key }) => key)
   }
 
@@ -257,34 +291,47 @@ describe('a peer that was out of the ring and comes back on its own disk', () =>
         cluster.peer(ada).evict(dee)
       }
     ]
-  ])('because %s: no read misses a key that the peer has not received again yet', async (_how, goes) => {
-    const cluster = await clusterOf(4, { replicas: 2 })
-    for (const key of keys) await cluster.put(ada, key, `value of ${key}`, { quorum: 2 })
-    await cluster.run(2000)
-    await goes(cluster)
-    await cluster.settle()
-    await cluster.run(5000)
-    for (const key of keys) await cluster.put(ben, key, `new ${key}`, { context: (await cluster.get(ben, key)).context, quorum: 2 })
-    await cluster.restart(dee)
-    expect(await cluster.runUntil(() => cluster.peer(ada).ringPeer?.ring().members.length === 4)).toBe(true)
-    expect(await missing(cluster)).toEqual([])
-    expect(await cluster.settle()).toBe(true)
-    expect(statusAt(cluster, ada, dee)).toBe('up')
-    expect(await missing(cluster)).toEqual([])
-  })
+  ])(
+    'because %s: no read misses a key that the peer has not received again yet',
+    async (_how, goes) => {
+      const cluster = await clusterOf(4, { replicas: 2 })
+      for (const key of keys) await cluster.put(ada, key, `value of ${key}`, { quorum: 2 })
+      await cluster.run(2000)
+      await goes(cluster)
+      await cluster.settle()
+      await cluster.run(5000)
+      for (const key of keys)
+        await cluster.put(ben, key, `new ${key}`, {
+          context: (await cluster.get(ben, key)).context,
+          quorum: 2
+        })
+      await cluster.restart(dee)
+      expect(
+        await cluster.runUntil(() => cluster.peer(ada).ringPeer?.ring().members.length === 4)
+      ).toBe(true)
+      expect(await missing(cluster)).toEqual([])
+      expect(await cluster.settle()).toBe(true)
+      expect(statusAt(cluster, ada, dee)).toBe('up')
+      expect(await missing(cluster)).toEqual([])
+    }
+  )
 })
 
 describe('a tab that one server cannot reach', () => {
-  test('stays a member while another one sees it, and is evicted once nobody does', long, async () => {
-    const cluster = await clusterOf(3, { profile: index => ({ durable: index !== 2 }) })
-    cluster.partition([ben], [cyd])
-    await cluster.run(3_600_000)
-    expect(cluster.peer(ada).ringPeer?.view.get(cyd)?.incarnation).toBe(1)
-    cluster.crash(cyd)
-    cluster.departed.add(cyd)
-    await cluster.run(1_200_000)
-    expect([ada, ben].map(peer => statusAt(cluster, peer, cyd))).toEqual(['evicted', 'evicted'])
-  })
+  test(
+    'stays a member while another one sees it, and is evicted once nobody does',
+    long,
+    async () => {
+      const cluster = await clusterOf(3, { profile: index => ({ durable: index !== 2 }) })
+      cluster.partition([ben], [cyd])
+      await cluster.run(3_600_000)
+      expect(cluster.peer(ada).ringPeer?.view.get(cyd)?.incarnation).toBe(1)
+      cluster.crash(cyd)
+      cluster.departed.add(cyd)
+      await cluster.run(1_200_000)
+      expect([ada, ben].map(peer => statusAt(cluster, peer, cyd))).toEqual(['evicted', 'evicted'])
+    }
+  )
 })
 
 test.each([
@@ -300,5 +347,8 @@ test.each([
     cluster.peers.filter(peer => peer !== ada && peer !== client)
   )
   await cluster.run(120_000)
-  expect([cluster.network.isConnected(client, ada), statusAt(cluster, ada, tab)]).toEqual([true, status])
+  expect([cluster.network.isConnected(client, ada), statusAt(cluster, ada, tab)]).toEqual([
+    true,
+    status
+  ])
 })

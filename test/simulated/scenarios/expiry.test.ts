@@ -8,13 +8,15 @@ import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { ada, addTab, clusterOf, cutOff, holders } from '../../setup/cast.ts'
 
 const yearMs = 365 * 86_400_000
-const stored = (cluster: Cluster): readonly string[] => cluster.owners('key').map(owner => cluster.copyValues(owner, 'key').join())
+const stored = (cluster: Cluster): readonly string[] =>
+  cluster.owners('key').map(owner => cluster.copyValues(owner, 'key').join())
 
 async function start() {
   const cluster = await clusterOf(3, { tombstoneGraceMs: 120_000 })
   const [first, second, third] = cluster.owners('key') as [PeerId, PeerId, PeerId]
   const expiresAt = cluster.peer(first).clock.wallMs() + 60_000
-  const write = (value: string, at?: number) => cluster.ask(second, peer => peer.update('key', () => value, { expiresAt: at }))
+  const write = (value: string, at?: number) =>
+    cluster.ask(second, peer => peer.update('key', () => value, { expiresAt: at }))
   const runTo = (ms: number) => cluster.run(expiresAt + ms - cluster.peer(first).clock.wallMs())
   return { cluster, first, second, third, expiresAt, write, runTo }
 }
@@ -43,7 +45,9 @@ test('a value expires on all owners together though two clocks are wrong; watche
   await cluster.run(200_000)
   expect(shown.join('')).toBe('v')
   expect(holders(cluster, 'key')).toEqual([])
-  expect(cluster.peers.flatMap(peer => cluster.peer(peer).storage.rows(prefixes.expiry))).toEqual([])
+  expect(cluster.peers.flatMap(peer => cluster.peer(peer).storage.rows(prefixes.expiry))).toEqual(
+    []
+  )
 })
 
 test.each(['superseded', 'expired'])(
@@ -96,7 +100,9 @@ test.each([
 
 test('concurrent values expire together, so the loser of last-write-wins never comes back', async () => {
   const { cluster, expiresAt, runTo } = await start()
-  const notes = await cluster.ask(ada, async peer => peer.collection('notes', { codec: json<string>(), merge: 'last-write-wins' }))
+  const notes = await cluster.ask(ada, async peer =>
+    peer.collection('notes', { codec: json<string>(), merge: 'last-write-wins' })
+  )
   await cluster.ask(ada, () => notes.put('a', null, 'lasting', { expiresAt: expiresAt + 20_000 }))
   await cluster.ask(ada, () => notes.put('a', null, 'brief', { expiresAt }))
   await runTo(5000)
@@ -115,8 +121,10 @@ describe('a cart that expires', () => {
     await cluster.run(5000)
     const expiresAt = cluster.peer(ada).clock.wallMs() + 60_000
     await cluster.ask(phone, peer => carts(peer).put('mine', ['milk'], { expiresAt }))
-    const add = (at: PeerId, item: string) => cluster.ask(at, peer => carts(peer).update('mine', (cart = []) => [...cart, item]))
-    const cartAt = async (at: PeerId) => (await cluster.ask(at, peer => carts(peer).get('mine'))).value
+    const add = (at: PeerId, item: string) =>
+      cluster.ask(at, peer => carts(peer).update('mine', (cart = []) => [...cart, item]))
+    const cartAt = async (at: PeerId) =>
+      (await cluster.ask(at, peer => carts(peer).get('mine'))).value
     const heal = async (): Promise<void> => {
       cluster.heal()
       await cluster.run(30_000)
@@ -128,7 +136,10 @@ describe('a cart that expires', () => {
     'is gone for every reader of an offline phone, and an edit begins a new one (clock ahead by %i ms)',
     async skewMs => {
       const { cluster, phone, add, cartAt, heal } = await withCart(skewMs)
-      const [list, entry] = await cluster.ask(phone, async peer => [carts(peer).live(), carts(peer).liveEntry('mine')] as const)
+      const [list, entry] = await cluster.ask(
+        phone,
+        async peer => [carts(peer).live(), carts(peer).liveEntry('mine')] as const
+      )
       for (const live of [list, entry]) live.subscribe(() => undefined)
       const readers = async () => [
         await cartAt(phone),
@@ -189,7 +200,8 @@ describe('a cart that expires', () => {
     cluster.peer(phone).pause(8000, 'asleep')
     await add(ada, 'tea')
     await cluster.run(8000)
-    const expiresAt = (await cluster.ask(ada, peer => peer.get(['carts', 'mine']))).siblings[0]?.expiresAt ?? 0
+    const expiresAt =
+      (await cluster.ask(ada, peer => peer.get(['carts', 'mine']))).siblings[0]?.expiresAt ?? 0
     await cluster.ask(phone, async peer => peer.cutNetwork(true))
     await cluster.run(expiresAt - cluster.peer(ada).clock.wallMs() + 1000)
     expect(await cartAt(phone)).toBeUndefined()
@@ -219,27 +231,35 @@ describe('a cart that expires', () => {
   test.each([
     ['expires with it', undefined],
     ['does not bring it back into a new cart', ['tea']]
-  ])('takes an offline edit that was made in time and arrives late, which %s', async (_what, newCart) => {
-    const { cluster, phone, add, cartAt, heal } = await withCart()
-    await cutOff(cluster, phone)
-    await add(phone, 'bread')
-    await cluster.run(70_000)
-    if (newCart !== undefined) await add(ada, 'tea')
-    await heal()
-    expect([await cartAt(ada), await cartAt(phone)]).toEqual([newCart, newCart])
-  })
+  ])(
+    'takes an offline edit that was made in time and arrives late, which %s',
+    async (_what, newCart) => {
+      const { cluster, phone, add, cartAt, heal } = await withCart()
+      await cutOff(cluster, phone)
+      await add(phone, 'bread')
+      await cluster.run(70_000)
+      if (newCart !== undefined) await add(ada, 'tea')
+      await heal()
+      expect([await cartAt(ada), await cartAt(phone)]).toEqual([newCart, newCart])
+    }
+  )
 
   test('keeps an offline edit that arrives late, if its time was extended', async () => {
     const { cluster, phone, add, cartAt, heal } = await withCart()
     await cutOff(cluster, phone)
     await add(phone, 'bread')
-    await cluster.ask(ada, peer => carts(peer).update('mine', cart => cart, { expiresAt: Infinity }))
+    await cluster.ask(ada, peer =>
+      carts(peer).update('mine', cart => cart, { expiresAt: Infinity })
+    )
     await cluster.run(70_000)
     await heal()
     expect(await cartAt(ada)).toEqual(['bread', 'milk'])
   })
 
-  /** The phone has added bread, and stays offline. A tablet shows the cart, so it edits what a feed has told it. */
+  /**
+   * The phone has added bread, and stays offline. A tablet shows the cart, so it edits what a feed
+   * has told it.
+   */
   async function withLateBread(breadLastsMs?: number, isTabletOnline = true) {
     const { cluster, phone, add, cartAt, heal } = await withCart()
     // Only a peer that stores copies can write offline.
@@ -252,15 +272,22 @@ describe('a cart that expires', () => {
     await cluster.run(2000)
     const addFor = (at: PeerId, item: string, lastsMs?: number) => {
       const expiresAt = lastsMs && cluster.peer(ada).clock.wallMs() + lastsMs
-      return cluster.ask(at, peer => carts(peer).update('mine', (cart = []) => [...cart, item], { expiresAt }))
+      return cluster.ask(at, peer =>
+        carts(peer).update('mine', (cart = []) => [...cart, item], { expiresAt })
+      )
     }
     await cutOff(cluster, phone)
     await addFor(phone, 'bread', breadLastsMs)
-    const setOnline = (isOnline: boolean) => cluster.ask(tablet, async peer => peer.cutNetwork(!isOnline))
+    const setOnline = (isOnline: boolean) =>
+      cluster.ask(tablet, async peer => peer.cutNetwork(!isOnline))
     const endsWith = async (cart: readonly string[]): Promise<void> => {
       await setOnline(true)
       await heal()
-      expect([await cartAt(ada), await cartAt(phone), await cartAt(tablet)]).toEqual([cart, cart, cart])
+      expect([await cartAt(ada), await cartAt(phone), await cartAt(tablet)]).toEqual([
+        cart,
+        cart,
+        cart
+      ])
     }
     return { cluster, tablet, add, addFor, setOnline, endsWith }
   }
@@ -272,14 +299,20 @@ describe('a cart that expires', () => {
     ['lifted', Infinity, true],
     ['extended', 600_000, true],
     ['lifted', Infinity, false]
-  ])('keeps a late edit if its time was %s (by %d ms), and it was edited often since (online: %s)', async (_how, lastsMs, isOnline) => {
-    const { cluster, tablet, add, addFor, setOnline, endsWith } = await withLateBread(undefined, isOnline)
-    await addFor(tablet, 'eggs', lastsMs)
-    await cluster.run(70_000)
-    await setOnline(isOnline)
-    for (const item of many) await add(tablet, item)
-    await endsWith(['bread', 'eggs', ...many, 'milk'])
-  })
+  ])(
+    'keeps a late edit if its time was %s (by %d ms), and it was edited often since (online: %s)',
+    async (_how, lastsMs, isOnline) => {
+      const { cluster, tablet, add, addFor, setOnline, endsWith } = await withLateBread(
+        undefined,
+        isOnline
+      )
+      await addFor(tablet, 'eggs', lastsMs)
+      await cluster.run(70_000)
+      await setOnline(isOnline)
+      for (const item of many) await add(tablet, item)
+      await endsWith(['bread', 'eggs', ...many, 'milk'])
+    }
+  )
 
   test('keeps a late edit if each use has renewed it', async () => {
     const { cluster, tablet, addFor, endsWith } = await withLateBread(60_000)
@@ -291,29 +324,41 @@ describe('a cart that expires', () => {
     await endsWith(['bread', ...items, 'milk'])
   })
 
-  test.each([true, false])('does not come back into a new cart if it was renewed and then expired (online: %s)', async isOnline => {
-    const { cluster, tablet, add, addFor, setOnline, endsWith } = await withLateBread(90_000, isOnline)
-    await addFor(tablet, 'eggs', 60_000)
-    await setOnline(isOnline)
-    for (const item of many.slice(0, 10)) await add(tablet, `old ${item}`)
-    await cluster.run(100_000)
-    for (const item of many) await add(tablet, item)
-    await endsWith(many)
-  })
+  test.each([true, false])(
+    'does not come back into a new cart if it was renewed and then expired (online: %s)',
+    async isOnline => {
+      const { cluster, tablet, add, addFor, setOnline, endsWith } = await withLateBread(
+        90_000,
+        isOnline
+      )
+      await addFor(tablet, 'eggs', 60_000)
+      await setOnline(isOnline)
+      for (const item of many.slice(0, 10)) await add(tablet, `old ${item}`)
+      await cluster.run(100_000)
+      for (const item of many) await add(tablet, item)
+      await endsWith(many)
+    }
+  )
 
   test.each([
     ['online', true, undefined],
     ['offline', false, undefined],
     ['online, though the late edit has extended it', true, 65_000]
-  ])('does not come back into a cart that was begun after its delete and before its time (%s)', async (_how, isOnline, breadLastsMs) => {
-    const { cluster, tablet, add, setOnline, endsWith } = await withLateBread(breadLastsMs, isOnline)
-    await setOnline(isOnline)
-    await cluster.ask(tablet, peer => carts(peer).delete('mine'))
-    await cluster.ask(tablet, peer => carts(peer).put('mine', ['tea']))
-    for (const item of many) await add(tablet, item)
-    await cluster.run(70_000)
-    await endsWith([...many, 'tea'])
-  })
+  ])(
+    'does not come back into a cart that was begun after its delete and before its time (%s)',
+    async (_how, isOnline, breadLastsMs) => {
+      const { cluster, tablet, add, setOnline, endsWith } = await withLateBread(
+        breadLastsMs,
+        isOnline
+      )
+      await setOnline(isOnline)
+      await cluster.ask(tablet, peer => carts(peer).delete('mine'))
+      await cluster.ask(tablet, peer => carts(peer).put('mine', ['tea']))
+      for (const item of many) await add(tablet, item)
+      await cluster.run(70_000)
+      await endsWith([...many, 'tea'])
+    }
+  )
 
   test('does not come back into a new cart if it was extended offline, and that time is over too', async () => {
     const { cluster, add, endsWith } = await withLateBread(90_000)
@@ -326,7 +371,9 @@ describe('a cart that expires', () => {
   test('expires together with a cart that was begun at the same time, after the same delete', async () => {
     const { cluster, phone, cartAt, heal } = await withCart()
     const put = (at: PeerId, item: string, lastsMs: number) =>
-      cluster.ask(at, peer => carts(peer).put('mine', [item], { expiresAt: cluster.peer(ada).clock.wallMs() + lastsMs }))
+      cluster.ask(at, peer =>
+        carts(peer).put('mine', [item], { expiresAt: cluster.peer(ada).clock.wallMs() + lastsMs })
+      )
     await cluster.ask(phone, peer => carts(peer).delete('mine'))
     await cutOff(cluster, phone)
     await put(phone, 'bread', 10_000)
@@ -336,17 +383,23 @@ describe('a cart that expires', () => {
     expect(await cartAt(ada)).toEqual(['bread', 'tea'])
   })
 
-  test.each([false, true])('keeps a late edit if it was renewed, though an offline tablet began anew (merged: %s)', async isMerged => {
-    const { cluster, tablet, add, addFor, setOnline, endsWith } = await withLateBread(undefined, false)
-    await setOnline(false)
-    await addFor(ada, 'eggs', Infinity)
-    await cluster.run(70_000)
-    await add(tablet, 'tea')
-    await setOnline(true)
-    await cluster.run(30_000)
-    if (isMerged) await add(ada, 'eggs')
-    await endsWith(['bread', 'eggs', 'milk', 'tea'])
-  })
+  test.each([false, true])(
+    'keeps a late edit if it was renewed, though an offline tablet began anew (merged: %s)',
+    async isMerged => {
+      const { cluster, tablet, add, addFor, setOnline, endsWith } = await withLateBread(
+        undefined,
+        false
+      )
+      await setOnline(false)
+      await addFor(ada, 'eggs', Infinity)
+      await cluster.run(70_000)
+      await add(tablet, 'tea')
+      await setOnline(true)
+      await cluster.run(30_000)
+      if (isMerged) await add(ada, 'eggs')
+      await endsWith(['bread', 'eggs', 'milk', 'tea'])
+    }
+  )
 
   test('does not come back into a new cart if it was renewed and then deleted', async () => {
     const { cluster, tablet, add, addFor, endsWith } = await withLateBread()
@@ -361,24 +414,29 @@ describe('a cart that expires', () => {
 test.each([
   ['was renewed', 600_000, ['late', 'newest']],
   ['has expired', 65_000, ['newest']]
-])('a late put meets a key that %s, and that was put with contexts since', async (_what, lastsMs, texts) => {
-  const cluster = await clusterOf(1)
-  const phone = await addTab(cluster, 1)
-  const startMs = cluster.peer(ada).clock.wallMs()
-  const put = (at: PeerId, text: string, expiresAt?: number) =>
-    cluster.ask(at, async peer => peer.put('key', (await peer.get('key')).context, text, { expiresAt }))
-  await put(phone, 'first', startMs + 60_000)
-  await cutOff(cluster, phone)
-  await put(phone, 'late', startMs + 60_000)
-  await put(ada, 'renewed', startMs + lastsMs)
-  await cluster.run(70_000)
-  let { context } = await put(ada, 'newer')
-  for (let count = 0; count <= supersededWritesMax; count++)
-    ({ context } = await cluster.ask(ada, peer => peer.put('key', context, 'newest')))
-  cluster.heal()
-  await cluster.run(30_000)
-  expect((await cluster.ask(ada, peer => peer.get('key'))).texts.toSorted()).toEqual(texts)
-})
+])(
+  'a late put meets a key that %s, and that was put with contexts since',
+  async (_what, lastsMs, texts) => {
+    const cluster = await clusterOf(1)
+    const phone = await addTab(cluster, 1)
+    const startMs = cluster.peer(ada).clock.wallMs()
+    const put = (at: PeerId, text: string, expiresAt?: number) =>
+      cluster.ask(at, async peer =>
+        peer.put('key', (await peer.get('key')).context, text, { expiresAt })
+      )
+    await put(phone, 'first', startMs + 60_000)
+    await cutOff(cluster, phone)
+    await put(phone, 'late', startMs + 60_000)
+    await put(ada, 'renewed', startMs + lastsMs)
+    await cluster.run(70_000)
+    let { context } = await put(ada, 'newer')
+    for (let count = 0; count <= supersededWritesMax; count++)
+      ({ context } = await cluster.ask(ada, peer => peer.put('key', context, 'newest')))
+    cluster.heal()
+    await cluster.run(30_000)
+    expect((await cluster.ask(ada, peer => peer.get('key'))).texts.toSorted()).toEqual(texts)
+  }
+)
 
 describe('a writer that never reads, and puts with the context of its last write,', () => {
   async function withLatePut(first: 'put' | 'update') {
@@ -386,7 +444,9 @@ describe('a writer that never reads, and puts with the context of its last write
     const phone = await addTab(cluster, 1)
     const options = { expiresAt: cluster.peer(ada).clock.wallMs() + 60_000 }
     const { context } = await cluster.ask(ada, peer =>
-      first === 'put' ? peer.put('key', null, 'first', options) : peer.update('key', () => 'first', options)
+      first === 'put'
+        ? peer.put('key', null, 'first', options)
+        : peer.update('key', () => 'first', options)
     )
     const read = await cluster.ask(phone, peer => peer.get('key'))
     await cutOff(cluster, phone)
@@ -409,7 +469,9 @@ describe('a writer that never reads, and puts with the context of its last write
 
   test.each([false, true])('begins a new value after its delete (forced: %s)', async force => {
     const { cluster, context, textsInTheEnd } = await withLatePut('put')
-    const deleted = await cluster.ask(ada, peer => peer.delete('key', force ? null : context, { force }))
+    const deleted = await cluster.ask(ada, peer =>
+      peer.delete('key', force ? null : context, { force })
+    )
     await cluster.ask(ada, peer => peer.put('key', deleted.context, 'new'))
     await cluster.run(70_000)
     expect(await textsInTheEnd()).toEqual(['new'])
@@ -420,7 +482,9 @@ test('a value that expires is not kept alive by one that a blind put begins afte
   const cluster = await clusterOf(1)
   const phone = await addTab(cluster, 1)
   await cutOff(cluster, phone)
-  await cluster.ask(phone, peer => peer.put('key', null, 'late', { expiresAt: cluster.peer(ada).clock.wallMs() + 30_000 }))
+  await cluster.ask(phone, peer =>
+    peer.put('key', null, 'late', { expiresAt: cluster.peer(ada).clock.wallMs() + 30_000 })
+  )
   await cluster.run(40_000)
   await cluster.ask(ada, peer => peer.put('key', null, 'new'))
   cluster.heal()
@@ -429,5 +493,7 @@ test('a value that expires is not kept alive by one that a blind put begins afte
 })
 
 test('a time in seconds is refused', async () => {
-  await expect((await start()).write('v', 1_800_000_000)).rejects.toMatchObject({ code: 'ERR_OPTIONS' })
+  await expect((await start()).write('v', 1_800_000_000)).rejects.toMatchObject({
+    code: 'ERR_OPTIONS'
+  })
 })

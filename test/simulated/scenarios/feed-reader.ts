@@ -14,7 +14,10 @@ export class FeedReader {
   pages: ListChanges[] = []
   cursor: string | undefined
   error: unknown
-  /** The reader dies after it has applied a page for which this is true, and before it has saved that page's cursor. */
+  /**
+   * The reader dies after it has applied a page for which this is true, and before it has saved
+   * that page's cursor.
+   */
   crashesAt: (page: ListChanges) => boolean = () => false
   /** The reader takes no further page until this resolves. */
   busy: Promise<void> | undefined
@@ -65,7 +68,8 @@ export class FeedReader {
 
   #apply(page: ListChanges): void {
     this.pages.push(page)
-    if (page.reset) for (const item of Object.keys(this.copy)) Reflect.deleteProperty(this.copy, item)
+    if (page.reset)
+      for (const item of Object.keys(this.copy)) Reflect.deleteProperty(this.copy, item)
     for (const { itemText = '', texts } of page.changes) {
       if (texts.length === 0) Reflect.deleteProperty(this.copy, itemText)
       else this.copy[itemText] = texts.toSorted().join()
@@ -74,19 +78,31 @@ export class FeedReader {
 }
 
 /** Writes items of the list through a peer, over whatever they hold; `undefined` deletes. */
-export async function write(cluster: Cluster, peer: PeerId, items: Record<string, string | undefined>, ms = 1000): Promise<void> {
+export async function write(
+  cluster: Cluster,
+  peer: PeerId,
+  items: Record<string, string | undefined>,
+  ms = 1000
+): Promise<void> {
   await cluster.ask(peer, asked =>
     Promise.all(
       Object.entries(items).map(([item, value]) =>
-        value === undefined ? asked.delete([list, item], null, { force: true }) : asked.update([list, item], () => value)
+        value === undefined
+          ? asked.delete([list, item], null, { force: true })
+          : asked.update([list, item], () => value)
       )
     )
   )
   await cluster.run(ms)
 }
 
-export function manyItems(count: number, value: (index: number) => string = String): Record<string, string> {
-  return Object.fromEntries(Array.from({ length: count }, (_, index) => [`item${index}`, value(index)]))
+export function manyItems(
+  count: number,
+  value: (index: number) => string = String
+): Record<string, string> {
+  return Object.fromEntries(
+    Array.from({ length: count }, (_, index) => [`item${index}`, value(index)])
+  )
 }
 
 export function keyOf(item: string): Uint8Array {
@@ -94,8 +110,15 @@ export function keyOf(item: string): Uint8Array {
 }
 
 /** The owners of the list in the order in which readers ask them, and then the other peers. */
-export function peersOf(cluster: Cluster): { readonly owners: readonly [PeerId, PeerId, PeerId]; readonly other: PeerId } {
+export function peersOf(cluster: Cluster): {
+  readonly owners: readonly [PeerId, PeerId, PeerId]
+  readonly other: PeerId
+} {
   const ring = cluster.running()[0]?.ringPeer?.ring()
-  const owners = (ring?.owners(partitionOfKey(ring, keyOf('any'))) ?? []) as readonly [PeerId, PeerId, PeerId]
+  const owners = (ring?.owners(partitionOfKey(ring, keyOf('any'))) ?? []) as readonly [
+    PeerId,
+    PeerId,
+    PeerId
+  ]
   return { owners, other: cluster.peers.find(peer => !owners.includes(peer)) as PeerId }
 }

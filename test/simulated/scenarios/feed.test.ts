@@ -1,4 +1,7 @@
-/** A reader that applies all pages of a list's feed ends with the owners' state. It is resumed at any owner, or else reset. */
+/**
+ * A reader that applies all pages of a list's feed ends with the owners' state. It is resumed at
+ * any owner, or else reset.
+ */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { logRowsMin } from '../../../src/core/limits.ts'
@@ -16,7 +19,10 @@ import { FeedReader, keyOf, list, manyItems, peersOf, write } from './feed-reade
 const graceMs = 60_000
 
 /** Four peers, of which the one that owns nothing of the list reads it. */
-async function followed(items: Record<string, string> = { a: '1', b: '2' }, options: ClusterOptions = {}) {
+async function followed(
+  items: Record<string, string> = { a: '1', b: '2' },
+  options: ClusterOptions = {}
+) {
   const cluster = await clusterOf(4, options)
   const { owners, other } = peersOf(cluster)
   await write(cluster, owners[0], items)
@@ -33,7 +39,9 @@ async function firstOf<Page>(pages: AsyncIterable<Page>): Promise<Page | undefin
 /** The messages of feeds that are sent from now on. */
 function feedMessages(cluster: Cluster): Message[] {
   const sent: Message[] = []
-  cluster.observer = { sent: (_from, _to, message) => /^(follow-)?list/.test(message.type) && sent.push(message) }
+  cluster.observer = {
+    sent: (_from, _to, message) => /^(follow-)?list/.test(message.type) && sent.push(message)
+  }
   return sent
 }
 
@@ -41,7 +49,9 @@ test('a feed begins with the whole list without its tombstones, and then has onl
   const { cluster, owners, other } = await followed()
   await write(cluster, owners[0], { b: undefined })
   const reader = await new FeedReader(cluster).start(other)
-  expect(reader.pages).toMatchObject([{ reset: true, isCurrent: true, changes: [{ itemText: 'a', texts: ['1'] }] }])
+  expect(reader.pages).toMatchObject([
+    { reset: true, isCurrent: true, changes: [{ itemText: 'a', texts: ['1'] }] }
+  ])
   await write(cluster, owners[1], { a: undefined, c: '3' })
   expect(reader.copy).toEqual({ c: '3' })
   expect(reader.named.toSorted()).toEqual(['a', 'a', 'c'])
@@ -68,7 +78,11 @@ test("the cursor 'now' skips the list, and gives a cursor to resume from", async
 test('a lone peer, an owner and a tab each follow a list', async () => {
   const lone = await clusterOf(1)
   const three = await clusterOf(3)
-  for (const [cluster, peer] of [[lone, ada] as const, [three, ada] as const, [three, await addTab(three, 1)] as const]) {
+  for (const [cluster, peer] of [
+    [lone, ada] as const,
+    [three, ada] as const,
+    [three, await addTab(three, 1)] as const
+  ]) {
     const reader = await new FeedReader(cluster).start(peer)
     await write(cluster, peer, { a: peer })
     expect([reader.copy, reader.isCurrent, reader.resets]).toEqual([{ a: peer }, true, 1])
@@ -128,7 +142,9 @@ describe('a reader is resumed without a reset', () => {
   })
 
   test('when the tombstone that it has missed is long reaped', async () => {
-    const { cluster, owners, other, reader } = await followed(undefined, { tombstoneGraceMs: graceMs })
+    const { cluster, owners, other, reader } = await followed(undefined, {
+      tombstoneGraceMs: graceMs
+    })
     reader.stop()
     await write(cluster, other, { a: undefined }, 3 * graceMs)
     expect(cluster.keys(owners[0])).toHaveLength(1)
@@ -136,18 +152,26 @@ describe('a reader is resumed without a reset', () => {
     expect([reader.copy, reader.resets]).toEqual([{ b: '2' }, 0])
   })
 
-  test.each([100, 300, 500])('while writes go on during every look at the disk, %i ms after they began', async laterMs => {
-    const { cluster, owners, other, reader } = await followed(undefined, { disks: { readMs: 40, writeMs: 10 } })
-    reader.stop()
-    for (const owner of owners) await cluster.restart(owner)
-    await cluster.settle()
-    // The writes outlast the owner's comparison with another, which comes before its look at the log.
-    for (let index = 0; index < 120; index++)
-      cluster.time.after(15 * index, () => cluster.startPut(owners[0], `${list}/item${index}`, `${index}`, {}, () => undefined))
-    await cluster.run(laterMs)
-    await reader.start(other)
-    expect([reader.resets, reader.copy]).toEqual([0, { a: '1', b: '2', ...manyItems(120) }])
-  })
+  test.each([100, 300, 500])(
+    'while writes go on during every look at the disk, %i ms after they began',
+    async laterMs => {
+      const { cluster, owners, other, reader } = await followed(undefined, {
+        disks: { readMs: 40, writeMs: 10 }
+      })
+      reader.stop()
+      for (const owner of owners) await cluster.restart(owner)
+      await cluster.settle()
+      // The writes outlast the owner's comparison with another, which comes before its look at the
+      // log.
+      for (let index = 0; index < 120; index++)
+        cluster.time.after(15 * index, () =>
+          cluster.startPut(owners[0], `${list}/item${index}`, `${index}`, {}, () => undefined)
+        )
+      await cluster.run(laterMs)
+      await reader.start(other)
+      expect([reader.resets, reader.copy]).toEqual([0, { a: '1', b: '2', ...manyItems(120) }])
+    }
+  )
 
   test('when a live page was lost on its way', async () => {
     const { cluster, other, reader } = await followed()
@@ -172,7 +196,10 @@ describe('a reader is resumed without a reset', () => {
   test('by owners that its peer is not connected to', async () => {
     const cluster = await clusterOf(10, { neighboursMax: 2, network: { gossip: 'mesh' } })
     const { owners } = peersOf(cluster)
-    const far = cluster.peers.find(peer => owners.some(owner => cluster.peer(peer).isDistant(owner)) && !owners.includes(peer)) ?? ada
+    const far =
+      cluster.peers.find(
+        peer => owners.some(owner => cluster.peer(peer).isDistant(owner)) && !owners.includes(peer)
+      ) ?? ada
     await cluster.run(70_000)
     const reader = await new FeedReader(cluster).start(far)
     await cluster.run(200_000)
@@ -185,7 +212,8 @@ test('a back end keeps a long list while it is killed, an owner is replaced, and
   const cluster = await clusterOf(4, { tombstoneGraceMs: graceMs })
   const { owners, other } = peersOf(cluster)
   // Few large items fill as many pages as many small ones.
-  const items = (value: string): Record<string, string> => manyItems(12, index => `${value}${index}`.padEnd(60_000, '.'))
+  const items = (value: string): Record<string, string> =>
+    manyItems(12, index => `${value}${index}`.padEnd(60_000, '.'))
   await write(cluster, other, items('first'))
   await new FeedReader(cluster, 'now').start(other)
   const reader = new FeedReader(cluster)
@@ -207,8 +235,13 @@ test('a back end keeps a long list while it is killed, an owner is replaced, and
   reader.crashesAt = () => false
   await reader.start(owners[1])
   const { item0: _, ...rest } = items('second')
-  expect([reader.resets, reader.pages.map(({ isCurrent }) => isCurrent)]).toEqual([0, [false, false, true]])
-  expect(Object.entries(reader.copy).toSorted().join() === Object.entries(rest).toSorted().join()).toBe(true)
+  expect([reader.resets, reader.pages.map(({ isCurrent }) => isCurrent)]).toEqual([
+    0,
+    [false, false, true]
+  ])
+  expect(
+    Object.entries(reader.copy).toSorted().join() === Object.entries(rest).toSorted().join()
+  ).toBe(true)
 })
 
 test('a reap is no change', async () => {
@@ -237,9 +270,17 @@ test('with owners of wire version 1 a reader gets the same changes by reading ag
   await write(cluster, other, { a: '1', b: 'x'.repeat(5000) })
   for (const owner of owners) cluster.peer(other).ringPeer?.wireVersions.set(owner, 1)
   const sent = feedMessages(cluster)
-  const [reader, late] = [await new FeedReader(cluster).start(other), await new FeedReader(cluster, 'now').start(other)]
+  const [reader, late] = [
+    await new FeedReader(cluster).start(other),
+    await new FeedReader(cluster, 'now').start(other)
+  ]
   await write(cluster, owners[0], { a: undefined, b: 'y'.repeat(5000) })
-  expect([sent, reader.isCurrent, reader.named.toSorted(), late.named.toSorted()]).toEqual([[], true, ['a', 'a', 'b', 'b'], ['a', 'b']])
+  expect([sent, reader.isCurrent, reader.named.toSorted(), late.named.toSorted()]).toEqual([
+    [],
+    true,
+    ['a', 'a', 'b', 'b'],
+    ['a', 'b']
+  ])
   await cluster.restart(owners[0])
   await write(cluster, owners[1], { c: '3' }, 10_000)
   for (const { copy } of [reader, late]) expect(copy).toEqual({ b: 'y'.repeat(5000), c: '3' })
@@ -250,7 +291,8 @@ test('a watch goes on when the owners that it has followed are rolled back to wi
   const { cluster, owners, other } = await followed()
   let shown: unknown
   void cluster.peer(other).call(async peer => {
-    for await (const { entries } of peer.watchRange(list)) shown = entries.map(({ itemText }) => itemText)
+    for await (const { entries } of peer.watchRange(list))
+      shown = entries.map(({ itemText }) => itemText)
   })
   await cluster.run(3000)
   for (const owner of owners) cluster.peer(other).ringPeer?.wireVersions.set(owner, 1)
@@ -261,20 +303,24 @@ test('a watch goes on when the owners that it has followed are rolled back to wi
 })
 
 describe('a reader that crashes before it saves its cursor', () => {
-  test.each([0, 3 * graceMs])('loses an item that was deleted meanwhile, %i ms later', async awayMs => {
-    const { cluster, other, reader } = await followed(undefined, { tombstoneGraceMs: graceMs })
-    reader.crashesAt = () => true
-    await write(cluster, other, { c: '3' })
-    expect(reader.copy).toHaveProperty('c')
-    await write(cluster, other, { c: undefined }, awayMs + 1000)
-    reader.crashesAt = () => false
-    expect((await reader.start(other)).copy).toEqual({ a: '1', b: '2' })
-  })
+  test.each([0, 3 * graceMs])(
+    'loses an item that was deleted meanwhile, %i ms later',
+    async awayMs => {
+      const { cluster, other, reader } = await followed(undefined, { tombstoneGraceMs: graceMs })
+      reader.crashesAt = () => true
+      await write(cluster, other, { c: '3' })
+      expect(reader.copy).toHaveProperty('c')
+      await write(cluster, other, { c: undefined }, awayMs + 1000)
+      reader.crashesAt = () => false
+      expect((await reader.start(other)).copy).toEqual({ a: '1', b: '2' })
+    }
+  )
 
   test('keeps no older value that a lagging owner has shown it', async () => {
     const { cluster, owners, other, reader } = await followed()
     const [first, , lagging] = owners
-    cluster.withholds = ({ to, message }) => to === lagging && ['replicate', 'handoff'].includes(message.type)
+    cluster.withholds = ({ to, message }) =>
+      to === lagging && ['replicate', 'handoff'].includes(message.type)
     await write(cluster, first, { a: 'newer' })
     // The lagging owner alone takes a sibling of the old value.
     cluster.withholds = ({ message }) => ['replicate', 'handoff'].includes(message.type)
@@ -283,7 +329,8 @@ describe('a reader that crashes before it saves its cursor', () => {
     reader.crashesAt = ({ changes }) => changes.length > 0
     // A reader goes back to an older state only if no owner that answers has its newest.
     const { withholds } = cluster
-    cluster.withholds = (effect, from) => withholds(effect, from) || (effect.message.type === 'follow-list' && effect.to !== lagging)
+    cluster.withholds = (effect, from) =>
+      withholds(effect, from) || (effect.message.type === 'follow-list' && effect.to !== lagging)
     await reader.start(lagging, 20_000)
     expect(reader.copy['a']).toBe('1,beside')
     cluster.withholds = withholds
@@ -331,7 +378,9 @@ describe('a reader is reset', () => {
       const again = await new FeedReader(cluster, bad).start(other, 200)
       expect([again.resets, again.copy], bad).toEqual([1, reader.copy])
     }
-    await expect(cluster.ask(other, async peer => peer.changes(list, { cursor: 7 as never }))).rejects.toMatchObject({
+    await expect(
+      cluster.ask(other, async peer => peer.changes(list, { cursor: 7 as never }))
+    ).rejects.toMatchObject({
       code: 'ERR_OPTIONS'
     })
   })
@@ -368,7 +417,8 @@ test('a damaged row hides only itself at a lone peer, and nothing where another 
 test('an item with more values than a page or a row holds arrives whole, live and in a reset', async () => {
   const { cluster, owners, other, reader } = await followed({ a: '1' }, { partBytesMax: 100_000 })
   const values = ['x', 'y', 'z', 'zz'].map(letters => letters.repeat(90_000))
-  for (const value of values) await cluster.ask(owners[0], peer => peer.put([list, 'big'], null, value))
+  for (const value of values)
+    await cluster.ask(owners[0], peer => peer.put([list, 'big'], null, value))
   const late = await new FeedReader(cluster).start(other)
   for (const { copy } of [reader, late]) expect(copy['big'] === values.join()).toBe(true)
 })
@@ -390,7 +440,8 @@ test('a reader leaves an owner that is cut off from the others, and one that mis
   expect(reader.copy).toHaveProperty('c')
   cluster.heal()
   await cluster.settle()
-  cluster.withholds = ({ to, message }) => to === owners[1] && ['replicate', 'handoff'].includes(message.type)
+  cluster.withholds = ({ to, message }) =>
+    to === owners[1] && ['replicate', 'handoff'].includes(message.type)
   await write(cluster, owners[0], { d: '4' }, 125_000)
   expect([reader.copy['d'], reader.resets]).toEqual(['4', 1])
 })
@@ -403,7 +454,9 @@ describe('what a feed costs', () => {
     await cluster.run(1000)
     const sent = feedMessages(cluster)
     await write(cluster, owners[0], { item7: 'last' })
-    expect(sent.map(message => [message.type, bytesOf(message).length < 200])).toEqual([['list-changed', true]])
+    expect(sent.map(message => [message.type, bytesOf(message).length < 200])).toEqual([
+      ['list-changed', true]
+    ])
     expect([reader.copy['item7'], second.copy['item7']]).toEqual(['last', 'last'])
   })
 
@@ -412,7 +465,9 @@ describe('what a feed costs', () => {
     const sent = feedMessages(cluster)
     await cluster.run(600_000)
     expect(reader.pages).toHaveLength(1)
-    expect(sent.reduce((bytes, message) => bytes + bytesOf(message).length, 0) / 600).toBeLessThan(20)
+    expect(sent.reduce((bytes, message) => bytes + bytesOf(message).length, 0) / 600).toBeLessThan(
+      20
+    )
   })
 
   test('a reader that is busy gets no queue, and then only the latest states', async () => {
@@ -444,10 +499,15 @@ test('a client follows its gateway, and the other owners keep a log without bein
   const client = await cluster.client(own(list))
   await write(cluster, ada, { a: '1' }, 120_000)
   const asked = new Set<PeerId>()
-  cluster.observer = { sent: (from, to, { type }) => from === client && type === 'follow-list' && asked.add(to) }
+  cluster.observer = {
+    sent: (from, to, { type }) => from === client && type === 'follow-list' && asked.add(to)
+  }
   const reader = await new FeedReader(cluster).start(client)
   const [gateway = ada, ...others] = asked
-  expect([cluster.inside(client).neighbourhood.isBehindGateway(gateway), others]).toEqual([false, []])
+  expect([cluster.inside(client).neighbourhood.isBehindGateway(gateway), others]).toEqual([
+    false,
+    []
+  ])
   reader.stop()
   await write(cluster, ada, { b: '2' })
   cluster.crash(gateway)
@@ -469,12 +529,22 @@ test('a client follows a list under its grant, and gets nothing more once its ti
   await write(cluster, ada, { a: 'secret', b: 'secret' })
   expect(sent.filter(message => 'items' in message && message.items.length > 0)).toEqual([])
   expect(reader.error).toMatchObject({ code: 'ERR_FORBIDDEN' })
-  const asked = { type: 'follow-list', id: 1, list: keyOf('a').subarray(0, -1), task: 'read', cursor: [], after: undefined } as const
+  const asked = {
+    type: 'follow-list',
+    id: 1,
+    list: keyOf('a').subarray(0, -1),
+    task: 'read',
+    cursor: [],
+    after: undefined
+  } as const
   expect(await cluster.raw(client, ada, asked)).toMatchObject([{ status: 'forbidden' }])
 })
 
 describe('an owner that is asked again, and is slow to answer', () => {
-  /** The owner answers pings as ever, but its disk takes seconds for the change that the reader has missed. */
+  /**
+   * The owner answers pings as ever, but its disk takes seconds for the change that the reader has
+   * missed.
+   */
   async function waiting() {
     const { cluster, owners, reader } = await followed()
     const { storage } = cluster.peer(owners[0])
@@ -530,7 +600,10 @@ test('a peer that has crashed while it joined does not serve its empty copy of a
   await cluster.restart(newcomer)
   await cluster.run(1000)
   expect(cluster.peer(newcomer).ringPeer?.status).toBe('joining')
-  cluster.observer = { sent: (from, _to, message) => from === newcomer && message.type === 'list-page' && pages.push(message) }
+  cluster.observer = {
+    sent: (from, _to, message) =>
+      from === newcomer && message.type === 'list-page' && pages.push(message)
+  }
   const reader = await new FeedReader(cluster).start(newcomer, 10_000)
   expect(pages).not.toEqual([])
   expect(reader.pages.filter(({ reset, changes }) => reset && changes.length === 0)).toEqual([])

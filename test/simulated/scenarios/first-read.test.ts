@@ -4,10 +4,15 @@ import { ada, clusterOf } from '../../setup/cast.ts'
 test('a newcomer answers its first read though no peer has handed off its copies to it', async () => {
   const cluster = await clusterOf(3)
   await cluster.put(ada, 'cart', 'milk')
-  cluster.withholds = ({ message }) => message.type === 'transfer-done' || message.type === 'handoff'
+  cluster.withholds = ({ message }) =>
+    message.type === 'transfer-done' || message.type === 'handoff'
   const newcomer = cluster.add()
   const startMs = cluster.time.nowMs
-  expect(await cluster.get(newcomer, 'cart')).toMatchObject({ status: 'ok', values: ['milk'], from: 'owners' })
+  expect(await cluster.get(newcomer, 'cart')).toMatchObject({
+    status: 'ok',
+    values: ['milk'],
+    from: 'owners'
+  })
   expect(cluster.peer(newcomer).ringPeer?.status).toBe('joining')
   expect(cluster.time.nowMs - startMs).toBeLessThan(1000)
 })
@@ -22,7 +27,10 @@ test('a device that was cut off before it had joined shows its kept copies right
   cluster.network.isolate(device)
   await cluster.restart(device)
   const startMs = cluster.time.nowMs
-  expect(await cluster.ask(device, peer => peer.get('cart'))).toMatchObject({ texts: ['milk'], from: 'kept' })
+  expect(await cluster.ask(device, peer => peer.get('cart'))).toMatchObject({
+    texts: ['milk'],
+    from: 'kept'
+  })
   expect(cluster.time.nowMs - startMs).toBeLessThan(500)
 })
 
@@ -33,16 +41,29 @@ test('a newcomer does not wait for closed tabs beside a server', async () => {
   await cluster.run(10_000)
   const newcomer = cluster.add({ durable: false })
   const startMs = cluster.time.nowMs
-  expect(await cluster.ask(newcomer, peer => peer.get('cart'))).toMatchObject({ texts: ['milk'], from: 'owners' })
+  expect(await cluster.ask(newcomer, peer => peer.get('cart'))).toMatchObject({
+    texts: ['milk'],
+    from: 'owners'
+  })
   expect(cluster.time.nowMs - startMs).toBeLessThan(1000)
 })
 
-test.each([0, 1])('a newcomer of weight %i that has met nobody does not ask for more owners than it knows', async weight => {
-  const cluster = await clusterOf(3)
-  const newcomer = cluster.add({ weight })
-  cluster.network.isolate(newcomer)
-  const message = expect.stringMatching(/has not met its cluster yet|needs replies of 2 owners \(R\), and this peer knows of only 1/)
-  const failure = { code: 'ERR_READ_QUORUM', message }
-  await expect(cluster.ask(newcomer, peer => peer.range('carts', { r: 2 }))).rejects.toMatchObject(failure)
-  if (weight === 0) await expect(cluster.ask(newcomer, peer => peer.get('cart', { r: 2 }))).rejects.toMatchObject(failure)
-})
+test.each([0, 1])(
+  'a newcomer of weight %i that has met nobody does not ask for more owners than it knows',
+  async weight => {
+    const cluster = await clusterOf(3)
+    const newcomer = cluster.add({ weight })
+    cluster.network.isolate(newcomer)
+    const message = expect.stringMatching(
+      /has not met its cluster yet|needs replies of 2 owners \(R\), and this peer knows of only 1/
+    )
+    const failure = { code: 'ERR_READ_QUORUM', message }
+    await expect(
+      cluster.ask(newcomer, peer => peer.range('carts', { r: 2 }))
+    ).rejects.toMatchObject(failure)
+    if (weight === 0)
+      await expect(cluster.ask(newcomer, peer => peer.get('cart', { r: 2 }))).rejects.toMatchObject(
+        failure
+      )
+  }
+)

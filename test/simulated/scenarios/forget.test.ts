@@ -4,7 +4,8 @@ import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { ada, ben, clusterOf, cutOff, cyd as tab } from '../../setup/cast.ts'
 import { guardedCluster, own } from './authority.ts'
 
-const rowsLeft = (cluster: Cluster, peer = tab): number => cluster.peer(peer).storage.rows(new Uint8Array(0)).length
+const rowsLeft = (cluster: Cluster, peer = tab): number =>
+  cluster.peer(peer).storage.rows(new Uint8Array(0)).length
 
 describe.each([
   ['a settling device', 600_000],
@@ -22,26 +23,41 @@ describe.each([
   test('refuses while a write cannot be delivered, and later delivers it, leaves and deletes everything', async () => {
     const cluster = await used()
     await cluster.ask(tab, peer => peer.put('unsent', null, 'eggs'))
-    await expect(cluster.ask(tab, peer => peer.forget())).rejects.toMatchObject({ code: 'ERR_UNSENT_WRITES', details: { keys: 1 } })
+    await expect(cluster.ask(tab, peer => peer.forget())).rejects.toMatchObject({
+      code: 'ERR_UNSENT_WRITES',
+      details: { keys: 1 }
+    })
     await cluster.ask(tab, peer => peer.put('more', null, 'tea'))
     cluster.time.after(1000, () => cluster.heal())
-    expect(await cluster.ask(tab, peer => peer.forget({ timeoutMs: 60_000 }))).toEqual({ givenUp: 0 })
+    expect(await cluster.ask(tab, peer => peer.forget({ timeoutMs: 60_000 }))).toEqual({
+      givenUp: 0
+    })
     expect([rowsLeft(cluster), cluster.keys(ada)]).toEqual([0, ['more', 'sent', 'unsent']])
     expect(cluster.peer(ada).ringPeer?.view.present).toEqual([ada, ben])
   })
 
   test('works offline when nothing is unsent, and ends the peer', async () => {
     const cluster = await used()
-    expect(await cluster.ask(tab, peer => Promise.all([peer.forget(), peer.forget()]))).toEqual([{ givenUp: 0 }, { givenUp: 0 }])
-    await expect(cluster.ask(tab, peer => peer.get('sent'))).rejects.toMatchObject({ code: 'ERR_CLOSED' })
+    expect(await cluster.ask(tab, peer => Promise.all([peer.forget(), peer.forget()]))).toEqual([
+      { givenUp: 0 },
+      { givenUp: 0 }
+    ])
+    await expect(cluster.ask(tab, peer => peer.get('sent'))).rejects.toMatchObject({
+      code: 'ERR_CLOSED'
+    })
     await cluster.run(60_000)
     expect(rowsLeft(cluster)).toBe(0)
   })
 
   test('gives up unsent writes only with force, also one that races with it', async () => {
     const cluster = await used()
-    const raced = await cluster.ask(tab, peer => Promise.allSettled([peer.update('sent', () => 'eggs'), peer.forget()]))
-    expect(raced).toMatchObject([{ status: 'fulfilled' }, { reason: { code: 'ERR_UNSENT_WRITES' } }])
+    const raced = await cluster.ask(tab, peer =>
+      Promise.allSettled([peer.update('sent', () => 'eggs'), peer.forget()])
+    )
+    expect(raced).toMatchObject([
+      { status: 'fulfilled' },
+      { reason: { code: 'ERR_UNSENT_WRITES' } }
+    ])
     expect(await cluster.ask(tab, peer => peer.forget({ force: true }))).toEqual({ givenUp: 1 })
     expect(rowsLeft(cluster)).toBe(0)
   })
@@ -51,15 +67,21 @@ describe.each([
     await cluster.ask(tab, peer => peer.put('unsent', null, 'eggs'))
     cluster.crash(ben)
     cluster.heal()
-    expect(await cluster.ask(tab, peer => peer.forget({ timeoutMs: 30_000 }))).toEqual({ givenUp: 0 })
+    expect(await cluster.ask(tab, peer => peer.forget({ timeoutMs: 30_000 }))).toEqual({
+      givenUp: 0
+    })
     expect(cluster.copyValues(ada, 'unsent')).toEqual(['eggs'])
   })
 })
 
 test('the only owner does not forget the only copies, and is a member again afterwards', async () => {
-  const cluster = await clusterOf(2, { profile: index => (index === 0 ? { weight: 0 } : { durable: false }) })
+  const cluster = await clusterOf(2, {
+    profile: index => (index === 0 ? { weight: 0 } : { durable: false })
+  })
   await cluster.put(ben, 'cart', 'milk')
-  await expect(cluster.ask(ben, peer => peer.forget())).rejects.toMatchObject({ code: 'ERR_UNSENT_WRITES' })
+  await expect(cluster.ask(ben, peer => peer.forget())).rejects.toMatchObject({
+    code: 'ERR_UNSENT_WRITES'
+  })
   expect(await cluster.settle()).toBe(true)
   expect((await cluster.get(ada, 'cart')).values).toEqual(['milk'])
 })
@@ -71,7 +93,9 @@ describe('forget() after a server has lost acknowledged writes', () => {
     await cluster.ask(ada, peer => peer.put('u:gone', null, 'old'))
     await cluster.run(5000)
     const snapshot = storage.snapshot()
-    await cluster.ask(device, peer => Promise.all([peer.put('u:new', null, 'milk'), peer.delete('u:gone', null, { force: true })]))
+    await cluster.ask(device, peer =>
+      Promise.all([peer.put('u:new', null, 'milk'), peer.delete('u:gone', null, { force: true })])
+    )
     await cluster.run(5000)
     await cluster.stop(device)
     cluster.crash(ada)
@@ -81,7 +105,9 @@ describe('forget() after a server has lost acknowledged writes', () => {
   }
 
   const atServer = (cluster: Cluster): Promise<unknown> =>
-    cluster.ask(ada, peer => Promise.all(['u:new', 'u:gone'].map(async key => (await peer.get(key)).texts)))
+    cluster.ask(ada, peer =>
+      Promise.all(['u:new', 'u:gone'].map(async key => (await peer.get(key)).texts))
+    )
 
   test('a client that has read nothing gives them back first', async () => {
     const cluster = await guardedCluster(1)
@@ -118,7 +144,9 @@ describe('forget() after a server has lost acknowledged writes', () => {
     await lose(cluster, client)
     write = false
     await cluster.ask(client, peer => peer.renewTicket())
-    await expect(cluster.ask(client, peer => peer.forget())).rejects.toMatchObject({ details: { keys: 2, refused: 2 } })
+    await expect(cluster.ask(client, peer => peer.forget())).rejects.toMatchObject({
+      details: { keys: 2, refused: 2 }
+    })
   })
 })
 

@@ -1,4 +1,7 @@
-/** A write that the owners had, and deleted, stays deleted after its tombstone was reaped. A write that they never had still arrives. */
+/**
+ * A write that the owners had, and deleted, stays deleted after its tombstone was reaped. A write
+ * that they never had still arrives.
+ */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
@@ -6,7 +9,17 @@ import { contactKey } from '../../../src/protocol/membership/contact-note.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import type { Cluster, ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
 import type { PeerProfile } from '../../../src/simulation/cluster/peer-parts.ts'
-import { ada, aRequest, ben, clusterOf, cyd, dee, eve, hintsLeft, holders } from '../../setup/cast.ts'
+import {
+  ada,
+  aRequest,
+  ben,
+  clusterOf,
+  cyd,
+  dee,
+  eve,
+  hintsLeft,
+  holders
+} from '../../setup/cast.ts'
 import { long } from '../../setup/sample.ts'
 
 const graceMs = 60_000
@@ -21,13 +34,25 @@ async function writeAll(cluster: Cluster, names = keys): Promise<void> {
   await cluster.run(1000)
 }
 
-/** Evicts the peers that are away, deletes the keys, and waits until the others have reaped the tombstones. */
-async function deleteWithout(cluster: Cluster, away: readonly PeerId[], names = keys): Promise<void> {
+/**
+ * Evicts the peers that are away, deletes the keys, and waits until the others have reaped the
+ * tombstones.
+ */
+async function deleteWithout(
+  cluster: Cluster,
+  away: readonly PeerId[],
+  names = keys
+): Promise<void> {
   for (const peer of away) cluster.peer(ada).evict(peer)
   await cluster.run(8000)
-  for (const key of names) expect((await cluster.delete(ada, key, (await cluster.get(ada, key)).context)).status).toBe('ok')
+  for (const key of names)
+    expect((await cluster.delete(ada, key, (await cluster.get(ada, key)).context)).status).toBe(
+      'ok'
+    )
   await cluster.run(graceMs * 1.5)
-  expect(names.flatMap(key => holders(cluster, key)).filter(peer => !away.includes(peer))).toEqual([])
+  expect(names.flatMap(key => holders(cluster, key)).filter(peer => !away.includes(peer))).toEqual(
+    []
+  )
 }
 
 async function valuesAtRest(cluster: Cluster, names = keys): Promise<readonly string[]> {
@@ -44,9 +69,13 @@ function gravesAt(cluster: Cluster, peer: PeerId): number {
   return cluster.peer(peer).storage.rows(prefixes.grave).length
 }
 
-/** The tab dee takes the writes for the tab cyd. Both are closed when the keys are deleted and reaped. */
+/**
+ * The tab dee takes the writes for the tab cyd. Both are closed when the keys are deleted and
+ * reaped.
+ */
 async function deletedWithoutStandIn(): Promise<Cluster> {
-  const profile = (index: number): PeerProfile => (index < 2 ? { weight: 4 } : { durable: false, settleMs: 5000 })
+  const profile = (index: number): PeerProfile =>
+    index < 2 ? { weight: 4 } : { durable: false, settleMs: 5000 }
   const cluster = await forgetful(4, { profile, partitions: 64 })
   await cluster.settle()
   await cluster.stop(cyd)
@@ -82,7 +111,8 @@ describe('a deleted value does not come back', () => {
     const request = aRequest(1)
     cluster.partition([ada, ben], [cyd])
     await cluster.run(6000)
-    for (const peer of [ada, cyd]) expect((await cluster.put(peer, 'k', 'old', { request, quorum: 1 })).status).toBe('ok')
+    for (const peer of [ada, cyd])
+      expect((await cluster.put(peer, 'k', 'old', { request, quorum: 1 })).status).toBe('ok')
     await deleteWithout(cluster, [cyd], ['k'])
     cluster.heal()
     expect(await valuesAtRest(cluster, ['k'])).toEqual([])
@@ -95,7 +125,9 @@ describe('a deleted value does not come back', () => {
     await cluster.run(6000)
     for (const peer of [ada, ben, cyd]) cluster.peer(dee).evict(peer)
     await cluster.run(6000)
-    expect((await cluster.delete(dee, 'theirs', (await cluster.get(dee, 'theirs')).context)).status).toBe('ok')
+    expect(
+      (await cluster.delete(dee, 'theirs', (await cluster.get(dee, 'theirs')).context)).status
+    ).toBe('ok')
     await deleteWithout(cluster, [dee, eve])
     expect(gravesAt(cluster, dee)).toBe(1)
     cluster.heal()
@@ -147,39 +179,48 @@ describe('a deleted value does not come back', () => {
     expect(await valuesAtRest(cluster)).toEqual([])
   })
 
-  test.each([1, 3])('after all servers that deleted it were replaced, with N = %i', async replicas => {
-    const cluster = await forgetful(3, { replicas })
-    await writeAll(cluster)
-    const late = cluster.add()
-    await cluster.settle()
-    const before = cluster.peer(late).storage.snapshot()
-    const held = keys.filter(key => cluster.copy(late, key) !== undefined)
-    expect(held.length).toBeGreaterThan(0)
-    cluster.peer(late).leave()
-    await cluster.runUntil(() => cluster.departed.has(late))
-    await deleteWithout(cluster, [])
-    for (const peer of [ada, ben, cyd]) {
-      cluster.add()
+  test.each([1, 3])(
+    'after all servers that deleted it were replaced, with N = %i',
+    async replicas => {
+      const cluster = await forgetful(3, { replicas })
+      await writeAll(cluster)
+      const late = cluster.add()
       await cluster.settle()
-      cluster.peer(peer).leave()
-      expect(await cluster.runUntil(() => cluster.departed.has(peer))).toBe(true)
+      const before = cluster.peer(late).storage.snapshot()
+      const held = keys.filter(key => cluster.copy(late, key) !== undefined)
+      expect(held.length).toBeGreaterThan(0)
+      cluster.peer(late).leave()
+      await cluster.runUntil(() => cluster.departed.has(late))
+      await deleteWithout(cluster, [])
+      for (const peer of [ada, ben, cyd]) {
+        cluster.add()
+        await cluster.settle()
+        cluster.peer(peer).leave()
+        expect(await cluster.runUntil(() => cluster.departed.has(peer))).toBe(true)
+      }
+      cluster.peer(late).storage.restore(before)
+      cluster.departed.delete(late)
+      cluster.start(late)
+      expect(await valuesAtRest(cluster, held)).toEqual([])
     }
-    cluster.peer(late).storage.restore(before)
-    cluster.departed.delete(late)
-    cluster.start(late)
-    expect(await valuesAtRest(cluster, held)).toEqual([])
-  })
+  )
 
-  test.each([false, true])('by a retry of its put, with the key written again: %s', async isWrittenAgain => {
-    const cluster = await forgetful(3)
-    const first = await cluster.put(ada, 'k', 'old', { request: aRequest(1) })
-    await deleteWithout(cluster, [], ['k'])
-    for (const peer of cluster.peers) await cluster.restart(peer)
-    await cluster.settle()
-    if (isWrittenAgain) await cluster.put(ada, 'k', 'new')
-    expect(await cluster.put(ben, 'k', 'old', { request: aRequest(1) })).toMatchObject({ status: 'ok', dot: first.dot })
-    expect(await valuesAtRest(cluster, ['k'])).toEqual(isWrittenAgain ? ['new'] : [])
-  })
+  test.each([false, true])(
+    'by a retry of its put, with the key written again: %s',
+    async isWrittenAgain => {
+      const cluster = await forgetful(3)
+      const first = await cluster.put(ada, 'k', 'old', { request: aRequest(1) })
+      await deleteWithout(cluster, [], ['k'])
+      for (const peer of cluster.peers) await cluster.restart(peer)
+      await cluster.settle()
+      if (isWrittenAgain) await cluster.put(ada, 'k', 'new')
+      expect(await cluster.put(ben, 'k', 'old', { request: aRequest(1) })).toMatchObject({
+        status: 'ok',
+        dot: first.dot
+      })
+      expect(await valuesAtRest(cluster, ['k'])).toEqual(isWrittenAgain ? ['new'] : [])
+    }
+  )
 })
 
 describe('graves', () => {
@@ -190,7 +231,8 @@ describe('graves', () => {
     expect(cluster.running().map(({ ringPeer }) => ringPeer?.index.keys)).toEqual([0, 0, 0])
     const joined = cluster.add()
     await cluster.settle()
-    const ownedBy = (peer: PeerId): number => keys.filter(key => cluster.owners(key).includes(peer)).length
+    const ownedBy = (peer: PeerId): number =>
+      keys.filter(key => cluster.owners(key).includes(peer)).length
     expect(gravesAt(cluster, joined)).toBe(ownedBy(joined))
     await cluster.run(20_000)
     expect(cluster.peers.map(peer => gravesAt(cluster, peer))).toEqual(cluster.peers.map(ownedBy))
@@ -207,9 +249,13 @@ describe('graves', () => {
     await deleteWithout(cluster, [], many)
     await cluster.stop(ben)
     const { storage } = cluster.peer(ben)
-    for (const { key } of storage.rows(prefixes.grave).slice(100, 400)) storage.tamper({ type: 'delete', key })
+    for (const { key } of storage.rows(prefixes.grave).slice(100, 400))
+      storage.tamper({ type: 'delete', key })
     let given = 0
-    cluster.observer = { sent: (_from, _to, message) => void (given += message.type === 'fetched-graves' ? message.graves.length : 0) }
+    cluster.observer = {
+      sent: (_from, _to, message) =>
+        void (given += message.type === 'fetched-graves' ? message.graves.length : 0)
+    }
     cluster.start(ben)
     await cluster.run(20_000)
     expect([gravesAt(cluster, ben), given]).toEqual([600, 300])
@@ -217,19 +263,29 @@ describe('graves', () => {
 
   test('are bounded: the oldest are forgotten, and are not fetched again from a peer with more room', async () => {
     const gravesBytesMax = 4000
-    const cluster = await forgetful(2, { profile: index => (index === 0 ? { gravesBytesMax } : {}) })
+    const cluster = await forgetful(2, {
+      profile: index => (index === 0 ? { gravesBytesMax } : {})
+    })
     const later = keys.map(key => `later ${key}`)
     for (const names of [keys, later]) {
       await writeAll(cluster, names)
       await deleteWithout(cluster, [], names)
     }
     let stored = 0
-    cluster.observer = { becameDurable: (_peer, batch) => void (stored += batch.filter(({ key }) => key[0] === prefixes.grave[0]).length) }
+    cluster.observer = {
+      becameDurable: (_peer, batch) =>
+        void (stored += batch.filter(({ key }) => key[0] === prefixes.grave[0]).length)
+    }
     await cluster.restart(ada)
     await cluster.run(20_000)
     expect(stored).toBe(0)
     const rows = cluster.peer(ada).storage.rows(prefixes.grave)
-    expect(rows.reduce((bytes, { key, value }) => bytes + key.length + value.length, 0)).toBeLessThanOrEqual(gravesBytesMax)
-    expect([rows.length, gravesAt(cluster, ben)]).toEqual([later.length, keys.length + later.length])
+    expect(
+      rows.reduce((bytes, { key, value }) => bytes + key.length + value.length, 0)
+    ).toBeLessThanOrEqual(gravesBytesMax)
+    expect([rows.length, gravesAt(cluster, ben)]).toEqual([
+      later.length,
+      keys.length + later.length
+    ])
   })
 })

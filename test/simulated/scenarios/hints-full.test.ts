@@ -9,14 +9,22 @@ import { ada, ben, clusterOf, cyd, dee } from '../../setup/cast.ts'
 test('a hint beyond the byte limit is refused and does not count, and earlier hints are delivered', async () => {
   const cluster = await clusterOf(4)
   const keys = Array.from({ length: 100 }, (_, index) => `k${index}`)
-  const [first = '', second = '', third = ''] = keys.filter(key => !cluster.owners(key).includes(dee))
+  const [first = '', second = '', third = ''] = keys.filter(
+    key => !cluster.owners(key).includes(dee)
+  )
   const value = 'v'.repeat(10_000)
   // Filling 64 MiB would take seconds, so the fallback gets one hint that claims nearly all of it.
-  const large = { key: hintKey(cyd, encodeUtf8(third)), value: encodeNumber(hintBytesPerTargetMax - 15_000) }
+  const large = {
+    key: hintKey(cyd, encodeUtf8(third)),
+    value: encodeNumber(hintBytesPerTargetMax - 15_000)
+  }
   cluster.crash(cyd)
   await cluster.run(20_000)
   cluster.peer(dee).ringPeer?.hints.restore(large)
-  expect(await cluster.put(ada, first, value, { quorum: 3 })).toMatchObject({ status: 'ok', hinted: [dee] })
+  expect(await cluster.put(ada, first, value, { quorum: 3 })).toMatchObject({
+    status: 'ok',
+    hinted: [dee]
+  })
   const refused = await cluster.put(ada, second, value, { quorum: 3 })
   expect(refused.status).not.toBe('ok')
   expect(refused.acknowledged.toSorted()).toEqual([ada, ben])

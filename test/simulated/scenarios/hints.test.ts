@@ -1,12 +1,23 @@
 /**
- * Hinted handoff (the paper, section 4.6): which fallbacks take writes for unreachable owners, what they store, and how they deliver it.
+ * Hinted handoff (the paper, section 4.6): which fallbacks take writes for unreachable owners, what
+ * they store, and how they deliver it.
  */
 import { describe, expect, test } from 'vitest'
 import { valueBytes } from '../../../src/core/versions/record-size.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import { long } from '../../setup/sample.ts'
-import { ada, ben, clusterOf, cyd, dee, eve, hintsLeft, holders, keyOwnedBy } from '../../setup/cast.ts'
+import {
+  ada,
+  ben,
+  clusterOf,
+  cyd,
+  dee,
+  eve,
+  hintsLeft,
+  holders,
+  keyOwnedBy
+} from '../../setup/cast.ts'
 
 describe('a peer that is cut off from everyone', () => {
   test('still writes with w=1, and its writes reach the owners when the network returns', async () => {
@@ -15,8 +26,12 @@ describe('a peer that is cut off from everyone', () => {
     cluster.partition([eve], [ada, ben, cyd, dee])
     await cluster.run(20_000)
     for (const key of keys)
-      expect(await cluster.put(eve, key, `${key} offline`, { quorum: 1 })).toMatchObject({ status: 'ok', acknowledged: [eve] })
-    for (const key of keys) expect((await cluster.get(eve, key, { quorum: 1 })).values).toEqual([`${key} offline`])
+      expect(await cluster.put(eve, key, `${key} offline`, { quorum: 1 })).toMatchObject({
+        status: 'ok',
+        acknowledged: [eve]
+      })
+    for (const key of keys)
+      expect((await cluster.get(eve, key, { quorum: 1 })).values).toEqual([`${key} offline`])
     expect(cluster.hintCount(eve)).toBeGreaterThan(0)
     cluster.heal()
     expect(await cluster.settle()).toBe(true)
@@ -77,32 +92,49 @@ describe('the fallbacks of owners that are away', () => {
     expect(cluster.copyValues(cyd, key)).toEqual(['v'])
   })
 
-  test('refuse a hint beyond their limit: the next fallback takes it, and if there is none the copy does not count', long, async () => {
-    const cluster = await clusterOf(5, { trace: false })
-    const key = keyOwnedBy(cluster, ada, ben, cyd)
-    const [first, second] = cluster.preferenceList(key).slice(3)
-    cluster.crash(cyd)
-    await cluster.run(20_000)
-    const mebibyte = 'm'.repeat(1024 * 1024 - 200)
-    const keys: string[] = []
-    // Of 64 MiB, half of the last 4 stay free for other senders.
-    for (let number = 0; keys.length < 62; number++) {
-      const candidate = `big${number}`
-      const list = cluster.preferenceList(candidate)
-      if (list.indexOf(cyd) < 3 && list.indexOf(ada) < 3 && list[3] === first) keys.push(candidate)
+  test(
+    'refuse a hint beyond their limit: the next fallback takes it, and if there is none the copy does not count',
+    long,
+    async () => {
+      const cluster = await clusterOf(5, { trace: false })
+      const key = keyOwnedBy(cluster, ada, ben, cyd)
+      const [first, second] = cluster.preferenceList(key).slice(3)
+      cluster.crash(cyd)
+      await cluster.run(20_000)
+      const mebibyte = 'm'.repeat(1024 * 1024 - 200)
+      const keys: string[] = []
+      // Of 64 MiB, half of the last 4 stay free for other senders.
+      for (let number = 0; keys.length < 62; number++) {
+        const candidate = `big${number}`
+        const list = cluster.preferenceList(candidate)
+        if (list.indexOf(cyd) < 3 && list.indexOf(ada) < 3 && list[3] === first)
+          keys.push(candidate)
+      }
+      for (const big of keys)
+        expect(await cluster.put(ada, big, mebibyte, { quorum: 3 })).toMatchObject({
+          status: 'ok',
+          hinted: [first]
+        })
+      expect(await cluster.put(ada, key, mebibyte, { quorum: 3 })).toMatchObject({
+        status: 'ok',
+        hinted: [second]
+      })
+      cluster.crash(second ?? eve)
+      await cluster.run(20_000)
+      expect(await cluster.put(ada, key, mebibyte, { quorum: 3, timeoutMs: 2000 })).toMatchObject({
+        status: 'quorum',
+        mayHaveHappened: true
+      })
+      expect(await cluster.put(ada, key, mebibyte, { quorum: 2 })).toMatchObject({
+        status: 'ok',
+        hinted: []
+      })
+      expect(cluster.hintCount(first ?? dee)).toBe(62)
+      expect(cluster.peer(first ?? dee).ringPeer?.witness.reports).toMatchObject([
+        { kind: 'hint-flood', culprit: undefined }
+      ])
     }
-    for (const big of keys) expect(await cluster.put(ada, big, mebibyte, { quorum: 3 })).toMatchObject({ status: 'ok', hinted: [first] })
-    expect(await cluster.put(ada, key, mebibyte, { quorum: 3 })).toMatchObject({ status: 'ok', hinted: [second] })
-    cluster.crash(second ?? eve)
-    await cluster.run(20_000)
-    expect(await cluster.put(ada, key, mebibyte, { quorum: 3, timeoutMs: 2000 })).toMatchObject({
-      status: 'quorum',
-      mayHaveHappened: true
-    })
-    expect(await cluster.put(ada, key, mebibyte, { quorum: 2 })).toMatchObject({ status: 'ok', hinted: [] })
-    expect(cluster.hintCount(first ?? dee)).toBe(62)
-    expect(cluster.peer(first ?? dee).ringPeer?.witness.reports).toMatchObject([{ kind: 'hint-flood', culprit: undefined }])
-  })
+  )
 })
 
 describe('hints being delivered', () => {
@@ -111,7 +143,10 @@ describe('hints being delivered', () => {
     cluster.observer = {
       sent: (_from, _to, message) => {
         if (message.type !== 'handoff') return
-        sent.push({ entries: message.entries.length, bytes: message.entries.reduce((sum, { record }) => sum + valueBytes(record), 0) })
+        sent.push({
+          entries: message.entries.length,
+          bytes: message.entries.reduce((sum, { record }) => sum + valueBytes(record), 0)
+        })
       }
     }
     return sent
@@ -218,7 +253,8 @@ describe('an owner that is down', () => {
     await cluster.run(10_000)
     for (let write = 0; write < 10; write++) await cluster.put(ada, key, `v${write}`, { quorum: 3 })
     cluster.start(cyd)
-    for (let write = 10; write < 20; write++) await cluster.put(ada, key, `v${write}`, { quorum: 1 })
+    for (let write = 10; write < 20; write++)
+      await cluster.put(ada, key, `v${write}`, { quorum: 1 })
     await cluster.settle()
     await cluster.run(100)
     expect((await cluster.get(ben, key, { quorum: 3 })).values).toHaveLength(20)
@@ -250,7 +286,10 @@ describe('an owner that is down', () => {
     cluster.crash(cyd)
     await cluster.run(10_000)
     cluster.peer(dee).storage.isFull = true
-    expect(await cluster.put(ada, key, 'for cyd', { quorum: 2 })).toMatchObject({ status: 'ok', hinted: [] })
+    expect(await cluster.put(ada, key, 'for cyd', { quorum: 2 })).toMatchObject({
+      status: 'ok',
+      hinted: []
+    })
     await cluster.run(1000)
     cluster.peer(dee).storage.isFull = false
     cluster.heal()
@@ -286,9 +325,13 @@ test('an owner with a full disk is sent little while it takes nothing, and every
   for (const key of keys) await cluster.put(ada, key, key.repeat(200), { quorum: 2 })
   await cluster.run(60_000)
   let bytes = 0
-  cluster.observer = { framed: (_from, { type }, length) => (bytes += type === 'handoff' ? length : 0) }
+  cluster.observer = {
+    framed: (_from, { type }, length) => (bytes += type === 'handoff' ? length : 0)
+  }
   await cluster.run(3_600_000)
   expect(bytes).toBeLessThan(1_500_000)
   cluster.peer(cyd).storage.isFull = false
-  expect(await cluster.runUntil(() => keys.every(key => holders(cluster, key).includes(cyd)), 60_000)).toBe(true)
+  expect(
+    await cluster.runUntil(() => keys.every(key => holders(cluster, key).includes(cyd)), 60_000)
+  ).toBe(true)
 })

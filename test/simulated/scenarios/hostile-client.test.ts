@@ -4,14 +4,29 @@ import { expect, test, vi } from 'vitest'
 import { encodeUtf8 as bytes } from '../../../src/core/codec.ts'
 import { actorOf, type PeerId, type ReplicaId } from '../../../src/core/identifiers.ts'
 import { counterMax, heartbeatsBytesMax, siblingsMax } from '../../../src/core/limits.ts'
-import { encodeMember, evictionOf, signMember, type MemberRecord } from '../../../src/core/members/member-record.ts'
+import {
+  encodeMember,
+  evictionOf,
+  signMember,
+  type MemberRecord
+} from '../../../src/core/members/member-record.ts'
 import { itemKey, listPrefix } from '../../../src/core/ring/two-part-key.ts'
-import { emptyContext, withDots, type CausalContext } from '../../../src/core/versions/causal-context.ts'
+import {
+  emptyContext,
+  withDots,
+  type CausalContext
+} from '../../../src/core/versions/causal-context.ts'
 import { parseDot, type Dot } from '../../../src/core/versions/dot.ts'
 import { nothingSeen, type ValueSize } from '../../../src/core/versions/record.ts'
 import { clientMintingId } from '../../../src/protocol/access/client-writes.ts'
 import { encodeHello } from '../../../src/protocol/membership/hello.ts'
-import { fetchOf, messages, ticketsOf, type Message, type MessageOf } from '../../../src/protocol/wire/messages.ts'
+import {
+  fetchOf,
+  messages,
+  ticketsOf,
+  type Message,
+  type MessageOf
+} from '../../../src/protocol/wire/messages.ts'
 import { simulatedSigner } from '../../../src/simulation/cluster/simulated-identity.ts'
 import { parseTicketText } from '../../../src/store/access/ticket-text.ts'
 import { messagesByType } from '../../setup/message-arbitraries.ts'
@@ -23,13 +38,32 @@ let lastId = 0
 
 function put(key: string, context = emptyContext, value = bytes('evil')): Message {
   const [id, seen] = [++lastId, { ...nothingSeen, context }]
-  const rest = { w: 1, sloppy: true, timeoutMs: 1000, isUpdate: false, expiresAtMs: 0, madeAtMs: 0, series: [] }
+  const rest = {
+    w: 1,
+    sloppy: true,
+    timeoutMs: 1000,
+    isUpdate: false,
+    expiresAtMs: 0,
+    madeAtMs: 0,
+    series: []
+  }
   return { type: 'forward-put', id, key: bytes(key), seen, value, request: aRequest(id), ...rest }
 }
 
-function handoff(key: string, dot: Dot, seen: CausalContext = emptyContext, value: ValueSize = bytes('evil')): Message {
-  const siblings = [{ dot, request: aRequest(++lastId), wallTime: 1, clusterMs: 0, value, superseded: [] }]
-  return { type: 'handoff', id: lastId, entries: [{ key: bytes(key), record: { context: withDots(seen, [dot]), siblings } }] }
+function handoff(
+  key: string,
+  dot: Dot,
+  seen: CausalContext = emptyContext,
+  value: ValueSize = bytes('evil')
+): Message {
+  const siblings = [
+    { dot, request: aRequest(++lastId), wallTime: 1, clusterMs: 0, value, superseded: [] }
+  ]
+  return {
+    type: 'handoff',
+    id: lastId,
+    entries: [{ key: bytes(key), record: { context: withDots(seen, [dot]), siblings } }]
+  }
 }
 
 function dotOf(client: PeerId, epoch = 1): Dot {
@@ -37,7 +71,16 @@ function dotOf(client: PeerId, epoch = 1): Dot {
 }
 
 function range(list: Uint8Array, from?: Uint8Array): Message {
-  return { type: 'fetch-range', id: ++lastId, list, from, before: undefined, limit: 9, isBackwards: false, isDigest: false }
+  return {
+    type: 'fetch-range',
+    id: ++lastId,
+    list,
+    from,
+    before: undefined,
+    limit: 9,
+    isBackwards: false,
+    isDigest: false
+  }
 }
 
 function watch(key: Uint8Array, isList = false): MessageOf<'fetch'> {
@@ -50,7 +93,9 @@ test('no message of the table lets a client without grants read, store or change
   const peer = cluster.inside(ada)
   const replied = vi.spyOn(peer.rpc, 'replied')
   const before = [peer.view, peer.time.latestMs, peer.clocks.leadMs]
-  const open = Object.entries(messages).flatMap(([type, { from }]) => (from === 'anyone' ? [type] : []))
+  const open = Object.entries(messages).flatMap(([type, { from }]) =>
+    from === 'anyone' ? [type] : []
+  )
   expect(open).toEqual([
     'forward-put',
     'fetch',
@@ -70,11 +115,14 @@ test('no message of the table lets a client without grants read, store or change
       const effects = peer.io.begin(peer.io.now)
       peer.receive(client, message)
       if (!open.includes(type))
-        expect(effects, type).toEqual([{ kind: 'report', event: { type: 'counted', name: 'refused.ERR_FORBIDDEN' } }])
+        expect(effects, type).toEqual([
+          { kind: 'report', event: { type: 'counted', name: 'refused.ERR_FORBIDDEN' } }
+        ])
       for (const effect of effects) {
         if (effect.kind === 'report' && effect.event.type === 'counted') continue
         expect(effect, type).toMatchObject({ kind: 'send', to: client })
-        if (effect.kind === 'send' && 'status' in effect.message) expect(effect.message.status).toBe('forbidden')
+        if (effect.kind === 'send' && 'status' in effect.message)
+          expect(effect.message.status).toBe('forbidden')
       }
       const ofStranger = peer.io.begin(peer.io.now)
       peer.receive(idOf('nobody'), message)
@@ -113,7 +161,9 @@ test('every peer refuses reads, ranges, watches and forwarded puts beyond the gr
     put('user:4')
   ]
   for (const peer of cluster.inside(ada).view.present)
-    expect(await cluster.raw(client, peer, ...requests)).toMatchObject(requests.map(() => ({ status: 'forbidden' })))
+    expect(await cluster.raw(client, peer, ...requests)).toMatchObject(
+      requests.map(() => ({ status: 'forbidden' }))
+    )
   expect(await cluster.raw(client, ada, range(mine))).toMatchObject([{ isEnd: true }])
 })
 
@@ -132,10 +182,18 @@ test('owners take from a client only its own dots, under its grants', async () =
     handoff('k', { ...dot, counter: 2 }),
     handoff('k', dotOf(idOf('other')))
   ]
-  expect(await cluster.raw(client, ada, ...forged)).toMatchObject(forged.map(() => ({ stored: [] })))
+  expect(await cluster.raw(client, ada, ...forged)).toMatchObject(
+    forged.map(() => ({ stored: [] }))
+  )
   expect([cluster.keys(ada), cluster.copyValues(ada, 'k')]).toEqual([['k'], ['good']])
-  expect(await cluster.raw(client, ada, handoff('k', dotOf(client)))).toMatchObject([{ stored: [0] }])
-  await cluster.raw(client, ada, handoff('k', dotOf(client), cluster.copy(ada, 'k')?.context, bytes('another')))
+  expect(await cluster.raw(client, ada, handoff('k', dotOf(client)))).toMatchObject([
+    { stored: [0] }
+  ])
+  await cluster.raw(
+    client,
+    ada,
+    handoff('k', dotOf(client), cluster.copy(ada, 'k')?.context, bytes('another'))
+  )
   expect(cluster.copyValues(ada, 'k')).not.toContain('another')
   await cluster.ask(ada, peer => peer.update('k', () => 'merged'))
   await cluster.raw(client, ada, handoff('k', dotOf(client), cluster.copy(ada, 'k')?.context))
@@ -143,16 +201,34 @@ test('owners take from a client only its own dots, under its grants', async () =
 })
 
 test.each([
-  ['a grant for a room', own(':presence:hall'), [':presence:hall', ':presence:hall/file', ':presence:hall:staff']],
-  ['an exact grant', { grants: [{ prefix: 'k', exact: true, read: true, write: true }] }, ['k:more', 'k/more']]
+  [
+    'a grant for a room',
+    own(':presence:hall'),
+    [':presence:hall', ':presence:hall/file', ':presence:hall:staff']
+  ],
+  [
+    'an exact grant',
+    { grants: [{ prefix: 'k', exact: true, read: true, write: true }] },
+    ['k:more', 'k/more']
+  ]
 ])('no request reads or stores beyond %s', async (_title, terms, keys) => {
   const cluster = await guardedCluster(1)
   const client = await cluster.client(terms)
   for (const key of keys) {
     const list = listPrefix(bytes(key))
-    const requests = [put(key), fetchOf(++lastId, bytes(key)), watch(bytes(key)), watch(list, true), range(list)]
-    expect(await cluster.raw(client, ada, ...requests)).toMatchObject(requests.map(() => ({ status: 'forbidden' })))
-    expect(await cluster.raw(client, ada, handoff(key, dotOf(client)))).toMatchObject([{ stored: [] }])
+    const requests = [
+      put(key),
+      fetchOf(++lastId, bytes(key)),
+      watch(bytes(key)),
+      watch(list, true),
+      range(list)
+    ]
+    expect(await cluster.raw(client, ada, ...requests)).toMatchObject(
+      requests.map(() => ({ status: 'forbidden' }))
+    )
+    expect(await cluster.raw(client, ada, handoff(key, dotOf(client)))).toMatchObject([
+      { stored: [] }
+    ])
   }
   expect(cluster.keys(ada)).toEqual([])
 })
@@ -163,40 +239,60 @@ test('a client of wire version 1 can write only small values, and only to the ke
   speakOldVersion(cluster, [client])
   const [key, large] = [':presence:hall', new Uint8Array(heartbeatsBytesMax + 1)]
   const puts = [put(key, emptyContext, large), put(`${key}/file`), put(`${key}:staff`)]
-  expect(await cluster.raw(client, ada, ...puts)).toMatchObject(puts.map(() => ({ status: 'forbidden' })))
-  expect(await cluster.raw(client, ada, handoff(key, dotOf(client), emptyContext, large))).toMatchObject([{ stored: [] }])
+  expect(await cluster.raw(client, ada, ...puts)).toMatchObject(
+    puts.map(() => ({ status: 'forbidden' }))
+  )
+  expect(
+    await cluster.raw(client, ada, handoff(key, dotOf(client), emptyContext, large))
+  ).toMatchObject([{ stored: [] }])
   expect(cluster.keys(ada)).toEqual([])
-  expect(await cluster.raw(client, ada, handoff(key, dotOf(client)))).toMatchObject([{ stored: [0] }])
+  expect(await cluster.raw(client, ada, handoff(key, dotOf(client)))).toMatchObject([
+    { stored: [0] }
+  ])
   expect(await cluster.raw(client, ada, put(key))).toMatchObject([{ status: 'ok' }])
-  expect(await cluster.raw(client, ada, fetchOf(++lastId, bytes(key)))).toMatchObject([{ status: 'ok' }])
+  expect(await cluster.raw(client, ada, fetchOf(++lastId, bytes(key)))).toMatchObject([
+    { status: 'ok' }
+  ])
 })
 
 test('a forged context of a client covers no later write', async () => {
   for (const way of ['put', 'handoff']) {
     const cluster = await guardedCluster()
     const client = await cluster.client(own('k'))
-    const { actor } = parseDot((await cluster.ask(ada, peer => peer.put('k', null, 'old', { w: 3 }))).dot)
+    const { actor } = parseDot(
+      (await cluster.ask(ada, peer => peer.put('k', null, 'old', { w: 3 }))).dot
+    )
     const future = { vector: new Map([[actor, { counter: 1000, stamp: counterMax }]]), loose: [] }
     cluster.partition([ada], [ben, cyd])
-    await cluster.raw(client, ben, way === 'put' ? put('k', future) : handoff('k', dotOf(client), future))
+    await cluster.raw(
+      client,
+      ben,
+      way === 'put' ? put('k', future) : handoff('k', dotOf(client), future)
+    )
     await cluster.ask(ada, peer => peer.put('k', null, 'later', { w: 1 }))
     cluster.heal()
     await cluster.run(40_000)
-    for (const owner of [ada, ben, cyd]) expect(cluster.copyValues(owner, 'k'), way).toEqual(['evil', 'later'])
+    for (const owner of [ada, ben, cyd])
+      expect(cluster.copyValues(owner, 'k'), way).toEqual(['evil', 'later'])
   }
 })
 
 test('a client cannot hand off more siblings than a put may leave', async () => {
   const cluster = await guardedCluster(1)
   const client = await cluster.client(own('k'))
-  await cluster.raw(client, ada, ...Array.from({ length: 100 }, (_, index) => handoff('k', dotOf(client, index + 1))))
+  await cluster.raw(
+    client,
+    ada,
+    ...Array.from({ length: 100 }, (_, index) => handoff('k', dotOf(client, index + 1)))
+  )
   expect(cluster.copy(ada, 'k')?.siblings).toHaveLength(siblingsMax)
 })
 
 test('a client that calls all its puts offline writes gets one sibling more than a put may leave', async () => {
   const cluster = await guardedCluster(1)
   const client = await cluster.client(own('k'))
-  for (let index = 0; index < 100; index++) await cluster.raw(client, ada, { ...put('k'), madeAtMs: 1 } as Message)
+  for (let index = 0; index < 100; index++)
+    await cluster.raw(client, ada, { ...put('k'), madeAtMs: 1 } as Message)
   expect(cluster.copy(ada, 'k')?.siblings).toHaveLength(siblingsMax + 1)
 })
 
@@ -206,8 +302,16 @@ test('a grant to write shows no value, and no version of another writer', async 
   await cluster.ask(ada, peer => peer.put('inbox', null, 'private'))
   expect(await cluster.code(client, peer => peer.put('inbox', null, 'hello'))).toBe('ok')
   expect(
-    await cluster.raw(client, ada, fetchOf(1, bytes('inbox')), handoff('inbox', dotOf(client), emptyContext, { length: 9 }))
-  ).toMatchObject([{ status: 'forbidden', record: undefined }, { copies: [{ record: { siblings: [], context: emptyContext } }] }])
+    await cluster.raw(
+      client,
+      ada,
+      fetchOf(1, bytes('inbox')),
+      handoff('inbox', dotOf(client), emptyContext, { length: 9 })
+    )
+  ).toMatchObject([
+    { status: 'forbidden', record: undefined },
+    { copies: [{ record: { siblings: [], context: emptyContext } }] }
+  ])
 })
 
 test('a watch ends with the grant that it was taken under', async () => {
@@ -233,12 +337,22 @@ test('a client gains no weight and evicts nobody, by hello, by gossip or through
   const record = cluster.inside(client).membership.record as MemberRecord
   const signer = { ...simulatedSigner(client), ticket: record.ticket as Uint8Array }
   const member = signMember({ ...record, weight: 64, durable: true }, 'simulation', signer)
-  for (const forged of [member, signMember(evictionOf(view.get(cyd) as MemberRecord, 1), 'simulation', signer)])
+  for (const forged of [
+    member,
+    signMember(evictionOf(view.get(cyd) as MemberRecord, 1), 'simulation', signer)
+  ])
     for (const sender of [client, ben]) {
       cluster.network.publish(sender, encodeMember(forged))
       await cluster.raw(sender, ada, { type: 'view-records', records: [forged], wanted: [] })
     }
-  expect(cluster.peer(ada).admit(client, Uint8Array.of(0, ...encodeHello(cluster.configuration, { member, timeMs: 1e12 })))).toBe(true)
+  expect(
+    cluster
+      .peer(ada)
+      .admit(
+        client,
+        Uint8Array.of(0, ...encodeHello(cluster.configuration, { member, timeMs: 1e12 }))
+      )
+  ).toBe(true)
   cluster.peer(ada).connected(client)
   await cluster.run(5000)
   expect(cluster.inside(ada).view).toBe(view)
@@ -253,6 +367,8 @@ test('a client cannot renew with the ticket of another peer', async () => {
     [client, 'ok']
   ] as const) {
     const { ticket } = parseTicketText(cluster.ticket({ peerId, ...own('k') }))
-    expect(await cluster.raw(client, ada, ticketsOf({ ticket }), put('k'))).toMatchObject([{ status }])
+    expect(await cluster.raw(client, ada, ticketsOf({ ticket }), put('k'))).toMatchObject([
+      { status }
+    ])
   }
 })

@@ -1,6 +1,6 @@
 /**
- * A device keeps the values that it has shown, even if the ring moves its replica. `test/nodejs/store/offline.test.ts` tests the same over real
- * networks.
+ * A device keeps the values that it has shown, even if the ring moves its replica.
+ * `test/nodejs/store/offline.test.ts` tests the same over real networks.
  */
 import { expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
@@ -22,7 +22,10 @@ async function write(cluster: Cluster, written: readonly string[], value: string
 }
 
 /** What ben shows once it has been cut off for a while. */
-async function shownOffline(cluster: Cluster, key: string): Promise<readonly (string | undefined)[]> {
+async function shownOffline(
+  cluster: Cluster,
+  key: string
+): Promise<readonly (string | undefined)[]> {
   const { texts, from } = await cluster.ask(ben, peer => peer.get(key))
   expect(from).toBe('kept')
   return texts.toSorted()
@@ -37,7 +40,8 @@ test('a device that reads a key, becomes its owner and gets a newer write before
   const cluster = await withDevice()
   await write(cluster, keys, 'one')
   const read = keys.filter(key => !cluster.owners(key).includes(ben))
-  for (const key of read) expect((await cluster.ask(ben, peer => peer.get(key))).texts).toEqual(['one'])
+  for (const key of read)
+    expect((await cluster.ask(ben, peer => peer.get(key))).texts).toEqual(['one'])
   cluster.withholds = ({ message }) => message.type === 'compare' || message.type === 'handoff'
   cluster.crash(eve)
   cluster.peer(ada).evict(eve)
@@ -69,30 +73,37 @@ test('a device that owned large records goes on showing them when others own the
 test.each([
   ['small', undefined],
   ['large', 100]
-])('a device that crashes as soon as its replica has given up a %s copy still shows it', async (_size, partBytesMax) => {
-  const cluster = await withDevice(partBytesMax)
-  const values = ['a', 'b', 'c'].map(letter => letter.repeat(80))
-  for (const value of values) await write(cluster, keys, value)
-  await cluster.settle()
-  const owned = keys.filter(key => cluster.copy(ben, key) !== undefined)
-  const { storage } = cluster.peer(ben)
-  let disk: StorageSnapshot | undefined
-  cluster.observer = {
-    becameDurable: (peer, batch) => {
-      if (peer === ben && batch.some(({ type, key }) => type === 'delete' && key[0] === prefixes.row[0])) disk ??= storage.snapshot()
+])(
+  'a device that crashes as soon as its replica has given up a %s copy still shows it',
+  async (_size, partBytesMax) => {
+    const cluster = await withDevice(partBytesMax)
+    const values = ['a', 'b', 'c'].map(letter => letter.repeat(80))
+    for (const value of values) await write(cluster, keys, value)
+    await cluster.settle()
+    const owned = keys.filter(key => cluster.copy(ben, key) !== undefined)
+    const { storage } = cluster.peer(ben)
+    let disk: StorageSnapshot | undefined
+    cluster.observer = {
+      becameDurable: (peer, batch) => {
+        if (
+          peer === ben &&
+          batch.some(({ type, key }) => type === 'delete' && key[0] === prefixes.row[0])
+        )
+          disk ??= storage.snapshot()
+      }
     }
+    for (let joined = 0; joined < 3; joined++) cluster.add({ weight: 8 })
+    expect(await cluster.runUntil(() => disk !== undefined)).toBe(true)
+    await cutOff(cluster, ben)
+    cluster.crash(ben)
+    storage.restore(disk as StorageSnapshot)
+    const lost = owned.filter(key => cluster.copy(ben, key) === undefined)
+    expect(lost).not.toEqual([])
+    await cluster.restart(ben)
+    await cutOff(cluster, ben)
+    for (const key of lost) expect(await shownOffline(cluster, key), key).toEqual(values)
   }
-  for (let joined = 0; joined < 3; joined++) cluster.add({ weight: 8 })
-  expect(await cluster.runUntil(() => disk !== undefined)).toBe(true)
-  await cutOff(cluster, ben)
-  cluster.crash(ben)
-  storage.restore(disk as StorageSnapshot)
-  const lost = owned.filter(key => cluster.copy(ben, key) === undefined)
-  expect(lost).not.toEqual([])
-  await cluster.restart(ben)
-  await cutOff(cluster, ben)
-  for (const key of lost) expect(await shownOffline(cluster, key), key).toEqual(values)
-})
+)
 
 test('a large watched value is transferred once, not at every check', async () => {
   const cluster = await withDevice()
@@ -107,7 +118,8 @@ test('a large watched value is transferred once, not at every check', async () =
   }
   const seen: string[] = []
   void cluster.peer(ben).call(async peer => {
-    for await (const { siblings } of peer.watch(key)) seen.push(siblings.map(({ text = '' }) => text.slice(0, 5)).join())
+    for await (const { siblings } of peer.watch(key))
+      seen.push(siblings.map(({ text = '' }) => text.slice(0, 5)).join())
   })
   await cluster.run(500)
   expect(seen).toEqual(['vvvvv'])

@@ -1,4 +1,7 @@
-/** Siblings that are acknowledged one by one, and add up to more than any message, row or queue takes. */
+/**
+ * Siblings that are acknowledged one by one, and add up to more than any message, row or queue
+ * takes.
+ */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { partBytesMaxDefault } from '../../../src/core/limits.ts'
@@ -18,7 +21,10 @@ const sides = [
 ] as const
 const valuesOfSide = 5
 
-/** Writes values on separate sides of a network partition, each acknowledged by both peers there, then heals it. */
+/**
+ * Writes values on separate sides of a network partition, each acknowledged by both peers there,
+ * then heals it.
+ */
 async function writeApart(cluster: Cluster, key: string): Promise<readonly string[]> {
   cluster.partition(...sides)
   await cluster.run(20_000)
@@ -45,11 +51,21 @@ function watchMessages(cluster: Cluster): { mostBytes: number } {
 }
 
 function bytesIn(message: Message): number {
-  const records = message.type === 'handoff' ? message.entries.map(({ record }) => record) : 'record' in message ? [message.record] : []
+  const records =
+    message.type === 'handoff'
+      ? message.entries.map(({ record }) => record)
+      : 'record' in message
+        ? [message.record]
+        : []
   return records.reduce(
     (sum, record) =>
       sum +
-      (record === undefined ? 0 : valueBytes({ ...record, siblings: record.siblings.filter(({ value }) => value instanceof Uint8Array) })),
+      (record === undefined
+        ? 0
+        : valueBytes({
+            ...record,
+            siblings: record.siblings.filter(({ value }) => value instanceof Uint8Array)
+          })),
     0
   )
 }
@@ -65,54 +81,80 @@ function valueRows(cluster: Cluster, peer: PeerId): number {
 }
 
 describe('a record that merging has made larger than a message', () => {
-  test('is whole on every owner, over a restart, at a newcomer and after an owner has left', long, async () => {
-    const cluster = await clusterOf(6)
-    const seen = watchMessages(cluster)
-    const values = await writeApart(cluster, 'album')
-    expect(await cluster.settle()).toBe(true)
-    for (const owner of cluster.owners('album')) expectSame(cluster.copyValues(owner, 'album'), values)
-    expectSame((await cluster.get(ada, 'album')).values, values)
-    const [first = ada] = cluster.owners('album')
-    cluster.crash(first)
-    await cluster.restart(first)
-    cluster.add()
-    cluster.add()
-    cluster.peer(first).leave()
-    expect(await cluster.settle(600_000)).toBe(true)
-    for (const owner of cluster.owners('album')) expectSame(cluster.copyValues(owner, 'album'), values)
-    expect(new Set(cluster.owners('album').map(owner => recordHash(cluster.copy(owner, 'album') ?? emptyRecord))).size).toBe(1)
-    expect(hintsLeft(cluster)).toBe(0)
-    expect(seen.mostBytes).toBeGreaterThan(0)
-    expect(seen.mostBytes).toBeLessThanOrEqual(partBytesMaxDefault)
-  })
+  test(
+    'is whole on every owner, over a restart, at a newcomer and after an owner has left',
+    long,
+    async () => {
+      const cluster = await clusterOf(6)
+      const seen = watchMessages(cluster)
+      const values = await writeApart(cluster, 'album')
+      expect(await cluster.settle()).toBe(true)
+      for (const owner of cluster.owners('album'))
+        expectSame(cluster.copyValues(owner, 'album'), values)
+      expectSame((await cluster.get(ada, 'album')).values, values)
+      const [first = ada] = cluster.owners('album')
+      cluster.crash(first)
+      await cluster.restart(first)
+      cluster.add()
+      cluster.add()
+      cluster.peer(first).leave()
+      expect(await cluster.settle(600_000)).toBe(true)
+      for (const owner of cluster.owners('album'))
+        expectSame(cluster.copyValues(owner, 'album'), values)
+      expect(
+        new Set(
+          cluster
+            .owners('album')
+            .map(owner => recordHash(cluster.copy(owner, 'album') ?? emptyRecord))
+        ).size
+      ).toBe(1)
+      expect(hintsLeft(cluster)).toBe(0)
+      expect(seen.mostBytes).toBeGreaterThan(0)
+      expect(seen.mostBytes).toBeLessThanOrEqual(partBytesMaxDefault)
+    }
+  )
 
-  test('is superseded by one write from a client that has read it, and leaves nothing on the disks', long, async () => {
-    const cluster = await clusterOf(6)
-    await writeApart(cluster, 'album')
-    await cluster.settle()
-    const { context } = await cluster.get(ben, 'album')
-    expect((await cluster.put(ben, 'album', 'all in one', { context, quorum: 3 })).status).toBe('ok')
-    await cluster.run(1000)
-    expect((await cluster.get(cyd, 'album', { quorum: 3 })).values).toEqual(['all in one'])
-    expect(cluster.peers.reduce((rows, peer) => rows + valueRows(cluster, peer), 0)).toBe(0)
-  })
+  test(
+    'is superseded by one write from a client that has read it, and leaves nothing on the disks',
+    long,
+    async () => {
+      const cluster = await clusterOf(6)
+      await writeApart(cluster, 'album')
+      await cluster.settle()
+      const { context } = await cluster.get(ben, 'album')
+      expect((await cluster.put(ben, 'album', 'all in one', { context, quorum: 3 })).status).toBe(
+        'ok'
+      )
+      await cluster.run(1000)
+      expect((await cluster.get(cyd, 'album', { quorum: 3 })).values).toEqual(['all in one'])
+      expect(cluster.peers.reduce((rows, peer) => rows + valueRows(cluster, peer), 0)).toBe(0)
+    }
+  )
 
-  test('reaches an owner that lost its disk, and one that lost some of its values, without a read', long, async () => {
-    const cluster = await clusterOf(6)
-    const values = await writeApart(cluster, 'album')
-    await cluster.settle()
-    const [wiped = ada, damaged = ben] = cluster.owners('album')
-    await cluster.stop(damaged)
-    const [lost, rotten] = cluster.peer(damaged).storage.rows(prefixes.value)
-    if (lost !== undefined) cluster.peer(damaged).storage.tamper({ type: 'delete', key: lost.key })
-    expect(rotten !== undefined && cluster.peer(damaged).storage.flip(rotten.key)).toBe(true)
-    cluster.start(damaged)
-    cluster.crash(wiped)
-    cluster.peer(wiped).storage.wipe()
-    await cluster.restart(wiped)
-    expect((await cluster.get(damaged, 'album', { quorum: 1 })).status).toBe('ok')
-    const isWhole = (owner: PeerId): boolean => cluster.copy(owner, 'album')?.siblings.length === values.length
-    for (let minute = 0; minute < 5 && !cluster.owners('album').every(isWhole); minute++) await cluster.run(60_000)
-    for (const owner of cluster.owners('album')) expectSame(cluster.copyValues(owner, 'album'), values)
-  })
+  test(
+    'reaches an owner that lost its disk, and one that lost some of its values, without a read',
+    long,
+    async () => {
+      const cluster = await clusterOf(6)
+      const values = await writeApart(cluster, 'album')
+      await cluster.settle()
+      const [wiped = ada, damaged = ben] = cluster.owners('album')
+      await cluster.stop(damaged)
+      const [lost, rotten] = cluster.peer(damaged).storage.rows(prefixes.value)
+      if (lost !== undefined)
+        cluster.peer(damaged).storage.tamper({ type: 'delete', key: lost.key })
+      expect(rotten !== undefined && cluster.peer(damaged).storage.flip(rotten.key)).toBe(true)
+      cluster.start(damaged)
+      cluster.crash(wiped)
+      cluster.peer(wiped).storage.wipe()
+      await cluster.restart(wiped)
+      expect((await cluster.get(damaged, 'album', { quorum: 1 })).status).toBe('ok')
+      const isWhole = (owner: PeerId): boolean =>
+        cluster.copy(owner, 'album')?.siblings.length === values.length
+      for (let minute = 0; minute < 5 && !cluster.owners('album').every(isWhole); minute++)
+        await cluster.run(60_000)
+      for (const owner of cluster.owners('album'))
+        expectSame(cluster.copyValues(owner, 'album'), values)
+    }
+  )
 })

@@ -16,7 +16,8 @@ test('a former owner whose full disk takes no hint keeps its copies until it can
   cluster.peer(ada).storage.isFull = false
   cluster.withholds = () => false
   await cluster.settle()
-  for (const key of keys) expect((await cluster.get(newcomer, key, { quorum: 1 })).values, key).toEqual(['v'])
+  for (const key of keys)
+    expect((await cluster.get(newcomer, key, { quorum: 1 })).values, key).toEqual(['v'])
 })
 
 test('a coordinator that is not an owner keeps a hint for every owner, even a reachable one', async () => {
@@ -68,36 +69,45 @@ describe.each([
     'a client',
     async () => {
       const cluster = await guardedCluster(1)
-      return { cluster, device: await cluster.client({ grants: [{ prefix: 'notes', read: true, write: true }] }) }
+      return {
+        cluster,
+        device: await cluster.client({ grants: [{ prefix: 'notes', read: true, write: true }] })
+      }
     }
   ]
 ])('%s, which goes on writing while it leaves,', (_name, begin) => {
-  test.each([0, 1])('leaves no acknowledged write behind if its puts are lost after the first %i', async lostFrom => {
-    const { cluster, device } = await begin()
-    const acknowledged: string[] = []
-    let calls = 0
-    // Its copies are held back too, so that it is still leaving while it writes.
-    cluster.withholds = ({ message: { type } }, from) =>
-      from === device &&
-      ((type === 'forward-put' && calls > lostFrom) || type === 'handoff' || type === 'replicate' || type === 'view-records')
-    const write = async (peer: Peer): Promise<void> => {
-      while (calls < lostFrom + 3) {
-        const key = `notes:${calls++}`
-        await peer.put(key, null, 'v').then(
-          () => acknowledged.push(key),
-          () => undefined
-        )
+  test.each([0, 1])(
+    'leaves no acknowledged write behind if its puts are lost after the first %i',
+    async lostFrom => {
+      const { cluster, device } = await begin()
+      const acknowledged: string[] = []
+      let calls = 0
+      // Its copies are held back too, so that it is still leaving while it writes.
+      cluster.withholds = ({ message: { type } }, from) =>
+        from === device &&
+        ((type === 'forward-put' && calls > lostFrom) ||
+          type === 'handoff' ||
+          type === 'replicate' ||
+          type === 'view-records')
+      const write = async (peer: Peer): Promise<void> => {
+        while (calls < lostFrom + 3) {
+          const key = `notes:${calls++}`
+          await peer.put(key, null, 'v').then(
+            () => acknowledged.push(key),
+            () => undefined
+          )
+        }
       }
+      if (lostFrom === 0) cluster.peer(device).leave()
+      void cluster.peer(device).call(write)
+      if (lostFrom > 0) cluster.peer(device).leave()
+      await cluster.run(20_000)
+      cluster.withholds = ({ message }, from) => from === device && message.type === 'forward-put'
+      await cluster.run(60_000)
+      cluster.withholds = () => false
+      expect(await cluster.runUntil(() => cluster.departed.has(device))).toBe(true)
+      expect(acknowledged.length).toBeGreaterThanOrEqual(lostFrom)
+      expect(cluster.keys(ada)).toEqual(expect.arrayContaining(acknowledged))
     }
-    if (lostFrom === 0) cluster.peer(device).leave()
-    void cluster.peer(device).call(write)
-    if (lostFrom > 0) cluster.peer(device).leave()
-    await cluster.run(20_000)
-    cluster.withholds = ({ message }, from) => from === device && message.type === 'forward-put'
-    await cluster.run(60_000)
-    cluster.withholds = () => false
-    expect(await cluster.runUntil(() => cluster.departed.has(device))).toBe(true)
-    expect(acknowledged.length).toBeGreaterThanOrEqual(lostFrom)
-    expect(cluster.keys(ada)).toEqual(expect.arrayContaining(acknowledged))
-  })
+  )
 })

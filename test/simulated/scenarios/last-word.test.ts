@@ -8,15 +8,19 @@ import { partingMs } from '../../../src/protocol/absence/departure.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { ada, ben, clusterOf, cyd } from '../../setup/cast.ts'
 
-const statusAt = (cluster: Cluster, peer: PeerId, of: PeerId): string | undefined => cluster.peer(peer).ringPeer?.view.get(of)?.status
-const hasLeft = (cluster: Cluster, peer: PeerId): boolean => statusAt(cluster, peer, peer) === 'left'
+const statusAt = (cluster: Cluster, peer: PeerId, of: PeerId): string | undefined =>
+  cluster.peer(peer).ringPeer?.view.get(of)?.status
+const hasLeft = (cluster: Cluster, peer: PeerId): boolean =>
+  statusAt(cluster, peer, peer) === 'left'
 
 /** Drops all announcements of a peer's departure until the returned function is called. */
 function loseLastWords(cluster: Cluster, of: PeerId): () => void {
   const { publish } = cluster.network
-  cluster.network.publish = (from, bytes) => (from === of && hasLeft(cluster, of) ? undefined : publish.call(cluster.network, from, bytes))
+  cluster.network.publish = (from, bytes) =>
+    from === of && hasLeft(cluster, of) ? undefined : publish.call(cluster.network, from, bytes)
   cluster.withholds = ({ message }) =>
-    message.type === 'view-records' && message.records.some(each => each.peerId === of && each.status === 'left')
+    message.type === 'view-records' &&
+    message.records.some(each => each.peerId === of && each.status === 'left')
   return () => {
     cluster.network.publish = publish
     cluster.withholds = () => false
@@ -69,7 +73,8 @@ describe('a peer that has left', () => {
     const leftAtMs = cluster.time.nowMs
     const answers: string[] = []
     cluster.observer = {
-      sent: (from, _to, message) => (from === cyd && message.type === 'replicated' ? answers.push(message.status) : undefined)
+      sent: (from, _to, message) =>
+        from === cyd && message.type === 'replicated' ? answers.push(message.status) : undefined
     }
     const out = new Writer()
     writeMessage(out, {
@@ -92,11 +97,15 @@ describe('a peer that has left', () => {
     const cluster = await clusterOf(3)
     const isGone = (peer: PeerId): boolean => cluster.departed.has(peer)
     const { publish } = cluster.network
-    cluster.network.publish = (from, bytes) => (hasLeft(cluster, ada) ? undefined : publish.call(cluster.network, from, bytes))
-    cluster.withholds = ({ to, message }) => to === cyd && message.type === 'view-records' && hasLeft(cluster, ada)
+    cluster.network.publish = (from, bytes) =>
+      hasLeft(cluster, ada) ? undefined : publish.call(cluster.network, from, bytes)
+    cluster.withholds = ({ to, message }) =>
+      to === cyd && message.type === 'view-records' && hasLeft(cluster, ada)
     cluster.peer(ada).leave()
     cluster.peer(ben).leave()
-    expect(await cluster.runUntil(() => hasLeft(cluster, ada) && statusAt(cluster, ben, ada) === 'left')).toBe(true)
+    expect(
+      await cluster.runUntil(() => hasLeft(cluster, ada) && statusAt(cluster, ben, ada) === 'left')
+    ).toBe(true)
     await cluster.run(partingMs / 2)
     expect([ada, ben].filter(isGone)).toEqual([])
     cluster.withholds = () => false

@@ -1,4 +1,7 @@
-/** Peers that come back after more than the grace period: deletes may have been forgotten without them. */
+/**
+ * Peers that come back after more than the grace period: deletes may have been forgotten without
+ * them.
+ */
 import { describe, expect, test } from 'vitest'
 import { decodeUtf8 } from '../../../src/core/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
@@ -19,7 +22,11 @@ const evictedWithinMs = 80_000
 
 /** Four peers, of which cyd is a tab: it is taken out of the ring when it stays away. */
 function withTab(profile: PeerProfile = {}): Promise<Cluster> {
-  return clusterOf(4, { tombstoneGraceMs: graceMs, evictAfterMs: 20_000, profile: index => ({ ...profile, durable: index !== 2 }) })
+  return clusterOf(4, {
+    tombstoneGraceMs: graceMs,
+    evictAfterMs: 20_000,
+    profile: index => ({ ...profile, durable: index !== 2 })
+  })
 }
 
 /** Such peers forget every grave at once, so one that returns has to discard its copies. */
@@ -43,7 +50,9 @@ async function ownedByTab(cluster: Cluster, name = 'k'): Promise<string> {
 async function deleteAndForget(cluster: Cluster, key: string): Promise<void> {
   await cluster.run(evictedWithinMs)
   expect(cluster.owners(key)).not.toContain(cyd)
-  expect((await cluster.delete(ada, key, (await cluster.get(ada, key)).context, { quorum: 3 })).status).toBe('ok')
+  expect(
+    (await cluster.delete(ada, key, (await cluster.get(ada, key)).context, { quorum: 3 })).status
+  ).toBe('ok')
   await cluster.run(graceMs * 1.5)
   expect(holders(cluster, key)).toEqual([cyd])
 }
@@ -65,29 +74,38 @@ function toldBy(cluster: Cluster, peer: PeerId): Set<string> {
   cluster.observer = {
     sent: (from, to, message) => {
       if (from !== peer || to === peer) return
-      const records = message.type === 'handoff' ? message.entries.map(({ record }) => record) : 'record' in message ? [message.record] : []
-      for (const record of records) if (record !== undefined) for (const value of valuesOf(record)) told.add(value)
+      const records =
+        message.type === 'handoff'
+          ? message.entries.map(({ record }) => record)
+          : 'record' in message
+            ? [message.record]
+            : []
+      for (const record of records)
+        if (record !== undefined) for (const value of valuesOf(record)) told.add(value)
     }
   }
   return told
 }
 
 describe('a peer that returns after more than the grace period', () => {
-  test.each(withAndWithoutGraves)('resurrects nothing, and sends its stale copies to no peer (%s graves)', async (_, profile) => {
-    const cluster = await withTab(profile)
-    const key = await ownedByTab(cluster)
-    await cluster.run(20_000)
-    cluster.crash(cyd)
-    await deleteAndForget(cluster, key)
-    const told = toldBy(cluster, cyd)
-    cluster.start(cyd)
-    expect(await cluster.settle()).toBe(true)
-    await cluster.run(30_000)
-    expect([...told]).toEqual([])
-    expect((await cluster.get(ben, key, { quorum: 3 })).values).toEqual([])
-    expect(holders(cluster, key)).toEqual([])
-    expect(divergences(cluster, [key])).toEqual([])
-  })
+  test.each(withAndWithoutGraves)(
+    'resurrects nothing, and sends its stale copies to no peer (%s graves)',
+    async (_, profile) => {
+      const cluster = await withTab(profile)
+      const key = await ownedByTab(cluster)
+      await cluster.run(20_000)
+      cluster.crash(cyd)
+      await deleteAndForget(cluster, key)
+      const told = toldBy(cluster, cyd)
+      cluster.start(cyd)
+      expect(await cluster.settle()).toBe(true)
+      await cluster.run(30_000)
+      expect([...told]).toEqual([])
+      expect((await cluster.get(ben, key, { quorum: 3 })).values).toEqual([])
+      expect(holders(cluster, key)).toEqual([])
+      expect(divergences(cluster, [key])).toEqual([])
+    }
+  )
 
   test('and stopped right after others had written does not mistake their writes for its own', async () => {
     const cluster = await withTab(withoutGraves)
@@ -144,7 +162,8 @@ describe('a peer that returns after more than the grace period', () => {
     await cluster.ask(cyd, peer => peer.put(key, undefined, 'old'))
     const watched: (readonly string[])[] = []
     const watching = cluster.peer(cyd).call(async peer => {
-      for await (const { values } of peer.watch(key)) watched.push(values.map(value => decodeUtf8(value) ?? ''))
+      for await (const { values } of peer.watch(key))
+        watched.push(values.map(value => decodeUtf8(value) ?? ''))
     })
     watching.catch(() => undefined)
     await cluster.run(10_000)
@@ -153,7 +172,9 @@ describe('a peer that returns after more than the grace period', () => {
     clock.ratePerMille = 1
     cluster.peer(cyd).pause(evictedWithinMs + graceMs * 3)
     await cluster.run(evictedWithinMs)
-    expect((await cluster.delete(ada, key, (await cluster.get(ada, key)).context, { quorum: 3 })).status).toBe('ok')
+    expect(
+      (await cluster.delete(ada, key, (await cluster.get(ada, key)).context, { quorum: 3 })).status
+    ).toBe('ok')
     await cluster.run(graceMs * 1.5)
     clock.ratePerMille = 1000
     cluster.heal()
@@ -181,7 +202,8 @@ describe('a peer that returns after more than the grace period', () => {
       await cluster.put(cyd, 'alone', 'without hints', { quorum: 1 })
       await cluster.run(20_000)
       cluster.heal()
-      if (what === 'leaves') expect(await cluster.runUntil(() => cluster.departed.has(cyd))).toBe(true)
+      if (what === 'leaves')
+        expect(await cluster.runUntil(() => cluster.departed.has(cyd))).toBe(true)
       expect(await cluster.settle()).toBe(true)
       await cluster.run(30_000)
       expect((await cluster.get(ben, 'away', { quorum: 3 })).values).toEqual(['with hints'])
@@ -193,28 +215,34 @@ describe('a peer that returns after more than the grace period', () => {
   test.each([
     ['drops only what was deleted', {}, 1],
     ['discards all where graves are forgotten', withoutGraves, 41]
-  ])('%s, and stays joining until it has the copies that it owns', async (_, profile, discarded) => {
-    const cluster = await withTab(profile)
-    const deleted = await ownedByTab(cluster)
-    const keys = await inTurn(
-      Array.from({ length: 40 }, (_, index) => `many ${index} `),
-      name => ownedByTab(cluster, name)
-    )
-    await cluster.run(20_000)
-    cluster.crash(cyd)
-    await deleteAndForget(cluster, deleted)
-    const before = cluster.peer(cyd).storage.snapshot()
-    const counts = countReports(cluster)
-    cluster.start(cyd)
-    expect(await cluster.runUntil(() => cluster.peer(cyd).ringPeer?.status === 'joining')).toBe(true)
-    expect(await cluster.runUntil(() => cluster.peer(cyd).ringPeer?.status === 'up')).toBe(true)
-    expect(counts.get('key-discarded')).toBe(discarded)
-    expect(before.size).toBeGreaterThan(40)
-    for (const key of keys) if (cluster.owners(key).includes(cyd)) expect(cluster.copyValues(cyd, key)).toEqual(['old'])
-    await cluster.settle()
-    await cluster.run(100)
-    expect(divergences(cluster, keys)).toEqual([])
-  })
+  ])(
+    '%s, and stays joining until it has the copies that it owns',
+    async (_, profile, discarded) => {
+      const cluster = await withTab(profile)
+      const deleted = await ownedByTab(cluster)
+      const keys = await inTurn(
+        Array.from({ length: 40 }, (_, index) => `many ${index} `),
+        name => ownedByTab(cluster, name)
+      )
+      await cluster.run(20_000)
+      cluster.crash(cyd)
+      await deleteAndForget(cluster, deleted)
+      const before = cluster.peer(cyd).storage.snapshot()
+      const counts = countReports(cluster)
+      cluster.start(cyd)
+      expect(await cluster.runUntil(() => cluster.peer(cyd).ringPeer?.status === 'joining')).toBe(
+        true
+      )
+      expect(await cluster.runUntil(() => cluster.peer(cyd).ringPeer?.status === 'up')).toBe(true)
+      expect(counts.get('key-discarded')).toBe(discarded)
+      expect(before.size).toBeGreaterThan(40)
+      for (const key of keys)
+        if (cluster.owners(key).includes(cyd)) expect(cluster.copyValues(cyd, key)).toEqual(['old'])
+      await cluster.settle()
+      await cluster.run(100)
+      expect(divergences(cluster, keys)).toEqual([])
+    }
+  )
 
   test('that was frozen rather than stopped resurrects nothing either', async () => {
     const cluster = await withTab()
@@ -239,12 +267,14 @@ describe('a peer that returns after more than the grace period', () => {
       cluster.partition([cyd], [ada, ben, dee])
       await cluster.run(20_000)
       const offline = Array.from({ length: 12 }, (_, index) => `offline ${index}`)
-      for (const name of offline) expect((await cluster.put(cyd, name, name, { quorum: 1 })).acknowledged).toEqual([cyd])
+      for (const name of offline)
+        expect((await cluster.put(cyd, name, name, { quorum: 1 })).acknowledged).toEqual([cyd])
       await deleteAndForget(cluster, key)
       cluster.heal()
       expect(await cluster.settle()).toBe(true)
       await cluster.run(30_000)
-      for (const name of offline) expect((await cluster.get(ada, name, { quorum: 3 })).values).toEqual([name])
+      for (const name of offline)
+        expect((await cluster.get(ada, name, { quorum: 3 })).values).toEqual([name])
       expect(holders(cluster, key)).toEqual([])
       expect(hintsLeft(cluster)).toBe(0)
       expect(divergences(cluster, [key, ...offline])).toEqual([])
@@ -254,9 +284,14 @@ describe('a peer that returns after more than the grace period', () => {
   test.each([0, 1, 3])(
     'keeps a write that it acknowledged alone just before it went down, without a hint, over %i further starts',
     async starts => {
-      // Tabs only: servers would coordinate, so a tab would never unknowingly hold the only copy of a write.
+      // Tabs only: servers would coordinate, so a tab would never unknowingly hold the only copy of
+      // a write.
       const profile = (): PeerProfile => ({ ...withoutGraves, durable: false })
-      const cluster = await clusterOf(4, { tombstoneGraceMs: graceMs, evictAfterMs: 20_000, profile })
+      const cluster = await clusterOf(4, {
+        tombstoneGraceMs: graceMs,
+        evictAfterMs: 20_000,
+        profile
+      })
       const key = cluster.keyWhere(([first]) => first === cyd)
       const deleted = await ownedByTab(cluster, 'deleted ')
       await cluster.put(ada, key, 'old', { quorum: 3 })
@@ -308,24 +343,32 @@ describe('a peer that returns after more than the grace period', () => {
     cluster.partition([cyd], [ada, ben, dee])
     await cluster.restart(cyd)
     await cluster.run(graceMs * 2)
-    expect(await cluster.get(cyd, key, { quorum: 1 })).toMatchObject({ status: 'ok', values: ['old'] })
+    expect(await cluster.get(cyd, key, { quorum: 1 })).toMatchObject({
+      status: 'ok',
+      values: ['old']
+    })
   })
 
-  test.each(withAndWithoutGraves)('that crashes at any effect of its return resurrects nothing (%s graves)', async (_, profile) => {
-    for (const effect of sweep(60)) {
-      const cluster = await withTab(profile)
-      const key = await ownedByTab(cluster)
-      await cluster.run(20_000)
-      cluster.crash(cyd)
-      await deleteAndForget(cluster, key)
-      cluster.start(cyd)
-      cluster.peer(cyd).crashBeforeEffect(effect, () => cluster.time.after(3000, () => cluster.start(cyd)))
-      await cluster.run(5000)
-      expect(await cluster.settle()).toBe(true)
-      await cluster.run(30_000)
-      expect(holders(cluster, key)).toEqual([])
+  test.each(withAndWithoutGraves)(
+    'that crashes at any effect of its return resurrects nothing (%s graves)',
+    async (_, profile) => {
+      for (const effect of sweep(60)) {
+        const cluster = await withTab(profile)
+        const key = await ownedByTab(cluster)
+        await cluster.run(20_000)
+        cluster.crash(cyd)
+        await deleteAndForget(cluster, key)
+        cluster.start(cyd)
+        cluster
+          .peer(cyd)
+          .crashBeforeEffect(effect, () => cluster.time.after(3000, () => cluster.start(cyd)))
+        await cluster.run(5000)
+        expect(await cluster.settle()).toBe(true)
+        await cluster.run(30_000)
+        expect(holders(cluster, key)).toEqual([])
+      }
     }
-  })
+  )
 })
 
 describe('nothing is discarded', () => {
@@ -342,30 +385,35 @@ describe('nothing is discarded', () => {
     expect((await cluster.get(ada, key, { quorum: 3 })).values).toEqual(['old'])
   })
 
-  test.each([0, 1000, 20_000])('after the whole cluster was switched off, whose peers come back %i ms apart', async apartMs => {
-    const cluster = await clusterOf(5, { tombstoneGraceMs: graceMs })
-    const keys = Array.from({ length: 20 }, (_, index) => `key ${index}`)
-    for (const key of keys) await cluster.put(ada, key, key, { quorum: 3 })
-    await cluster.run(20_000)
-    for (const peer of cluster.peers) await cluster.stop(peer)
-    await cluster.run(graceMs * 10)
-    const counts = countReports(cluster)
-    for (const peer of cluster.peers) {
-      cluster.start(peer)
-      await cluster.run(apartMs)
+  test.each([0, 1000, 20_000])(
+    'after the whole cluster was switched off, whose peers come back %i ms apart',
+    async apartMs => {
+      const cluster = await clusterOf(5, { tombstoneGraceMs: graceMs })
+      const keys = Array.from({ length: 20 }, (_, index) => `key ${index}`)
+      for (const key of keys) await cluster.put(ada, key, key, { quorum: 3 })
+      await cluster.run(20_000)
+      for (const peer of cluster.peers) await cluster.stop(peer)
+      await cluster.run(graceMs * 10)
+      const counts = countReports(cluster)
+      for (const peer of cluster.peers) {
+        cluster.start(peer)
+        await cluster.run(apartMs)
+      }
+      expect(await cluster.settle()).toBe(true)
+      expect(counts.get('absence.doubted')).toBeUndefined()
+      for (const key of keys)
+        expect((await cluster.get(ben, key, { quorum: 3 })).values).toEqual([key])
+      expect(divergences(cluster, keys)).toEqual([])
     }
-    expect(await cluster.settle()).toBe(true)
-    expect(counts.get('absence.doubted')).toBeUndefined()
-    for (const key of keys) expect((await cluster.get(ben, key, { quorum: 3 })).values).toEqual([key])
-    expect(divergences(cluster, keys)).toEqual([])
-  })
+  )
 
   test('when all holders of a key were away while other peers kept running', async () => {
     const cluster = await clusterOf(6, { tombstoneGraceMs: graceMs })
     const away = [dee, eve, fay]
     const key = cluster.keyWhere(owners => owners.every(owner => away.includes(owner)))
     const shared = cluster.keyWhere(owners => owners.includes(ada) && owners.includes(fay))
-    for (const name of [key, shared]) expect((await cluster.put(ada, name, name, { quorum: 3 })).status).toBe('ok')
+    for (const name of [key, shared])
+      expect((await cluster.put(ada, name, name, { quorum: 3 })).status).toBe('ok')
     await cluster.run(20_000)
     for (const peer of away) await cluster.stop(peer)
     await cluster.run(graceMs * 3)
@@ -377,7 +425,8 @@ describe('nothing is discarded', () => {
     expect(await cluster.settle()).toBe(true)
     expect(counts.get('absence.doubted')).toBe(3)
     await cluster.run(30_000)
-    for (const name of [key, shared]) expect((await cluster.get(ben, name, { quorum: 3 })).values).toEqual([name])
+    for (const name of [key, shared])
+      expect((await cluster.get(ben, name, { quorum: 3 })).values).toEqual([name])
     expect(divergences(cluster, [key, shared])).toEqual([])
   })
 
@@ -394,7 +443,11 @@ describe('nothing is discarded', () => {
     cluster.heal()
     const heirs = [dee, eve].filter(peer => cluster.owners(key, ada).includes(peer))
     expect(heirs.length).toBeGreaterThan(0)
-    expect(await cluster.runUntil(() => heirs.every(peer => cluster.copyValues(peer, key).includes('here')))).toBe(true)
+    expect(
+      await cluster.runUntil(() =>
+        heirs.every(peer => cluster.copyValues(peer, key).includes('here'))
+      )
+    ).toBe(true)
   })
 
   test('by a peer that is the whole cluster, however long it was off', async () => {
@@ -416,7 +469,8 @@ describe('the contact note', () => {
     let notes = 0
     cluster.observer = {
       becameDurable: (peer, batch) => {
-        if (peer === ada) notes += batch.filter(({ key }) => key.join() === contactKey.join()).length
+        if (peer === ada)
+          notes += batch.filter(({ key }) => key.join() === contactKey.join()).length
       }
     }
     await cluster.run(graceMs)
@@ -448,8 +502,11 @@ test('a write for an absent owner survives, even if its peer first meets another
   await cluster.run(30_000)
   cluster.partition([ada], [ben, gone, ...there])
   await cluster.run(20_000)
-  const keys = Array.from({ length: 60 }, (_, index) => `key-${index}`).filter(key => cluster.owners(key).includes(gone))
-  for (const key of keys) expect((await cluster.put(ada, key, 'offline', { quorum: 1 })).status).toBe('ok')
+  const keys = Array.from({ length: 60 }, (_, index) => `key-${index}`).filter(key =>
+    cluster.owners(key).includes(gone)
+  )
+  for (const key of keys)
+    expect((await cluster.put(ada, key, 'offline', { quorum: 1 })).status).toBe('ok')
   cluster.crash(gone)
   cluster.peer(cyd).evict(gone)
   await cluster.run(3000)
@@ -463,7 +520,8 @@ test('a write for an absent owner survives, even if its peer first meets another
   await cluster.run(30_000)
   expect(counts.get('absence.doubted')).toBeGreaterThan(0)
   expect(keys.length).toBeGreaterThan(3)
-  for (const key of keys) expect((await cluster.get(cyd, key, { quorum: 1 })).values, key).toEqual(['offline'])
+  for (const key of keys)
+    expect((await cluster.get(cyd, key, { quorum: 1 })).values, key).toEqual(['offline'])
 })
 
 test.each([100, 1500, 6000])(
@@ -479,7 +537,8 @@ test.each([100, 1500, 6000])(
     cluster.partition([ada, ben], [cyd, dee, eve])
     await cluster.run(200_000)
     const keys = Array.from({ length: 30 }, (_, index) => `key ${index}`)
-    for (const key of keys) expect((await cluster.put(ada, key, key, { quorum: 2 })).status).toBe('ok')
+    for (const key of keys)
+      expect((await cluster.put(ada, key, key, { quorum: 2 })).status).toBe('ok')
     await cluster.run(20_000)
     cluster.heal()
     await cluster.run(metMs)
@@ -488,14 +547,19 @@ test.each([100, 1500, 6000])(
     for (const peer of [ada, ben]) cluster.start(peer)
     expect(await cluster.settle()).toBe(true)
     await cluster.run(30_000)
-    for (const key of keys) expect((await cluster.get(cyd, key, { quorum: 3 })).values).toEqual([key])
+    for (const key of keys)
+      expect((await cluster.get(cyd, key, { quorum: 3 })).values).toEqual([key])
   }
 )
 
 test.each([300, 1000, 10_000])(
   'a tab that was open for %i ms resurrects nothing that was deleted during its long absence',
   async visitMs => {
-    const cluster = await clusterOf(3, { tombstoneGraceMs: graceMs, evictAfterMs: 20_000, trace: false })
+    const cluster = await clusterOf(3, {
+      tombstoneGraceMs: graceMs,
+      evictAfterMs: 20_000,
+      trace: false
+    })
     const keys = Array.from({ length: 30 }, (_, index) => `key ${index}`)
     for (const key of keys) await cluster.put(ada, key, 'old', { quorum: 3 })
     await cluster.run(20_000)
@@ -504,7 +568,8 @@ test.each([300, 1000, 10_000])(
     await cluster.stop(tab)
     expect(keys.some(key => cluster.copyValues(tab, key).length > 0)).toBe(true)
     await cluster.run(40_000)
-    for (const key of keys) await cluster.delete(ada, key, (await cluster.get(ada, key)).context, { quorum: 3 })
+    for (const key of keys)
+      await cluster.delete(ada, key, (await cluster.get(ada, key)).context, { quorum: 3 })
     await cluster.run(graceMs * 2)
     cluster.start(tab)
     expect(await cluster.settle()).toBe(true)
@@ -514,25 +579,35 @@ test.each([300, 1000, 10_000])(
 )
 
 // So many visitors leave the servers with gaps whose sources are all gone.
-test.each(sampleOf([1, 2, 3, 4, 5, 6, 7, 8]))('a tab resurrects no deleted value after many others came and went (seed %i)', async seed => {
-  const profile = (index: number): PeerProfile => ({ durable: index !== 2 && index < 4 })
-  const cluster = await clusterOf(4, { seed, partitions: 64, tombstoneGraceMs: graceMs, evictAfterMs: 20_000, trace: false, profile })
-  const keys = Array.from({ length: 60 }, (_, index) => `key ${index}`)
-  for (const key of keys) await cluster.put(ada, key, 'old', { quorum: 3 })
-  for (let visit = 0; visit < 24; visit++) {
-    const visitor = cluster.add({ durable: false })
-    cluster.time.after(20_000, () => cluster.crash(visitor))
-    await cluster.run(5000)
+test.each(sampleOf([1, 2, 3, 4, 5, 6, 7, 8]))(
+  'a tab resurrects no deleted value after many others came and went (seed %i)',
+  async seed => {
+    const profile = (index: number): PeerProfile => ({ durable: index !== 2 && index < 4 })
+    const cluster = await clusterOf(4, {
+      seed,
+      partitions: 64,
+      tombstoneGraceMs: graceMs,
+      evictAfterMs: 20_000,
+      trace: false,
+      profile
+    })
+    const keys = Array.from({ length: 60 }, (_, index) => `key ${index}`)
+    for (const key of keys) await cluster.put(ada, key, 'old', { quorum: 3 })
+    for (let visit = 0; visit < 24; visit++) {
+      const visitor = cluster.add({ durable: false })
+      cluster.time.after(20_000, () => cluster.crash(visitor))
+      await cluster.run(5000)
+    }
+    cluster.crash(cyd)
+    await cluster.run(80_000)
+    for (const key of keys) await cluster.delete(ada, key, (await cluster.get(ada, key)).context)
+    await cluster.run(graceMs * 2)
+    cluster.start(cyd)
+    await cluster.settle()
+    await cluster.run(60_000)
+    for (const key of keys) expect((await cluster.get(ada, key, { quorum: 2 })).values).toEqual([])
   }
-  cluster.crash(cyd)
-  await cluster.run(80_000)
-  for (const key of keys) await cluster.delete(ada, key, (await cluster.get(ada, key)).context)
-  await cluster.run(graceMs * 2)
-  cluster.start(cyd)
-  await cluster.settle()
-  await cluster.run(60_000)
-  for (const key of keys) expect((await cluster.get(ada, key, { quorum: 2 })).values).toEqual([])
-})
+)
 
 test.each(['slept', 'stopped'] as const)(
   'writes that a new peer made in isolation survive, even if it %s for a long time right after its first contact',
@@ -542,7 +617,8 @@ test.each(['slept', 'stopped'] as const)(
     const laptop = cluster.add()
     cluster.partition([laptop], [ada, ben, cyd, dee])
     const keys = Array.from({ length: 20 }, (_, index) => `key ${index}`)
-    for (const key of keys) expect((await cluster.put(laptop, key, key, { quorum: 1 })).status).toBe('ok')
+    for (const key of keys)
+      expect((await cluster.put(laptop, key, key, { quorum: 1 })).status).toBe('ok')
     await cluster.run(30_000)
     cluster.heal()
     await cluster.run(50)
@@ -552,41 +628,47 @@ test.each(['slept', 'stopped'] as const)(
     cluster.start(laptop)
     expect(await cluster.settle()).toBe(true)
     await cluster.run(30_000)
-    for (const key of keys) expect((await cluster.get(ben, key, { quorum: 3 })).values).toEqual([key])
+    for (const key of keys)
+      expect((await cluster.get(ben, key, { quorum: 3 })).values).toEqual([key])
   }
 )
 
-test('the first tab to return keeps its copies if the others were closed before their handoff finished', long, async () => {
-  const cluster = await clusterOf(8, {
-    seed: 2,
-    tombstoneGraceMs: 120_000,
-    evictAfterMs: 20_000,
-    trace: false,
-    profile: () => ({ durable: false })
-  })
-  const owners = cluster.owners('k0')
-  const others = cluster.peers.filter(peer => !owners.includes(peer))
-  const keys = Array.from({ length: 100_000 }, (_, number) => `k${number}`)
-    .filter(key => cluster.owners(key).every(owner => owners.includes(owner)))
-    .slice(0, 1500)
-  for (const key of keys) await cluster.put(others[0] ?? ada, key, key, { quorum: 3 })
-  await cluster.run(30_000)
-  for (const heir of others) cluster.peer(heir).storage.slowness = 30
-  const [first = ada, second = ada, third = ada] = owners
-  await cluster.stop(first)
-  await cluster.stop(second)
-  const isGone = (peer: PeerId): boolean => cluster.peer(third).ringPeer?.view.get(peer)?.status === 'evicted'
-  await cluster.runUntil(() => [first, second].every(isGone), 300_000)
-  await cluster.run(400)
-  await cluster.stop(third)
-  for (const heir of others) cluster.peer(heir).storage.slowness = 1
-  await cluster.run(180_000)
-  for (const tab of [third, first, second]) {
-    cluster.start(tab)
-    await cluster.settle()
+test(
+  'the first tab to return keeps its copies if the others were closed before their handoff finished',
+  long,
+  async () => {
+    const cluster = await clusterOf(8, {
+      seed: 2,
+      tombstoneGraceMs: 120_000,
+      evictAfterMs: 20_000,
+      trace: false,
+      profile: () => ({ durable: false })
+    })
+    const owners = cluster.owners('k0')
+    const others = cluster.peers.filter(peer => !owners.includes(peer))
+    const keys = Array.from({ length: 100_000 }, (_, number) => `k${number}`)
+      .filter(key => cluster.owners(key).every(owner => owners.includes(owner)))
+      .slice(0, 1500)
+    for (const key of keys) await cluster.put(others[0] ?? ada, key, key, { quorum: 3 })
+    await cluster.run(30_000)
+    for (const heir of others) cluster.peer(heir).storage.slowness = 30
+    const [first = ada, second = ada, third = ada] = owners
+    await cluster.stop(first)
+    await cluster.stop(second)
+    const isGone = (peer: PeerId): boolean =>
+      cluster.peer(third).ringPeer?.view.get(peer)?.status === 'evicted'
+    await cluster.runUntil(() => [first, second].every(isGone), 300_000)
+    await cluster.run(400)
+    await cluster.stop(third)
+    for (const heir of others) cluster.peer(heir).storage.slowness = 1
+    await cluster.run(180_000)
+    for (const tab of [third, first, second]) {
+      cluster.start(tab)
+      await cluster.settle()
+    }
+    expect(keys.filter(key => holders(cluster, key).length === 0)).toEqual([])
   }
-  expect(keys.filter(key => holders(cluster, key).length === 0)).toEqual([])
-})
+)
 
 test('an evicted member with a damaged epoch lease resurrects no deleted value', async () => {
   const cluster = await clusterOf(4, { tombstoneGraceMs: graceMs })

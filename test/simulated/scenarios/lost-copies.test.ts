@@ -8,7 +8,10 @@ import { bytesOfKey } from '../../../src/simulation/run/client-keys.ts'
 const key = 'cart'
 
 /** Ways to make an owner lose its copy of the key. */
-const losses: Record<string, (cluster: Cluster, owner: PeerId, before: StorageSnapshot) => Promise<void> | void> = {
+const losses: Record<
+  string,
+  (cluster: Cluster, owner: PeerId, before: StorageSnapshot) => Promise<void> | void
+> = {
   'its disk': (cluster, owner) => {
     cluster.crash(owner)
     cluster.peer(owner).storage.wipe()
@@ -32,7 +35,8 @@ test.for(Object.keys(losses).flatMap(loss => [1, 2, 3].map(seed => ({ loss, seed
     const [first, owner, third] = cluster.owners(key) as [PeerId, PeerId, PeerId]
     const other = cluster.peers.find(peer => !cluster.owners(key).includes(peer)) as PeerId
     const before = cluster.peer(owner).storage.snapshot()
-    // Other peers detect a rolled-back disk because they have heard from a run that the disk has no record of.
+    // Other peers detect a rolled-back disk because they have heard from a run that the disk has no
+    // record of.
     for (let run = 0; run < 2; run++) {
       await cluster.restart(owner)
       await cluster.settle()
@@ -42,10 +46,12 @@ test.for(Object.keys(losses).flatMap(loss => [1, 2, 3].map(seed => ({ loss, seed
     await cluster.stop(first)
     await cluster.stop(third)
     await losses[loss]?.(cluster, owner, before)
-    const ask = (peer: PeerId): Promise<unknown> => cluster.ask(peer, api => api.get(key).catch((error: unknown) => error))
+    const ask = (peer: PeerId): Promise<unknown> =>
+      cluster.ask(peer, api => api.get(key).catch((error: unknown) => error))
     for (const waitMs of [1000, 10_000, 60_000]) {
       await cluster.run(waitMs)
-      for (const peer of [owner, other]) expect(await ask(peer)).toMatchObject({ code: 'ERR_NOT_KNOWN_YET' })
+      for (const peer of [owner, other])
+        expect(await ask(peer)).toMatchObject({ code: 'ERR_NOT_KNOWN_YET' })
     }
     cluster.start(first)
     await cluster.run(10_000)

@@ -1,6 +1,6 @@
 /**
- * Members that disagree about the membership, or reverse a join or leave: all converge, nothing is lost, and what moves is in proportion to
- * what changed.
+ * Members that disagree about the membership, or reverse a join or leave: all converge, nothing is
+ * lost, and what moves is in proportion to what changed.
  */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
@@ -9,7 +9,8 @@ import { ada, ben, cyd, dee, eve, fay } from '../../setup/cast.ts'
 import { expectRest, filledCluster, watchMovement } from './movement.ts'
 
 const keys = Array.from({ length: 120 }, (_, index) => `key-${index}`)
-const statusAt = (cluster: Cluster, peer: PeerId, of: PeerId): string | undefined => cluster.peer(peer).ringPeer?.view.get(of)?.status
+const statusAt = (cluster: Cluster, peer: PeerId, of: PeerId): string | undefined =>
+  cluster.peer(peer).ringPeer?.view.get(of)?.status
 
 const filled = (peers: number, options: Omit<ClusterOptions, 'peers'> = {}): Promise<Cluster> =>
   filledCluster(peers, keys, { partitions: 32, ...options })
@@ -17,7 +18,8 @@ const filled = (peers: number, options: Omit<ClusterOptions, 'peers'> = {}): Pro
 const comesToRest = (cluster: Cluster): Promise<void> => expectRest(cluster, keys)
 
 async function expectNothingLost(cluster: Cluster, asked: PeerId = ada): Promise<void> {
-  for (const key of keys) expect((await cluster.get(asked, key, { quorum: 2 })).values).toEqual([`value of ${key}`])
+  for (const key of keys)
+    expect((await cluster.get(asked, key, { quorum: 2 })).values).toEqual([`value of ${key}`])
 }
 
 /** Drops all membership messages until the returned function is called. */
@@ -85,11 +87,19 @@ describe('views that differ', () => {
     expect(shared(here).length + shared(there).length).toBeGreaterThan(keys.length * 1.8)
     cluster.partition(here, there)
     const isEvicted = (): boolean =>
-      here.every(peer => there.every(other => statusAt(cluster, peer, other) === 'evicted' && statusAt(cluster, other, peer) === 'evicted'))
+      here.every(peer =>
+        there.every(
+          other =>
+            statusAt(cluster, peer, other) === 'evicted' &&
+            statusAt(cluster, other, peer) === 'evicted'
+        )
+      )
     expect(await cluster.runUntil(isEvicted, 300_000)).toBe(true)
     await cluster.run(20_000)
-    for (const key of shared(here)) expect((await cluster.get(ada, key, { quorum: 2 })).values).toEqual([`value of ${key}`])
-    for (const key of shared(there)) expect((await cluster.get(dee, key, { quorum: 2 })).values).toEqual([`value of ${key}`])
+    for (const key of shared(here))
+      expect((await cluster.get(ada, key, { quorum: 2 })).values).toEqual([`value of ${key}`])
+    for (const key of shared(there))
+      expect((await cluster.get(dee, key, { quorum: 2 })).values).toEqual([`value of ${key}`])
     await cluster.put(ada, 'both', 'of here', { quorum: 2 })
     await cluster.put(dee, 'both', 'of there', { quorum: 2 })
     await cluster.put(ben, 'one', 'of here', { quorum: 2 })
@@ -107,18 +117,26 @@ describe('views that differ', () => {
 
 describe('members that come and go', () => {
   test('in cycles: a tab that repeatedly vanishes and returns moves only the copies that each absence requires', async () => {
-    const cluster = await filled(5, { evictAfterMs: 60_000, profile: index => ({ durable: index !== 4 }) })
+    const cluster = await filled(5, {
+      evictAfterMs: 60_000,
+      profile: index => ({ durable: index !== 4 })
+    })
     for (let cycle = 0; cycle < 4; cycle++) {
       const moves = watchMovement(cluster, keys)
       const before = new Map(keys.map(key => [key, cluster.owners(key)]))
       cluster.crash(eve)
-      expect(await cluster.runUntil(() => statusAt(cluster, ada, eve) === 'evicted', 300_000)).toBe(true)
+      expect(await cluster.runUntil(() => statusAt(cluster, ada, eve) === 'evicted', 300_000)).toBe(
+        true
+      )
       await cluster.run(20_000)
-      const heirs = keys.flatMap(key => cluster.owners(key).filter(owner => before.get(key)?.includes(owner) !== true)).length
+      const heirs = keys.flatMap(key =>
+        cluster.owners(key).filter(owner => before.get(key)?.includes(owner) !== true)
+      ).length
       cluster.start(eve)
       await comesToRest(cluster)
       expect(statusAt(cluster, ada, eve)).toBe('up')
-      // The new owners are filled while the tab is gone. It still has its own copies when it returns.
+      // The new owners are filled while the tab is gone. It still has its own copies when it
+      // returns.
       expect(moves.total()).toBeLessThanOrEqual(heirs * 1.3)
     }
     await expectNothingLost(cluster)
@@ -152,7 +170,8 @@ describe('leaving', () => {
   })
 
   test('while others join', async () => {
-    // How much is sent twice depends on the order in which the three changes become known, so one run says little.
+    // How much is sent twice depends on the order in which the three changes become known, so one
+    // run says little.
     const seeds = [1, 2, 3, 4]
     let ratios = 0
     for (const seed of seeds) {
@@ -185,18 +204,24 @@ describe('leaving', () => {
     const cluster = await filled(5)
     cluster.peer(cyd).leave()
     cluster.peer(dee).leave()
-    expect(await cluster.runUntil(() => cluster.departed.has(cyd) && cluster.departed.has(dee))).toBe(true)
+    expect(
+      await cluster.runUntil(() => cluster.departed.has(cyd) && cluster.departed.has(dee))
+    ).toBe(true)
     await comesToRest(cluster)
     await expectNothingLost(cluster)
   })
 
   test('of all peers at once gathers everything at one of them, which takes writes meanwhile and leaves last', async () => {
-    const cluster = await filled(4, { profile: index => ({ durable: index !== 0, weight: index === 2 ? 2 : 1 }) })
+    const cluster = await filled(4, {
+      profile: index => ({ durable: index !== 0, weight: index === 2 ? 2 : 1 })
+    })
     const goneBeforeCyd: PeerId[] = []
     cluster.observer = {
       reported: (peer, { type }) => {
         if (peer === cyd && type === 'left')
-          goneBeforeCyd.push(...[ada, ben, dee].filter(other => statusAt(cluster, cyd, other) === 'left'))
+          goneBeforeCyd.push(
+            ...[ada, ben, dee].filter(other => statusAt(cluster, cyd, other) === 'left')
+          )
       }
     }
     for (const peer of [ada, ben, cyd, dee]) cluster.peer(peer).leave()
@@ -215,13 +240,17 @@ describe('leaving', () => {
     await cluster.run(20)
     await cluster.restart(cyd)
     await cluster.restart(dee)
-    expect(await cluster.runUntil(() => cluster.departed.has(ada) && cluster.departed.has(ben))).toBe(true)
+    expect(
+      await cluster.runUntil(() => cluster.departed.has(ada) && cluster.departed.has(ben))
+    ).toBe(true)
     await comesToRest(cluster)
     await expectNothingLost(cluster, cyd)
   })
 
   test('of the last durable peer hands everything to the tabs that stay', async () => {
-    const cluster = await filled(4, { profile: index => ({ durable: index === 3, weight: index === 3 ? 4 : 1 }) })
+    const cluster = await filled(4, {
+      profile: index => ({ durable: index === 3, weight: index === 3 ? 4 : 1 })
+    })
     for (const key of keys) expect(cluster.owners(key)).toContain(dee)
     cluster.peer(dee).leave()
     expect(await cluster.runUntil(() => cluster.departed.has(dee))).toBe(true)

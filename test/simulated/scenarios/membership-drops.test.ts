@@ -1,4 +1,7 @@
-/** A peer that stops being an owner keeps its copies, and serves them, until every current owner has confirmed them. */
+/**
+ * A peer that stops being an owner keeps its copies, and serves them, until every current owner has
+ * confirmed them.
+ */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
@@ -9,7 +12,10 @@ import { fill } from './movement.ts'
 
 const keys = Array.from({ length: 60 }, (_, index) => `key-${index}`)
 
-async function filled(peers: number, options: Parameters<typeof clusterOf>[1] = {}): Promise<Cluster> {
+async function filled(
+  peers: number,
+  options: Parameters<typeof clusterOf>[1] = {}
+): Promise<Cluster> {
   const cluster = await clusterOf(peers, { trace: false, ...options })
   await fill(cluster, ada, keys, Math.min(options.replicas ?? 3, peers))
   await cluster.run(20_000)
@@ -24,7 +30,8 @@ function outgrown(cluster: Cluster, peer: PeerId): readonly string[] {
 function expectWhole(cluster: Cluster): void {
   for (const key of keys) {
     expect(holders(cluster, key)).toEqual([...cluster.owners(key)].sort())
-    for (const owner of cluster.owners(key)) expect(cluster.copyValues(owner, key)).toEqual([`value of ${key}`])
+    for (const owner of cluster.owners(key))
+      expect(cluster.copyValues(owner, key)).toEqual([`value of ${key}`])
   }
   expect(divergences(cluster, keys)).toEqual([])
 }
@@ -41,7 +48,10 @@ describe('a copy that is owned by others now', () => {
     await cluster.run(60_000)
     for (const key of kept) expect(cluster.copyValues(ada, key)).toEqual([`value of ${key}`])
     // The other owners received these keys long ago.
-    for (const key of kept) expect(cluster.copyValues(newcomer, key).length + cluster.copyValues(ben, key).length).toBeGreaterThan(0)
+    for (const key of kept)
+      expect(
+        cluster.copyValues(newcomer, key).length + cluster.copyValues(ben, key).length
+      ).toBeGreaterThan(0)
     cluster.heal()
     expect(await cluster.settle()).toBe(true)
     await cluster.run(5000)
@@ -56,10 +66,13 @@ describe('a copy that is owned by others now', () => {
     cluster.peer(newcomer).storage.isFull = true
     await cluster.run(60_000)
     expect(cluster.peer(newcomer).ringPeer?.status).toBe('joining')
-    const lacking = keys.filter(key => cluster.owners(key).includes(newcomer) && cluster.copy(newcomer, key) === undefined)
+    const lacking = keys.filter(
+      key => cluster.owners(key).includes(newcomer) && cluster.copy(newcomer, key) === undefined
+    )
     expect(lacking.length).toBeGreaterThan(0)
     for (const key of lacking) expect(holders(cluster, key).length).toBeGreaterThanOrEqual(3)
-    for (const key of keys) expect((await cluster.get(ada, key, { quorum: 2 })).values).toEqual([`value of ${key}`])
+    for (const key of keys)
+      expect((await cluster.get(ada, key, { quorum: 2 })).values).toEqual([`value of ${key}`])
     cluster.peer(newcomer).storage.isFull = false
     expect(await cluster.settle()).toBe(true)
     await cluster.run(5000)
@@ -69,10 +82,12 @@ describe('a copy that is owned by others now', () => {
   test('is kept when the confirmations of the owners are lost, even if they hold it', async () => {
     const cluster = await filled(4)
     const before = new Map(keys.map(key => [key, holders(cluster, key)]))
-    cluster.withholds = ({ message }) => message.type === 'compared' || message.type === 'handed-off'
+    cluster.withholds = ({ message }) =>
+      message.type === 'compared' || message.type === 'handed-off'
     cluster.add()
     await cluster.run(30_000)
-    for (const key of keys) expect(holders(cluster, key)).toEqual(expect.arrayContaining([...(before.get(key) ?? [])]))
+    for (const key of keys)
+      expect(holders(cluster, key)).toEqual(expect.arrayContaining([...(before.get(key) ?? [])]))
     cluster.withholds = () => false
     expect(await cluster.settle()).toBe(true)
     await cluster.run(5000)
@@ -98,7 +113,8 @@ describe('a copy that is owned by others now', () => {
     cluster.heal()
     expect(await cluster.settle()).toBe(true)
     await cluster.run(20_000)
-    for (const owner of cluster.owners(key)) expect(cluster.copyValues(owner, key)).toEqual(['changed'])
+    for (const owner of cluster.owners(key))
+      expect(cluster.copyValues(owner, key)).toEqual(['changed'])
     expect(divergences(cluster, keys)).toEqual([])
   })
 
@@ -109,7 +125,8 @@ describe('a copy that is owned by others now', () => {
     await cluster.run(20_000)
     for (const peer of cluster.peers) {
       const owned = keys.filter(key => cluster.owners(key).includes(peer)).length
-      for (const kind of ['row', 'index'] as const) expect(cluster.peer(peer).storage.rows(prefixes[kind]).length).toBe(owned)
+      for (const kind of ['row', 'index'] as const)
+        expect(cluster.peer(peer).storage.rows(prefixes[kind]).length).toBe(owned)
     }
     expect(hintsLeft(cluster)).toBe(0)
   })
@@ -154,7 +171,9 @@ describe('a crash anywhere between the first offer and the last drop loses nothi
 test('an empty peer does not scan for copies to drop, even if it starts with stored member records', async () => {
   const cluster = await clusterOf(4, { partitions: 256, trace: false })
   let scans = 0
-  cluster.observer = { asked: (peer, { kind }) => void (scans += peer === eve && kind === 'scan' ? 1 : 0) }
+  cluster.observer = {
+    asked: (peer, { kind }) => void (scans += peer === eve && kind === 'scan' ? 1 : 0)
+  }
   const members = cluster.peer(ada).storage.rows(prefixes.member)
   cluster.add(undefined, storage => {
     for (const { key, value } of members) storage.tamper({ type: 'put', key, value })

@@ -41,11 +41,17 @@ describe('each record travels once', () => {
   })
 
   test('when a tab vanishes and is evicted', async () => {
-    const cluster = await filled(6, { evictAfterMs: 60_000, profile: index => ({ durable: index !== 3 }) })
+    const cluster = await filled(6, {
+      evictAfterMs: 60_000,
+      profile: index => ({ durable: index !== 3 })
+    })
     const moves = watchMovement(cluster, keys)
     cluster.crash(dee)
     cluster.departed.add(dee)
-    await cluster.runUntil(() => cluster.peer(ada).ringPeer?.view.get(dee)?.status === 'evicted', 300_000)
+    await cluster.runUntil(
+      () => cluster.peer(ada).ringPeer?.view.get(dee)?.status === 'evicted',
+      300_000
+    )
     await comesToRest(cluster)
     expectOnce(moves)
   })
@@ -65,7 +71,10 @@ describe('each record travels once', () => {
   })
 })
 
-/** Batches in flight during a failure are sent again. One batch per peer is a large share of so few records. */
+/**
+ * Batches in flight during a failure are sent again. One batch per peer is a large share of so few
+ * records.
+ */
 const withBatchesInFlight = 1.8
 
 describe('few records are sent needlessly', () => {
@@ -86,7 +95,13 @@ describe('few records are sent needlessly', () => {
     const moves = watchMovement(cluster, keys)
     let written = 0
     const write = (): void => {
-      cluster.startPut([ada, ben, cyd][written % 3] ?? ada, `new-${written}`, 'new', { quorum: 2 }, () => undefined)
+      cluster.startPut(
+        [ada, ben, cyd][written % 3] ?? ada,
+        `new-${written}`,
+        'new',
+        { quorum: 2 },
+        () => undefined
+      )
       written += 1
       if (written < 400) cluster.time.after(2, write)
     }
@@ -137,7 +152,8 @@ describe('progress', () => {
     cluster.observer = {
       ...cluster.observer,
       reported: (peer, event) => {
-        if (event.type === 'progress') reports.set(peer, [...(reports.get(peer) ?? []), event.moves])
+        if (event.type === 'progress')
+          reports.set(peer, [...(reports.get(peer) ?? []), event.moves])
       }
     }
     return reports
@@ -156,7 +172,8 @@ describe('progress', () => {
       expect(end?.take.bytesDone).toBe(end?.take.bytes)
     }
     expect(reports.get(newcomer)?.at(-1)?.take.partitions).toBeGreaterThan(10)
-    const bytes = (direction: 'give' | 'take'): number => ends.reduce((sum, end) => sum + (end?.[direction].bytes ?? 0), 0)
+    const bytes = (direction: 'give' | 'take'): number =>
+      ends.reduce((sum, end) => sum + (end?.[direction].bytes ?? 0), 0)
     expect(bytes('take')).toBeGreaterThan(1000)
     expect(bytes('take')).toBe(bytes('give'))
     for (const seen of reports.values()) {
@@ -168,8 +185,13 @@ describe('progress', () => {
   test('is available during the handoff: the newcomer knows how much remains', async () => {
     const cluster = await filled(5, { disks: { writeMs: 40 } })
     const newcomer = cluster.add()
-    const underWay = (): MoveProgress['take'] | undefined => cluster.peer(newcomer).ringPeer?.moves.progress.take
-    expect(await cluster.runUntil(() => (underWay()?.partitionsDone ?? 0) > 2 && (underWay()?.bytes ?? 0) > 0)).toBe(true)
+    const underWay = (): MoveProgress['take'] | undefined =>
+      cluster.peer(newcomer).ringPeer?.moves.progress.take
+    expect(
+      await cluster.runUntil(
+        () => (underWay()?.partitionsDone ?? 0) > 2 && (underWay()?.bytes ?? 0) > 0
+      )
+    ).toBe(true)
     expect(underWay()?.partitionsDone).toBeLessThan(underWay()?.partitions ?? 0)
     expect(cluster.peer(newcomer).ringPeer?.status).toBe('joining')
     await comesToRest(cluster)
@@ -196,7 +218,8 @@ test('the marker of a settled ring is removed after a ring change, even if the d
   cluster.partition([ada], [ben, cyd, dee])
   let failed = 0
   storage.onAsked = asked => {
-    if (asked.kind !== 'write' || asked.batch.length > 1 || asked.batch[0]?.key !== settledRingKey) return
+    if (asked.kind !== 'write' || asked.batch.length > 1 || asked.batch[0]?.key !== settledRingKey)
+      return
     storage.failuresLeft = 1
     failed += 1
   }

@@ -69,7 +69,8 @@ describe('a joining peer', () => {
     }
     await cluster.settle()
     await cluster.run(1000)
-    for (const key of keys) expect((await cluster.get(dee, key, { quorum: 3 })).values).toEqual([`new ${key}`])
+    for (const key of keys)
+      expect((await cluster.get(dee, key, { quorum: 3 })).values).toEqual([`new ${key}`])
     await cluster.run(1000)
     expect(divergences(cluster, keys)).toEqual([])
   })
@@ -95,7 +96,10 @@ describe('a joining peer', () => {
     cluster.heal()
     expect(await cluster.settle()).toBe(true)
     await cluster.run(1000)
-    expect((await cluster.get(ben, 'k', { quorum: 3 })).values).toEqual(['of the cluster', 'of the newcomer'])
+    expect((await cluster.get(ben, 'k', { quorum: 3 })).values).toEqual([
+      'of the cluster',
+      'of the newcomer'
+    ])
     await cluster.run(1000)
     expect(divergences(cluster, ['k'])).toEqual([])
   })
@@ -109,7 +113,9 @@ describe('a ring change', () => {
     const old = [ada, ben, cyd]
     for (const peer of old) cluster.peer(peer).storage.slowness = 100
     cluster.add()
-    await cluster.runUntil(() => old.every(peer => cluster.peer(peer).ringPeer?.ring().members.length === 4))
+    await cluster.runUntil(() =>
+      old.every(peer => cluster.peer(peer).ringPeer?.ring().members.length === 4)
+    )
     for (const peer of old) cluster.crash(peer, 'kept')
     for (const peer of old) cluster.peer(peer).storage.slowness = 1
     for (const peer of old) cluster.start(peer)
@@ -130,7 +136,8 @@ describe('a leaving peer', () => {
     await cluster.run(1000)
     expect(cluster.keys(dee)).toEqual([])
     for (const key of keys) expect(holders(cluster, key)).toEqual([ada, ben, cyd])
-    for (const key of keys) expect((await cluster.get(ben, key)).values).toEqual([`value of ${key}`])
+    for (const key of keys)
+      expect((await cluster.get(ben, key)).values).toEqual([`value of ${key}`])
   })
 
   test('also hands off writes that it was about to store', async () => {
@@ -153,7 +160,8 @@ describe('a leaving peer', () => {
     const cluster = await clusterOf(3, { network: { lossPerMille: 300 } })
     cluster.peer(cyd).leave()
     await cluster.runUntil(() => cluster.departed.has(cyd))
-    for (const peer of [ada, ben]) expect(['leaving', 'left']).toContain(cluster.peer(peer).ringPeer?.view.get(cyd)?.status)
+    for (const peer of [ada, ben])
+      expect(['leaving', 'left']).toContain(cluster.peer(peer).ringPeer?.view.get(cyd)?.status)
   })
 
   test.each(['before', 'while'])(
@@ -205,7 +213,9 @@ describe('a leaving peer', () => {
     cluster.crash(ben)
     await cluster.run(10_000)
     cluster.peer(ada).leave()
-    expect(await cluster.runUntil(() => cluster.peer(ada).ringPeer?.view.get(ben)?.status === 'evicted')).toBe(true)
+    expect(
+      await cluster.runUntil(() => cluster.peer(ada).ringPeer?.view.get(ben)?.status === 'evicted')
+    ).toBe(true)
     await cluster.run(30_000)
     expect(cluster.departed.has(ada)).toBe(false)
     cluster.start(ben)
@@ -267,18 +277,28 @@ describe('member views', () => {
   })
 
   test('a tab that vanished is evicted, its keys get new owners, and it is back when it returns', async () => {
-    const cluster = await clusterOf(4, { evictAfterMs: 60_000, profile: index => ({ durable: index !== 3 }) })
+    const cluster = await clusterOf(4, {
+      evictAfterMs: 60_000,
+      profile: index => ({ durable: index !== 3 })
+    })
     for (const key of keys) await cluster.put(ada, key, `value of ${key}`, { quorum: 3 })
     cluster.crash(dee)
-    expect(await cluster.runUntil(() => cluster.peer(ada).ringPeer?.view.get(dee)?.status === 'evicted', 300_000)).toBe(true)
+    expect(
+      await cluster.runUntil(
+        () => cluster.peer(ada).ringPeer?.view.get(dee)?.status === 'evicted',
+        300_000
+      )
+    ).toBe(true)
     await cluster.settle()
     await cluster.run(1000)
-    for (const key of keys) expect(holders(cluster, key)).toEqual(expect.arrayContaining([ada, ben, cyd]))
+    for (const key of keys)
+      expect(holders(cluster, key)).toEqual(expect.arrayContaining([ada, ben, cyd]))
     cluster.start(dee)
     expect(await cluster.settle()).toBe(true)
     await cluster.run(1000)
     expect(cluster.peer(ada).ringPeer?.view.get(dee)?.status).toBe('up')
-    for (const key of keys) expect((await cluster.get(dee, key, { quorum: 3 })).values).toEqual([`value of ${key}`])
+    for (const key of keys)
+      expect((await cluster.get(dee, key, { quorum: 3 })).values).toEqual([`value of ${key}`])
     expect(hintsLeft(cluster)).toBe(0)
   })
 })

@@ -1,4 +1,7 @@
-/** Counts what a change of the ring moves: the records that peers send each other for it, beside those that had to move. */
+/**
+ * Counts what a change of the ring moves: the records that peers send each other for it, beside
+ * those that had to move.
+ */
 import { decodeUtf8 } from '../../../src/core/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { recordHash } from '../../../src/core/versions/record-hash.ts'
@@ -12,7 +15,10 @@ export interface Movement {
   readonly sent: ReadonlyMap<PeerId, number>
   /** All of them, repairs included. */
   total(): number
-  /** The minimum number of records to send: the owners' copies that were missing or different when counting began. */
+  /**
+   * The minimum number of records to send: the owners' copies that were missing or different when
+   * counting began.
+   */
   least(): number
   /** Records sent for each that had to move. */
   ratio(): number
@@ -37,7 +43,9 @@ export function watchMovement(cluster: Cluster, keys: readonly string[]): Moveme
   const least = (): number => {
     const now = copies(cluster, keys)
     return keys.reduce((sum, key) => {
-      const moved = cluster.owners(key).filter(owner => now.get(`${owner} ${key}`) !== before.get(`${owner} ${key}`))
+      const moved = cluster
+        .owners(key)
+        .filter(owner => now.get(`${owner} ${key}`) !== before.get(`${owner} ${key}`))
       return sum + moved.length
     }, 0)
   }
@@ -55,7 +63,11 @@ function copies(cluster: Cluster, keys: readonly string[]): ReadonlyMap<string, 
 }
 
 /** A settled cluster in which each key has a value of its own. */
-export async function filledCluster(peers: number, keys: readonly string[], options: Omit<ClusterOptions, 'peers'> = {}): Promise<Cluster> {
+export async function filledCluster(
+  peers: number,
+  keys: readonly string[],
+  options: Omit<ClusterOptions, 'peers'> = {}
+): Promise<Cluster> {
   const cluster = await clusterOf(peers, { trace: false, ...options })
   await fill(cluster, ada, keys)
   await cluster.run(20_000)
@@ -70,7 +82,12 @@ export async function expectRest(cluster: Cluster, keys: readonly string[]): Pro
 }
 
 /** Puts a value of its own under each key, many at a time. */
-export async function fill(cluster: Cluster, writer: PeerId, keys: readonly string[], quorum = 3): Promise<void> {
+export async function fill(
+  cluster: Cluster,
+  writer: PeerId,
+  keys: readonly string[],
+  quorum = 3
+): Promise<void> {
   let open = 0
   for (const key of keys) {
     open += 1

@@ -5,9 +5,13 @@ import type { Peer } from '../../../src/store/api/peer.ts'
 import { ada, addTab, clusterOf, cutOff } from '../../setup/cast.ts'
 import { guardedCluster } from './authority.ts'
 
-async function listed(peer: Peer, options?: Parameters<Peer['keys']>[0]): Promise<readonly string[]> {
+async function listed(
+  peer: Peer,
+  options?: Parameters<Peer['keys']>[0]
+): Promise<readonly string[]> {
   const found: string[] = []
-  for await (const { text, bytes, deleted } of peer.keys(options)) found.push(`${text} ${deleted ? 'deleted' : bytes}`)
+  for await (const { text, bytes, deleted } of peer.keys(options))
+    found.push(`${text} ${deleted ? 'deleted' : bytes}`)
   return found
 }
 
@@ -18,7 +22,10 @@ function eventsOf(peer: Peer): readonly string[] {
   return events
 }
 
-const owed = async (peer: Peer) => [peer.status().keys, peer.status().hints.map(({ target, count }) => [target, count])]
+const owed = async (peer: Peer) => [
+  peer.status().keys,
+  peer.status().hints.map(({ target, count }) => [target, count])
+]
 
 test('a device that owns keys lists its offline writes among them, in order and page by page, also after a reload', async () => {
   const cluster = await clusterOf(1)
@@ -35,7 +42,9 @@ test('a device that owns keys lists its offline writes among them, in order and 
     await cluster.run(1000)
     const all = ['k:a 1', 'k:b 6', 'k:c 1', 'k:d deleted', 'k:e 3', 'k:f 1']
     expect(await cluster.ask(tab, peer => listed(peer, { prefix: 'k:' }))).toEqual(all)
-    expect(await cluster.ask(tab, peer => listed(peer, { after: 'k:a', limit: 2 }))).toEqual(all.slice(1, 3))
+    expect(await cluster.ask(tab, peer => listed(peer, { after: 'k:a', limit: 2 }))).toEqual(
+      all.slice(1, 3)
+    )
     expect(await cluster.ask(tab, owed)).toEqual([7, [[ada, 6]]])
   }
   cluster.heal()
@@ -47,8 +56,15 @@ describe("a client's write", () => {
   async function begin() {
     const cluster = await guardedCluster(1)
     const rights = { write: true }
-    const client = await cluster.client(() => ({ grants: [{ prefix: 'own', read: true, ...rights }] }))
-    return { cluster, client, rights, events: await cluster.ask(client, async peer => eventsOf(peer)) }
+    const client = await cluster.client(() => ({
+      grants: [{ prefix: 'own', read: true, ...rights }]
+    }))
+    return {
+      cluster,
+      client,
+      rights,
+      events: await cluster.ask(client, async peer => eventsOf(peer))
+    }
   }
 
   test('is owed to the server from the moment that its call resolves offline, until it is delivered', async () => {
@@ -59,11 +75,21 @@ describe("a client's write", () => {
     await cluster.ask(client, peer => peer.put('own:a', null, 'x'))
     expect(events).toEqual(['key:changed own:a', 'hint:stored own:a'])
     await cluster.ask(client, peer => peer.update('own:a', () => 'more'))
-    expect([await cluster.ask(client, listed), await cluster.ask(client, owed)]).toEqual([['own:a 4'], [1, [[ada, 1]]]])
+    expect([await cluster.ask(client, listed), await cluster.ask(client, owed)]).toEqual([
+      ['own:a 4'],
+      [1, [[ada, 1]]]
+    ])
     cluster.heal()
     await cluster.run(10_000)
-    expect(events.slice(2)).toEqual(['key:changed own:a', 'key:changed own:a', 'hint:delivered own:a'])
-    expect([await cluster.ask(client, listed), await cluster.ask(client, owed)]).toEqual([[], [0, []]])
+    expect(events.slice(2)).toEqual([
+      'key:changed own:a',
+      'key:changed own:a',
+      'hint:delivered own:a'
+    ])
+    expect([await cluster.ask(client, listed), await cluster.ask(client, owed)]).toEqual([
+      [],
+      [0, []]
+    ])
   })
 
   test('is not called delivered when the server refuses it', async () => {
@@ -75,6 +101,9 @@ describe("a client's write", () => {
     cluster.heal()
     await cluster.run(10_000)
     expect(events).toEqual(['key:changed own:a', 'hint:stored own:a', 'key:changed own:a'])
-    expect([await cluster.ask(client, listed), await cluster.ask(client, owed)]).toEqual([[], [0, []]])
+    expect([await cluster.ask(client, listed), await cluster.ask(client, owed)]).toEqual([
+      [],
+      [0, []]
+    ])
   })
 })

@@ -1,10 +1,17 @@
-/** Offline, a device shows a list as it last saw it. It shows an empty list only if it knows that the list is empty. */
+/**
+ * Offline, a device shows a list as it last saw it. It shows an empty list only if it knows that
+ * the list is empty.
+ */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { simulateCluster, type Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { ada, addTab, clusterOf, cutOff, cyd } from '../../setup/cast.ts'
 
-async function itemsAt(cluster: Cluster, at: PeerId, list = 'list'): Promise<readonly (string | undefined)[]> {
+async function itemsAt(
+  cluster: Cluster,
+  at: PeerId,
+  list = 'list'
+): Promise<readonly (string | undefined)[]> {
   const { entries } = await cluster.ask(at, peer => peer.range(list))
   return entries.map(({ itemText }) => itemText)
 }
@@ -46,7 +53,8 @@ describe('offline', () => {
   test('an owner with a stale replica shows what it has read from the others', async () => {
     const cluster = await clusterOf(2)
     const tab = await addTab(cluster, 1)
-    cluster.withholds = ({ to, message }) => to === tab && (message.type === 'replicate' || message.type === 'handoff')
+    cluster.withholds = ({ to, message }) =>
+      to === tab && (message.type === 'replicate' || message.type === 'handoff')
     await add(cluster, ada, 'a')
     await cluster.put(ada, 'key', 'v')
     await itemsAt(cluster, tab)
@@ -78,7 +86,9 @@ test('while an owner is away, a short page costs few disk reads, however many hi
   for (let item = 100; item < 300; item++) await add(cluster, ada, `${item}`)
   let reads = 0
   cluster.peer(ada).storage.onAsked = ({ kind }) => void (reads += Number(kind === 'read'))
-  const { entries } = await cluster.ask(ada, peer => peer.range('list', { limit: 2, reverse: true }))
+  const { entries } = await cluster.ask(ada, peer =>
+    peer.range('list', { limit: 2, reverse: true })
+  )
   expect(entries.map(({ itemText }) => itemText)).toEqual(['299', '298'])
   expect(reads).toBeLessThan(20)
 })

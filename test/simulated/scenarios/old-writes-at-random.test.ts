@@ -1,6 +1,7 @@
 /**
- * Random histories of one busy key, which are far longer than the list of writes that a key remembers. Devices edit it online and offline,
- * vanish before an acknowledgement, and have their folders copied. In the end the key is deleted, and they all come back.
+ * Random histories of one busy key, which are far longer than the list of writes that a key
+ * remembers. Devices edit it online and offline, vanish before an acknowledgement, and have their
+ * folders copied. In the end the key is deleted, and they all come back.
  */
 import { expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'

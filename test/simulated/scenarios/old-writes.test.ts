@@ -1,6 +1,6 @@
 /**
- * A device sends a write long after the owners have replaced or deleted it. Either it had missed the acknowledgement, or its folder was
- * restored from a copy that has the write as unsent.
+ * A device sends a write long after the owners have replaced or deleted it. Either it had missed
+ * the acknowledgement, or its folder was restored from a copy that has the write as unsent.
  */
 import { describe, expect, test } from 'vitest'
 import { supersededWritesMax, valueBytesMax } from '../../../src/core/limits.ts'
@@ -29,7 +29,8 @@ const endings: Readonly<Record<string, (scene: Scene) => Promise<readonly string
   },
   'deleted and reaped': async ({ cluster, device }) => {
     await cluster.ask(ada, peer => peer.delete(key, null, { force: true }))
-    if (cluster.peer(ada).ringPeer?.view.get(device) !== undefined) await cluster.ask(ada, peer => peer.evict(device, { force: true }))
+    if (cluster.peer(ada).ringPeer?.view.get(device) !== undefined)
+      await cluster.ask(ada, peer => peer.evict(device, { force: true }))
     expect(await cluster.runUntil(() => !cluster.keys(ada).includes(key), 900_000)).toBe(true)
     return []
   }
@@ -64,46 +65,50 @@ async function reload({ cluster, device }: Scene): Promise<void> {
 async function expectEverywhere(scene: Scene, values: readonly string[]): Promise<void> {
   await deliver(scene)
   await scene.cluster.run(5000)
-  for (const peer of [ada, scene.device]) expect(await texts(scene.cluster, peer, key)).toEqual(values)
+  for (const peer of [ada, scene.device])
+    expect(await texts(scene.cluster, peer, key)).toEqual(values)
 }
 
 describe.each(Object.entries(kinds))('%s', (_kind, kind) => {
   const begin = () => kind({ tombstoneGraceMs: 60_000, trace: false })
 
-  describe.each(Object.entries(endings))('does not bring back a value that was %s', (_ending, end) => {
-    test('if it was closed before the acknowledgement, and others wrote on', async () => {
-      const scene = await begin()
-      const { cluster, device } = scene
-      loseReplies(scene)
-      await cluster.ask(device, peer => peer.put(key, null, 'old'))
-      expect(cluster.copyValues(ada, key)).toEqual(['old'])
-      cluster.crash(device)
-      await edit(cluster, ada, key, many)
-      const values = await end(scene)
-      await restartServer(scene)
-      await cluster.restart(device)
-      await expectEverywhere(scene, values)
-    })
+  describe.each(Object.entries(endings))(
+    'does not bring back a value that was %s',
+    (_ending, end) => {
+      test('if it was closed before the acknowledgement, and others wrote on', async () => {
+        const scene = await begin()
+        const { cluster, device } = scene
+        loseReplies(scene)
+        await cluster.ask(device, peer => peer.put(key, null, 'old'))
+        expect(cluster.copyValues(ada, key)).toEqual(['old'])
+        cluster.crash(device)
+        await edit(cluster, ada, key, many)
+        const values = await end(scene)
+        await restartServer(scene)
+        await cluster.restart(device)
+        await expectEverywhere(scene, values)
+      })
 
-    test('from a copy of its folder, after many offline edits, reloads and online edits', async () => {
-      const scene = await begin()
-      const { cluster, device } = scene
-      await goOffline(scene)
-      await edit(cluster, device, key, 3)
-      const restore = copyFolder(scene)
-      for (let run = 0; run < 4; run++) {
+      test('from a copy of its folder, after many offline edits, reloads and online edits', async () => {
+        const scene = await begin()
+        const { cluster, device } = scene
+        await goOffline(scene)
+        await edit(cluster, device, key, 3)
+        const restore = copyFolder(scene)
+        for (let run = 0; run < 4; run++) {
+          await edit(cluster, device, key, many)
+          await reload(scene)
+        }
+        await deliver(scene)
         await edit(cluster, device, key, many)
-        await reload(scene)
-      }
-      await deliver(scene)
-      await edit(cluster, device, key, many)
-      await cluster.stop(device)
-      const values = await end(scene)
-      await restartServer(scene)
-      await restore()
-      await expectEverywhere(scene, values)
-    })
-  })
+        await cluster.stop(device)
+        const values = await end(scene)
+        await restartServer(scene)
+        await restore()
+        await expectEverywhere(scene, values)
+      })
+    }
+  )
 
   test('brings nothing back if it crashed before it had stored the acknowledgement of its last write but one', async () => {
     const scene = await begin()

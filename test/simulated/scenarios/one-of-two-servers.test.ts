@@ -11,8 +11,15 @@ test('the other server answers for empty lists and new keys, and no call waits f
   const beganMs = cluster.time.nowMs
   await cluster.ask(tab, async peer => {
     expect(await peer.range('comments')).toMatchObject({ entries: [], from: 'owners' })
-    expect(await peer.update('likes', () => '1')).toMatchObject({ durable: true, acknowledged: [ada] })
+    expect(await peer.update('likes', () => '1')).toMatchObject({
+      durable: true,
+      acknowledged: [ada]
+    })
   })
   expect(cluster.time.nowMs - beganMs).toBeLessThan(500)
-  await cluster.ask(tab, peer => expect(peer.put('firm', null, 'x', { w: 2 })).rejects.toMatchObject({ code: 'ERR_WRITE_QUORUM' }))
+  await cluster.ask(tab, peer =>
+    expect(peer.put('firm', null, 'x', { w: 2 })).rejects.toMatchObject({
+      code: 'ERR_WRITE_QUORUM'
+    })
+  )
 })

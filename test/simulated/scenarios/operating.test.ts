@@ -15,15 +15,21 @@ import { guardedCluster } from './authority.ts'
 import { ada, addTab, ben, clusterOf, cutOff, eve } from '../../setup/cast.ts'
 
 const { signal } = new AbortController()
-const keysOf = (count: number): readonly string[] => Array.from({ length: count }, (_, index) => `key-${index}`)
-const top = (cluster: Cluster, timeoutMs = 60_000) => cluster.ask(ada, peer => ringTools(peer).top({ limit: 2, timeoutMs }, signal))
+const keysOf = (count: number): readonly string[] =>
+  Array.from({ length: count }, (_, index) => `key-${index}`)
+const top = (cluster: Cluster, timeoutMs = 60_000) =>
+  cluster.ask(ada, peer => ringTools(peer).top({ limit: 2, timeoutMs }, signal))
 
 describe('top', () => {
   test('finds keys that the asked peer does not own, and counts each request once', async () => {
     const cluster = await clusterOf(5)
     const [hot = '', torn = ''] = keysOf(100).filter(key => !cluster.owners(key).includes(ada))
     for (const at of cluster.peers) {
-      await cluster.ask(at, async peer => [await peer.update(hot, () => 'x', { w: 3 }), await peer.range('chat'), await peer.get(hot)])
+      await cluster.ask(at, async peer => [
+        await peer.update(hot, () => 'x', { w: 3 }),
+        await peer.range('chat'),
+        await peer.get(hot)
+      ])
       if (at !== ada) await cluster.put(at, torn, 'value', { quorum: 3 })
     }
     expect(await top(cluster)).toMatchObject({
@@ -49,25 +55,41 @@ describe('top', () => {
   test('reads every page of keys, or says that the time was too short', async () => {
     const cluster = await clusterOf(1)
     await cluster.ask(ada, peer =>
-      Promise.all([...keysOf(1100).map(key => peer.put(key, null, '')), peer.put('last', null, new Uint8Array(500_000))])
+      Promise.all([
+        ...keysOf(1100).map(key => peer.put(key, null, '')),
+        peer.put('last', null, new Uint8Array(500_000))
+      ])
     )
-    expect(await top(cluster)).toMatchObject({ copies: 1101, largest: [{ key: 'last', bytes: 500_000 }] })
+    expect(await top(cluster)).toMatchObject({
+      copies: 1101,
+      largest: [{ key: 'last', bytes: 500_000 }]
+    })
     expect(await top(cluster, 0)).toMatchObject({ partitionsCovered: 0, unfinished: [ada] })
   })
 
   test('is not served to a client, even for keys that it may read', async () => {
     const cluster = await guardedCluster()
     const client = await cluster.client({ grants: [{ prefix: 'k', read: true }] })
-    const asked = cluster.ask(client, peer => ringTools(peer).top({ limit: 1, timeoutMs: 1000 }, signal))
+    const asked = cluster.ask(client, peer =>
+      ringTools(peer).top({ limit: 1, timeoutMs: 1000 }, signal)
+    )
     await expect(asked).rejects.toMatchObject({ code: 'ERR_FORBIDDEN' })
-    const scan = { type: 'inspect', id: 1, task: 'scan', after: new Uint8Array(), owners: [], partitions: [] } as const
+    const scan = {
+      type: 'inspect',
+      id: 1,
+      task: 'scan',
+      after: new Uint8Array(),
+      owners: [],
+      partitions: []
+    } as const
     expect(await cluster.raw(client, ada, scan)).toEqual([])
     expect(await cluster.raw(ben, ada, scan)).toMatchObject([{ type: 'inspected', status: 'ok' }])
   })
 
   test('keeps a hot key among many rare ones in bounded memory', () => {
     const hot = new HotKeys()
-    for (let index = 0; index < 20 * hotKeysMax; index++) hot.count(0, encodeUtf8(index % 128 === 127 ? 'hot' : `${index}`), 'reads')
+    for (let index = 0; index < 20 * hotKeysMax; index++)
+      hot.count(0, encodeUtf8(index % 128 === 127 ? 'hot' : `${index}`), 'reads')
     const rates = hot.rates(0).toSorted((a, b) => b.reads - a.reads)
     expect(rates.length).toBeLessThanOrEqual(hotKeysMax)
     expect(rates[0]?.reads).toBeGreaterThanOrEqual((20 * hotKeysMax) / 128 - 20)
@@ -86,9 +108,14 @@ describe('repair', () => {
   /** Ben holds old versions. Nobody has a hint for it, and background comparisons are lost. */
   async function withStaleOwner(): Promise<Cluster> {
     const cluster = await clusterOf(3, { partitions: 64 })
-    const writeAll = (value: string) => cluster.ask(ada, peer => Promise.all(keys.map(key => peer.update(key, () => value, { w: 3 }))))
+    const writeAll = (value: string) =>
+      cluster.ask(ada, peer =>
+        Promise.all(keys.map(key => peer.update(key, () => value, { w: 3 })))
+      )
     await writeAll('old')
-    const rows = [prefixes.row, prefixes.index].flatMap(prefix => cluster.peer(ben).storage.rows(prefix))
+    const rows = [prefixes.row, prefixes.index].flatMap(prefix =>
+      cluster.peer(ben).storage.rows(prefix)
+    )
     await writeAll('new')
     cluster.crash(ben)
     for (const row of rows) cluster.peer(ben).storage.tamper({ type: 'put', ...row })
@@ -100,11 +127,19 @@ describe('repair', () => {
 
   test('has stored the chosen range when it ends, and nothing outside it', async () => {
     const cluster = await withStaleOwner()
-    const chosen = await cluster.ask(ada, async peer => keys.filter(key => peer.place(key).partition >= 20))
-    expect(await repair(cluster, 20, 63)).toMatchObject({ compared: 44, incomplete: 0, unfinished: [] })
+    const chosen = await cluster.ask(ada, async peer =>
+      keys.filter(key => peer.place(key).partition >= 20)
+    )
+    expect(await repair(cluster, 20, 63)).toMatchObject({
+      compared: 44,
+      incomplete: 0,
+      unfinished: []
+    })
     expect(keys.filter(key => cluster.copyValues(ben, key).join() === 'new')).toEqual(chosen)
     expect(await repair(cluster, 20, 63)).toMatchObject({ copies: 0 })
-    expect((await repair(cluster, 0, 63))?.copies).toBeGreaterThanOrEqual(keys.length - chosen.length)
+    expect((await repair(cluster, 0, 63))?.copies).toBeGreaterThanOrEqual(
+      keys.length - chosen.length
+    )
   })
 
   test('names an owner whose disk is full or that is away, and can be aborted', async () => {
@@ -113,7 +148,9 @@ describe('repair', () => {
     expect(await repair(cluster, 0, 63)).toMatchObject({ incomplete: 64, unfinished: [ben] })
     cluster.crash(ben)
     expect(await repair(cluster, 0, 9)).toMatchObject({ incomplete: 10, unfinished: [ben] })
-    await expect(repair(cluster, 0, 9, AbortSignal.abort())).rejects.toMatchObject({ code: 'ERR_ABORTED' })
+    await expect(repair(cluster, 0, 9, AbortSignal.abort())).rejects.toMatchObject({
+      code: 'ERR_ABORTED'
+    })
   })
 })
 

@@ -1,13 +1,27 @@
-/** A device's writes on their way through its outbox: offline, on silent links, over reloads, and after the owners have lost them. */
+/**
+ * A device's writes on their way through its outbox: offline, on silent links, over reloads, and
+ * after the owners have lost them.
+ */
 import { describe, expect, test } from 'vitest'
 import { encodeUtf8 } from '../../../src/core/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
-import { contextActorsMax, outboxBytesMax, seenWritesMax, supersededWritesMax, valueBytesMax } from '../../../src/core/limits.ts'
+import {
+  contextActorsMax,
+  outboxBytesMax,
+  seenWritesMax,
+  supersededWritesMax,
+  valueBytesMax
+} from '../../../src/core/limits.ts'
 import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
 import type { Message } from '../../../src/protocol/wire/messages.ts'
 import type { ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
-import { counter, flag, record, text } from '../../../src/store/collections/data-types/data-types.ts'
+import {
+  counter,
+  flag,
+  record,
+  text
+} from '../../../src/store/collections/data-types/data-types.ts'
 import { json } from '../../../src/store/collections/json-codec.ts'
 import { isProvisional } from '../../../src/store/outbox/nobody.ts'
 import { storedOverlay } from '../../../src/store/outbox/stored-overlay.ts'
@@ -25,16 +39,25 @@ function stateOf({ cluster, device }: Scene): Promise<string> {
 }
 
 /** Virtual milliseconds that a call takes. */
-async function timeOf({ cluster, device }: Scene, call: (peer: Peer) => Promise<unknown>): Promise<number> {
+async function timeOf(
+  { cluster, device }: Scene,
+  call: (peer: Peer) => Promise<unknown>
+): Promise<number> {
   const sinceMs = cluster.time.nowMs
   await cluster.ask(device, call)
   return cluster.time.nowMs - sinceMs
 }
 
 /** Records the puts that the device forwards from now on. */
-function forwards({ cluster, device }: Scene): readonly Extract<Message, { type: 'forward-put' }>[] {
+function forwards({
+  cluster,
+  device
+}: Scene): readonly Extract<Message, { type: 'forward-put' }>[] {
   const sent: Extract<Message, { type: 'forward-put' }>[] = []
-  cluster.observer = { sent: (from, _to, message) => void (from === device && message.type === 'forward-put' && sent.push(message)) }
+  cluster.observer = {
+    sent: (from, _to, message) =>
+      void (from === device && message.type === 'forward-put' && sent.push(message))
+  }
   return sent
 }
 
@@ -45,7 +68,9 @@ describe.each(Object.entries(kinds))('%s', (_kind, begin) => {
     await cutOff(cluster, device)
     expect(await timeOf(scene, peer => counts(peer).put('new', 1))).toBeLessThan(50)
     expect(await timeOf(scene, peer => counts(peer).put('new', 2))).toBeLessThan(50)
-    await cluster.ask(device, peer => Promise.all(Array.from({ length: 20 }, (_, index) => counts(peer).put(`item-${index}`, 1))))
+    await cluster.ask(device, peer =>
+      Promise.all(Array.from({ length: 20 }, (_, index) => counts(peer).put(`item-${index}`, 1)))
+    )
     expect(await stateOf(scene)).toBe('waiting for the network')
     expect(await cluster.ask(device, peer => peer.outbox())).toHaveLength(21)
     await cluster.restart(device)
@@ -59,7 +84,11 @@ describe.each(Object.entries(kinds))('%s', (_kind, begin) => {
     const { cluster, device } = scene
     await cluster.ask(device, peer => counts(peer).put('old', 1))
     cluster.network.isolate(device, true)
-    const edits = (peer: Peer) => [peer.put('u:note', null, 'typed'), counts(peer).put('new', 7), counts(peer).delete('old')]
+    const edits = (peer: Peer) => [
+      peer.put('u:note', null, 'typed'),
+      counts(peer).put('new', 7),
+      counts(peer).delete('old')
+    ]
     await cluster.ask(device, async peer => void Promise.allSettled(edits(peer)))
     await cluster.run(100)
     cluster.crash(device, 'lost')
@@ -67,7 +96,9 @@ describe.each(Object.entries(kinds))('%s', (_kind, begin) => {
     await cluster.restart(device)
     await deliver(scene)
     expect(await texts(cluster, ada, 'u:note')).toEqual(['typed'])
-    expect((await cluster.ask(ada, peer => counts(peer).entries())).entries).toMatchObject([{ id: 'new', value: 7 }])
+    expect((await cluster.ask(ada, peer => counts(peer).entries())).entries).toMatchObject([
+      { id: 'new', value: 7 }
+    ])
   })
 
   test('replaces a value that it has never read by a put over a slow link, and leaves no draft behind', async () => {
@@ -84,9 +115,12 @@ describe.each(Object.entries(kinds))('%s', (_kind, begin) => {
   test('makes an edit just after a start to what the server has', async () => {
     const scene = await begin()
     const { cluster, device } = scene
-    for (const id of ['call', 'spam']) await cluster.ask(device, peer => tasks(peer).put(id, { title: 'one', done: false }))
+    for (const id of ['call', 'spam'])
+      await cluster.ask(device, peer => tasks(peer).put(id, { title: 'one', done: false }))
     await cluster.stop(device)
-    await cluster.ask(ada, peer => tasks(peer).update('call', task => task && { ...task, title: 'one two' }, { w: 1, r: 1 }))
+    await cluster.ask(ada, peer =>
+      tasks(peer).update('call', task => task && { ...task, title: 'one two' }, { w: 1, r: 1 })
+    )
     await cluster.ask(ada, peer => tasks(peer).delete('spam', { w: 1 }))
     cluster.partition([device], [ada])
     await cluster.restart(device)
@@ -108,43 +142,61 @@ describe.each(Object.entries(kinds))('%s', (_kind, begin) => {
     await cluster.ask(device, peer => counts(peer).put('n', 0))
     await cutOff(cluster, device)
     const add = (edit: number) =>
-      cluster.ask(device, peer => counts(peer).update('n', (n = 0) => n + 1, edit % 2 === 0 ? {} : { requestId: aRequest(edit) }))
+      cluster.ask(device, peer =>
+        counts(peer).update(
+          'n',
+          (n = 0) => n + 1,
+          edit % 2 === 0 ? {} : { requestId: aRequest(edit) }
+        )
+      )
     for (let edit = 0; edit < 50; edit++) {
       await add(edit)
       if (edit % 20 === 0) await cluster.restart(device)
     }
     await add(45)
-    expect(await cluster.ask(device, peer => peer.outbox())).toMatchObject([{ list: 'u', item: 'n', state: 'waiting' }])
+    expect(await cluster.ask(device, peer => peer.outbox())).toMatchObject([
+      { list: 'u', item: 'n', state: 'waiting' }
+    ])
     await deliver(scene)
     const { value, values } = await cluster.ask(ada, peer => counts(peer).get('n'))
     expect([value, values.length]).toEqual([50, 1])
   })
 
-  test.each(['online', 'offline'])('loses no edit that follows one that was made %s, and whose answer was lost', async made => {
-    const scene = await begin()
-    const { cluster, device } = scene
-    await cluster.ask(device, peer => peer.put('u:note', null, 'a'))
-    const { context } = await cluster.ask(device, peer => peer.get('u:note'))
-    if (made === 'offline') await cutOff(cluster, device)
-    cluster.withholds = ({ message }) => message.type === 'put-result' || message.type === 'replicate'
-    await cluster.ask(device, peer => peer.put('u:note', context, 'ab'))
-    cluster.heal()
-    expect(await cluster.runUntil(() => cluster.copyValues(ada, 'u:note')[0] === 'ab')).toBe(true)
-    cluster.partition([device], [ada])
-    cluster.withholds = () => false
-    await cluster.restart(device)
-    // More edits than a put can name.
-    for (const letter of 'cdefghijklmn') await cluster.ask(device, peer => peer.update('u:note', (_, [last]) => `${last?.text}${letter}`))
-    await deliver(scene)
-    expect(await texts(cluster, ada, 'u:note')).toEqual(['abcdefghijklmn'])
-  })
+  test.each(['online', 'offline'])(
+    'loses no edit that follows one that was made %s, and whose answer was lost',
+    async made => {
+      const scene = await begin()
+      const { cluster, device } = scene
+      await cluster.ask(device, peer => peer.put('u:note', null, 'a'))
+      const { context } = await cluster.ask(device, peer => peer.get('u:note'))
+      if (made === 'offline') await cutOff(cluster, device)
+      cluster.withholds = ({ message }) =>
+        message.type === 'put-result' || message.type === 'replicate'
+      await cluster.ask(device, peer => peer.put('u:note', context, 'ab'))
+      cluster.heal()
+      expect(await cluster.runUntil(() => cluster.copyValues(ada, 'u:note')[0] === 'ab')).toBe(true)
+      cluster.partition([device], [ada])
+      cluster.withholds = () => false
+      await cluster.restart(device)
+      // More edits than a put can name.
+      for (const letter of 'cdefghijklmn')
+        await cluster.ask(device, peer =>
+          peer.update('u:note', (_, [last]) => `${last?.text}${letter}`)
+        )
+      await deliver(scene)
+      expect(await texts(cluster, ada, 'u:note')).toEqual(['abcdefghijklmn'])
+    }
+  )
 
   test('counts an update once that is repeated offline, after a reload, under its request id', async () => {
     const scene = await begin()
     const { cluster, device } = scene
     await cluster.ask(device, peer => counts(peer).put('n', 10))
-    const add = (peer: Peer): Promise<unknown> => counts(peer).update('n', (n = 0) => n + 1, { requestId })
-    cluster.observer = { sent: (_from, _to, { type }) => (type === 'forward-put' ? loseReplies(scene) : undefined) }
+    const add = (peer: Peer): Promise<unknown> =>
+      counts(peer).update('n', (n = 0) => n + 1, { requestId })
+    cluster.observer = {
+      sent: (_from, _to, { type }) => (type === 'forward-put' ? loseReplies(scene) : undefined)
+    }
     await cluster.ask(device, add)
     cluster.observer = {}
     await cutOff(cluster, device)
@@ -160,11 +212,15 @@ describe.each(Object.entries(kinds))('%s', (_kind, begin) => {
     await cutOff(cluster, device)
     const sent = forwards(scene)
     const keys = ['u:at-once', 'u:after-reload', 'u:after-delivery', 'u:at-the-server']
-    const contexts = await cluster.ask(device, peer => Promise.all(keys.map(async key => (await peer.put(key, null, 'old')).context)))
-    for (let index = 0; index < 20; index++) await cluster.ask(device, peer => peer.put('u:many', null, `old ${index}`))
+    const contexts = await cluster.ask(device, peer =>
+      Promise.all(keys.map(async key => (await peer.put(key, null, 'old')).context))
+    )
+    for (let index = 0; index < 20; index++)
+      await cluster.ask(device, peer => peer.put('u:many', null, `old ${index}`))
     const many = await cluster.ask(device, peer => peer.get('u:many'))
     expect(many.texts).toHaveLength(20)
-    const replace = (peer: PeerId, index: number) => cluster.ask(peer, it => it.put(keys[index] ?? '', contexts[index], 'new'))
+    const replace = (peer: PeerId, index: number) =>
+      cluster.ask(peer, it => it.put(keys[index] ?? '', contexts[index], 'new'))
     await replace(device, 0)
     await cluster.restart(device)
     await replace(device, 1)
@@ -172,20 +228,29 @@ describe.each(Object.entries(kinds))('%s', (_kind, begin) => {
     await deliver(scene)
     await replace(device, 2)
     await replace(cluster.peer(device).ringPeer?.gate.isClient === true ? device : ada, 3)
-    for (const key of [...keys, 'u:many']) expect(await texts(cluster, ada, key), key).toEqual(['new'])
-    expect(sent.flatMap(({ seen }) => [...seen.context.vector.keys()]).filter(actor => isProvisional({ actor }))).toEqual([])
+    for (const key of [...keys, 'u:many'])
+      expect(await texts(cluster, ada, key), key).toEqual(['new'])
+    expect(
+      sent
+        .flatMap(({ seen }) => [...seen.context.vector.keys()])
+        .filter(actor => isProvisional({ actor }))
+    ).toEqual([])
   })
 
   test('keeps the date of an offline write, so that a later write wins over it', async () => {
     const scene = await begin()
     const { cluster, device } = scene
-    const titles = (peer: Peer) => peer.collection('u', { codec: json<string>(), merge: 'last-write-wins' })
+    const titles = (peer: Peer) =>
+      peer.collection('u', { codec: json<string>(), merge: 'last-write-wins' })
     await cutOff(cluster, device)
     await cluster.ask(device, peer => titles(peer).put('t', null, 'Monday'))
     await cluster.run(10_000)
     await cluster.ask(ada, peer => titles(peer).put('t', null, 'Tuesday', { w: 1 }))
     await deliver(scene)
-    expect(await cluster.ask(ada, peer => titles(peer).get('t'))).toMatchObject({ value: 'Tuesday', values: { length: 2 } })
+    expect(await cluster.ask(ada, peer => titles(peer).get('t'))).toMatchObject({
+      value: 'Tuesday',
+      values: { length: 2 }
+    })
   })
 
   test('gives its recent writes back to a server that was restored from a snapshot', async () => {
@@ -193,7 +258,8 @@ describe.each(Object.entries(kinds))('%s', (_kind, begin) => {
     const { cluster, device } = scene
     const { storage } = cluster.peer(ada)
     const snapshot = storage.snapshot()
-    for (let index = 0; index < 10; index++) await cluster.ask(device, peer => counts(peer).put(`note-${index}`, 1))
+    for (let index = 0; index < 10; index++)
+      await cluster.ask(device, peer => counts(peer).put(`note-${index}`, 1))
     await cluster.ask(device, peer => counts(peer).keys())
     await cluster.stop(device)
     cluster.crash(ada)
@@ -212,9 +278,12 @@ describe.each(Object.entries(kinds))('%s', (_kind, begin) => {
     const { storage, clock } = cluster.peer(ada)
     await cluster.ask(ada, peer => counts(peer).put('offer', 1))
     const snapshot = storage.snapshot()
-    await cluster.ask(device, peer => counts(peer).put('offer', 2, { expiresAt: clock.wallMs() + 5000 }))
+    await cluster.ask(device, peer =>
+      counts(peer).put('offer', 2, { expiresAt: clock.wallMs() + 5000 })
+    )
     await cluster.run(10_000)
-    const read = async (at: PeerId) => (await cluster.ask(at, peer => counts(peer).get('offer'))).value
+    const read = async (at: PeerId) =>
+      (await cluster.ask(at, peer => counts(peer).get('offer'))).value
     expect(await read(device)).toBeUndefined()
     await cluster.stop(device)
     cluster.crash(ada)
@@ -227,22 +296,26 @@ describe.each(Object.entries(kinds))('%s', (_kind, begin) => {
     expect([await read(ada), await read(device)]).toEqual([undefined, undefined])
   })
 
-  test.each(['acknowledged', 'unanswered'])('does not bring back an %s write that somebody deleted long ago', async fate => {
-    const scene = await begin({ tombstoneGraceMs: 60_000 })
-    const { cluster, device } = scene
-    if (fate === 'unanswered') loseReplies(scene)
-    await cluster.ask(device, peer => peer.put(['u', 'note'], null, 'old'))
-    cluster.crash(device, 'kept')
-    await cluster.ask(ada, peer => peer.delete(['u', 'note'], null, { force: true, w: 1 }))
-    if (cluster.peer(ada).ringPeer?.view.get(device) !== undefined) await cluster.ask(ada, peer => peer.evict(device, { force: true }))
-    expect(await cluster.runUntil(() => cluster.keys(ada).length === 0, 900_000)).toBe(true)
-    await cluster.restart(device)
-    await deliver(scene)
-    for (const peer of [device, ada, device]) {
-      await cluster.run(10_000)
-      expect((await cluster.ask(peer, it => it.range('u'))).entries).toEqual([])
+  test.each(['acknowledged', 'unanswered'])(
+    'does not bring back an %s write that somebody deleted long ago',
+    async fate => {
+      const scene = await begin({ tombstoneGraceMs: 60_000 })
+      const { cluster, device } = scene
+      if (fate === 'unanswered') loseReplies(scene)
+      await cluster.ask(device, peer => peer.put(['u', 'note'], null, 'old'))
+      cluster.crash(device, 'kept')
+      await cluster.ask(ada, peer => peer.delete(['u', 'note'], null, { force: true, w: 1 }))
+      if (cluster.peer(ada).ringPeer?.view.get(device) !== undefined)
+        await cluster.ask(ada, peer => peer.evict(device, { force: true }))
+      expect(await cluster.runUntil(() => cluster.keys(ada).length === 0, 900_000)).toBe(true)
+      await cluster.restart(device)
+      await deliver(scene)
+      for (const peer of [device, ada, device]) {
+        await cluster.run(10_000)
+        expect((await cluster.ask(peer, it => it.range('u'))).entries).toEqual([])
+      }
     }
-  })
+  )
 
   test('saves its unsent writes in a backup, which counts once beside their delivery', async () => {
     const scene = await begin()
@@ -273,7 +346,9 @@ describe.each(Object.entries(kinds))('%s', (_kind, begin) => {
     await deliver(scene)
     for (const key of keys.slice(1)) await edit(cluster, ada, key, many)
     await cluster.ask(ada, peer => peer.delete('u:reaped', null, { force: true }))
-    expect(await cluster.runUntil(() => !cluster.keys(ada).includes('u:reaped'), 900_000)).toBe(true)
+    expect(await cluster.runUntil(() => !cluster.keys(ada).includes('u:reaped'), 900_000)).toBe(
+      true
+    )
     await cluster.ask(ada, peer => peer.delete('u:deleted', null, { force: true }))
     await cluster.ask(ada, peer => peer.import(backup, { stale: 'skip' }))
     const found = []
@@ -295,7 +370,8 @@ describe.each(Object.entries(kinds))('%s', (_kind, begin) => {
     await cluster.ask(ada, peer => peer.import(oldest))
     await edit(cluster, device, 'u:note', 1)
     await deliver(scene)
-    for (const peer of [ada, device]) expect(await texts(cluster, peer, 'u:note')).toEqual(['edit 1'])
+    for (const peer of [ada, device])
+      expect(await texts(cluster, peer, 'u:note')).toEqual(['edit 1'])
   })
 
   test('outranks a backup of a write that had arrived unanswered by its next write', async () => {
@@ -334,11 +410,19 @@ describe.each(Object.entries(kinds))('%s', (_kind, begin) => {
     storage.isFull = true
     const failed = cluster.ask(device, peer => peer.update('u:note', () => 'no room'))
     await expect(failed).rejects.toMatchObject({ code: 'ERR_QUOTA', outcome: 'none' })
-    expect([await texts(cluster, device, 'u:note'), await stateOf(scene)]).toEqual([['saved'], 'refused'])
+    expect([await texts(cluster, device, 'u:note'), await stateOf(scene)]).toEqual([
+      ['saved'],
+      'refused'
+    ])
     cluster.heal()
     await cluster.run(10_000)
-    expect(await cluster.ask(device, peer => peer.put('u:other', null, 'sent'))).toMatchObject({ durable: true })
-    expect([cluster.copyValues(ada, 'u:note'), await stateOf(scene)]).toEqual([['saved'], 'on the server'])
+    expect(await cluster.ask(device, peer => peer.put('u:other', null, 'sent'))).toMatchObject({
+      durable: true
+    })
+    expect([cluster.copyValues(ada, 'u:note'), await stateOf(scene)]).toEqual([
+      ['saved'],
+      'on the server'
+    ])
   })
 })
 
@@ -358,7 +442,8 @@ test('an acknowledged write stays in view while the replicas that answer lack it
 test('a write whose answer is lost keeps its one dot while a server can be reached', async () => {
   const cluster = await clusterOf(1)
   const device = await addTab(cluster, 1)
-  cluster.withholds = ({ to, message }) => to === device && ['put-result', 'replicate', 'handoff'].includes(message.type)
+  cluster.withholds = ({ to, message }) =>
+    to === device && ['put-result', 'replicate', 'handoff'].includes(message.type)
   await cluster.ask(device, peer => peer.put('u:note', null, 'once'))
   await cluster.run(20_000)
   cluster.withholds = () => false
@@ -375,20 +460,26 @@ test('typing is not slowed by round trips: the edits that wait share one put', a
     Promise.all(Array.from({ length: 20 }, () => counts(peer).update('n', (n = 0) => n + 1)))
   )
   expect(results.every(({ durable }) => durable)).toBe(true)
-  expect([sent.length, (await cluster.ask(ada, peer => counts(peer).get('n'))).value]).toEqual([2, 20])
+  expect([sent.length, (await cluster.ask(ada, peer => counts(peer).get('n'))).value]).toEqual([
+    2, 20
+  ])
 })
 
 test('a write that only tabs have is on the server when a server is found to have it, and is not sent twice', async () => {
   const cluster = await clusterOf(1)
   const [device, other] = [await addTab(cluster, 1), await addTab(cluster, 1)]
   await cutOff(cluster, ada)
-  expect(await cluster.ask(device, peer => peer.put('note', null, 'first'))).toMatchObject({ durable: false, acknowledged: { length: 2 } })
+  expect(await cluster.ask(device, peer => peer.put('note', null, 'first'))).toMatchObject({
+    durable: false,
+    acknowledged: { length: 2 }
+  })
   await cluster.restart(device)
   await cluster.run(5000)
   expect(await cluster.ask(device, peer => peer.outbox())).toMatchObject([{ state: 'held' }])
   expect(await stateOf({ cluster, device })).toBe('waiting for the network')
   // More writes than a record names, so an owner would not know a repetition.
-  for (let index = 0; index < 40; index++) await cluster.ask(other, peer => peer.update('note', () => `later ${index}`))
+  for (let index = 0; index < 40; index++)
+    await cluster.ask(other, peer => peer.update('note', () => `later ${index}`))
   await deliver({ cluster, device })
   await cluster.settle()
   expect(cluster.copyValues(ada, 'note')).toEqual(['later 39'])
@@ -401,35 +492,59 @@ test('tabs without a server deliver their offline writes to each other', async (
   expect(hintsLeft(cluster)).toBe(0)
   cluster.heal()
   await cluster.run(10_000)
-  expect([cluster.copyValues(ben, 'note'), await cluster.ask(ada, peer => peer.outbox())]).toEqual([['offline'], []])
+  expect([cluster.copyValues(ben, 'note'), await cluster.ask(ada, peer => peer.outbox())]).toEqual([
+    ['offline'],
+    []
+  ])
   expect(await stateOf({ cluster, device: ada })).toBe('saved here')
 })
 
 test('a device that is the whole cluster writes to its replica alone', async () => {
   const cluster = await clusterOf(1, { profile: () => ({ durable: false }) })
   await cluster.ask(ada, peer => peer.put('note', null, 'mine'))
-  expect([cluster.copyValues(ada, 'note'), cluster.peer(ada).storage.rows(prefixes.outbox)]).toEqual([['mine'], []])
+  expect([
+    cluster.copyValues(ada, 'note'),
+    cluster.peer(ada).storage.rows(prefixes.outbox)
+  ]).toEqual([['mine'], []])
 })
 
-test('a full outbox says what an application can do, and takes writes again when it has been sent', long, async () => {
-  const scene = await (kinds['a client'] as () => Promise<Scene>)()
-  const { cluster, device } = scene
-  await cutOff(cluster, device)
-  const put = (index: number) => cluster.ask(device, peer => peer.put(`u:${index}`, null, new Uint8Array(valueBytesMax - 10)))
-  const room = outboxBytesMax / valueBytesMax
-  for (let index = 0; index < room; index++) await put(index)
-  const message: unknown = expect.stringMatching(/outbox of this device is full.*go online.*peer\.outbox\(\)/)
-  await expect(put(room)).rejects.toMatchObject({ code: 'ERR_HINTS_FULL', outcome: 'none', message })
-  cluster.heal()
-  await cluster.run(30_000)
-  expect(await put(room)).toMatchObject({ durable: true })
-})
+test(
+  'a full outbox says what an application can do, and takes writes again when it has been sent',
+  long,
+  async () => {
+    const scene = await (kinds['a client'] as () => Promise<Scene>)()
+    const { cluster, device } = scene
+    await cutOff(cluster, device)
+    const put = (index: number) =>
+      cluster.ask(device, peer => peer.put(`u:${index}`, null, new Uint8Array(valueBytesMax - 10)))
+    const room = outboxBytesMax / valueBytesMax
+    for (let index = 0; index < room; index++) await put(index)
+    const message: unknown = expect.stringMatching(
+      /outbox of this device is full.*go online.*peer\.outbox\(\)/
+    )
+    await expect(put(room)).rejects.toMatchObject({
+      code: 'ERR_HINTS_FULL',
+      outcome: 'none',
+      message
+    })
+    cluster.heal()
+    await cluster.run(30_000)
+    expect(await put(room)).toMatchObject({ durable: true })
+  }
+)
 
 test('edits wait no longer for the owners once their list has become current', async () => {
   const cluster = await guardedCluster(1)
   const device = await cluster.client(own('u'))
   cluster.withholds = ({ message }) => message.type === 'fetched'
-  await cluster.ask(device, async peer => void Promise.allSettled([counts(peer).put('n', 1), counts(peer).update('n', (n = 0) => n + 1)]))
+  await cluster.ask(
+    device,
+    async peer =>
+      void Promise.allSettled([
+        counts(peer).put('n', 1),
+        counts(peer).update('n', (n = 0) => n + 1)
+      ])
+  )
   await cluster.run(100)
   await cluster.ask(device, async peer =>
     counts(peer)
@@ -451,7 +566,9 @@ test('a write that was repeated a moment ago stays in the view, although the own
   // Only ada gets the write, and her first answer is lost. Only the others answer reads.
   cluster.withholds = ({ to, message: { type } }, from) => {
     if (from !== ada) return to !== ada && type === 'forward-put'
-    return type === 'put-result' ? ++results === 1 : type === 'fetched' || (to !== ada && to !== device && !/^p[io]ng$/.test(type))
+    return type === 'put-result'
+      ? ++results === 1
+      : type === 'fetched' || (to !== ada && to !== device && !/^p[io]ng$/.test(type))
   }
   await cluster.ask(device, peer => peer.put('u:k', null, 'mine'))
   expect(await cluster.runUntil(() => results > 1)).toBe(true)
@@ -466,7 +583,8 @@ test('a repeated write is sent again if its only server has lost it before the d
   const { storage } = cluster.peer(ada)
   const snapshot = storage.snapshot()
   let results = 0
-  cluster.withholds = ({ message: { type } }) => (type === 'put-result' ? ++results === 1 : type === 'fetched')
+  cluster.withholds = ({ message: { type } }) =>
+    type === 'put-result' ? ++results === 1 : type === 'fetched'
   await cluster.ask(device, peer => peer.put('u:k', null, 'mine'))
   expect(await cluster.runUntil(() => results > 1)).toBe(true)
   await cluster.run(100)
@@ -475,7 +593,10 @@ test('a repeated write is sent again if its only server has lost it before the d
   cluster.withholds = () => false
   await cluster.restart(ada)
   await cluster.run(90_000)
-  expect([cluster.copyValues(ada, 'u:k'), await texts(cluster, device, 'u:k')]).toEqual([['mine'], ['mine']])
+  expect([cluster.copyValues(ada, 'u:k'), await texts(cluster, device, 'u:k')]).toEqual([
+    ['mine'],
+    ['mine']
+  ])
 })
 
 test('the value that a repeated write had replaced does not come back when that write turns out to be deleted', async () => {
@@ -492,27 +613,33 @@ test('the value that a repeated write had replaced does not come back when that 
   expect(await texts(cluster, device, 'u:k')).toEqual([])
 })
 
-test.each(['goes on', 'is reloaded'])('a repeated write stays on a page that %s, until a read tells what became of it', async page => {
-  const scene = await (kinds['a client'] as (options: ClusterOptions) => Promise<Scene>)({ tombstoneGraceMs: 60_000 })
-  const { cluster, device } = scene
-  let results = 0
-  cluster.withholds = ({ message: { type } }) => (type === 'put-result' ? ++results === 1 : type === 'fetched')
-  await cluster.ask(device, peer => peer.put('u:k', null, 'mine'))
-  await deliver(scene)
-  await cutOff(cluster, device)
-  cluster.withholds = () => false
-  await cluster.ask(ada, peer => peer.delete('u:k', null, { force: true }))
-  expect(await cluster.runUntil(() => cluster.copy(ada, 'u:k') === undefined, 600_000)).toBe(true)
-  if (page === 'is reloaded') await cluster.restart(device)
-  expect(await texts(cluster, device, 'u:k')).toEqual(['mine'])
-  const { storage } = cluster.peer(device)
-  const early = await cluster.ask(device, () => storedOverlay(storage))
-  expect(early.has(encodeUtf8('u:k'))).toBe(true)
-  cluster.heal()
-  expect(await cluster.runUntil(() => storage.rows(prefixes.outbox).length === 0)).toBe(true)
-  await cutOff(cluster, device)
-  expect([await texts(cluster, device, 'u:k'), cluster.copyValues(ada, 'u:k')]).toEqual([[], []])
-})
+test.each(['goes on', 'is reloaded'])(
+  'a repeated write stays on a page that %s, until a read tells what became of it',
+  async page => {
+    const scene = await (kinds['a client'] as (options: ClusterOptions) => Promise<Scene>)({
+      tombstoneGraceMs: 60_000
+    })
+    const { cluster, device } = scene
+    let results = 0
+    cluster.withholds = ({ message: { type } }) =>
+      type === 'put-result' ? ++results === 1 : type === 'fetched'
+    await cluster.ask(device, peer => peer.put('u:k', null, 'mine'))
+    await deliver(scene)
+    await cutOff(cluster, device)
+    cluster.withholds = () => false
+    await cluster.ask(ada, peer => peer.delete('u:k', null, { force: true }))
+    expect(await cluster.runUntil(() => cluster.copy(ada, 'u:k') === undefined, 600_000)).toBe(true)
+    if (page === 'is reloaded') await cluster.restart(device)
+    expect(await texts(cluster, device, 'u:k')).toEqual(['mine'])
+    const { storage } = cluster.peer(device)
+    const early = await cluster.ask(device, () => storedOverlay(storage))
+    expect(early.has(encodeUtf8('u:k'))).toBe(true)
+    cluster.heal()
+    expect(await cluster.runUntil(() => storage.rows(prefixes.outbox).length === 0)).toBe(true)
+    await cutOff(cluster, device)
+    expect([await texts(cluster, device, 'u:k'), cluster.copyValues(ada, 'u:k')]).toEqual([[], []])
+  }
+)
 
 test('an old write that a screen shows without a kept copy can be deleted offline', async () => {
   const cluster = await clusterOf(1, { tombstoneGraceMs: 120_000 })
@@ -524,18 +651,28 @@ test('an old write that a screen shows without a kept copy can be deleted offlin
   await cluster.ask(device, async peer => {
     counts(peer)
       .live()
-      .subscribe(({ entries, isKnown }) => void (isKnown && shown.push(entries.map(({ value }) => value))))
+      .subscribe(
+        ({ entries, isKnown }) => void (isKnown && shown.push(entries.map(({ value }) => value)))
+      )
   })
   await cluster.run(120_000)
-  expect(await cluster.ask(device, peer => counts(peer).delete('n'))).toMatchObject({ existed: true })
+  expect(await cluster.ask(device, peer => counts(peer).delete('n'))).toMatchObject({
+    existed: true
+  })
   await deliver({ cluster, device })
-  expect([shown[0], shown.at(-1), (await cluster.ask(ada, peer => counts(peer).get('n'))).value]).toEqual([[7], [], undefined])
+  expect([
+    shown[0],
+    shown.at(-1),
+    (await cluster.ask(ada, peer => counts(peer).get('n'))).value
+  ]).toEqual([[7], [], undefined])
 })
 
 test('a put is taken although the value that it replaces does not arrive in time', async () => {
   const cluster = await guardedCluster(1)
   const notes = (peer: Peer) => peer.collection('u', { of: text() })
-  await cluster.ask(cluster.peers[0] as PeerId, peer => notes(peer).put('long', 'x'.repeat(100_000)))
+  await cluster.ask(cluster.peers[0] as PeerId, peer =>
+    notes(peer).put('long', 'x'.repeat(100_000))
+  )
   const device = await cluster.client(own('u'))
   cluster.withholds = ({ message }) => message.type === 'fetch' && message.from !== undefined
   expect(await cluster.code(device, peer => notes(peer).put('long', 'short'))).toBe('ok')

@@ -1,4 +1,7 @@
-/** Partition sums on disk across restarts, crashes and disk failures, and comparisons between peers that have loaded only these sums. */
+/**
+ * Partition sums on disk across restarts, crashes and disk failures, and comparisons between peers
+ * that have loaded only these sums.
+ */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { quietMs, sumOfRow, summedKey } from '../../../src/protocol/partition/partition-sums.ts'
@@ -30,7 +33,8 @@ function rowsOf(cluster: Cluster, peer: PeerId): { readonly sums: number; readon
 }
 
 async function converged(cluster: Cluster): Promise<boolean> {
-  for (let second = 0; second < 120 && divergences(cluster, keys).length > 0; second++) await cluster.run(1000)
+  for (let second = 0; second < 120 && divergences(cluster, keys).length > 0; second++)
+    await cluster.run(1000)
   return divergences(cluster, keys).length === 0
 }
 
@@ -64,7 +68,10 @@ describe('the sums on disk', () => {
     const cluster = await clusterOf(3)
     for (const key of keys) await cluster.put(ada, key, key, { quorum: 3 })
     await cluster.run(quietMs + 1000)
-    await cluster.put(ada, 'key-0', 'again', { quorum: 3, context: (await cluster.get(ada, 'key-0')).context })
+    await cluster.put(ada, 'key-0', 'again', {
+      quorum: 3,
+      context: (await cluster.get(ada, 'key-0')).context
+    })
     expect(rowsOf(cluster, ben).marks).toBe(1)
     cluster.crash(ben)
     const scans = indexScans(cluster, ben)
@@ -101,7 +108,9 @@ describe('the sums on disk', () => {
         cluster.crash(ben)
         cluster.start(ben)
       }
-      expect(await cluster.runUntil(() => storage.damagedKeys(prefixes.sum).length === 0, 600_000)).toBe(true)
+      expect(
+        await cluster.runUntil(() => storage.damagedKeys(prefixes.sum).length === 0, 600_000)
+      ).toBe(true)
       expect(wrongSums(cluster)).toEqual([])
       expect(rowsOf(cluster, ben).marks).toBe(0)
     }
@@ -138,7 +147,8 @@ describe('a disk that fails', () => {
     for (let failing = 0; failing < 24; failing++) {
       const cluster = await clusterOf(3)
       for (const [index, key] of keys.entries()) {
-        if (index === failing % keys.length) cluster.peer(ben).storage.failuresLeft = 1 + Math.floor(failing / keys.length) * 4
+        if (index === failing % keys.length)
+          cluster.peer(ben).storage.failuresLeft = 1 + Math.floor(failing / keys.length) * 4
         await cluster.put(ada, key, key, { quorum: 2 })
         expect(wrongSums(cluster)).toEqual([])
       }
@@ -152,8 +162,13 @@ describe('a disk that fails', () => {
 })
 
 describe('an exchange', () => {
-  /** A cluster in which ben has restarted, is missing earlier writes, and has loaded only its sums. */
-  async function behind(): Promise<{ readonly cluster: Cluster; readonly scans: { count: number } }> {
+  /**
+   * A cluster in which ben has restarted, is missing earlier writes, and has loaded only its sums.
+   */
+  async function behind(): Promise<{
+    readonly cluster: Cluster
+    readonly scans: { count: number }
+  }> {
     const cluster = await clusterOf(3)
     for (const key of keys.slice(0, 6)) await cluster.put(ada, key, key, { quorum: 3 })
     await cluster.run(quietMs + 1000)
@@ -183,9 +198,14 @@ describe('an exchange', () => {
     cluster.peer(ben).storage.slowness = 100
     for (let write = 0; write < 50; write++) {
       const startedAtMs = cluster.time.nowMs
-      expect((await cluster.put(ada, 'other', `${write}`, { context: (await cluster.get(ada, 'other')).context, quorum: 2 })).status).toBe(
-        'ok'
-      )
+      expect(
+        (
+          await cluster.put(ada, 'other', `${write}`, {
+            context: (await cluster.get(ada, 'other')).context,
+            quorum: 2
+          })
+        ).status
+      ).toBe('ok')
       expect(cluster.time.nowMs - startedAtMs).toBeLessThan(100)
       await cluster.run(1000)
     }

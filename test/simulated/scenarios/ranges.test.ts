@@ -9,16 +9,20 @@ import type { RangeOptions, RangeResult } from '../../../src/store/api/requests.
 import { long } from '../../setup/sample.ts'
 import { ada, addTab, ben, clusterOf, cyd, dee } from '../../setup/cast.ts'
 
-const numbered = (count: number): readonly string[] => Array.from({ length: count }, (_, index) => String(index).padStart(4, '0'))
+const numbered = (count: number): readonly string[] =>
+  Array.from({ length: count }, (_, index) => String(index).padStart(4, '0'))
 
 async function fill(cluster: Cluster, items: readonly string[], at: PeerId = ada): Promise<void> {
-  await cluster.ask(at, peer => Promise.all(items.map(item => peer.put(['list', item], null, `<${item}>`, { w: 2 }))))
+  await cluster.ask(at, peer =>
+    Promise.all(items.map(item => peer.put(['list', item], null, `<${item}>`, { w: 2 })))
+  )
 }
 
 const range = (cluster: Cluster, at: PeerId, options?: RangeOptions): Promise<RangeResult> =>
   cluster.ask(at, peer => peer.range('list', options))
 
-const itemsOf = ({ entries }: RangeResult): readonly (string | undefined)[] => entries.map(({ itemText }) => itemText)
+const itemsOf = ({ entries }: RangeResult): readonly (string | undefined)[] =>
+  entries.map(({ itemText }) => itemText)
 
 describe('a range', () => {
   test('has the items of its list in order, whoever stores them, and nothing else', async () => {
@@ -55,19 +59,32 @@ describe('a range', () => {
     }
     expect(await pages(false)).toEqual(items)
     expect(await pages(true)).toEqual(items.toReversed())
-    expect(itemsOf(await range(cluster, ben, { from: '0003', to: '0006' }))).toEqual(['0003', '0004', '0005'])
-    expect(itemsOf(await range(cluster, ben, { from: '0003', to: '0006', reverse: true }))).toEqual(['0005', '0004', '0003'])
+    expect(itemsOf(await range(cluster, ben, { from: '0003', to: '0006' }))).toEqual([
+      '0003',
+      '0004',
+      '0005'
+    ])
+    expect(itemsOf(await range(cluster, ben, { from: '0003', to: '0006', reverse: true }))).toEqual(
+      ['0005', '0004', '0003']
+    )
   })
 
   test('ends with the item that brings it to bytesMax, also when it is read from kept copies', async () => {
     const cluster = await clusterOf(3)
     const items = numbered(6)
-    await cluster.ask(ada, peer => Promise.all(items.map(item => peer.put(['list', item], null, 'x'.repeat(400), { w: 3 }))))
+    await cluster.ask(ada, peer =>
+      Promise.all(items.map(item => peer.put(['list', item], null, 'x'.repeat(400), { w: 3 })))
+    )
     for (const from of ['owners', 'kept']) {
       const first = await range(cluster, ada, { bytesMax: 1000 })
       expect([first.from, itemsOf(first)]).toEqual([from, items.slice(0, 3)])
-      expect(itemsOf(await range(cluster, ada, { bytesMax: 1, from: first.next }))).toEqual(['0003'])
-      expect(itemsOf(await range(cluster, ada, { bytesMax: 800, reverse: true }))).toEqual(['0005', '0004'])
+      expect(itemsOf(await range(cluster, ada, { bytesMax: 1, from: first.next }))).toEqual([
+        '0003'
+      ])
+      expect(itemsOf(await range(cluster, ada, { bytesMax: 800, reverse: true }))).toEqual([
+        '0005',
+        '0004'
+      ])
       cluster.partition([ada], [ben, cyd])
     }
   })
@@ -76,19 +93,24 @@ describe('a range', () => {
     const cluster = await clusterOf(5)
     await fill(cluster, numbered(30))
     await cluster.ask(ben, peer => peer.put(['list', '0001'], null, 'another'))
-    for (const item of numbered(20).slice(2)) await cluster.ask(cyd, peer => peer.delete(['list', item], null, { force: true }))
+    for (const item of numbered(20).slice(2))
+      await cluster.ask(cyd, peer => peer.delete(['list', item], null, { force: true }))
     const found = await range(cluster, ada, { limit: 5 })
     expect(itemsOf(found)).toEqual(['0000', '0001', '0020', '0021', '0022'])
     expect(found.entries[1]?.texts.toSorted()).toEqual(['<0001>', 'another'])
-    const merged = await cluster.ask(ada, peer => peer.put(found.entries[1]?.key ?? '', found.entries[1]?.context, 'merged'))
+    const merged = await cluster.ask(ada, peer =>
+      peer.put(found.entries[1]?.key ?? '', found.entries[1]?.context, 'merged')
+    )
     expect(merged.siblings).toBe(1)
   })
 
   test('fails rather than show a partial item when the owners become unreachable before its large values are read', async () => {
     const cluster = await clusterOf(3, { partBytesMax: 100 })
-    for (const value of ['a', 'b']) await cluster.ask(ada, peer => peer.put(['list', 'item'], null, value.repeat(90), { w: 3 }))
+    for (const value of ['a', 'b'])
+      await cluster.ask(ada, peer => peer.put(['list', 'item'], null, value.repeat(90), { w: 3 }))
     cluster.observer = {
-      sent: (_from, _to, { type }) => (type === 'fetch' ? cluster.partition([ada], [ben, cyd]) : undefined)
+      sent: (_from, _to, { type }) =>
+        type === 'fetch' ? cluster.partition([ada], [ben, cyd]) : undefined
     }
     await expect(range(cluster, ada, { r: 2 })).rejects.toMatchObject({ code: 'ERR_READ_QUORUM' })
     cluster.observer = {}
@@ -100,7 +122,9 @@ describe('a range', () => {
   test('ends where the owners stopped answering, and goes on from there', async () => {
     const cluster = await clusterOf(3, { partBytesMax: 100 })
     const items = numbered(6)
-    await cluster.ask(ada, peer => Promise.all(items.map(item => peer.put(['list', item], null, item.repeat(20), { w: 3 }))))
+    await cluster.ask(ada, peer =>
+      Promise.all(items.map(item => peer.put(['list', item], null, item.repeat(20), { w: 3 })))
+    )
     let answers = 0
     cluster.observer = {
       sent: (_from, _to, { type }) => {
@@ -114,7 +138,9 @@ describe('a range', () => {
     cluster.observer = {}
     cluster.heal()
     await cluster.settle()
-    expect(itemsOf(await range(cluster, ada, { from: cut.next as Uint8Array }))).toEqual(items.slice(found.length))
+    expect(itemsOf(await range(cluster, ada, { from: cut.next as Uint8Array }))).toEqual(
+      items.slice(found.length)
+    )
   })
 
   test('misses no acknowledged write while an owner is away, and while members join', async () => {
@@ -128,7 +154,8 @@ describe('a range', () => {
     cluster.start(ben)
     for (let joiner = 0; joiner < 3; joiner++) {
       cluster.add()
-      for (const peer of [ada, ben, cyd]) expect(itemsOf(await range(cluster, peer, { r: 2, timeoutMs: 20_000 }))).toEqual(items)
+      for (const peer of [ada, ben, cyd])
+        expect(itemsOf(await range(cluster, peer, { r: 2, timeoutMs: 20_000 }))).toEqual(items)
       await cluster.run(500)
     }
     await cluster.settle()
@@ -136,20 +163,25 @@ describe('a range', () => {
   })
 
   test('comes from kept copies while the owners are unreachable, and is an error if the device never read it', async () => {
-    const cluster = await clusterOf(5, { profile: index => (index < 3 ? {} : { weight: 0, durable: false }) })
+    const cluster = await clusterOf(5, {
+      profile: index => (index < 3 ? {} : { weight: 0, durable: false })
+    })
     await fill(cluster, numbered(10))
     await range(cluster, dee)
     cluster.partition([dee], [ada, ben, cyd])
     await cluster.run(20_000)
     const kept = await range(cluster, dee)
     expect([itemsOf(kept), kept.from]).toEqual([numbered(10), 'kept'])
-    await expect(cluster.ask(dee, peer => peer.range('never read'))).rejects.toMatchObject({ code: 'ERR_NOT_KNOWN_YET' })
+    await expect(cluster.ask(dee, peer => peer.range('never read'))).rejects.toMatchObject({
+      code: 'ERR_NOT_KNOWN_YET'
+    })
   })
 
   test('says that there is no next page when there is none', async () => {
     const cluster = await clusterOf(3)
     await fill(cluster, numbered(4))
-    for (const options of [{}, { reverse: true }]) expect((await range(cluster, ada, { limit: 4, ...options })).next).toBeUndefined()
+    for (const options of [{}, { reverse: true }])
+      expect((await range(cluster, ada, { limit: 4, ...options })).next).toBeUndefined()
     expect((await range(cluster, ada, { limit: 3 })).next).toBeDefined()
   })
 
@@ -162,7 +194,9 @@ describe('a range', () => {
       const rest = await range(cluster, ada, { ...(from === undefined ? {} : { from }) })
       expect([itemsOf(rest), rest.from]).toEqual([['y'], 'owners'])
     }
-    expect((await cluster.ask(ada, peer => peer.range('l'.repeat(keyBytesMax)))).entries).toEqual([])
+    expect((await cluster.ask(ada, peer => peer.range('l'.repeat(keyBytesMax)))).entries).toEqual(
+      []
+    )
   })
 
   test('finds the first job of a queue from which very many were taken', long, async () => {
@@ -170,15 +204,21 @@ describe('a range', () => {
     const items = numbered(1000)
     await fill(cluster, items)
     const taken = items.slice(0, -2)
-    await cluster.ask(ada, peer => Promise.all(taken.map(item => peer.delete(['list', item], null, { force: true }))))
+    await cluster.ask(ada, peer =>
+      Promise.all(taken.map(item => peer.delete(['list', item], null, { force: true })))
+    )
     let questions = 0
-    cluster.observer = { sent: (_from, _to, { type }) => void (questions += type === 'fetch-range' ? 1 : 0) }
+    cluster.observer = {
+      sent: (_from, _to, { type }) => void (questions += type === 'fetch-range' ? 1 : 0)
+    }
     expect(itemsOf(await range(cluster, ben, { limit: 1 }))).toEqual(['0998'])
     expect(questions).toBeLessThan(50)
   })
 
   test('is never reported as empty or complete by a peer that cannot reach the owners', async () => {
-    const cluster = await clusterOf(5, { profile: index => (index < 3 ? {} : { weight: 0, durable: false }) })
+    const cluster = await clusterOf(5, {
+      profile: index => (index < 3 ? {} : { weight: 0, durable: false })
+    })
     await fill(cluster, numbered(10))
     const { next } = await range(cluster, dee, { limit: 5 })
     const rest = next === undefined ? {} : { from: next }
@@ -196,13 +236,19 @@ describe('a range', () => {
     const newcomer = cluster.add()
     cluster.network.isolate(newcomer)
     await expect(range(cluster, newcomer)).rejects.toMatchObject({ code: 'ERR_NOT_KNOWN_YET' })
-    await expect(range(cluster, newcomer, { r: 2 })).rejects.toMatchObject({ code: 'ERR_READ_QUORUM' })
+    await expect(range(cluster, newcomer, { r: 2 })).rejects.toMatchObject({
+      code: 'ERR_READ_QUORUM'
+    })
   })
 
   test('of a peer that is the whole cluster is known, even when it is empty', async () => {
     const cluster = await clusterOf(1)
     await cluster.run(5000)
-    expect(await range(cluster, ada)).toMatchObject({ entries: [], next: undefined, from: 'owners' })
+    expect(await range(cluster, ada)).toMatchObject({
+      entries: [],
+      next: undefined,
+      from: 'owners'
+    })
   })
 })
 
@@ -210,7 +256,8 @@ describe('the quorum of a range', () => {
   test('that is strict does not count an owner that lacks copies, and neither does that of a get', async () => {
     const cluster = await clusterOf(3)
     await cluster.put(ada, 'list/a', 'x', { quorum: 3 })
-    cluster.withholds = ({ to, message: { type } }) => type === 'handoff' || type === 'compare' || (to === ada && type === 'replicate')
+    cluster.withholds = ({ to, message: { type } }) =>
+      type === 'handoff' || type === 'compare' || (to === ada && type === 'replicate')
     expect((await cluster.put(ben, 'list/b', 'y', { sloppy: false })).status).toBe('ok')
     await cluster.run(100)
     cluster.crash(cyd)
@@ -219,7 +266,9 @@ describe('the quorum of a range', () => {
     await cluster.run(1000)
     await cluster.get(ben, 'list/b', { quorum: 1 })
     await cluster.run(3000)
-    await expect(range(cluster, ada, { sloppy: false })).rejects.toMatchObject({ code: 'ERR_READ_QUORUM' })
+    await expect(range(cluster, ada, { sloppy: false })).rejects.toMatchObject({
+      code: 'ERR_READ_QUORUM'
+    })
     expect((await cluster.get(ada, 'list/b', { sloppy: false })).status).toBe('quorum')
   })
 

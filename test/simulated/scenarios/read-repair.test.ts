@@ -40,7 +40,11 @@ describe('a read', () => {
     const written = await cluster.put(ada, 'k', 'new', { context })
     expect(written.status).toBe('ok')
     cluster.crash(ada, 'kept')
-    cluster.peer(ada).storage.restore(new Map([...cluster.peer(ada).storage.snapshot()].filter(([key]) => !key.startsWith('h'))))
+    cluster
+      .peer(ada)
+      .storage.restore(
+        new Map([...cluster.peer(ada).storage.snapshot()].filter(([key]) => !key.startsWith('h')))
+      )
     cluster.heal()
     cluster.start(ada)
     await cluster.settle()
@@ -56,7 +60,11 @@ describe('a read', () => {
     const cluster = await clusterOf(3)
     await cluster.put(ada, 'k', 'v', { quorum: 3 })
     await cluster.stop(cyd)
-    cluster.peer(cyd).storage.restore(new Map([...cluster.peer(cyd).storage.snapshot()].filter(([key]) => !key.startsWith('r'))))
+    cluster
+      .peer(cyd)
+      .storage.restore(
+        new Map([...cluster.peer(cyd).storage.snapshot()].filter(([key]) => !key.startsWith('r')))
+      )
     cluster.start(cyd)
     await cluster.settle()
     expect(cluster.copy(cyd, 'k')).toBeUndefined()
@@ -83,10 +91,16 @@ describe('a read', () => {
     await cluster.put(ada, key, 'v', { quorum: 3 })
     for (const owner of [ada, ben, cyd]) cluster.crash(owner)
     await cluster.run(20_000)
-    expect(await cluster.get(dee, key, { quorum: 1, timeoutMs: 2000 })).toMatchObject({ status: 'quorum', values: [] })
+    expect(await cluster.get(dee, key, { quorum: 1, timeoutMs: 2000 })).toMatchObject({
+      status: 'quorum',
+      values: []
+    })
     cluster.start(ada)
     await cluster.settle()
-    expect(await cluster.get(dee, key, { quorum: 1 })).toMatchObject({ status: 'ok', values: ['v'] })
+    expect(await cluster.get(dee, key, { quorum: 1 })).toMatchObject({
+      status: 'ok',
+      values: ['v']
+    })
   })
 
   test('finds what only a fallback holds', async () => {
@@ -95,7 +109,10 @@ describe('a read', () => {
     for (const owner of [ada, ben, cyd]) cluster.crash(owner)
     await cluster.run(20_000)
     expect((await cluster.put(dee, key, 'v', { quorum: 2 })).status).toBe('ok')
-    expect(await cluster.get(eve, key, { quorum: 2 })).toMatchObject({ status: 'ok', values: ['v'] })
+    expect(await cluster.get(eve, key, { quorum: 2 })).toMatchObject({
+      status: 'ok',
+      values: ['v']
+    })
   })
 
   test('repairs an owner that still has what was deleted', async () => {
@@ -128,7 +145,8 @@ describe('a read', () => {
     await cluster.settle()
     expect((await cluster.get(cyd, 'k', { quorum: 3 })).values).toEqual(['one', 'other'])
     await cluster.run(200)
-    for (const peer of cluster.peers) expect(cluster.copyValues(peer, 'k')).toEqual(['one', 'other'])
+    for (const peer of cluster.peers)
+      expect(cluster.copyValues(peer, 'k')).toEqual(['one', 'other'])
   })
 
   test('of owners that agree repairs nobody', async () => {
@@ -145,7 +163,10 @@ describe('a read', () => {
     const cluster = await clusterOf(3)
     await cluster.put(ada, 'k', 'v', { quorum: 3 })
     const old = cluster.peer(cyd).storage.snapshot()
-    await cluster.put(ada, 'k', 'newer', { context: (await cluster.get(ada, 'k')).context, quorum: 3 })
+    await cluster.put(ada, 'k', 'newer', {
+      context: (await cluster.get(ada, 'k')).context,
+      quorum: 3
+    })
     await putBack(cluster, cyd, old)
     cluster.peer(cyd).storage.slowness = 300
     const targets = repairedBy(cluster)
@@ -159,8 +180,12 @@ describe('a read', () => {
     const key = keyOwnedBy(cluster, ada, ben, cyd)
     await cluster.put(ada, key, 'v', { quorum: 3 })
     const old = cluster.peer(cyd).storage.snapshot()
-    await cluster.put(ada, key, 'newer', { context: (await cluster.get(ada, key)).context, quorum: 3 })
-    // Restart to clear the cache: rows that a peer has read or written since it started need no disk time.
+    await cluster.put(ada, key, 'newer', {
+      context: (await cluster.get(ada, key)).context,
+      quorum: 3
+    })
+    // Restart to clear the cache: rows that a peer has read or written since it started need no
+    // disk time.
     await cluster.restart(ben)
     await putBack(cluster, cyd, old)
     cluster.peer(ben).storage.slowness = 300
@@ -181,7 +206,9 @@ describe('a repair', () => {
     await cluster.put(ada, key, 'v', { quorum: 3 })
     const record = cluster.copy(ada, key)
     if (record === undefined) throw new Error('ada owns the key')
-    cluster.peer(dee).frame(ada, bytesOf({ type: 'handoff', id: 1, entries: [{ key: encodeUtf8(key), record }] }))
+    cluster
+      .peer(dee)
+      .frame(ada, bytesOf({ type: 'handoff', id: 1, entries: [{ key: encodeUtf8(key), record }] }))
     await cluster.run(1000)
     expect(cluster.copy(dee, key)).toBeUndefined()
   })

@@ -1,4 +1,7 @@
-/** All servers are lost. New ones with the same name and key are filled from a backup, and the old devices meet them. */
+/**
+ * All servers are lost. New ones with the same name and key are filled from a backup, and the old
+ * devices meet them.
+ */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import type { PeerProfile } from '../../../src/simulation/cluster/peer-parts.ts'
@@ -29,7 +32,11 @@ function lose(cluster: GuardedCluster, peers: readonly PeerId[]): void {
 }
 
 /** Starts new servers while the devices are kept away from them, and restores the backup. */
-async function rebuild(cluster: GuardedCluster, backup: readonly Uint8Array[], devices: readonly PeerId[]): Promise<readonly PeerId[]> {
+async function rebuild(
+  cluster: GuardedCluster,
+  backup: readonly Uint8Array[],
+  devices: readonly PeerId[]
+): Promise<readonly PeerId[]> {
   const servers = oldServers.map(() => cluster.admit(() => ({ role: 'operator' })))
   cluster.partition(servers, devices)
   await cluster.run(3000)
@@ -49,7 +56,9 @@ async function writeOffline(cluster: GuardedCluster, writer: PeerId): Promise<vo
 }
 
 function membersOf(cluster: GuardedCluster, peer: PeerId): readonly PeerId[] {
-  return cluster.inside(peer).view.present.filter(member => member !== peer || !cluster.inside(peer).gate.isClient)
+  return cluster
+    .inside(peer)
+    .view.present.filter(member => member !== peer || !cluster.inside(peer).gate.isClient)
 }
 
 describe('a device of the old cluster delivers its offline writes, and brings no dead member along', () => {
@@ -73,7 +82,9 @@ describe('a device of the old cluster delivers its offline writes, and brings no
     await cluster.ask(first, peer => peer.import(backups[1]))
     cluster.start(writer)
     await cluster.run(30_000)
-    expect(await cluster.ask(writer, peer => Promise.resolve(peer.sync().snapshot()))).toBe('on the server')
+    expect(await cluster.ask(writer, peer => Promise.resolve(peer.sync().snapshot()))).toBe(
+      'on the server'
+    )
     for (const key of keys) expect(await cluster.texts(first, key)).toEqual([writer])
     expect(await cluster.texts(writer, 'k:before')).toEqual(['saved'])
     const members = (kind === 'a client' ? servers : [...servers, writer]).toSorted()
@@ -82,21 +93,25 @@ describe('a device of the old cluster delivers its offline writes, and brings no
     for (const peer of [...servers, writer]) expect(membersOf(cluster, peer)).toEqual(members)
   })
 
-  test.each([0, 3000, 20_000])('members that meet each other, of which one reaches the servers %i ms after the other', async laterMs => {
-    const cluster = await guardedCluster(3, { partitions: 8 })
-    const [early, late] = [addMember(cluster), addMember(cluster)]
-    await cluster.run(5000)
-    const backup = await backupOf(cluster, ada)
-    lose(cluster, oldServers)
-    await writeOffline(cluster, late)
-    const servers = await rebuild(cluster, backup, [early, late])
-    cluster.partition(servers, [late])
-    await cluster.run(laterMs)
-    cluster.heal()
-    await cluster.run(40_000)
-    for (const peer of [...servers, early, late]) expect(membersOf(cluster, peer)).toEqual([...servers, early, late].toSorted())
-    for (const key of keys) expect(await cluster.texts(servers[0] ?? ada, key)).toEqual([late])
-  })
+  test.each([0, 3000, 20_000])(
+    'members that meet each other, of which one reaches the servers %i ms after the other',
+    async laterMs => {
+      const cluster = await guardedCluster(3, { partitions: 8 })
+      const [early, late] = [addMember(cluster), addMember(cluster)]
+      await cluster.run(5000)
+      const backup = await backupOf(cluster, ada)
+      lose(cluster, oldServers)
+      await writeOffline(cluster, late)
+      const servers = await rebuild(cluster, backup, [early, late])
+      cluster.partition(servers, [late])
+      await cluster.run(laterMs)
+      cluster.heal()
+      await cluster.run(40_000)
+      for (const peer of [...servers, early, late])
+        expect(membersOf(cluster, peer)).toEqual([...servers, early, late].toSorted())
+      for (const key of keys) expect(await cluster.texts(servers[0] ?? ada, key)).toEqual([late])
+    }
+  )
 })
 
 test('a device keeps its members if the server that it meets has heard of one of them', async () => {
@@ -152,6 +167,7 @@ test('a backup keeps revoked peers out of all new servers, and deleted values fr
   for (const server of servers) await cluster.restart(server)
   cluster.start(tab)
   await cluster.run(40_000)
-  for (const server of servers) expect(cluster.peer(server).admit(revoked, cluster.peer(revoked).hello())).toBe(false)
+  for (const server of servers)
+    expect(cluster.peer(server).admit(revoked, cluster.peer(revoked).hello())).toBe(false)
   expect(await cluster.texts(tab, 'deleted')).toEqual([])
 })

@@ -17,7 +17,10 @@ import { guardedCluster, type GuardedCluster } from './authority.ts'
 interface Scene {
   readonly cluster: GuardedCluster
   readonly client: PeerId
-  /** Gives the client a ticket with or without the right to write under `shared`. It may always write under `own`. */
+  /**
+   * Gives the client a ticket with or without the right to write under `shared`. It may always
+   * write under `own`.
+   */
   readonly grant: (mayWrite: boolean) => Promise<void>
   readonly refused: () => Promise<readonly RefusedWrite[]>
   readonly state: () => Promise<string>
@@ -72,12 +75,22 @@ test('a refused write leaves the view, is told in every way, and is kept over a 
   })
   expect(await cluster.texts(client, 'shared:price')).toEqual(['0.30'])
   await heal()
-  expect([await cluster.texts(client, 'shared:price'), await state(), lengths]).toEqual([['3.00'], 'refused', [0, 1]])
+  expect([await cluster.texts(client, 'shared:price'), await state(), lengths]).toEqual([
+    ['3.00'],
+    'refused',
+    [0, 1]
+  ])
   await cluster.restart(client)
   const [write] = await refused()
-  expect(write).toMatchObject({ item: 'shared:price', values: [encodeUtf8('0.30')], error: { code: 'ERR_FORBIDDEN', outcome: 'none' } })
+  expect(write).toMatchObject({
+    item: 'shared:price',
+    values: [encodeUtf8('0.30')],
+    error: { code: 'ERR_FORBIDDEN', outcome: 'none' }
+  })
   expect(events).toMatchObject([{ id: write?.id, code: 'ERR_FORBIDDEN' }])
-  expect(await cluster.ask(client, async peer => peer.sync({ key: 'own:note' }).snapshot())).toBe('on the server')
+  expect(await cluster.ask(client, async peer => peer.sync({ key: 'own:note' }).snapshot())).toBe(
+    'on the server'
+  )
   await cluster.ask(client, async () => write?.discard())
   await cluster.restart(client)
   await cluster.run(2000)
@@ -91,7 +104,11 @@ test('a login that has expired discards nothing, and the next login delivers the
   await cluster.run(600_000)
   expect(await refused()).toHaveLength(1)
   await grant(true)
-  expect([await cluster.texts(ada, 'shared:price'), await refused(), await state()]).toEqual([['0.30', '4.00'], [], 'on the server'])
+  expect([await cluster.texts(ada, 'shared:price'), await refused(), await state()]).toEqual([
+    ['0.30', '4.00'],
+    [],
+    'on the server'
+  ])
 })
 
 test.each(['has missed the answer', 'is restored from a backup'])(
@@ -127,7 +144,9 @@ test('a write whose grant comes back while the owners are asked about it is sent
   await cluster.ask(ada, () => asked.promise)
   await grant(true)
   cluster.withholds = () => false
-  expect(await cluster.runUntil(() => cluster.copyValues(ada, 'shared:price').includes('0.30'))).toBe(true)
+  expect(
+    await cluster.runUntil(() => cluster.copyValues(ada, 'shared:price').includes('0.30'))
+  ).toBe(true)
   expect(await refused()).toEqual([])
 })
 
@@ -154,7 +173,9 @@ test('refused writes hold no permitted one back', async () => {
   await cutOff(cluster, client)
   // More than the outbox sends at a time.
   for (let row = 0; row < 400; row += 20)
-    await cluster.ask(client, peer => Promise.all(Array.from({ length: 20 }, (_, at) => counts(peer).put(`row-${row + at}`, 1))))
+    await cluster.ask(client, peer =>
+      Promise.all(Array.from({ length: 20 }, (_, at) => counts(peer).put(`row-${row + at}`, 1)))
+    )
   await cluster.ask(client, peer => peer.put('own:note', null, 'mine'))
   await grant(false)
   await heal()
@@ -177,7 +198,10 @@ test('a refusal takes along the edits that contain it, and is in doubt if an att
   expect((await cluster.ask(client, peer => counts(peer).get('n'))).value).toBe(10)
   await grant(true)
   await cluster.run(5000)
-  expect(await cluster.ask(ada, peer => counts(peer).get('n'))).toMatchObject({ value: 11, values: { length: 1 } })
+  expect(await cluster.ask(ada, peer => counts(peer).get('n'))).toMatchObject({
+    value: 11,
+    values: { length: 1 }
+  })
 })
 
 test('forget says that refused writes are in the way, and works when they are discarded', async () => {
@@ -188,8 +212,14 @@ test('forget says that refused writes are in the way, and works when they are di
     message: expect.stringContaining('is online') as unknown
   })
   await heal()
-  const message: unknown = expect.stringMatching(/refused 1 write, and waiting does not help[^]*\(\)\)\. You can/)
-  await expect(forget()).rejects.toMatchObject({ code: 'ERR_UNSENT_WRITES', details: { keys: 1, refused: 1 }, message })
+  const message: unknown = expect.stringMatching(
+    /refused 1 write, and waiting does not help[^]*\(\)\)\. You can/
+  )
+  await expect(forget()).rejects.toMatchObject({
+    code: 'ERR_UNSENT_WRITES',
+    details: { keys: 1, refused: 1 },
+    message
+  })
   const [write] = await refused()
   await cluster.ask(client, async () => write?.discard())
   expect(await forget()).toEqual({ givenUp: 0 })
@@ -198,11 +228,15 @@ test('forget says that refused writes are in the way, and works when they are di
 test('a call that fails makes the state refused, which the next write ends, and is not kept', async () => {
   const { cluster, client, grant, refused, state } = await begin()
   await grant(false)
-  expect(await cluster.code(client, peer => peer.put('shared:price', null, '0.30'))).toBe('ERR_FORBIDDEN')
+  expect(await cluster.code(client, peer => peer.put('shared:price', null, '0.30'))).toBe(
+    'ERR_FORBIDDEN'
+  )
   expect([await state(), await refused()]).toEqual(['refused', []])
   await cluster.ask(client, peer => peer.put('own:note', null, 'mine'))
   expect(await state()).toBe('on the server')
-  expect(await cluster.ask(client, async peer => peer.sync({ key: 'shared:price' }).snapshot())).toBe('refused')
+  expect(
+    await cluster.ask(client, async peer => peer.sync({ key: 'shared:price' }).snapshot())
+  ).toBe('refused')
 })
 
 test('a call that its caller has seen fail does not keep the state from saying that the other writes are on the server', async () => {
@@ -211,14 +245,18 @@ test('a call that its caller has seen fail does not keep the state from saying t
   await cluster.ask(client, async peer => void peer.sync().subscribe(each => states.push(each)))
   await cutOff(cluster, client)
   await cluster.ask(client, peer => peer.put('own:milk', null, 'Milk'))
-  expect(await cluster.code(client, peer => peer.update('own:tea', () => 'Tea'))).toBe('ERR_NOT_KNOWN_YET')
+  expect(await cluster.code(client, peer => peer.update('own:tea', () => 'Tea'))).toBe(
+    'ERR_NOT_KNOWN_YET'
+  )
   expect(await state()).toBe('refused')
   await cluster.run(10_000)
   expect(await state()).toBe('waiting for the network')
   await heal()
   expect([await state(), states.at(-1)]).toEqual(['on the server', 'on the server'])
 
-  expect(await cluster.code(client, peer => peer.put('other:note', null, 'mine'))).toBe('ERR_FORBIDDEN')
+  expect(await cluster.code(client, peer => peer.put('other:note', null, 'mine'))).toBe(
+    'ERR_FORBIDDEN'
+  )
   await cluster.run(10_000)
   expect(states.slice(-2)).toEqual(['refused', 'on the server'])
 })
@@ -268,7 +306,10 @@ test('a refused edit counts when it is retried after its device has edited the e
   const refused = await cluster.ask(client, async peer => peer.refused())
   await cluster.ask(client, async () => refused.snapshot()[0]?.retry())
   await cluster.run(1000)
-  expect((await cluster.ask(server, peer => tags(peer).get('post'))).value).toEqual(['refused', `start ${deviceActorsMax + 1}`])
+  expect((await cluster.ask(server, peer => tags(peer).get('post'))).value).toEqual([
+    'refused',
+    `start ${deviceActorsMax + 1}`
+  ])
 })
 
 test('the offline writes that a client of 817c4ac kept as hints are delivered, or told as refused', async () => {
@@ -283,13 +324,26 @@ test('the offline writes that a client of 817c4ac kept as hints are delivered, o
   for (const [index, [name, value]] of writes.entries()) {
     const { ringPeer, driver } = await cluster.ask(client, async peer => runOf(peer))
     const key = encodeUtf8(name)
-    const write = { key, seen: nothingSeen, value: encodeUtf8(value), request: aRequest(index), w: 1, sloppy: true, timeoutMs: 1000 }
+    const write = {
+      key,
+      seen: nothingSeen,
+      value: encodeUtf8(value),
+      request: aRequest(index),
+      w: 1,
+      sloppy: true,
+      timeoutMs: 1000
+    }
     const ignore = (): void => undefined
     driver.step(() =>
       ringPeer.operations.mint(
         client,
         { ...write, isUpdate: false, expiresAtMs: 0, madeAtMs: 0, series: [] },
-        { hints: record => ringPeer.hints.store([ada], key, record), minted: () => [], refused: ignore, fail: ignore }
+        {
+          hints: record => ringPeer.hints.store([ada], key, record),
+          minted: () => [],
+          refused: ignore,
+          fail: ignore
+        }
       )
     )
     await cluster.run(100)
@@ -298,25 +352,43 @@ test('the offline writes that a client of 817c4ac kept as hints are delivered, o
   await grant(false)
   await cluster.restart(client)
   await cluster.run(1000)
-  expect([cluster.hintCount(client), cluster.peer(client).storage.rows(prefixes.row)]).toEqual([0, []])
+  expect([cluster.hintCount(client), cluster.peer(client).storage.rows(prefixes.row)]).toEqual([
+    0,
+    []
+  ])
   expect(await cluster.texts(client, 'own:note')).toEqual(['one', 'two'])
   await heal()
-  expect([await cluster.texts(ada, 'own:note'), await cluster.texts(client, 'shared:price')]).toEqual([['one', 'two'], []])
+  expect([
+    await cluster.texts(ada, 'own:note'),
+    await cluster.texts(client, 'shared:price')
+  ]).toEqual([['one', 'two'], []])
   expect(await refused()).toMatchObject([{ item: 'shared:price' }])
 })
 
-test("a member's hints that an owner refuses hold no other back, and are reported", long, async () => {
-  const cluster = await clusterOf(1, { profile: () => ({ keysMax: 1 }) })
-  await cluster.put(ada, 'known', 'old')
-  const tab = await addTab(cluster, 1)
-  const errors: string[] = []
-  await cluster.ask(tab, async peer => peer.addEventListener('error', ({ detail }) => errors.push(detail.message)))
-  await cutOff(cluster, tab)
-  for (let row = 0; row < 1200; row += 20)
-    await cluster.ask(tab, peer => Promise.all(Array.from({ length: 20 }, (_, at) => peer.put(`row-${row + at}`, null, 'x', { w: 1 }))))
-  await cluster.ask(tab, peer => peer.update('known', () => 'new', { w: 1 }))
-  cluster.heal()
-  expect(await cluster.runUntil(() => cluster.copyValues(ada, 'known')[0] === 'new', 5000)).toBe(true)
-  await cluster.run(20_000)
-  expect(errors[0]).toContain('An owner refuses copies')
-})
+test(
+  "a member's hints that an owner refuses hold no other back, and are reported",
+  long,
+  async () => {
+    const cluster = await clusterOf(1, { profile: () => ({ keysMax: 1 }) })
+    await cluster.put(ada, 'known', 'old')
+    const tab = await addTab(cluster, 1)
+    const errors: string[] = []
+    await cluster.ask(tab, async peer =>
+      peer.addEventListener('error', ({ detail }) => errors.push(detail.message))
+    )
+    await cutOff(cluster, tab)
+    for (let row = 0; row < 1200; row += 20)
+      await cluster.ask(tab, peer =>
+        Promise.all(
+          Array.from({ length: 20 }, (_, at) => peer.put(`row-${row + at}`, null, 'x', { w: 1 }))
+        )
+      )
+    await cluster.ask(tab, peer => peer.update('known', () => 'new', { w: 1 }))
+    cluster.heal()
+    expect(await cluster.runUntil(() => cluster.copyValues(ada, 'known')[0] === 'new', 5000)).toBe(
+      true
+    )
+    await cluster.run(20_000)
+    expect(errors[0]).toContain('An owner refuses copies')
+  }
+)

@@ -1,4 +1,7 @@
-/** A retried request counts once, whichever peer coordinates the retry and whatever has happened to its write since. */
+/**
+ * A retried request counts once, whichever peer coordinates the retry and whatever has happened to
+ * its write since.
+ */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { supersededWritesMax } from '../../../src/core/limits.ts'
@@ -9,20 +12,36 @@ import { ada, aRequest, ben, clusterOf, cyd, dee, eve, keyOwnedBy } from '../../
 const request = aRequest(1)
 
 /** Somebody reads the key through `peer` and writes `value`, or deletes it. */
-async function supersede(cluster: Cluster, peer: PeerId, key: string, value: string | undefined): Promise<void> {
-  expect((await cluster.put(peer, key, value, { context: (await cluster.get(peer, key)).context })).status).toBe('ok')
+async function supersede(
+  cluster: Cluster,
+  peer: PeerId,
+  key: string,
+  value: string | undefined
+): Promise<void> {
+  expect(
+    (await cluster.put(peer, key, value, { context: (await cluster.get(peer, key)).context }))
+      .status
+  ).toBe('ok')
 }
 
-async function expectValues(cluster: Cluster, key: string, values: readonly string[]): Promise<void> {
+async function expectValues(
+  cluster: Cluster,
+  key: string,
+  values: readonly string[]
+): Promise<void> {
   await cluster.settle()
-  for (const { peer } of cluster.running()) expect((await cluster.get(peer, key, { quorum: 1 })).values).toEqual(values)
+  for (const { peer } of cluster.running())
+    expect((await cluster.get(peer, key, { quorum: 1 })).values).toEqual(values)
 }
 
 describe('a request executed by two coordinators that could not reach each other', () => {
   /** Once through the first owner, and once through the second, whose answer its caller gets. */
-  async function writtenTwice(
-    seed: number
-  ): Promise<{ readonly cluster: Cluster; readonly key: string; readonly third: PeerId; readonly second: PeerId }> {
+  async function writtenTwice(seed: number): Promise<{
+    readonly cluster: Cluster
+    readonly key: string
+    readonly third: PeerId
+    readonly second: PeerId
+  }> {
     const cluster = await clusterOf(6, { seed })
     const key = 'k'
     const [first = ada, second = ben, third = cyd, ...others] = cluster.preferenceList(key)
@@ -47,7 +66,8 @@ describe('a request executed by two coordinators that could not reach each other
     const { cluster, key, second, third } = await writtenTwice(2)
     await cluster.put(second, key, 'v1', { request })
     let { context } = await cluster.get(second, key)
-    for (const value of ['v2', 'v3']) ({ context } = await cluster.put(second, key, value, { context }))
+    for (const value of ['v2', 'v3'])
+      ({ context } = await cluster.put(second, key, value, { context }))
     expect((await cluster.put(third, key, 'v4', { context })).status).toBe('ok')
     cluster.heal()
     await expectValues(cluster, key, ['v4'])
@@ -58,7 +78,8 @@ describe('a request retried through another peer', () => {
   test('after its write was superseded leaves the newer value alone', async () => {
     const cluster = await clusterOf(3)
     const first = await cluster.put(ada, 'k', 'v1', { request })
-    for (let write = 2; write <= supersededWritesMax; write++) await supersede(cluster, ben, 'k', `v${write}`)
+    for (let write = 2; write <= supersededWritesMax; write++)
+      await supersede(cluster, ben, 'k', `v${write}`)
     const again = await cluster.put(cyd, 'k', 'v1', { request })
     expect(again).toMatchObject({ status: 'ok', dot: first.dot, siblings: 1 })
     await expectValues(cluster, 'k', [`v${supersededWritesMax}`])
@@ -68,11 +89,16 @@ describe('a request retried through another peer', () => {
     const cluster = await clusterOf(3)
     const key = keyOwnedBy(cluster, ada, ben, cyd)
     const first = await cluster.put(ada, key, 'v1', { request })
-    for (let write = 2; write <= 2 * supersededWritesMax; write++) await supersede(cluster, ada, key, `v${write}`)
+    for (let write = 2; write <= 2 * supersededWritesMax; write++)
+      await supersede(cluster, ada, key, `v${write}`)
     await cluster.settle()
     cluster.crash(ada)
     await cluster.run(5000)
-    expect(await cluster.put(ben, key, 'v1', { request })).toMatchObject({ status: 'ok', dot: first.dot, siblings: 1 })
+    expect(await cluster.put(ben, key, 'v1', { request })).toMatchObject({
+      status: 'ok',
+      dot: first.dot,
+      siblings: 1
+    })
     await expectValues(cluster, key, [`v${2 * supersededWritesMax}`])
   })
 
@@ -151,7 +177,9 @@ describe('a request retried through another peer', () => {
     await cluster.put(ada, 'k', 'mine', { request })
     await cluster.put(ben, 'k', 'theirs')
     const { context } = await cluster.get(cyd, 'k')
-    expect((await cluster.put(cyd, 'k', 'mine and theirs', { request, context, quorum: 3 })).status).toBe('ok')
+    expect(
+      (await cluster.put(cyd, 'k', 'mine and theirs', { request, context, quorum: 3 })).status
+    ).toBe('ok')
     await expectValues(cluster, 'k', ['mine and theirs'])
   })
 })
@@ -159,7 +187,8 @@ describe('a request retried through another peer', () => {
 test('one request id for several keys writes each of them', async () => {
   const cluster = await clusterOf(3)
   const keys = ['order', 'stock', 'invoice', 'parcel']
-  for (const key of keys) expect((await cluster.put(ada, key, `new ${key}`, { request })).status).toBe('ok')
+  for (const key of keys)
+    expect((await cluster.put(ada, key, `new ${key}`, { request })).status).toBe('ok')
   for (const key of keys) await expectValues(cluster, key, [`new ${key}`])
 })
 
@@ -167,7 +196,13 @@ test('a retried update replaces no concurrent value, even through a coordinator 
   const cluster = await clusterOf(3)
   const key = cluster.keyWhere(([first]) => first === cyd)
   const add = (at: PeerId, item: string, options: UpdateOptions = {}): Promise<unknown> =>
-    cluster.ask(at, peer => peer.update(key, (_values, siblings) => siblings.map(({ text }) => text).join('+') + item, options))
+    cluster.ask(at, peer =>
+      peer.update(
+        key,
+        (_values, siblings) => siblings.map(({ text }) => text).join('+') + item,
+        options
+      )
+    )
   const requestId = 'ab'.repeat(16)
   await add(ada, 'base')
   await cluster.run(5000)

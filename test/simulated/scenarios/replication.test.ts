@@ -1,6 +1,17 @@
 import { describe, expect, test } from 'vitest'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
-import { ada, aRequest, ben, clusterOf, cyd, dee, eve, hintsLeft, holders, keyOwnedBy } from '../../setup/cast.ts'
+import {
+  ada,
+  aRequest,
+  ben,
+  clusterOf,
+  cyd,
+  dee,
+  eve,
+  hintsLeft,
+  holders,
+  keyOwnedBy
+} from '../../setup/cast.ts'
 
 describe('three peers', () => {
   test('replicate a write to all of them, and any of them answers', async () => {
@@ -10,19 +21,24 @@ describe('three peers', () => {
     expect(written.acknowledged.length).toBeGreaterThanOrEqual(2)
     await cluster.run(100)
     expect(holders(cluster, 'cart')).toEqual([ada, ben, cyd])
-    for (const peer of cluster.peers) expect(await cluster.get(peer, 'cart')).toMatchObject({ status: 'ok', values: ['milk'] })
+    for (const peer of cluster.peers)
+      expect(await cluster.get(peer, 'cart')).toMatchObject({ status: 'ok', values: ['milk'] })
   })
 
   test('hold byte-identical copies and no hint afterwards', async () => {
     const cluster = await clusterOf(3)
-    for (const [index, peer] of [ada, ben, cyd, ada].entries()) await cluster.put(peer, `key-${index}`, `value-${index}`)
+    for (const [index, peer] of [ada, ben, cyd, ada].entries())
+      await cluster.put(peer, `key-${index}`, `value-${index}`)
     await cluster.run(100)
     expect(divergences(cluster, ['key-0', 'key-1', 'key-2', 'key-3'])).toEqual([])
     expect(hintsLeft(cluster)).toBe(0)
   })
 
   test('answer nothing for a key that nobody wrote', async () => {
-    expect(await (await clusterOf(3)).get(ada, 'nothing')).toMatchObject({ status: 'ok', values: [] })
+    expect(await (await clusterOf(3)).get(ada, 'nothing')).toMatchObject({
+      status: 'ok',
+      values: []
+    })
   })
 
   test('supersede a value by a write with the context of its read, and delete it by a delete', async () => {
@@ -49,7 +65,8 @@ describe('five peers', () => {
   test('keep each key at its three owners only', async () => {
     const cluster = await clusterOf(5)
     const keys = Array.from({ length: 20 }, (_, index) => `key-${index}`)
-    for (const [index, key] of keys.entries()) await cluster.put(cluster.peers[index % 5] ?? ada, key, `value of ${key}`)
+    for (const [index, key] of keys.entries())
+      await cluster.put(cluster.peers[index % 5] ?? ada, key, `value of ${key}`)
     await cluster.settle()
     await cluster.run(100)
     for (const key of keys) expect(holders(cluster, key)).toEqual([...cluster.owners(key)].sort())
@@ -68,8 +85,18 @@ describe('five peers', () => {
 describe('W and R', () => {
   test('shrink while fewer peers are known: one peer alone works from its first call', async () => {
     const cluster = await clusterOf(1)
-    expect(await cluster.put(ada, 'k', 'v', { quorum: 2 })).toMatchObject({ status: 'ok', w: 1, n: 1, acknowledged: [ada] })
-    expect(await cluster.get(ada, 'k', { quorum: 2 })).toMatchObject({ status: 'ok', r: 1, n: 1, values: ['v'] })
+    expect(await cluster.put(ada, 'k', 'v', { quorum: 2 })).toMatchObject({
+      status: 'ok',
+      w: 1,
+      n: 1,
+      acknowledged: [ada]
+    })
+    expect(await cluster.get(ada, 'k', { quorum: 2 })).toMatchObject({
+      status: 'ok',
+      r: 1,
+      n: 1,
+      values: ['v']
+    })
   })
 
   test('two peers: w=3 means both', async () => {
@@ -84,14 +111,32 @@ describe('W and R', () => {
     cluster.partition([ada], [ben, cyd])
     await cluster.run(20_000)
     const written = await cluster.put(ada, 'k', 'v', { quorum: 2 })
-    expect(written).toMatchObject({ status: 'quorum', w: 2, n: 3, mayHaveHappened: true, acknowledged: [ada] })
-    expect(await cluster.get(ada, 'k', { quorum: 2 })).toMatchObject({ status: 'quorum', r: 2, n: 3 })
+    expect(written).toMatchObject({
+      status: 'quorum',
+      w: 2,
+      n: 3,
+      mayHaveHappened: true,
+      acknowledged: [ada]
+    })
+    expect(await cluster.get(ada, 'k', { quorum: 2 })).toMatchObject({
+      status: 'quorum',
+      r: 2,
+      n: 3
+    })
   })
 
   test('w=3 waits for all owners and r=1 for one reply', async () => {
     const cluster = await clusterOf(3)
-    expect([...(await cluster.put(ada, 'k', 'v', { quorum: 3 })).acknowledged].sort()).toEqual([ada, ben, cyd])
-    expect(await cluster.get(ben, 'k', { quorum: 1 })).toMatchObject({ status: 'ok', values: ['v'], r: 1 })
+    expect([...(await cluster.put(ada, 'k', 'v', { quorum: 3 })).acknowledged].sort()).toEqual([
+      ada,
+      ben,
+      cyd
+    ])
+    expect(await cluster.get(ben, 'k', { quorum: 1 })).toMatchObject({
+      status: 'ok',
+      values: ['v'],
+      r: 1
+    })
   })
 })
 
@@ -102,7 +147,10 @@ describe('the strict quorum (sloppy: false)', () => {
     cluster.crash(ben)
     cluster.crash(cyd)
     await cluster.run(10_000)
-    expect(await cluster.put(ada, key, 'strict', { quorum: 2, sloppy: false })).toMatchObject({ status: 'quorum', hinted: [] })
+    expect(await cluster.put(ada, key, 'strict', { quorum: 2, sloppy: false })).toMatchObject({
+      status: 'quorum',
+      hinted: []
+    })
     const sloppy = await cluster.put(ada, key, 'sloppy', { quorum: 2, sloppy: true })
     expect(sloppy.status).toBe('ok')
     expect(sloppy.hinted.every(peer => [dee, eve].includes(peer))).toBe(true)
@@ -111,10 +159,15 @@ describe('the strict quorum (sloppy: false)', () => {
   test('reads its own writes with R + W > N, through any peer', async () => {
     const cluster = await clusterOf(5)
     for (let round = 0; round < 30; round++) {
-      const [writer, reader] = [cluster.peers[round % 5] ?? ada, cluster.peers[(round * 3 + 1) % 5] ?? ada]
+      const [writer, reader] = [
+        cluster.peers[round % 5] ?? ada,
+        cluster.peers[(round * 3 + 1) % 5] ?? ada
+      ]
       const { context } = await cluster.get(writer, 'k', { quorum: 2, sloppy: false })
       await cluster.put(writer, 'k', `v${round}`, { quorum: 2, sloppy: false, context })
-      expect((await cluster.get(reader, 'k', { quorum: 2, sloppy: false })).values).toEqual([`v${round}`])
+      expect((await cluster.get(reader, 'k', { quorum: 2, sloppy: false })).values).toEqual([
+        `v${round}`
+      ])
     }
   })
 })
@@ -136,8 +189,15 @@ describe('a request id', () => {
     const cluster = await clusterOf(2)
     const request = aRequest(2)
     cluster.partition([ada], [ben])
-    expect(await cluster.put(ada, 'k', 'once', { request, quorum: 1 })).toMatchObject({ acknowledged: [ada], n: 2 })
+    expect(await cluster.put(ada, 'k', 'once', { request, quorum: 1 })).toMatchObject({
+      acknowledged: [ada],
+      n: 2
+    })
     cluster.peer(ada).evict(ben)
-    expect(await cluster.put(ada, 'k', 'once', { request, quorum: 2 })).toMatchObject({ acknowledged: [ada], n: 1, w: 1 })
+    expect(await cluster.put(ada, 'k', 'once', { request, quorum: 2 })).toMatchObject({
+      acknowledged: [ada],
+      n: 1,
+      w: 1
+    })
   })
 })

@@ -1,4 +1,7 @@
-/** A disk that was rolled back. The writes that it forgot are not lost, and new writes are not mistaken for them. */
+/**
+ * A disk that was rolled back. The writes that it forgot are not lost, and new writes are not
+ * mistaken for them.
+ */
 import { describe, expect, test } from 'vitest'
 import { replicaOf } from '../../../src/core/identifiers.ts'
 import { mintingIdMsMax } from '../../../src/core/limits.ts'
@@ -9,8 +12,14 @@ async function trio(): Promise<{ readonly cluster: Cluster; readonly names: Clus
   return { cluster, names: cluster.peers }
 }
 
-/** An operator stops a server, saves its data, lets it take a write, and goes back. It writes again before it meets a member. */
-async function valuesAfterRollback(saved: 'files' | 'disk', runMs: number): Promise<readonly (string | undefined)[]> {
+/**
+ * An operator stops a server, saves its data, lets it take a write, and goes back. It writes again
+ * before it meets a member.
+ */
+async function valuesAfterRollback(
+  saved: 'files' | 'disk',
+  runMs: number
+): Promise<readonly (string | undefined)[]> {
   const { cluster, names } = await trio()
   const [ada = cluster.add(), ...others] = names
   const key = cluster.keyWhere(([first]) => first === ada)
@@ -50,7 +59,8 @@ describe('a storage that was rolled back', () => {
     cluster.heal()
     await cluster.settle()
     await cluster.run(60_000)
-    for (const peer of names) expect(cluster.copyValues(peer, 'k')).toEqual(['first', 'forgotten', 'written after'])
+    for (const peer of names)
+      expect(cluster.copyValues(peer, 'k')).toEqual(['first', 'forgotten', 'written after'])
   })
 
   test('reuses no dot if its files were copied after a clean stop, and are put back at once', async () => {
@@ -58,7 +68,11 @@ describe('a storage that was rolled back', () => {
   })
 
   test('reuses no dot if its disk was saved after the clean stop of a longer run, and is put back at once', async () => {
-    expect(await valuesAfterRollback('disk', mintingIdMsMax)).toEqual(['first', 'forgotten', 'written after'])
+    expect(await valuesAfterRollback('disk', mintingIdMsMax)).toEqual([
+      'first',
+      'forgotten',
+      'written after'
+    ])
   })
 
   // This is a known way to lose a write, and `docs/design/guarantees.md` lists it.

@@ -11,7 +11,12 @@ export interface Guest {
   readonly leave: () => void
 }
 
-export async function enter(cluster: Cluster, at: PeerId, name: string, roomName = 'hall'): Promise<Guest> {
+export async function enter(
+  cluster: Cluster,
+  at: PeerId,
+  name: string,
+  roomName = 'hall'
+): Promise<Guest> {
   const room = await cluster.ask(at, async peer => peer.presence<unknown>(roomName))
   const seen: Visitors<unknown>[] = []
   room.set({ name })
@@ -27,15 +32,22 @@ export function names({ room }: Pick<Guest, 'room'>): string {
 }
 
 /** The peers in the order in which they would host the room, if all are durable. */
-export function hostsOf(cluster: Cluster, roomName = 'hall'): readonly [PeerId, PeerId, ...PeerId[]] {
+export function hostsOf(
+  cluster: Cluster,
+  roomName = 'hall'
+): readonly [PeerId, PeerId, ...PeerId[]] {
   return cluster.preferenceList(`:presence:${roomName}`) as [PeerId, PeerId, ...PeerId[]]
 }
 
-/** Makes a peer and the others speak wire version 1 with each other, as a peer of an older release does. */
+/**
+ * Makes a peer and the others speak wire version 1 with each other, as a peer of an older release
+ * does.
+ */
 export function speakOldVersion(cluster: Cluster, old: readonly PeerId[]): void {
   for (const { peer, ringPeer } of cluster.running()) {
     if (ringPeer === undefined) continue
     const { wireVersions } = ringPeer
-    wireVersions.with = other => (old.includes(peer) || old.includes(other) ? 1 : (wireVersions.get(other) ?? 1))
+    wireVersions.with = other =>
+      old.includes(peer) || old.includes(other) ? 1 : (wireVersions.get(other) ?? 1)
   }
 }

@@ -33,9 +33,18 @@ test('a short visit with reloads reads and writes, moves no data, and leaves no 
   const tab = cluster.add(device)
   for (let load = 0; load < 3; load++) {
     await cluster.run(30_000)
-    expect(await cluster.ask(tab, peer => peer.get('key1'))).toMatchObject({ texts: ['milk'], from: 'owners' })
-    expect(await cluster.ask(tab, peer => peer.put(`new${load}`, null, 'eggs'))).toMatchObject({ durable: true })
-    expect(await cluster.ask(tab, async peer => peer.status())).toMatchObject({ state: 'up', settling: true, keys: 0 })
+    expect(await cluster.ask(tab, peer => peer.get('key1'))).toMatchObject({
+      texts: ['milk'],
+      from: 'owners'
+    })
+    expect(await cluster.ask(tab, peer => peer.put(`new${load}`, null, 'eggs'))).toMatchObject({
+      durable: true
+    })
+    expect(await cluster.ask(tab, async peer => peer.status())).toMatchObject({
+      state: 'up',
+      settling: true,
+      keys: 0
+    })
     await cluster.restart(tab)
   }
   await cluster.stop(tab)
@@ -55,7 +64,10 @@ test('a device that stays becomes an owner; then its goodbye is known within a s
   const moved = moves(cluster)
   await cluster.stop(tab)
   await cluster.run(1000)
-  expect([ada, ben].map(peer => cluster.peer(peer).ringPeer?.opinion(tab))).toEqual(['suspect', 'suspect'])
+  expect([ada, ben].map(peer => cluster.peer(peer).ringPeer?.opinion(tab))).toEqual([
+    'suspect',
+    'suspect'
+  ])
   cluster.start(tab)
   await cluster.run(5000)
   await cluster.restart(tab)
@@ -66,19 +78,31 @@ test('a device that stays becomes an owner; then its goodbye is known within a s
 test.each([
   ['before it has met anybody', 0],
   ['after it has met the cluster', 5000]
-])('a device that is offline %s takes writes, does not settle, and delivers them after a reload', async (_, onlineMs) => {
-  const cluster = await filled(2)
-  const tab = cluster.add(device)
-  if (onlineMs > 0) await cluster.run(onlineMs)
-  await cutOff(cluster, tab)
-  expect(await cluster.ask(tab, peer => peer.put('note', null, 'offline'))).toMatchObject({ durable: false })
-  await cluster.restart(tab)
-  await cluster.run(70_000)
-  expect(await cluster.ask(tab, peer => peer.get('note'))).toMatchObject({ texts: ['offline'], from: 'kept' })
-  cluster.heal()
-  await cluster.run(20_000)
-  expect([cluster.copyValues(ada, 'note'), cluster.keys(tab), owns(cluster, tab)]).toEqual([['offline'], [], false])
-})
+])(
+  'a device that is offline %s takes writes, does not settle, and delivers them after a reload',
+  async (_, onlineMs) => {
+    const cluster = await filled(2)
+    const tab = cluster.add(device)
+    if (onlineMs > 0) await cluster.run(onlineMs)
+    await cutOff(cluster, tab)
+    expect(await cluster.ask(tab, peer => peer.put('note', null, 'offline'))).toMatchObject({
+      durable: false
+    })
+    await cluster.restart(tab)
+    await cluster.run(70_000)
+    expect(await cluster.ask(tab, peer => peer.get('note'))).toMatchObject({
+      texts: ['offline'],
+      from: 'kept'
+    })
+    cluster.heal()
+    await cluster.run(20_000)
+    expect([cluster.copyValues(ada, 'note'), cluster.keys(tab), owns(cluster, tab)]).toEqual([
+      ['offline'],
+      [],
+      false
+    ])
+  }
+)
 
 test('two new devices that each see no owner both own at once, and have both writes when they meet', async () => {
   const cluster = await clusterOf(1, { profile: () => ({ weight: 0 }) })
@@ -98,7 +122,11 @@ test('the last owner that leaves hands its data to the devices that were settlin
   await cluster.run(5000)
   cluster.peer(ada).leave()
   await cluster.run(15_000)
-  expect([ada, ...tabs].map(peer => cluster.keys(peer).length)).toEqual([0, keys.length, keys.length])
+  expect([ada, ...tabs].map(peer => cluster.keys(peer).length)).toEqual([
+    0,
+    keys.length,
+    keys.length
+  ])
   expect(divergences(cluster, keys)).toEqual([])
 })
 

@@ -2,7 +2,12 @@ import { describe, expect, test } from 'vitest'
 import { emptyContext, withDots } from '../../../src/core/versions/causal-context.ts'
 import type { Seen } from '../../../src/core/versions/record.ts'
 import type { Actor, PeerId } from '../../../src/core/identifiers.ts'
-import { contextActorsMax, counterMax, siblingsMax, valueBytesMax } from '../../../src/core/limits.ts'
+import {
+  contextActorsMax,
+  counterMax,
+  siblingsMax,
+  valueBytesMax
+} from '../../../src/core/limits.ts'
 import { counter } from '../../../src/entry/nodejs.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
@@ -17,15 +22,23 @@ describe('two peers that wrote the same key while partitioned', () => {
     const before = await cluster.get(ada, 'cart')
     cluster.partition([ada], [ben])
     await cluster.run(20_000)
-    expect((await cluster.put(ada, 'cart', 'milk, bread', { quorum: 1, context: before.context })).status).toBe('ok')
-    expect((await cluster.put(ben, 'cart', 'milk, eggs', { quorum: 1, context: before.context })).status).toBe('ok')
+    expect(
+      (await cluster.put(ada, 'cart', 'milk, bread', { quorum: 1, context: before.context })).status
+    ).toBe('ok')
+    expect(
+      (await cluster.put(ben, 'cart', 'milk, eggs', { quorum: 1, context: before.context })).status
+    ).toBe('ok')
     cluster.heal()
     await cluster.settle()
-    for (const peer of [ada, ben]) expect((await cluster.get(peer, 'cart')).values).toEqual(['milk, bread', 'milk, eggs'])
-    await cluster.put(ben, 'cart', 'milk, bread, eggs', { context: (await cluster.get(ben, 'cart')).context })
+    for (const peer of [ada, ben])
+      expect((await cluster.get(peer, 'cart')).values).toEqual(['milk, bread', 'milk, eggs'])
+    await cluster.put(ben, 'cart', 'milk, bread, eggs', {
+      context: (await cluster.get(ben, 'cart')).context
+    })
     await cluster.settle()
     await cluster.run(100)
-    for (const peer of [ada, ben]) expect((await cluster.get(peer, 'cart')).values).toEqual(['milk, bread, eggs'])
+    for (const peer of [ada, ben])
+      expect((await cluster.get(peer, 'cart')).values).toEqual(['milk, bread, eggs'])
     expect(divergences(cluster, ['cart'])).toEqual([])
   })
 
@@ -49,12 +62,16 @@ describe('two peers that wrote the same key while partitioned', () => {
 describe('two clients that interleave', () => {
   test('100 writes, each with what its own client knows, leave exactly 2 siblings', async () => {
     const cluster = await clusterOf(3)
-    let [left, right] = [(await cluster.put(ada, 'k', 'left 0')).context, (await cluster.put(ben, 'k', 'right 0')).context]
+    let [left, right] = [
+      (await cluster.put(ada, 'k', 'left 0')).context,
+      (await cluster.put(ben, 'k', 'right 0')).context
+    ]
     for (let round = 1; round <= 50; round++) {
       left = (await cluster.put(ada, 'k', `left ${round}`, { context: left })).context
       right = (await cluster.put(ben, 'k', `right ${round}`, { context: right })).context
     }
-    for (const peer of [ada, ben, cyd]) expect((await cluster.get(peer, 'k', { quorum: 3 })).values).toEqual(['left 50', 'right 50'])
+    for (const peer of [ada, ben, cyd])
+      expect((await cluster.get(peer, 'k', { quorum: 3 })).values).toEqual(['left 50', 'right 50'])
   })
 
   test('a client that always writes what it has read never sees a sibling, through whichever peer', async () => {
@@ -72,7 +89,8 @@ describe('two clients that interleave', () => {
 describe('too many siblings', () => {
   test('are refused with nothing dropped, and a merge makes room again', async () => {
     const cluster = await clusterOf(3)
-    for (let write = 0; write < siblingsMax; write++) expect((await cluster.put(ada, 'k', `v${write}`)).status).toBe('ok')
+    for (let write = 0; write < siblingsMax; write++)
+      expect((await cluster.put(ada, 'k', `v${write}`)).status).toBe('ok')
     const refused = await cluster.put(ada, 'k', 'one too many')
     expect(refused).toMatchObject({ status: 'too-many-siblings', mayHaveHappened: false })
     const read = await cluster.get(ben, 'k', { quorum: 3 })
@@ -102,8 +120,11 @@ describe('siblings that many peers acknowledged while they were cut off from eac
     const cluster = await clusterOf(peers, { profile: () => limits })
     cluster.partition(...cluster.peers.map(peer => [peer]))
     await cluster.run(10_000)
-    const written = cluster.peers.flatMap(peer => Array.from({ length: siblingsMax }, (_, index) => [peer, `${peer} ${index}`] as const))
-    for (const [peer, value] of written) expect((await cluster.put(peer, 'k', value, { quorum: 1 })).status).toBe('ok')
+    const written = cluster.peers.flatMap(peer =>
+      Array.from({ length: siblingsMax }, (_, index) => [peer, `${peer} ${index}`] as const)
+    )
+    for (const [peer, value] of written)
+      expect((await cluster.put(peer, 'k', value, { quorum: 1 })).status).toBe('ok')
     cluster.heal()
     return { cluster, values: new Set<string>(written.map(([, value]) => value)) }
   }
@@ -124,7 +145,9 @@ describe('siblings that many peers acknowledged while they were cut off from eac
     expect(cluster.copyValues(cluster.owners('k')[0] ?? ada, 'k').length).toBeLessThan(values.size)
     const merged = (): Set<string> => new Set(read.values.flatMap(value => value.split(',')))
     while (read.status === 'too-large') {
-      expect((await cluster.put(ada, 'k', [...merged()].join(), { context: read.context })).status).toBe('ok')
+      expect(
+        (await cluster.put(ada, 'k', [...merged()].join(), { context: read.context })).status
+      ).toBe('ok')
       await cluster.run(120_000)
       read = await cluster.get(ada, 'k', { quorum: 3 })
     }
@@ -139,7 +162,8 @@ describe('offline edits of clients', () => {
     const clients: PeerId[] = []
     for (let index = 0; index < count; index++) clients.push(await cluster.client(own([])))
     for (const client of clients) await cluster.ask(client, async peer => peer.cutNetwork(true))
-    for (const [index, client] of clients.entries()) await cluster.ask(client, peer => edit(peer, index))
+    for (const [index, client] of clients.entries())
+      await cluster.ask(client, peer => edit(peer, index))
     for (const client of clients) await cluster.ask(client, async peer => peer.cutNetwork(false))
     await cluster.run(60_000)
     return { cluster, server }
@@ -152,7 +176,9 @@ describe('offline edits of clients', () => {
   })
 
   test('all arrive, also beyond the bytes that a put may leave', async () => {
-    const { cluster, server } = await editApart(10, (peer, index) => peer.put('k', null, new Uint8Array(valueBytesMax).fill(index)))
+    const { cluster, server } = await editApart(10, (peer, index) =>
+      peer.put('k', null, new Uint8Array(valueBytesMax).fill(index))
+    )
     expect((await cluster.ask(server, peer => peer.get('k'))).values).toHaveLength(10)
   })
 })
@@ -162,8 +188,14 @@ const actor = (index: number): Actor => `ffff${index.toString(16).padStart(20, '
 describe('a key that many peers have written', () => {
   test("gets no false sibling when a client's second write goes to a peer that has not seen the first", async () => {
     const cluster = await clusterOf(3)
-    const writers = Array.from({ length: contextActorsMax }, (_, index) => ({ actor: actor(index), counter: 1 }))
-    await cluster.put(ada, 'k', 'of all', { context: { context: withDots(emptyContext, writers, 9), writes: [] }, quorum: 3 })
+    const writers = Array.from({ length: contextActorsMax }, (_, index) => ({
+      actor: actor(index),
+      counter: 1
+    }))
+    await cluster.put(ada, 'k', 'of all', {
+      context: { context: withDots(emptyContext, writers, 9), writes: [] },
+      quorum: 3
+    })
     cluster.partition([ada], [ben, cyd])
     await cluster.run(20_000)
     const { context } = await cluster.put(ada, 'k', 'first', { quorum: 1 })
@@ -178,11 +210,16 @@ describe('a forged context', () => {
   test('with any number of actors is accepted, and eventually forgotten', async () => {
     const cluster = await clusterOf(3)
     const forged = (from: number): Seen => {
-      const dots = Array.from({ length: 1000 }, (_, index) => ({ actor: actor(from + index), counter: 1 }))
+      const dots = Array.from({ length: 1000 }, (_, index) => ({
+        actor: actor(from + index),
+        counter: 1
+      }))
       return { context: withDots(emptyContext, dots), writes: [] }
     }
     expect((await cluster.put(ada, 'k', 'v1', { context: forged(0), quorum: 3 })).status).toBe('ok')
-    expect((await cluster.put(ada, 'k', 'v2', { context: forged(1000), quorum: 3 })).status).toBe('ok')
+    expect((await cluster.put(ada, 'k', 'v2', { context: forged(1000), quorum: 3 })).status).toBe(
+      'ok'
+    )
     const { values, context } = await cluster.get(ben, 'k', { quorum: 3 })
     expect(values).toEqual(['v1', 'v2'])
     expect(context.context.vector.size).toBeLessThanOrEqual(contextActorsMax + 2)
@@ -192,17 +229,28 @@ describe('a forged context', () => {
 
   test('with a counter or a stamp at the end of its range leaves a key that everybody can write, each value superseding the one before', async () => {
     const cluster = await clusterOf(3)
-    const written = await inTurn(cluster.peers, peer => cluster.put(peer, 'k', `first of ${peer}`, { quorum: 3 }))
+    const written = await inTurn(cluster.peers, peer =>
+      cluster.put(peer, 'k', `first of ${peer}`, { quorum: 3 })
+    )
     const last = withDots(
       emptyContext,
-      [actor(1), ...written.map(({ dot }) => dot?.actor ?? actor(2))].map(each => ({ actor: each, counter: counterMax })),
+      [actor(1), ...written.map(({ dot }) => dot?.actor ?? actor(2))].map(each => ({
+        actor: each,
+        counter: counterMax
+      })),
       counterMax
     )
     // Every actor's entry is at its maximum, as a caller or another peer could forge it.
-    const vector = new Map([...last.vector.keys()].map(each => [each, { counter: counterMax, stamp: counterMax }]))
+    const vector = new Map(
+      [...last.vector.keys()].map(each => [each, { counter: counterMax, stamp: counterMax }])
+    )
     expect(
-      (await cluster.put(ada, 'k', 'with the forged context', { context: { context: { vector, loose: [] }, writes: [] }, quorum: 3 }))
-        .status
+      (
+        await cluster.put(ada, 'k', 'with the forged context', {
+          context: { context: { vector, loose: [] }, writes: [] },
+          quorum: 3
+        })
+      ).status
     ).toBe('ok')
     for (let write = 0; write < 100; write++) {
       const peer = cluster.peers[write % 3] ?? ada

@@ -25,10 +25,15 @@ describe.each([4, 1])('over a link of %i Mbit/s', megabits => {
   test('1 MiB is written, read and updated by callers with a long enough timeout', async () => {
     const cluster = await clusterWith(2, lineOf(megabits))
     for (const peer of [ada, ben]) {
-      expect(await cluster.put(peer, `photo of ${peer}`, megabyte, patient)).toMatchObject({ status: 'ok', acknowledged: bothOf })
+      expect(await cluster.put(peer, `photo of ${peer}`, megabyte, patient)).toMatchObject({
+        status: 'ok',
+        acknowledged: bothOf
+      })
       const { status, context } = await cluster.get(ben, `photo of ${peer}`, patient)
       expect(status).toBe('ok')
-      expect((await cluster.put(ada, `photo of ${peer}`, 'smaller', { ...patient, context })).siblings).toBe(1)
+      expect(
+        (await cluster.put(ada, `photo of ${peer}`, 'smaller', { ...patient, context })).siblings
+      ).toBe(1)
     }
   })
 
@@ -47,9 +52,14 @@ describe('over a round trip of 1.5 s', () => {
   test('a small value is written, read and updated from both ends', async () => {
     const cluster = await clusterWith(2, lineOf(100, 1500))
     for (const peer of [ada, ben]) {
-      expect(await cluster.put(peer, 'word', peer, patient)).toMatchObject({ status: 'ok', acknowledged: bothOf })
+      expect(await cluster.put(peer, 'word', peer, patient)).toMatchObject({
+        status: 'ok',
+        acknowledged: bothOf
+      })
       expect((await cluster.get(peer, 'word', patient)).status).toBe('ok')
-      const updated = await cluster.ask(peer, asked => asked.update('word', () => 'one', { timeoutMs: 60_000 }))
+      const updated = await cluster.ask(peer, asked =>
+        asked.update('word', () => 'one', { timeoutMs: 60_000 })
+      )
       expect(updated.siblings).toBe(1)
     }
   })
@@ -59,7 +69,8 @@ test('a large value crosses the link to its writer once, even when another peer 
   const cluster = await clusterWith(2, lineOf(4))
   let bytes = 0
   cluster.observer = { framed: (_from, _message, length) => void (bytes += length) }
-  for (const name of ['one', 'two', 'three', 'four']) expect((await cluster.put(ada, name, megabyte, patient)).status).toBe('ok')
+  for (const name of ['one', 'two', 'three', 'four'])
+    expect((await cluster.put(ada, name, megabyte, patient)).status).toBe('ok')
   expect(bytes).toBeLessThan(4.5 * megabyte.length)
 })
 
@@ -75,7 +86,8 @@ describe('a device that owns nothing', () => {
   test('reads 1 MiB over 4 Mbit/s again and again with the default options: one owner sends it', async () => {
     const cluster = await clusterOf(3)
     const tab = await addTab(cluster, 0)
-    for (const list of ['a', 'b', 'c']) await cluster.ask(ada, peer => peer.put([list, 'photo'], null, megabyte))
+    for (const list of ['a', 'b', 'c'])
+      await cluster.ask(ada, peer => peer.put([list, 'photo'], null, megabyte))
     cluster.network.lines.set(tab, lineOf(4, 40))
     for (const list of ['a', 'b', 'c']) {
       expect((await cluster.ask(tab, peer => peer.get([list, 'photo']))).from).toBe('owners')
@@ -93,21 +105,25 @@ describe('a device that owns nothing', () => {
     cluster.network.lines.set(tab, line)
     const lengths: number[] = []
     void cluster.peer(tab).call(async peer => {
-      for await (const { values } of peer.watch('key')) lengths.push(...values.map(({ length }) => length))
+      for await (const { values } of peer.watch('key'))
+        lengths.push(...values.map(({ length }) => length))
     })
     await cluster.run(90_000)
     expect(lengths[0]).toBe(value.length)
   })
 })
 
-test.each([2500, 6000])('hints are delivered over a round trip of %i ms that no request has measured', async roundTripMs => {
-  const cluster = await clusterWith(3, lineOf(10, roundTripMs))
-  cluster.crash(ada)
-  await cluster.put(ben, 'key', 'v')
-  cluster.start(ada)
-  await cluster.settle(300_000)
-  expect(hintsLeft(cluster)).toBe(0)
-})
+test.each([2500, 6000])(
+  'hints are delivered over a round trip of %i ms that no request has measured',
+  async roundTripMs => {
+    const cluster = await clusterWith(3, lineOf(10, roundTripMs))
+    cluster.crash(ada)
+    await cluster.put(ben, 'key', 'v')
+    cluster.start(ada)
+    await cluster.settle(300_000)
+    expect(hintsLeft(cluster)).toBe(0)
+  }
+)
 
 test('a large value is read from the last owner that can be reached, as a small one is', async () => {
   const cluster = await clusterOf(3)
@@ -115,7 +131,9 @@ test('a large value is read from the last owner that can be reached, as a small 
   await cluster.put(ada, 'photo', megabyte)
   for (const owner of [ben, cyd]) cluster.crash(owner)
   await cluster.run(30_000)
-  expect((await cluster.ask(tab, peer => peer.get('photo'))).values[0]?.length).toBe(megabyte.length)
+  expect((await cluster.ask(tab, peer => peer.get('photo'))).values[0]?.length).toBe(
+    megabyte.length
+  )
 })
 
 test('a list is marked as coming from kept copies when a large item does not arrive in time', async () => {
@@ -124,12 +142,16 @@ test('a list is marked as coming from kept copies when a large item does not arr
   await cluster.ask(tab, peer => peer.put(['album', 'photo'], null, 'old'))
   await cluster.ask(ada, peer => peer.update(['album', 'photo'], () => megabyte))
   cluster.network.lines.set(tab, lineOf(1))
-  expect(await cluster.ask(tab, peer => peer.range('album'))).toMatchObject({ from: 'kept', entries: [{ texts: ['old'] }] })
+  expect(await cluster.ask(tab, peer => peer.range('album'))).toMatchObject({
+    from: 'kept',
+    entries: [{ texts: ['old'] }]
+  })
 })
 
 test('the replies of a peer that was paused for minutes do not make others wait for minutes', () => {
   const times = new ReplyTimes()
-  for (let sentAtMs = 0; sentAtMs < 300_000; sentAtMs += 3000) times.replied({ ms: 300_000, wallMs: 0 }, ada, sentAtMs)
+  for (let sentAtMs = 0; sentAtMs < 300_000; sentAtMs += 3000)
+    times.replied({ ms: 300_000, wallMs: 0 }, ada, sentAtMs)
   expect(times.dueMs(ada, 0, 0)).toBeLessThan(30_000)
 })
 
@@ -137,30 +159,36 @@ test.each([
   [1, 6, 700_000],
   [1, 60, 30_000],
   [10, 12, 1_000_000]
-])('over %i Mbit/s, a client sends its %i offline writes of %i bytes once', async (megabits, count, valueBytes) => {
-  const cluster = await guardedCluster(3)
-  const device = await cluster.client(own('u'))
-  cluster.network.lines.set(device, lineOf(megabits, 50))
-  await cutOff(cluster, device)
-  for (let number = 0; number < count; number++)
-    await cluster.ask(device, peer => peer.put(`u:${number}`, null, new Uint8Array(valueBytes)))
-  let bytes = 0
-  cluster.observer = { framed: (from, _message, length) => void (bytes += from === device ? length : 0) }
-  cluster.heal()
-  const sync = await cluster.ask(device, async peer => peer.sync())
-  const linkMs = (count * valueBytes) / (megabits * 125)
-  await cluster.runUntil(() => bytes > 0)
-  await cluster.run(1.5 * linkMs + 5000)
-  expect(sync.snapshot()).toBe('on the server')
-  expect(bytes / (count * valueBytes)).toBeCloseTo(1, 1)
-})
+])(
+  'over %i Mbit/s, a client sends its %i offline writes of %i bytes once',
+  async (megabits, count, valueBytes) => {
+    const cluster = await guardedCluster(3)
+    const device = await cluster.client(own('u'))
+    cluster.network.lines.set(device, lineOf(megabits, 50))
+    await cutOff(cluster, device)
+    for (let number = 0; number < count; number++)
+      await cluster.ask(device, peer => peer.put(`u:${number}`, null, new Uint8Array(valueBytes)))
+    let bytes = 0
+    cluster.observer = {
+      framed: (from, _message, length) => void (bytes += from === device ? length : 0)
+    }
+    cluster.heal()
+    const sync = await cluster.ask(device, async peer => peer.sync())
+    const linkMs = (count * valueBytes) / (megabits * 125)
+    await cluster.runUntil(() => bytes > 0)
+    await cluster.run(1.5 * linkMs + 5000)
+    expect(sync.snapshot()).toBe('on the server')
+    expect(bytes / (count * valueBytes)).toBeCloseTo(1, 1)
+  }
+)
 
 test('a small write of a client is acknowledged while its large ones wait for a slow link', async () => {
   const cluster = await guardedCluster(3)
   const device = await cluster.client(own('u'))
   cluster.network.lines.set(device, lineOf(1, 50))
   const { durable } = await cluster.ask(device, peer => {
-    for (const name of ['u:one', 'u:two', 'u:three']) peer.put(name, null, megabyte).catch(() => undefined)
+    for (const name of ['u:one', 'u:two', 'u:three'])
+      peer.put(name, null, megabyte).catch(() => undefined)
     return peer.put('u:note', null, 'typed')
   })
   expect(durable).toBe(true)

@@ -17,7 +17,10 @@ describe('a peer that restarts', () => {
   test('has its data, its replica id and its place in the ring again, and says so in a later record', async () => {
     const cluster = await clusterOf(3)
     await cluster.put(ada, 'k', 'v', { quorum: 3 })
-    const before = { replica: replicaId(cluster, ben), ring: cluster.peer(ben).ringPeer?.ring().digest }
+    const before = {
+      replica: replicaId(cluster, ben),
+      ring: cluster.peer(ben).ringPeer?.ring().digest
+    }
     const said = cluster.peer(ben).ringPeer?.membership.record
     await cluster.restart(ben)
     await cluster.settle()
@@ -36,7 +39,8 @@ describe('a peer that restarts', () => {
     for (const peer of cluster.peers) cluster.crash(peer, 'lost')
     for (const peer of cluster.peers) cluster.start(peer)
     await cluster.settle()
-    for (const key of keys) expect((await cluster.get(cyd, key, { quorum: 3 })).values).toEqual([key])
+    for (const key of keys)
+      expect((await cluster.get(cyd, key, { quorum: 3 })).values).toEqual([key])
   })
 })
 
@@ -44,13 +48,26 @@ describe('the epoch rule', () => {
   test('a replica whose copy is silently deleted loses nothing when it coordinates the key again', async () => {
     const cluster = await clusterOf(3)
     const [first = ada] = cluster.owners('k')
-    for (let write = 0; write < 5; write++) await cluster.put(first, 'k', `old ${write}`, { quorum: 3 })
+    for (let write = 0; write < 5; write++)
+      await cluster.put(first, 'k', `old ${write}`, { quorum: 3 })
     await cluster.stop(first)
     cluster.peer(first).storage.tamper({ type: 'delete', key: rowKey(encodeUtf8('k')) })
     cluster.start(first)
     await cluster.settle()
-    for (let write = 0; write < 5; write++) expect((await cluster.put(first, 'k', `new ${write}`, { quorum: 1 })).coordinator).toBe(first)
-    const all = ['new 0', 'new 1', 'new 2', 'new 3', 'new 4', 'old 0', 'old 1', 'old 2', 'old 3', 'old 4']
+    for (let write = 0; write < 5; write++)
+      expect((await cluster.put(first, 'k', `new ${write}`, { quorum: 1 })).coordinator).toBe(first)
+    const all = [
+      'new 0',
+      'new 1',
+      'new 2',
+      'new 3',
+      'new 4',
+      'old 0',
+      'old 1',
+      'old 2',
+      'old 3',
+      'old 4'
+    ]
     expect((await cluster.get(ben, 'k', { quorum: 3 })).values).toEqual(all)
     await cluster.run(1000)
     for (const peer of cluster.peers) expect(cluster.copyValues(peer, 'k')).toEqual(all)
@@ -81,7 +98,10 @@ describe('a copy whose key was written by too many others since', () => {
     const row = decodeRow(storage.get(key) ?? new Uint8Array(0))
     await cluster.stop(ada)
     const [latest] = row.record.siblings
-    const byAnother = { ...latest, dot: { actor: actorOf('0123456789abcdef' as ReplicaId, 1), counter: 1 } } as Sibling
+    const byAnother = {
+      ...latest,
+      dot: { actor: actorOf('0123456789abcdef' as ReplicaId, 1), counter: 1 }
+    } as Sibling
     const record = { context: withDots(emptyContext, [byAnother.dot]), siblings: [byAnother] }
     storage.tamper({ type: 'put', key, value: encodeRow({ ...row, record }) })
     cluster.start(ada)
@@ -125,7 +145,8 @@ describe('a peer that lost its disk', () => {
     cluster.peer(ada).storage.wipe()
     cluster.start(ada)
     await cluster.settle()
-    for (const key of keys) expect((await cluster.get(ada, key, { quorum: 3 })).values).toEqual([key])
+    for (const key of keys)
+      expect((await cluster.get(ada, key, { quorum: 3 })).values).toEqual([key])
     await cluster.run(1000)
     expect(divergences(cluster, keys)).toEqual([])
   })

@@ -7,7 +7,8 @@ import { runOf } from '../../../src/store/service/direct-link.ts'
 import { ada, ben, clusterOf, eve } from '../../setup/cast.ts'
 
 const { signal } = new AbortController()
-const numbered = (name: string, count: number): string[] => Array.from({ length: count }, (_, index) => `${name}-${1000 + index}`)
+const numbered = (name: string, count: number): string[] =>
+  Array.from({ length: count }, (_, index) => `${name}-${1000 + index}`)
 
 function pagesOf(cluster: Cluster, kind: NameKind): Promise<(string | undefined)[][]> {
   return cluster.ask(ada, async peer => {
@@ -41,7 +42,8 @@ test('a long list is skipped in one step, and what was deleted is left out', asy
   const cluster = await clusterOf(1)
   await cluster.ask(ada, async peer => {
     await Promise.all(numbered('item', 1100).map(item => peer.put(['a', item], null, 'x')))
-    for (const key of [['b', '1'], ['c', '1'], 'gone'] as const) await peer.delete(key, (await peer.put(key, null, 'x')).context)
+    for (const key of [['b', '1'], ['c', '1'], 'gone'] as const)
+      await peer.delete(key, (await peer.put(key, null, 'x')).context)
     await peer.put(['c', '2'], null, 'x')
   })
   expect(await pagesOf(cluster, 'lists')).toEqual([['a', 'c']])

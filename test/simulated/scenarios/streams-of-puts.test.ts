@@ -1,4 +1,7 @@
-/** Puts that follow each other closely share messages and commits. That must cost no write, and little time. */
+/**
+ * Puts that follow each other closely share messages and commits. That must cost no write, and
+ * little time.
+ */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { affinityMs } from '../../../src/protocol/requests/affinity.ts'
@@ -6,11 +9,15 @@ import { lingerMsMax } from '../../../src/protocol/requests/spare-copies.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { ada, ben, clusterOf, cyd, holders } from '../../setup/cast.ts'
 
-const keysOf = (name: string, count: number): readonly string[] => Array.from({ length: count }, (_, number) => `${name}${number}`)
+const keysOf = (name: string, count: number): readonly string[] =>
+  Array.from({ length: count }, (_, number) => `${name}${number}`)
 
 /** Three owners, of which cyd has the slowest disk. */
 async function unequalOwners(): Promise<Cluster> {
-  const cluster = await clusterOf(3, { network: { delayMinMs: 1, delayMaxMs: 1 }, disks: { readMs: 0, writeMs: 1 } })
+  const cluster = await clusterOf(3, {
+    network: { delayMinMs: 1, delayMaxMs: 1 },
+    disks: { readMs: 0, writeMs: 1 }
+  })
   cluster.peer(cyd).storage.slowness = 6
   await stream(cluster, keysOf('warm', 20))
   await cluster.run(1000)
@@ -18,7 +25,11 @@ async function unequalOwners(): Promise<Cluster> {
 }
 
 /** Puts the keys one after the other. Returns the time that each took. */
-async function stream(cluster: Cluster, keys: readonly string[], quorum = 2): Promise<readonly number[]> {
+async function stream(
+  cluster: Cluster,
+  keys: readonly string[],
+  quorum = 2
+): Promise<readonly number[]> {
   const timesMs: number[] = []
   for (const key of keys) {
     const startMs = cluster.time.nowMs
@@ -31,7 +42,10 @@ async function stream(cluster: Cluster, keys: readonly string[], quorum = 2): Pr
 /** The different moments at which `peer` is sent copies from now on. */
 function batchesTo(cluster: Cluster, peer: PeerId): ReadonlySet<number> {
   const moments = new Set<number>()
-  cluster.observer = { sent: (_from, to, { type }) => void (to === peer && type === 'replicate' && moments.add(cluster.time.nowMs)) }
+  cluster.observer = {
+    sent: (_from, to, { type }) =>
+      void (to === peer && type === 'replicate' && moments.add(cluster.time.nowMs))
+  }
   return moments
 }
 
@@ -68,14 +82,17 @@ describe('the owner that a quorum does not need', () => {
   test.each([
     ['hangs', { slowness: 100_000 }],
     ['is full', { isFull: true }]
-  ])('takes over when the disk of the needed owner %s: one put waits for its batch', async (_name, fault) => {
-    const cluster = await unequalOwners()
-    await stream(cluster, keysOf('before', 10))
-    Object.assign(cluster.peer(ben).storage, fault)
-    const [firstMs = 0, ...laterMs] = await stream(cluster, keysOf('k', 30))
-    expect(firstMs).toBeLessThan(2 * lingerMsMax)
-    expect(Math.max(...laterMs)).toBeLessThan(lingerMsMax / 2)
-  })
+  ])(
+    'takes over when the disk of the needed owner %s: one put waits for its batch',
+    async (_name, fault) => {
+      const cluster = await unequalOwners()
+      await stream(cluster, keysOf('before', 10))
+      Object.assign(cluster.peer(ben).storage, fault)
+      const [firstMs = 0, ...laterMs] = await stream(cluster, keysOf('k', 30))
+      expect(firstMs).toBeLessThan(2 * lingerMsMax)
+      expect(Math.max(...laterMs)).toBeLessThan(lingerMsMax / 2)
+    }
+  )
 
   test('gets a put with a short timeout at once, because the needed owner may hang', async () => {
     const cluster = await unequalOwners()
@@ -90,7 +107,10 @@ describe('the owner that a quorum does not need', () => {
   test('gets its batch before the coordinator stops', async () => {
     const cluster = await unequalOwners()
     const sent = new Set<string>()
-    cluster.observer = { sent: (_from, to, message) => void (to === cyd && message.type === 'replicate' && sent.add(message.key.join())) }
+    cluster.observer = {
+      sent: (_from, to, message) =>
+        void (to === cyd && message.type === 'replicate' && sent.add(message.key.join()))
+    }
     await stream(cluster, keysOf('k', 3))
     expect(sent.size).toBeLessThan(3)
     await cluster.stop(ada)
@@ -99,10 +119,15 @@ describe('the owner that a quorum does not need', () => {
 })
 
 describe('concurrent puts', () => {
-  const withCaller = (durable: boolean): Promise<Cluster> => clusterOf(4, { profile: index => (index === 0 ? { weight: 0, durable } : {}) })
+  const withCaller = (durable: boolean): Promise<Cluster> =>
+    clusterOf(4, { profile: index => (index === 0 ? { weight: 0, durable } : {}) })
 
   /** Rounds of eight puts at once. Returns the coordinators of the last round. */
-  async function coordinators(cluster: Cluster, name: string, rounds: number): Promise<ReadonlySet<PeerId | undefined>> {
+  async function coordinators(
+    cluster: Cluster,
+    name: string,
+    rounds: number
+  ): Promise<ReadonlySet<PeerId | undefined>> {
     let found: (PeerId | undefined)[] = []
     for (const round of keysOf(name, rounds)) {
       const statuses: string[] = []

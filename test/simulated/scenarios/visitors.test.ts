@@ -42,8 +42,14 @@ test('one server whose visitors have closed their tabs serves alone, and answers
     await cluster.stop(visitor)
     await cluster.run(1000)
   }
-  expect(await cluster.ask(ada, peer => peer.put('k', null, 'alone'))).toMatchObject({ w: 1, durable: true })
-  expect(await cluster.ask(ada, peer => peer.get('never written'))).toMatchObject({ texts: [], from: 'owners' })
+  expect(await cluster.ask(ada, peer => peer.put('k', null, 'alone'))).toMatchObject({
+    w: 1,
+    durable: true
+  })
+  expect(await cluster.ask(ada, peer => peer.get('never written'))).toMatchObject({
+    texts: [],
+    from: 'owners'
+  })
   const visitor = cluster.add({ durable: false })
   await cluster.run(5000)
   const sinceMs = cluster.time.nowMs

@@ -1,4 +1,7 @@
-/** An edit that waits for the owners must not keep a later write of its key off the disk, and neither may it be hurried without need. */
+/**
+ * An edit that waits for the owners must not keep a later write of its key off the disk, and
+ * neither may it be hurried without need.
+ */
 import { describe, expect, test, vi } from 'vitest'
 import { counter, type Peer } from '../../../src/entry/public.ts'
 import { ada } from '../../setup/cast.ts'
@@ -13,8 +16,13 @@ async function staleDevice() {
   const device = await cluster.client(own('u'))
   await cluster.ask(device, peer => counts(peer).put('n', 1))
   await cluster.ask(ada, peer => add(peer, 'n', 9))
-  /** The page crashes soon after these calls. Returns the count at the server once the next page has delivered its outbox. */
-  const crashAfter = async (calls: (peer: Peer) => readonly Promise<unknown>[]): Promise<number | undefined> => {
+  /**
+   * The page crashes soon after these calls. Returns the count at the server once the next page has
+   * delivered its outbox.
+   */
+  const crashAfter = async (
+    calls: (peer: Peer) => readonly Promise<unknown>[]
+  ): Promise<number | undefined> => {
     await cluster.ask(device, async peer => void Promise.allSettled(calls(peer)))
     await cluster.run(100)
     cluster.crash(device, 'lost')
@@ -39,7 +47,8 @@ describe.each(['does not answer', 'is still being dialled'])('while the server %
     return scene
   }
 
-  // What a crash leaves is an offline write, which counts beside the 9 that the device has not seen.
+  // What a crash leaves is an offline write, which counts beside the 9 that the device has not
+  // seen.
   test.each<[string, (peer: Peer) => readonly Promise<unknown>[]]>([
     ['an update', peer => [add(peer, 'n', 1), counts(peer).put('n', 100)]],
     ['other puts', peer => [50, 70, 100].map(count => counts(peer).put('n', count))]
@@ -98,7 +107,9 @@ test('updates do not hurry each other, and a put does not make the update of an 
   const seen: (number | undefined)[] = []
   const look = (peer: Peer, id: string) => counts(peer).update(id, (n = 0) => (seen.push(n), n + 1))
   await cluster.ask(device, peer => Promise.all([look(peer, 'n'), look(peer, 'n')]))
-  await cluster.ask(device, peer => Promise.all([look(peer, 'unknown'), counts(peer).put('unknown', 0)]))
+  await cluster.ask(device, peer =>
+    Promise.all([look(peer, 'unknown'), counts(peer).put('unknown', 0)])
+  )
   expect(seen).toEqual([10, 11, 3])
 })
 
@@ -148,7 +159,9 @@ test('a write that a full server turns away while the peer stops is kept for the
 
 test('a window that is current does not make an entry beyond its limit fit for an edit', async () => {
   const { cluster, device } = await staleDevice()
-  await cluster.ask(ada, peer => Promise.all(Array.from({ length: 20 }, (_, index) => counts(peer).put(`a${index}`, 0))))
+  await cluster.ask(ada, peer =>
+    Promise.all(Array.from({ length: 20 }, (_, index) => counts(peer).put(`a${index}`, 0)))
+  )
   const peer = await cluster.ask(device, async each => each)
   counts(peer)
     .live({ limit: 2 })

@@ -1,4 +1,6 @@
-/** An owner notifies the watchers of a key of changes. Watchers do not poll while nothing changes. */
+/**
+ * An owner notifies the watchers of a key of changes. Watchers do not poll while nothing changes.
+ */
 import { describe, expect, test } from 'vitest'
 import { decodeUtf8 } from '../../../src/core/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
@@ -25,7 +27,11 @@ function watchAt(cluster: Cluster, peer: PeerId, key: string): Seen {
 }
 
 /** A cluster and a key that `eve` does not own. */
-async function watched(): Promise<{ readonly cluster: Cluster; readonly key: string; readonly seen: Seen }> {
+async function watched(): Promise<{
+  readonly cluster: Cluster
+  readonly key: string
+  readonly seen: Seen
+}> {
   const cluster = await clusterOf(5)
   const key = cluster.keyWhere(owners => !owners.includes(eve))
   await cluster.put(ada, key, 'one', { quorum: 3 })
@@ -52,7 +58,9 @@ test('a change is shown within the time of a few messages', async () => {
 test('while nothing changes, a watched key costs less than one request every ten seconds', async () => {
   const { cluster, key } = await watched()
   let asked = 0
-  cluster.observer = { sent: (from, _to, message) => from === eve && message.type === 'fetch' && (asked += 1) }
+  cluster.observer = {
+    sent: (from, _to, message) => from === eve && message.type === 'fetch' && (asked += 1)
+  }
   await cluster.run(300_000)
   expect(asked).toBeLessThan(30)
   expect(asked).toBeGreaterThan(0)
@@ -104,7 +112,9 @@ test('a key that changes all the time is read ten times a second, and its last v
 test('a notification lost in a network partition is sent again', async () => {
   const { cluster, key, seen } = await watched()
   let isTold = false
-  cluster.observer = { sent: (_from, to, message) => (isTold ||= to === eve && message.type === 'fetched') }
+  cluster.observer = {
+    sent: (_from, to, message) => (isTold ||= to === eve && message.type === 'fetched')
+  }
   cluster.partition([eve], [ada, ben, cyd, dee])
   cluster.startPut(ada, key, 'two', { quorum: 2 }, () => undefined)
   await cluster.runUntil(() => isTold)
@@ -118,8 +128,12 @@ test('a stale replica does not revert a value already shown', async () => {
   const cluster = await clusterOf(3)
   const tab = await addTab(cluster, 0)
   await cluster.put(ada, 'key', 'old', { quorum: 3 })
-  cluster.withholds = ({ to, message }) => to !== ada && (message.type === 'replicate' || message.type === 'handoff')
-  await cluster.put(ada, 'key', 'new', { quorum: 1, context: (await cluster.get(ada, 'key')).context })
+  cluster.withholds = ({ to, message }) =>
+    to !== ada && (message.type === 'replicate' || message.type === 'handoff')
+  await cluster.put(ada, 'key', 'new', {
+    quorum: 1,
+    context: (await cluster.get(ada, 'key')).context
+  })
   cluster.peer(ben).pause(1000)
   const shown: (string | undefined)[] = []
   void cluster.peer(tab).call(async peer => {
@@ -132,7 +146,11 @@ test('a stale replica does not revert a value already shown', async () => {
 })
 
 describe('a watched range', () => {
-  function watchListAt(cluster: Cluster, peer: PeerId, options?: WatchRangeOptions): readonly string[] {
+  function watchListAt(
+    cluster: Cluster,
+    peer: PeerId,
+    options?: WatchRangeOptions
+  ): readonly string[] {
     const shown: string[] = []
     void cluster.peer(peer).call(async asked => {
       for await (const { entries, from } of asked.watchRange('list', options))
@@ -144,28 +162,35 @@ describe('a watched range', () => {
   const remove = async (cluster: Cluster, key: string): Promise<unknown> =>
     cluster.ask(ada, peer => peer.delete(['list', key], null, { force: true, w: 1 }))
 
-  test.each([0, 1])('shows added, changed and deleted items within a few messages, at a peer of weight %i', async weight => {
-    const cluster = await clusterOf(2)
-    const shown = watchListAt(cluster, await addTab(cluster, weight))
-    const changes = [
-      [() => write(cluster, ada, 'list/b', 'bread'), 'bread'],
-      [() => write(cluster, ben, 'list/a', 'milk'), 'milk,bread'],
-      [() => write(cluster, ada, 'list/b', 'rolls'), 'milk,rolls'],
-      [() => remove(cluster, 'a'), 'rolls']
-    ] as const
-    for (const [change, expected] of changes) {
-      await cluster.run(5000)
-      await change()
-      await cluster.run(100)
-      expect(shown.at(-1)).toBe(`owners: ${expected}`)
+  test.each([0, 1])(
+    'shows added, changed and deleted items within a few messages, at a peer of weight %i',
+    async weight => {
+      const cluster = await clusterOf(2)
+      const shown = watchListAt(cluster, await addTab(cluster, weight))
+      const changes = [
+        [() => write(cluster, ada, 'list/b', 'bread'), 'bread'],
+        [() => write(cluster, ben, 'list/a', 'milk'), 'milk,bread'],
+        [() => write(cluster, ada, 'list/b', 'rolls'), 'milk,rolls'],
+        [() => remove(cluster, 'a'), 'rolls']
+      ] as const
+      for (const [change, expected] of changes) {
+        await cluster.run(5000)
+        await change()
+        await cluster.run(100)
+        expect(shown.at(-1)).toBe(`owners: ${expected}`)
+      }
+      expect(shown).toHaveLength(changes.length + 1)
     }
-    expect(shown).toHaveLength(changes.length + 1)
-  })
+  )
 
   test('keeps to its bounds, and fills its limit again after a delete', async () => {
     const cluster = await clusterOf(3)
     for (const item of 'abc') await write(cluster, ada, `list/${item}`, item)
-    const shown = watchListAt(cluster, await addTab(cluster, 0), { to: 'x', reverse: true, limit: 2 })
+    const shown = watchListAt(cluster, await addTab(cluster, 0), {
+      to: 'x',
+      reverse: true,
+      limit: 2
+    })
     await cluster.run(2000)
     await write(cluster, ada, 'list/z', 'z')
     await cluster.run(2000)
@@ -180,7 +205,9 @@ describe('a watched range', () => {
     watchListAt(cluster, tab)
     await cluster.run(5000)
     let asked = 0
-    cluster.observer = { sent: (from, _to, { type }) => from === tab && type.startsWith('fetch') && (asked += 1) }
+    cluster.observer = {
+      sent: (from, _to, { type }) => from === tab && type.startsWith('fetch') && (asked += 1)
+    }
     for (let round = 0; round < 100; round++) {
       await write(cluster, ada, 'list', `${round}`)
       await cluster.run(3000)
@@ -212,7 +239,9 @@ describe('a watched range', () => {
     const shown = watchListAt(cluster, await addTab(cluster, 0))
     await cluster.run(5000)
     let bytes = 0
-    cluster.observer = { framed: (_from, { type }, length) => void (bytes += type.startsWith('fetched') ? length : 0) }
+    cluster.observer = {
+      framed: (_from, { type }, length) => void (bytes += type.startsWith('fetched') ? length : 0)
+    }
     await write(cluster, ada, 'list/f', 'new')
     await cluster.run(5000)
     expect(shown).toHaveLength(2)
@@ -239,33 +268,40 @@ describe('a watched range', () => {
     expect(new Set(shown.slice(before).map(state => state.split(',').length))).toEqual(new Set([4]))
   })
 
-  test.each(['was busy', 'slept'])('drops an item whose tombstone was reaped while its reader %s', async how => {
-    const cluster = await clusterOf(3, { tombstoneGraceMs: 60_000 })
-    const tab = await addTab(cluster, 0)
-    await write(cluster, ada, 'list/a', 'a')
-    const counts: number[] = []
-    void cluster.peer(tab).call(async peer => {
-      for await (const { entries } of peer.watchRange('list'))
-        if (counts.push(entries.length) === 1 && how === 'was busy')
-          await new Promise<void>(resolve => cluster.time.after(200_000, resolve))
-    })
-    await cluster.run(3000)
-    if (how === 'slept') cluster.peer(tab).pause(200_000, 'asleep')
-    await remove(cluster, 'a')
-    await cluster.run(215_000)
-    expect([counts[0], counts.at(-1)]).toEqual([1, 0])
-  })
+  test.each(['was busy', 'slept'])(
+    'drops an item whose tombstone was reaped while its reader %s',
+    async how => {
+      const cluster = await clusterOf(3, { tombstoneGraceMs: 60_000 })
+      const tab = await addTab(cluster, 0)
+      await write(cluster, ada, 'list/a', 'a')
+      const counts: number[] = []
+      void cluster.peer(tab).call(async peer => {
+        for await (const { entries } of peer.watchRange('list'))
+          if (counts.push(entries.length) === 1 && how === 'was busy')
+            await new Promise<void>(resolve => cluster.time.after(200_000, resolve))
+      })
+      await cluster.run(3000)
+      if (how === 'slept') cluster.peer(tab).pause(200_000, 'asleep')
+      await remove(cluster, 'a')
+      await cluster.run(215_000)
+      expect([counts[0], counts.at(-1)]).toEqual([1, 0])
+    }
+  )
 
   test('gives up its feed when the signal aborts, also while nobody waits for a change', async () => {
     const cluster = await clusterOf(3)
     const [tab, ending] = [await addTab(cluster, 0), new AbortController()]
-    const changes = await cluster.ask(tab, async peer => peer.watchRange('list', { signal: ending.signal })[Symbol.asyncIterator]())
+    const changes = await cluster.ask(tab, async peer =>
+      peer.watchRange('list', { signal: ending.signal })[Symbol.asyncIterator]()
+    )
     void changes.next().then(() => changes.next())
     await cluster.run(3000)
     await write(cluster, ada, 'list/a', 'a')
     await cluster.run(3000)
     let asked = 0
-    cluster.observer = { sent: (from, _to, { type }) => from === tab && type === 'follow-list' && (asked += 1) }
+    cluster.observer = {
+      sent: (from, _to, { type }) => from === tab && type === 'follow-list' && (asked += 1)
+    }
     await cluster.run(60_000)
     expect(asked).toBeGreaterThan(0)
     ending.abort()
@@ -276,14 +312,17 @@ describe('a watched range', () => {
 
   test('is refused for a list whose name leaves no room for an item', async () => {
     const cluster = await clusterOf(1)
-    await expect(cluster.ask(ada, async peer => peer.watchRange('x'.repeat(1022)))).rejects.toMatchObject({ code: 'ERR_KEY_TOO_LARGE' })
+    await expect(
+      cluster.ask(ada, async peer => peer.watchRange('x'.repeat(1022)))
+    ).rejects.toMatchObject({ code: 'ERR_KEY_TOO_LARGE' })
   })
 
   test('is not reverted by stale replicas', async () => {
     const cluster = await clusterOf(3)
     const tab = await addTab(cluster, 0)
     await cluster.put(ada, 'list/a', 'deleted', { quorum: 3 })
-    cluster.withholds = ({ to, message }) => to !== ada && (message.type === 'replicate' || message.type === 'handoff')
+    cluster.withholds = ({ to, message }) =>
+      to !== ada && (message.type === 'replicate' || message.type === 'handoff')
     await remove(cluster, 'a')
     await cluster.put(ada, 'list/b', 'added', { quorum: 1 })
     cluster.peer(ben).pause(1000)
@@ -301,14 +340,21 @@ describe('a watch drops a value whose tombstone was reaped', () => {
   test('right after a long partition, in which a stale owner kept confirming the value', async () => {
     const cluster = await clusterOf(5, { tombstoneGraceMs })
     const tab = await addTab(cluster, 0)
-    const [first, second, stale, fallback, other] = cluster.preferenceList('list/item') as [PeerId, PeerId, PeerId, PeerId, PeerId]
+    const [first, second, stale, fallback, other] = cluster.preferenceList('list/item') as [
+      PeerId,
+      PeerId,
+      PeerId,
+      PeerId,
+      PeerId
+    ]
     await cluster.put(first, 'list/item', 'one', { quorum: 3 })
     const shown = { key: '', list: '' }
     void cluster.peer(tab).call(async peer => {
       for await (const { texts } of peer.watch(['list', 'item'])) shown.key = texts.join()
     })
     void cluster.peer(tab).call(async peer => {
-      for await (const { entries } of peer.watchRange('list')) shown.list = entries.flatMap(({ texts }) => texts).join()
+      for await (const { entries } of peer.watchRange('list'))
+        shown.list = entries.flatMap(({ texts }) => texts).join()
     })
     await cluster.run(3000)
     cluster.partition([first, second, other], [stale, fallback, tab])
@@ -341,7 +387,10 @@ describe('a watch drops a value whose tombstone was reaped', () => {
   })
 
   test('while its reader was busy with the kept copy, and the first read had ended', async () => {
-    const cluster = await clusterOf(5, { tombstoneGraceMs, network: { delayMinMs: 80, delayMaxMs: 80 } })
+    const cluster = await clusterOf(5, {
+      tombstoneGraceMs,
+      network: { delayMinMs: 80, delayMaxMs: 80 }
+    })
     const key = cluster.keyWhere(owners => !owners.includes(eve))
     await cluster.put(ada, key, 'one', { quorum: 3 })
     await cluster.ask(eve, peer => peer.get(key))
@@ -349,7 +398,8 @@ describe('a watch drops a value whose tombstone was reaped', () => {
     const shown: string[] = []
     void cluster.peer(eve).call(async peer => {
       for await (const { texts, from } of peer.watch(key))
-        if (shown.push(`${texts.join()} from ${from}`) === 1) await new Promise<void>(end => cluster.time.after(4 * tombstoneGraceMs, end))
+        if (shown.push(`${texts.join()} from ${from}`) === 1)
+          await new Promise<void>(end => cluster.time.after(4 * tombstoneGraceMs, end))
     })
     await cluster.run(2000)
     await cluster.ask(ada, peer => peer.delete(key, undefined, { force: true }))
@@ -358,18 +408,22 @@ describe('a watch drops a value whose tombstone was reaped', () => {
   })
 })
 
-test.each([1, 3])('a watch that begins while an owner of %i joins shows a write that has not reached that owner', async replicas => {
-  const cluster = await clusterOf(3, { replicas })
-  const device = await addTab(cluster, 0)
-  const joining = cluster.add()
-  cluster.withholds = ({ to, message }) => to === joining && /^(compare|replicate|handoff|transfer)/.test(message.type)
-  await cluster.run(3000)
-  const key = cluster.keyWhere(([first]) => first === joining)
-  expect(cluster.peer(device).ringPeer?.isJoining(joining)).toBe(true)
-  const seen = watchAt(cluster, device, key)
-  await cluster.run(3000)
-  const coordinator = cluster.preferenceList(key).find(peer => peer !== joining) ?? ada
-  await cluster.put(coordinator, key, 'one', { quorum: 1 })
-  await cluster.run(3000)
-  expect(seen.values).toEqual(['', 'one'])
-})
+test.each([1, 3])(
+  'a watch that begins while an owner of %i joins shows a write that has not reached that owner',
+  async replicas => {
+    const cluster = await clusterOf(3, { replicas })
+    const device = await addTab(cluster, 0)
+    const joining = cluster.add()
+    cluster.withholds = ({ to, message }) =>
+      to === joining && /^(compare|replicate|handoff|transfer)/.test(message.type)
+    await cluster.run(3000)
+    const key = cluster.keyWhere(([first]) => first === joining)
+    expect(cluster.peer(device).ringPeer?.isJoining(joining)).toBe(true)
+    const seen = watchAt(cluster, device, key)
+    await cluster.run(3000)
+    const coordinator = cluster.preferenceList(key).find(peer => peer !== joining) ?? ada
+    await cluster.put(coordinator, key, 'one', { quorum: 1 })
+    await cluster.run(3000)
+    expect(seen.values).toEqual(['', 'one'])
+  }
+)

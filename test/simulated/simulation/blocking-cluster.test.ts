@@ -1,6 +1,6 @@
 /**
- * The cluster that scripts of Node.js call without `await`: the same cluster as the awaited one, with everything that can be reached from
- * it.
+ * The cluster that scripts of Node.js call without `await`: the same cluster as the awaited one,
+ * with everything that can be reached from it.
  */
 import { spawnSync } from 'node:child_process'
 import { describe, expect, expectTypeOf, test } from 'vitest'
@@ -66,7 +66,9 @@ describe('an object reached through a cluster', () => {
     storage.isFull = true
     expect(cluster.put(ada, 'k', 'v', { quorum: 3, sloppy: false }).status).not.toBe('ok')
     storage.isFull = false
-    expect(cluster.running().map(({ ringPeer }) => ringPeer?.membership.record?.weight)).toEqual([1, 2, 3])
+    expect(cluster.running().map(({ ringPeer }) => ringPeer?.membership.record?.weight)).toEqual([
+      1, 2, 3
+    ])
     expect(cluster.random.below(10)).toBeLessThan(10)
   })
 
@@ -105,7 +107,11 @@ describe('an object reached through a cluster', () => {
   test('rethrows errors in the calling script', () => {
     const error = thrownBy(() => cluster.ask(ada, peer => peer.put('', null, 'v')))
     expect(error).toBeInstanceOf(StoreError)
-    expect(error).toMatchObject({ code: 'ERR_KEY_EMPTY', name: 'InvalidArgumentError', outcome: 'none' })
+    expect(error).toMatchObject({
+      code: 'ERR_KEY_EMPTY',
+      name: 'InvalidArgumentError',
+      outcome: 'none'
+    })
     expect(cluster.ask(cyd, peer => peer.get('nothing')).texts).toEqual([])
   })
 })
@@ -172,7 +178,9 @@ describe('callbacks of the script', () => {
     cluster.observer = { wrote: () => expect(cluster.get(ben, 'e').values).toEqual([]) }
     expect(thrownBy(() => cluster.put(ada, 'f', 'v'))).toMatchObject({ code: 'ERR_USAGE' })
     cluster.observer = {}
-    expect(thrownBy(() => cluster.ask(ada, async peer => await peer.get('e')))).toMatchObject({ code: 'ERR_USAGE' })
+    expect(thrownBy(() => cluster.ask(ada, async peer => await peer.get('e')))).toMatchObject({
+      code: 'ERR_USAGE'
+    })
     expect(cluster.put(ada, 'f', 'v').status).toBe('ok')
   })
 
@@ -194,7 +202,9 @@ test('clusters do not mix, and one that was closed is gone', () => {
   const cluster = new Cluster({ seed: 6 })
   cluster.put(ada, 'k', 'v')
   expect(other.get(ada, 'k').values).toEqual([])
-  expect(thrownBy(() => cluster.put(other.peer(ada) as never, 'k', 'v'))).toMatchObject({ code: 'ERR_USAGE' })
+  expect(thrownBy(() => cluster.put(other.peer(ada) as never, 'k', 'v'))).toMatchObject({
+    code: 'ERR_USAGE'
+  })
   cluster.close()
   expect(thrownBy(() => cluster.peers)).toMatchObject({ code: 'ERR_CLOSED' })
   expect(other.get(ada, 'k').status).toBe('ok')
@@ -222,7 +232,8 @@ test('blocking costs little beside what the cluster does', long, async () => {
 describe('an error in the thread of the clusters is thrown in the script, and the cluster goes on', () => {
   const failing: Readonly<Record<string, (cluster: Cluster) => unknown>> = {
     'a context that is none': cluster => cluster.put(ada, 'k', 'v', { context: 'text' as never }),
-    'a context that breaks in the middle of the call': cluster => cluster.put(ada, 'k', 'v', { context: { vector: 7 } as never }),
+    'a context that breaks in the middle of the call': cluster =>
+      cluster.put(ada, 'k', 'v', { context: { vector: 7 } as never }),
     'a call that was only started': cluster => {
       cluster.startGet(ada, 'k', {}, undefined as never)
       cluster.run(100)
@@ -251,10 +262,14 @@ test('a script is told when the thread of its clusters ends, and why', () => {
   const entry = new URL('../../../src/entry/nodejs-simulation.ts', import.meta.url).href
   // Threads inherit the limit, so these large clusters soon use up the memory of theirs.
   const script = `const { Cluster } = await import('${entry}'); const all = []; for (;;) all.push(new Cluster({ peers: 8, partitions: 65536 }))`
-  const { status, stderr } = spawnSync(process.execPath, ['--max-old-space-size=48', '--input-type=module', '-e', script], {
-    encoding: 'utf8',
-    timeout: 60_000
-  })
+  const { status, stderr } = spawnSync(
+    process.execPath,
+    ['--max-old-space-size=48', '--input-type=module', '-e', script],
+    {
+      encoding: 'utf8',
+      timeout: 60_000
+    }
+  )
   expect(stderr).toMatch(/ERR_WORKER_OUT_OF_MEMORY[^]*thread of the simulated clusters has ended/)
   expect(status).toBe(1)
 }, 70_000)

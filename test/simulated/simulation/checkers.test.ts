@@ -106,7 +106,11 @@ describe('the safety checks', () => {
   test('accept an acknowledgement of a peer that held it durably', () => {
     const { checks } = setUp()
     checks.becameDurable(peer, [
-      { type: 'put', key: rowKey(encodeUtf8('k')), value: encodeRow({ epoch: 1, minted: 1, record: record([1, 1, 'one']) }) }
+      {
+        type: 'put',
+        key: rowKey(encodeUtf8('k')),
+        value: encodeRow({ epoch: 1, minted: 1, record: record([1, 1, 'one']) })
+      }
     ])
     checks.acknowledged('k', acknowledgement([peer], 1), 1)
     expect(checks.problems).toEqual([])
@@ -115,7 +119,11 @@ describe('the safety checks', () => {
   test('find too few acknowledgements, or two from the same peer', () => {
     const { checks } = setUp()
     checks.becameDurable(peer, [
-      { type: 'put', key: rowKey(encodeUtf8('k')), value: encodeRow({ epoch: 1, minted: 1, record: record([1, 1, 'one']) }) }
+      {
+        type: 'put',
+        key: rowKey(encodeUtf8('k')),
+        value: encodeRow({ epoch: 1, minted: 1, record: record([1, 1, 'one']) })
+      }
     ])
     checks.acknowledged('k', acknowledgement([peer], 2), 2)
     checks.acknowledged('k', acknowledgement([peer, peer], 2), 2)
@@ -126,8 +134,16 @@ describe('the safety checks', () => {
     const { checks } = setUp()
     const twice = record([1, 1, 'one'], [2, 1, 'one'])
     for (const stored of [record([1, 1, 'one']), twice])
-      checks.becameDurable(peer, [{ type: 'put', key: rowKey(encodeUtf8('k')), value: encodeRow({ epoch: 1, minted: 1, record: stored }) }])
-    expect(checks.problems).toEqual([expect.stringContaining('a second time, though it has its first')])
+      checks.becameDurable(peer, [
+        {
+          type: 'put',
+          key: rowKey(encodeUtf8('k')),
+          value: encodeRow({ epoch: 1, minted: 1, record: stored })
+        }
+      ])
+    expect(checks.problems).toEqual([
+      expect.stringContaining('a second time, though it has its first')
+    ])
   })
 
   test('let a disk that was rolled back get the second dot of a request from others', () => {
@@ -135,7 +151,13 @@ describe('the safety checks', () => {
     checks.sawRecord(encodeUtf8('k'), record([2, 1, 'one']))
     const twice = record([1, 1, 'one'], [2, 1, 'one'])
     checks.sawRecord(encodeUtf8('k'), record([1, 1, 'one']))
-    checks.becameDurable(peer, [{ type: 'put', key: rowKey(encodeUtf8('k')), value: encodeRow({ epoch: 1, minted: 1, record: twice }) }])
+    checks.becameDurable(peer, [
+      {
+        type: 'put',
+        key: rowKey(encodeUtf8('k')),
+        value: encodeRow({ epoch: 1, minted: 1, record: twice })
+      }
+    ])
     expect(checks.problems).toEqual([])
   })
 })
@@ -150,7 +172,9 @@ describe('the safety checks of the true history', () => {
     checks.shown('k', record([1, 1, 'one']), [peer], 6)
     expect(checks.problems).toEqual([])
     checks.shown('k', emptyRecord, [peer], 6)
-    expect(checks.problems).toEqual([expect.stringContaining('STALE: a read of k does not know of k = one')])
+    expect(checks.problems).toEqual([
+      expect.stringContaining('STALE: a read of k does not know of k = one')
+    ])
   })
 
   test('accept a reply that lacks a copy that its peer has since handed off', () => {
@@ -191,22 +215,38 @@ describe('the safety checks of the true history', () => {
       history.begin(request(2), 'k', undefined, new Set([request(1)])),
       history.begin(request(3), 'k', 'three', new Set())
     ]
-    for (const write of writes) Object.assign(write, { state: 'acknowledged', acknowledgedBy: new Map([[peer, 1]]) })
+    for (const write of writes)
+      Object.assign(write, { state: 'acknowledged', acknowledgedBy: new Map([[peer, 1]]) })
     checks.reaped(record([2, 2, 'any']))
     checks.shown('k', record([3, 3, 'three']), [peer], 2)
     expect(checks.problems).toEqual([])
     checks.shown('k', emptyRecord, [peer], 2)
-    expect(checks.problems).toEqual([expect.stringContaining('STALE: a read of k does not know of k = three')])
+    expect(checks.problems).toEqual([
+      expect.stringContaining('STALE: a read of k does not know of k = three')
+    ])
   })
 
   test('find a peer that reports a durable copy before it has one', () => {
     const { checks } = setUp()
     const copy = record([1, 1, 'one'])
-    const ask = { type: 'replicate', id: 7, key: encodeUtf8('k'), record: copy, hintFor: [], isOwn: false } as const
+    const ask = {
+      type: 'replicate',
+      id: 7,
+      key: encodeUtf8('k'),
+      record: copy,
+      hintFor: [],
+      isOwn: false
+    } as const
     checks.sent('ben' as PeerId, peer, ask)
     checks.sent(peer, 'ben' as PeerId, { type: 'replicated', id: 7, status: 'ok' })
     expect(checks.problems).toEqual([expect.stringContaining('holds k durably before it does')])
-    checks.becameDurable(peer, [{ type: 'put', key: rowKey(encodeUtf8('k')), value: encodeRow({ epoch: 1, minted: 1, record: copy }) }])
+    checks.becameDurable(peer, [
+      {
+        type: 'put',
+        key: rowKey(encodeUtf8('k')),
+        value: encodeRow({ epoch: 1, minted: 1, record: copy })
+      }
+    ])
     checks.sent(peer, 'ben' as PeerId, { type: 'replicated', id: 7, status: 'ok' })
     expect(checks.problems).toHaveLength(1)
   })

@@ -33,14 +33,24 @@ function asked({ cluster, key, owner }: Scene, kind: 'get' | 'put', quorum: numb
   return { kind, peer: owner, key, quorum, sloppy: true, askedAtMs: cluster.time.nowMs - 1000 }
 }
 
-/** Fakes a read at the owner in which another owner replies without the value. Returns that stale owner. */
+/**
+ * Fakes a read at the owner in which another owner replies without the value. Returns that stale
+ * owner.
+ */
 async function showStale(scene: Scene): Promise<PeerId> {
   const { cluster, checks, key, owner } = scene
   const other = cluster.owners(key).find(peer => peer !== owner)
   const record = cluster.copy(owner, key)
   if (other === undefined || record === undefined) throw new Error('the key has several owners')
-  cluster.observer = { sent: (from, to, message) => (from === owner && to === owner ? checks.sent(from, to, message) : undefined) }
-  checks.got(asked(scene, 'get', 2), { ...(await cluster.get(owner, key)), replied: [owner, other] }, record)
+  cluster.observer = {
+    sent: (from, to, message) =>
+      from === owner && to === owner ? checks.sent(from, to, message) : undefined
+  }
+  checks.got(
+    asked(scene, 'get', 2),
+    { ...(await cluster.get(owner, key)), replied: [owner, other] },
+    record
+  )
   return other
 }
 
@@ -87,7 +97,11 @@ describe('the checks of conduct', () => {
 
   test('accept "not found" from an owner', async () => {
     const scene = await setUp()
-    scene.checks.got(asked(scene, 'get', 1), await scene.cluster.get(scene.owner, scene.key), emptyRecord)
+    scene.checks.got(
+      asked(scene, 'get', 1),
+      await scene.cluster.get(scene.owner, scene.key),
+      emptyRecord
+    )
     expect(scene.problems).toEqual([])
   })
 

@@ -1,6 +1,16 @@
-/** A sample of what `npm run long -- crash --only disks` runs in full: a disk does one thing wrong at one of its operations. */
+/**
+ * A sample of what `npm run long -- crash --only disks` runs in full: a disk does one thing wrong
+ * at one of its operations.
+ */
 import { describe, expect, test } from 'vitest'
-import { faultKinds, nameOf, pointNamed, pointsOf, runPoint, type FaultKind } from '../../long/crash/crash-point.ts'
+import {
+  faultKinds,
+  nameOf,
+  pointNamed,
+  pointsOf,
+  runPoint,
+  type FaultKind
+} from '../../long/crash/crash-point.ts'
 import { workloads, type WorkloadName } from '../../long/crash/workloads.ts'
 import { inTurn } from '../../setup/in-turn.ts'
 import { isLong } from '../../setup/sample.ts'
@@ -40,6 +50,7 @@ describe('a point', async () => {
   })
 
   test('fails if its fault is never injected, because the run then differs from the counted one', async () => {
-    if (first !== undefined) expect(await runPoint({ ...first, operation: 100_000 })).toEqual(['the fault did not happen'])
+    if (first !== undefined)
+      expect(await runPoint({ ...first, operation: 100_000 })).toEqual(['the fault did not happen'])
   })
 })

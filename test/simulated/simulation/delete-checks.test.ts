@@ -66,7 +66,9 @@ function replaceCopy({ cluster }: Scene, peer: PeerId, record: WholeRecord | und
   cluster
     .peer(peer)
     .storage.tamper(
-      record === undefined ? { type: 'delete', key: row } : { type: 'put', key: row, value: encodeRow({ epoch: 1, minted: 1, record }) }
+      record === undefined
+        ? { type: 'delete', key: row }
+        : { type: 'put', key: row, value: encodeRow({ epoch: 1, minted: 1, record }) }
     )
 }
 
@@ -107,8 +109,13 @@ describe('the checks of deletes', () => {
       const older = haveMet ? cyd : cluster.add()
       if (!haveMet) cluster.partition([older], [ada])
       await cluster.run(100)
-      cluster.peer(older).ringPeer?.time.follow((cluster.peer(ada).ringPeer?.time.latestMs ?? 0) + aheadMs)
-      const siblings = tombstone.siblings.map(sibling => ({ ...sibling, dot: { ...sibling.dot, counter: 99 } }))
+      cluster
+        .peer(older)
+        .ringPeer?.time.follow((cluster.peer(ada).ringPeer?.time.latestMs ?? 0) + aheadMs)
+      const siblings = tombstone.siblings.map(sibling => ({
+        ...sibling,
+        dot: { ...sibling.dot, counter: 99 }
+      }))
       const record = {
         context: withDots(
           tombstone.context,
@@ -117,7 +124,13 @@ describe('the checks of deletes', () => {
         siblings
       }
       problems.length = 0
-      checks.becameDurable(ada, [{ type: 'put', key: rowKey(encodeUtf8(key)), value: encodeRow({ epoch: 2, minted: 1, record }) }])
+      checks.becameDurable(ada, [
+        {
+          type: 'put',
+          key: rowKey(encodeUtf8(key)),
+          value: encodeRow({ epoch: 2, minted: 1, record })
+        }
+      ])
       checks.reported(ada, { type: 'tombstone-reaped', key: encodeUtf8(key), record })
       return problems.filter(problem => problem.includes('forgot a delete'))
     }
@@ -136,7 +149,11 @@ describe('the checks of deletes', () => {
   test('find a reaped tombstone that differs from the one that the owners agreed on', async () => {
     const scene = await setUp()
     order(scene)
-    scene.checks.reported(scene.ada, { type: 'tombstone-reaped', key: encodeUtf8(key), record: scene.value })
+    scene.checks.reported(scene.ada, {
+      type: 'tombstone-reaped',
+      key: encodeUtf8(key),
+      record: scene.value
+    })
     expect(scene.problems).toEqual([expect.stringContaining('which nobody ordered')])
   })
 
@@ -144,8 +161,14 @@ describe('the checks of deletes', () => {
     const scene = await setUp()
     const dee = scene.cluster.add()
     await scene.cluster.settle()
-    const known = scene.cluster.keyWhere(owners => owners.includes(scene.ada) && owners.includes(dee))
-    scene.checks.reported(scene.ada, { type: 'tombstone-reaped', key: encodeUtf8(known), record: scene.tombstone })
+    const known = scene.cluster.keyWhere(
+      owners => owners.includes(scene.ada) && owners.includes(dee)
+    )
+    scene.checks.reported(scene.ada, {
+      type: 'tombstone-reaped',
+      key: encodeUtf8(known),
+      record: scene.tombstone
+    })
     expect(scene.problems).toContainEqual(expect.stringContaining('its owner dee holds nothing'))
   })
 
@@ -154,8 +177,17 @@ describe('the checks of deletes', () => {
     const { checks, ada, problems, tombstone, value } = scene
     reap(scene)
     for (const record of [tombstone, value])
-      checks.becameDurable(ada, [{ type: 'put', key: rowKey(encodeUtf8(key)), value: encodeRow({ epoch: 2, minted: 1, record }) }])
-    expect(problems).toEqual([expect.stringContaining('takes back'), expect.stringContaining('takes back')])
+      checks.becameDurable(ada, [
+        {
+          type: 'put',
+          key: rowKey(encodeUtf8(key)),
+          value: encodeRow({ epoch: 2, minted: 1, record })
+        }
+      ])
+    expect(problems).toEqual([
+      expect.stringContaining('takes back'),
+      expect.stringContaining('takes back')
+    ])
   })
 
   test('accept that a peer stores a record that it reaped before a restart, or a newer write', async () => {
@@ -167,7 +199,11 @@ describe('the checks of deletes', () => {
     reap(scene)
     await cluster.restart(ada)
     checks.becameDurable(ada, [
-      { type: 'put', key: rowKey(encodeUtf8(key)), value: encodeRow({ epoch: 2, minted: 1, record: scene.tombstone }) }
+      {
+        type: 'put',
+        key: rowKey(encodeUtf8(key)),
+        value: encodeRow({ epoch: 2, minted: 1, record: scene.tombstone })
+      }
     ])
     expect(problems).toEqual([])
   })

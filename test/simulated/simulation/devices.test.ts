@@ -1,4 +1,7 @@
-/** Apps on devices under faults. A few seeds run here, and `npm run simulate -- --devices` runs any number. */
+/**
+ * Apps on devices under faults. A few seeds run here, and `npm run simulate -- --devices` runs any
+ * number.
+ */
 import { expect, test } from 'vitest'
 import { simulate } from '../../../src/simulation/run/simulate.ts'
 import { sample } from '../../setup/sample.ts'
@@ -6,16 +9,28 @@ import { sample } from '../../setup/sample.ts'
 const timeout = 120_000
 const seeds = Array.from({ length: sample(24) }, (_, index) => index + 1)
 
-test.each(seeds)('no screen goes back, and every accepted edit counts once: seed %i', { timeout }, async seed => {
-  const { problems, replay, statistics } = await simulate({ seed, devices: true, operations: 300 })
-  expect(problems, replay).toEqual([])
-  expect(statistics.outcomes['checked: values']).toBeGreaterThan(0)
-})
+test.each(seeds)(
+  'no screen goes back, and every accepted edit counts once: seed %i',
+  { timeout },
+  async seed => {
+    const { problems, replay, statistics } = await simulate({
+      seed,
+      devices: true,
+      operations: 300
+    })
+    expect(problems, replay).toEqual([])
+    expect(statistics.outcomes['checked: values']).toBeGreaterThan(0)
+  }
+)
 
-test('a run with devices is decided by its seed, with or without a trace', { timeout }, async () => {
-  const options = { seed: 1, devices: true, operations: 100 }
-  const once = await simulate({ ...options, trace: true })
-  expect(once.trace.filter(line => line.includes(' APP ')).length).toBeGreaterThan(20)
-  expect((await simulate({ ...options, trace: true })).trace).toEqual(once.trace)
-  expect((await simulate(options)).statistics).toEqual(once.statistics)
-})
+test(
+  'a run with devices is decided by its seed, with or without a trace',
+  { timeout },
+  async () => {
+    const options = { seed: 1, devices: true, operations: 100 }
+    const once = await simulate({ ...options, trace: true })
+    expect(once.trace.filter(line => line.includes(' APP ')).length).toBeGreaterThan(20)
+    expect((await simulate({ ...options, trace: true })).trace).toEqual(once.trace)
+    expect((await simulate(options)).statistics).toEqual(once.statistics)
+  }
+)

@@ -20,7 +20,10 @@ test('the context of a copy, or one that the program has made, supersedes what i
   cluster.put(ada, 'k', 'one', { quorum: 3 })
   const { dot } = cluster.put(ben, 'k', 'two', { context: contextOfCopy() })
   expect(cluster.get(cyd, 'k').values).toEqual(['two'])
-  cluster.put(cyd, 'k', 'three', { context: dot === undefined ? emptyContext : withDot(emptyContext, dot), quorum: 3 })
+  cluster.put(cyd, 'k', 'three', {
+    context: dot === undefined ? emptyContext : withDot(emptyContext, dot),
+    quorum: 3
+  })
   expect(cluster.get(ben, 'k').values).toEqual(['three'])
   expect(cluster.delete(ben, 'k', contextOfCopy()).status).toBe('ok')
   expect(cluster.get(cyd, 'k').values).toEqual([])
@@ -29,12 +32,17 @@ test('the context of a copy, or one that the program has made, supersedes what i
 test('requests that differ in their last digits are two writes, and the request of an answer is a retry', () => {
   const cluster = new Cluster()
   for (const number of [1, 2, 1])
-    cluster.put(ada, 'k', 'same', { request: cluster.put(ben, 'k', 'same', { request: aRequest(number) }).request })
+    cluster.put(ada, 'k', 'same', {
+      request: cluster.put(ben, 'k', 'same', { request: aRequest(number) }).request
+    })
   expect(cluster.get(cyd, 'k').values).toEqual(['same', 'same'])
 })
 
 test('with comesUp: false the peers meet only when the program says so', async () => {
-  for (const cluster of [new Cluster({ comesUp: false }), await simulateCluster({ comesUp: false })]) {
+  for (const cluster of [
+    new Cluster({ comesUp: false }),
+    await simulateCluster({ comesUp: false })
+  ]) {
     expect([cluster.isSettled(), cluster.network.statistics.sent]).toEqual([false, 0])
     await cluster.comeUp()
     expect((await cluster.put(ada, 'k', 'v', { quorum: 3 })).acknowledged).toHaveLength(3)
@@ -57,7 +65,16 @@ test('a simulated peer reads and writes bytes, and answers nothing while it is d
   const call = { key: encodeUtf8('k'), sloppy: true, timeoutMs: 1000 }
   const peer = cluster.peer(ada)
   for (const number of [1, 2, 2]) {
-    peer.put({ ...call, context: emptyContext, value: encodeUtf8('v'), request: peer.nextRequest(number), w: 2 }, answered)
+    peer.put(
+      {
+        ...call,
+        context: emptyContext,
+        value: encodeUtf8('v'),
+        request: peer.nextRequest(number),
+        w: 2
+      },
+      answered
+    )
     cluster.run(500)
   }
   cluster.peer(ben).get({ ...call, r: 2 }, answered)
@@ -83,13 +100,19 @@ describe('without await', () => {
   test('simulate has the same result, and runs once', async () => {
     let runs = 0
     const result = simulate({ ...options, prepare: () => void (runs += 1) })
-    expect(JSON.parse(JSON.stringify(result))).toEqual(JSON.parse(JSON.stringify(await simulate(options))))
+    expect(JSON.parse(JSON.stringify(result))).toEqual(
+      JSON.parse(JSON.stringify(await simulate(options)))
+    )
     expect([result.ok, (await result).fingerprint, runs]).toEqual([true, result.fingerprint, 1])
   })
 
   test('shrink finds the same small run', async () => {
     const failed: SimulationResult = { ...(await simulate(options)), ok: false }
-    const run = ({ operations = 0 }: SimulationOptions): SimulationResult => ({ ...failed, operations, ok: operations < 3 })
+    const run = ({ operations = 0 }: SimulationOptions): SimulationResult => ({
+      ...failed,
+      operations,
+      ok: operations < 3
+    })
     const { options: small, runs } = shrink(options, failed, { run })
     expect(small.operations).toBe(3)
     expect(await shrink(options, failed, { run })).toMatchObject({ options: small, runs })

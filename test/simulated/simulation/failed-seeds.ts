@@ -2,10 +2,21 @@
 import type { SimulationOptions } from '../../../src/simulation/run/simulation-api.ts'
 
 export const failedSeeds: readonly (SimulationOptions & { readonly found: string })[] = [
-  { seed: 40, operations: 300, found: 'a retried write was replicated without what it had superseded' },
+  {
+    seed: 40,
+    operations: 300,
+    found: 'a retried write was replicated without what it had superseded'
+  },
   { seed: 5, found: 'a hint stored for a target that was back already was never delivered' },
-  { seed: 9, found: 'a write was replicated before it was durable at its coordinator, and its dot minted again after a crash' },
-  { seed: 13, found: 'the result of a put reported W by another ring than the coordinator had used' },
+  {
+    seed: 9,
+    found:
+      'a write was replicated before it was durable at its coordinator, and its dot minted again after a crash'
+  },
+  {
+    seed: 13,
+    found: 'the result of a put reported W by another ring than the coordinator had used'
+  },
   { seed: 17, found: 'a hint whose deletion failed was forgotten in memory and stayed on disk' },
   { seed: 38, found: 'a leaving peer with a full disk never left' },
   { seed: 50, found: 'a peer left before any member had heard of it' },
@@ -17,63 +28,108 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
   {
     seed: 41279,
     operations: 200,
-    found: 'a duplicate of a forwarded put was coordinated after its sender had been told that the put failed'
+    found:
+      'a duplicate of a forwarded put was coordinated after its sender had been told that the put failed'
   },
   { seed: 356, found: 'a transfer was not resumed after a crash' },
-  { seed: 44455, operations: 200, found: 'a leaving peer did not hand off a write that was not durable yet' },
-  { seed: 51517, operations: 200, found: 'after a pause, the simulator delivered a connect and a disconnect in the wrong order' },
-  { seed: 62177, operations: 200, found: 'a fallback coordinator dropped its copy before every owner had one' },
-  { seed: 385, found: 'a write dropped both dots of a request that was coordinated twice, and its replicas dropped only one' },
-  { seed: 419, operations: 300, found: 'the simulator stopped a peer that had crashed in the step before' },
+  {
+    seed: 44455,
+    operations: 200,
+    found: 'a leaving peer did not hand off a write that was not durable yet'
+  },
+  {
+    seed: 51517,
+    operations: 200,
+    found: 'after a pause, the simulator delivered a connect and a disconnect in the wrong order'
+  },
+  {
+    seed: 62177,
+    operations: 200,
+    found: 'a fallback coordinator dropped its copy before every owner had one'
+  },
+  {
+    seed: 385,
+    found:
+      'a write dropped both dots of a request that was coordinated twice, and its replicas dropped only one'
+  },
+  {
+    seed: 419,
+    operations: 300,
+    found: 'the simulator stopped a peer that had crashed in the step before'
+  },
   {
     seed: 1275,
     operations: 200,
-    found: 'an exchange counted a write under way as a difference to repair before the other side had said so'
+    found:
+      'an exchange counted a write under way as a difference to repair before the other side had said so'
   },
-  { seed: 2293, operations: 200, found: 'the simulator removed a tab that the only other member, now alone, could not evict' },
+  {
+    seed: 2293,
+    operations: 200,
+    found: 'the simulator removed a tab that the only other member, now alone, could not evict'
+  },
   {
     seed: 5183,
     operations: 165,
     only: ['lost', 'repeated', 2, 3, 4, 5, 7, 9, 10, 11],
     found: 'a member with a full disk confirmed a departure, and forgot it in a crash'
   },
-  { seed: 1290, operations: 300, found: 'a write that became durable after its caller gave up was neither replicated nor hinted' },
-  { seed: 50370, operations: 300, found: 'the read repair check missed the second reply to a retried fetch' },
-  { seed: 3380, operations: 300, found: 'a leaving peer left with the only copies when its heirs were evicted' },
+  {
+    seed: 1290,
+    operations: 300,
+    found: 'a write that became durable after its caller gave up was neither replicated nor hinted'
+  },
+  {
+    seed: 50370,
+    operations: 300,
+    found: 'the read repair check missed the second reply to a retried fetch'
+  },
+  {
+    seed: 3380,
+    operations: 300,
+    found: 'a leaving peer left with the only copies when its heirs were evicted'
+  },
   {
     seed: 8301,
     operations: 300,
-    found: 'the simulator reconnected peers that another fault still cut off, and two of them stayed in contact'
+    found:
+      'the simulator reconnected peers that another fault still cut off, and two of them stayed in contact'
   },
   {
     seed: 31387,
     operations: 300,
-    found: 'a peer that began to leave during a long absence doubted its copies for ever, and never left'
+    found:
+      'a peer that began to leave during a long absence doubted its copies for ever, and never left'
   },
   {
     seed: 16073,
     operations: 300,
-    found: 'a returning peer treated the ring as settled, although it had been different while the peer doubted its copies'
+    found:
+      'a returning peer treated the ring as settled, although it had been different while the peer doubted its copies'
   },
   {
     seed: 13263,
     operations: 300,
-    found: 'a peer that crashed while it doubted its copies accepted vouchers that had joined only meanwhile'
+    found:
+      'a peer that crashed while it doubted its copies accepted vouchers that had joined only meanwhile'
   },
   {
     seed: 261,
     operations: 300,
-    found: 'a non-owner kept a copy whose hint was delivered while it doubted its copies, because the ring was unchanged'
+    found:
+      'a non-owner kept a copy whose hint was delivered while it doubted its copies, because the ring was unchanged'
   },
   {
     seed: 758,
     operations: 300,
-    found: 'a returning peer told a joining peer that the transfer was done, while it still held copies that others own'
+    found:
+      'a returning peer told a joining peer that the transfer was done, while it still held copies that others own'
   },
   {
     seed: 60921,
     operations: 300,
-    found: 'a peer that doubted its copies readdressed a hint to itself, and then discarded the only copy'
+    found:
+      'a peer that doubted its copies readdressed a hint to itself, and then discarded the only copy'
   },
   {
     seed: 812628,
@@ -86,67 +142,107 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     operations: 300,
     found: 'a duplicate of an older reply replaced the reply that counted, and hid a stale replica'
   },
-  { seed: 1899, operations: 300, found: 'the check for requests written twice mistook a disk rollback for a write' },
-  { seed: 300522, operations: 300, found: 'a transient client waited for ever after the first message of the only member was lost' },
+  {
+    seed: 1899,
+    operations: 300,
+    found: 'the check for requests written twice mistook a disk rollback for a write'
+  },
+  {
+    seed: 300522,
+    operations: 300,
+    found: 'a transient client waited for ever after the first message of the only member was lost'
+  },
   {
     seed: 713292,
     operations: 300,
-    found: 'the simulator let a peer leave unheard, and the last peer waited for it for ever to finish joining'
+    found:
+      'the simulator let a peer leave unheard, and the last peer waited for it for ever to finish joining'
   },
-  { seed: 431014, operations: 300, found: 'the simulator let the only peer be absent again and again, and its clients waited' },
+  {
+    seed: 431014,
+    operations: 300,
+    found: 'the simulator let the only peer be absent again and again, and its clients waited'
+  },
   {
     seed: 431851,
     operations: 300,
-    found: 'the simulator let a peer leave that believed it was the last, and still expected its copies'
+    found:
+      'the simulator let a peer leave that believed it was the last, and still expected its copies'
   },
-  { seed: 880177, operations: 300, found: 'the simulator left a peer with a damaged disk as the only member' },
+  {
+    seed: 880177,
+    operations: 300,
+    found: 'the simulator left a peer with a damaged disk as the only member'
+  },
   {
     seed: 2308,
     operations: 300,
-    found: 'the simulator let a peer without copies leave unheard by the only other, which kept hints for it'
+    found:
+      'the simulator let a peer without copies leave unheard by the only other, which kept hints for it'
   },
   {
     seed: 7227,
     operations: 200,
-    found: 'the simulator waited for connections to a transient client, which only the client maintains'
+    found:
+      'the simulator waited for connections to a transient client, which only the client maintains'
   },
-  { seed: 8125, operations: 200, found: 'a member whose neighbours all stored nothing never finished joining' },
+  {
+    seed: 8125,
+    operations: 200,
+    found: 'a member whose neighbours all stored nothing never finished joining'
+  },
   {
     seed: 104828,
     operations: 200,
-    found: 'a silent neighbour that became distant stayed suspect for ever, and its hints were never delivered'
+    found:
+      'a silent neighbour that became distant stayed suspect for ever, and its hints were never delivered'
   },
   {
     seed: 102512,
     operations: 200,
-    found: 'after a failed dial, an owner stayed suspect until the next rare probe, although it had published a new record'
+    found:
+      'after a failed dial, an owner stayed suspect until the next rare probe, although it had published a new record'
   },
   {
     seed: 7248,
     operations: 200,
-    found: 'the check of calm runs ignored that the restart of a distant peer is noticed only when the old connection fails'
+    found:
+      'the check of calm runs ignored that the restart of a distant peer is noticed only when the old connection fails'
   },
   {
     seed: 250084,
     operations: 300,
-    found: 'a peer that lost its disk and left was still up in older views, and no simulated operator evicted it'
+    found:
+      'a peer that lost its disk and left was still up in older views, and no simulated operator evicted it'
   },
   ...[512066, 512083, 512157, 512199, 512273].map(seed => ({
     seed,
     operations: 300,
-    found: 'joins and leaves deadlocked after an operator evicted all others at a leaving peer that was cut off'
+    found:
+      'joins and leaves deadlocked after an operator evicted all others at a leaving peer that was cut off'
   })),
   {
     seed: 1053,
     operations: 200,
     faults: ['partition-one', 'throttled-timers', 'join', 'long-absence', 'leave-deserted'],
-    found: 'a peer that had evicted all others doubted its copies when they returned, and discarded writes that only it held'
+    found:
+      'a peer that had evicted all others doubted its copies when they returned, and discarded writes that only it held'
   },
   {
     seed: 1225,
     operations: 200,
-    faults: ['clog', 'crash-mid-step', 'slow-disk', 'clock-drift', 'long-absence', 'leave-deserted', 'leave-deserted', 'leave-deserted'],
-    found: 'a peer that had evicted all others doubted its copies when they returned, and discarded writes that only it held'
+    faults: [
+      'clog',
+      'crash-mid-step',
+      'slow-disk',
+      'clock-drift',
+      'long-absence',
+      'leave-deserted',
+      'leave-deserted',
+      'leave-deserted'
+    ],
+    found:
+      'a peer that had evicted all others doubted its copies when they returned, and discarded writes that only it held'
   },
   {
     seed: 1043,
@@ -164,50 +260,106 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
       'leave-deserted',
       'leave-deserted'
     ],
-    found: 'a peer refuted its eviction, crashed before that was durable, and published another record under the same version'
+    found:
+      'a peer refuted its eviction, crashed before that was durable, and published another record under the same version'
   },
   {
     seed: 1646,
     operations: 200,
-    faults: ['clog', 'throttled-timers', 'long-absence', 'leave-deserted', 'leave-deserted', 'leave-deserted'],
+    faults: [
+      'clog',
+      'throttled-timers',
+      'long-absence',
+      'leave-deserted',
+      'leave-deserted',
+      'leave-deserted'
+    ],
     found: 'the simulator deserted a leaving peer whose own ring had no remaining member'
   },
   {
     seed: 1137,
     operations: 200,
-    faults: ['partition-one', 'reset', 'clog', 'disk-error-once', 'leave-deserted', 'leave-deserted', 'leave-deserted'],
-    found: 'a client with the losing one of two evictions never got the winner, because no member begins a view exchange with it'
+    faults: [
+      'partition-one',
+      'reset',
+      'clog',
+      'disk-error-once',
+      'leave-deserted',
+      'leave-deserted',
+      'leave-deserted'
+    ],
+    found:
+      'a client with the losing one of two evictions never got the winner, because no member begins a view exchange with it'
   },
-  { seed: 763, operations: 300, found: 'a read missed an acknowledged write while the owners changed' },
-  { seed: 3484, operations: 300, found: 'a read missed an acknowledged write while the owners changed' },
-  { seed: 900065, operations: 300, found: 'a read missed an acknowledged write while the owners changed' },
-  { seed: 902261, operations: 300, found: 'a read missed an acknowledged write while the owners changed' },
+  {
+    seed: 763,
+    operations: 300,
+    found: 'a read missed an acknowledged write while the owners changed'
+  },
+  {
+    seed: 3484,
+    operations: 300,
+    found: 'a read missed an acknowledged write while the owners changed'
+  },
+  {
+    seed: 900065,
+    operations: 300,
+    found: 'a read missed an acknowledged write while the owners changed'
+  },
+  {
+    seed: 902261,
+    operations: 300,
+    found: 'a read missed an acknowledged write while the owners changed'
+  },
   {
     seed: 902066,
     operations: 300,
-    found: 'a peer that joined compared views with itself, found them equal, and took itself for the only member'
+    found:
+      'a peer that joined compared views with itself, found them equal, and took itself for the only member'
   },
   {
     seed: 900595,
     operations: 300,
-    found: 'a joining peer displaced another new owner, and did not query it for the writes that it had acknowledged'
+    found:
+      'a joining peer displaced another new owner, and did not query it for the writes that it had acknowledged'
   },
-  { seed: 902718, operations: 300, found: 'a pending owner acknowledged a write before the owners that it displaced knew of it' },
-  { seed: 903907, operations: 300, found: 'a pending owner acknowledged a write before the owners that it displaced knew of it' },
-  { seed: 907905, operations: 300, found: 'a peer that joined and had met only a client took itself for the only member' },
+  {
+    seed: 902718,
+    operations: 300,
+    found: 'a pending owner acknowledged a write before the owners that it displaced knew of it'
+  },
+  {
+    seed: 903907,
+    operations: 300,
+    found: 'a pending owner acknowledged a write before the owners that it displaced knew of it'
+  },
+  {
+    seed: 907905,
+    operations: 300,
+    found: 'a peer that joined and had met only a client took itself for the only member'
+  },
   {
     seed: 7100939,
     operations: 257,
     only: [16, 23, 27, 32, 36],
     found: 'an owner learnt of a gap, never queried its source, and so never let that source leave'
   },
-  { seed: 7110019, operations: 300, found: 'two peers left at once, and the only owner of a key did not query the earlier owner' },
-  { seed: 7100197, operations: 300, found: 'a peer that joined and had met only a client took itself for the only member' },
+  {
+    seed: 7110019,
+    operations: 300,
+    found: 'two peers left at once, and the only owner of a key did not query the earlier owner'
+  },
+  {
+    seed: 7100197,
+    operations: 300,
+    found: 'a peer that joined and had met only a client took itself for the only member'
+  },
   {
     seed: 44455,
     operations: 4,
     only: [1, 2, 3, 4],
-    found: 'an owner let a peer leave before it had the transfer-done of that peer, and then waited for it'
+    found:
+      'an owner let a peer leave before it had the transfer-done of that peer, and then waited for it'
   },
   {
     seed: 1654,
@@ -229,50 +381,90 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
       'leave-deserted',
       'leave-deserted'
     ],
-    found: 'a peer that had been the whole cluster had a long absence before handing off its writes, and discarded them'
+    found:
+      'a peer that had been the whole cluster had a long absence before handing off its writes, and discarded them'
   },
-  { seed: 5200353, operations: 300, found: 'a peer that had left mistook a view exchange for the confirmation of its departure' },
+  {
+    seed: 5200353,
+    operations: 300,
+    found: 'a peer that had left mistook a view exchange for the confirmation of its departure'
+  },
   {
     seed: 5200440,
     operations: 300,
-    found: 'the simulator let a peer dial only members that had left, after it and the others had evicted each other'
+    found:
+      'the simulator let a peer dial only members that had left, after it and the others had evicted each other'
   },
   {
     seed: 5201059,
     operations: 300,
-    found: 'the simulator let a peer leave whose view had no remaining member, and still expected its copies'
+    found:
+      'the simulator let a peer leave whose view had no remaining member, and still expected its copies'
   },
   {
     seed: 8800059,
     operations: 300,
-    found: 'two peers joined together, and when one finished, the other forgot that it lacked the copies of a third'
+    found:
+      'two peers joined together, and when one finished, the other forgot that it lacked the copies of a third'
   },
   {
     seed: 8800059,
     operations: 142,
     only: [1, 5, 6],
-    found: 'two peers joined together, and when one finished, the other forgot that it lacked the copies of a third'
+    found:
+      'two peers joined together, and when one finished, the other forgot that it lacked the copies of a third'
   },
   {
     seed: 8802974,
     operations: 300,
-    found: 'the checker allowed a copy kept after a long absence to bring back values, but not the older deletes in it'
+    found:
+      'the checker allowed a copy kept after a long absence to bring back values, but not the older deletes in it'
   },
   {
     seed: 8802974,
     operations: 300,
-    only: ['lost', 'repeated', 1, 3, 4, 6, 7, 8, 9, 10, 12, 13, 14, 16, 17, 18, 20, 21, 26, 28, 29, 32, 42, 45, 50, 69],
-    found: 'the checker allowed a copy kept after a long absence to bring back values, but not the older deletes in it'
+    only: [
+      'lost',
+      'repeated',
+      1,
+      3,
+      4,
+      6,
+      7,
+      8,
+      9,
+      10,
+      12,
+      13,
+      14,
+      16,
+      17,
+      18,
+      20,
+      21,
+      26,
+      28,
+      29,
+      32,
+      42,
+      45,
+      50,
+      69
+    ],
+    found:
+      'the checker allowed a copy kept after a long absence to bring back values, but not the older deletes in it'
   },
   {
     seed: 8800215,
     operations: 300,
-    found: 'a peer that was suspended during a read repaired a former owner that had left the ring meanwhile'
+    found:
+      'a peer that was suspended during a read repaired a former owner that had left the ring meanwhile'
   },
   {
     seed: 361,
     operations: 300,
-    found: 'an owner wrote a retry again, because after many later writes the record no longer named the request'
+    found:
+      'an owner wrote a retry again, because after many later writes the record no longer named the request'
   },
   {
     seed: 603,
@@ -282,47 +474,56 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
   {
     seed: 305,
     operations: 300,
-    found: 'a peer looped for ever when a put reached its deadline while its coordinator still had time to answer'
+    found:
+      'a peer looped for ever when a put reached its deadline while its coordinator still had time to answer'
   },
   {
     seed: 2036,
     operations: 300,
-    found: 'the checker assumed that a peer still knew what it had known before its storage was lost'
+    found:
+      'the checker assumed that a peer still knew what it had known before its storage was lost'
   },
   {
     seed: 67,
     operations: 300,
-    found: 'a get kept fetching the values of a large record from a peer that had handed off its copy'
+    found:
+      'a get kept fetching the values of a large record from a peer that had handed off its copy'
   },
   {
     seed: 163,
     operations: 300,
-    found: 'a write ranked as old in the context returned to its caller, and was truncated before the next write superseded it'
+    found:
+      'a write ranked as old in the context returned to its caller, and was truncated before the next write superseded it'
   },
   {
     seed: 150,
     operations: 300,
-    found: 'a peer whose disk came back with a damaged key pair retried reading it for ever, although it had it in memory'
+    found:
+      'a peer whose disk came back with a damaged key pair retried reading it for ever, although it had it in memory'
   },
   {
     seed: 77,
     operations: 300,
-    found: 'a simulated disk refused writes while it was detached, and applied them at the next crash'
+    found:
+      'a simulated disk refused writes while it was detached, and applied them at the next crash'
   },
   {
     seed: 1003,
     operations: 300,
-    found: 'a comparison went on after a member had joined and left, and treated the moved copies as lost'
+    found:
+      'a comparison went on after a member had joined and left, and treated the moved copies as lost'
   },
   {
     seed: 446,
     operations: 300,
-    found: 'the tombstone row of an undated delete was written after a write had superseded the delete, and stayed'
+    found:
+      'the tombstone row of an undated delete was written after a write had superseded the delete, and stayed'
   },
   {
     seed: 519,
     operations: 300,
-    found: 'the checker aged the deletes of new peers that had met only each other by the time of the older cluster'
+    found:
+      'the checker aged the deletes of new peers that had met only each other by the time of the older cluster'
   },
   ...[384, 486].map(seed => ({
     seed,
@@ -337,40 +538,99 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
   {
     seed: 2781,
     operations: 300,
-    found: 'a leaving peer, back from a long absence, accepted a voucher that had received none of its copies'
+    found:
+      'a leaving peer, back from a long absence, accepted a voucher that had received none of its copies'
   },
   {
     seed: 575,
     operations: 300,
-    found: 'copies stayed at a peer that had briefly been their owner while it asked others to confirm them'
+    found:
+      'copies stayed at a peer that had briefly been their owner while it asked others to confirm them'
   },
   {
     seed: 3033,
     operations: 300,
-    found: 'the checker did not know that an owner in the serving ring may say that a key is not there'
+    found:
+      'the checker did not know that an owner in the serving ring may say that a key is not there'
   },
-  { seed: 2204, operations: 300, found: 'a strict get gave up after a second on an owner that was still being filled' },
-  { seed: 3000377, operations: 300, found: 'the checker did not wait for a repair whose value came over a slow link' },
-  { seed: 4000376, operations: 300, found: "the checker expected a repair with the reader's own later write" },
+  {
+    seed: 2204,
+    operations: 300,
+    found: 'a strict get gave up after a second on an owner that was still being filled'
+  },
+  {
+    seed: 3000377,
+    operations: 300,
+    found: 'the checker did not wait for a repair whose value came over a slow link'
+  },
+  {
+    seed: 4000376,
+    operations: 300,
+    found: "the checker expected a repair with the reader's own later write"
+  },
   {
     seed: 36,
     operations: 300,
-    found: 'a read was empty: the owner that had named the latest value lost it, and had superseded all others'
+    found:
+      'a read was empty: the owner that had named the latest value lost it, and had superseded all others'
   },
-  { seed: 108, operations: 300, found: 'the first owner reaped a tombstone after a new owner had joined, which it had not asked' },
-  { seed: 101186, operations: 300, devices: true, found: 'a superseded write left the view although its successor could not be read' },
-  { seed: 201205, operations: 300, devices: true, found: 'an edit on top of a repeated update replaced its first attempt, which had more' },
-  { seed: 219571, operations: 300, devices: true, found: 'the checker overlooked the failed repetition of a call that was accepted' },
+  {
+    seed: 108,
+    operations: 300,
+    found: 'the first owner reaped a tombstone after a new owner had joined, which it had not asked'
+  },
+  {
+    seed: 101186,
+    operations: 300,
+    devices: true,
+    found: 'a superseded write left the view although its successor could not be read'
+  },
+  {
+    seed: 201205,
+    operations: 300,
+    devices: true,
+    found: 'an edit on top of a repeated update replaced its first attempt, which had more'
+  },
+  {
+    seed: 219571,
+    operations: 300,
+    devices: true,
+    found: 'the checker overlooked the failed repetition of a call that was accepted'
+  },
   {
     seed: 223701,
     operations: 300,
     devices: true,
     found: 'the checker expected a lost write back from a device whose user had discarded it'
   },
-  { seed: 4000347, operations: 300, found: 'a retry that was read back hid a value, and did not show the write that had replaced it' },
-  { seed: 4000212, operations: 300, found: 'a retry that could not be read back stood beside the values that it had replaced' },
-  { seed: 4000293, operations: 300, found: 'a context of two siblings named their old common writes in place of a recent one' },
-  { seed: 4101261, operations: 300, found: 'a device took writes into its outbox while it was leaving, and left with them' },
-  { seed: 4101502, operations: 300, found: 'the simulated operator gave no new address to a peer whose last known member had left' },
-  { seed: 4200163, operations: 300, found: 'two new servers met each other first, and were up without the copies of the old one' }
+  {
+    seed: 4000347,
+    operations: 300,
+    found: 'a retry that was read back hid a value, and did not show the write that had replaced it'
+  },
+  {
+    seed: 4000212,
+    operations: 300,
+    found: 'a retry that could not be read back stood beside the values that it had replaced'
+  },
+  {
+    seed: 4000293,
+    operations: 300,
+    found: 'a context of two siblings named their old common writes in place of a recent one'
+  },
+  {
+    seed: 4101261,
+    operations: 300,
+    found: 'a device took writes into its outbox while it was leaving, and left with them'
+  },
+  {
+    seed: 4101502,
+    operations: 300,
+    found: 'the simulated operator gave no new address to a peer whose last known member had left'
+  },
+  {
+    seed: 4200163,
+    operations: 300,
+    found: 'two new servers met each other first, and were up without the copies of the old one'
+  }
 ]

@@ -11,11 +11,14 @@ import { nothingWritten } from '../../../src/protocol/wire/refusals.ts'
 import { peerName } from '../../../src/simulation/cluster/simulated-identity.ts'
 import { LieScene, repairMs } from '../../../src/simulation/lies/lie-scene.ts'
 
-test.each(lieKinds)('%s blocks no write, exceeds no bound, breaks no peer, and is reported', async kind => {
-  const { problems, statistics } = await simulate({ seed: 1, faults: [kind] })
-  expect(problems).toEqual([])
-  expect(statistics.faults[kind]).toBe(1)
-})
+test.each(lieKinds)(
+  '%s blocks no write, exceeds no bound, breaks no peer, and is reported',
+  async kind => {
+    const { problems, statistics } = await simulate({ seed: 1, faults: [kind] })
+    expect(problems).toEqual([])
+    expect(statistics.faults[kind]).toBe(1)
+  }
+)
 
 async function sceneOfFour(): Promise<LieScene> {
   return new LieScene(await simulateCluster({ peers: 4 }), prng(1))
@@ -40,13 +43,17 @@ test('a coordinator that passes on both values of a dot in retries is not accuse
   const request = cluster.nextRequest(first)
   await cluster.put(first, key, 'retried', { request })
   const dot = liar.dot()
-  for (const lie of [liar.sibling('a', dot), liar.sibling('b', dot)].sort((a, b) => (a.request < b.request ? -1 : 1))) {
+  for (const lie of [liar.sibling('a', dot), liar.sibling('b', dot)].sort((a, b) =>
+    a.request < b.request ? -1 : 1
+  )) {
     liar.handOff(first, key, siblingsAlone([lie]))
     await cluster.run(100)
     await cluster.put(first, key, 'retried', { request, quorum: 3 })
   }
   const reports = cluster.peer(second).ringPeer?.witness.reports
-  expect(reports).toMatchObject([{ kind: 'equivocation', culprit: undefined, via: first, key: encodeUtf8(key) }])
+  expect(reports).toMatchObject([
+    { kind: 'equivocation', culprit: undefined, via: first, key: encodeUtf8(key) }
+  ])
 })
 
 test('a flood of reports is bounded, is logged sparingly, and pushes out no accusation', () => {
@@ -54,8 +61,11 @@ test('a flood of reports is bounded, is logged sparingly, and pushes out no accu
   const witness = new Witness({ io })
   const effects = io.begin({ ms: 0, wallMs: 0 })
   for (let count = 0; count < 1000; count++) witness.accuse('false-sums', peerName(0), 'evidence')
-  expect(effects.filter(effect => effect.kind === 'report' && effect.event.type === 'misconduct')).toHaveLength(4)
-  for (let index = 0; index < 1000; index++) witness.notice('key-flood', peerName(index), 'evidence')
+  expect(
+    effects.filter(effect => effect.kind === 'report' && effect.event.type === 'misconduct')
+  ).toHaveLength(4)
+  for (let index = 0; index < 1000; index++)
+    witness.notice('key-flood', peerName(index), 'evidence')
   expect(witness.reports).toHaveLength(misconductReportsMax)
   expect(witness.reports[0]).toMatchObject({ culprit: peerName(0), count: 1000 })
 })

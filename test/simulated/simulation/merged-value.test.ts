@@ -1,7 +1,15 @@
-/** The model of the runs with devices allows what the data types promise, and nothing else. Each case is a story with its edits. */
+/**
+ * The model of the runs with devices allows what the data types promise, and nothing else. Each
+ * case is a story with its edits.
+ */
 import { expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
-import { blankValue, marksIn, type Change, type Value } from '../../../src/simulation/devices/app.ts'
+import {
+  blankValue,
+  marksIn,
+  type Change,
+  type Value
+} from '../../../src/simulation/devices/app.ts'
 import { Edits, type Edit } from '../../../src/simulation/devices/edits.ts'
 import { unexplained } from '../../../src/simulation/devices/merged-value.ts'
 
@@ -12,14 +20,27 @@ class Story {
   readonly edits = new Edits()
   readonly first = this.edit({ title: '', done: false, amount: 10 })
 
-  /** An edit, a second after the one before it, that is made to these edits and to all that they were made to. */
+  /**
+   * An edit, a second after the one before it, that is made to these edits and to all that they
+   * were made to.
+   */
   edit(change: Change, ...onTopOf: readonly Edit[]): Edit {
     const edit = this.edits.add(laptop, place, 'update', 1000 * this.edits.all.length)
-    return Object.assign(edit, { change, madeAtMs: edit.calledAtMs, saw: new Set(onTopOf.flatMap(each => [each, ...each.saw])) })
+    return Object.assign(edit, {
+      change,
+      madeAtMs: edit.calledAtMs,
+      saw: new Set(onTopOf.flatMap(each => [each, ...each.saw]))
+    })
   }
 
   allows(fields: Partial<Value>, areClocksRight = true): boolean {
-    return unexplained({ ...blankValue('carts', 1), amount: 10, ...fields }, this.edits.all, areClocksRight).length === 0
+    return (
+      unexplained(
+        { ...blankValue('carts', 1), amount: 10, ...fields },
+        this.edits.all,
+        areClocksRight
+      ).length === 0
+    )
   }
 }
 
@@ -35,7 +56,10 @@ test('of two concurrent titles the later wins, and either may win where a clock 
   story.edit({ title: 'early' }, story.first)
   story.edit({ title: 'late' }, story.first)
   expect(['', 'early', 'late'].filter(title => story.allows({ title }))).toEqual(['late'])
-  expect(['', 'early', 'late'].filter(title => story.allows({ title }, false))).toEqual(['early', 'late'])
+  expect(['', 'early', 'late'].filter(title => story.allows({ title }, false))).toEqual([
+    'early',
+    'late'
+  ])
 })
 
 test('a tag stays exactly if some add of it was not seen by a removal', () => {
@@ -49,7 +73,10 @@ test('a tag stays exactly if some add of it was not seen by a removal', () => {
 
 test('an edit that wins over the removal of its key leaves what its writer saw', () => {
   const story = new Story()
-  const four = story.edit({ addToGood: { name: 'eggs', by: -2 } }, story.edit({ addToGood: { name: 'eggs', by: 6 } }, story.first))
+  const four = story.edit(
+    { addToGood: { name: 'eggs', by: -2 } },
+    story.edit({ addToGood: { name: 'eggs', by: 6 } }, story.first)
+  )
   story.edit({ removeGood: 'eggs' }, four)
   expect([story.allows({ goods: {} }), story.allows({ goods: { eggs: 4 } })]).toEqual([true, false])
   story.edit({ addToGood: { name: 'eggs', by: -1 } }, four)
@@ -70,7 +97,11 @@ test('a delete cannot have seen what another device wrote while either was cut o
   const meanwhile = edits.add(laptop, place, 'update', 3000)
   const deletion = Object.assign(edits.add(phone, place, 'delete', 4000), { madeAtMs: 4010 })
   const after = edits.add(phone, place, 'update', 4005)
-  expect([before, meanwhile, after].map(edit => edits.replacersOf(edit))).toEqual([[deletion], [], []])
+  expect([before, meanwhile, after].map(edit => edits.replacersOf(edit))).toEqual([
+    [deletion],
+    [],
+    []
+  ])
 })
 
 test('marks are found in a stored set, and nowhere else', () => {

@@ -30,7 +30,10 @@ interface Scene {
   readonly stranger: PeerId
 }
 
-/** Four peers, one of which holds a copy that it does not own. `has` selects the owners that have had the copy. */
+/**
+ * Four peers, one of which holds a copy that it does not own. `has` selects the owners that have
+ * had the copy.
+ */
 async function setUp(
   has: (owner: PeerId, place: number) => boolean,
   damaged?: (owners: readonly PeerId[]) => PeerId | undefined
@@ -38,15 +41,25 @@ async function setUp(
   const cluster = await simulateCluster({ peers: 4 })
   const problems: string[] = []
   const owners = cluster.owners('cart')
-  const held = (peer: PeerId): CausalContext => (has(peer, owners.indexOf(peer)) ? withDot(emptyContext, dot) : emptyContext)
-  const checks = new PartingChecks({ cluster, everHeld: held, damaged: () => damaged?.(owners), found: problem => problems.push(problem) })
+  const held = (peer: PeerId): CausalContext =>
+    has(peer, owners.indexOf(peer)) ? withDot(emptyContext, dot) : emptyContext
+  const checks = new PartingChecks({
+    cluster,
+    everHeld: held,
+    damaged: () => damaged?.(owners),
+    found: problem => problems.push(problem)
+  })
   const stranger = cluster.peers.find(peer => !owners.includes(peer)) ?? cluster.add()
   holdCopy(cluster, stranger)
   return { cluster, checks, problems, owners, stranger }
 }
 
 function holdCopy(cluster: Cluster, peer: PeerId): void {
-  cluster.peer(peer).storage.tamper({ type: 'put', key: rowKey(key), value: encodeRow({ epoch: 1, minted: 1, record }) })
+  cluster.peer(peer).storage.tamper({
+    type: 'put',
+    key: rowKey(key),
+    value: encodeRow({ epoch: 1, minted: 1, record })
+  })
 }
 
 function drop({ checks }: Scene, peer: PeerId): void {
@@ -58,7 +71,9 @@ describe('the checks of parting', () => {
   test('find a copy that is dropped while one of its owners never had it', async () => {
     const scene = await setUp((_owner, place) => place < 2)
     drop(scene, scene.stranger)
-    expect(scene.problems).toEqual([expect.stringContaining(`its owner ${scene.owners[2]} never had all of`)])
+    expect(scene.problems).toEqual([
+      expect.stringContaining(`its owner ${scene.owners[2]} never had all of`)
+    ])
   })
 
   test('accept a copy that is dropped once all owners had it, and one that only an owner with a damaged disk lacks', async () => {
@@ -96,6 +111,8 @@ describe('the checks of parting', () => {
     cluster.peer(stranger).storage.tamper({ type: 'delete', key: rowKey(key) })
     cluster.peer(stranger).leave()
     expect(await cluster.runUntil(() => cluster.departed.has(stranger))).toBe(true)
-    expect(scene.problems).toEqual([expect.stringContaining(`${stranger} has left with a copy of cart`)])
+    expect(scene.problems).toEqual([
+      expect.stringContaining(`${stranger} has left with a copy of cart`)
+    ])
   })
 })

@@ -28,5 +28,7 @@ test('a storage operation that never answers is detected', async () => {
   const { storage } = cluster.peer(ada)
   storage.slowness = 1e9
   cluster.startGet(ada, 'never read before', {}, () => undefined)
-  expect(await quietProblems(cluster)).toEqual([expect.stringContaining('never end without traffic at ada: storage')])
+  expect(await quietProblems(cluster)).toEqual([
+    expect.stringContaining('never end without traffic at ada: storage')
+  ])
 })

@@ -1,13 +1,14 @@
 /**
- * The long run of the simulator, on all cores: the seeds that once failed, those that find the planted bugs, and a range of others.
+ * The long run of the simulator, on all cores: the seeds that once failed, those that find the
+ * planted bugs, and a range of others.
  *
  *   node test/simulated/simulation/run.ts                        10 seeds with 300 calls each
  *   node test/simulated/simulation/run.ts --seeds 5000..9000     others
  *   node test/simulated/simulation/run.ts --report FILE          also writes { passed, failed, skipped } as JSON
  *
- * Each of these counts as one check: a seed that once failed; the seeds that find planted bugs; a group of 100 seeds; a kind of fault,
- * which must have happened; a way in which a call can end, which must have been seen. A seed that fails is shrunk, and its story is
- * printed.
+ * Each of these counts as one check: a seed that once failed; the seeds that find planted bugs; a
+ * group of 100 seeds; a kind of fault, which must have happened; a way in which a call can end,
+ * which must have been seen. A seed that fails is shrunk, and its story is printed.
  */
 import { writeFile } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
@@ -43,7 +44,10 @@ const outcomesExpected = [
   'range ok',
   'range quorum'
 ]
-/** Few seeds cut a reader off from the owners of a list. These do it several times, so a change of timing hardly hides it. */
+/**
+ * Few seeds cut a reader off from the owners of a list. These do it several times, so a change of
+ * timing hardly hides it.
+ */
 const rareOutcomeSeeds = [40, 45]
 /** The share of calls that must succeed despite the faults. */
 const okShareMin = 0.7
@@ -59,8 +63,11 @@ function check(name: string, isGood: boolean): void {
   else failedChecks.push(name)
 }
 
-async function runFailedSeeds(pool: WorkerPool): Promise<{ totals: SimulationTotals; failures: readonly ReportedRun[] }> {
-  const needsDevices = (name: string): boolean => plantedBugs.some(bug => bug.name === name && bug.devices === true)
+async function runFailedSeeds(
+  pool: WorkerPool
+): Promise<{ totals: SimulationTotals; failures: readonly ReportedRun[] }> {
+  const needsDevices = (name: string): boolean =>
+    plantedBugs.some(bug => bug.name === name && bug.devices === true)
   const finding = Object.entries(findingSeeds).map(([name, seed]) => ({
     seed,
     operations,
@@ -68,7 +75,11 @@ async function runFailedSeeds(pool: WorkerPool): Promise<{ totals: SimulationTot
   }))
   // `npm test` takes the latest: a seed repeats its fault only until the protocol's timing changes.
   const kept = report === undefined || isLong ? failedSeeds : failedSeeds.slice(-latestFailedSeeds)
-  const all = [...kept.map(({ found: _found, ...options }) => options), ...finding, ...rareOutcomeSeeds.map(seed => ({ seed, operations }))]
+  const all = [
+    ...kept.map(({ found: _found, ...options }) => options),
+    ...finding,
+    ...rareOutcomeSeeds.map(seed => ({ seed, operations }))
+  ]
   const runs = [...new Map(all.map(options => [JSON.stringify(options), options])).values()]
   // One job for each, so that all cores have work.
   const results = await Promise.all(runs.map(run => pool.run({ type: 'run', runs: [run] })))
@@ -78,13 +89,20 @@ async function runFailedSeeds(pool: WorkerPool): Promise<{ totals: SimulationTot
       `seed ${options.seed}: ${found}`,
       reported.every(run => JSON.stringify(run.options) !== JSON.stringify(options))
     )
-  check('the seeds with rare outcomes', !reported.some(({ options }) => rareOutcomeSeeds.includes(Number(options.seed))))
-  const isFinding = ({ options }: ReportedRun): boolean => finding.some(run => JSON.stringify(run) === JSON.stringify(options))
+  check(
+    'the seeds with rare outcomes',
+    !reported.some(({ options }) => rareOutcomeSeeds.includes(Number(options.seed)))
+  )
+  const isFinding = ({ options }: ReportedRun): boolean =>
+    finding.some(run => JSON.stringify(run) === JSON.stringify(options))
   check('the seeds that find planted bugs', !reported.some(isFinding))
   return { totals: results.map(result => result.totals).reduce(addTotals), failures: reported }
 }
 
-async function runRange(pool: WorkerPool, range: SeedRange): Promise<{ totals: SimulationTotals; failures: readonly ReportedRun[] }> {
+async function runRange(
+  pool: WorkerPool,
+  range: SeedRange
+): Promise<{ totals: SimulationTotals; failures: readonly ReportedRun[] }> {
   const startedAtMs = performance.now()
   let totals = noTotals
   let toldAtMs = 0
@@ -114,13 +132,20 @@ async function runRange(pool: WorkerPool, range: SeedRange): Promise<{ totals: S
   return { totals, failures }
 }
 
-function checkCoverage({ faults, outcomes: all }: SimulationTotals, { outcomes }: SimulationTotals): void {
+function checkCoverage(
+  { faults, outcomes: all }: SimulationTotals,
+  { outcomes }: SimulationTotals
+): void {
   // Seeds keep graves, and so they hardly ever discard a copy. The scenarios and the stories do.
   for (const [kind, times] of Object.entries(faults).filter(([each]) => each !== 'discarded'))
     check(`the fault ${kind} happened`, times > 0)
-  for (const outcome of outcomesExpected) check(`a call ended with: ${outcome}`, (all[outcome] ?? 0) > 0)
+  for (const outcome of outcomesExpected)
+    check(`a call ended with: ${outcome}`, (all[outcome] ?? 0) > 0)
   // The pages of a feed are no calls.
-  const calls = Object.entries(outcomes).reduce((sum, [outcome, times]) => (outcome.startsWith('feed ') ? sum : sum + times), 0)
+  const calls = Object.entries(outcomes).reduce(
+    (sum, [outcome, times]) => (outcome.startsWith('feed ') ? sum : sum + times),
+    0
+  )
   const ok = (outcomes['put ok'] ?? 0) + (outcomes['get ok'] ?? 0)
   check(`${Math.round(okShareMin * 100)} % of all calls succeeded`, ok > calls * okShareMin)
 }
@@ -135,7 +160,9 @@ async function tellFailures(pool: WorkerPool, failures: readonly ReportedRun[]):
 
 const [first = 1, last = first] = seeds.split('..').map(Number)
 // Beside other tests it takes half of the cores: each thread compiles the store again.
-const pool = new WorkerPool(report === undefined ? availableParallelism() : Math.ceil(availableParallelism() / 2))
+const pool = new WorkerPool(
+  report === undefined ? availableParallelism() : Math.ceil(availableParallelism() / 2)
+)
 const once = await runFailedSeeds(pool)
 const { totals, failures } = await runRange(pool, { first, last })
 // Kept seeds have the rare faults, and more refused calls than is usual.
@@ -144,5 +171,6 @@ await tellFailures(pool, [...once.failures, ...failures])
 await pool.close()
 for (const name of failedChecks) console.log(`failed: ${name}`)
 console.log(`${passed} passed, ${failedChecks.length} failed`)
-if (report !== undefined) await writeFile(report, JSON.stringify({ passed, failed: failedChecks.length, skipped: 0 }))
+if (report !== undefined)
+  await writeFile(report, JSON.stringify({ passed, failed: failedChecks.length, skipped: 0 }))
 process.exitCode = failedChecks.length === 0 ? 0 : 1

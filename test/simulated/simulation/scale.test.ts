@@ -9,7 +9,14 @@ interface Phases {
 
 /** A cluster that starts cold, rests for a minute and churns for another. */
 async function phasesOf(peers: number): Promise<Phases> {
-  const run = new ScaleRun({ seed: 1, peers, churnPerMinute: 0.05, neighboursMax: 16, connectionsMax: 48, partitions: 256 })
+  const run = new ScaleRun({
+    seed: 1,
+    peers,
+    churnPerMinute: 0.05,
+    neighboursMax: 16,
+    connectionsMax: 48,
+    partitions: 256
+  })
   expect(await run.start()).toBe(true)
   return { rest: await run.phase(1, 0), churn: await run.phase(1, 1) }
 }
@@ -30,7 +37,8 @@ describe('a cluster that grows from 30 to 100 peers', long, () => {
   })
 
   test('spends no more gossip per peer on a change', () => {
-    const perChange = ({ churn }: Phases): number => (churn.gossipPerSecond * churn.seconds) / churn.changes
+    const perChange = ({ churn }: Phases): number =>
+      (churn.gossipPerSecond * churn.seconds) / churn.changes
     expect(perChange(large)).toBeLessThan(perChange(small) * 1.5)
   })
 

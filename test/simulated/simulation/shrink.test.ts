@@ -4,11 +4,16 @@ import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { shrink, type ShrunkRun } from '../../../src/simulation/run/shrink.ts'
 import { simulate } from '../../../src/simulation/run/simulate.ts'
-import type { SimulationOptions, SimulationResult } from '../../../src/simulation/run/simulation-api.ts'
+import type {
+  SimulationOptions,
+  SimulationResult
+} from '../../../src/simulation/run/simulation-api.ts'
 import { SimulatedStorage } from '../../../src/simulation/cluster/simulated-storage.ts'
 import { long } from '../../setup/sample.ts'
 
-/** The disk of the first peer says that copies are durable, and forgets them when the power goes. */
+/**
+ * The disk of the first peer says that copies are durable, and forgets them when the power goes.
+ */
 function withLyingDisk(cluster: Cluster): void {
   const [first = cluster.add()] = cluster.peers
   const { storage } = cluster.peer(first)
@@ -23,7 +28,8 @@ function withDeafObserver(cluster: Cluster): void {
   const { becameDurable } = cluster.observer
   cluster.observer = {
     ...cluster.observer,
-    becameDurable: (peer, batch) => (peer === cluster.peers[0] ? undefined : becameDurable?.(peer, batch))
+    becameDurable: (peer, batch) =>
+      peer === cluster.peers[0] ? undefined : becameDurable?.(peer, batch)
   }
 }
 
@@ -52,7 +58,9 @@ describe('a failing run', async () => {
     expect(small.result.ok).toBe(false)
     expect(first.schedule.length).toBeGreaterThan(5)
     expect(small.result.schedule.length).toBeLessThanOrEqual(3)
-    expect(small.result.schedule.map(({ kind }) => kind).some(kind => kind.startsWith('crash'))).toBe(true)
+    expect(
+      small.result.schedule.map(({ kind }) => kind).some(kind => kind.startsWith('crash'))
+    ).toBe(true)
     expect(small.result.operations).toBeLessThan(first.operations)
     expect(small.result.peers).toBeLessThanOrEqual(first.peers)
   })
@@ -60,7 +68,10 @@ describe('a failing run', async () => {
   test('fails in the same way with the printed options, and passes if any one fault is left out', async () => {
     const { only = [] } = small.options
     expect((await lying(small.options)).problems).toEqual(small.result.problems)
-    for (const entry of only) expect((await lying({ ...small.options, only: only.filter(other => other !== entry) })).ok).toBe(true)
+    for (const entry of only)
+      expect(
+        (await lying({ ...small.options, only: only.filter(other => other !== entry) })).ok
+      ).toBe(true)
   })
 
   test('does not fail where nothing is broken', async () => {
@@ -86,8 +97,13 @@ describe('a schedule of faults', long, () => {
 
   test('keeps the other faults as they are when one is left out', async () => {
     const all = await simulate({ seed: 11, operations: 160 })
-    const without = await simulate({ seed: 11, operations: 160, only: all.selection.filter(entry => entry !== all.schedule[1]?.number) })
-    const kindAndTime = ({ number, kind, atMs }: (typeof all.schedule)[number]): string => `${number} ${kind} ${Math.round(atMs)}`
+    const without = await simulate({
+      seed: 11,
+      operations: 160,
+      only: all.selection.filter(entry => entry !== all.schedule[1]?.number)
+    })
+    const kindAndTime = ({ number, kind, atMs }: (typeof all.schedule)[number]): string =>
+      `${number} ${kind} ${Math.round(atMs)}`
     const expected = all.schedule.filter((_, index) => index !== 1).map(kindAndTime)
     expect(without.schedule.slice(0, 2).map(kindAndTime)).toEqual(expected.slice(0, 2))
   })

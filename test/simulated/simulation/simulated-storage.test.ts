@@ -42,7 +42,11 @@ async function filled(seed = 1): Promise<Disk> {
   return made
 }
 
-async function collect(storage: SimulatedStorage, range: ScanRange, found: string[]): Promise<void> {
+async function collect(
+  storage: SimulatedStorage,
+  range: ScanRange,
+  found: string[]
+): Promise<void> {
   for await (const { key } of storage.scan(range)) found.push(decodeUtf8(key) ?? '')
 }
 
@@ -52,9 +56,13 @@ describe('a flipped bit', () => {
     const { storage } = made
     expect(storage.flip(encodeUtf8('b'))).toBe(true)
     const refusal = { code: 'ERR_RECORD_CORRUPT', details: { key: encodeUtf8('b') } }
-    await expect(after(made, storage.read([encodeUtf8('a'), encodeUtf8('b')]))).rejects.toMatchObject(refusal)
+    await expect(
+      after(made, storage.read([encodeUtf8('a'), encodeUtf8('b')]))
+    ).rejects.toMatchObject(refusal)
     const found: string[] = []
-    await expect(after(made, collect(storage, { prefix: ALL }, found))).rejects.toMatchObject(refusal)
+    await expect(after(made, collect(storage, { prefix: ALL }, found))).rejects.toMatchObject(
+      refusal
+    )
     await after(made, collect(storage, { prefix: ALL, after: encodeUtf8('b') }, found))
     expect(found).toEqual(['a', 'c'])
     expect(storage.damagedKeys(ALL)).toEqual([encodeUtf8('b')])
@@ -93,7 +101,10 @@ describe('a crash that tears a write', async () => {
       const { storage } = await filled(seed)
       void storage.write([put('a', 'new'), put('b', 'new'), put('d', 'new')])
       storage.crash('torn')
-      return { left: rows(storage), damaged: storage.damagedKeys(ALL).map(key => decodeUtf8(key) ?? '') }
+      return {
+        left: rows(storage),
+        damaged: storage.damagedKeys(ALL).map(key => decodeUtf8(key) ?? '')
+      }
     }
   )
 
@@ -112,7 +123,9 @@ describe('a crash that tears a write', async () => {
       expect([[...asNew, 'c=old'].toSorted(), [...asOld, 'c=old'].toSorted()]).toContainEqual(left)
     }
     expect(outcomes.some(({ left }) => left.some(row => row.endsWith('new')))).toBe(true)
-    expect(outcomes.some(({ left, damaged }) => damaged.length < 2 && left.includes('a=old'))).toBe(true)
+    expect(outcomes.some(({ left, damaged }) => damaged.length < 2 && left.includes('a=old'))).toBe(
+      true
+    )
   })
 
   test('leaves earlier writes whole or torn, and later ones not at all', async () => {
@@ -146,20 +159,25 @@ describe('a disk that is taken away', () => {
   test.each([
     ['comes back as it was', true, ['a=old', 'b=old', 'c=old']],
     ['is a new one', false, []]
-  ] as const)('fails every call until it is opened again, and %s', async (_what, isKept, expected) => {
-    const made = await filled()
-    const { storage } = made
-    const underWay = storage.write([put('d', 'new')])
-    storage.unplug(isKept)
-    await expect(after(made, underWay)).rejects.toMatchObject({ code: 'ERR_STORE_EVICTED' })
-    await expect(storage.open()).rejects.toMatchObject({ code: 'ERR_IO' })
-    storage.plugIn()
-    await expect(after(made, storage.read([encodeUtf8('a')]))).rejects.toMatchObject({ code: 'ERR_STORE_EVICTED' })
-    await storage.open()
-    expect(rows(storage)).toEqual(expected)
-    await after(made, storage.write([put('e', 'new')]))
-    expect(rows(storage)).toContain('e=new')
-  })
+  ] as const)(
+    'fails every call until it is opened again, and %s',
+    async (_what, isKept, expected) => {
+      const made = await filled()
+      const { storage } = made
+      const underWay = storage.write([put('d', 'new')])
+      storage.unplug(isKept)
+      await expect(after(made, underWay)).rejects.toMatchObject({ code: 'ERR_STORE_EVICTED' })
+      await expect(storage.open()).rejects.toMatchObject({ code: 'ERR_IO' })
+      storage.plugIn()
+      await expect(after(made, storage.read([encodeUtf8('a')]))).rejects.toMatchObject({
+        code: 'ERR_STORE_EVICTED'
+      })
+      await storage.open()
+      expect(rows(storage)).toEqual(expected)
+      await after(made, storage.write([put('e', 'new')]))
+      expect(rows(storage)).toContain('e=new')
+    }
+  )
 
   test('never performs writes that were requested before it was reopened', async () => {
     const made = await filled()
@@ -169,7 +187,10 @@ describe('a disk that is taken away', () => {
     const answers = Promise.allSettled([before, storage.write([put('a', 'while away')])])
     storage.plugIn()
     await storage.open()
-    expect((await after(made, answers)).map(({ status }) => status)).toEqual(['rejected', 'rejected'])
+    expect((await after(made, answers)).map(({ status }) => status)).toEqual([
+      'rejected',
+      'rejected'
+    ])
     storage.crash('kept')
     expect(rows(storage)).toEqual(['a=old', 'b=old', 'c=old'])
   })

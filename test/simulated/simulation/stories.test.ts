@@ -1,4 +1,7 @@
-/** Overlapping long outages, partitions, lost disks and ring changes. `npm run long -- stories` runs more of them. */
+/**
+ * Overlapping long outages, partitions, lost disks and ring changes. `npm run long -- stories` runs
+ * more of them.
+ */
 import { describe, expect, test } from 'vitest'
 import type { Step } from '../../long/stories/steps.ts'
 import { runStory } from '../../long/stories/story.ts'
@@ -11,7 +14,10 @@ const seedsPerTest = 5
 const timeoutMs = 120_000
 
 describe('whatever happens to the peers, acknowledged writes stay and deleted ones do not return', () => {
-  const groups = Array.from({ length: seeds / seedsPerTest }, (_, group) => firstSeed + group * seedsPerTest)
+  const groups = Array.from(
+    { length: seeds / seedsPerTest },
+    (_, group) => firstSeed + group * seedsPerTest
+  )
 
   test.each(groups)('stories from %i', { ...long, timeout: timeoutMs }, async from => {
     for (let seed = from; seed < from + seedsPerTest; seed++) {
@@ -41,7 +47,10 @@ describe('a loss is found', () => {
     }
 
   test('when all disks are silently wiped', async () => {
-    const { problems } = await runStory({ seed: 1, steps: [restAfterWrites, loseDisks(Number.POSITIVE_INFINITY)] })
+    const { problems } = await runStory({
+      seed: 1,
+      steps: [restAfterWrites, loseDisks(Number.POSITIVE_INFINITY)]
+    })
     expect(problems.filter(problem => problem.startsWith('LOST'))).not.toEqual([])
   })
 

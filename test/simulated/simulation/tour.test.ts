@@ -20,9 +20,13 @@ const outcomes = [
   /Only [12]?\d of the 90 copies moved.*read “milk”/
 ]
 
-test.each(chapters.map(({ title }, index) => ({ title, index })))('the story $title happens as it is told', async ({ index }) => {
-  for (const seed of [1, 2]) expect((await told(index + 1, seed)).text).toMatch(outcomes[index] as RegExp)
-})
+test.each(chapters.map(({ title }, index) => ({ title, index })))(
+  'the story $title happens as it is told',
+  async ({ index }) => {
+    for (const seed of [1, 2])
+      expect((await told(index + 1, seed)).text).toMatch(outcomes[index] as RegExp)
+  }
+)
 
 test('the seed decides the run', async () => {
   const run = await told(4, 7)

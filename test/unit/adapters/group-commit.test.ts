@@ -2,19 +2,31 @@ import { expect, test } from 'vitest'
 import { GroupCommit, type Batch } from '../../../src/adapters/rows/group-commit.ts'
 import { bytesOf, put, textOf } from '../../../src/conformance/storage-tools.ts'
 import { StoreError } from '../../../src/core/errors.ts'
-import { commitBatchesMax, commitBytesMax, commitQueueBytesMax, commitRetryFailuresMax } from '../../../src/core/limits.ts'
+import {
+  commitBatchesMax,
+  commitBytesMax,
+  commitQueueBytesMax,
+  commitRetryFailuresMax
+} from '../../../src/core/limits.ts'
 
 const turn = (): Promise<void> => new Promise(resolve => setImmediate(resolve))
 
 /** A disk that takes one turn per commit and records the contents of each. */
-function disk(fails: (keys: readonly string[]) => boolean = () => false): { commits: string[][]; group: GroupCommit } {
+function disk(fails: (keys: readonly string[]) => boolean = () => false): {
+  commits: string[][]
+  group: GroupCommit
+} {
   const commits: string[][] = []
-  const commit = async (batches: readonly Batch[]): Promise<readonly (StoreError | undefined)[]> => {
+  const commit = async (
+    batches: readonly Batch[]
+  ): Promise<readonly (StoreError | undefined)[]> => {
     await turn()
     const keys = batches.flatMap(batch => batch.map(operation => textOf(operation.key) as string))
     commits.push(keys)
     if (fails(keys)) throw new StoreError('ERR_IO', 'the disk failed', { outcome: 'indeterminate' })
-    return batches.map(batch => (batch.length === 0 ? new StoreError('ERR_QUOTA', 'full') : undefined))
+    return batches.map(batch =>
+      batch.length === 0 ? new StoreError('ERR_QUOTA', 'full') : undefined
+    )
   }
   return { commits, group: new GroupCommit({ commit, turn }) }
 }
@@ -66,27 +78,33 @@ test('a write that failed alone is not retried', async () => {
 
 test('a commit is abandoned after a few retries if the disk fails every write', async () => {
   const { commits, group } = disk(() => true)
-  const results = await settled(Array.from({ length: 100 }, (_, index) => group.write([put(`${index}`, '')])))
+  const results = await settled(
+    Array.from({ length: 100 }, (_, index) => group.write([put(`${index}`, '')]))
+  )
   expect(new Set(results)).toEqual(new Set(['ERR_IO']))
   expect(commits).toHaveLength(1 + commitRetryFailuresMax)
 })
 
 test('a refusal concerns its own write only', async () => {
   const { group } = disk()
-  expect(await settled([group.write([put('a', '')]), group.write([]), group.write([put('b', '')])])).toEqual([
-    'written',
-    'ERR_QUOTA',
-    'written'
-  ])
+  expect(
+    await settled([group.write([put('a', '')]), group.write([]), group.write([put('b', '')])])
+  ).toEqual(['written', 'ERR_QUOTA', 'written'])
 })
 
 test('a commit takes a bounded number of writes and bytes', async () => {
   const many = disk()
-  await Promise.all(Array.from({ length: commitBatchesMax + 1 }, (_, index) => many.group.write([put(`${index}`, '')])))
+  await Promise.all(
+    Array.from({ length: commitBatchesMax + 1 }, (_, index) =>
+      many.group.write([put(`${index}`, '')])
+    )
+  )
   expect(many.commits.map(keys => keys.length)).toEqual([commitBatchesMax, 1])
   const large = disk()
   const value = new Uint8Array(commitBytesMax * 0.6)
-  await Promise.all(['a', 'b', 'c'].map(key => large.group.write([{ type: 'put', key: bytesOf(key), value }])))
+  await Promise.all(
+    ['a', 'b', 'c'].map(key => large.group.write([{ type: 'put', key: bytesOf(key), value }]))
+  )
   expect(large.commits).toEqual([['a'], ['b'], ['c']])
 })
 

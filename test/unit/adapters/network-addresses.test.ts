@@ -1,5 +1,11 @@
 import { describe, expect, test } from 'vitest'
-import { checkAddress, isLocal, isLoopbackOrigin, isPrivateText, parseAddress } from '../../../src/adapters/libp2p/addresses.ts'
+import {
+  checkAddress,
+  isLocal,
+  isLoopbackOrigin,
+  isPrivateText,
+  parseAddress
+} from '../../../src/adapters/libp2p/addresses.ts'
 import { backoffMs, redialBackoff } from '../../../src/adapters/libp2p/backoff.ts'
 import { dialPlan } from '../../../src/adapters/libp2p/dial-plan.ts'
 import { ownAddresses } from '../../../src/adapters/libp2p/own-addresses.ts'
@@ -7,8 +13,11 @@ import { browserTransports } from '../../../src/adapters/libp2p/transports.brows
 import { ed25519Identity } from '../../../src/adapters/identity/ed25519-identity.ts'
 import { memberAddressesMax } from '../../../src/core/limits.ts'
 
-const [self, relay, tab] = [1, 2, 3].map(byte => ed25519Identity(new Uint8Array(32).fill(byte)).peerId)
-if (self === undefined || relay === undefined || tab === undefined) throw new Error('three identities')
+const [self, relay, tab] = [1, 2, 3].map(
+  byte => ed25519Identity(new Uint8Array(32).fill(byte)).peerId
+)
+if (self === undefined || relay === undefined || tab === undefined)
+  throw new Error('three identities')
 
 const viaRelay = `/ip4/9.9.9.9/tcp/443/wss/p2p/${relay}/p2p-circuit`
 
@@ -28,7 +37,10 @@ describe('a join address', () => {
 
   test.each([
     ['', 'not a text like'],
-    ['localhost:4001', "write /dns/localhost/tcp/4001 for a peer's TCP port, or http://localhost:4001"],
+    [
+      'localhost:4001',
+      "write /dns/localhost/tcp/4001 for a peer's TCP port, or http://localhost:4001"
+    ],
     ['[::1]:4001', 'write /ip6/::1/tcp/4001'],
     ['C:/Program Files/Git/ip4/127.0.0.1/tcp/4001', 'Git Bash'],
     ['/ip4/999.0.0.1/tcp/1', 'not a valid multiaddr'],
@@ -36,7 +48,10 @@ describe('a join address', () => {
     ['/ip4/127.0.0.1/tcp/4001/p2p/nonsense', 'not a valid multiaddr'],
     ['/ip4/127.0.0.1/tcp/0', 'its port is 0'],
     ['/dns4/edge.example/tcp/443/wss/http-path/edge1', 'by its URL'],
-    [`/dns4/edge.example/tcp/443/wss/http-path/edge1/p2p/${relay}/p2p-circuit/p2p/${tab}`, 'by its URL'],
+    [
+      `/dns4/edge.example/tcp/443/wss/http-path/edge1/p2p/${relay}/p2p-circuit/p2p/${tab}`,
+      'by its URL'
+    ],
     ['/dns4/edge.example/tcp/443/https', 'not supported'],
     ['/dns4/edge.example/tcp/443/tls', 'not supported'],
     ['/ip4/127.0.0.1/tcp/4001/webrtc-direct', 'not supported'],
@@ -50,10 +65,28 @@ describe('a join address', () => {
   })
 
   test('names its target peer and its relay', () => {
-    expect(parseAddress(`${viaRelay}/webrtc/p2p/${tab}`)).toMatchObject({ peer: tab, relay, transport: 'webrtc', relayed: false })
-    expect(parseAddress(`${viaRelay}/p2p/${tab}`)).toMatchObject({ peer: tab, relay, transport: 'websocket', relayed: true })
-    expect(parseAddress(`/ip4/127.0.0.1/tcp/1/p2p/${tab}`)).toMatchObject({ peer: tab, relay: undefined, transport: 'tcp', relayed: false })
-    expect(parseAddress('/ip4/127.0.0.1/tcp/1')).toMatchObject({ peer: undefined, relay: undefined })
+    expect(parseAddress(`${viaRelay}/webrtc/p2p/${tab}`)).toMatchObject({
+      peer: tab,
+      relay,
+      transport: 'webrtc',
+      relayed: false
+    })
+    expect(parseAddress(`${viaRelay}/p2p/${tab}`)).toMatchObject({
+      peer: tab,
+      relay,
+      transport: 'websocket',
+      relayed: true
+    })
+    expect(parseAddress(`/ip4/127.0.0.1/tcp/1/p2p/${tab}`)).toMatchObject({
+      peer: tab,
+      relay: undefined,
+      transport: 'tcp',
+      relayed: false
+    })
+    expect(parseAddress('/ip4/127.0.0.1/tcp/1')).toMatchObject({
+      peer: undefined,
+      relay: undefined
+    })
   })
 })
 
@@ -68,8 +101,20 @@ describe('the plan of a dial', () => {
       `/ip4/9.9.9.9/tcp/2/ws/p2p/${tab}`
     ]
     const plan = dialPlan(tab, addresses, 'not', context)
-    expect(plan.map(({ address }) => address.transport)).toEqual(['tcp', 'websocket', 'webrtc', 'websocket', 'webrtc', 'webrtc', 'webrtc'])
-    expect(plan.filter(({ address }) => address.transport === 'webrtc').every(({ timeoutMs }) => timeoutMs <= 4000)).toBe(true)
+    expect(plan.map(({ address }) => address.transport)).toEqual([
+      'tcp',
+      'websocket',
+      'webrtc',
+      'websocket',
+      'webrtc',
+      'webrtc',
+      'webrtc'
+    ])
+    expect(
+      plan
+        .filter(({ address }) => address.transport === 'webrtc')
+        .every(({ timeoutMs }) => timeoutMs <= 4000)
+    ).toBe(true)
     expect(plan.map(({ address }) => address.relayed).indexOf(true)).toBe(3)
   })
 
@@ -77,26 +122,50 @@ describe('the plan of a dial', () => {
     ['relayed', ['websocket', 'webrtc']],
     ['webrtc', ['websocket']],
     ['direct', []]
-  ] as const)('to a peer already connected as %s omits addresses that are no better', (present, transports) => {
-    const addresses = [`${viaRelay}/p2p/${tab}`, `${viaRelay}/webrtc/p2p/${tab}`, `/ip4/9.9.9.9/tcp/2/ws/p2p/${tab}`]
-    const plan = dialPlan(tab, addresses, present, context)
-    expect([...new Set(plan.map(({ address }) => address.transport))]).toEqual(transports)
-    expect(plan.some(({ address }) => address.relayed)).toBe(false)
-  })
+  ] as const)(
+    'to a peer already connected as %s omits addresses that are no better',
+    (present, transports) => {
+      const addresses = [
+        `${viaRelay}/p2p/${tab}`,
+        `${viaRelay}/webrtc/p2p/${tab}`,
+        `/ip4/9.9.9.9/tcp/2/ws/p2p/${tab}`
+      ]
+      const plan = dialPlan(tab, addresses, present, context)
+      expect([...new Set(plan.map(({ address }) => address.transport))]).toEqual(transports)
+      expect(plan.some(({ address }) => address.relayed)).toBe(false)
+    }
+  )
 
   test('never dials itself, through itself, or the wrong peer', () => {
     const through = `/ip4/9.9.9.9/tcp/1/p2p/${self}/p2p-circuit/p2p/${tab}`
-    expect(dialPlan(tab, [through, `/ip4/9.9.9.9/tcp/1/p2p/${self}`, `/ip4/9.9.9.9/tcp/1/p2p/${relay}`], 'not', context)).toEqual([])
+    expect(
+      dialPlan(
+        tab,
+        [through, `/ip4/9.9.9.9/tcp/1/p2p/${self}`, `/ip4/9.9.9.9/tcp/1/p2p/${relay}`],
+        'not',
+        context
+      )
+    ).toEqual([])
   })
 
   test('uses a relay that is connected even where its address could not be dialled, and only once', () => {
-    const addresses = [`/ip4/9.9.9.9/tcp/1/p2p/${relay}/p2p-circuit/p2p/${tab}`, `/ip4/10.0.0.1/tcp/1/p2p/${relay}/p2p-circuit/p2p/${tab}`]
-    const plan = dialPlan(tab, addresses, 'not', { self, mayDial: () => false, isConnected: peer => peer === relay })
+    const addresses = [
+      `/ip4/9.9.9.9/tcp/1/p2p/${relay}/p2p-circuit/p2p/${tab}`,
+      `/ip4/10.0.0.1/tcp/1/p2p/${relay}/p2p-circuit/p2p/${tab}`
+    ]
+    const plan = dialPlan(tab, addresses, 'not', {
+      self,
+      mayDial: () => false,
+      isConnected: peer => peer === relay
+    })
     expect(plan).toHaveLength(1)
   })
 
   test('is bounded, however many addresses a peer claims', () => {
-    const addresses = Array.from({ length: 1000 }, (_, port) => `/ip4/9.9.9.9/tcp/${port + 1}/p2p/${tab}`)
+    const addresses = Array.from(
+      { length: 1000 },
+      (_, port) => `/ip4/9.9.9.9/tcp/${port + 1}/p2p/${tab}`
+    )
     expect(dialPlan(tab, addresses, 'not', context).length).toBeLessThanOrEqual(16)
   })
 })
@@ -113,22 +182,41 @@ describe('a browser', () => {
     [`/dns4/printer.local/tcp/1/ws/p2p/${tab}`, false, false]
   ])('with %s, in a cluster within this network: %s, may dial: %s', (text, isLocal, expected) => {
     const address = parseAddress(text)
-    expect(address !== undefined && browserTransports.barrier(address, isLocal) === undefined).toBe(expected)
+    expect(address !== undefined && browserTransports.barrier(address, isLocal) === undefined).toBe(
+      expected
+    )
   })
 })
 
 describe('the addresses that a peer publishes', () => {
   test('have its id, go from public to private, and are bounded', () => {
     const many = Array.from({ length: 40 }, (_, port) => `/ip4/9.9.9.9/tcp/${port + 1}`)
-    const addresses = ownAddresses(tab, ['/ip4/127.0.0.1/tcp/1/ws', '/ip4/192.168.1.1/tcp/1/ws', ...many])
+    const addresses = ownAddresses(tab, [
+      '/ip4/127.0.0.1/tcp/1/ws',
+      '/ip4/192.168.1.1/tcp/1/ws',
+      ...many
+    ])
     expect(addresses).toHaveLength(memberAddressesMax)
     expect(addresses.every(address => address.endsWith(`/p2p/${tab}`))).toBe(true)
-    expect(ownAddresses(tab, ['/ip4/127.0.0.1/tcp/1/ws', '/ip4/192.168.1.1/tcp/1', '/ip4/9.9.9.9/tcp/1'])[0]).toContain('9.9.9.9')
+    expect(
+      ownAddresses(tab, [
+        '/ip4/127.0.0.1/tcp/1/ws',
+        '/ip4/192.168.1.1/tcp/1',
+        '/ip4/9.9.9.9/tcp/1'
+      ])[0]
+    ).toContain('9.9.9.9')
   })
 
   test('have one address per relay and kind, over WebSockets where there is a choice', () => {
-    const kinds = [`/ip4/127.0.0.1/tcp/1/p2p/${relay}/p2p-circuit`, `/ip4/127.0.0.1/tcp/2/ws/p2p/${relay}/p2p-circuit`]
-    const addresses = ownAddresses(tab, [...kinds, ...kinds.map(text => `${text}/webrtc`), '/webrtc'])
+    const kinds = [
+      `/ip4/127.0.0.1/tcp/1/p2p/${relay}/p2p-circuit`,
+      `/ip4/127.0.0.1/tcp/2/ws/p2p/${relay}/p2p-circuit`
+    ]
+    const addresses = ownAddresses(tab, [
+      ...kinds,
+      ...kinds.map(text => `${text}/webrtc`),
+      '/webrtc'
+    ])
     expect(addresses).toEqual([
       `/ip4/127.0.0.1/tcp/2/ws/p2p/${relay}/p2p-circuit/webrtc/p2p/${tab}`,
       `/ip4/127.0.0.1/tcp/2/ws/p2p/${relay}/p2p-circuit/p2p/${tab}`
@@ -155,6 +243,10 @@ describe('a host name that starts like an IP address', () => {
   ])('%s is local: %s', (host, isOwn) => {
     const kind = /^[\d.]+$/.test(host) ? 'ip4' : 'dns4'
     const address = `/${kind}/${host}/tcp/443/ws`
-    expect([isLoopbackOrigin(`http://${host}:8080`), isLocal(address), isPrivateText(address)]).toEqual([isOwn, isOwn, isOwn])
+    expect([
+      isLoopbackOrigin(`http://${host}:8080`),
+      isLocal(address),
+      isPrivateText(address)
+    ]).toEqual([isOwn, isOwn, isOwn])
   })
 })

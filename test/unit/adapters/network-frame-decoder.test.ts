@@ -24,7 +24,11 @@ function decode(chunks: readonly Uint8Array[]): string[] {
 }
 
 function split(bytes: Uint8Array, cuts: readonly number[]): Uint8Array[] {
-  const places = [0, ...cuts.map(cut => cut % (bytes.length + 1)).toSorted((a, b) => a - b), bytes.length]
+  const places = [
+    0,
+    ...cuts.map(cut => cut % (bytes.length + 1)).toSorted((a, b) => a - b),
+    bytes.length
+  ]
   return places.slice(1).map((end, index) => bytes.subarray(places[index], end))
 }
 
@@ -33,10 +37,14 @@ const payload = fc.uint8Array({ minLength: 1, maxLength: 300 })
 describe('the frame decoder', () => {
   test('delivers the same frames however the stream is chunked', () => {
     fc.assert(
-      fc.property(fc.array(payload, { maxLength: 20 }), fc.array(fc.nat(), { maxLength: 40 }), (payloads, cuts) => {
-        const stream = concatBytes(...payloads.map(framed))
-        expect(decode(split(stream, cuts))).toEqual(payloads.map(toHex))
-      }),
+      fc.property(
+        fc.array(payload, { maxLength: 20 }),
+        fc.array(fc.nat(), { maxLength: 40 }),
+        (payloads, cuts) => {
+          const stream = concatBytes(...payloads.map(framed))
+          expect(decode(split(stream, cuts))).toEqual(payloads.map(toHex))
+        }
+      ),
       { numRuns: sample(500) }
     )
   })
@@ -49,7 +57,10 @@ describe('the frame decoder', () => {
     }
     const whole = concatBytes(framed(first), framed(first))
     for (let cut = 0; cut <= whole.length; cut++) {
-      expect(decode([whole.subarray(0, cut), whole.subarray(cut)])).toEqual([toHex(first), toHex(first)])
+      expect(decode([whole.subarray(0, cut), whole.subarray(cut)])).toEqual([
+        toHex(first),
+        toHex(first)
+      ])
     }
   })
 
@@ -85,18 +96,24 @@ describe('the frame decoder', () => {
     ['garbage behind a frame', [0, 0, 0, 1, 7, 0xde, 0xad, 0xbe, 0xef], 'ERR_WIRE_FRAME_TOO_LARGE']
   ])('refuses %s, whole or byte by byte', (_name, bytes, code) => {
     expect(() => decode([new Uint8Array(bytes)])).toThrow(expect.objectContaining({ code }))
-    expect(() => decode(bytes.map(byte => new Uint8Array([byte])))).toThrow(expect.objectContaining({ code }))
+    expect(() => decode(bytes.map(byte => new Uint8Array([byte])))).toThrow(
+      expect.objectContaining({ code })
+    )
   })
 
   test('takes a frame of exactly the largest size', () => {
     const sizes: number[] = []
-    new FrameDecoder(frame => sizes.push(frame.length)).push(framed(new Uint8Array(frameBytesMax + 1)))
+    new FrameDecoder(frame => sizes.push(frame.length)).push(
+      framed(new Uint8Array(frameBytesMax + 1))
+    )
     expect(sizes).toEqual([frameBytesMax + 1])
   })
 
   test('holds strangers to a smaller bound', () => {
     const decoder = new FrameDecoder(() => {})
     decoder.bodyBytesMax = 10
-    expect(() => decoder.push(framed(new Uint8Array(12)))).toThrow(expect.objectContaining({ code: 'ERR_WIRE_FRAME_TOO_LARGE' }))
+    expect(() => decoder.push(framed(new Uint8Array(12)))).toThrow(
+      expect.objectContaining({ code: 'ERR_WIRE_FRAME_TOO_LARGE' })
+    )
   })
 })

@@ -13,7 +13,9 @@ function connection() {
       afterTurn: run => void clock.schedule(0, run),
       ping: () => {
         line.pingsMs.push(clock.monotonicMs())
-        if (!line.isDead) for (const [index, each] of [other(), heartbeat].entries()) clock.schedule(50 * (index + 1), () => each.heard())
+        if (!line.isDead)
+          for (const [index, each] of [other(), heartbeat].entries())
+            clock.schedule(50 * (index + 1), () => each.heard())
       },
       silent: () => {
         line.closedMs[name] = clock.monotonicMs()
@@ -31,7 +33,11 @@ test('an idle connection carries three pings a minute, so no proxy finds it idle
   const { clock, line } = connection()
   await clock.advance(600_000)
   expect(line.pingsMs.length).toBeLessThanOrEqual(30)
-  expect(Math.max(...[...line.pingsMs, 600_000].map((atMs, index) => atMs - (line.pingsMs[index - 1] ?? 0)))).toBeLessThan(30_000)
+  expect(
+    Math.max(
+      ...[...line.pingsMs, 600_000].map((atMs, index) => atMs - (line.pingsMs[index - 1] ?? 0))
+    )
+  ).toBeLessThan(30_000)
   expect(line.closedMs).toEqual({})
 })
 
@@ -55,17 +61,20 @@ test('both ends close an idle connection that is dead, and leave no timer', asyn
   expect(clock.pending).toBe(0)
 })
 
-test.each([0, 19_000])('an end that begins to send after %i ms closes a dead connection in 8 to 10 seconds', async quietMs => {
-  const { clock, line, dialler } = connection()
-  line.isDead = true
-  await clock.advance(quietMs)
-  for (let turn = 0; turn < 120; turn++) {
-    dialler.sending()
-    await clock.advance(100)
+test.each([0, 19_000])(
+  'an end that begins to send after %i ms closes a dead connection in 8 to 10 seconds',
+  async quietMs => {
+    const { clock, line, dialler } = connection()
+    line.isDead = true
+    await clock.advance(quietMs)
+    for (let turn = 0; turn < 120; turn++) {
+      dialler.sending()
+      await clock.advance(100)
+    }
+    expect(line.closedMs['dialler']).toBeGreaterThanOrEqual(quietMs + 8000)
+    expect(line.closedMs['dialler']).toBeLessThanOrEqual(quietMs + 10_000)
   }
-  expect(line.closedMs['dialler']).toBeGreaterThanOrEqual(quietMs + 8000)
-  expect(line.closedMs['dialler']).toBeLessThanOrEqual(quietMs + 10_000)
-})
+)
 
 test('a doubted connection is closed in 4 seconds if it is dead, and pinged once if it is not', async () => {
   const { clock, line, dialler } = connection()

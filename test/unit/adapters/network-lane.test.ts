@@ -1,5 +1,10 @@
 import { describe, expect, test } from 'vitest'
-import { Lane, type LaneOptions, type LaneStream, type StreamData } from '../../../src/adapters/libp2p/lane.ts'
+import {
+  Lane,
+  type LaneOptions,
+  type LaneStream,
+  type StreamData
+} from '../../../src/adapters/libp2p/lane.ts'
 import { toHex } from '../../../src/core/bytes.ts'
 import type { Writer } from '../../../src/core/codec.ts'
 import type { StoreError } from '../../../src/core/errors.ts'
@@ -8,7 +13,10 @@ import { settled } from '../../setup/virtual-clock.ts'
 
 type Listener = (event: { readonly data: StreamData }) => void
 
-/** One end of an in-memory stream. Sent bytes go to the other end, or queue up while delivery is held. */
+/**
+ * One end of an in-memory stream. Sent bytes go to the other end, or queue up while delivery is
+ * held.
+ */
 class TestStream implements LaneStream {
   writableNeedsDrain = false
   readonly writes: number[] = []
@@ -119,7 +127,8 @@ describe('a lane', () => {
   test('keeps apart the large messages of more lanes than there are scratch buffers, also when one is passed on', async () => {
     const arrived: string[] = []
     const onward = lanes({ frame: (_kind, body) => void arrived.push(toHex(body)) })
-    const frame = (_kind: number, body: Uint8Array): void => void onward.a.lane.send(out => out.raw(body))
+    const frame = (_kind: number, body: Uint8Array): void =>
+      void onward.a.lane.send(out => out.raw(body))
     const messages = Array.from({ length: 2 * scratchBuffersMax }, (_, number) =>
       Uint8Array.from({ length: 40_000 + 5000 * number }, (_byte, at) => (at % 251) + number)
     )
@@ -134,7 +143,10 @@ describe('a lane', () => {
       a.lane.send(out => out.raw(new Uint8Array(500_000)))
       while (b.got.length < count) await settled()
     }
-    expect([a.stream.writes[0], Math.max(...a.stream.writes)]).toEqual([16 * 1024 + 5, 63 * 1024 + 5])
+    expect([a.stream.writes[0], Math.max(...a.stream.writes)]).toEqual([
+      16 * 1024 + 5,
+      63 * 1024 + 5
+    ])
   })
 
   test('forgets a message whose encoding fails', async () => {
@@ -207,7 +219,11 @@ describe('a lane', () => {
   test.each([
     ['credit for nothing', [0, 0, 0, 3, 4, 0x08, 0x05], 'ERR_WIRE_UNEXPECTED'],
     ['credit without an amount', [0, 0, 0, 1, 4], 'ERR_WIRE_MALFORMED'],
-    ['credit with garbage behind it', [0, 0, 0, 5, 4, 0x08, 0x05, 0x10, 0x01], 'ERR_WIRE_TRAILING_BYTES'],
+    [
+      'credit with garbage behind it',
+      [0, 0, 0, 5, 4, 0x08, 0x05, 0x10, 0x01],
+      'ERR_WIRE_TRAILING_BYTES'
+    ],
     ['a ping with a body', [0, 0, 0, 2, 5, 1], 'ERR_WIRE_TRAILING_BYTES'],
     ['an overlong varint', [0, 0, 0, 4, 4, 0x08, 0x85, 0x00], 'ERR_WIRE_BAD_VARINT'],
     ['a frame without a kind', [0, 0, 0, 0], 'ERR_WIRE_MALFORMED'],

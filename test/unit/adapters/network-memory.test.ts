@@ -8,7 +8,10 @@ describe('the memory network passes the conformance suite', () => {
     test,
     create: async () => {
       const hub = memoryHub()
-      return { network: (name, join) => hub.network({ peerId: `peer-${name}` as PeerId, join }), dispose: async () => undefined }
+      return {
+        network: (name, join) => hub.network({ peerId: `peer-${name}` as PeerId, join }),
+        dispose: async () => undefined
+      }
     }
   })
 })

@@ -1,4 +1,7 @@
-/** A connection that closes under its muxer must cause no uncaught exception, which would end a Node.js process. */
+/**
+ * A connection that closes under its muxer must cause no uncaught exception, which would end a
+ * Node.js process.
+ */
 import { StreamStateError, type Logger, type MessageStream } from '@libp2p/interface'
 import { yamux } from '@libp2p/yamux'
 import { describe, expect, test } from 'vitest'
@@ -6,7 +9,12 @@ import { sturdyYamux, trustMuxer } from '../../../src/adapters/libp2p/muxer.ts'
 import { strangerFramesMax, unreadFramesMax } from '../../../src/core/limits.ts'
 
 function silent(): void {}
-const log: Logger = Object.assign(silent, { trace: silent, error: silent, enabled: false, newScope: () => log })
+const log: Logger = Object.assign(silent, {
+  trace: silent,
+  error: silent,
+  enabled: false,
+  newScope: () => log
+})
 
 /** A connection whose other end is gone while unread bytes remain. */
 class DyingConnection {
@@ -45,7 +53,9 @@ const ping = new Uint8Array([0, 2, 0, 1, 0, 0, 0, 0, 0, 0, 0, 7])
 
 function muxed(create: typeof sturdyYamux, isAdmitted = true): DyingConnection {
   const connection = new DyingConnection()
-  const muxer = create({ enableKeepAlive: false })().createStreamMuxer(connection as unknown as MessageStream)
+  const muxer = create({ enableKeepAlive: false })().createStreamMuxer(
+    connection as unknown as MessageStream
+  )
   void muxer.createStream()
   if (isAdmitted) trustMuxer(muxer)
   connection.sent = 0
@@ -62,7 +72,8 @@ describe('the muxer', () => {
 
   test('limits the frames of a stranger, and not those of an admitted peer', () => {
     const [stranger, admitted] = [muxed(sturdyYamux, false), muxed(sturdyYamux)]
-    for (const connection of [stranger, admitted]) for (let count = 0; count <= strangerFramesMax; count++) connection.receive(ping)
+    for (const connection of [stranger, admitted])
+      for (let count = 0; count <= strangerFramesMax; count++) connection.receive(ping)
     expect([stranger.isAborted, admitted.isAborted]).toEqual([true, false])
   })
 

@@ -7,7 +7,10 @@ import { relayReservationsMax } from '../../../src/core/limits.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { settled, virtualClock } from '../../setup/virtual-clock.ts'
 
-const relays = Array.from({ length: relayReservationsMax + 2 }, (_, index) => ed25519Identity(new Uint8Array(32).fill(index + 1)).peerId)
+const relays = Array.from(
+  { length: relayReservationsMax + 2 },
+  (_, index) => ed25519Identity(new Uint8Array(32).fill(index + 1)).peerId
+)
 const relay = relays[0] as PeerId
 
 /** Relays that are all connected, and grant or refuse as the test says. */
@@ -33,7 +36,10 @@ class World {
   })
 
   meet(...peers: readonly PeerId[]): void {
-    for (const peer of peers) this.reservations.identified(peer, `/ip4/127.0.0.1/tcp/1/ws/p2p/${peer}`, [RELAY_V2_HOP_CODEC])
+    for (const peer of peers)
+      this.reservations.identified(peer, `/ip4/127.0.0.1/tcp/1/ws/p2p/${peer}`, [
+        RELAY_V2_HOP_CODEC
+      ])
   }
 }
 

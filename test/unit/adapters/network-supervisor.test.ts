@@ -7,7 +7,10 @@ import type { PeerId } from '../../../src/core/identifiers.ts'
 import { dialsMax } from '../../../src/core/limits.ts'
 import { settled, virtualClock } from '../../setup/virtual-clock.ts'
 
-const ids = Array.from({ length: 40 }, (_, index) => ed25519Identity(new Uint8Array(32).fill(index + 1)).peerId).toSorted()
+const ids = Array.from(
+  { length: 40 },
+  (_, index) => ed25519Identity(new Uint8Array(32).fill(index + 1)).peerId
+).toSorted()
 const self = ids[0] as PeerId
 const others = ids.slice(1)
 const other = others[0] as PeerId
@@ -27,7 +30,8 @@ class World {
   mostRunning = 0
   isFull = false
   readonly distant = new Set<PeerId>()
-  outcome: (peer: PeerId | undefined) => Promise<PeerId> | PeerId = () => Promise.reject(new Error('unreachable'))
+  outcome: (peer: PeerId | undefined) => Promise<PeerId> | PeerId = () =>
+    Promise.reject(new Error('unreachable'))
   readonly supervisor = new ConnectionSupervisor({
     self,
     clock: this.clock,
@@ -41,7 +45,9 @@ class World {
   })
 
   want(...peers: readonly PeerId[]): void {
-    this.supervisor.want(peers.map(peer => ({ peer, addresses: [`/ip4/127.0.0.1/tcp/1/p2p/${peer}`] })))
+    this.supervisor.want(
+      peers.map(peer => ({ peer, addresses: [`/ip4/127.0.0.1/tcp/1/p2p/${peer}`] }))
+    )
   }
 
   connect(peer: PeerId, reach: Reach): PeerId {
@@ -60,14 +66,21 @@ class World {
     return this.dials.slice(1).map((dial, index) => dial.atMs - (this.dials[index]?.atMs ?? 0))
   }
 
-  async #dial(peer: PeerId | undefined, addresses: readonly string[], present: Reach, signal: AbortSignal): Promise<PeerId> {
+  async #dial(
+    peer: PeerId | undefined,
+    addresses: readonly string[],
+    present: Reach,
+    signal: AbortSignal
+  ): Promise<PeerId> {
     this.dials.push({ atMs: this.clock.monotonicMs(), peer, addresses, present })
     this.running++
     this.mostRunning = Math.max(this.mostRunning, this.running)
     try {
       return await Promise.race([
         this.outcome(peer),
-        new Promise<PeerId>((_resolve, reject) => signal.addEventListener('abort', () => reject(new Error('aborted'))))
+        new Promise<PeerId>((_resolve, reject) =>
+          signal.addEventListener('abort', () => reject(new Error('aborted')))
+        )
       ])
     } finally {
       this.running--
@@ -136,7 +149,9 @@ describe('the connection supervisor', () => {
     }
     world.want(other)
     await world.clock.advance(120_000)
-    expect(world.waits().slice(0, 9)).toEqual([0, 0, 0, 800, 1600, 3200, 6400, 12_800, 15_000].map(waitMs => lifeMs + waitMs))
+    expect(world.waits().slice(0, 9)).toEqual(
+      [0, 0, 0, 800, 1600, 3200, 6400, 12_800, 15_000].map(waitMs => lifeMs + waitMs)
+    )
     lifeMs = 20_000
     await world.clock.advance(60_000)
     expect(world.waits().at(-1)).toBe(lifeMs)
@@ -194,7 +209,12 @@ describe('the connection supervisor', () => {
   test('keeps WebRTC if the peer has no address for a stream', async () => {
     const world = started()
     world.connect(other, 'webrtc')
-    world.supervisor.want([{ peer: other, addresses: [`/ip4/127.0.0.1/tcp/1/p2p/${others[1]}/p2p-circuit/webrtc/p2p/${other}`] }])
+    world.supervisor.want([
+      {
+        peer: other,
+        addresses: [`/ip4/127.0.0.1/tcp/1/p2p/${others[1]}/p2p-circuit/webrtc/p2p/${other}`]
+      }
+    ])
     await world.clock.advance(600_000)
     expect(world.dials).toEqual([])
   })
@@ -224,7 +244,9 @@ describe('the connection supervisor', () => {
   test('dials a new address of a peer soon, and cancels dials to its old addresses', async () => {
     const world = started()
     const at = (...ports: readonly number[]): void =>
-      world.supervisor.want([{ peer: other, addresses: ports.map(port => `/ip4/127.0.0.1/tcp/${port}/p2p/${other}`) }])
+      world.supervisor.want([
+        { peer: other, addresses: ports.map(port => `/ip4/127.0.0.1/tcp/${port}/p2p/${other}`) }
+      ])
     at(1)
     await world.clock.advance(90_000)
     const failed = world.dials.length
@@ -256,7 +278,11 @@ describe('the connection supervisor', () => {
 
   test('runs a bounded number of dials at a time, and all of them in the end', async () => {
     const world = started()
-    world.outcome = peer => new Promise(resolve => void world.clock.schedule(5_000, () => resolve(world.connect(peer as PeerId, 'direct'))))
+    world.outcome = peer =>
+      new Promise(
+        resolve =>
+          void world.clock.schedule(5_000, () => resolve(world.connect(peer as PeerId, 'direct')))
+      )
     world.want(...others)
     await world.clock.advance(100_000)
     expect(world.mostRunning).toBe(dialsMax)

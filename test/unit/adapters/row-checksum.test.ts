@@ -12,14 +12,18 @@ const bytes = fc.uint8Array({ maxLength: 70 })
 test('the checksum is CRC-32C: the check value of "123456789"', () => {
   const digits = new TextEncoder().encode('123456789')
   expect(toHex(encodeRow(new Uint8Array(), digits).subarray(0, 4))).toBe('e3069283')
-  expect(toHex(encodeRow(digits.subarray(0, 5), digits.subarray(5)).subarray(0, 4))).toBe('e3069283')
+  expect(toHex(encodeRow(digits.subarray(0, 5), digits.subarray(5)).subarray(0, 4))).toBe(
+    'e3069283'
+  )
 })
 
 test('long inputs, which are read in words, get the checksums that their bytes get one by one', () => {
   fc.assert(
     fc.property(fc.uint8Array({ minLength: 250, maxLength: 600 }), fc.nat(9), (whole, offset) => {
       const input = whole.subarray(offset)
-      expect(crc32c(input, ~0)).toBe(input.reduce((crc, byte) => crc32c(Uint8Array.of(byte), crc), ~0))
+      expect(crc32c(input, ~0)).toBe(
+        input.reduce((crc, byte) => crc32c(Uint8Array.of(byte), crc), ~0)
+      )
       expect(crc32(input)).toBe(zlib.crc32(input))
     })
   )
@@ -61,11 +65,16 @@ test('keys encoded as strings keep their equality and order, and round-trip', ()
 
 test('the end of a prefix sorts after all keys with that prefix, and before all later keys', () => {
   fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 4, min: 250 }), fc.uint8Array({ maxLength: 4, min: 250 }), (prefix, key) => {
-      const end = prefixEnd(prefix)
-      const startsWith = compareBytes(key.subarray(0, prefix.length), prefix) === 0
-      const isInside = compareBytes(key, prefix) >= 0 && (end === undefined || compareBytes(key, end) < 0)
-      expect(isInside).toBe(startsWith)
-    })
+    fc.property(
+      fc.uint8Array({ maxLength: 4, min: 250 }),
+      fc.uint8Array({ maxLength: 4, min: 250 }),
+      (prefix, key) => {
+        const end = prefixEnd(prefix)
+        const startsWith = compareBytes(key.subarray(0, prefix.length), prefix) === 0
+        const isInside =
+          compareBytes(key, prefix) >= 0 && (end === undefined || compareBytes(key, end) < 0)
+        expect(isInside).toBe(startsWith)
+      }
+    )
   )
 })

@@ -2,13 +2,18 @@
 import { describe, expect, test } from 'vitest'
 import { filesystemError } from '../../../src/adapters/filesystem/filesystem-error.ts'
 import { unavailableError } from '../../../src/adapters/indexeddb/indexeddb-error.ts'
-import { isConnectionLost, indexedDbError } from '../../../src/adapters/indexeddb/open-database-error.ts'
+import {
+  isConnectionLost,
+  indexedDbError
+} from '../../../src/adapters/indexeddb/open-database-error.ts'
 
 /** A LevelDB error: its own message followed by the system's, with its code on the outer error. */
 function engineError(words: string): Error {
   return Object.assign(new Error('Database failed'), {
     code: 'LEVEL_DATABASE_NOT_OPEN',
-    cause: Object.assign(new Error(`IO error: /data/rows/000005.log: ${words}`), { code: 'LEVEL_IO_ERROR' })
+    cause: Object.assign(new Error(`IO error: /data/rows/000005.log: ${words}`), {
+      code: 'LEVEL_IO_ERROR'
+    })
   })
 }
 
@@ -23,27 +28,53 @@ describe('the file system', () => {
     ['Too many open files', 'ERR_IO', 'EMFILE']
   ])('the engine error "%s" maps to %s with %s', (words, code, errno) => {
     const error = filesystemError(engineError(words), 'write', '/data', 'indeterminate')
-    expect(error).toMatchObject({ code, outcome: 'indeterminate', details: { errno, action: 'write', folder: '/data' } })
+    expect(error).toMatchObject({
+      code,
+      outcome: 'indeterminate',
+      details: { errno, action: 'write', folder: '/data' }
+    })
     expect(error.message).toContain(errno)
     expect(error.message).toContain('/data')
   })
 
-  test.each(['open', 'repair'])('a file that Windows calls busy on %s means that another process has the folder', action => {
-    const busy = Object.assign(new Error('EBUSY: resource busy or locked, link'), { code: 'EBUSY' })
-    const shared = engineError('The process cannot access the file because it is being used by another process.')
-    for (const error of [busy, shared]) expect(filesystemError(error, action, '/data')).toMatchObject({ code: 'ERR_STORE_LOCKED' })
-  })
+  test.each(['open', 'repair'])(
+    'a file that Windows calls busy on %s means that another process has the folder',
+    action => {
+      const busy = Object.assign(new Error('EBUSY: resource busy or locked, link'), {
+        code: 'EBUSY'
+      })
+      const shared = engineError(
+        'The process cannot access the file because it is being used by another process.'
+      )
+      for (const error of [busy, shared])
+        expect(filesystemError(error, action, '/data')).toMatchObject({ code: 'ERR_STORE_LOCKED' })
+    }
+  )
 
-  test.each(['ENOSPC', 'EIO', 'EACCES', 'EROFS', 'EMFILE'])('an error of Node.js itself keeps its number: %s', errno => {
-    const error = filesystemError(Object.assign(new Error(`${errno}: mkdir`), { code: errno }), 'open', '/data')
-    expect(error).toMatchObject({ code: errno === 'ENOSPC' ? 'ERR_QUOTA' : 'ERR_IO', outcome: 'none', details: { errno } })
-  })
+  test.each(['ENOSPC', 'EIO', 'EACCES', 'EROFS', 'EMFILE'])(
+    'an error of Node.js itself keeps its number: %s',
+    errno => {
+      const error = filesystemError(
+        Object.assign(new Error(`${errno}: mkdir`), { code: errno }),
+        'open',
+        '/data'
+      )
+      expect(error).toMatchObject({
+        code: errno === 'ENOSPC' ? 'ERR_QUOTA' : 'ERR_IO',
+        outcome: 'none',
+        details: { errno }
+      })
+    }
+  )
 })
 
 describe('IndexedDB', () => {
   test('a full quota is reported as such, with nothing written', () => {
     const full = new DOMException('', 'QuotaExceededError')
-    expect(indexedDbError(full, 'write', 'dynamesh:x', 'indeterminate')).toMatchObject({ code: 'ERR_QUOTA', outcome: 'none' })
+    expect(indexedDbError(full, 'write', 'dynamesh:x', 'indeterminate')).toMatchObject({
+      code: 'ERR_QUOTA',
+      outcome: 'none'
+    })
     expect(unavailableError('dynamesh:x', full)).toMatchObject({ code: 'ERR_QUOTA' })
   })
 
@@ -59,15 +90,21 @@ describe('IndexedDB', () => {
     }
   )
 
-  test.each(['SecurityError', 'InvalidStateError', 'UnknownError'])('an open that fails with %s suggests memory storage', name => {
-    const error = unavailableError('dynamesh:x', new DOMException('', name))
-    expect(error).toMatchObject({ code: 'ERR_IDB_UNAVAILABLE', details: { name } })
-    expect(error.message).toContain("storage: 'memory'")
-  })
+  test.each(['SecurityError', 'InvalidStateError', 'UnknownError'])(
+    'an open that fails with %s suggests memory storage',
+    name => {
+      const error = unavailableError('dynamesh:x', new DOMException('', name))
+      expect(error).toMatchObject({ code: 'ERR_IDB_UNAVAILABLE', details: { name } })
+      expect(error.message).toContain("storage: 'memory'")
+    }
+  )
 
   test('an unknown error is an I/O error', () => {
     const strange = new DOMException('', 'ConstraintError')
     expect(isConnectionLost(strange)).toBe(false)
-    expect(indexedDbError(strange, 'read', 'dynamesh:x')).toMatchObject({ code: 'ERR_IO', outcome: 'none' })
+    expect(indexedDbError(strange, 'read', 'dynamesh:x')).toMatchObject({
+      code: 'ERR_IO',
+      outcome: 'none'
+    })
   })
 })

@@ -23,18 +23,21 @@ test.each(clocks)('%s wakes after the delay, the shorter one first', async (_nam
   expect(clock.monotonicMs() - startMs).toBeGreaterThanOrEqual(28)
 })
 
-test.each(clocks)('%s forgets what was cancelled, and delays beyond 24 days are not cut short', async (_name, makeClock) => {
-  const clock = makeClock()
-  const woken: string[] = []
-  clock.schedule(0, () => woken.push('cancelled'))()
-  const cancelLong = clock.schedule(2 ** 31 + 5, () => woken.push('in 24 days'))
-  const cancelHuge = clock.schedule(2 ** 40, () => woken.push('in 34 years'))
-  clock.schedule(-5, () => woken.push('at once'))
-  await new Promise<void>(resolve => clock.schedule(20, resolve))
-  cancelLong()
-  cancelHuge()
-  expect(woken).toEqual(['at once'])
-})
+test.each(clocks)(
+  '%s forgets what was cancelled, and delays beyond 24 days are not cut short',
+  async (_name, makeClock) => {
+    const clock = makeClock()
+    const woken: string[] = []
+    clock.schedule(0, () => woken.push('cancelled'))()
+    const cancelLong = clock.schedule(2 ** 31 + 5, () => woken.push('in 24 days'))
+    const cancelHuge = clock.schedule(2 ** 40, () => woken.push('in 34 years'))
+    clock.schedule(-5, () => woken.push('at once'))
+    await new Promise<void>(resolve => clock.schedule(20, resolve))
+    cancelLong()
+    cancelHuge()
+    expect(woken).toEqual(['at once'])
+  }
+)
 
 test('monotonic time never goes back, and wall time is that of the machine', () => {
   const clock = systemClock()

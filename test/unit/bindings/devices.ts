@@ -4,7 +4,11 @@ import type { Peer } from '../../../src/entry/public.ts'
 import { testCluster, type TestCluster } from '../../../src/entry/testing.ts'
 import { until } from '../../setup/until.ts'
 
-export async function twoUsers(): Promise<{ readonly cluster: TestCluster; readonly ada: Peer; readonly ben: Peer }> {
+export async function twoUsers(): Promise<{
+  readonly cluster: TestCluster
+  readonly ada: Peer
+  readonly ben: Peer
+}> {
   const cluster = await testCluster()
   onTestFinished(() => cluster.stop())
   return { cluster, ada: await cluster.device(), ben: await cluster.device() }

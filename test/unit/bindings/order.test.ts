@@ -19,16 +19,26 @@ async function boardOf(peer: Peer, group: string) {
   return {
     cards,
     entries,
-    add: (id: string, to: Destination = { column: 'open' }) => cards.put(id, { title: id, place: placeFor(entries(), id, to) }),
+    add: (id: string, to: Destination = { column: 'open' }) =>
+      cards.put(id, { title: id, place: placeFor(entries(), id, to) }),
     move: (id: string, to: Destination) => move(cards, entries(), id, to),
-    shown: () => [...inColumns(entries(), ['open', 'done']).values()].map(column => column.map(({ id }) => id).join('')).join('|')
+    shown: () =>
+      [...inColumns(entries(), ['open', 'done']).values()]
+        .map(column => column.map(({ id }) => id).join(''))
+        .join('|')
   }
 }
 
-/** Both have the cards a, b and c, and are offline. `meet` gives what both show once they have met. */
+/**
+ * Both have the cards a, b and c, and are offline. `meet` gives what both show once they have met.
+ */
 async function apart(users?: Awaited<ReturnType<typeof twoUsers>>, group = 'home') {
   const { cluster, ...peers } = users ?? (await twoUsers())
-  const [ada, ben, server] = await Promise.all([boardOf(peers.ada, group), boardOf(peers.ben, group), boardOf(cluster.server, group)])
+  const [ada, ben, server] = await Promise.all([
+    boardOf(peers.ada, group),
+    boardOf(peers.ben, group),
+    boardOf(cluster.server, group)
+  ])
   for (const id of 'abc') await ada.add(id)
   await until(() => ben.shown() === 'abc|')
   for (const peer of [peers.ada, peers.ben]) peer.cutNetwork(true)
@@ -69,7 +79,10 @@ test('of two moves of one card, one wins with its column and its position', asyn
 
 test('a move between columns and an edit of the same card both count', async () => {
   const { ada, ben, meet } = await apart()
-  await Promise.all([ada.move('b', { column: 'done' }), ben.cards.update('b', card => card && { ...card, title: 'Tea' })])
+  await Promise.all([
+    ada.move('b', { column: 'done' }),
+    ben.cards.update('b', card => card && { ...card, title: 'Tea' })
+  ])
   expect(await meet()).toBe('ac|b')
   expect(ada.entries()[1]?.value.title).toBe('Tea')
 })
@@ -125,21 +138,32 @@ test('cards of an older app, which wrote no place or another one, show in the de
   expect(board.shown()).toBe('acb|')
 })
 
-test('whatever two people add and move, every card shows once, at a place that one of them chose', long, async () => {
-  const users = await twoUsers()
-  const step = fc.record({ id: fc.constantFrom('a', 'b', 'c', 'd', 'e'), column: fc.constantFrom('open', 'done'), index: fc.nat(3) })
-  const steps = fc.array(step, { maxLength: 6 })
-  let boards = 0
-  await fc.assert(
-    fc.asyncProperty(steps, steps, async (...plans) => {
-      const { ada, ben, meet } = await apart(users, `board ${boards++}`)
-      for (const [user, board] of [ada, ben].entries())
-        for (const { id, ...to } of plans[user] ?? []) await (board.shown().includes(id) ? board.move(id, to) : board.add(id, to))
-      const chosen = [...ada.entries(), ...ben.entries()]
-      const shown = await meet()
-      expect(shown.split('').sort()).toEqual([...new Set([...chosen.map(({ id }) => id), '|'])].sort())
-      for (const entry of ada.entries()) expect(chosen).toContainEqual(entry)
-    }),
-    { numRuns: 20 }
-  )
-})
+test(
+  'whatever two people add and move, every card shows once, at a place that one of them chose',
+  long,
+  async () => {
+    const users = await twoUsers()
+    const step = fc.record({
+      id: fc.constantFrom('a', 'b', 'c', 'd', 'e'),
+      column: fc.constantFrom('open', 'done'),
+      index: fc.nat(3)
+    })
+    const steps = fc.array(step, { maxLength: 6 })
+    let boards = 0
+    await fc.assert(
+      fc.asyncProperty(steps, steps, async (...plans) => {
+        const { ada, ben, meet } = await apart(users, `board ${boards++}`)
+        for (const [user, board] of [ada, ben].entries())
+          for (const { id, ...to } of plans[user] ?? [])
+            await (board.shown().includes(id) ? board.move(id, to) : board.add(id, to))
+        const chosen = [...ada.entries(), ...ben.entries()]
+        const shown = await meet()
+        expect(shown.split('').sort()).toEqual(
+          [...new Set([...chosen.map(({ id }) => id), '|'])].sort()
+        )
+        for (const entry of ada.entries()) expect(chosen).toContainEqual(entry)
+      }),
+      { numRuns: 20 }
+    )
+  }
+)

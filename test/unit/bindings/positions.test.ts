@@ -1,8 +1,20 @@
-/** The order of items on one device: where they go, and how long their positions get. `order.test.ts` has several devices. */
+/**
+ * The order of items on one device: where they go, and how long their positions get.
+ * `order.test.ts` has several devices.
+ */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { positionBetween, rankOf } from '../../../src/bindings/order/positions.ts'
-import { inColumns, inOrder, place, placeFor, placesFor, type Destination, type Place, type Placed } from '../../../src/entry/order.ts'
+import {
+  inColumns,
+  inOrder,
+  place,
+  placeFor,
+  placesFor,
+  type Destination,
+  type Place,
+  type Placed
+} from '../../../src/entry/order.ts'
 import { sample } from '../../setup/sample.ts'
 
 interface Card {
@@ -10,7 +22,10 @@ interface Card {
   readonly place: Place
 }
 
-const card = (id: string, position: string, column = ''): Card => ({ id, place: { column, position } })
+const card = (id: string, position: string, column = ''): Card => ({
+  id,
+  place: { column, position }
+})
 const idsOf = (items: readonly Placed[]): string => items.map(({ id }) => id).join(' ')
 
 function placed(cards: readonly Card[], id: string, destination?: Destination): readonly Card[] {
@@ -18,7 +33,10 @@ function placed(cards: readonly Card[], id: string, destination?: Destination): 
 }
 
 function listOf(ids: readonly string[], column = ''): readonly Card[] {
-  return placesFor([], ids, { column }).map((each, index) => ({ id: ids[index] as string, place: each }))
+  return placesFor([], ids, { column }).map((each, index) => ({
+    id: ids[index] as string,
+    place: each
+  }))
 }
 
 const board = [...listOf(['a', 'b', 'c'], 'open'), ...listOf(['x', 'y'], 'done')]
@@ -44,7 +62,8 @@ test.each<[string, Destination, string, string]>([
 })
 
 test('an item that is where it is to go keeps its place', () => {
-  for (const destination of [{ after: 'a' }, { before: 'c' }, { index: 1 }]) expect(placeFor(board, 'b', destination)).toBe(board[1]?.place)
+  for (const destination of [{ after: 'a' }, { before: 'c' }, { index: 1 }])
+    expect(placeFor(board, 'b', destination)).toBe(board[1]?.place)
 })
 
 test('several items are placed behind each other, wherever they came from', () => {
@@ -58,15 +77,26 @@ test('several items are placed behind each other, wherever they came from', () =
 })
 
 test('the items of a column that was removed show in the first one, and can be moved from there', () => {
-  const columns = (cards: readonly Card[]) => [...inColumns(cards, ['open', 'doing'])].map(([name, own]) => `${name}: ${idsOf(own)}`)
+  const columns = (cards: readonly Card[]) =>
+    [...inColumns(cards, ['open', 'doing'])].map(([name, own]) => `${name}: ${idsOf(own)}`)
   expect(columns(board)).toEqual(['open: a b c x y', 'doing: '])
-  expect(columns(placed(board, 'y', { column: 'open', before: 'b' }))).toEqual(['open: a y b c x', 'doing: '])
+  expect(columns(placed(board, 'y', { column: 'open', before: 'b' }))).toEqual([
+    'open: a y b c x',
+    'doing: '
+  ])
 })
 
 test('items without a place come first, by their ids, and take others between them', () => {
-  const entries = [{ id: 'b', value: {} }, { id: 'a', value: { place: 7 } }, { id: 'c', value: null }, card('z', '51')] as unknown as Card[]
+  const entries = [
+    { id: 'b', value: {} },
+    { id: 'a', value: { place: 7 } },
+    { id: 'c', value: null },
+    card('z', '51')
+  ] as unknown as Card[]
   expect(idsOf(inOrder(entries))).toBe('a b c z')
-  expect(idsOf(inOrder(placed(placed(entries, 'n', { after: 'a' }), 'm', { index: 0 })))).toBe('m a n b c z')
+  expect(idsOf(inOrder(placed(placed(entries, 'n', { after: 'a' }), 'm', { index: 0 })))).toBe(
+    'm a n b c z'
+  )
 })
 
 test('positions that an app made with fractional-indexing by itself keep their order by code unit', () => {
@@ -82,7 +112,22 @@ test('a row that is changed in place is sorted by its new position', () => {
 })
 
 const anyPosition = fc.oneof(
-  fc.constantFrom('', '51', '51051', '0', '510', '11111', '11112', '111112', '89999', '8999999999999999', 'a0', 'a!', '5a', '\ud800'),
+  fc.constantFrom(
+    '',
+    '51',
+    '51051',
+    '0',
+    '510',
+    '11111',
+    '11112',
+    '111112',
+    '89999',
+    '8999999999999999',
+    'a0',
+    'a!',
+    '5a',
+    '\ud800'
+  ),
   fc.constantFrom(`51${'9'.repeat(4000)}`, `51${'1'.repeat(4000)}2`, '9'.repeat(100_000)),
   fc.stringMatching(/^(5[1-3][1289]{0,12}0){0,2}5[1-3][1289]{0,12}$/),
   fc.string({ unit: 'binary' })
@@ -91,16 +136,24 @@ const anyMoves = fc.array(fc.record({ item: fc.nat(12), index: fc.nat(12) }), { 
 
 test('among equal, missing and damaged positions, a move puts its item where it was to go, and moves no other', () => {
   fc.assert(
-    fc.property(fc.array(anyPosition, { maxLength: 4 }), fc.array(fc.nat(), { maxLength: 8 }), anyMoves, (positions, picks, moves) => {
-      const idOf = (number: number): string => `${number % 2 === 0 ? 'a long beginning that they share ' : ''}${number}`
-      let cards: readonly Card[] = picks.map((pick, index) => card(idOf(index), positions[pick % positions.length] ?? ''))
-      let expected = inOrder(cards.toReversed()).map(({ id }) => id)
-      for (const { item, index } of moves) {
-        expected = expected.filter(id => id !== idOf(item)).toSpliced(index, 0, idOf(item))
-        cards = placed(cards, idOf(item), { index })
-        expect(inOrder(cards).map(({ id }) => id)).toEqual(expected)
+    fc.property(
+      fc.array(anyPosition, { maxLength: 4 }),
+      fc.array(fc.nat(), { maxLength: 8 }),
+      anyMoves,
+      (positions, picks, moves) => {
+        const idOf = (number: number): string =>
+          `${number % 2 === 0 ? 'a long beginning that they share ' : ''}${number}`
+        let cards: readonly Card[] = picks.map((pick, index) =>
+          card(idOf(index), positions[pick % positions.length] ?? '')
+        )
+        let expected = inOrder(cards.toReversed()).map(({ id }) => id)
+        for (const { item, index } of moves) {
+          expected = expected.filter(id => id !== idOf(item)).toSpliced(index, 0, idOf(item))
+          cards = placed(cards, idOf(item), { index })
+          expect(inOrder(cards).map(({ id }) => id)).toEqual(expected)
+        }
       }
-    })
+    )
   )
 })
 
@@ -113,12 +166,19 @@ function afterInserts(count: number, choose: (length: number) => number): readon
     positions.splice(index, 0, position)
     ranks.splice(index, 0, rankOf(position, `item ${made}`))
   }
-  expect(ranks.findIndex((rank, index) => index > 0 && rank <= (ranks[index - 1] as string))).toBe(-1)
-  expect(positions.findIndex((position, index) => index > 0 && position <= (positions[index - 1] as string))).toBe(-1)
+  expect(ranks.findIndex((rank, index) => index > 0 && rank <= (ranks[index - 1] as string))).toBe(
+    -1
+  )
+  expect(
+    positions.findIndex(
+      (position, index) => index > 0 && position <= (positions[index - 1] as string)
+    )
+  ).toBe(-1)
   return positions
 }
 
-const longest = (positions: readonly string[]): number => Math.max(...positions.map(({ length }) => length))
+const longest = (positions: readonly string[]): number =>
+  Math.max(...positions.map(({ length }) => length))
 
 test.each<[string, (length: number) => number]>([
   ['at the end', length => length],
@@ -134,21 +194,45 @@ test('inserts that always split the newest gap cost at most a digit each', () =>
 })
 
 test('positions sort in other locales as they do by code unit', () => {
-  const positions = afterInserts(600, length => (length % 200 < 100 ? length >> 1 : (length * 7919) % 13))
+  const positions = afterInserts(600, length =>
+    length % 200 < 100 ? length >> 1 : (length * 7919) % 13
+  )
   for (const locale of ['en', 'da', 'cs', 'th', 'et'])
     expect(positions.toReversed().sort(new Intl.Collator(locale).compare)).toEqual(positions)
 })
 
 test.each<[string, () => unknown, RegExp]>([
-  ['a misspelt destination', () => placeFor(board, 'a', { befor: 'b' } as Destination), /did you mean before/],
+  [
+    'a misspelt destination',
+    () => placeFor(board, 'a', { befor: 'b' } as Destination),
+    /did you mean before/
+  ],
   ['an index in no column', () => placeFor(board, 'new', { index: 1 }), /needs its column/],
   ['two destinations', () => placeFor(board, 'a', { before: 'b', index: 0 }), /only one of/],
-  ['the index of an item that was not found', () => placeFor(board, 'a', { index: -1 }), /index must be an integer/],
-  ['an item in place of its id', () => placeFor(board, 'a', { before: board[1] as never }), /before must be a string/],
-  ['a destination in place of the id', () => placeFor(board, { index: 0 } as never), /must be a string/],
-  ['the result of a hook in place of its entries', () => inOrder({ entries: board } as never), /array of entries/],
+  [
+    'the index of an item that was not found',
+    () => placeFor(board, 'a', { index: -1 }),
+    /index must be an integer/
+  ],
+  [
+    'an item in place of its id',
+    () => placeFor(board, 'a', { before: board[1] as never }),
+    /before must be a string/
+  ],
+  [
+    'a destination in place of the id',
+    () => placeFor(board, { index: 0 } as never),
+    /must be a string/
+  ],
+  [
+    'the result of a hook in place of its entries',
+    () => inOrder({ entries: board } as never),
+    /array of entries/
+  ],
   ['values without ids', () => inOrder([{ place: board[0]?.place }] as never), /each with its id/],
   ['a column that is no text', () => place(1 as never), /must be a string/]
 ])('%s is refused with a clear error', (_what, call, message) => {
-  expect(call).toThrow(expect.objectContaining({ code: 'ERR_OPTIONS', message: expect.stringMatching(message) }))
+  expect(call).toThrow(
+    expect.objectContaining({ code: 'ERR_OPTIONS', message: expect.stringMatching(message) })
+  )
 })

@@ -1,9 +1,31 @@
-/** `dynamesh/tanstack` with TanStack DB itself. `package/testing-guide.test.ts` has it with `useLiveQuery`. */
-import { BasicIndex, createCollection, createLiveQueryCollection, createTransaction, eq, type Collection as Table } from '@tanstack/db'
+/**
+ * `dynamesh/tanstack` with TanStack DB itself. `package/testing-guide.test.ts` has it with
+ * `useLiveQuery`.
+ */
+import {
+  BasicIndex,
+  createCollection,
+  createLiveQueryCollection,
+  createTransaction,
+  eq,
+  type Collection as Table
+} from '@tanstack/db'
 import fc from 'fast-check'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { inOrder, place, placeFor } from '../../../src/entry/order.ts'
-import { counter, encrypted, flag, json, map, number, record, register, set, text, type Peer } from '../../../src/entry/public.ts'
+import {
+  counter,
+  encrypted,
+  flag,
+  json,
+  map,
+  number,
+  record,
+  register,
+  set,
+  text,
+  type Peer
+} from '../../../src/entry/public.ts'
 import { dynameshOptions } from '../../../src/entry/tanstack.ts'
 import { rebased } from '../../../src/store/collections/data-types/rebase.ts'
 import { sample } from '../../setup/sample.ts'
@@ -11,7 +33,13 @@ import { eventually, until } from '../../setup/until.ts'
 import { reconnect, twoUsers } from './devices.ts'
 
 const of = record({ title: text(), done: flag(), owner: text(), likes: counter(), tags: set() })
-const task = (title: string, owner = 'ada') => ({ title, done: false, owner, likes: 0, tags: [] as readonly string[] })
+const task = (title: string, owner = 'ada') => ({
+  title,
+  done: false,
+  owner,
+  likes: 0,
+  tags: [] as readonly string[]
+})
 const tasksOf = (peer: Peer) => peer.collection('tasks', { of })
 const readOnly = [{ prefix: 'tasks', read: true }]
 
@@ -44,14 +72,25 @@ async function begin() {
     },
     { includeInitialState: false }
   )
-  return { ...users, atServer, rows, seen, changed, titles, stored: async (id: string) => (await atServer.get(id)).value }
+  return {
+    ...users,
+    atServer,
+    rows,
+    seen,
+    changed,
+    titles,
+    stored: async (id: string) => (await atServer.get(id)).value
+  }
 }
 
 describe('reading', () => {
   test('a query filters, joins and sorts, and follows the changes of another user', async () => {
     const { ada, ben, rows } = await begin()
     const peopleOf = (peer: Peer) => peer.collection('people', { of: record({ name: text() }) })
-    await Promise.all([peopleOf(ben).put('ada', { name: 'Ada' }), peopleOf(ben).put('ben', { name: 'Ben' })])
+    await Promise.all([
+      peopleOf(ben).put('ada', { name: 'Ada' }),
+      peopleOf(ben).put('ben', { name: 'Ben' })
+    ])
     const people = await loaded(createCollection(dynameshOptions(peopleOf(ada))))
     rows.createIndex(row => row.owner, { indexType: BasicIndex })
     const open = await loaded(
@@ -100,12 +139,23 @@ describe('reading', () => {
     const { cluster } = await twoUsers()
     const numbers = cluster.server.collection('numbers', { of: number() })
     const rows = await loaded(createCollection(dynameshOptions(numbers, { field: 'value' })))
-    const writes = fc.array(fc.tuple(fc.constantFrom('a', 'B', '10', '9', '\uffff', '😀', '__proto__'), fc.option(fc.nat(3))))
+    const writes = fc.array(
+      fc.tuple(
+        fc.constantFrom('a', 'B', '10', '9', '\uffff', '😀', '__proto__'),
+        fc.option(fc.nat(3))
+      )
+    )
     await fc.assert(
       fc.asyncProperty(writes, async all => {
-        await Promise.all(all.map(([id, value]) => (value === null ? numbers.delete(id) : numbers.put(id, value))))
-        const mapOf = (items: readonly { id: string; value: number }[]) => new Map(items.map(({ id, value }) => [id, value]))
-        await eventually(async () => expect(mapOf(rows.toArray)).toEqual(mapOf((await numbers.entries()).entries)), 2)
+        await Promise.all(
+          all.map(([id, value]) => (value === null ? numbers.delete(id) : numbers.put(id, value)))
+        )
+        const mapOf = (items: readonly { id: string; value: number }[]) =>
+          new Map(items.map(({ id, value }) => [id, value]))
+        await eventually(
+          async () => expect(mapOf(rows.toArray)).toEqual(mapOf((await numbers.entries()).entries)),
+          2
+        )
       }),
       { numRuns: sample(40) }
     )
@@ -126,13 +176,27 @@ describe('reading', () => {
 
   test('an entry that cannot be read or cannot be a row is told, and hides no other', async () => {
     const { ada, cluster } = await twoUsers()
-    const anyOf = (peer: Peer) => peer.collection('any', { of: register<number | { id: number } | { n: number } | null>(null) })
+    const anyOf = (peer: Peer) =>
+      peer.collection('any', { of: register<number | { id: number } | { n: number } | null>(null) })
     const atServer = anyOf(cluster.server)
-    await Promise.all([atServer.put('fine', { n: 1 }), atServer.put('own-id', { id: 1 }), cluster.server.put(['any', 'bytes'], null, 'x')])
-    const rows = await loaded(createCollection(dynameshOptions(anyOf(ada) as never as ReturnType<typeof tasksOf>)))
-    const told = () => [[...rows.keys()], rows.utils.state.snapshot().errors.map(({ id, error }) => `${id} ${error.code}`)]
+    await Promise.all([
+      atServer.put('fine', { n: 1 }),
+      atServer.put('own-id', { id: 1 }),
+      cluster.server.put(['any', 'bytes'], null, 'x')
+    ])
+    const rows = await loaded(
+      createCollection(dynameshOptions(anyOf(ada) as never as ReturnType<typeof tasksOf>))
+    )
+    const told = () => [
+      [...rows.keys()],
+      rows.utils.state.snapshot().errors.map(({ id, error }) => `${id} ${error.code}`)
+    ]
     expect(told()).toEqual([['fine'], ['bytes ERR_VALUE_MALFORMED', 'own-id ERR_VALUE_TYPE']])
-    await Promise.all([atServer.put('fine', 5), atServer.put('own-id', { n: 2 }), atServer.delete('bytes')])
+    await Promise.all([
+      atServer.put('fine', 5),
+      atServer.put('own-id', { n: 2 }),
+      atServer.delete('bytes')
+    ])
     await eventually(() => expect(told()).toEqual([['own-id'], ['fine ERR_VALUE_TYPE']]))
   })
 
@@ -142,21 +206,37 @@ describe('reading', () => {
     vi.spyOn(console, 'error').mockImplementation(() => undefined)
     await cluster.setGrants(ada, [])
     await until(() => all.status === 'error')
-    await expect(loaded(createCollection(dynameshOptions(tasksOf(ada))))).rejects.toMatchObject({ code: 'ERR_FORBIDDEN' })
-    expect([rows.size, all.size, rows.utils.state.snapshot().errors[0]?.error.code]).toEqual([0, 0, 'ERR_FORBIDDEN'])
+    await expect(loaded(createCollection(dynameshOptions(tasksOf(ada))))).rejects.toMatchObject({
+      code: 'ERR_FORBIDDEN'
+    })
+    expect([rows.size, all.size, rows.utils.state.snapshot().errors[0]?.error.code]).toEqual([
+      0,
+      0,
+      'ERR_FORBIDDEN'
+    ])
     await cluster.setGrants(ada, readOnly)
-    await eventually(() => expect([all.status, all.size, rows.utils.state.snapshot().errors]).toEqual(['ready', 2, []]))
+    await eventually(() =>
+      expect([all.status, all.size, rows.utils.state.snapshot().errors]).toEqual(['ready', 2, []])
+    )
   })
 
   test('a device that is offline and has never read the list says so, and takes inserts', async () => {
     const { ben, stored } = await begin()
     ben.cutNetwork(true)
     const rows = await loaded(createCollection(dynameshOptions(tasksOf(ben))))
-    expect(rows.utils.state.snapshot()).toMatchObject({ isWhole: false, errors: [{ error: { code: 'ERR_NOT_KNOWN_YET' } }] })
+    expect(rows.utils.state.snapshot()).toMatchObject({
+      isWhole: false,
+      errors: [{ error: { code: 'ERR_NOT_KNOWN_YET' } }]
+    })
     await rows.insert({ id: 'soap', ...task('Soap') }).when('settled')
     expect([...rows.keys()]).toEqual(['soap'])
     await reconnect(ben)
-    await eventually(() => expect([rows.size, rows.utils.state.snapshot()]).toEqual([3, { from: 'owners', isWhole: true, errors: [] }]))
+    await eventually(() =>
+      expect([rows.size, rows.utils.state.snapshot()]).toEqual([
+        3,
+        { from: 'owners', isWhole: true, errors: [] }
+      ])
+    )
     expect(await stored('soap')).toEqual(task('Soap'))
   })
 
@@ -194,57 +274,96 @@ describe('reading', () => {
     await ada.stop()
     await expect(rows.delete('tea').when('settled')).rejects.toMatchObject({ code: 'ERR_CLOSED' })
     expect(titles()).toBe('Milk Tea')
-    expect(rows.utils.state.snapshot()).toMatchObject({ from: 'kept', errors: [{ error: { code: 'ERR_CLOSED' } }] })
+    expect(rows.utils.state.snapshot()).toMatchObject({
+      from: 'kept',
+      errors: [{ error: { code: 'ERR_CLOSED' } }]
+    })
   })
 
   test('after a sign-out, queries are empty and have no error to throw, also one that starts later', async () => {
     const { ada, rows } = await begin()
-    const queryOf = (table: typeof rows) => loaded(createLiveQueryCollection(query => query.from({ row: table })))
+    const queryOf = (table: typeof rows) =>
+      loaded(createLiveQueryCollection(query => query.from({ row: table })))
     const query = await queryOf(rows)
     await ada.forget()
     const late = await loaded(createCollection(dynameshOptions(tasksOf(ada))))
-    for (const each of [rows, query, late, await queryOf(late)]) expect([each.size, each.status]).toEqual([0, 'ready'])
+    for (const each of [rows, query, late, await queryOf(late)])
+      expect([each.size, each.status]).toEqual([0, 'ready'])
     for (const { utils } of [rows, late])
-      expect(utils.state.snapshot()).toMatchObject({ from: 'kept', isWhole: false, errors: [{ error: ada.stopped().snapshot() }] })
+      expect(utils.state.snapshot()).toMatchObject({
+        from: 'kept',
+        isWhole: false,
+        errors: [{ error: ada.stopped().snapshot() }]
+      })
   })
 })
 
 describe('writing', () => {
-  test.each(['online', 'offline'])('%s, each write shows at once and never flickers, however quickly the next one follows', async mode => {
-    const { ada, atServer, rows, seen, stored, titles } = await begin()
-    ada.cutNetwork(mode === 'offline')
-    const rename = (title: string) => rows.update('soap', draft => void (draft.title = title))
-    const made = [rows.insert({ id: 'soap', ...task('S') }), rename('So'), rename('Soap'), rows.delete('milk'), rows.delete('tea')]
-    made.push(rows.insert({ id: 'tea', ...task('Chai') }))
-    expect(titles()).toBe('Chai Soap')
-    await Promise.all(made.map(each => each.when('settled')))
-    await reconnect(ada)
-    await atServer.put('last', task('Z'))
-    await until(() => rows.has('last'))
-    expect(seen).toEqual(['Milk Tea', 'Milk S Tea', 'Milk So Tea', 'Milk Soap Tea', 'Soap Tea', 'Soap', 'Chai Soap', 'Chai Soap Z'])
-    expect([await stored('soap'), await stored('milk'), await stored('tea')]).toEqual([task('Soap'), undefined, task('Chai')])
-    expect(rows.toArray.some(row => row.$hasPendingWrites)).toBe(false)
-  })
+  test.each(['online', 'offline'])(
+    '%s, each write shows at once and never flickers, however quickly the next one follows',
+    async mode => {
+      const { ada, atServer, rows, seen, stored, titles } = await begin()
+      ada.cutNetwork(mode === 'offline')
+      const rename = (title: string) => rows.update('soap', draft => void (draft.title = title))
+      const made = [
+        rows.insert({ id: 'soap', ...task('S') }),
+        rename('So'),
+        rename('Soap'),
+        rows.delete('milk'),
+        rows.delete('tea')
+      ]
+      made.push(rows.insert({ id: 'tea', ...task('Chai') }))
+      expect(titles()).toBe('Chai Soap')
+      await Promise.all(made.map(each => each.when('settled')))
+      await reconnect(ada)
+      await atServer.put('last', task('Z'))
+      await until(() => rows.has('last'))
+      expect(seen).toEqual([
+        'Milk Tea',
+        'Milk S Tea',
+        'Milk So Tea',
+        'Milk Soap Tea',
+        'Soap Tea',
+        'Soap',
+        'Chai Soap',
+        'Chai Soap Z'
+      ])
+      expect([await stored('soap'), await stored('milk'), await stored('tea')]).toEqual([
+        task('Soap'),
+        undefined,
+        task('Chai')
+      ])
+      expect(rows.toArray.some(row => row.$hasPendingWrites)).toBe(false)
+    }
+  )
 
   test('an update states only the fields that it changes', async () => {
     const { ada, atServer, rows, stored } = await begin()
     ada.cutNetwork(true)
     await atServer.update('tea', old => old && { ...old, title: 'Chai', likes: 2 })
-    await rows.update('tea', draft => void Object.assign(draft, { done: true, likes: 1 })).when('settled')
+    await rows
+      .update('tea', draft => void Object.assign(draft, { done: true, likes: 1 }))
+      .when('settled')
     await reconnect(ada)
     expect(await stored('tea')).toEqual({ ...task('Chai'), done: true, likes: 3 })
   })
 
   test('an edit of a row that has since moved on keeps the counts, elements and fields of others', async () => {
     const { atServer, rows, stored } = await begin()
-    const edit = createTransaction({ autoCommit: false, mutationFn: ({ transaction }) => rows.utils.acceptMutations(transaction) })
+    const edit = createTransaction({
+      autoCommit: false,
+      mutationFn: ({ transaction }) => rows.utils.acceptMutations(transaction)
+    })
     edit.mutate(() =>
       rows.update('tea', draft => {
         draft.likes += 1
         draft.tags.push('mine')
       })
     )
-    await atServer.update('tea', old => old && { ...old, title: 'Chai', likes: 5, tags: ['theirs'] })
+    await atServer.update(
+      'tea',
+      old => old && { ...old, title: 'Chai', likes: 5, tags: ['theirs'] }
+    )
     await atServer.put('later', task('Later'))
     await until(() => rows.has('later'))
     await edit.commit()
@@ -255,11 +374,15 @@ describe('writing', () => {
 
   test('a write that is refused at once rejects and rolls back', async () => {
     const { cluster, ada, rows, seen } = await begin()
-    await expect(rows.insert({ id: 'bad', ...task('Bad'), likes: 0.5 }).when('settled')).rejects.toMatchObject({
+    await expect(
+      rows.insert({ id: 'bad', ...task('Bad'), likes: 0.5 }).when('settled')
+    ).rejects.toMatchObject({
       code: 'ERR_VALUE_TYPE'
     })
     await cluster.setGrants(ada, readOnly)
-    await expect(rows.update('tea', draft => void (draft.title = 'Chai')).when('settled')).rejects.toMatchObject({
+    await expect(
+      rows.update('tea', draft => void (draft.title = 'Chai')).when('settled')
+    ).rejects.toMatchObject({
       code: 'ERR_FORBIDDEN'
     })
     expect(seen).toEqual(['Milk Tea', 'Bad Milk Tea', 'Milk Tea', 'Chai Milk', 'Milk Tea'])
@@ -272,15 +395,22 @@ describe('writing', () => {
     await cluster.setGrants(ada, readOnly)
     ada.cutNetwork(false)
     await eventually(() => expect(seen).toEqual(['Milk Tea', 'Chai Milk', 'Milk Tea']))
-    await eventually(() => expect(ada.refused().snapshot()).toMatchObject([{ item: 'tea', error: { code: 'ERR_FORBIDDEN' } }]))
+    await eventually(() =>
+      expect(ada.refused().snapshot()).toMatchObject([
+        { item: 'tea', error: { code: 'ERR_FORBIDDEN' } }
+      ])
+    )
   })
 
   test('of a transaction over two tables, the rows that were written stay when another fails', async () => {
     const { ada, rows, titles } = await begin()
-    const notes = await loaded(createCollection(dynameshOptions(ada.collection('notes', { of: text() }), { field: 'text' })))
+    const notes = await loaded(
+      createCollection(dynameshOptions(ada.collection('notes', { of: text() }), { field: 'text' }))
+    )
     const both = createTransaction({
       autoCommit: false,
-      mutationFn: ({ transaction }) => Promise.all([notes, rows].map(({ utils }) => utils.acceptMutations(transaction)))
+      mutationFn: ({ transaction }) =>
+        Promise.all([notes, rows].map(({ utils }) => utils.acceptMutations(transaction)))
     })
     both.mutate(() => {
       notes.insert({ id: 'tea', text: 'green' })
@@ -296,7 +426,11 @@ describe('writing', () => {
 
   test('overlapping updates of a row, beside those of another user, count once and keep a functional query going', async () => {
     const { ben, rows, stored } = await begin()
-    const liked = await loaded(createLiveQueryCollection(query => query.from({ row: rows }).fn.where(({ row }) => row.likes > 0)))
+    const liked = await loaded(
+      createLiveQueryCollection(query =>
+        query.from({ row: rows }).fn.where(({ row }) => row.likes > 0)
+      )
+    )
     const counts: number[] = []
     liked.subscribeChanges(() => counts.push(liked.get('tea')?.likes ?? 0))
     const writes: Promise<unknown>[] = []
@@ -306,7 +440,9 @@ describe('writing', () => {
       await writes[round]
     }
     await Promise.all(writes)
-    await eventually(async () => expect([liked.get('tea')?.likes, (await stored('tea'))?.likes]).toEqual([1010, 1010]))
+    await eventually(async () =>
+      expect([liked.get('tea')?.likes, (await stored('tea'))?.likes]).toEqual([1010, 1010])
+    )
     expect(counts).toEqual(counts.toSorted((a, b) => a - b))
   })
 
@@ -318,7 +454,12 @@ describe('writing', () => {
       void tasksOf(ada).put('towel', task('Towel'))
     })
     await atServer.put('soap', task('Soap'))
-    await eventually(async () => expect([titles(), await atServer.keys()]).toEqual(['Soap Tea Towel', ['soap', 'tea', 'towel']]))
+    await eventually(async () =>
+      expect([titles(), await atServer.keys()]).toEqual([
+        'Soap Tea Towel',
+        ['soap', 'tea', 'towel']
+      ])
+    )
   })
 
   test('a copy of a row can be inserted', async () => {
@@ -331,22 +472,40 @@ describe('writing', () => {
     const { ada } = await twoUsers()
     const numbers = ada.collection('numbers', { of: number() })
     const rows = await loaded(createCollection(dynameshOptions(numbers, { field: 'value' })))
-    const inserted = rows.insert(Array.from({ length: 300 }, (_, value) => ({ id: `n${value}`, value })))
-    await Promise.all([inserted, rows.update('n299', draft => void (draft.value = -1))].map(each => each.when('settled')))
-    expect([rows.size, rows.get('n299')?.value, (await numbers.get('n299')).value]).toEqual([300, -1, -1])
+    const inserted = rows.insert(
+      Array.from({ length: 300 }, (_, value) => ({ id: `n${value}`, value }))
+    )
+    await Promise.all(
+      [inserted, rows.update('n299', draft => void (draft.value = -1))].map(each =>
+        each.when('settled')
+      )
+    )
+    expect([rows.size, rows.get('n299')?.value, (await numbers.get('n299')).value]).toEqual([
+      300, -1, -1
+    ])
   })
 
   test('encrypted collections and those with a codec work too', async () => {
     const { ada, ben } = await twoUsers()
     const keys = [{ id: 'k', key: new Uint8Array(32).fill(7) }]
     const kinds = [
-      (peer: Peer) => peer.collection('sealed', { of: encrypted(record({ a: number(), b: number() }), keys) }),
-      (peer: Peer) => peer.collection('coded', { codec: json<{ a: number; b: number }>(), merge: 'last-write-wins' })
+      (peer: Peer) =>
+        peer.collection('sealed', { of: encrypted(record({ a: number(), b: number() }), keys) }),
+      (peer: Peer) =>
+        peer.collection('coded', {
+          codec: json<{ a: number; b: number }>(),
+          merge: 'last-write-wins'
+        })
     ]
     for (const open of kinds) {
-      const rows = await loaded(createCollection(dynameshOptions<{ a: number; b: number }>(open(ada))))
+      const rows = await loaded(
+        createCollection(dynameshOptions<{ a: number; b: number }>(open(ada)))
+      )
       await rows.insert(['x', 'y'].map(id => ({ id, a: 0, b: 0 }))).when('settled')
-      const edit = createTransaction({ autoCommit: false, mutationFn: ({ transaction }) => rows.utils.acceptMutations(transaction) })
+      const edit = createTransaction({
+        autoCommit: false,
+        mutationFn: ({ transaction }) => rows.utils.acceptMutations(transaction)
+      })
       edit.mutate(() => [rows.update('x', draft => void (draft.a = 1)), rows.delete('y')])
       await open(ada).update('x', () => ({ a: 0, b: 2 }))
       await edit.commit()
@@ -355,20 +514,50 @@ describe('writing', () => {
   })
 
   test('an edit is carried over to a newer value by the rules of each type', () => {
-    const type = record({ votes: map(counter()), tags: set(), size: number(), at: register({ x: 0, y: 0 }) })
-    const before = { votes: { soup: 1, rice: 1, fish: 1 }, tags: ['a', 'b'], size: 1, at: { x: 0, y: 0 } }
+    const type = record({
+      votes: map(counter()),
+      tags: set(),
+      size: number(),
+      at: register({ x: 0, y: 0 })
+    })
+    const before = {
+      votes: { soup: 1, rice: 1, fish: 1 },
+      tags: ['a', 'b'],
+      size: 1,
+      at: { x: 0, y: 0 }
+    }
     const after = { votes: { soup: 2, rice: 2 }, tags: ['b', 'c'], size: 2, at: { x: 1, y: 0 } }
-    const now = { votes: { soup: 4, fish: 1, pie: 1 }, tags: ['a', 'd'], size: 4, at: { x: 0, y: 1 } }
-    expect(rebased(type, { before, after, now })).toEqual({ votes: { soup: 5, rice: 2, pie: 1 }, tags: ['c', 'd'], size: 2, at: after.at })
+    const now = {
+      votes: { soup: 4, fish: 1, pie: 1 },
+      tags: ['a', 'd'],
+      size: 4,
+      at: { x: 0, y: 1 }
+    }
+    expect(rebased(type, { before, after, now })).toEqual({
+      votes: { soup: 5, rice: 2, pie: 1 },
+      tags: ['c', 'd'],
+      size: 2,
+      at: after.at
+    })
   })
 
   test('a query sorts by position as inOrder does', async () => {
     const { ada } = await twoUsers()
-    const rows = await loaded(createCollection(dynameshOptions(ada.collection('cards', { of: record({ place: place() }) }))))
-    const sorted = await loaded(createLiveQueryCollection(query => query.from({ row: rows }).orderBy(({ row }) => row.place.position)))
-    for (const id of 'abcdef') rows.insert({ id, place: placeFor(sorted.toArray, id, { index: sorted.size >> 1 }) })
-    await rows.update('a', draft => void (draft.place = placeFor(sorted.toArray, 'a', { before: 'b' }))).when('settled')
-    for (const items of [sorted.toArray, inOrder(rows.toArray)]) expect(items.map(({ id }) => id).join('')).toBe('abdfec')
+    const rows = await loaded(
+      createCollection(dynameshOptions(ada.collection('cards', { of: record({ place: place() }) })))
+    )
+    const sorted = await loaded(
+      createLiveQueryCollection(query =>
+        query.from({ row: rows }).orderBy(({ row }) => row.place.position)
+      )
+    )
+    for (const id of 'abcdef')
+      rows.insert({ id, place: placeFor(sorted.toArray, id, { index: sorted.size >> 1 }) })
+    await rows
+      .update('a', draft => void (draft.place = placeFor(sorted.toArray, 'a', { before: 'b' })))
+      .when('settled')
+    for (const items of [sorted.toArray, inOrder(rows.toArray)])
+      expect(items.map(({ id }) => id).join('')).toBe('abdfec')
   })
 })
 
@@ -382,13 +571,22 @@ describe('groups', () => {
 
   test('one query finds my rows in several groups, and writes go to the group of their row', async () => {
     const { ada, atServer } = await boards()
-    const rows = await loaded(createCollection(dynameshOptions(tasksOf(ada), { groups: ['home', 'work'] })))
-    const mine = await loaded(createLiveQueryCollection(query => query.from({ row: rows }).where(({ row }) => eq(row.owner, 'ada'))))
+    const rows = await loaded(
+      createCollection(dynameshOptions(tasksOf(ada), { groups: ['home', 'work'] }))
+    )
+    const mine = await loaded(
+      createLiveQueryCollection(query =>
+        query.from({ row: rows }).where(({ row }) => eq(row.owner, 'ada'))
+      )
+    )
     expect([...mine.keys()]).toEqual(['home/x', 'work/x'])
     await rows.update('work/x', draft => void (draft.owner = 'ben')).when('settled')
     await rows.insert({ id: 'y', group: 'home', ...task('Y') }).when('settled')
     expect([...mine.keys()]).toEqual(['home/x', 'home/y'])
-    expect([(await atServer.in('work').get('x')).value, await atServer.in('home').keys()]).toEqual([task('work', 'ben'), ['x', 'y']])
+    expect([(await atServer.in('work').get('x')).value, await atServer.in('home').keys()]).toEqual([
+      task('work', 'ben'),
+      ['x', 'y']
+    ])
     expect(rows.getKeyFromItem({ id: 'c', group: 'a/b', ...task('') })).not.toBe(
       rows.getKeyFromItem({ id: 'b/c', group: 'a', ...task('') })
     )
@@ -400,9 +598,15 @@ describe('groups', () => {
     rows.utils.setGroups(['home', 'work'])
     await until(() => rows.size === 2)
     const home = rows.get('home/x')
-    for (const groups of [['home'], ['home', 'work'], ['club', 'home', 'home']]) rows.utils.setGroups(groups)
+    for (const groups of [['home'], ['home', 'work'], ['club', 'home', 'home']])
+      rows.utils.setGroups(groups)
     expect(rows.has('work/x')).toBe(false)
-    await eventually(() => expect([[...rows.keys()], rows.utils.state.snapshot().isWhole]).toEqual([['club/x', 'home/x'], true]))
+    await eventually(() =>
+      expect([[...rows.keys()], rows.utils.state.snapshot().isWhole]).toEqual([
+        ['club/x', 'home/x'],
+        true
+      ])
+    )
     expect(rows.get('home/x')).toBe(home)
   })
 
@@ -410,7 +614,9 @@ describe('groups', () => {
     const { ada, ben } = await boards()
     const namesOf = (peer: Peer) => peer.collection('boards', { of: text() })
     await Promise.all([namesOf(ben).put('home', 'Home'), namesOf(ben).put('work', 'Work')])
-    const rows = await loaded(createCollection(dynameshOptions(tasksOf(ada), { groups: namesOf(ada) })))
+    const rows = await loaded(
+      createCollection(dynameshOptions(tasksOf(ada), { groups: namesOf(ada) }))
+    )
     expect([...rows.keys()]).toEqual(['home/x', 'work/x'])
     await Promise.all([namesOf(ben).delete('home'), namesOf(ben).put('club', 'Club')])
     await eventually(() => expect([...rows.keys()]).toEqual(['club/x', 'work/x']))
@@ -418,9 +624,15 @@ describe('groups', () => {
 
   test('a group that is no longer shared loses its rows, and stops no other', async () => {
     const { cluster, ada } = await boards()
-    const rows = await loaded(createCollection(dynameshOptions(tasksOf(ada), { groups: ['home', 'work'] })))
+    const rows = await loaded(
+      createCollection(dynameshOptions(tasksOf(ada), { groups: ['home', 'work'] }))
+    )
     await cluster.setGrants(ada, [{ prefix: 'tasks:home', read: true, write: true }])
-    await eventually(() => expect(rows.utils.state.snapshot().errors).toMatchObject([{ group: 'work', error: { code: 'ERR_FORBIDDEN' } }]))
+    await eventually(() =>
+      expect(rows.utils.state.snapshot().errors).toMatchObject([
+        { group: 'work', error: { code: 'ERR_FORBIDDEN' } }
+      ])
+    )
     await rows.update('home/x', draft => void (draft.done = true)).when('settled')
     expect([rows.status, [...rows.keys()]]).toEqual(['ready', ['home/x']])
   })
@@ -433,8 +645,14 @@ test('mistakes get clear errors', async () => {
   expect(() => dynameshOptions(tasks, { group: ['home'] } as never)).toThrow(/did you mean groups/)
   expect(() => dynameshOptions(tasks, { groups: 'home' as never })).toThrow(/array of strings/)
   expect(() => dynameshOptions(tasks, { field: 'id' })).toThrow(/field must be/)
-  expect(() => dynameshOptions(ada.collection('notes', { of: text() }))).toThrow(/is a string.*field: 'value'/)
-  expect(() => dynameshOptions(ada.collection('notes', { of: record({ id: text() }) }))).toThrow(/has a field id of its own/)
+  expect(() => dynameshOptions(ada.collection('notes', { of: text() }))).toThrow(
+    /is a string.*field: 'value'/
+  )
+  expect(() => dynameshOptions(ada.collection('notes', { of: record({ id: text() }) }))).toThrow(
+    /has a field id of its own/
+  )
   expect(() => rows.utils.setGroups(['home'])).toThrow(/made with an array of groups/)
-  expect(() => rows.insert({ id: 7 as never, ...task('Seven') })).toThrow(/id of a row must be a string/)
+  expect(() => rows.insert({ id: 7 as never, ...task('Seven') })).toThrow(
+    /id of a row must be a string/
+  )
 })

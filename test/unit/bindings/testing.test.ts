@@ -8,7 +8,10 @@ import { twoUsers } from './devices.ts'
 test('devices share the data of their cluster, and nothing with another', async () => {
   const [one, other] = [await twoUsers(), await twoUsers()]
   expect(await one.ada.put('cart', null, 'milk')).toMatchObject({ durable: true })
-  expect([(await one.ben.get('cart')).texts, (await other.ben.get('cart')).texts]).toEqual([['milk'], []])
+  expect([(await one.ben.get('cart')).texts, (await other.ben.get('cart')).texts]).toEqual([
+    ['milk'],
+    []
+  ])
 })
 
 test('a device has only the rights that it was given', async () => {
@@ -21,16 +24,25 @@ test('a device has only the rights that it was given', async () => {
 test('stop ends a device that is still starting, and mistakes get clear errors', async () => {
   const { cluster, ada } = await twoUsers()
   await expect(cluster.device({ grant: [] } as never)).rejects.toThrow(/did you mean grants/)
-  await expect(cluster.setGrants(ada, [{ prefix: 7 as never }])).rejects.toMatchObject({ code: 'ERR_OPTIONS' })
+  await expect(cluster.setGrants(ada, [{ prefix: 7 as never }])).rejects.toMatchObject({
+    code: 'ERR_OPTIONS'
+  })
   await expect(cluster.setGrants(cluster.server, [])).rejects.toMatchObject({ code: 'ERR_OPTIONS' })
   const late = cluster.device()
   await cluster.stop()
-  expect([cluster.server, ada, await late].map(peer => peer.status().state)).toEqual(['stopped', 'stopped', 'stopped'])
+  expect([cluster.server, ada, await late].map(peer => peer.status().state)).toEqual([
+    'stopped',
+    'stopped',
+    'stopped'
+  ])
   await expect(cluster.device()).rejects.toMatchObject({ code: 'ERR_CLOSED' })
 })
 
 test('usePeer returns the provided peer, unless it has no options, as before a login', async () => {
   const { ada } = await twoUsers()
-  const App = (): string => `${usePeer({ cluster: 'shop', storage: 'data' }) === ada} ${usePeer(undefined) === undefined}`
-  expect(renderToString(createElement(PeerProvider, { peer: ada }, createElement(App)))).toBe('true true')
+  const App = (): string =>
+    `${usePeer({ cluster: 'shop', storage: 'data' }) === ada} ${usePeer(undefined) === undefined}`
+  expect(renderToString(createElement(PeerProvider, { peer: ada }, createElement(App)))).toBe(
+    'true true'
+  )
 })

@@ -26,7 +26,10 @@ class Book {
     return write
   }
 
-  delete(seen: ReadonlySet<RequestId>, outcome: 'acknowledged' | 'uncertain' = 'acknowledged'): TrueWrite {
+  delete(
+    seen: ReadonlySet<RequestId>,
+    outcome: 'acknowledged' | 'uncertain' = 'acknowledged'
+  ): TrueWrite {
     const write = this.ledger.begin('k', undefined, seen)
     this.#end(write, outcome)
     return write

@@ -1,9 +1,18 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { keyText, printable, printableJson, printableLines } from '../../../src/cli/terminal/escape.ts'
+import {
+  keyText,
+  printable,
+  printableJson,
+  printableLines
+} from '../../../src/cli/terminal/escape.ts'
 import { itemKey } from '../../../src/core/ring/two-part-key.ts'
 import { typedKey } from '../../../src/cli/requests/request-options.ts'
-import { invocationText, shellQuoted, typedPath } from '../../../src/cli/invocation/invocation-text.ts'
+import {
+  invocationText,
+  shellQuoted,
+  typedPath
+} from '../../../src/cli/invocation/invocation-text.ts'
 import { table } from '../../../src/cli/terminal/table.ts'
 import { sample } from '../../setup/sample.ts'
 
@@ -24,7 +33,8 @@ describe('printed text', () => {
   })
 
   test('leaves ordinary text alone, in any script', () => {
-    for (const text of ['plain', 'für Ångström', '日本語', 'ключ', '🙂', 'a\\b']) expect(printable(text)).toBe(text)
+    for (const text of ['plain', 'für Ångström', '日本語', 'ключ', '🙂', 'a\\b'])
+      expect(printable(text)).toBe(text)
   })
 
   test('stays the same JSON', () => {
@@ -68,7 +78,8 @@ describe('printed keys', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 6 }), key => {
         const printed = keyText(key)
-        if (printed !== Buffer.from(key).toString()) expect(keyText(Buffer.from(printed))).not.toBe(printed)
+        if (printed !== Buffer.from(key).toString())
+          expect(keyText(Buffer.from(printed))).not.toBe(printed)
       })
     )
   })
@@ -89,8 +100,16 @@ test('a table is aligned by the width of its characters', () => {
 
 describe('a command to paste', () => {
   test.each([
-    [{ npm_config_user_agent: 'npm/11.0.0 node/v24.1.0 linux x64' }, '/srv/dist/cli/main.js', 'npx dynamesh'],
-    [{ npm_config_user_agent: 'npm/10.0.0 node/v20.20.2 linux x64' }, '/srv/dist/cli/main.js', 'npx node dist/cli/main.js'],
+    [
+      { npm_config_user_agent: 'npm/11.0.0 node/v24.1.0 linux x64' },
+      '/srv/dist/cli/main.js',
+      'npx dynamesh'
+    ],
+    [
+      { npm_config_user_agent: 'npm/10.0.0 node/v20.20.2 linux x64' },
+      '/srv/dist/cli/main.js',
+      'npx node dist/cli/main.js'
+    ],
     [{}, '/srv/dist/cli/main.js', 'node dist/cli/main.js'],
     [{}, '/usr/local/bin/dynamesh', 'dynamesh'],
     [{ npm_command: 'exec' }, '/srv/node_modules/.bin/dynamesh', 'npx dynamesh']

@@ -4,7 +4,12 @@ import { MoveRate } from '../../../src/cli/report/move-rate.ts'
 import type { Terminal } from '../../../src/cli/terminal/terminal.ts'
 import type { MoveCount, MoveProgress } from '../../../src/protocol/machine/move-progress.ts'
 
-const count = (partitions: number, partitionsDone: number, bytes = 0, bytesDone = 0): MoveCount => ({
+const count = (
+  partitions: number,
+  partitionsDone: number,
+  bytes = 0,
+  bytesDone = 0
+): MoveCount => ({
   partitions,
   partitionsDone,
   bytes,
@@ -53,7 +58,8 @@ describe('a rate', () => {
 
   test('looks at the last ten seconds only', () => {
     const rate = new MoveRate()
-    for (let second = 0; second <= 60; second++) rate.saw(second * 1000, second < 50 ? 0 : (second - 50) * 100)
+    for (let second = 0; second <= 60; second++)
+      rate.saw(second * 1000, second < 50 ? 0 : (second - 50) * 100)
     expect(rate.perSecond).toBe(100)
   })
 
@@ -73,15 +79,22 @@ describe('progress', () => {
     expect(movesText({ give: count(12, 3), take: count(4, 4, 1024, 1024) })).toBe(
       'giving 3 of 12 partitions; taking 4 of 4 partitions, 1.0 KiB of 1.0 KiB'
     )
-    expect([isMoved({ give: count(2, 1), take: none }), isMoved({ give: count(2, 2), take: none })]).toEqual([false, true])
+    expect([
+      isMoved({ give: count(2, 1), take: none }),
+      isMoved({ give: count(2, 2), take: none })
+    ]).toEqual([false, true])
   })
 
   test('is a bar with rate and time left on a terminal', () => {
     const { at, lines, written } = shown(true)
     at(0, giving(0, 0))
     at(1000, giving(5, 5120))
-    expect(written[0]).toBe('\r[........................]   0 %  giving 0 of 10 partitions, 0 bytes of 10.0 KiB')
-    expect(written[1]).toBe('\r[############............]  50 %  about 1 s left, 5.0 KiB/s; giving 5 of 10 partitions, 5.0 KiB of 10.0 KiB')
+    expect(written[0]).toBe(
+      '\r[........................]   0 %  giving 0 of 10 partitions, 0 bytes of 10.0 KiB'
+    )
+    expect(written[1]).toBe(
+      '\r[############............]  50 %  about 1 s left, 5.0 KiB/s; giving 5 of 10 partitions, 5.0 KiB of 10.0 KiB'
+    )
     lines.end()
     expect(written.at(-1)).toBe('\r')
   })

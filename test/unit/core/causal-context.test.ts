@@ -19,7 +19,9 @@ import { actorOf } from '../../../src/core/identifiers.ts'
 import { counterMax } from '../../../src/core/limits.ts'
 import { sample } from '../../setup/sample.ts'
 
-const actors: readonly Actor[] = [1, 2, 3].map(epoch => actorOf('00000000000000aa' as ReplicaId, epoch))
+const actors: readonly Actor[] = [1, 2, 3].map(epoch =>
+  actorOf('00000000000000aa' as ReplicaId, epoch)
+)
 const [a, b] = actors as [Actor, Actor, Actor]
 const dot = (actor: Actor, counter: number): Dot => ({ actor, counter })
 
@@ -27,10 +29,13 @@ const dots: fc.Arbitrary<readonly Dot[]> = fc.array(
   fc.record({ actor: fc.constantFrom(...actors), counter: fc.integer({ min: 1, max: 7 }) }),
   { maxLength: 20 }
 )
-const everyDot: readonly Dot[] = actors.flatMap(actor => Array.from({ length: 9 }, (_, index) => dot(actor, index + 1)))
+const everyDot: readonly Dot[] = actors.flatMap(actor =>
+  Array.from({ length: 9 }, (_, index) => dot(actor, index + 1))
+)
 
 /** What a context covers, as a plain set. */
-const covered = (context: CausalContext): readonly string[] => everyDot.filter(each => covers(context, each)).map(formatDot)
+const covered = (context: CausalContext): readonly string[] =>
+  everyDot.filter(each => covers(context, each)).map(formatDot)
 const union = (...sets: readonly (readonly Dot[])[]): readonly string[] =>
   everyDot.filter(each => sets.flat().some(held => compareDots(held, each) === 0)).map(formatDot)
 
@@ -71,7 +76,9 @@ describe('a causal context', () => {
     fc.assert(
       fc.property(dots, held => {
         const { vector, loose } = withDots(emptyContext, held)
-        expect(loose.every(({ actor, counter }) => counter > (vector.get(actor)?.counter ?? 0) + 1)).toBe(true)
+        expect(
+          loose.every(({ actor, counter }) => counter > (vector.get(actor)?.counter ?? 0) + 1)
+        ).toBe(true)
         expect(loose.toSorted(compareDots)).toEqual(loose)
         expect([...vector.keys()].toSorted()).toEqual([...vector.keys()])
       })
@@ -81,7 +88,10 @@ describe('a causal context', () => {
   test('folds loose dots in when the gap closes', () => {
     const gap = withDots(emptyContext, [dot(a, 1), dot(a, 3), dot(a, 4)])
     expect(gap.loose).toEqual([dot(a, 3), dot(a, 4)])
-    expect(withDot(gap, dot(a, 2), 9)).toEqual({ vector: new Map([[a, { counter: 4, stamp: 9 }]]), loose: [] })
+    expect(withDot(gap, dot(a, 2), 9)).toEqual({
+      vector: new Map([[a, { counter: 4, stamp: 9 }]]),
+      loose: []
+    })
   })
 
   test('is returned itself when a join adds nothing', () => {
@@ -104,7 +114,11 @@ describe('the next dot of an actor', () => {
   test.each([
     ['the entry was forgotten', emptyContext, emptyContext],
     ['the entry is forged', withDot(held, dot(a, 3)), emptyContext],
-    ['the entry is at the end of its range', { vector: new Map([[a, { counter: counterMax, stamp: 1 }]]), loose: [] }, emptyContext],
+    [
+      'the entry is at the end of its range',
+      { vector: new Map([[a, { counter: counterMax, stamp: 1 }]]), loose: [] },
+      emptyContext
+    ],
     ['the writer claims to have seen it', held, withDot(emptyContext, dot(a, 3))]
   ])('needs a new actor when %s', (_, copy, seen) => {
     expect(mayFollow(dot(a, 3), copy, seen)).toBe(false)
@@ -114,7 +128,9 @@ describe('the next dot of an actor', () => {
 describe('a stamp', () => {
   test('is greater than all stamps that the writer and the copy know', () => {
     expect(nextStamp(emptyContext)).toBe(1)
-    expect(nextStamp(withDot(emptyContext, dot(a, 1), 7), withDot(emptyContext, dot(b, 1), 4))).toBe(8)
+    expect(
+      nextStamp(withDot(emptyContext, dot(a, 1), 7), withDot(emptyContext, dot(b, 1), 4))
+    ).toBe(8)
   })
 
   test('saturates at its maximum', () => {
@@ -124,7 +140,11 @@ describe('a stamp', () => {
 
 describe('a truncated context', () => {
   const [first, second, third] = actors.map(actor => dot(actor, 1)) as [Dot, Dot, Dot]
-  const context = withDot(withDot(withDots(emptyContext, [first, dot(a, 2), dot(a, 3)], 1), second, 2), third, 3)
+  const context = withDot(
+    withDot(withDots(emptyContext, [first, dot(a, 2), dot(a, 3)], 1), second, 2),
+    third,
+    3
+  )
 
   test('remembers the actors with the highest stamps', () => {
     expect([...truncated(context, [], 2).vector.keys()]).toEqual([second.actor, third.actor])
@@ -143,15 +163,25 @@ describe('a truncated context', () => {
   })
 
   test('is the same in whatever order contexts are joined and truncated', () => {
-    const vectors = fc.uniqueArray(fc.record({ actor: fc.nat({ max: 9 }), counter: fc.integer({ min: 1, max: 3 }) }), {
-      selector: ({ actor }) => actor
-    })
+    const vectors = fc.uniqueArray(
+      fc.record({ actor: fc.nat({ max: 9 }), counter: fc.integer({ min: 1, max: 3 }) }),
+      {
+        selector: ({ actor }) => actor
+      }
+    )
     // An actor's stamp rises with its counter.
-    const contextOf = (entries: readonly { readonly actor: number; readonly counter: number }[]): CausalContext =>
+    const contextOf = (
+      entries: readonly { readonly actor: number; readonly counter: number }[]
+    ): CausalContext =>
       entries.reduce(
         (made, { actor, counter }) =>
           joinContexts(made, {
-            vector: new Map([[actorOf('00000000000000aa' as ReplicaId, actor), { counter, stamp: ((actor * 7) % 10) + counter * 3 }]]),
+            vector: new Map([
+              [
+                actorOf('00000000000000aa' as ReplicaId, actor),
+                { counter, stamp: ((actor * 7) % 10) + counter * 3 }
+              ]
+            ]),
             loose: []
           }),
         emptyContext
@@ -159,7 +189,8 @@ describe('a truncated context', () => {
     fc.assert(
       fc.property(vectors, vectors, vectors, (...lists) => {
         const [x, y, z] = lists.map(contextOf) as [CausalContext, CausalContext, CausalContext]
-        const join = (left: CausalContext, right: CausalContext): CausalContext => truncated(joinContexts(left, right), [], 3)
+        const join = (left: CausalContext, right: CausalContext): CausalContext =>
+          truncated(joinContexts(left, right), [], 3)
         const all = truncated(joinContexts(joinContexts(x, y), z), [], 3)
         expect(join(join(x, y), z)).toEqual(all)
         expect(join(x, join(z, y))).toEqual(all)

@@ -1,8 +1,9 @@
 /**
  * The naive model of versions, and a system of real replicas that is driven beside it.
  *
- * The model keeps what no real system could: for every write event, the whole set of events that its writer had seen. A replica is the set
- * of events that it knows, merging is union, and a read must show the events that no other known event has seen.
+ * The model keeps what no real system could: for every write event, the whole set of events that
+ * its writer had seen. A replica is the set of events that it knows, merging is union, and a read
+ * must show the events that no other known event has seen.
  */
 import * as fc from 'fast-check'
 import type { CausalContext } from '../../../src/core/versions/causal-context.ts'
@@ -35,7 +36,8 @@ export class CausalHistories {
   /** The events of `known` that no other event of `known` has seen. */
   maximal(known: History): Set<Event> {
     const maximal = new Set(known)
-    for (const event of known) for (const seen of this.#seenBy[event] as History) maximal.delete(seen)
+    for (const event of known)
+      for (const seen of this.#seenBy[event] as History) maximal.delete(seen)
     return maximal
   }
 
@@ -48,8 +50,12 @@ export class CausalHistories {
     const before = new Set<number>()
     const waiting = [...events]
     for (const event of waiting) {
-      for (const request of [this.requestOf(event), ...(this.#named[event] as ReadonlySet<number>)]) {
-        if (!before.has(request)) waiting.push(...[...held].filter(other => this.requestOf(other) === request))
+      for (const request of [
+        this.requestOf(event),
+        ...(this.#named[event] as ReadonlySet<number>)
+      ]) {
+        if (!before.has(request))
+          waiting.push(...[...held].filter(other => this.requestOf(other) === request))
         before.add(request)
       }
     }
@@ -69,7 +75,8 @@ export class CausalHistories {
   shown(events: readonly Event[]): Set<number> {
     const requests = new Set(events.map(event => this.requestOf(event)))
     for (const event of events)
-      for (const request of this.#named[event] as ReadonlySet<number>) if (request !== this.requestOf(event)) requests.delete(request)
+      for (const request of this.#named[event] as ReadonlySet<number>)
+        if (request !== this.requestOf(event)) requests.delete(request)
     return requests
   }
 }
@@ -77,7 +84,12 @@ export class CausalHistories {
 /** One step of a history. Numbers are taken modulo what there is. */
 export type Operation =
   | { readonly type: 'get'; readonly replica: number }
-  | { readonly type: 'put'; readonly replica: number; readonly context: number; readonly isDelete: boolean }
+  | {
+      readonly type: 'put'
+      readonly replica: number
+      readonly context: number
+      readonly isDelete: boolean
+    }
   | { readonly type: 'retry'; readonly replica: number; readonly request: number }
   | { readonly type: 'deliver'; readonly write: number; readonly into: number }
   | { readonly type: 'merge'; readonly from: number; readonly into: number }
@@ -86,16 +98,33 @@ export type Operation =
 const index = fc.nat({ max: 99 })
 
 /**
- * Any interleaving of reads, writes with any context read before (0: none), retries, single writes that arrive late or twice, merges and
- * lost copies.
+ * Any interleaving of reads, writes with any context read before (0: none), retries, single writes
+ * that arrive late or twice, merges and lost copies.
  */
 export const operations: fc.Arbitrary<readonly Operation[]> = fc.array(
   fc.oneof(
     { weight: 2, arbitrary: fc.record({ type: fc.constant('get' as const), replica: index }) },
-    { weight: 6, arbitrary: fc.record({ type: fc.constant('put' as const), replica: index, context: index, isDelete: fc.boolean() }) },
-    { weight: 1, arbitrary: fc.record({ type: fc.constant('retry' as const), replica: index, request: index }) },
-    { weight: 3, arbitrary: fc.record({ type: fc.constant('deliver' as const), write: index, into: index }) },
-    { weight: 4, arbitrary: fc.record({ type: fc.constant('merge' as const), from: index, into: index }) },
+    {
+      weight: 6,
+      arbitrary: fc.record({
+        type: fc.constant('put' as const),
+        replica: index,
+        context: index,
+        isDelete: fc.boolean()
+      })
+    },
+    {
+      weight: 1,
+      arbitrary: fc.record({ type: fc.constant('retry' as const), replica: index, request: index })
+    },
+    {
+      weight: 3,
+      arbitrary: fc.record({ type: fc.constant('deliver' as const), write: index, into: index })
+    },
+    {
+      weight: 4,
+      arbitrary: fc.record({ type: fc.constant('merge' as const), from: index, into: index })
+    },
     { weight: 1, arbitrary: fc.record({ type: fc.constant('lose' as const), replica: index }) }
   ),
   { maxLength: 50, size: 'max' }
@@ -105,7 +134,10 @@ export const operations: fc.Arbitrary<readonly Operation[]> = fc.array(
 interface Copy {
   record: StoredRecord
   known: History
-  /** Retries of writes that a later writer saw under another dot, here or at a replica that this one learnt from. */
+  /**
+   * Retries of writes that a later writer saw under another dot, here or at a replica that this one
+   * learnt from.
+   */
   retired: History
   epoch: number
   minted: number
@@ -129,7 +161,10 @@ export interface SystemOptions {
   readonly replicas?: number
   /** Plants a bug: after losing its copy, the same actor counts from one again. @default false */
   readonly reusesEpochs?: boolean
-  /** Actors that a context remembers besides those of current siblings. @default contextActorsMax */
+  /**
+   * Actors that a context remembers besides those of current siblings.
+   * @default contextActorsMax
+   */
   readonly actorsMax?: number
 }
 
@@ -143,7 +178,11 @@ export class ReplicatedKey {
   readonly #reusesEpochs: boolean
   readonly #actorsMax: number
 
-  constructor({ replicas = 3, reusesEpochs = false, actorsMax = contextActorsMax }: SystemOptions = {}) {
+  constructor({
+    replicas = 3,
+    reusesEpochs = false,
+    actorsMax = contextActorsMax
+  }: SystemOptions = {}) {
     this.copies = Array.from({ length: replicas }, () => ({
       record: emptyRecord,
       known: new Set(),
@@ -172,7 +211,10 @@ export class ReplicatedKey {
     return this.#contexts.push({ real: record.context, seen: new Set([...known, ...retired]) }) - 1
   }
 
-  /** Writes with a context by its number; returns the number of the context that the writer gets back. */
+  /**
+   * Writes with a context by its number; returns the number of the context that the writer gets
+   * back.
+   */
   put(replica: number, context: number, isDelete = false): number {
     const read = this.#contexts[context % this.#contexts.length] as ReadContext
     return this.#coordinate(replica, this.#requests.push({ context: read, isDelete }) - 1)
@@ -239,11 +281,16 @@ export class ReplicatedKey {
   #coordinate(replica: number, request: number): number {
     const { context, isDelete } = this.#requests[request] as Request
     const copy = this.#copy(replica)
-    // The replica holds the expected events, plus any that came back because actors were forgotten. The writer has seen those too.
+    // The replica holds the expected events, plus any that came back because actors were forgotten.
+    // The writer has seen those too.
     const held = new Set(this.held(replica))
     const retired = new Set(this.histories.repetitions(held, context.seen))
     const dropped = [...retired, ...[...held].filter(other => context.seen.has(other))]
-    const event = this.histories.write(context.seen, request, this.histories.before(dropped, new Set()))
+    const event = this.histories.write(
+      context.seen,
+      request,
+      this.histories.before(dropped, new Set())
+    )
     const dot = this.#nextDot(copy, this.#number(replica), context.real)
     const value = isDelete ? undefined : Uint8Array.of(event)
     const record = deltaOf(
@@ -255,12 +302,18 @@ export class ReplicatedKey {
     this.#learn(copy, { record, known, retired })
     this.#deltas.push({ record, known, retired })
     return (
-      this.#contexts.push({ real: afterPut(context.real, dot, stampOf(copy.record.context, dot.actor), this.#actorsMax), seen: known }) - 1
+      this.#contexts.push({
+        real: afterPut(context.real, dot, stampOf(copy.record.context, dot.actor), this.#actorsMax),
+        seen: known
+      }) - 1
     )
   }
 
   #nextDot(copy: Copy, replica: number, seen: CausalContext): Dot {
-    const next = (): Dot => ({ actor: actorOf(`${replica}`.padStart(16, '0') as ReplicaId, copy.epoch), counter: copy.minted })
+    const next = (): Dot => ({
+      actor: actorOf(`${replica}`.padStart(16, '0') as ReplicaId, copy.epoch),
+      counter: copy.minted
+    })
     copy.minted++
     if (this.#reusesEpochs || mayFollow(next(), copy.record.context, seen)) return next()
     copy.epoch++
@@ -275,7 +328,9 @@ export class ReplicatedKey {
   }
 
   #current(copy: Copy): Set<Event> {
-    return new Set([...this.histories.maximal(copy.known)].filter(event => !copy.retired.has(event)))
+    return new Set(
+      [...this.histories.maximal(copy.known)].filter(event => !copy.retired.has(event))
+    )
   }
 
   #number(replica: number): number {

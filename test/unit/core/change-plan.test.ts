@@ -8,15 +8,27 @@ import { loads, moved, options, partitionsOf, peers } from '../../setup/ring-fix
 
 const ringOf = (members: readonly RingMember[]): Ring => createRing(members, options)
 const nobody: ReadonlySet<PeerId> = new Set()
-const change = (before: readonly RingMember[], after: readonly RingMember[], lost = nobody): RingChange =>
-  ringChange(ringOf(before), ringOf(after), lost)
+const change = (
+  before: readonly RingMember[],
+  after: readonly RingMember[],
+  lost = nobody
+): RingChange => ringChange(ringOf(before), ringOf(after), lost)
 
 const anyMembers = fc
-  .array(fc.record({ weight: fc.integer({ min: 0, max: 4 }), durable: fc.boolean(), zone: fc.constantFrom(undefined, 'a', 'b', 'c') }), {
-    minLength: 1,
-    maxLength: 8
-  })
-  .map(list => list.map((member, index): RingMember => ({ peerId: `peer-${index}` as PeerId, ...member })))
+  .array(
+    fc.record({
+      weight: fc.integer({ min: 0, max: 4 }),
+      durable: fc.boolean(),
+      zone: fc.constantFrom(undefined, 'a', 'b', 'c')
+    }),
+    {
+      minLength: 1,
+      maxLength: 8
+    }
+  )
+  .map(list =>
+    list.map((member, index): RingMember => ({ peerId: `peer-${index}` as PeerId, ...member }))
+  )
 
 describe('what moves', () => {
   test('is the difference between two rings: each new owner of a partition gets it from previous owners', () => {
@@ -27,7 +39,9 @@ describe('what moves', () => {
         const planned = ringChange(before, after, nobody)
         expect(planned.copies).toBe(moved(before, after))
         for (const { partition, to, from } of planned.moves) {
-          expect(to.every(peer => after.isOwner(peer, partition) && !before.isOwner(peer, partition))).toBe(true)
+          expect(
+            to.every(peer => after.isOwner(peer, partition) && !before.isOwner(peer, partition))
+          ).toBe(true)
           expect(from).toEqual(before.owners(partition))
         }
         expect(planned.copies).toBeGreaterThanOrEqual(planned.copiesMin)
@@ -39,7 +53,13 @@ describe('what moves', () => {
   })
 
   test('is nothing between a ring and itself', () => {
-    expect(change(peers(5), peers(5))).toMatchObject({ moves: [], copies: 0, copiesMin: 0, quorumsReplaced: 0, orphans: 0 })
+    expect(change(peers(5), peers(5))).toMatchObject({
+      moves: [],
+      copies: 0,
+      copiesMin: 0,
+      quorumsReplaced: 0,
+      orphans: 0
+    })
   })
 
   test('for a newcomer is at least what it will own, and little more', () => {
@@ -55,13 +75,19 @@ describe('what moves', () => {
   })
 
   test('when one peer replaces another counts each copy once', () => {
-    const replaced = peers(10).map((member, index) => (index === 0 ? { ...member, peerId: 'newcomer' as PeerId } : member))
+    const replaced = peers(10).map((member, index) =>
+      index === 0 ? { ...member, peerId: 'newcomer' as PeerId } : member
+    )
     const { copiesMin } = change(peers(10), replaced)
     expect(copiesMin).toBeLessThan(1.1 * Math.max(...loads(ringOf(peers(10)))))
   })
 
   test('to a second and a third peer is everything, once each', () => {
-    for (const count of [1, 2]) expect(change(peers(count), peers(count + 1))).toMatchObject({ copies: 1024, copiesMin: 1024 })
+    for (const count of [1, 2])
+      expect(change(peers(count), peers(count + 1))).toMatchObject({
+        copies: 1024,
+        copiesMin: 1024
+      })
   })
 
   test('has no source when all owners are gone for good, and is counted', () => {
@@ -69,7 +95,11 @@ describe('what moves', () => {
     const stay = peers(6).slice(3)
     const planned = change(peers(6), stay, lost)
     const before = ringOf(peers(6))
-    expect(planned.orphans).toBe(partitionsOf(before).filter(partition => before.owners(partition).every(peer => lost.has(peer))).length)
+    expect(planned.orphans).toBe(
+      partitionsOf(before).filter(partition =>
+        before.owners(partition).every(peer => lost.has(peer))
+      ).length
+    )
     expect(planned.orphans).toBeGreaterThan(0)
     expect(change(peers(6), stay).orphans).toBe(0)
     expect(planned.quorumsReplaced).toBeGreaterThan(planned.orphans)
@@ -86,20 +116,30 @@ describe('the health of a ring', () => {
       peers(10, 'tab', index => (index === 0 ? { weight: 4 } : { durable: false })),
       peers(10, 'tab', () => ({ durable: false })).slice(1)
     )
-    expect(before).toMatchObject({ members: 10, owners: { least: 3, mean: 3 }, durableOwners: { least: 1, mean: 1 } })
+    expect(before).toMatchObject({
+      members: 10,
+      owners: { least: 3, mean: 3 },
+      durableOwners: { least: 1, mean: 1 }
+    })
     expect(after).toMatchObject({ members: 9, durableOwners: { least: 0, mean: 0 } })
     expect(after.warnings.join()).toContain('No member is durable')
   })
 
   test('reports partitions with more owners in one zone than necessary', () => {
-    const zoned = (count: number, zones: number): readonly RingMember[] => peers(count, 'zoned', index => ({ zone: `z${index % zones}` }))
-    expect(change(zoned(6, 3), zoned(8, 2))).toMatchObject({ before: { zoneViolations: 0 }, after: { zoneViolations: 0 } })
+    const zoned = (count: number, zones: number): readonly RingMember[] =>
+      peers(count, 'zoned', index => ({ zone: `z${index % zones}` }))
+    expect(change(zoned(6, 3), zoned(8, 2))).toMatchObject({
+      before: { zoneViolations: 0 },
+      after: { zoneViolations: 0 }
+    })
     const { after } = change(
       [],
       peers(13, 'lone', index => ({ zone: index === 0 ? 'small' : `big ${index % 2}` }))
     )
     expect(after.zoneViolations).toBeGreaterThan(0)
-    expect(after.warnings.join()).toContain(`${after.zoneViolations} of 1024 partitions have no owner in zone`)
+    expect(after.warnings.join()).toContain(
+      `${after.zoneViolations} of 1024 partitions have no owner in zone`
+    )
   })
 
   test('reports how even the load is relative to the weights', () => {

@@ -27,7 +27,10 @@ const context = withDots(emptyContext, [
   { actor: actorOf(replica, 2), counter: 3 }
 ])
 const write: SupersededWrite = { request: '7'.repeat(32) as RequestId, dot: { actor, counter: 2 } }
-const seen = (all: CausalContext): Seen => ({ context: all, writes: all === context ? [write] : [] })
+const seen = (all: CausalContext): Seen => ({
+  context: all,
+  writes: all === context ? [write] : []
+})
 const open = contextSeal('shop')
 const closed = contextSeal('shop', secret)
 
@@ -41,10 +44,17 @@ function codeOf(call: () => unknown): string {
   }
 }
 
-/** The format written down once more, independently: what an implementation in another language would do. */
+/**
+ * The format written down once more, independently: what an implementation in another language
+ * would do.
+ */
 function tokenByHand(
   body: Uint8Array,
-  options: { readonly version?: number; readonly cluster?: string; readonly secret?: Uint8Array } = {}
+  options: {
+    readonly version?: number
+    readonly cluster?: string
+    readonly secret?: Uint8Array
+  } = {}
 ): Uint8Array {
   const { version = 1, cluster = 'shop', secret } = options
   const label = `dynamesh context of ${secret === undefined ? 'open' : 'secret'} cluster ${cluster}`
@@ -57,7 +67,12 @@ function tokenByHand(
   const sealed = Buffer.concat([Uint8Array.of(version), tag, body])
   const length = Buffer.alloc(4)
   length.writeUInt32BE(key.length)
-  const mac = createHmac('sha256', macKey).update(length).update(key).update(sealed).digest().subarray(0, 16)
+  const mac = createHmac('sha256', macKey)
+    .update(length)
+    .update(key)
+    .update(sealed)
+    .digest()
+    .subarray(0, 16)
   const whole = Buffer.concat([sealed, mac])
   const crc = Buffer.alloc(4)
   crc.writeUInt32BE(crc32(whole))
@@ -71,7 +86,12 @@ function contextBytes(body: (out: Writer) => void): Uint8Array {
 }
 
 const actors = (count: number): CausalContext => ({
-  vector: new Map(Array.from({ length: count }, (_, index) => [actorOf(replica, index), { counter: 1, stamp: count + index }])),
+  vector: new Map(
+    Array.from({ length: count }, (_, index) => [
+      actorOf(replica, index),
+      { counter: 1, stamp: count + index }
+    ])
+  ),
   loose: []
 })
 
@@ -104,7 +124,9 @@ describe('a context token', () => {
   })
 
   test('is the same wherever it is made', () => {
-    expect(sealContext(contextSeal('shop', secret), key, seen(context))).toEqual(sealContext(closed, key, seen(context)))
+    expect(sealContext(contextSeal('shop', secret), key, seen(context))).toEqual(
+      sealContext(closed, key, seen(context))
+    )
     expect(
       createHash('sha256')
         .update(sealContext(open, key, seen(emptyContext)))
@@ -114,10 +136,23 @@ describe('a context token', () => {
 
   test('keeps the newest actors and loose dots when over the limit, so that such a key can be read and merged step by step', () => {
     const many = actors(contextTokenActorsMax + 5)
-    expect([...openContext(open, key, sealContext(open, key, seen(many))).context.vector]).toEqual([...many.vector].slice(5))
-    const loose = Array.from({ length: contextTokenActorsMax + 5 }, (_, index) => ({ actor, counter: 2 * index + 3 }))
+    expect([...openContext(open, key, sealContext(open, key, seen(many))).context.vector]).toEqual(
+      [...many.vector].slice(5)
+    )
+    const loose = Array.from({ length: contextTokenActorsMax + 5 }, (_, index) => ({
+      actor,
+      counter: 2 * index + 3
+    }))
     expect(
-      openContext(open, key, sealContext(open, key, seen({ vector: new Map([[actor, { counter: 1, stamp: 1 }]]), loose }))).context.loose
+      openContext(
+        open,
+        key,
+        sealContext(
+          open,
+          key,
+          seen({ vector: new Map([[actor, { counter: 1, stamp: 1 }]]), loose })
+        )
+      ).context.loose
     ).toEqual(loose.slice(5))
   })
 })
@@ -129,21 +164,30 @@ describe('a context that get or put never returned', () => {
     ['a random text', 'let me in, please'],
     ['a text that is no base64url', 'ümläut=='],
     ['zeros', new Uint8Array(64)],
-    ['the context of another system', utf8(JSON.stringify({ vclock: 'a85hYGBgzGDKBVIcR4M2cgczH7HPYEpkzGNlsP/VfYYvCwA=' }))]
+    [
+      'the context of another system',
+      utf8(JSON.stringify({ vclock: 'a85hYGBgzGDKBVIcR4M2cgczH7HPYEpkzGNlsP/VfYYvCwA=' }))
+    ]
   ])('%s is malformed', (_, token) => {
     expect(codeOf(() => openContext(open, key, token))).toBe('ERR_CONTEXT_MALFORMED')
   })
 
   test('random bytes are malformed', () => {
     fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 200 }), bytes => codeOf(() => openContext(open, key, bytes)) === 'ERR_CONTEXT_MALFORMED'),
+      fc.property(
+        fc.uint8Array({ maxLength: 200 }),
+        bytes => codeOf(() => openContext(open, key, bytes)) === 'ERR_CONTEXT_MALFORMED'
+      ),
       { numRuns: sample(2000) }
     )
   })
 
   test('random texts are malformed', () => {
     fc.assert(
-      fc.property(fc.string({ maxLength: 200 }), text => codeOf(() => openContext(open, key, text)) === 'ERR_CONTEXT_MALFORMED'),
+      fc.property(
+        fc.string({ maxLength: 200 }),
+        text => codeOf(() => openContext(open, key, text)) === 'ERR_CONTEXT_MALFORMED'
+      ),
       { numRuns: sample(1000) }
     )
   })
@@ -154,12 +198,18 @@ describe('a context that get or put never returned', () => {
   ])('a token cut anywhere, of an %s cluster, is malformed', (_, seal) => {
     const token = sealContext(seal, key, seen(context))
     for (let length = 0; length < token.length; length++) {
-      expect(codeOf(() => openContext(seal, key, token.subarray(0, length)))).toBe('ERR_CONTEXT_MALFORMED')
-      expect(codeOf(() => openContext(seal, key, token.subarray(length + 1)))).toBe('ERR_CONTEXT_MALFORMED')
+      expect(codeOf(() => openContext(seal, key, token.subarray(0, length)))).toBe(
+        'ERR_CONTEXT_MALFORMED'
+      )
+      expect(codeOf(() => openContext(seal, key, token.subarray(length + 1)))).toBe(
+        'ERR_CONTEXT_MALFORMED'
+      )
     }
     const text = toBase64Url(token)
     for (let length = 0; length < text.length; length++) {
-      expect(codeOf(() => openContext(seal, key, text.slice(0, length)))).toBe('ERR_CONTEXT_MALFORMED')
+      expect(codeOf(() => openContext(seal, key, text.slice(0, length)))).toBe(
+        'ERR_CONTEXT_MALFORMED'
+      )
     }
   })
 
@@ -174,7 +224,9 @@ describe('a context that get or put never returned', () => {
 
   test('a token with bytes added is malformed', () => {
     const token = sealContext(open, key, seen(context))
-    expect(codeOf(() => openContext(open, key, Uint8Array.of(...token, 0)))).toBe('ERR_CONTEXT_MALFORMED')
+    expect(codeOf(() => openContext(open, key, Uint8Array.of(...token, 0)))).toBe(
+      'ERR_CONTEXT_MALFORMED'
+    )
   })
 
   test('a token forged with the right checksum but without the secret is malformed', () => {
@@ -185,11 +237,15 @@ describe('a context that get or put never returned', () => {
   })
 
   test('a sealed body that is not a context is malformed', () => {
-    expect(codeOf(() => openContext(open, key, tokenByHand(Uint8Array.of(0x48, 1))))).toBe('ERR_CONTEXT_MALFORMED')
+    expect(codeOf(() => openContext(open, key, tokenByHand(Uint8Array.of(0x48, 1))))).toBe(
+      'ERR_CONTEXT_MALFORMED'
+    )
   })
 
   test.each([[7], [{}], [true], [[1, 2]]])('a token that is %o is malformed', token => {
-    expect(codeOf(() => openContext(open, key, token as unknown as string))).toBe('ERR_CONTEXT_MALFORMED')
+    expect(codeOf(() => openContext(open, key, token as unknown as string))).toBe(
+      'ERR_CONTEXT_MALFORMED'
+    )
   })
 })
 
@@ -215,13 +271,17 @@ describe('a context from elsewhere', () => {
 
   test('of a cluster with another secret is foreign', () => {
     const other = contextSeal('shop', new Uint8Array(32).fill(8))
-    expect(codeOf(() => openContext(other, key, sealContext(closed, key, seen(context))))).toBe('ERR_CONTEXT_FOREIGN')
+    expect(codeOf(() => openContext(other, key, sealContext(closed, key, seen(context))))).toBe(
+      'ERR_CONTEXT_FOREIGN'
+    )
   })
 })
 
 describe('a context past the limits', () => {
   test('of 50,000 actors is too large', () => {
-    const token = tokenByHand(contextBytes(out => out.message(1, nested => writeContext(nested, actors(50_000)))))
+    const token = tokenByHand(
+      contextBytes(out => out.message(1, nested => writeContext(nested, actors(50_000))))
+    )
     expect(codeOf(() => openContext(open, key, token))).toBe('ERR_CONTEXT_TOO_LARGE')
     expect(codeOf(() => openContext(open, key, toBase64Url(token)))).toBe('ERR_CONTEXT_TOO_LARGE')
   })

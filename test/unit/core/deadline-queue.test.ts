@@ -4,9 +4,15 @@ import { describe, expect, test } from 'vitest'
 import { DeadlineQueue } from '../../../src/core/deadline-queue.ts'
 import { sample } from '../../setup/sample.ts'
 
-const steps = fc.array(fc.oneof(fc.record({ addAtMs: fc.nat({ max: 50 }) }), fc.record({ takeAtMs: fc.nat({ max: 60 }) })), {
-  maxLength: 80
-})
+const steps = fc.array(
+  fc.oneof(
+    fc.record({ addAtMs: fc.nat({ max: 50 }) }),
+    fc.record({ takeAtMs: fc.nat({ max: 60 }) })
+  ),
+  {
+    maxLength: 80
+  }
+)
 
 describe('the deadline queue', () => {
   test('returns the earliest deadline, and takes due items in time order', () => {
@@ -34,7 +40,11 @@ describe('the deadline queue', () => {
   test('holds items of the same time, each taken once', () => {
     const queue = new DeadlineQueue<string>()
     for (const item of ['a', 'b', 'c']) queue.add(5, item)
-    expect([queue.takeDue(5), queue.takeDue(5), queue.takeDue(5)].toSorted()).toEqual(['a', 'b', 'c'])
+    expect([queue.takeDue(5), queue.takeDue(5), queue.takeDue(5)].toSorted()).toEqual([
+      'a',
+      'b',
+      'c'
+    ])
     expect(queue.takeDue(5)).toBeUndefined()
     expect(queue.next()).toBe(Number.POSITIVE_INFINITY)
   })

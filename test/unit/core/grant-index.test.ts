@@ -8,13 +8,20 @@ const name = fc.string({ unit: fc.constantFrom('a', 'b', '/', ':'), maxLength: 4
 
 test('a key is granted exactly if some grant with that right ends at one of its separators', () => {
   fc.assert(
-    fc.property(fc.array(fc.record({ prefix: name, read: fc.boolean(), write: fc.boolean() })), name, (given, key) => {
-      const covers = (prefix: string): boolean =>
-        key.startsWith(prefix) && (/(^|\/)$/.test(prefix) || /^([/:]|$)/.test(key.slice(prefix.length)))
-      const grants = given.map(grant => ({ ...grant, prefix: encodeUtf8(grant.prefix) }))
-      for (const right of ['read', 'write'] as const)
-        expect(grantsKey(grants, right, encodeUtf8(key))).toBe(given.some(grant => grant[right] && covers(grant.prefix)))
-    })
+    fc.property(
+      fc.array(fc.record({ prefix: name, read: fc.boolean(), write: fc.boolean() })),
+      name,
+      (given, key) => {
+        const covers = (prefix: string): boolean =>
+          key.startsWith(prefix) &&
+          (/(^|\/)$/.test(prefix) || /^([/:]|$)/.test(key.slice(prefix.length)))
+        const grants = given.map(grant => ({ ...grant, prefix: encodeUtf8(grant.prefix) }))
+        for (const right of ['read', 'write'] as const)
+          expect(grantsKey(grants, right, encodeUtf8(key))).toBe(
+            given.some(grant => grant[right] && covers(grant.prefix))
+          )
+      }
+    )
   )
 })
 
@@ -27,7 +34,9 @@ test('a request looks only at the grants that cover its key', () => {
       return ++looks > 0
     }
   }))
-  expect(['board:999/card', 'board:1000'].map(key => grantsKey(grants, 'read', encodeUtf8(key)))).toEqual([true, false])
+  expect(
+    ['board:999/card', 'board:1000'].map(key => grantsKey(grants, 'read', encodeUtf8(key)))
+  ).toEqual([true, false])
   expect(looks).toBe(1)
 })
 
@@ -36,5 +45,8 @@ test('a ticket reads less when its grant becomes exact, and not when a grant for
   const exact: Grant = { ...wide, exact: true }
   const room: Grant = { ...wide, prefix: encodeUtf8(':presence:hall') }
   expect([keepsReading([wide], [exact]), keepsReading([exact], [])]).toEqual([false, false])
-  expect([keepsReading([exact], [wide]), keepsReading([exact, room], [exact, room])]).toEqual([true, true])
+  expect([keepsReading([exact], [wide]), keepsReading([exact, room], [exact, room])]).toEqual([
+    true,
+    true
+  ])
 })

@@ -6,12 +6,17 @@ import { createRing } from '../../../src/core/ring/ring.ts'
 import { loads, options, peers } from '../../setup/ring-fixtures.ts'
 
 const apart = (count: number): number[] => Array.from({ length: count }, (_, peer) => peer)
-const ofWeights = (weights: readonly number[], zones = apart(weights.length), owners = 3): number[] =>
+const ofWeights = (
+  weights: readonly number[],
+  zones = apart(weights.length),
+  owners = 3
+): number[] =>
   headStarts({ partitions: 1024, owners: Math.min(owners, weights.length), weights, zones })
 
 describe('a head start', () => {
   test('is given to no peer when all weights are equal', () => {
-    for (const weight of [1, 4, 64]) expect(ofWeights([weight, weight, weight, weight])).toEqual([1, 1, 1, 1])
+    for (const weight of [1, 4, 64])
+      expect(ofWeights([weight, weight, weight, weight])).toEqual([1, 1, 1, 1])
   })
 
   test('is given to a heavy peer, and grows with its weight', () => {
@@ -34,7 +39,12 @@ describe('a head start', () => {
     const partitions = fc.integer({ min: 3, max: 16 }).map(bits => 2 ** bits)
     fc.assert(
       fc.property(weights, partitions, fc.integer({ min: 1, max: 16 }), (given, count, owners) => {
-        const starts = headStarts({ partitions: count, owners: Math.min(owners, given.length), weights: given, zones: apart(given.length) })
+        const starts = headStarts({
+          partitions: count,
+          owners: Math.min(owners, given.length),
+          weights: given,
+          zones: apart(given.length)
+        })
         for (const start of starts) {
           expect(start).toBeGreaterThan(0)
           expect(start).toBeLessThanOrEqual(1)
@@ -52,15 +62,20 @@ test.each([
   [30, 1, 16],
   [6, 3, 4],
   [20, 5, 2]
-])('among %i peers of weight 1 keeps %i of weight %i within 4 %% of their share on average', (light, heavy, weight) => {
-  const fair = Math.min(1024, (3 * 1024 * weight) / (light + heavy * weight))
-  const seeds = ['red', 'green', 'blue', 'cyan', 'pink', 'grey']
-  const owned = seeds.flatMap(seed => {
-    const ring = createRing(
-      peers(light + heavy, seed, index => (index < heavy ? { weight } : {})),
-      options
-    )
-    return loads(ring).filter((_, index) => ring.members[index]?.weight === weight)
-  })
-  expect(Math.abs(owned.reduce((sum, load) => sum + load, 0) / owned.length / fair - 1)).toBeLessThanOrEqual(0.04)
-})
+])(
+  'among %i peers of weight 1 keeps %i of weight %i within 4 %% of their share on average',
+  (light, heavy, weight) => {
+    const fair = Math.min(1024, (3 * 1024 * weight) / (light + heavy * weight))
+    const seeds = ['red', 'green', 'blue', 'cyan', 'pink', 'grey']
+    const owned = seeds.flatMap(seed => {
+      const ring = createRing(
+        peers(light + heavy, seed, index => (index < heavy ? { weight } : {})),
+        options
+      )
+      return loads(ring).filter((_, index) => ring.members[index]?.weight === weight)
+    })
+    expect(
+      Math.abs(owned.reduce((sum, load) => sum + load, 0) / owned.length / fair - 1)
+    ).toBeLessThanOrEqual(0.04)
+  }
+)

@@ -28,10 +28,13 @@ describe('the time of a write', () => {
     expect(wallTimeMs(hybridTime(NOVEMBER_2026, []))).toBe(NOVEMBER_2026)
   })
 
-  test.each([Number.NaN, Infinity, -Infinity, -5, 1e300, 0.5])('can be stored where the wall clock says %s', reading => {
-    const time = hybridTime(reading, [10])
-    expect(time).toBeGreaterThan(10)
-    expect(Number.isSafeInteger(time)).toBe(true)
-    expect(Number.isSafeInteger(hybridTime(reading, [Number.MAX_SAFE_INTEGER]))).toBe(true)
-  })
+  test.each([Number.NaN, Infinity, -Infinity, -5, 1e300, 0.5])(
+    'can be stored where the wall clock says %s',
+    reading => {
+      const time = hybridTime(reading, [10])
+      expect(time).toBeGreaterThan(10)
+      expect(Number.isSafeInteger(time)).toBe(true)
+      expect(Number.isSafeInteger(hybridTime(reading, [Number.MAX_SAFE_INTEGER]))).toBe(true)
+    }
+  )
 })

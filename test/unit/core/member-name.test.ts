@@ -4,7 +4,11 @@ import { memberNamed } from '../../../src/core/members/member-name.ts'
 import type { MemberRecord } from '../../../src/core/members/member-record.ts'
 import type { MemberStatus } from '../../../src/core/members/member-status.ts'
 
-const [ada, ben, cyd] = ['12D3KooWAda4567890', '12D3KooWBen4567890', '12D3KooWCyd1112222'] as [PeerId, PeerId, PeerId]
+const [ada, ben, cyd] = ['12D3KooWAda4567890', '12D3KooWBen4567890', '12D3KooWCyd1112222'] as [
+  PeerId,
+  PeerId,
+  PeerId
+]
 
 function member(peerId: PeerId, status: MemberStatus = 'up'): MemberRecord {
   const replica = '0'.repeat(16) as ReplicaId
@@ -50,12 +54,17 @@ describe('a member', () => {
     ['another letter case', '12d3koowcyd1112222'],
     ['control characters', '\u001b[2J\u202e']
   ])('is not found by %s', (_, name) => {
-    expect(() => found(name)).toThrow(expect.objectContaining({ code: 'ERR_MEMBER_UNKNOWN', details: { name } }))
+    expect(() => found(name)).toThrow(
+      expect.objectContaining({ code: 'ERR_MEMBER_UNKNOWN', details: { name } })
+    )
   })
 
   test('is not guessed: an ambiguous name is refused with a list of all matches', () => {
     expect(() => found('567890')).toThrow(
-      expect.objectContaining({ code: 'ERR_MEMBER_AMBIGUOUS', details: { name: '567890', candidates: [ada, ben] } })
+      expect.objectContaining({
+        code: 'ERR_MEMBER_AMBIGUOUS',
+        details: { name: '567890', candidates: [ada, ben] }
+      })
     )
     expect(() => found('12D3KooW')).toThrow(/may mean 3 members: .*Cyd1112222\. Give more/)
   })

@@ -1,6 +1,9 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { ed25519Identity, ed25519Verifier } from '../../../src/adapters/identity/ed25519-identity.ts'
+import {
+  ed25519Identity,
+  ed25519Verifier
+} from '../../../src/adapters/identity/ed25519-identity.ts'
 import { equalBytes } from '../../../src/core/bytes.ts'
 import { Reader, Writer } from '../../../src/core/codec.ts'
 import { isStoreError } from '../../../src/core/errors.ts'
@@ -25,7 +28,9 @@ import {
 import { sample } from '../../setup/sample.ts'
 
 const cluster = 'shop'
-const [alice, bob, carol] = [1, 2, 3].map(seed => ed25519Identity(new Uint8Array(32).fill(seed))) as [Identity, Identity, Identity]
+const [alice, bob, carol] = [1, 2, 3].map(seed =>
+  ed25519Identity(new Uint8Array(32).fill(seed))
+) as [Identity, Identity, Identity]
 type Identity = ReturnType<typeof ed25519Identity>
 
 const unsigned: Omit<UnsignedMember, 'issuer'> = {
@@ -52,11 +57,16 @@ function codeOf(call: () => unknown): string {
   }
 }
 
-const check = (member: MemberRecord, of = cluster): string => codeOf(() => checkMember(member, { cluster: of }, ed25519Verifier))
+const check = (member: MemberRecord, of = cluster): string =>
+  codeOf(() => checkMember(member, { cluster: of }, ed25519Verifier))
 
 /** A record signed by `signer` without validation, as a misbehaving peer would sign it. */
 function signedByCheat(member: UnsignedMember, signer: Identity): MemberRecord {
-  return { ...member, signature: signer.sign(memberSigningBytes(member, cluster)), ticket: undefined }
+  return {
+    ...member,
+    signature: signer.sign(memberSigningBytes(member, cluster)),
+    ticket: undefined
+  }
 }
 
 describe('a member record', () => {
@@ -69,13 +79,28 @@ describe('a member record', () => {
 
   test('round-trips through the codec with every default and every extreme', () => {
     const plain = signMember(
-      { ...unsigned, incarnation: 0, sequence: 0, weight: 0, durable: false, zone: undefined, addresses: [] },
+      {
+        ...unsigned,
+        incarnation: 0,
+        sequence: 0,
+        weight: 0,
+        durable: false,
+        zone: undefined,
+        addresses: []
+      },
       cluster,
       alice
     )
     const addresses = Array.from({ length: 16 }, (_, index) => `/dns4/${'x'.repeat(500)}/${index}`)
     const full = signMember(
-      { ...unsigned, weight: 64, incarnation: Number.MAX_SAFE_INTEGER, sequence: evictedSequence - 1, zone: 'ü'.repeat(32), addresses },
+      {
+        ...unsigned,
+        weight: 64,
+        incarnation: Number.MAX_SAFE_INTEGER,
+        sequence: evictedSequence - 1,
+        zone: 'ü'.repeat(32),
+        addresses
+      },
       cluster,
       alice
     )
@@ -107,16 +132,33 @@ describe('a member record', () => {
   })
 
   test('about another peer is refused, whoever signs it', () => {
-    expect(check(signedByCheat({ ...unsigned, issuer: bob.peerId }, bob))).toBe('ERR_MEMBER_RECORD_INVALID')
-    expect(check(signedByCheat({ ...unsigned, issuer: alice.peerId }, bob))).toBe('ERR_MEMBER_RECORD_INVALID')
+    expect(check(signedByCheat({ ...unsigned, issuer: bob.peerId }, bob))).toBe(
+      'ERR_MEMBER_RECORD_INVALID'
+    )
+    expect(check(signedByCheat({ ...unsigned, issuer: alice.peerId }, bob))).toBe(
+      'ERR_MEMBER_RECORD_INVALID'
+    )
     expect(codeOf(() => signMember(unsigned, cluster, bob))).toBe('ERR_MEMBER_RECORD_INVALID')
   })
 
-  test.each<MemberStatus>(['joining', 'up', 'leaving', 'left'])('that says %s about another peer is refused', status => {
-    expect(check(signedByCheat({ ...evictionOf(record, 5), status, ending: status === 'left' ? 5 : 0, issuer: bob.peerId }, bob))).toBe(
-      'ERR_MEMBER_RECORD_INVALID'
-    )
-  })
+  test.each<MemberStatus>(['joining', 'up', 'leaving', 'left'])(
+    'that says %s about another peer is refused',
+    status => {
+      expect(
+        check(
+          signedByCheat(
+            {
+              ...evictionOf(record, 5),
+              status,
+              ending: status === 'left' ? 5 : 0,
+              issuer: bob.peerId
+            },
+            bob
+          )
+        )
+      ).toBe('ERR_MEMBER_RECORD_INVALID')
+    }
+  )
 
   test.each<[string, Partial<UnsignedMember>]>([
     ['a weight over the limit', { weight: 65 }],
@@ -133,17 +175,25 @@ describe('a member record', () => {
     ['a zone of 33 two-byte letters', { zone: 'ü'.repeat(33) }],
     ['a zone that is no text', { zone: '\ud800' }],
     ['the sequence of an eviction', { sequence: evictedSequence }],
-    ['1,000 addresses', { addresses: Array.from({ length: 1000 }, (_, port) => `/ip4/10.0.0.1/tcp/${port}`) }],
+    [
+      '1,000 addresses',
+      { addresses: Array.from({ length: 1000 }, (_, port) => `/ip4/10.0.0.1/tcp/${port}`) }
+    ],
     ['an address of another peer', { addresses: [`/ip4/10.0.0.1/tcp/1/p2p/${bob.peerId}`] }],
     ['an address of 64 KiB', { addresses: [`/dns4/${'x'.repeat(65_536)}`] }],
     ['an address that is no multiaddr', { addresses: ['http://example.org'] }],
     ['an address with a line break', { addresses: ['/ip4/10.0.0.1\n/tcp/1'] }],
-    ['a peer id that is none', { peerId: 'a l0ce' as PeerId, issuer: 'a l0ce' as PeerId, addresses: [] }],
+    [
+      'a peer id that is none',
+      { peerId: 'a l0ce' as PeerId, issuer: 'a l0ce' as PeerId, addresses: [] }
+    ],
     ['an empty peer id', { peerId: '' as PeerId, issuer: '' as PeerId, addresses: [] }]
   ])('with %s is neither signed nor accepted', (_, change) => {
     const member = { ...unsigned, issuer: alice.peerId, ...change }
     expect(check(signedByCheat(member, alice))).toBe('ERR_MEMBER_RECORD_INVALID')
-    expect(codeOf(() => signMember(member, cluster, { peerId: member.issuer, sign: alice.sign }))).toBe('ERR_MEMBER_RECORD_INVALID')
+    expect(
+      codeOf(() => signMember(member, cluster, { peerId: member.issuer, sign: alice.sign }))
+    ).toBe('ERR_MEMBER_RECORD_INVALID')
   })
 })
 
@@ -174,7 +224,13 @@ describe('the runs of a peer', () => {
 })
 
 describe('a transient client', () => {
-  const client = { ...unsigned, issuer: alice.peerId, weight: 0, durable: false, ...nextRun(undefined) }
+  const client = {
+    ...unsigned,
+    issuer: alice.peerId,
+    weight: 0,
+    durable: false,
+    ...nextRun(undefined)
+  }
 
   test('stores nothing, is not meant to stay, and runs for the first time', () => {
     expect(isPassing(client)).toBe(true)
@@ -191,7 +247,9 @@ describe('a transient client', () => {
   })
 
   test('excludes an evicted member', () => {
-    expect(isPassing(signMember(evictionOf({ ...record, incarnation: 1 }, 5), cluster, bob))).toBe(false)
+    expect(isPassing(signMember(evictionOf({ ...record, incarnation: 1 }, 5), cluster, bob))).toBe(
+      false
+    )
   })
 })
 
@@ -209,16 +267,26 @@ describe('an eviction', () => {
   })
 
   test('outranks all records of the peer in that incarnation, and none of the next', () => {
-    expect(compareMembers(eviction, signMember({ ...unsigned, sequence: evictedSequence - 1 }, cluster, alice))).toBeGreaterThan(0)
     expect(
-      compareMembers(eviction, signMember({ ...unsigned, incarnation: 3, sequence: 0, status: 'joining' }, cluster, alice))
+      compareMembers(
+        eviction,
+        signMember({ ...unsigned, sequence: evictedSequence - 1 }, cluster, alice)
+      )
+    ).toBeGreaterThan(0)
+    expect(
+      compareMembers(
+        eviction,
+        signMember({ ...unsigned, incarnation: 3, sequence: 0, status: 'joining' }, cluster, alice)
+      )
     ).toBeLessThan(0)
   })
 
   test('has the same content from any publisher that knows of the same departures', () => {
     const other = signMember(evictionOf(record, 5), cluster, carol)
     expect(memberContentHash(other)).toEqual(memberContentHash(eviction))
-    expect(Math.sign(compareMembers(other, eviction))).toBe(-Math.sign(compareMembers(eviction, other)))
+    expect(Math.sign(compareMembers(other, eviction))).toBe(
+      -Math.sign(compareMembers(eviction, other))
+    )
     expect(compareMembers(other, eviction)).not.toBe(0)
   })
 
@@ -229,19 +297,30 @@ describe('an eviction', () => {
     ['a zone', { zone: 'kitchen' }],
     ['addresses', { addresses: ['/ip4/10.0.0.1/tcp/1'] }]
   ])('with %s is refused', (_, change) => {
-    expect(check(signedByCheat({ ...evictionOf(record, 5), issuer: bob.peerId, ...change }, bob))).toBe('ERR_MEMBER_RECORD_INVALID')
+    expect(
+      check(signedByCheat({ ...evictionOf(record, 5), issuer: bob.peerId, ...change }, bob))
+    ).toBe('ERR_MEMBER_RECORD_INVALID')
   })
 })
 
 describe('publishable addresses', () => {
   test('are the first 16 valid ones, each once', () => {
     const good = Array.from({ length: 20 }, (_, port) => `/ip4/10.0.0.1/tcp/${port}`)
-    const candidates = ['nonsense', good[0] as string, `/ip4/1.2.3.4/tcp/1/p2p/${bob.peerId}`, '/x'.repeat(300), ...good]
+    const candidates = [
+      'nonsense',
+      good[0] as string,
+      `/ip4/1.2.3.4/tcp/1/p2p/${bob.peerId}`,
+      '/x'.repeat(300),
+      ...good
+    ]
     expect(publishableAddresses(alice.peerId, candidates)).toEqual(good.slice(0, 16))
   })
 
   test('include addresses through a relay', () => {
-    const relayed = [`/dns4/r/tcp/1/p2p/${bob.peerId}/p2p-circuit/p2p/${alice.peerId}`, `/dns4/r/tcp/1/p2p/${bob.peerId}/p2p-circuit`]
+    const relayed = [
+      `/dns4/r/tcp/1/p2p/${bob.peerId}/p2p-circuit/p2p/${alice.peerId}`,
+      `/dns4/r/tcp/1/p2p/${bob.peerId}/p2p-circuit`
+    ]
     expect(publishableAddresses(alice.peerId, relayed)).toEqual(relayed)
   })
 })
@@ -262,7 +341,9 @@ describe('bytes of member records', () => {
   test('cut at any byte never make a record that is accepted', () => {
     for (let length = 0; length < bytes.length; length++) {
       const cut = bytes.subarray(0, length)
-      expect(codeOf(() => checkMember(readMember(new Reader(cut)), { cluster }, ed25519Verifier))).toMatch(/^ERR_(WIRE|MEMBER)_/)
+      expect(
+        codeOf(() => checkMember(readMember(new Reader(cut)), { cluster }, ed25519Verifier))
+      ).toMatch(/^ERR_(WIRE|MEMBER)_/)
     }
   })
 
@@ -272,7 +353,9 @@ describe('bytes of member records', () => {
         const flipped = bytes.slice()
         flipped[bit >> 3] = (flipped[bit >> 3] as number) ^ (1 << (bit & 7))
         const result = decoded(flipped)
-        expect(typeof result === 'string' ? result.startsWith('ERR_WIRE_') : equalBytes(result, flipped)).toBe(true)
+        expect(
+          typeof result === 'string' ? result.startsWith('ERR_WIRE_') : equalBytes(result, flipped)
+        ).toBe(true)
       }),
       { numRuns: sample(2000) }
     )
@@ -282,7 +365,9 @@ describe('bytes of member records', () => {
     for (let bit = 0; bit < bytes.length * 8; bit += 5) {
       const flipped = bytes.slice()
       flipped[bit >> 3] = (flipped[bit >> 3] as number) ^ (1 << (bit & 7))
-      expect(codeOf(() => checkMember(readMember(new Reader(flipped)), { cluster }, ed25519Verifier))).toMatch(/^ERR_(WIRE|MEMBER)_/)
+      expect(
+        codeOf(() => checkMember(readMember(new Reader(flipped)), { cluster }, ed25519Verifier))
+      ).toMatch(/^ERR_(WIRE|MEMBER)_/)
     }
   })
 

@@ -49,14 +49,17 @@ const anyRecord: fc.Arbitrary<MemberRecord> = fc
     issuer: fc.constantFrom(xena, yves),
     signature: fc.uint8Array({ minLength: 1, maxLength: 2 })
   })
-  .map(({ status, issuer, ...rest }) => member(status, status === 'evicted' ? { ...rest, issuer } : rest))
+  .map(({ status, issuer, ...rest }) =>
+    member(status, status === 'evicted' ? { ...rest, issuer } : rest)
+  )
 
 /** Records, and the same ones twice over in another order. */
-const shuffled = fc
-  .array(anyRecord, { maxLength: 12 })
-  .chain(records =>
-    fc.record({ records: fc.constant(records), order: fc.shuffledSubarray([...records, ...records], { minLength: records.length * 2 }) })
-  )
+const shuffled = fc.array(anyRecord, { maxLength: 12 }).chain(records =>
+  fc.record({
+    records: fc.constant(records),
+    order: fc.shuffledSubarray([...records, ...records], { minLength: records.length * 2 })
+  })
+)
 
 describe('merging member records', () => {
   const pairs = statuses.flatMap(first => statuses.map(second => [first, second] as const))
@@ -72,11 +75,17 @@ describe('merging member records', () => {
     }
   )
 
-  test.each(pairs)('%s in one incarnation and %s in the next: the next wins in both orders', (first, second) => {
-    const [earlier, later] = [member(first, { sequence: 50 }), member(second, { incarnation: 2, sequence: 0 })]
-    expect(viewOf(earlier, later).get(xena)).toBe(later)
-    expect(viewOf(later, earlier).get(xena)).toBe(later)
-  })
+  test.each(pairs)(
+    '%s in one incarnation and %s in the next: the next wins in both orders',
+    (first, second) => {
+      const [earlier, later] = [
+        member(first, { sequence: 50 }),
+        member(second, { incarnation: 2, sequence: 0 })
+      ]
+      expect(viewOf(earlier, later).get(xena)).toBe(later)
+      expect(viewOf(later, earlier).get(xena)).toBe(later)
+    }
+  )
 
   test.each(pairs)('%s and %s with the same version: both orders agree', (first, second) => {
     const [one, other] = [member(first), member(second)]
@@ -128,15 +137,30 @@ describe('merging member records', () => {
 
   test('an evicted peer comes back with its next incarnation only', () => {
     const evicted = viewOf(member('up'), member('evicted', { issuer: yves }))
-    expect(evicted.get(xena)).toMatchObject({ status: 'evicted', issuer: yves, sequence: evictedSequence })
+    expect(evicted.get(xena)).toMatchObject({
+      status: 'evicted',
+      issuer: yves,
+      sequence: evictedSequence
+    })
     expect(mergeMember(evicted, member('up', { sequence: 1000 })).changed).toBe(false)
-    expect(mergeMember(evicted, member('joining', { incarnation: 2, sequence: 0 })).view.get(xena)?.status).toBe('joining')
+    expect(
+      mergeMember(evicted, member('joining', { incarnation: 2, sequence: 0 })).view.get(xena)
+        ?.status
+    ).toBe('joining')
   })
 
   test('a newcomer past the limit is refused while nobody has gone, and known members still change', () => {
-    const view = viewOf(...Array.from({ length: membersMax }, (_, index) => member('up', { peerId: `Peer${index}` as PeerId })))
-    expect(() => mergeMember(view, member('up'))).toThrow(expect.objectContaining({ code: 'ERR_MEMBERS_FULL' }))
-    expect(mergeMember(view, member('left', { peerId: 'Peer7' as PeerId, sequence: 2 })).changed).toBe(true)
+    const view = viewOf(
+      ...Array.from({ length: membersMax }, (_, index) =>
+        member('up', { peerId: `Peer${index}` as PeerId })
+      )
+    )
+    expect(() => mergeMember(view, member('up'))).toThrow(
+      expect.objectContaining({ code: 'ERR_MEMBERS_FULL' })
+    )
+    expect(
+      mergeMember(view, member('left', { peerId: 'Peer7' as PeerId, sequence: 2 })).changed
+    ).toBe(true)
   })
 })
 
@@ -144,7 +168,8 @@ describe('a view with many departed members', () => {
   const named = (index: number): PeerId => `Peer${index}` as PeerId
   const gone = (index: number, changes: Partial<MemberRecord> = {}): MemberRecord =>
     member('evicted', { peerId: named(index), durable: false, ending: index + 1, ...changes })
-  const upTo = (count: number): readonly MemberRecord[] => Array.from({ length: count }, (_, index) => gone(index))
+  const upTo = (count: number): readonly MemberRecord[] =>
+    Array.from({ length: count }, (_, index) => gone(index))
 
   test('forgets the member that departed first', () => {
     const view = viewOf(...upTo(goneMembersMax))
@@ -173,7 +198,9 @@ describe('a view with many departed members', () => {
   })
 
   test('makes room for a newcomer when it is full', () => {
-    const present = Array.from({ length: membersMax - 1 }, (_, index) => member('up', { peerId: named(index + 10_000) }))
+    const present = Array.from({ length: membersMax - 1 }, (_, index) =>
+      member('up', { peerId: named(index + 10_000) })
+    )
     const after = mergeMember(viewOf(...present, gone(0)), member('up'))
     expect(after).toMatchObject({ changed: true, forgotten: named(0) })
     expect(after.view.size).toBe(membersMax)
@@ -181,7 +208,10 @@ describe('a view with many departed members', () => {
 
   test('forgets the same ones in whatever order it hears of them', () => {
     const records = upTo(goneMembersMax + 5)
-    const mixed = Array.from(records.keys(), index => records[(index * 11) % records.length] as MemberRecord)
+    const mixed = Array.from(
+      records.keys(),
+      index => records[(index * 11) % records.length] as MemberRecord
+    )
     expect(new Set(mixed).size).toBe(records.length)
     const digests = [records, records.toReversed(), mixed].map(order => viewOf(...order).digest)
     expect(new Set(digests).size).toBe(1)
@@ -205,27 +235,40 @@ describe('the digest of a view', () => {
   })
 
   test('does not depend on who published an eviction', () => {
-    const [mine, theirs] = [xena, yves].map(issuer => viewOf(member('evicted', { issuer, signature: Uint8Array.of(issuer.length) })))
+    const [mine, theirs] = [xena, yves].map(issuer =>
+      viewOf(member('evicted', { issuer, signature: Uint8Array.of(issuer.length) }))
+    )
     expect(mine?.digest).toBe(theirs?.digest)
   })
 })
 
 describe('the branches of a view', () => {
   const names = Array.from({ length: 60 }, (_, index) => `Peer${index}` as PeerId)
-  const records = names.flatMap(peerId => [1, 2, 3].map(sequence => member('up', { peerId, sequence })))
+  const records = names.flatMap(peerId =>
+    [1, 2, 3].map(sequence => member('up', { peerId, sequence }))
+  )
   const grown = viewOf(...records)
 
   test('have digests that do not depend on the history of the view, and that add up to its digest', () => {
     const atOnce = viewOf(...records.filter(({ sequence }) => sequence === 3))
-    for (const count of [1, 4, 256]) expect(grown.branchDigests(count)).toEqual(atOnce.branchDigests(count))
+    for (const count of [1, 4, 256])
+      expect(grown.branchDigests(count)).toEqual(atOnce.branchDigests(count))
     expect(toHex(grown.branchDigests(1))).toBe(grown.digest)
   })
 
   test('hold every record once, newcomers and replaced ones included', () => {
-    const halves = [Uint8Array.of(0b0101), Uint8Array.of(0b1010)].map(bits => grown.inBranches(bits, 4))
+    const halves = [Uint8Array.of(0b0101), Uint8Array.of(0b1010)].map(bits =>
+      grown.inBranches(bits, 4)
+    )
     expect(halves.every(half => half.length > 0)).toBe(true)
-    const later = merge(grown, member('left', { peerId: 'Peer7' as PeerId, sequence: 9 }), member('up'))
-    const found = [Uint8Array.of(0b0101), Uint8Array.of(0b1010)].flatMap(bits => later.inBranches(bits, 4))
+    const later = merge(
+      grown,
+      member('left', { peerId: 'Peer7' as PeerId, sequence: 9 }),
+      member('up')
+    )
+    const found = [Uint8Array.of(0b0101), Uint8Array.of(0b1010)].flatMap(bits =>
+      later.inBranches(bits, 4)
+    )
     expect(new Set(found)).toEqual(new Set(later.all()))
     expect(found).toHaveLength(later.size)
   })
@@ -233,7 +276,10 @@ describe('the branches of a view', () => {
 
 describe('a view', () => {
   test('lists its records by peer id and finds the peer of a storage incarnation', () => {
-    const view = viewOf(member('up', { peerId: yves, replica: '00000000000000bb' as ReplicaId }), member('up'))
+    const view = viewOf(
+      member('up', { peerId: yves, replica: '00000000000000bb' as ReplicaId }),
+      member('up')
+    )
     expect(view.all().map(({ peerId }) => peerId)).toEqual([xena, yves])
     expect(view.ofReplica('00000000000000bb' as ReplicaId)?.peerId).toBe(yves)
     expect(view.ofReplica('00000000000000cc' as ReplicaId)).toBeUndefined()
@@ -251,11 +297,14 @@ describe('the members of the ring', () => {
 
   test.each(statuses)('%s: alone it is the ring until it has gone', status => {
     const isIn = status !== 'left' && status !== 'evicted'
-    expect(ringMembers(viewOf(member(status)))).toEqual(isIn ? [{ peerId: xena, weight: 4, durable: true, zone: undefined }] : [])
+    expect(ringMembers(viewOf(member(status)))).toEqual(
+      isIn ? [{ peerId: xena, weight: 4, durable: true, zone: undefined }] : []
+    )
   })
 
   test('are one last peer when all are leaving, chosen by durability, then weight, then id', () => {
-    const named = (...members: readonly MemberRecord[]): readonly PeerId[] => ringMembers(viewOf(...members)).map(({ peerId }) => peerId)
+    const named = (...members: readonly MemberRecord[]): readonly PeerId[] =>
+      ringMembers(viewOf(...members)).map(({ peerId }) => peerId)
     const [zoe, una] = ['Zoe', 'Una'] as [PeerId, PeerId]
     const leaving = [
       member('leaving', { peerId: zoe, weight: 2, durable: false }),
@@ -271,7 +320,11 @@ describe('the members of the ring', () => {
   })
 
   test('leave out clients, which have no weight, and come in the order of their ids', () => {
-    const view = viewOf(member('up', { peerId: yves, zone: 'a' }), member('up', { peerId: 'Zoe' as PeerId, weight: 0 }), member('joining'))
+    const view = viewOf(
+      member('up', { peerId: yves, zone: 'a' }),
+      member('up', { peerId: 'Zoe' as PeerId, weight: 0 }),
+      member('joining')
+    )
     expect(ringMembers(view).map(({ peerId }) => peerId)).toEqual([xena, yves])
   })
 })

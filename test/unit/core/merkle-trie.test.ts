@@ -8,10 +8,35 @@ import { sample } from '../../setup/sample.ts'
 
 const partitions = 16
 
-/** Positions that share long prefixes, so that small sets make deep tries; and some that share none. */
+/**
+ * Positions that share long prefixes, so that small sets make deep tries; and some that share none.
+ */
 const position = fc
-  .record({ head: fc.constantFrom(0, 0, 0, 0, 0x10, 0xff), middle: fc.nat({ max: 3 }), tail: fc.nat({ max: 90 }) })
-  .map(({ head, middle, tail }) => Uint8Array.of(head, middle * 0x51, 0, middle, 0xab, 0xcd, tail >> 4, tail << 4, 1, 2, 3, 4, 5, 6, 7, 8))
+  .record({
+    head: fc.constantFrom(0, 0, 0, 0, 0x10, 0xff),
+    middle: fc.nat({ max: 3 }),
+    tail: fc.nat({ max: 90 })
+  })
+  .map(({ head, middle, tail }) =>
+    Uint8Array.of(
+      head,
+      middle * 0x51,
+      0,
+      middle,
+      0xab,
+      0xcd,
+      tail >> 4,
+      tail << 4,
+      1,
+      2,
+      3,
+      4,
+      5,
+      6,
+      7,
+      8
+    )
+  )
 const hash = fc.uint8Array({ minLength: 8, maxLength: 8 })
 const change = fc.oneof(
   { weight: 3, arbitrary: fc.record({ position, hash }) },
@@ -72,8 +97,12 @@ describe('a Merkle trie', () => {
         for (const { position } of changes.slice(0, 20)) {
           for (const depth of depths) {
             const prefix = prefixOf(...words(position), depth)
-            const below = [...model].filter(([at]) => prefixOf(...words(Buffer.from(at, 'hex')), depth) === prefix)
-            expect(entries(trie, depth, prefix)).toEqual(below.map(([at, hash]) => at + text(hash)).sort())
+            const below = [...model].filter(
+              ([at]) => prefixOf(...words(Buffer.from(at, 'hex')), depth) === prefix
+            )
+            expect(entries(trie, depth, prefix)).toEqual(
+              below.map(([at, hash]) => at + text(hash)).sort()
+            )
             expect(trie.sum(depth, prefix).count).toBe(below.length)
           }
         }
@@ -93,7 +122,8 @@ describe('a Merkle trie', () => {
           for (const one of [...detours, ...changes]) apply(trie, one)
           for (const { position } of detours) trie.delete(position)
           for (const { position, hash } of changes) {
-            if (detours.some(detour => text(detour.position) === text(position))) trie.delete(position)
+            if (detours.some(detour => text(detour.position) === text(position)))
+              trie.delete(position)
             else if (hash === undefined) model.delete(text(position))
             else model.set(text(position), hash)
           }
@@ -120,7 +150,13 @@ describe('a Merkle trie', () => {
       for (const [position, hash] of rows) trie.set(position, hash)
       return JSON.stringify(plain(trie.sum(0, 0)))
     }
-    const sums = [make([a, x], [b, y]), make([a, x], [b, x]), make([a, x]), make([a, y], [b, x]), make()]
+    const sums = [
+      make([a, x], [b, y]),
+      make([a, x], [b, x]),
+      make([a, x]),
+      make([a, y], [b, x]),
+      make()
+    ]
     expect(new Set(sums).size).toBe(sums.length)
   })
 
@@ -145,7 +181,8 @@ describe('a Merkle trie', () => {
           else if (next.what === 'load') {
             trie.beginLoad(next.partition)
             for (const [at, hash] of model)
-              if (trie.partitionOf(Buffer.from(at, 'hex')) === next.partition) trie.load(Buffer.from(at, 'hex'), hash)
+              if (trie.partitionOf(Buffer.from(at, 'hex')) === next.partition)
+                trie.load(Buffer.from(at, 'hex'), hash)
             trie.endLoad(next.partition)
           } else {
             const { position, hash } = next.one
@@ -171,18 +208,22 @@ describe('a Merkle trie', () => {
 
   test('is empty again when everything was deleted', () => {
     const trie = new MerkleTrie(partitions)
-    const positions = Array.from({ length: 5000 }, (_, index) => md5(Uint8Array.of(index >> 8, index)))
+    const positions = Array.from({ length: 5000 }, (_, index) =>
+      md5(Uint8Array.of(index >> 8, index))
+    )
     for (const position of positions) trie.set(position, position)
     expect(trie.size).toBe(5000)
     for (const position of positions) trie.delete(position)
     for (const position of positions) trie.delete(position)
     expect(trie.size).toBe(0)
-    for (let partition = 0; partition < partitions; partition++) expect(trie.sum(4, partition)).toEqual({ high: 0, low: 0, count: 0 })
+    for (let partition = 0; partition < partitions; partition++)
+      expect(trie.sum(4, partition)).toEqual({ high: 0, low: 0, count: 0 })
   })
 
   test('takes positions that differ in their last bits only', () => {
     const trie = new MerkleTrie(8)
-    for (let last = 0; last < 256; last++) trie.set(Uint8Array.of(1, 2, 3, 4, 5, 6, 7, last), Uint8Array.of(1, 1, 1, 1, 1, 1, 1, last))
+    for (let last = 0; last < 256; last++)
+      trie.set(Uint8Array.of(1, 2, 3, 4, 5, 6, 7, last), Uint8Array.of(1, 1, 1, 1, 1, 1, 1, last))
     expect(trie.size).toBe(256)
     expect(entries(trie, 3, 0)).toHaveLength(256)
     for (let last = 0; last < 250; last++) trie.delete(Uint8Array.of(1, 2, 3, 4, 5, 6, 7, last))
@@ -191,7 +232,8 @@ describe('a Merkle trie', () => {
 
   test('stops visiting when the visitor says so', () => {
     const trie = new MerkleTrie(1)
-    for (let index = 0; index < 1000; index++) trie.set(md5(Uint8Array.of(index >> 8, index)), new Uint8Array(8))
+    for (let index = 0; index < 1000; index++)
+      trie.set(md5(Uint8Array.of(index >> 8, index)), new Uint8Array(8))
     let seen = 0
     expect(trie.visit(0, 0, () => ++seen < 10)).toBe(false)
     expect(seen).toBe(10)

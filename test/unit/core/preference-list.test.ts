@@ -7,7 +7,8 @@ import { createRing } from '../../../src/core/ring/ring.ts'
 import { tokenDistance, tokenSeeds } from '../../../src/core/ring/token.ts'
 import { options, partitionsOf, peers } from '../../setup/ring-fixtures.ts'
 
-const seedsOf = (count: number, weight = 1) => peers(count).map(peer => tokenSeeds('shop', peer.peerId, weight))
+const seedsOf = (count: number, weight = 1) =>
+  peers(count).map(peer => tokenSeeds('shop', peer.peerId, weight))
 
 describe('a walk', () => {
   test('has every peer once, nearest token first', () => {
@@ -19,7 +20,9 @@ describe('a walk', () => {
           64,
           seeds.map(() => 1)
         )
-        const distances = Array.from(walk.order(partition), peer => tokenDistance(partition, seeds[peer] as Uint32Array))
+        const distances = Array.from(walk.order(partition), peer =>
+          tokenDistance(partition, seeds[peer] as Uint32Array)
+        )
         expect(new Set(walk.order(partition)).size).toBe(count)
         expect(distances).toEqual([...distances].sort((a, b) => a - b))
       })
@@ -51,10 +54,13 @@ describe('a walk', () => {
       peers(20).filter(peer => peer.peerId !== gone),
       options
     )
-    const walkOf = (all: readonly PeerId[], owners: readonly PeerId[]) => all.filter(peer => !owners.includes(peer))
+    const walkOf = (all: readonly PeerId[], owners: readonly PeerId[]) =>
+      all.filter(peer => !owners.includes(peer))
     for (const partition of partitionsOf(ring)) {
       const involved = [...ring.owners(partition), ...smaller.owners(partition), gone]
-      expect(walkOf(ring.preferenceList(partition), involved)).toEqual(walkOf(smaller.preferenceList(partition), involved))
+      expect(walkOf(ring.preferenceList(partition), involved)).toEqual(
+        walkOf(smaller.preferenceList(partition), involved)
+      )
     }
   })
 })
@@ -62,20 +68,27 @@ describe('a walk', () => {
 describe('tokens', () => {
   test('differ between clusters, peers and partitions', () => {
     const distances = ['shop', 'shop2'].flatMap(cluster =>
-      ['a', 'b'].flatMap(peer => [0, 1].map(partition => tokenDistance(partition, tokenSeeds(cluster, peer as PeerId, 1))))
+      ['a', 'b'].flatMap(peer =>
+        [0, 1].map(partition => tokenDistance(partition, tokenSeeds(cluster, peer as PeerId, 1)))
+      )
     )
     expect(new Set(distances).size).toBe(8)
   })
 
   test('of a heavier peer include those of the same peer when it was lighter, so that a new weight moves only the difference', () => {
-    expect(tokenSeeds('shop', 'a' as PeerId, 5).slice(0, 4)).toEqual(tokenSeeds('shop', 'a' as PeerId, 2))
+    expect(tokenSeeds('shop', 'a' as PeerId, 5).slice(0, 4)).toEqual(
+      tokenSeeds('shop', 'a' as PeerId, 2)
+    )
   })
 })
 
 describe('a preference list', () => {
   test('has the owners first, then all other members once', () => {
     const ring = createRing(
-      peers(30, 'list', index => ({ weight: index % 5, zone: index % 2 === 0 ? 'even' : undefined })),
+      peers(30, 'list', index => ({
+        weight: index % 5,
+        zone: index % 2 === 0 ? 'even' : undefined
+      })),
       options
     )
     for (const partition of partitionsOf(ring)) {

@@ -2,18 +2,33 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
-import { acknowledge, ask, fail, isShort, quorumTally, wasAsked, type QuorumTally } from '../../../src/core/quorum-tally.ts'
+import {
+  acknowledge,
+  ask,
+  fail,
+  isShort,
+  quorumTally,
+  wasAsked,
+  type QuorumTally
+} from '../../../src/core/quorum-tally.ts'
 import { sample } from '../../setup/sample.ts'
 
 const names = ['ada', 'ben', 'cyd', 'dee', 'eve'] as PeerId[]
-const steps = fc.array(fc.record({ what: fc.constantFrom('ask', 'acknowledge', 'fail'), peer: fc.constantFrom(...names) }), {
-  maxLength: 30
-})
+const steps = fc.array(
+  fc.record({
+    what: fc.constantFrom('ask', 'acknowledge', 'fail'),
+    peer: fc.constantFrom(...names)
+  }),
+  {
+    maxLength: 30
+  }
+)
 type Step = { readonly what: string; readonly peer: PeerId }
 
 function tallied(needed: number, taken: readonly Step[]): QuorumTally {
   return taken.reduce(
-    (tally, { what, peer }) => (what === 'ask' ? ask : what === 'fail' ? fail : acknowledge)(tally, peer),
+    (tally, { what, peer }) =>
+      (what === 'ask' ? ask : what === 'fail' ? fail : acknowledge)(tally, peer),
     quorumTally(needed)
   )
 }
@@ -33,8 +48,12 @@ describe('the quorum tally', () => {
         const tally = tallied(2, taken)
         for (const peer of names) {
           const state = stateOf(peer, taken)
-          const lists = [tally.pending, tally.acknowledged, tally.failed].map(list => list.filter(other => other === peer).length)
-          expect(lists).toEqual(['pending', 'acknowledged', 'failed'].map(name => (name === state ? 1 : 0)))
+          const lists = [tally.pending, tally.acknowledged, tally.failed].map(
+            list => list.filter(other => other === peer).length
+          )
+          expect(lists).toEqual(
+            ['pending', 'acknowledged', 'failed'].map(name => (name === state ? 1 : 0))
+          )
           expect(wasAsked(tally, peer)).toBe(state !== 'unasked')
         }
       }),

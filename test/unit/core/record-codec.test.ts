@@ -35,7 +35,10 @@ const sibling: Sibling = {
   value: Uint8Array.of(1, 2),
   superseded: nothingSuperseded
 }
-const small: StoredRecord = { context: withDots(emptyContext, [sibling.dot, { actor, counter: 4 }]), siblings: [sibling] }
+const small: StoredRecord = {
+  context: withDots(emptyContext, [sibling.dot, { actor, counter: 4 }]),
+  siblings: [sibling]
+}
 
 /** A record with `count` siblings of one actor. */
 function withSiblings(count: number): StoredRecord {
@@ -46,7 +49,10 @@ function withSiblings(count: number): StoredRecord {
   }
 }
 
-/** Decodes what may be damaged: the record's bytes again, or the code of the error. Anything else fails the test. */
+/**
+ * Decodes what may be damaged: the record's bytes again, or the code of the error. Anything else
+ * fails the test.
+ */
 function decoded(bytes: Uint8Array): Uint8Array | string {
   try {
     return encodeRecord(decodeRecord(bytes))
@@ -59,7 +65,9 @@ function decoded(bytes: Uint8Array): Uint8Array | string {
 /** True if the bytes are canonical or are refused with a wire error. */
 function isStrict(bytes: Uint8Array): boolean {
   const result = decoded(bytes)
-  return typeof result === 'string' ? /^ERR_(WIRE|CONTEXT)_/.test(result) : equalBytes(result, bytes)
+  return typeof result === 'string'
+    ? /^ERR_(WIRE|CONTEXT)_/.test(result)
+    : equalBytes(result, bytes)
 }
 
 /** Bytes of a record written by hand, so that its parts can be wrong. */
@@ -81,14 +89,22 @@ describe('record bytes', () => {
 
   test('tell a tombstone from an empty value', () => {
     const values = [undefined, new Uint8Array()].map(
-      value => decodeRecord(encodeRecord({ ...small, siblings: [{ ...sibling, value }] })).siblings[0]?.value
+      value =>
+        decodeRecord(encodeRecord({ ...small, siblings: [{ ...sibling, value }] })).siblings[0]
+          ?.value
     )
     expect(values).toEqual([undefined, new Uint8Array()])
   })
 
   test('hold counters and times up to 2^53 - 1 and values up to the limit', () => {
     const dot = { actor, counter: counterMax }
-    const extreme = { ...sibling, dot, wallTime: Number.MAX_SAFE_INTEGER, clusterMs: 1, value: new Uint8Array(valueBytesMax).fill(7) }
+    const extreme = {
+      ...sibling,
+      dot,
+      wallTime: Number.MAX_SAFE_INTEGER,
+      clusterMs: 1,
+      value: new Uint8Array(valueBytesMax).fill(7)
+    }
     const record = { context: withDots(emptyContext, [dot]), siblings: [extreme] }
     const again = decodeRecord(encodeRecord(record))
     expect(again.context).toEqual(record.context)
@@ -138,11 +154,12 @@ describe('bytes that are not a record', () => {
   }
   const contextBody = (counter: number) => (out: Writer) =>
     writeContext(out, { vector: new Map([[actor, { counter, stamp: 1 }]]), loose: [] })
-  const lists = (actors: string, counters: readonly number[], stamps: readonly number[]) => (out: Writer) => {
-    if (actors !== '') out.hex(1, actors)
-    out.bytes(2, Uint8Array.from(counters))
-    out.bytes(3, Uint8Array.from(stamps))
-  }
+  const lists =
+    (actors: string, counters: readonly number[], stamps: readonly number[]) => (out: Writer) => {
+      if (actors !== '') out.hex(1, actors)
+      out.bytes(2, Uint8Array.from(counters))
+      out.bytes(3, Uint8Array.from(stamps))
+    }
   const loose =
     (counter: number, of = actor) =>
     (out: Writer) =>
@@ -152,25 +169,62 @@ describe('bytes that are not a record', () => {
 
   test.each([
     ['no context', written(out => out.message(2, siblingBody(1)))],
-    ['two contexts', written(out => (out.message(1, contextBody(1)), out.message(1, contextBody(1))))],
+    [
+      'two contexts',
+      written(out => (out.message(1, contextBody(1)), out.message(1, contextBody(1))))
+    ],
     [
       'siblings out of order',
-      written(out => (out.message(1, contextBody(2)), out.message(2, siblingBody(2)), out.message(2, siblingBody(1))))
+      written(
+        out => (
+          out.message(1, contextBody(2)),
+          out.message(2, siblingBody(2)),
+          out.message(2, siblingBody(1))
+        )
+      )
     ],
-    ['a sibling twice', written(out => (out.message(1, contextBody(2)), out.message(2, siblingBody(1)), out.message(2, siblingBody(1))))],
-    ['a sibling outside its context', written(out => (out.message(1, contextBody(1)), out.message(2, siblingBody(2))))],
-    ['a sibling without a dot', written(out => (out.message(1, contextBody(1)), out.message(2, nested => nested.hex(2, sibling.request))))],
+    [
+      'a sibling twice',
+      written(
+        out => (
+          out.message(1, contextBody(2)),
+          out.message(2, siblingBody(1)),
+          out.message(2, siblingBody(1))
+        )
+      )
+    ],
+    [
+      'a sibling outside its context',
+      written(out => (out.message(1, contextBody(1)), out.message(2, siblingBody(2))))
+    ],
+    [
+      'a sibling without a dot',
+      written(
+        out => (
+          out.message(1, contextBody(1)),
+          out.message(2, nested => nested.hex(2, sibling.request))
+        )
+      )
+    ],
     [
       'a sibling without a request',
       written(
         out => (
           out.message(1, contextBody(1)),
-          out.message(2, nested => nested.message(1, inner => writeDot(inner, { actor, counter: 1 })))
+          out.message(2, nested =>
+            nested.message(1, inner => writeDot(inner, { actor, counter: 1 }))
+          )
         )
       )
     ],
-    ['a dot without a counter', context(lists(actor, [1], [1]), out => out.message(4, nested => nested.hex(1, actor)))],
-    ['a dot without an actor', context(lists(actor, [1], [1]), out => out.message(4, nested => nested.uint(2, 1)))],
+    [
+      'a dot without a counter',
+      context(lists(actor, [1], [1]), out => out.message(4, nested => nested.hex(1, actor)))
+    ],
+    [
+      'a dot without an actor',
+      context(lists(actor, [1], [1]), out => out.message(4, nested => nested.uint(2, 1)))
+    ],
     ['an actor of another length', context(lists(actor.slice(2), [1], [1]))],
     ['counters without actors', context(lists('', [1], [1]))],
     ['an actor without a counter', context(lists(actor + actorOf(replica, 2), [1], [1, 1]))],
@@ -179,7 +233,10 @@ describe('bytes that are not a record', () => {
     ['actors out of order', context(lists(actorOf(replica, 2) + actor, [1, 1], [1, 1]))],
     ['a loose dot that the vector covers', context(lists(actor, [3], [1]), loose(2))],
     ['a loose dot that continues the vector', context(lists(actor, [3], [1]), loose(4))],
-    ['a loose dot whose actor is not in the vector', context(lists(actor, [3], [1]), loose(5, actorOf(replica, 2)))],
+    [
+      'a loose dot whose actor is not in the vector',
+      context(lists(actor, [3], [1]), loose(5, actorOf(replica, 2)))
+    ],
     ['loose dots out of order', context(lists(actor, [0], [1]), loose(5), loose(4))],
     ['an unknown field', written(out => (out.message(1, contextBody(1)), out.uint(9, 1)))]
   ])('%s is malformed', (_, bytes) => {
@@ -189,14 +246,23 @@ describe('bytes that are not a record', () => {
 
 describe('limits of records', () => {
   test('siblings of any number of actors round-trip', () => {
-    const dots = Array.from({ length: 80_000 }, (_, index) => ({ actor: actorOf(replica, index), counter: 1 }))
-    const record = { context: withDots(emptyContext, dots), siblings: dots.map(dot => Object.assign({}, sibling, { dot })) }
+    const dots = Array.from({ length: 80_000 }, (_, index) => ({
+      actor: actorOf(replica, index),
+      counter: 1
+    }))
+    const record = {
+      context: withDots(emptyContext, dots),
+      siblings: dots.map(dot => Object.assign({}, sibling, { dot }))
+    }
     expect(recordHash(decodeRecord(encodeRecord(record)))).toBe(recordHash(record))
   })
 
   test('thousands of siblings and actors round-trip', () => {
     expect(decodeRecord(encodeRecord(withSiblings(5000))).siblings).toHaveLength(5000)
-    const actors = Array.from({ length: 60_000 }, (_, index) => [actorOf(replica, index), { counter: 1, stamp: index }] as const)
+    const actors = Array.from(
+      { length: 60_000 },
+      (_, index) => [actorOf(replica, index), { counter: 1, stamp: index }] as const
+    )
     const context = { vector: new Map(actors), loose: [] }
     expect(decodeRecord(encodeRecord({ context, siblings: [] })).context.vector.size).toBe(60_000)
   })
@@ -204,7 +270,9 @@ describe('limits of records', () => {
   test('a value stored elsewhere is encoded as its size, and is an error where a whole record is required', () => {
     const bytes = encodeRecord(sizesOnly(small))
     expect(decodeRecord(bytes)).toEqual(sizesOnly(small))
-    expect(() => readWholeRecord(new Reader(bytes))).toThrow(expect.objectContaining({ code: 'ERR_WIRE_MALFORMED' }))
+    expect(() => readWholeRecord(new Reader(bytes))).toThrow(
+      expect.objectContaining({ code: 'ERR_WIRE_MALFORMED' })
+    )
   })
 
   test('a value over the limit is neither written nor read', () => {

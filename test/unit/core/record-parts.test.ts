@@ -2,7 +2,12 @@ import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { partBytesMaxDefault } from '../../../src/core/limits.ts'
 import { formatDot } from '../../../src/core/versions/dot.ts'
-import { emptyRecord, mergeRecords, type Sibling, type StoredRecord } from '../../../src/core/versions/record.ts'
+import {
+  emptyRecord,
+  mergeRecords,
+  type Sibling,
+  type StoredRecord
+} from '../../../src/core/versions/record.ts'
 import { recordHash } from '../../../src/core/versions/record-hash.ts'
 import { mergeHeld, missingParts } from '../../../src/core/versions/record-parts.ts'
 import { isWhole } from '../../../src/core/versions/record-values.ts'
@@ -17,7 +22,9 @@ const everything = Number.POSITIVE_INFINITY
 function recordsAfter(steps: readonly Operation[]): readonly [StoredRecord, StoredRecord] {
   const key = new ReplicatedKey({ replicas: 5 })
   for (const step of steps) key.perform(step)
-  const [first = emptyRecord, second = emptyRecord, ...others] = key.copies.map(({ record }) => record)
+  const [first = emptyRecord, second = emptyRecord, ...others] = key.copies.map(
+    ({ record }) => record
+  )
   return [others.reduce<StoredRecord>(mergeRecords, first), second]
 }
 
@@ -29,8 +36,8 @@ function received(copy: StoredRecord, records: readonly StoredRecord[]): StoredR
 }
 
 /**
- * Equals `held` if that already contains both records. `held` may know more: a part names the writes that its siblings superseded, which
- * the whole record may not.
+ * Equals `held` if that already contains both records. `held` may know more: a part names the
+ * writes that its siblings superseded, which the whole record may not.
  */
 function withAll(other: StoredRecord, whole: StoredRecord, held: StoredRecord): StoredRecord {
   return mergeRecords(mergeRecords(other, whole), held)
@@ -60,7 +67,8 @@ describe('a record in parts', () => {
           arrived.toSorted(() => ((chance.next().value as number) % 3) - 1)
         )
         expect(isWhole(held)).toBe(true)
-        const names = (sibling: Sibling): readonly string[] => [sibling, ...sibling.superseded].map(({ dot }) => formatDot(dot))
+        const names = (sibling: Sibling): readonly string[] =>
+          [sibling, ...sibling.superseded].map(({ dot }) => formatDot(dot))
         const known = new Set(held.siblings.flatMap(names))
         const isAll = recordHash(held) === recordHash(mergeRecords(other, whole))
         for (const { dot } of other.siblings) if (!isAll) expect(known).toContain(formatDot(dot))

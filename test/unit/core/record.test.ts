@@ -6,7 +6,12 @@ import type { Actor } from '../../../src/core/identifiers.ts'
 import { compareDots } from '../../../src/core/versions/dot.ts'
 import { supersededWritesMax } from '../../../src/core/limits.ts'
 import type { Sibling, StoredRecord } from '../../../src/core/versions/record.ts'
-import { emptyRecord, isDeleted, maximalSiblings, mergeRecords } from '../../../src/core/versions/record.ts'
+import {
+  emptyRecord,
+  isDeleted,
+  maximalSiblings,
+  mergeRecords
+} from '../../../src/core/versions/record.ts'
 import { recordExpiryMs } from '../../../src/core/versions/record-expiry.ts'
 import { writeOf, compareRecords } from '../../../src/core/versions/order.ts'
 import { deltaOf, putSibling } from '../../../src/core/versions/puts.ts'
@@ -28,8 +33,10 @@ function followsModel(steps: readonly Operation[], options: SystemOptions = {}):
 
 function expectModel(key: ReplicatedKey, replica: number): void {
   // Plain comparison first: `expect` on every step of every run would take most of the time.
-  if (key.held(replica).join() !== key.expected(replica).join()) expect(key.held(replica)).toEqual(key.expected(replica))
-  if (key.shown(replica).join() !== key.expectedShown(replica).join()) expect(key.shown(replica)).toEqual(key.expectedShown(replica))
+  if (key.held(replica).join() !== key.expected(replica).join())
+    expect(key.held(replica)).toEqual(key.expected(replica))
+  if (key.shown(replica).join() !== key.expectedShown(replica).join())
+    expect(key.shown(replica)).toEqual(key.expectedShown(replica))
 }
 
 function recordsAfter(steps: readonly Operation[], replicas = 3): readonly StoredRecord[] {
@@ -38,7 +45,9 @@ function recordsAfter(steps: readonly Operation[], replicas = 3): readonly Store
   return key.copies.map(({ record }) => record)
 }
 
-const threeRecords: fc.Arbitrary<readonly StoredRecord[]> = operations.map(steps => recordsAfter(steps))
+const threeRecords: fc.Arbitrary<readonly StoredRecord[]> = operations.map(steps =>
+  recordsAfter(steps)
+)
 const bytesOf = (record: StoredRecord): string => toHex(encodeRecord(record))
 
 describe('records against the model of true causal histories', () => {
@@ -51,7 +60,9 @@ describe('records against the model of true causal histories', () => {
 
   test('the same holds on a single replica and on six', () => {
     fc.assert(
-      fc.property(operations, fc.constantFrom(1, 2, 6), (steps, replicas) => followsModel(steps, { replicas })),
+      fc.property(operations, fc.constantFrom(1, 2, 6), (steps, replicas) =>
+        followsModel(steps, { replicas })
+      ),
       { numRuns: sample(2500) }
     )
   })
@@ -70,7 +81,9 @@ describe('merging', () => {
     fc.assert(
       fc.property(threeRecords, ([a = emptyRecord, b = emptyRecord, c = emptyRecord]) => {
         expect(bytesOf(mergeRecords(a, b))).toBe(bytesOf(mergeRecords(b, a)))
-        expect(bytesOf(mergeRecords(mergeRecords(a, b), c))).toBe(bytesOf(mergeRecords(a, mergeRecords(b, c))))
+        expect(bytesOf(mergeRecords(mergeRecords(a, b), c))).toBe(
+          bytesOf(mergeRecords(a, mergeRecords(b, c)))
+        )
         expect(mergeRecords(a, a)).toBe(a)
         expect(mergeRecords(mergeRecords(a, b), b)).toEqual(mergeRecords(a, b))
       }),
@@ -83,7 +96,9 @@ describe('merging', () => {
       fc.property(threeRecords, ([a = emptyRecord, b = emptyRecord]) => {
         const both = mergeRecords(a, b)
         expect(mergeRecords(both, a)).toBe(both)
-        expect(mergeRecords(emptyRecord, both)).toBe(compareRecords(emptyRecord, both) === 'equal' ? emptyRecord : both)
+        expect(mergeRecords(emptyRecord, both)).toBe(
+          compareRecords(emptyRecord, both) === 'equal' ? emptyRecord : both
+        )
       }),
       { numRuns: sample(500) }
     )
@@ -94,7 +109,9 @@ describe('merging', () => {
       fc.property(threeRecords, ([a = emptyRecord, b = emptyRecord]) => {
         const both = bytesOf(mergeRecords(a, b))
         const [isA, isB] = [both === bytesOf(a), both === bytesOf(b)]
-        expect(compareRecords(a, b)).toBe(isA && isB ? 'equal' : isA ? 'newer' : isB ? 'older' : 'concurrent')
+        expect(compareRecords(a, b)).toBe(
+          isA && isB ? 'equal' : isA ? 'newer' : isB ? 'older' : 'concurrent'
+        )
         expect(recordHash(a) === recordHash(b)).toBe(isA && isB)
       }),
       { numRuns: sample(1000) }
@@ -118,7 +135,8 @@ describe('writing', () => {
   test('two clients that interleave 100 writes, each with the context of its own last write, leave exactly 2 siblings', () => {
     const key = new ReplicatedKey()
     const contexts = [0, 0]
-    for (let write = 0; write < 100; write++) contexts[write % 2] = key.put(0, contexts[write % 2] as number)
+    for (let write = 0; write < 100; write++)
+      contexts[write % 2] = key.put(0, contexts[write % 2] as number)
     expect(key.held(0)).toEqual([98, 99])
   })
 
@@ -202,7 +220,9 @@ describe('writing', () => {
         value: undefined
       }
     )
-    expect(recordOf(key, 1).siblings.map(({ dot }) => covers(context, dot))).toEqual(expect.arrayContaining([true, false]))
+    expect(recordOf(key, 1).siblings.map(({ dot }) => covers(context, dot))).toEqual(
+      expect.arrayContaining([true, false])
+    )
     expect(recordOf(key, 1).siblings.every(({ dot }) => covers(seen, dot))).toBe(true)
   })
 
@@ -221,7 +241,11 @@ describe('writing', () => {
     const key = new ReplicatedKey()
     for (let write = 0; write <= supersededWritesMax + 5; write++) key.put(0, key.get(0))
     const named = recordOf(key, 0).siblings[0]?.superseded.map(({ request }) => request)
-    expect(named).toEqual(Array.from({ length: supersededWritesMax }, (_, age) => requestId(supersededWritesMax + 4 - age)))
+    expect(named).toEqual(
+      Array.from({ length: supersededWritesMax }, (_, age) =>
+        requestId(supersededWritesMax + 4 - age)
+      )
+    )
   })
 
   test('a write that was coordinated again after it was superseded is not shown, and is dropped by the next put', () => {
@@ -252,7 +276,9 @@ describe('writing', () => {
     const key = new ReplicatedKey({ reusesEpochs: true })
     key.put(0, 0)
     const [sibling] = recordOf(key, 0).siblings
-    expect(() => putSibling(recordOf(key, 0), emptyContext, sibling as Sibling)).toThrow(expect.objectContaining({ code: 'ERR_INTERNAL' }))
+    expect(() => putSibling(recordOf(key, 0), emptyContext, sibling as Sibling)).toThrow(
+      expect.objectContaining({ code: 'ERR_INTERNAL' })
+    )
   })
 })
 
@@ -304,11 +330,14 @@ test('a record expires with its shown values, whatever the second dot of a super
     clusterMs: 0,
     value: { length: 1 }
   })
-  const [first, second] = [1, 2].map(number => putSibling(emptyRecord, emptyContext, { ...write(number), request: requestId(1) })) as [
-    StoredRecord,
-    StoredRecord
-  ]
-  const later = putSibling(first, first.context, { ...write(3), request: requestId(2), expiresAtMs: 5000 })
+  const [first, second] = [1, 2].map(number =>
+    putSibling(emptyRecord, emptyContext, { ...write(number), request: requestId(1) })
+  ) as [StoredRecord, StoredRecord]
+  const later = putSibling(first, first.context, {
+    ...write(3),
+    request: requestId(2),
+    expiresAtMs: 5000
+  })
   const merged = mergeRecords(later, second)
   expect([merged.siblings.length, recordExpiryMs(merged)]).toEqual([2, 5000])
 })
@@ -317,9 +346,14 @@ test('a record that takes its values from a copy without superseded writes keeps
   const key = new ReplicatedKey()
   key.put(0, 0)
   const { context, siblings } = recordOf(key, 0)
-  const superseded = [{ request: requestId(9), dot: { actor: '9'.repeat(24) as Actor, counter: 1 } }]
+  const superseded = [
+    { request: requestId(9), dot: { actor: '9'.repeat(24) as Actor, counter: 1 } }
+  ]
   const value = Uint8Array.of(7)
-  const digest = { context, siblings: siblings.map(sibling => ({ ...sibling, value: { length: 1 }, superseded })) }
+  const digest = {
+    context,
+    siblings: siblings.map(sibling => ({ ...sibling, value: { length: 1 }, superseded }))
+  }
   const fromFeed = siblings.map(sibling => ({ ...sibling, value, superseded: [] }))
   expect(withValues(digest, fromFeed).siblings).toMatchObject([{ value, superseded }])
 })

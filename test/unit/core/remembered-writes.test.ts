@@ -38,7 +38,10 @@ test('a key with a new writer for each write remembers its latest writes', () =>
 
 test('the last writes of absent writers stay, and never take the places of the latest writes', () => {
   const absent = times(40, index => write(2 + index, index + 1))
-  const expected = [...absent.slice(latestWritesMin - supersededWritesMax), ...busy.slice(-latestWritesMin)]
+  const expected = [
+    ...absent.slice(latestWritesMin - supersededWritesMax),
+    ...busy.slice(-latestWritesMin)
+  ]
   expect(after(...absent, ...busy)).toEqual(expected.toReversed())
 })
 
@@ -57,6 +60,9 @@ test('neither many series nor many restarts of a server push out the last write 
 
 test('a series moves on even if the clock does not, and ends before its places wrap around', () => {
   const first = seriesOf(write(1, 1).request)
-  expect([0, -5000].map(laterMs => (nextInSeries(first, laterMs) ?? first) > first)).toEqual([true, true])
+  expect([0, -5000].map(laterMs => (nextInSeries(first, laterMs) ?? first) > first)).toEqual([
+    true,
+    true
+  ])
   expect(nextInSeries(first, 2 ** 32)).toBeUndefined()
 })

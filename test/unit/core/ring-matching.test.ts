@@ -30,9 +30,15 @@ function placementOf(limits: readonly number[], owners: number): Placement {
   })
 }
 
-/** Capacities that suffice for `owners` per partition, none above the partition count. The last peers make up any shortfall. */
+/**
+ * Capacities that suffice for `owners` per partition, none above the partition count. The last
+ * peers make up any shortfall.
+ */
 const enough = fc
-  .tuple(fc.integer({ min: 1, max: 4 }), fc.array(fc.integer({ min: 0, max: PARTITIONS }), { minLength: 4, maxLength: 8 }))
+  .tuple(
+    fc.integer({ min: 1, max: 4 }),
+    fc.array(fc.integer({ min: 0, max: PARTITIONS }), { minLength: 4, maxLength: 8 })
+  )
   .map(([owners, limits]) => {
     let missing = Math.max(0, owners * PARTITIONS - limits.reduce((sum, limit) => sum + limit, 0))
     const made = limits.map(limit => {
@@ -59,13 +65,20 @@ describe('deferred acceptance', () => {
             takesPart: limits.map(() => true)
           })
           for (const partition of everyPartition) {
-            const farthestOwner = Math.max(...[...placement.ownersOf(partition)].map(peer => walk.distance(partition, peer)))
+            const farthestOwner = Math.max(
+              ...[...placement.ownersOf(partition)].map(peer => walk.distance(partition, peer))
+            )
             const wantsMore = placement.count(partition) < Math.min(owners, limits.length)
             for (const peer of limits.keys()) {
               if (placement.owns(peer, partition)) continue
               const distance = walk.distance(partition, peer)
-              const worstHeld = Math.max(...placement.partitionsOf(peer).map(held => walk.distance(held, peer)))
-              expect((wantsMore || distance < farthestOwner) && (placement.room(peer) > 0 || distance < worstHeld)).toBe(false)
+              const worstHeld = Math.max(
+                ...placement.partitionsOf(peer).map(held => walk.distance(held, peer))
+              )
+              expect(
+                (wantsMore || distance < farthestOwner) &&
+                  (placement.room(peer) > 0 || distance < worstHeld)
+              ).toBe(false)
             }
           }
         }
@@ -80,10 +93,16 @@ describe('augmenting paths', () => {
       fc.property(enough, fc.boolean(), ({ owners, limits }, matchedFirst) => {
         const walk = walkOf(limits.length)
         const placement = placementOf(limits, owners)
-        const round = { owners, perZone: 1, zones: limits.length, takesPart: limits.map(() => true) }
+        const round = {
+          owners,
+          perZone: 1,
+          zones: limits.length,
+          takesPart: limits.map(() => true)
+        }
         if (matchedFirst) deferAcceptance(placement, walk, round)
         completeByPaths(placement, walk, round)
-        for (const partition of everyPartition) expect(new Set(placement.ownersOf(partition)).size).toBe(owners)
+        for (const partition of everyPartition)
+          expect(new Set(placement.ownersOf(partition)).size).toBe(owners)
         for (const peer of limits.keys()) expect(placement.room(peer)).toBeGreaterThanOrEqual(0)
       }),
       { numRuns: sample(300) }
@@ -93,9 +112,20 @@ describe('augmenting paths', () => {
 
 describe('capacities', () => {
   const question = fc
-    .array(fc.record({ weight: fc.integer({ min: 1, max: 64 }), durable: fc.boolean(), zone: fc.nat(5) }), { minLength: 1, maxLength: 30 })
+    .array(
+      fc.record({
+        weight: fc.integer({ min: 1, max: 64 }),
+        durable: fc.boolean(),
+        zone: fc.nat(5)
+      }),
+      { minLength: 1, maxLength: 30 }
+    )
     .chain(members =>
-      fc.record({ members: fc.constant(members), replicas: fc.integer({ min: 1, max: 5 }), durableOwners: fc.integer({ min: 0, max: 3 }) })
+      fc.record({
+        members: fc.constant(members),
+        replicas: fc.integer({ min: 1, max: 5 }),
+        durableOwners: fc.integer({ min: 0, max: 3 })
+      })
     )
     .map(({ members, replicas, durableOwners }) => {
       const owners = Math.min(replicas, members.length)
@@ -103,10 +133,17 @@ describe('capacities', () => {
       return {
         partitions: 256,
         owners,
-        durableOwners: Math.min(durableOwners, owners, members.filter(member => member.durable).length),
+        durableOwners: Math.min(
+          durableOwners,
+          owners,
+          members.filter(member => member.durable).length
+        ),
         weights: members.map(member => member.weight),
         durable: members.map(member => member.durable),
-        zones: { of: members.map(member => names.indexOf(member.zone)), complete: new Set(names.length <= owners ? names.keys() : []) }
+        zones: {
+          of: members.map(member => names.indexOf(member.zone)),
+          complete: new Set(names.length <= owners ? names.keys() : [])
+        }
       }
     })
 
@@ -114,9 +151,12 @@ describe('capacities', () => {
     fc.assert(
       fc.property(question, asked => {
         const limits = capacities(asked)
-        const sum = (numbers: readonly number[]): number => numbers.reduce((total, number) => total + number, 0)
+        const sum = (numbers: readonly number[]): number =>
+          numbers.reduce((total, number) => total + number, 0)
         expect(sum(limits)).toBeGreaterThanOrEqual(asked.owners * asked.partitions)
-        expect(sum(limits.filter((_, peer) => asked.durable[peer]))).toBeGreaterThanOrEqual(asked.durableOwners * asked.partitions)
+        expect(sum(limits.filter((_, peer) => asked.durable[peer]))).toBeGreaterThanOrEqual(
+          asked.durableOwners * asked.partitions
+        )
         for (const limit of limits) {
           expect(Number.isInteger(limit)).toBe(true)
           expect(limit).toBeLessThanOrEqual(asked.partitions)

@@ -32,18 +32,29 @@ describe('partitionOf', () => {
 
   test('is the whole position divided into equal arcs', () => {
     fc.assert(
-      fc.property(fc.uint8Array({ minLength: 16, maxLength: 16 }), fc.integer({ min: 0, max: 16 }), (bytes, bits) => {
-        const arc = (BigInt(`0x${toHex(bytes)}`) * BigInt(2 ** bits)) >> 128n
-        expect(partitionOf(bytes, 2 ** bits)).toBe(Number(arc))
-      })
+      fc.property(
+        fc.uint8Array({ minLength: 16, maxLength: 16 }),
+        fc.integer({ min: 0, max: 16 }),
+        (bytes, bits) => {
+          const arc = (BigInt(`0x${toHex(bytes)}`) * BigInt(2 ** bits)) >> 128n
+          expect(partitionOf(bytes, 2 ** bits)).toBe(Number(arc))
+        }
+      )
     )
   })
 
-  test.each([0, -8, 3, 1000, 1.5, Number.NaN, 131072, 2 ** 32])('refuses %d partitions', partitions => {
-    expect(() => partitionOf(new Uint8Array(16), partitions)).toThrow(expect.objectContaining({ code: 'ERR_OPTIONS' }))
-  })
+  test.each([0, -8, 3, 1000, 1.5, Number.NaN, 131072, 2 ** 32])(
+    'refuses %d partitions',
+    partitions => {
+      expect(() => partitionOf(new Uint8Array(16), partitions)).toThrow(
+        expect.objectContaining({ code: 'ERR_OPTIONS' })
+      )
+    }
+  )
 
   test.each([0, 15, 17])('refuses a position of %i bytes', length => {
-    expect(() => partitionOf(new Uint8Array(length), 8)).toThrow(expect.objectContaining({ code: 'ERR_OPTIONS' }))
+    expect(() => partitionOf(new Uint8Array(length), 8)).toThrow(
+      expect.objectContaining({ code: 'ERR_OPTIONS' })
+    )
   })
 })

@@ -3,25 +3,47 @@ import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { createRing, type RingMember } from '../../../src/core/ring/ring.ts'
 import { sample } from '../../setup/sample.ts'
-import { golden, listsDigest, loads, options, partitionsOf, peers, zonesOf } from '../../setup/ring-fixtures.ts'
+import {
+  golden,
+  listsDigest,
+  loads,
+  options,
+  partitionsOf,
+  peers,
+  zonesOf
+} from '../../setup/ring-fixtures.ts'
 
 const member = fc.record({
   weight: fc.integer({ min: 0, max: 8 }),
   durable: fc.boolean(),
   zone: fc.constantFrom(undefined, 'a', 'b', 'c', 'd')
 })
-const membership = fc.array(member, { maxLength: 24 }).map(members => peers(members.length, 'any', index => members[index] ?? {}))
+const membership = fc
+  .array(member, { maxLength: 24 })
+  .map(members => peers(members.length, 'any', index => members[index] ?? {}))
 const someOptions = fc
   .record({
     partitions: fc.constantFrom(8, 16, 64, 128),
     replicas: fc.integer({ min: 1, max: 5 }),
     durable: fc.integer({ min: 0, max: 5 })
   })
-  .map(({ partitions, replicas, durable }) => ({ cluster: 'any', partitions, replicas, durableOwners: Math.min(durable, replicas) }))
+  .map(({ partitions, replicas, durable }) => ({
+    cluster: 'any',
+    partitions,
+    replicas,
+    durableOwners: Math.min(durable, replicas)
+  }))
 const runs = { numRuns: sample(400) }
 
-/** Each member's fair share by weight. A share is capped at all partitions, and the excess goes to the others. */
-function fairLoads(members: readonly RingMember[], replicas: number, partitions: number): Map<PeerId, number> {
+/**
+ * Each member's fair share by weight. A share is capped at all partitions, and the excess goes to
+ * the others.
+ */
+function fairLoads(
+  members: readonly RingMember[],
+  replicas: number,
+  partitions: number
+): Map<PeerId, number> {
   const fair = new Map<PeerId, number>()
   let rest = partitions * Math.min(replicas, members.length)
   let weight = members.reduce((sum, member) => sum + member.weight, 0)
@@ -58,13 +80,19 @@ describe('any ring', () => {
   test('is the same in whatever order the members are given', () => {
     fc.assert(
       fc.property(
-        membership.chain(members => fc.tuple(fc.constant(members), fc.shuffledSubarray(members, { minLength: members.length }))),
+        membership.chain(members =>
+          fc.tuple(
+            fc.constant(members),
+            fc.shuffledSubarray(members, { minLength: members.length })
+          )
+        ),
         someOptions,
         ([members, shuffled], chosen) => {
           const [ring, other] = [createRing(members, chosen), createRing(new Set(shuffled), chosen)]
           expect(other.digest).toBe(ring.digest)
           expect(other.members).toEqual(ring.members)
-          for (const partition of partitionsOf(ring)) expect(other.preferenceList(partition)).toEqual(ring.preferenceList(partition))
+          for (const partition of partitionsOf(ring))
+            expect(other.preferenceList(partition)).toEqual(ring.preferenceList(partition))
         }
       ),
       runs
@@ -77,7 +105,8 @@ describe('any ring', () => {
         const ring = createRing(members, chosen)
         const durable = ring.members.filter(each => each.durable).length
         const least = Math.min(chosen.durableOwners, durable, ring.owners(0).length)
-        for (const partition of partitionsOf(ring)) expect(durableOwnersOf(ring.owners(partition), members)).toBeGreaterThanOrEqual(least)
+        for (const partition of partitionsOf(ring))
+          expect(durableOwnersOf(ring.owners(partition), members)).toBeGreaterThanOrEqual(least)
       }),
       runs
     )
@@ -88,9 +117,13 @@ describe('any ring', () => {
       fc.property(membership, someOptions, (members, chosen) => {
         const ring = createRing(members, chosen)
         for (const { peerId } of members) {
-          const owned = partitionsOf(ring).filter(partition => ring.owners(partition).includes(peerId))
+          const owned = partitionsOf(ring).filter(partition =>
+            ring.owners(partition).includes(peerId)
+          )
           expect(ring.partitionsOf(peerId)).toEqual(owned)
-          expect(partitionsOf(ring).filter(partition => ring.isOwner(peerId, partition))).toEqual(owned)
+          expect(partitionsOf(ring).filter(partition => ring.isOwner(peerId, partition))).toEqual(
+            owned
+          )
         }
       }),
       { numRuns: sample(100) }
@@ -99,13 +132,16 @@ describe('any ring', () => {
 
   test('changes its digest with each member, each property of a member and each option', () => {
     const base = peers(8)
-    const changed = (change: Partial<RingMember>): RingMember[] => base.map((each, index) => (index === 3 ? { ...each, ...change } : each))
+    const changed = (change: Partial<RingMember>): RingMember[] =>
+      base.map((each, index) => (index === 3 ? { ...each, ...change } : each))
     const digests = [
       createRing(base, options),
       createRing(base.slice(1), options),
-      ...[{ weight: 2 }, { durable: false }, { zone: 'a' }, { peerId: 'x' as PeerId }].map(change => createRing(changed(change), options)),
-      ...[{ cluster: 'other' }, { partitions: 512 }, { replicas: 2 }, { durableOwners: 1 }].map(change =>
-        createRing(base, { ...options, ...change })
+      ...[{ weight: 2 }, { durable: false }, { zone: 'a' }, { peerId: 'x' as PeerId }].map(change =>
+        createRing(changed(change), options)
+      ),
+      ...[{ cluster: 'other' }, { partitions: 512 }, { replicas: 2 }, { durableOwners: 1 }].map(
+        change => createRing(base, { ...options, ...change })
       )
     ].map(ring => ring.digest)
     expect(new Set(digests).size).toBe(digests.length)
@@ -136,8 +172,12 @@ describe('small rings', () => {
   })
 
   test('of fewer members than N say so', () => {
-    expect(createRing(peers(2), options).warnings).toEqual(['Only 2 members store data, so partitions have 2 owners instead of 3.'])
-    expect(createRing(peers(1), options).warnings).toEqual(['Only 1 member stores data, so partitions have 1 owner instead of 3.'])
+    expect(createRing(peers(2), options).warnings).toEqual([
+      'Only 2 members store data, so partitions have 2 owners instead of 3.'
+    ])
+    expect(createRing(peers(1), options).warnings).toEqual([
+      'Only 1 member stores data, so partitions have 1 owner instead of 3.'
+    ])
     expect(createRing(peers(3), options).warnings).toEqual([])
   })
 })
@@ -149,7 +189,9 @@ describe('durable owners', () => {
       options
     )
     expect(ring.partitionsOf('tab-0' as PeerId).length).toBe(1024)
-    expect(ring.warnings).toEqual(['Only 1 member is durable, so partitions have 1 durable owner instead of 2.'])
+    expect(ring.warnings).toEqual([
+      'Only 1 member is durable, so partitions have 1 durable owner instead of 2.'
+    ])
   })
 
   test('are shared by the durable peers when tabs outweigh them by far', () => {
@@ -157,12 +199,16 @@ describe('durable owners', () => {
       peers(104, 'tab', index => ({ durable: index < 4 })),
       options
     )
-    const lasting = ring.members.filter(each => each.durable).map(each => ring.partitionsOf(each.peerId).length)
+    const lasting = ring.members
+      .filter(each => each.durable)
+      .map(each => ring.partitionsOf(each.peerId).length)
     expect(Math.max(...lasting)).toBeLessThanOrEqual(Math.floor((2048 / 4) * 1.065))
   })
 
   test('are two unless told otherwise, in different zones', () => {
-    const members = peers(24, 'edge', index => (index < 4 ? { weight: 4, zone: `z${index % 2}` } : { durable: false }))
+    const members = peers(24, 'edge', index =>
+      index < 4 ? { weight: 4, zone: `z${index % 2}` } : { durable: false }
+    )
     const ring = createRing(members, options)
     for (const partition of partitionsOf(ring)) {
       expect(durableOwnersOf(ring.owners(partition), members)).toBeGreaterThanOrEqual(2)
@@ -173,7 +219,8 @@ describe('durable owners', () => {
   test('take priority over zones: a zone with all the durable peers holds both durable copies, with a warning', () => {
     const members = peers(9, 'any', index => ({ zone: `z${index % 3}`, durable: index % 3 === 0 }))
     const ring = createRing(members, options)
-    for (const partition of partitionsOf(ring)) expect(durableOwnersOf(ring.owners(partition), members)).toBe(2)
+    for (const partition of partitionsOf(ring))
+      expect(durableOwnersOf(ring.owners(partition), members)).toBe(2)
     expect(ring.warnings.join()).toMatch(/partitions have no owner in zone "z[12]"/)
   })
 
@@ -182,7 +229,9 @@ describe('durable owners', () => {
     expect(createRing(tabs, options).warnings.join()).toContain('No member is durable')
     expect(createRing(tabs, { ...options, durableOwners: 0 }).warnings).toEqual([])
     const oneEdge = [...tabs, ...peers(1, 'edge')]
-    expect(createRing(oneEdge, { ...options, durableOwners: 2 }).warnings.join()).toContain('Only 1 member is durable')
+    expect(createRing(oneEdge, { ...options, durableOwners: 2 }).warnings.join()).toContain(
+      'Only 1 member is durable'
+    )
   })
 })
 
@@ -193,7 +242,8 @@ describe('zones', () => {
         peers(count, 'zoned', index => ({ zone: `z${index % 3}` })),
         options
       )
-      for (const partition of partitionsOf(ring)) expect(new Set(zonesOf(ring, partition)).size).toBe(3)
+      for (const partition of partitionsOf(ring))
+        expect(new Set(zonesOf(ring, partition)).size).toBe(3)
       expect(ring.warnings).toEqual([])
     }
   })
@@ -205,7 +255,8 @@ describe('zones', () => {
           peers(count, 'zoned', index => ({ zone: `z${index % zones}` })),
           options
         )
-        for (const partition of partitionsOf(ring)) expect(new Set(zonesOf(ring, partition)).size).toBe(3)
+        for (const partition of partitionsOf(ring))
+          expect(new Set(zonesOf(ring, partition)).size).toBe(3)
         expect(ring.warnings).toEqual([])
       }
     }
@@ -216,8 +267,11 @@ describe('zones', () => {
       peers(8, 'two', index => ({ zone: `z${index % 2}` })),
       options
     )
-    for (const partition of partitionsOf(ring)) expect(new Set(zonesOf(ring, partition)).size).toBe(2)
-    expect(ring.warnings).toEqual(['Only 2 zones for 3 owners, so a partition may have 2 owners in one zone.'])
+    for (const partition of partitionsOf(ring))
+      expect(new Set(zonesOf(ring, partition)).size).toBe(2)
+    expect(ring.warnings).toEqual([
+      'Only 2 zones for 3 owners, so a partition may have 2 owners in one zone.'
+    ])
   })
 
   test('of one peer do not make it a replica of everything (CASSANDRA-3810): it has 1.67 times its share, with a warning', () => {
@@ -229,36 +283,59 @@ describe('zones', () => {
         peers(count, 'lone', index => ({ zone: index === 0 ? 'small' : `big ${index % zones}` })),
         options
       )
-      expect(ring.partitionsOf('lone-0' as PeerId).length).toBeLessThanOrEqual(((3 * 1024) / count) * 1.67)
-      expect(ring.warnings.join()).toMatch(/partitions have no owner in zone "small": its peers would own more than 1.67 times their share/)
+      expect(ring.partitionsOf('lone-0' as PeerId).length).toBeLessThanOrEqual(
+        ((3 * 1024) / count) * 1.67
+      )
+      expect(ring.warnings.join()).toMatch(
+        /partitions have no owner in zone "small": its peers would own more than 1.67 times their share/
+      )
     }
   })
 
   test('each have an owner of every partition where N is enough for all zones, unless a peer would own more than 1.67 times its share', () => {
     const members = fc.integer({ min: 1, max: 5 }).chain(zones =>
       fc
-        .array(fc.record({ weight: fc.integer({ min: 1, max: 8 }), zone: fc.integer({ min: 1, max: zones }).map(zone => `z${zone}`) }), {
-          minLength: 1,
-          maxLength: 20
-        })
+        .array(
+          fc.record({
+            weight: fc.integer({ min: 1, max: 8 }),
+            zone: fc.integer({ min: 1, max: zones }).map(zone => `z${zone}`)
+          }),
+          {
+            minLength: 1,
+            maxLength: 20
+          }
+        )
         .map(list => peers(list.length, 'any', index => list[index] ?? {}))
     )
     fc.assert(
       fc.property(members, fc.integer({ min: 1, max: 5 }), (all, replicas) => {
         const ring = createRing(all, { ...options, partitions: 256, replicas })
         const most = new Map(
-          [...fairLoads(all, replicas, 256)].map(([peer, fair]) => [peer, Math.min(256, Math.max(fair * 1.67, fair + 3))])
+          [...fairLoads(all, replicas, 256)].map(([peer, fair]) => [
+            peer,
+            Math.min(256, Math.max(fair * 1.67, fair + 3))
+          ])
         )
-        for (const [peer, limit] of most) expect(ring.partitionsOf(peer).length).toBeLessThanOrEqual(limit + 0.5)
+        for (const [peer, limit] of most)
+          expect(ring.partitionsOf(peer).length).toBeLessThanOrEqual(limit + 0.5)
         const zones = new Set(all.map(({ zone }) => zone))
         if (zones.size > Math.min(replicas, all.length)) return
         const rooms = [...zones].map(zone =>
-          all.reduce((sum, each) => sum + (each.zone === zone ? Math.floor(most.get(each.peerId) ?? 0) : 0), 0)
+          all.reduce(
+            (sum, each) => sum + (each.zone === zone ? Math.floor(most.get(each.peerId) ?? 0) : 0),
+            0
+          )
         )
         for (const zone of zones) {
-          const lacking = partitionsOf(ring).filter(partition => !zonesOf(ring, partition).includes(zone)).length
+          const lacking = partitionsOf(ring).filter(
+            partition => !zonesOf(ring, partition).includes(zone)
+          ).length
           if (Math.min(...rooms) >= 256) expect(lacking).toBe(0)
-          expect(ring.warnings.join().includes(`${lacking} of 256 partitions have no owner in zone "${zone}"`)).toBe(lacking > 0)
+          expect(
+            ring.warnings
+              .join()
+              .includes(`${lacking} of 256 partitions have no owner in zone "${zone}"`)
+          ).toBe(lacking > 0)
         }
       }),
       runs
@@ -269,10 +346,13 @@ describe('zones', () => {
     for (const replicas of [3, 4]) {
       for (const tabs of [1, 5, 30]) {
         const ring = createRing(
-          peers(6 + tabs, 'any', index => (index < 6 ? { weight: 4, zone: `z${index % 3}` } : { durable: false })),
+          peers(6 + tabs, 'any', index =>
+            index < 6 ? { weight: 4, zone: `z${index % 3}` } : { durable: false }
+          ),
           { ...options, replicas }
         )
-        for (const partition of partitionsOf(ring)) expect(zonesOf(ring, partition)).toEqual(expect.arrayContaining(['z0', 'z1', 'z2']))
+        for (const partition of partitionsOf(ring))
+          expect(zonesOf(ring, partition)).toEqual(expect.arrayContaining(['z0', 'z1', 'z2']))
       }
     }
   })
@@ -282,7 +362,8 @@ describe('zones', () => {
       peers(6, 'half', index => ({ zone: index < 2 ? 'dc' : undefined })),
       options
     )
-    for (const partition of partitionsOf(ring)) expect(zonesOf(ring, partition).filter(zone => zone === 'dc').length).toBeLessThanOrEqual(1)
+    for (const partition of partitionsOf(ring))
+      expect(zonesOf(ring, partition).filter(zone => zone === 'dc').length).toBeLessThanOrEqual(1)
     expect(ring.warnings).toEqual([])
   })
 
@@ -303,7 +384,8 @@ describe('zones', () => {
 })
 
 describe('invalid membership input', () => {
-  const refusal = (code: string, text: string): unknown => expect.objectContaining({ code, message: expect.stringContaining(text) })
+  const refusal = (code: string, text: string): unknown =>
+    expect.objectContaining({ code, message: expect.stringContaining(text) })
 
   test.each([
     [{ weight: -1 }, 'weight'],
@@ -334,7 +416,9 @@ describe('invalid membership input', () => {
     [{ cluster: '' }, 'cluster'],
     [{ cluster: '\udfff' }, 'cluster']
   ])('options with %j are refused', (change, text) => {
-    expect(() => createRing(peers(3), { ...options, ...change })).toThrow(refusal('ERR_OPTIONS', text))
+    expect(() => createRing(peers(3), { ...options, ...change })).toThrow(
+      refusal('ERR_OPTIONS', text)
+    )
   })
 
   test('more members than the limit are refused', () => {
@@ -345,6 +429,8 @@ describe('invalid membership input', () => {
     const ring = createRing(peers(3), options)
     expect(() => ring.owners(partition)).toThrow(refusal('ERR_OPTIONS', '0..1023'))
     expect(() => ring.preferenceList(partition)).toThrow(refusal('ERR_OPTIONS', '0..1023'))
-    expect(() => ring.isOwner('peer-0' as PeerId, partition)).toThrow(refusal('ERR_OPTIONS', '0..1023'))
+    expect(() => ring.isOwner('peer-0' as PeerId, partition)).toThrow(
+      refusal('ERR_OPTIONS', '0..1023')
+    )
   })
 })

@@ -1,24 +1,34 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { ed25519Identity, ed25519Verifier } from '../../../src/adapters/identity/ed25519-identity.ts'
+import {
+  ed25519Identity,
+  ed25519Verifier
+} from '../../../src/adapters/identity/ed25519-identity.ts'
 import { encodeUtf8 } from '../../../src/core/codec.ts'
 import { isStoreError } from '../../../src/core/errors.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
-import { checkTicket, issueTicket, memberTerms, type Admittance, type TicketTerms } from '../../../src/core/members/ticket.ts'
+import {
+  checkTicket,
+  issueTicket,
+  memberTerms,
+  type Admittance,
+  type TicketTerms
+} from '../../../src/core/members/ticket.ts'
 import { sample } from '../../setup/sample.ts'
 
-const [oldKey, newKey, strangersKey, ada, ben] = [1, 2, 3, 4, 5].map(seed => ed25519Identity(new Uint8Array(32).fill(seed))) as [
-  Identity,
-  Identity,
-  Identity,
-  Identity,
-  Identity
-]
+const [oldKey, newKey, strangersKey, ada, ben] = [1, 2, 3, 4, 5].map(seed =>
+  ed25519Identity(new Uint8Array(32).fill(seed))
+) as [Identity, Identity, Identity, Identity, Identity]
 type Identity = ReturnType<typeof ed25519Identity>
 const shop: Admittance = { cluster: 'shop', keys: [oldKey.peerId] }
 
 /** The reason why this ticket does not admit `peer`, or else its terms. */
-function judge(ticket: Uint8Array | undefined, peer: PeerId = ada.peerId, admittance = shop, nowMs = 0): TicketTerms | string {
+function judge(
+  ticket: Uint8Array | undefined,
+  peer: PeerId = ada.peerId,
+  admittance = shop,
+  nowMs = 0
+): TicketTerms | string {
   try {
     return checkTicket(ticket, peer, admittance, ed25519Verifier, nowMs)
   } catch (error) {
@@ -36,7 +46,11 @@ describe('a ticket', () => {
     ['is missing', undefined, /shows no ticket.*secret/],
     ['is of another peer', issueTicket('shop', ben.peerId, [oldKey]), /not of this cluster/],
     ['is of another cluster', issueTicket('store', ada.peerId, [oldKey]), /not of this cluster/],
-    ['is signed by another key', issueTicket('shop', ada.peerId, [strangersKey]), /not of this cluster/],
+    [
+      'is signed by another key',
+      issueTicket('shop', ada.peerId, [strangersKey]),
+      /not of this cluster/
+    ],
     ['is signed by the peer itself', issueTicket('shop', ada.peerId, [ada]), /not of this cluster/],
     ['has no signature', issueTicket('shop', ada.peerId, []), /not of this cluster/]
   ])('that %s lets nobody in', (_what, ticket, reason) => {
@@ -48,7 +62,12 @@ describe('a ticket', () => {
     const ticket = issueTicket('shop', ada.peerId, [newKey, oldKey])
     for (const keys of [[oldKey.peerId], [newKey.peerId], [newKey.peerId, oldKey.peerId]])
       expect(judge(ticket, ada.peerId, { cluster: 'shop', keys })).toEqual(memberTerms)
-    expect(judge(issueTicket('shop', ada.peerId, [oldKey]), ada.peerId, { cluster: 'shop', keys: [newKey.peerId] })).toMatch(/not of this/)
+    expect(
+      judge(issueTicket('shop', ada.peerId, [oldKey]), ada.peerId, {
+        cluster: 'shop',
+        keys: [newKey.peerId]
+      })
+    ).toMatch(/not of this/)
   })
 
   test('keeps its terms, and expires at the stated time', () => {

@@ -1,7 +1,7 @@
 /**
- * What forgotten actors cost. Every history is run with contexts that remember very few of them, beside the model of true causal histories:
- * nothing that is current is ever missing, at any replica, and replicas that exchange what they have come to the same record and stay
- * there.
+ * What forgotten actors cost. Every history is run with contexts that remember very few of them,
+ * beside the model of true causal histories: nothing that is current is ever missing, at any
+ * replica, and replicas that exchange what they have come to the same record and stay there.
  */
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
@@ -11,21 +11,29 @@ import { contextActorsMax, siblingsMax } from '../../../src/core/limits.ts'
 import { prng } from '../../../src/core/prng.ts'
 import { contextSeal } from '../../../src/core/versions/context-token.ts'
 import { sealContext } from '../../../src/core/versions/context-seal.ts'
-import { emptyRecord, mergeRecords, seenOf, type StoredRecord } from '../../../src/core/versions/record.ts'
+import {
+  emptyRecord,
+  mergeRecords,
+  seenOf,
+  type StoredRecord
+} from '../../../src/core/versions/record.ts'
 import { deltaOf } from '../../../src/core/versions/puts.ts'
 import { recordHash } from '../../../src/core/versions/record-hash.ts'
 import { long, sample } from '../../setup/sample.ts'
 import { operations, ReplicatedKey, requestId } from './causal-history-model.ts'
 
 /** Replicas, and actors remembered. */
-const sizes = fc.constantFrom([3, 1], [3, 2], [5, 1], [5, 2], [5, 3], [5, 5]) as fc.Arbitrary<readonly [number, number]>
+const sizes = fc.constantFrom([3, 1], [3, 2], [5, 1], [5, 2], [5, 3], [5, 5]) as fc.Arbitrary<
+  readonly [number, number]
+>
 
 function lacking(key: ReplicatedKey, replica: number): readonly number[] {
   const held = new Set(key.held(replica))
   return key.expected(replica).filter(event => !held.has(event))
 }
 
-const hashes = (key: ReplicatedKey): readonly string[] => key.copies.map(({ record }) => recordHash(record))
+const hashes = (key: ReplicatedKey): readonly string[] =>
+  key.copies.map(({ record }) => recordHash(record))
 
 describe('a context that forgets actors', () => {
   test('never loses a value that nobody superseded, whatever arrives in which order', () => {
@@ -42,13 +50,16 @@ describe('a context that forgets actors', () => {
   })
 
   test('lets replicas converge through any exchanges, and stay converged', () => {
-    const exchanges = fc.array(fc.tuple(fc.nat({ max: 99 }), fc.nat({ max: 99 })), { maxLength: 30 })
+    const exchanges = fc.array(fc.tuple(fc.nat({ max: 99 }), fc.nat({ max: 99 })), {
+      maxLength: 30
+    })
     fc.assert(
       fc.property(operations, sizes, exchanges, (steps, [replicas, actorsMax], order) => {
         const key = new ReplicatedKey({ replicas, actorsMax })
         for (const step of steps) key.perform(step)
         for (const [from, into] of order) key.merge(from, into)
-        // Three all-to-all rounds: one for the stamps, one for the entries that the stamps keep, one for the siblings.
+        // Three all-to-all rounds: one for the stamps, one for the entries that the stamps keep,
+        // one for the siblings.
         for (let round = 0; round < 3; round++) key.converge()
         expect(new Set(hashes(key)).size).toBe(1)
         const settled = hashes(key)
@@ -63,10 +74,17 @@ describe('a context that forgets actors', () => {
 /** A write by an actor that has not written before, which has seen all of `record`. */
 function writeOf(number: number, record: StoredRecord): StoredRecord {
   const dot = { actor: actorOf(number.toString(16).padStart(16, '0') as ReplicaId, 1), counter: 1 }
-  return deltaOf(record, seenOf(record), { dot, request: requestId(number), wallTime: number, clusterMs: 1, value: undefined })
+  return deltaOf(record, seenOf(record), {
+    dot,
+    request: requestId(number),
+    wallTime: number,
+    clusterMs: 1,
+    value: undefined
+  })
 }
 
-const writesOf = (record: StoredRecord): readonly number[] => record.siblings.map(({ wallTime }) => wallTime)
+const writesOf = (record: StoredRecord): readonly number[] =>
+  record.siblings.map(({ wallTime }) => wallTime)
 
 describe('a key written by a new actor each time, each superseding the last', () => {
   test(
@@ -80,10 +98,12 @@ describe('a key written by a new actor each time, each superseding the last', ()
         // Each writer reads the replica of the writer before, and another one.
         const [before, coordinator] = [(write - 1) % 3, write % 3]
         record = mergeRecords(copies[before] ?? emptyRecord, copies[coordinator] ?? emptyRecord)
-        if (write > 1 && writesOf(record).join() !== `${write - 1}`) expect(writesOf(record)).toEqual([write - 1])
+        if (write > 1 && writesOf(record).join() !== `${write - 1}`)
+          expect(writesOf(record)).toEqual([write - 1])
         const delta = writeOf(write, record)
         for (const [index, copy] of copies.entries())
-          if (index === coordinator || random.below(2) === 0) copies[index] = mergeRecords(copy, delta)
+          if (index === coordinator || random.below(2) === 0)
+            copies[index] = mergeRecords(copy, delta)
       }
       const token = sealContext(contextSeal('shop'), encodeUtf8('board'), seenOf(record))
       expect(token.length).toBeLessThan(1500)
@@ -96,13 +116,17 @@ describe('a key written by a new actor each time, each superseding the last', ()
   ])('gets back from a replica that missed %i writes: %s', (missed, _what, returned) => {
     const old = mergeRecords(emptyRecord, writeOf(1, emptyRecord))
     let record = old
-    for (let write = 2; write <= missed + 1; write++) record = mergeRecords(record, writeOf(write, record))
-    expect(writesOf(mergeRecords(record, old))).toEqual(returned === 0 ? [missed + 1] : [1, missed + 1])
+    for (let write = 2; write <= missed + 1; write++)
+      record = mergeRecords(record, writeOf(write, record))
+    expect(writesOf(mergeRecords(record, old))).toEqual(
+      returned === 0 ? [missed + 1] : [1, missed + 1]
+    )
   })
 
   test('remembers all siblings that one put may supersede', () => {
     let record: StoredRecord = emptyRecord
-    for (let write = 1; write <= siblingsMax; write++) record = mergeRecords(record, writeOf(write, emptyRecord))
+    for (let write = 1; write <= siblingsMax; write++)
+      record = mergeRecords(record, writeOf(write, emptyRecord))
     const merged = mergeRecords(record, writeOf(siblingsMax + 1, record))
     expect(writesOf(record)).toHaveLength(siblingsMax)
     expect(mergeRecords(merged, record)).toBe(merged)

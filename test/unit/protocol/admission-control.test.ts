@@ -1,5 +1,9 @@
 import { beforeEach, describe, expect, test } from 'vitest'
-import { backgroundRecordsPerSecondMax, backgroundRecordsPerSecondMin, foregroundTargetMs } from '../../../src/core/limits.ts'
+import {
+  backgroundRecordsPerSecondMax,
+  backgroundRecordsPerSecondMin,
+  foregroundTargetMs
+} from '../../../src/core/limits.ts'
 import { AdmissionControl } from '../../../src/protocol/machine/admission-control.ts'
 import { Io } from '../../../src/protocol/machine/io.ts'
 

@@ -1,4 +1,7 @@
-/** Two replicas compare their Merkle tries. The initiator finds exactly the copies that are missing or different at the other. */
+/**
+ * Two replicas compare their Merkle tries. The initiator finds exactly the copies that are missing
+ * or different at the other.
+ */
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
@@ -38,9 +41,14 @@ class Pair {
   constructor(versions: Versions, partitions: number, members = 2) {
     const names = peerNames(members)
     const sideOf = (side: 0 | 1): RingPeer => {
-      const peer = peerOf(names[side] as PeerId, names, { cluster: 'comparing', partitions, replicas: 2 })
+      const peer = peerOf(names[side] as PeerId, names, {
+        cluster: 'comparing',
+        partitions,
+        replicas: 2
+      })
       for (const [key, pair] of versions.entries())
-        if (pair[side] > 0) peer.index.trie.set(positionOf(key), sha256(Uint8Array.of(key >> 8, key, pair[side])))
+        if (pair[side] > 0)
+          peer.index.trie.set(positionOf(key), sha256(Uint8Array.of(key >> 8, key, pair[side])))
       return peer
     }
     this.sides = [sideOf(0), sideOf(1)]
@@ -62,13 +70,18 @@ class Pair {
 /** The keys below the prefixes that the first side holds. */
 function keysBelow(versions: Versions, lacking: readonly Prefix[]): readonly number[] {
   const isBelow = (key: number): boolean =>
-    lacking.some(({ depth, prefix }) => Math.floor(placeOf(key) / 2 ** (placeBits - depth)) === prefix)
+    lacking.some(
+      ({ depth, prefix }) => Math.floor(placeOf(key) / 2 ** (placeBits - depth)) === prefix
+    )
   return versions.flatMap(([mine], key) => (mine > 0 && isBelow(key) ? [key] : []))
 }
 
 const version = fc.nat({ max: 2 })
 const versions = fc.array(
-  fc.oneof({ weight: 6, arbitrary: version.map(same => [same, same] as const) }, { weight: 1, arbitrary: fc.tuple(version, version) }),
+  fc.oneof(
+    { weight: 6, arbitrary: version.map(same => [same, same] as const) },
+    { weight: 1, arbitrary: fc.tuple(version, version) }
+  ),
   { maxLength: 3000, size: 'max' }
 )
 const everything = [{ depth: 0, prefix: 0 }]
@@ -81,8 +94,11 @@ describe('a comparison', () => {
         fc.property(versions, fc.integer({ min: 2, max: 4 }), (pairs, members) => {
           const pair = new Pair(pairs, partitions, members)
           const { status, lacking, later } = pair.compare(everything)
-          const isShared = (key: number): boolean => pair.shared.has(Math.floor(placeOf(key) / (2 ** placeBits / partitions)))
-          const expected = pairs.flatMap(([mine, theirs], key) => (mine > 0 && mine !== theirs && isShared(key) ? [key] : []))
+          const isShared = (key: number): boolean =>
+            pair.shared.has(Math.floor(placeOf(key) / (2 ** placeBits / partitions)))
+          const expected = pairs.flatMap(([mine, theirs], key) =>
+            mine > 0 && mine !== theirs && isShared(key) ? [key] : []
+          )
           expect([status, later.size]).toEqual(['ok', 0])
           expect(keysBelow(pairs, lacking)).toEqual(expected)
         }),
@@ -115,7 +131,9 @@ describe('a comparison', () => {
   })
 
   test('finds all differences in one go where they are scattered over large partitions', () => {
-    const pairs = Array.from({ length: 40_000 }, (_, key) => (key % 40 === 0 ? ([1, 2] as const) : ([1, 1] as const)))
+    const pairs = Array.from({ length: 40_000 }, (_, key) =>
+      key % 40 === 0 ? ([1, 2] as const) : ([1, 1] as const)
+    )
     const { lacking, later } = new Pair(pairs, 8).compare(everything)
     expect(later.size).toBe(0)
     expect(lacking).toHaveLength(1000)
@@ -123,7 +141,9 @@ describe('a comparison', () => {
 
   test('with a peer that sees another ring, or owns nothing of it, ends without a finding', () => {
     const pair = new Pair([[1, 0]], 64, 4)
-    const foreign = Array.from({ length: 64 }, (_, prefix) => ({ depth: 6, prefix })).filter(({ prefix }) => !pair.shared.has(prefix))
+    const foreign = Array.from({ length: 64 }, (_, prefix) => ({ depth: 6, prefix })).filter(
+      ({ prefix }) => !pair.shared.has(prefix)
+    )
     expect(pair.compare(foreign)).toMatchObject({ status: 'refused', lacking: [] })
   })
 })
@@ -131,14 +151,19 @@ describe('a comparison', () => {
 describe('a peer that lies about what it holds', () => {
   const lies: readonly (readonly [string, Partial<TrieNode>])[] = [
     ['a wrong number of digests', { digests: new Uint8Array(24).fill(1) }],
-    ['digests and entries', { digests: new Uint8Array(128).fill(1), entries: new Uint8Array(16).fill(1) }],
+    [
+      'digests and entries',
+      { digests: new Uint8Array(128).fill(1), entries: new Uint8Array(16).fill(1) }
+    ],
     ['entries of many partitions', { entries: new Uint8Array(16).fill(1) }]
   ]
 
   test.each(lies)('%s: the comparison ends, and nothing is handed off', (_what, lie) => {
     const pair = new Pair([[1, 1]], 16)
     const node = { number: 0, digests: noBytes, entries: noBytes, ...lie }
-    const found = pair.compare(everything, message => (message.type === 'compared' ? { ...message, nodes: [node] } : message))
+    const found = pair.compare(everything, message =>
+      message.type === 'compared' ? { ...message, nodes: [node] } : message
+    )
     expect(found).toMatchObject({ status: 'refused', lacking: [] })
   })
 
@@ -149,7 +174,11 @@ describe('a peer that lies about what it holds', () => {
       message.type === 'compared'
         ? {
             ...message,
-            nodes: Array.from({ length: 256 }, (_, number) => ({ number, digests: new Uint8Array(128).fill(7), entries: noBytes }))
+            nodes: Array.from({ length: 256 }, (_, number) => ({
+              number,
+              digests: new Uint8Array(128).fill(7),
+              entries: noBytes
+            }))
           }
         : message
     pair.compare(everything, otherwise)

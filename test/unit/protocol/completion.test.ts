@@ -10,7 +10,8 @@ test('the completion request of a peer that goes away is dropped, and the peer i
   const peer = peerOf(self, [self, asker], { cluster: 'completing', partitions: 8, replicas: 3 })
   const rings = digestOfBoth(peer.rings())
   const effects = peer.io.begin(now)
-  const replies = (): readonly Message[] => effects.flatMap(effect => (effect.kind === 'send' ? [effect.message] : []))
+  const replies = (): readonly Message[] =>
+    effects.flatMap(effect => (effect.kind === 'send' ? [effect.message] : []))
   const ask = (): void => peer.receive(asker, { type: 'transfer-query', rings, refill: 0 })
 
   peer.detector.connected(asker)

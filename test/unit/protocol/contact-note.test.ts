@@ -2,7 +2,11 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
-import { decodeNote, encodeNote, type ContactNote } from '../../../src/protocol/membership/contact-note.ts'
+import {
+  decodeNote,
+  encodeNote,
+  type ContactNote
+} from '../../../src/protocol/membership/contact-note.ts'
 
 const note: ContactNote = {
   timeMs: 5,

@@ -14,9 +14,16 @@ function detectorOfDistant(): { readonly detector: FailureDetector; readonly cha
 
 let io = new Io(0)
 
-function detectorWith(isDistant: boolean, reachabilityChanged: (peer: PeerId, reachable: boolean) => void): FailureDetector {
+function detectorWith(
+  isDistant: boolean,
+  reachabilityChanged: (peer: PeerId, reachable: boolean) => void
+): FailureDetector {
   io = new Io(0)
-  return new FailureDetector({ io, neighbourhood: { isBehindGateway: () => false, isDistant: () => isDistant }, reachabilityChanged })
+  return new FailureDetector({
+    io,
+    neighbourhood: { isBehindGateway: () => false, isDistant: () => isDistant },
+    reachabilityChanged
+  })
 }
 
 function at(ms: number): Instant {
@@ -69,9 +76,14 @@ describe('the failure detector, about a distant peer', () => {
 })
 
 describe('the failure detector, about a peer that missed a reply', () => {
-  function detectorOf(...peers: readonly PeerId[]): { readonly detector: FailureDetector; readonly suspects: PeerId[] } {
+  function detectorOf(...peers: readonly PeerId[]): {
+    readonly detector: FailureDetector
+    readonly suspects: PeerId[]
+  } {
     const suspects: PeerId[] = []
-    const detector = detectorWith(false, (peer, reachable) => (reachable ? undefined : void suspects.push(peer)))
+    const detector = detectorWith(false, (peer, reachable) =>
+      reachable ? undefined : void suspects.push(peer)
+    )
     for (const peer of peers) stepAt(0, () => detector.connected(peer))
     return { detector, suspects }
   }

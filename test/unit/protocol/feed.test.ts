@@ -7,9 +7,18 @@ import type { Actor } from '../../../src/core/identifiers.ts'
 import { cursorStatesMax } from '../../../src/core/limits.ts'
 import { itemKey, listPrefix } from '../../../src/core/ring/two-part-key.ts'
 import { emptyContext } from '../../../src/core/versions/causal-context.ts'
-import { emptyRecord, maximalSiblings, type WholeRecord } from '../../../src/core/versions/record.ts'
+import {
+  emptyRecord,
+  maximalSiblings,
+  type WholeRecord
+} from '../../../src/core/versions/record.ts'
 import { putSibling } from '../../../src/core/versions/puts.ts'
-import { advanced, decodeCursor, encodeCursor, type Cursor } from '../../../src/protocol/feed/cursor.ts'
+import {
+  advanced,
+  decodeCursor,
+  encodeCursor,
+  type Cursor
+} from '../../../src/protocol/feed/cursor.ts'
 import { checkOf, sumOf } from '../../../src/protocol/feed/list-sums.ts'
 import { pack, unpack } from '../../../src/protocol/feed/packing.ts'
 import { packItems, unpackItems } from '../../../src/protocol/feed/page-items.ts'
@@ -18,7 +27,12 @@ import { aRequest } from '../../setup/cast.ts'
 const name = encodeUtf8('todos')
 const [prefix, key] = [listPrefix(name), itemKey(name, encodeUtf8('tea'))]
 
-function written(record: WholeRecord, counter: number, value: string | undefined, context = record.context): WholeRecord {
+function written(
+  record: WholeRecord,
+  counter: number,
+  value: string | undefined,
+  context = record.context
+): WholeRecord {
   const dot = { actor: 'a'.repeat(24) as Actor, counter }
   return putSibling(record, context, {
     dot,
@@ -30,8 +44,14 @@ function written(record: WholeRecord, counter: number, value: string | undefined
 
 test('packed bytes unpack to themselves, and repeats make them smaller', () => {
   const pieces = fc.array(fc.uint8Array({ maxLength: 12, max: 3 }), { minLength: 1, maxLength: 5 })
-  const repeating = pieces.chain(some => fc.array(fc.constantFrom(...some), { maxLength: 60 })).map(some => concatBytes(...some))
-  fc.assert(fc.property(fc.oneof(fc.uint8Array(), repeating), bytes => equalBytes(unpack(pack(bytes), bytes.length), bytes)))
+  const repeating = pieces
+    .chain(some => fc.array(fc.constantFrom(...some), { maxLength: 60 }))
+    .map(some => concatBytes(...some))
+  fc.assert(
+    fc.property(fc.oneof(fc.uint8Array(), repeating), bytes =>
+      equalBytes(unpack(pack(bytes), bytes.length), bytes)
+    )
+  )
   expect(pack(encodeUtf8('{"title":"tea"}'.repeat(100))).length).toBeLessThan(30)
 })
 
@@ -42,7 +62,9 @@ test.each([
   ['too few literal bytes', [7, 1, 1, 5, 1, 7]],
   ['more repeats than bytes', [6, 100, 1, 5, 1, 7]]
 ])('unpacking refuses %s', (_, bytes) => {
-  expect(() => unpack(Uint8Array.from(bytes), 100)).toThrow(expect.objectContaining({ code: 'ERR_WIRE_MALFORMED' }))
+  expect(() => unpack(Uint8Array.from(bytes), 100)).toThrow(
+    expect.objectContaining({ code: 'ERR_WIRE_MALFORMED' })
+  )
 })
 
 test('a page leaves out the superseded writes of a lone sibling, and keeps those that decide what is shown', () => {
@@ -51,9 +73,15 @@ test('a page leaves out the superseded writes of a lone sibling, and keeps those
   const [alone, both] = [edited, conflict].map(
     record => unpackItems(prefix, packItems(prefix, [{ key, record }]))[0]?.record ?? emptyRecord
   )
-  expect(alone).toEqual({ context: edited.context, siblings: [{ ...edited.siblings[0], superseded: [] }] })
+  expect(alone).toEqual({
+    context: edited.context,
+    siblings: [{ ...edited.siblings[0], superseded: [] }]
+  })
   expect(both && maximalSiblings(both)).toEqual(maximalSiblings(conflict))
-  expect([sumOf(key, alone), checkOf(key, alone)]).toEqual([sumOf(key, edited), checkOf(key, edited)])
+  expect([sumOf(key, alone), checkOf(key, alone)]).toEqual([
+    sumOf(key, edited),
+    checkOf(key, edited)
+  ])
 })
 
 test('a tombstone counts for the sum of a list, and not for its check', () => {
@@ -79,5 +107,6 @@ test('a cursor keeps the newest state and ever older ones, and every damaged byt
   const bytes = encodeCursor(prefix, cursor)
   expect(decodeCursor(prefix, bytes)).toEqual(cursor)
   expect(decodeCursor(listPrefix(encodeUtf8('others')), bytes)).toEqual([])
-  for (const [at, byte] of bytes.entries()) expect(decodeCursor(prefix, bytes.with(at, byte ^ 1))).toEqual([])
+  for (const [at, byte] of bytes.entries())
+    expect(decodeCursor(prefix, bytes.with(at, byte ^ 1))).toEqual([])
 })

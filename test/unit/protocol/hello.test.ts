@@ -2,10 +2,23 @@ import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Writer } from '../../../src/core/codec.ts'
 import type { PeerId, ReplicaId } from '../../../src/core/identifiers.ts'
-import { encodeMember, signMember, type MemberRecord } from '../../../src/core/members/member-record.ts'
-import { decodeHello, encodeHello, judgeHello, type ClusterConfiguration, type Greeting } from '../../../src/protocol/membership/hello.ts'
+import {
+  encodeMember,
+  signMember,
+  type MemberRecord
+} from '../../../src/core/members/member-record.ts'
+import {
+  decodeHello,
+  encodeHello,
+  judgeHello,
+  type ClusterConfiguration,
+  type Greeting
+} from '../../../src/protocol/membership/hello.ts'
 import { protocolVersions } from '../../../src/protocol/wire/versions.ts'
-import { simulatedSigner, simulatedVerifier } from '../../../src/simulation/cluster/simulated-identity.ts'
+import {
+  simulatedSigner,
+  simulatedVerifier
+} from '../../../src/simulation/cluster/simulated-identity.ts'
 import { sample } from '../../setup/sample.ts'
 
 const ada = 'ada' as PeerId
@@ -33,7 +46,10 @@ function greeting(peerId: PeerId, cluster?: string): Greeting {
   return { member: member(peerId, cluster), timeMs: 7 }
 }
 
-/** The refusal message when `ada`, configured with `own`, receives `hello` from `ben`. Empty if `ben` is admitted. */
+/**
+ * The refusal message when `ada`, configured with `own`, receives `hello` from `ben`. Empty if
+ * `ben` is admitted.
+ */
 function refusal(own: ClusterConfiguration, hello: Uint8Array, from: PeerId = ben): string {
   const judged = judgeHello(own, from, () => hello, simulatedVerifier)
   return 'refusal' in judged ? `${judged.refusal.code} ${judged.refusal.message}` : ''
@@ -49,7 +65,11 @@ describe('a hello', () => {
     ['the name', { ...shop, cluster: 'store' }, ['"shop"', '"store"']],
     ['the number of partitions', { ...shop, partitions: 256 }, ['1024', '256']],
     ['the number of replicas', { ...shop, replicas: 5 }, ['3', '5']],
-    ['everything', { cluster: 'store', partitions: 64, replicas: 2 }, ['"shop"', '"store"', '1024', '64', '3', '2']]
+    [
+      'everything',
+      { cluster: 'store', partitions: 64, replicas: 2 },
+      ['"shop"', '"store"', '1024', '64', '3', '2']
+    ]
   ])('that differs in %s is refused with both values', (_what, other, values) => {
     const message = refusal(shop, encodeHello(other, greeting(ben, other.cluster)))
     expect(message).toMatch(/^ERR_CLUSTER_CONFIG_MISMATCH/)
@@ -76,11 +96,15 @@ describe('a hello', () => {
   })
 
   test('with a member record that its peer did not sign is refused', () => {
-    expect(refusal(shop, encodeHello(shop, { member: { ...member(ben), weight: 64 }, timeMs: 1 }))).toMatch(/^ERR_MEMBER_RECORD_INVALID/)
+    expect(
+      refusal(shop, encodeHello(shop, { member: { ...member(ben), weight: 64 }, timeMs: 1 }))
+    ).toMatch(/^ERR_MEMBER_RECORD_INVALID/)
   })
 
   test('with a member record signed for another cluster is refused', () => {
-    expect(refusal(shop, encodeHello(shop, greeting(ben, 'store')))).toMatch(/^ERR_MEMBER_RECORD_INVALID/)
+    expect(refusal(shop, encodeHello(shop, greeting(ben, 'store')))).toMatch(
+      /^ERR_MEMBER_RECORD_INVALID/
+    )
   })
 
   test('without a member record is refused', () => {
@@ -91,7 +115,8 @@ describe('a hello', () => {
 
   test('that was cut, altered or made up is refused with a typed error', () => {
     const hello = encodeHello(shop, greeting(ben))
-    for (let length = 0; length < hello.length; length++) expect(refusal(shop, hello.subarray(0, length))).toMatch(/^ERR_/)
+    for (let length = 0; length < hello.length; length++)
+      expect(refusal(shop, hello.subarray(0, length))).toMatch(/^ERR_/)
     fc.assert(
       fc.property(fc.nat({ max: hello.length - 1 }), fc.nat({ max: 7 }), (index, bit) => {
         const altered = hello.slice()

@@ -1,6 +1,7 @@
 /**
- * A {@link KeyIndex} on a disk that the test steps by hand. Writes become durable in order or fail, and are answered later. A scan reads in
- * one step and is answered in another. The peer can crash between any two steps.
+ * A {@link KeyIndex} on a disk that the test steps by hand. Writes become durable in order or fail,
+ * and are answered later. A scan reads in one step and is answered in another. The peer can crash
+ * between any two steps.
  */
 import { toMapKey } from '../../../src/core/bytes.ts'
 import { emptyContext } from '../../../src/core/versions/causal-context.ts'
@@ -13,7 +14,12 @@ import type { BatchOperation, Effect, ScannedRow } from '../../../src/protocol/m
 import { Io } from '../../../src/protocol/machine/io.ts'
 import { spawn } from '../../../src/protocol/machine/task.ts'
 import { KeyIndex, type IndexChange } from '../../../src/protocol/partition/key-index.ts'
-import { partitionOfSumKey, sumOfRow, summedKey, type StoredSums } from '../../../src/protocol/partition/partition-sums.ts'
+import {
+  partitionOfSumKey,
+  sumOfRow,
+  summedKey,
+  type StoredSums
+} from '../../../src/protocol/partition/partition-sums.ts'
 import { prefixes, type LocalRow } from '../../../src/protocol/machine/storage-layout.ts'
 
 interface PendingWrite {
@@ -144,7 +150,10 @@ export class IndexHarness {
     if (this.index.sums.isAtRest(partition)) this.index.trie.release(partition)
   }
 
-  /** Crashes the peer and restarts it from disk. The first `kept` of the writes in flight are durable. */
+  /**
+   * Crashes the peer and restarts it from disk. The first `kept` of the writes in flight are
+   * durable.
+   */
   restart(kept: number): void {
     for (let write = 0; write < Math.min(kept, this.#writes.length); write++) this.reachDisk(true)
     this.#writes = []
@@ -190,7 +199,11 @@ export class IndexHarness {
   }
 
   stored(): StoredSums {
-    return { isComplete: this.disk.has(toMapKey(summedKey)), rows: this.#rowsOf(prefixes.sum), damaged: [] }
+    return {
+      isComplete: this.disk.has(toMapKey(summedKey)),
+      rows: this.#rowsOf(prefixes.sum),
+      damaged: []
+    }
   }
 
   /** A trie made of the index rows on disk. */
@@ -207,11 +220,15 @@ export class IndexHarness {
     if (!isComplete) return []
     const bits = truth.partitionBits
     const said = new Map(rows.map(({ key, value }) => [partitionOfSumKey(key), sumOfRow(value)]))
-    return Array.from({ length: this.partitions }, (_, partition) => partition).filter(partition => {
-      if (!said.has(partition)) return truth.sum(bits, partition).count > 0
-      const sum = said.get(partition)
-      return sum !== undefined && JSON.stringify(sum) !== JSON.stringify(wordsOf(truth, partition))
-    })
+    return Array.from({ length: this.partitions }, (_, partition) => partition).filter(
+      partition => {
+        if (!said.has(partition)) return truth.sum(bits, partition).count > 0
+        const sum = said.get(partition)
+        return (
+          sum !== undefined && JSON.stringify(sum) !== JSON.stringify(wordsOf(truth, partition))
+        )
+      }
+    )
   }
 
   #finishWrites(): void {
@@ -236,10 +253,18 @@ export class IndexHarness {
       .map(([, row]) => row)
   }
 
-  #page({ prefix, after, before, limit }: Extract<Effect, { kind: 'scan' }>): readonly ScannedRow[] {
+  #page({
+    prefix,
+    after,
+    before,
+    limit
+  }: Extract<Effect, { kind: 'scan' }>): readonly ScannedRow[] {
     const from = after === undefined ? '' : toMapKey(after)
     return this.#rowsOf(prefix)
-      .filter(({ key }) => toMapKey(key) > from && (before === undefined || toMapKey(key) < toMapKey(before)))
+      .filter(
+        ({ key }) =>
+          toMapKey(key) > from && (before === undefined || toMapKey(key) < toMapKey(before))
+      )
       .slice(0, limit)
   }
 
@@ -248,7 +273,8 @@ export class IndexHarness {
     step()
     for (const effect of effects) {
       if (effect.kind === 'scan') this.#scans.push({ effect, rows: undefined })
-      else if (effect.kind === 'report' && effect.event.type === 'counted') this.counted.push(effect.event.name)
+      else if (effect.kind === 'report' && effect.event.type === 'counted')
+        this.counted.push(effect.event.name)
       else if (effect.kind === 'write') this.#own(effect)
     }
   }

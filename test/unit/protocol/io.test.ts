@@ -8,7 +8,9 @@ function wakeAt(io: Io, ms: number): void {
 }
 
 test('two runs of a peer share no message id', () => {
-  const ids = [0, 1, 2, 0xffff_ffff].map(run => new Io(run)).flatMap(io => Array.from({ length: 1000 }, () => io.nextId()))
+  const ids = [0, 1, 2, 0xffff_ffff]
+    .map(run => new Io(run))
+    .flatMap(io => Array.from({ length: 1000 }, () => io.nextId()))
   expect(new Set(ids).size).toBe(4000)
   expect(ids.every(id => Number.isSafeInteger(id) && id > 0)).toBe(true)
 })
@@ -84,25 +86,29 @@ describe('a task', () => {
 
   test('gets a permit behind 10,000 stopped ones without overflowing the stack', () => {
     const [io, semaphore, ended] = [new Io(0), new Semaphore(1), [] as string[]]
-    for (let number = 0; number < 10_000; number++) spawn(semaphore.run(io.sleep(1)), undefined, () => io.now.ms > 0)
+    for (let number = 0; number < 10_000; number++)
+      spawn(semaphore.run(io.sleep(1)), undefined, () => io.now.ms > 0)
     spawn(semaphore.run(io.sleep(1)), () => ended.push('last'))
     for (const ms of [1, 2]) wakeAt(io, ms)
     expect(ended).toEqual(['last'])
   })
 
-  test.each(['holds', 'waits for'])('that is stopped while it %s a permit does nothing more, and passes the permit on', state => {
-    const [io, semaphore, ended] = [new Io(0), new Semaphore(1), [] as number[]]
-    const stopped = new Set<number>()
-    for (const number of [0, 1, 2])
-      spawn(
-        semaphore.run(io.sleep(1)),
-        () => ended.push(number),
-        () => stopped.has(number)
-      )
-    stopped.add(state === 'holds' ? 0 : 1)
-    wakeAt(io, 1)
-    expect(ended).not.toContain(2)
-    for (const ms of [2, 3]) wakeAt(io, ms)
-    expect(ended).toEqual([state === 'holds' ? 1 : 0, 2])
-  })
+  test.each(['holds', 'waits for'])(
+    'that is stopped while it %s a permit does nothing more, and passes the permit on',
+    state => {
+      const [io, semaphore, ended] = [new Io(0), new Semaphore(1), [] as number[]]
+      const stopped = new Set<number>()
+      for (const number of [0, 1, 2])
+        spawn(
+          semaphore.run(io.sleep(1)),
+          () => ended.push(number),
+          () => stopped.has(number)
+        )
+      stopped.add(state === 'holds' ? 0 : 1)
+      wakeAt(io, 1)
+      expect(ended).not.toContain(2)
+      for (const ms of [2, 3]) wakeAt(io, ms)
+      expect(ended).toEqual([state === 'holds' ? 1 : 0, 2])
+    }
+  )
 })

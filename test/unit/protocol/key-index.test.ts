@@ -37,7 +37,9 @@ function contents(harness: IndexHarness): { readonly mine: unknown; readonly the
 const io = new Io(0)
 
 function unknownOf({ trie }: KeyIndex): readonly number[] {
-  return Array.from({ length: partitions }, (_, partition) => partition).filter(partition => !trie.isKnown(partition))
+  return Array.from({ length: partitions }, (_, partition) => partition).filter(
+    partition => !trie.isKnown(partition)
+  )
 }
 
 type Act = (harness: IndexHarness) => void
@@ -55,11 +57,17 @@ function oneOf<Value>(
 
 const chance = fc.nat({ max: 9 })
 const act: fc.Arbitrary<Act> = fc.oneof(
-  oneOf(12, fc.tuple(fc.constantFrom(...keys.slice(0, 6)), fc.nat({ max: 3 })), (harness, [of, version]) => harness.write(of, version)),
+  oneOf(
+    12,
+    fc.tuple(fc.constantFrom(...keys.slice(0, 6)), fc.nat({ max: 3 })),
+    (harness, [of, version]) => harness.write(of, version)
+  ),
   oneOf(10, chance, (harness, drawn) => harness.reachDisk(drawn > 0)),
   oneOf(10, fc.constant(0), harness => harness.answerWrite()),
   oneOf(8, chance, (harness, number) => harness.readScan(number)),
-  oneOf(8, fc.tuple(chance, chance), (harness, [number, drawn]) => harness.answerScan(number, drawn > 0)),
+  oneOf(8, fc.tuple(chance, chance), (harness, [number, drawn]) =>
+    harness.answerScan(number, drawn > 0)
+  ),
   oneOf(5, fc.constantFrom(1, 100, 300, 1000, 6000), (harness, ms) => harness.advance(ms)),
   oneOf(5, fc.nat({ max: few - 1 }), (harness, partition) => harness.load(partition)),
   oneOf(5, fc.nat({ max: few - 1 }), (harness, partition) => harness.release(partition)),
@@ -89,15 +97,22 @@ describe('the index', () => {
     fc.assert(anyHistory, { numRuns: sample(500) })
   })
 
-  test('stays correct when a sum was saved twice, and a write began between the two answers', long, () => {
-    fc.assert(anyHistory, { numRuns: 500, seed: 782_932_816 })
-  })
+  test(
+    'stays correct when a sum was saved twice, and a write began between the two answers',
+    long,
+    () => {
+      fc.assert(anyHistory, { numRuns: 500, seed: 782_932_816 })
+    }
+  )
 
   test('adds a mark to the first write of a partition, nothing to those that follow, and its sum once it is quiet', () => {
     const harness = new IndexHarness(partitions)
     harness.settle()
     const change = harness.index.change(key, undefined, rowOf(1))
-    expect(change.operations.map(({ key: [kind] }) => kind)).toEqual([prefixes.index[0], prefixes.sum[0]])
+    expect(change.operations.map(({ key: [kind] }) => kind)).toEqual([
+      prefixes.index[0],
+      prefixes.sum[0]
+    ])
     change.settle(true)
     const second = harness.index.change(key, rowOf(1), rowOf(2))
     expect(second.operations.map(({ key: [kind] }) => kind)).toEqual([prefixes.index[0]])
@@ -190,7 +205,11 @@ describe('the index', () => {
     for (const each of keys) harness.write(each, 1)
     harness.stopAndStart()
     const { rows } = harness.stored()
-    const damaged = new KeyIndex(io, partitions, { isComplete: true, rows: rows.slice(1), damaged: [rows[0]?.key ?? key] })
+    const damaged = new KeyIndex(io, partitions, {
+      isComplete: true,
+      rows: rows.slice(1),
+      damaged: [rows[0]?.key ?? key]
+    })
     expect(unknownOf(damaged)).toHaveLength(1)
     harness.downgrade()
     expect(harness.index.isComplete).toBe(false)
@@ -232,7 +251,19 @@ describe('what is kept in memory', () => {
     const perPartition = Math.ceil((3 * trieEntriesMax) / partitions)
     for (let partition = 0; partition < partitions; partition++) {
       for (let entry = 0; entry < perPartition; entry++)
-        index.trie.set(Uint8Array.of(partition << 5, entry >> 16, entry >> 8, entry, entry * 7, entry >> 3, 1, 2), hash)
+        index.trie.set(
+          Uint8Array.of(
+            partition << 5,
+            entry >> 16,
+            entry >> 8,
+            entry,
+            entry * 7,
+            entry >> 3,
+            1,
+            2
+          ),
+          hash
+        )
     }
     return index
   }
@@ -258,12 +289,15 @@ describe('what is kept in memory', () => {
 
   test('has room for a bounded number of entries that comparisons look at, and always for one partition', () => {
     const index = new KeyIndex(io, partitions, { ...nothingStored, isComplete: true })
-    for (let partition = 0; partition < 4; partition++) index.trie.know(partition, { high: 1, low: 1, count: triePinnedEntriesMax * 0.6 })
+    for (let partition = 0; partition < 4; partition++)
+      index.trie.know(partition, { high: 1, low: 1, count: triePinnedEntriesMax * 0.6 })
     /** Which of the partitions are read from storage. */
     const asked = (...wanted: readonly number[]): readonly number[] => {
       const effects = io.begin({ ms: 0, wallMs: 0 })
       spawn(index.withEntries(wanted, () => undefined))
-      return effects.flatMap(effect => (effect.kind === 'scan' ? [(effect.after?.[1] ?? 0) >> 5] : []))
+      return effects.flatMap(effect =>
+        effect.kind === 'scan' ? [(effect.after?.[1] ?? 0) >> 5] : []
+      )
     }
     expect(asked(0, 1)).toEqual([0])
     expect(asked(2)).toEqual([])

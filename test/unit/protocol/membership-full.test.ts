@@ -1,27 +1,57 @@
-/** Membership at its bound: a full view takes no newcomer, and no peer fails or is penalized because of one. */
+/**
+ * Membership at its bound: a full view takes no newcomer, and no peer fails or is penalized because
+ * of one.
+ */
 import { describe, expect, test } from 'vitest'
 import type { ReplicaId } from '../../../src/core/identifiers.ts'
 import { goneMembersMax, membersMax } from '../../../src/core/limits.ts'
-import { encodeMember, signMember, type MemberRecord } from '../../../src/core/members/member-record.ts'
+import {
+  encodeMember,
+  signMember,
+  type MemberRecord
+} from '../../../src/core/members/member-record.ts'
 import { viewOf, type MembershipView } from '../../../src/core/members/membership-view.ts'
 import { prng } from '../../../src/core/prng.ts'
 import { Io } from '../../../src/protocol/machine/io.ts'
 import { Membership } from '../../../src/protocol/membership/membership.ts'
 import { memberKey } from '../../../src/protocol/machine/storage-layout.ts'
-import { peerName, simulatedSigner, simulatedVerifier } from '../../../src/simulation/cluster/simulated-identity.ts'
+import {
+  peerName,
+  simulatedSigner,
+  simulatedVerifier
+} from '../../../src/simulation/cluster/simulated-identity.ts'
 import { loneParts, now } from '../../setup/peer-of.ts'
 
 const io = new Io(1)
-const own = { incarnation: 1, status: 'up', weight: 1, durable: true, zone: undefined, replica: 'a'.repeat(16) as ReplicaId } as const
+const own = {
+  incarnation: 1,
+  status: 'up',
+  weight: 1,
+  durable: true,
+  zone: undefined,
+  replica: 'a'.repeat(16) as ReplicaId
+} as const
 const recordOf = (index: number, sequence = 0): MemberRecord => {
   const signer = simulatedSigner(peerName(index))
-  return signMember({ ...own, sequence, peerId: signer.peerId, addresses: [], ending: 0 }, 'full', signer)
+  return signMember(
+    { ...own, sequence, peerId: signer.peerId, addresses: [], ending: 0 },
+    'full',
+    signer
+  )
 }
 
 /** Members that left in index order, each with a self-signed record. */
 const leftOf = (index: number): MemberRecord => {
   const signer = simulatedSigner(peerName(index))
-  const said = { ...own, sequence: 5, status: 'left', durable: false, peerId: signer.peerId, addresses: [], ending: index } as const
+  const said = {
+    ...own,
+    sequence: 5,
+    status: 'left',
+    durable: false,
+    peerId: signer.peerId,
+    addresses: [],
+    ending: index
+  } as const
   return signMember(said, 'full', signer)
 }
 
@@ -39,7 +69,10 @@ function membershipOf(view: MembershipView): Membership {
 }
 
 describe('a view at its limit of departed members', () => {
-  const view = viewOf([recordOf(0), ...Array.from({ length: goneMembersMax }, (_, index) => leftOf(index + 1))])
+  const view = viewOf([
+    recordOf(0),
+    ...Array.from({ length: goneMembersMax }, (_, index) => leftOf(index + 1))
+  ])
   const stranger = peerName(goneMembersMax + 2)
 
   test('deletes the oldest from disk too, in the batch that stores the next', () => {
@@ -90,7 +123,10 @@ describe('a full view', () => {
     const effects = io.begin(now)
     member.connected(newcomer.peerId, newcomer)
     expect(member.view.get(newcomer.peerId)).toBeUndefined()
-    expect(effects).toContainEqual({ kind: 'report', event: { type: 'counted', name: 'refused.ERR_MEMBERS_FULL' } })
+    expect(effects).toContainEqual({
+      kind: 'report',
+      event: { type: 'counted', name: 'refused.ERR_MEMBERS_FULL' }
+    })
   })
 
   test('keeps the other records in a message that includes a newcomer', () => {

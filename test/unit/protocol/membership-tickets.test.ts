@@ -1,14 +1,25 @@
-/** In a cluster with a secret, a member record without a valid ticket is ignored, no matter which peer forwards it. */
+/**
+ * In a cluster with a secret, a member record without a valid ticket is ignored, no matter which
+ * peer forwards it.
+ */
 import { describe, expect, test } from 'vitest'
 import type { ReplicaId } from '../../../src/core/identifiers.ts'
 import { gossipPerSecondMax } from '../../../src/core/limits.ts'
-import { encodeMember, signMember, type MemberRecord } from '../../../src/core/members/member-record.ts'
+import {
+  encodeMember,
+  signMember,
+  type MemberRecord
+} from '../../../src/core/members/member-record.ts'
 import { emptyView } from '../../../src/core/members/membership-view.ts'
 import { issueTicket } from '../../../src/core/members/ticket.ts'
 import { prng } from '../../../src/core/prng.ts'
 import { Io } from '../../../src/protocol/machine/io.ts'
 import { Membership } from '../../../src/protocol/membership/membership.ts'
-import { peerName, simulatedSigner, simulatedVerifier } from '../../../src/simulation/cluster/simulated-identity.ts'
+import {
+  peerName,
+  simulatedSigner,
+  simulatedVerifier
+} from '../../../src/simulation/cluster/simulated-identity.ts'
 import { loneParts, now } from '../../setup/peer-of.ts'
 
 const io = new Io(1)
@@ -26,8 +37,12 @@ const own = {
 
 function recordOf(index: number, issuer: typeof clusterKey | undefined): MemberRecord {
   const signer = simulatedSigner(peerName(index))
-  const ticket = issuer === undefined ? {} : { ticket: issueTicket('shop', signer.peerId, [issuer]) }
-  return signMember({ ...own, peerId: signer.peerId, addresses: [], ending: 0 }, 'shop', { ...signer, ...ticket })
+  const ticket =
+    issuer === undefined ? {} : { ticket: issueTicket('shop', signer.peerId, [issuer]) }
+  return signMember({ ...own, peerId: signer.peerId, addresses: [], ending: 0 }, 'shop', {
+    ...signer,
+    ...ticket
+  })
 }
 
 function membership(): Membership {
@@ -49,7 +64,8 @@ const invented = [recordOf(2, undefined), recordOf(3, otherKey)]
 describe('a member record without a ticket of the cluster', () => {
   test('in gossip is not stored, forwarded or blamed on the sender', () => {
     const member = membership()
-    for (const record of invented) expect(member.gossip(peerName(1), encodeMember(record))).toBe('ignore')
+    for (const record of invented)
+      expect(member.gossip(peerName(1), encodeMember(record))).toBe('ignore')
     expect(member.gossip(peerName(1), encodeMember(invited))).toBe('accept')
     expect(member.view.all().map(({ peerId }) => peerId)).toEqual([invited.peerId])
   })
@@ -57,10 +73,16 @@ describe('a member record without a ticket of the cluster', () => {
   test('is skipped among the records that a member sends, and the others are accepted', () => {
     const member = membership()
     const effects = io.begin(now)
-    member.receive(invited.peerId, { type: 'view-records', records: [...invented, invited], wanted: [] })
+    member.receive(invited.peerId, {
+      type: 'view-records',
+      records: [...invented, invited],
+      wanted: []
+    })
     io.wake()
     expect(member.view.all().map(({ peerId }) => peerId)).toEqual([invited.peerId])
-    expect(effects.filter(effect => effect.kind === 'report' && effect.event.type === 'counted')).toHaveLength(invented.length)
+    expect(
+      effects.filter(effect => effect.kind === 'report' && effect.event.type === 'counted')
+    ).toHaveLength(invented.length)
   })
 })
 
@@ -72,7 +94,9 @@ test.each([
   ({ record, verdict, members }) => {
     const [member, bytes] = [membership(), encodeMember(record)]
     const verdicts = Array.from({ length: 10_000 }, () => member.gossip(peerName(1), bytes))
-    expect(verdicts.filter(each => each !== 'ignore')).toEqual(Array<string>(gossipPerSecondMax).fill(verdict))
+    expect(verdicts.filter(each => each !== 'ignore')).toEqual(
+      Array<string>(gossipPerSecondMax).fill(verdict)
+    )
     expect(member.view.all()).toHaveLength(members)
     io.begin({ ...now, ms: now.ms + 1000 })
     expect(member.gossip(peerName(1), encodeMember(recordOf(4, clusterKey)))).toBe('accept')

@@ -1,4 +1,7 @@
-/** The codec reads back what it wrote, agrees with an independent implementation, and answers anything else with a typed error. */
+/**
+ * The codec reads back what it wrote, agrees with an independent implementation, and answers
+ * anything else with a typed error.
+ */
 import { readFileSync } from 'node:fs'
 import * as fc from 'fast-check'
 import protobuf from 'protobufjs'
@@ -16,7 +19,10 @@ const described = protobuf
   .root.lookupType('dynamesh.v1.Message')
 const types = Object.keys(messagesByType) as Message['type'][]
 
-/** The code of the error that reading throws; `undefined` when it reads. Anything but a typed error fails. */
+/**
+ * The code of the error that reading throws; `undefined` when it reads. Anything but a typed error
+ * fails.
+ */
 function codeOf(bytes: Uint8Array): string | undefined {
   try {
     readMessage(bytes)
@@ -50,7 +56,9 @@ describe.each(types)('%s', type => {
     fc.assert(
       fc.property(messages, message => {
         const bytes = bytesOf(message)
-        expect(new Uint8Array(described.encode(described.decode(bytes)).finish())).toEqual(new Uint8Array(bytes))
+        expect(new Uint8Array(described.encode(described.decode(bytes)).finish())).toEqual(
+          new Uint8Array(bytes)
+        )
       }),
       { numRuns: sample(100) }
     )
@@ -60,7 +68,11 @@ describe.each(types)('%s', type => {
     const isRefused = fc.property(messages, message => {
       const bytes = bytesOf(message)
       const lengths = [...bytes.keys()]
-      expect(lengths.filter(length => codeOf(bytes.subarray(0, length))?.startsWith('ERR_WIRE_') !== true)).toEqual([])
+      expect(
+        lengths.filter(
+          length => codeOf(bytes.subarray(0, length))?.startsWith('ERR_WIRE_') !== true
+        )
+      ).toEqual([])
     })
     await withoutStacks(() => fc.assert(isRefused, { numRuns: 20 }))
   })
@@ -80,7 +92,9 @@ describe.each(types)('%s', type => {
   test('followed by anything is refused', () => {
     fc.assert(
       fc.property(messages, fc.uint8Array({ minLength: 1, maxLength: 5 }), (message, trailing) => {
-        expect(codeOf(Uint8Array.of(...bytesOf(message), ...trailing))).toBe('ERR_WIRE_TRAILING_BYTES')
+        expect(codeOf(Uint8Array.of(...bytesOf(message), ...trailing))).toBe(
+          'ERR_WIRE_TRAILING_BYTES'
+        )
       }),
       { numRuns: 50 }
     )
@@ -110,7 +124,9 @@ function parts(bytes: Uint8Array): { readonly number: number; readonly body: Uin
 
 test('a field is left out for a peer whose wire version is older than the field', () => {
   const codec = codecOf('a sample', { old: uint(1), added: { ...uint(2), since: 2 } })
-  const bodyIn = (version: number): readonly number[] => [...parts(wrapped(1, out => codec.write(out, { old: 7, added: 9 }, version))).body]
+  const bodyIn = (version: number): readonly number[] => [
+    ...parts(wrapped(1, out => codec.write(out, { old: 7, added: 9 }, version))).body
+  ]
   expect([bodyIn(1), bodyIn(2)]).toEqual([
     [8, 7],
     [8, 7, 16, 9]
@@ -121,7 +137,8 @@ describe('random bytes', () => {
   test('are typed errors, or a message in canonical form', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), bytes => {
-        if (codeOf(bytes) === undefined) expect(bytesOf(readMessage(bytes))).toEqual(new Uint8Array(bytes))
+        if (codeOf(bytes) === undefined)
+          expect(bytesOf(readMessage(bytes))).toEqual(new Uint8Array(bytes))
       }),
       { numRuns: sample(3000) }
     )
@@ -129,11 +146,19 @@ describe('random bytes', () => {
 
   test('that replace part of a message also give a typed error or a canonical message', () => {
     fc.assert(
-      fc.property(anyMessage, fc.nat(), fc.uint8Array({ minLength: 1, maxLength: 10 }), (message, position, noise) => {
-        const bytes = bytesOf(message)
-        bytes.set(noise.subarray(0, bytes.length), Math.min(position % bytes.length, Math.max(bytes.length - noise.length, 0)))
-        if (codeOf(bytes) === undefined) expect(bytesOf(readMessage(bytes))).toEqual(bytes)
-      }),
+      fc.property(
+        anyMessage,
+        fc.nat(),
+        fc.uint8Array({ minLength: 1, maxLength: 10 }),
+        (message, position, noise) => {
+          const bytes = bytesOf(message)
+          bytes.set(
+            noise.subarray(0, bytes.length),
+            Math.min(position % bytes.length, Math.max(bytes.length - noise.length, 0))
+          )
+          if (codeOf(bytes) === undefined) expect(bytesOf(readMessage(bytes))).toEqual(bytes)
+        }
+      ),
       { numRuns: sample(3000) }
     )
   })
@@ -179,13 +204,22 @@ describe('bad input from the wire', () => {
     ['a status that does not exist', wrapped(4, out => [out.uint(1, 1), out.uint(2, 9)])],
     [
       'a negative status',
-      wrapped(4, out => [out.uint(1, 1), out.raw(Uint8Array.of(0x10, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01))])
+      wrapped(4, out => [
+        out.uint(1, 1),
+        out.raw(Uint8Array.of(0x10, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01))
+      ])
     ],
     ['text that is not UTF-8', wrapped(14, out => out.bytes(1, Uint8Array.of(0xc3, 0x28)))],
-    ['text with a lone surrogate', wrapped(14, out => out.bytes(1, Uint8Array.of(0xed, 0xa0, 0x80)))],
+    [
+      'text with a lone surrogate',
+      wrapped(14, out => out.bytes(1, Uint8Array.of(0xed, 0xa0, 0x80)))
+    ],
     ['an identifier of the wrong length', wrapped(12, out => out.bytes(1, new Uint8Array(7)))],
     ['an empty key', wrapped(5, out => [out.uint(1, 1), out.bytes(2, new Uint8Array(0), true)])],
-    ['a key of 1,025 bytes', wrapped(5, out => [out.uint(1, 1), out.bytes(2, new Uint8Array(1025))])],
+    [
+      'a key of 1,025 bytes',
+      wrapped(5, out => [out.uint(1, 1), out.bytes(2, new Uint8Array(1025))])
+    ],
     ['a default value written out', wrapped(10, out => out.raw(Uint8Array.of(0x08, 0x00)))],
     ['fields out of order', wrapped(5, out => [out.bytes(2, Uint8Array.of(1)), out.uint(1, 1)])],
     ['a field twice', wrapped(10, out => [out.uint(1, 1), out.uint(1, 2)])],
@@ -198,7 +232,11 @@ describe('bad input from the wire', () => {
     const key = encodeUtf8('__proto__')
     expect(readMessage(bytesOf(fetchOf(1, key)))).toEqual(fetchOf(1, key))
     const peers = wrapped(20, out => [out.string(2, '__proto__'), out.string(2, 'constructor')])
-    expect(readMessage(peers)).toEqual({ type: 'view-records', records: [], wanted: ['__proto__', 'constructor'] })
+    expect(readMessage(peers)).toEqual({
+      type: 'view-records',
+      records: [],
+      wanted: ['__proto__', 'constructor']
+    })
     expect(Object.getPrototypeOf({})).toBe(Object.prototype)
     expect(Object.keys(Object.prototype)).toEqual([])
   })

@@ -13,7 +13,12 @@ describe('the handoff counters', () => {
     tally.moved('take', 1, 100)
     tally.finished('take', 1)
     tally.ringChanged()
-    expect(tally.progress.take).toEqual({ partitions: 1, partitionsDone: 1, bytes: 100, bytesDone: 100 })
+    expect(tally.progress.take).toEqual({
+      partitions: 1,
+      partitionsDone: 1,
+      bytes: 100,
+      bytesDone: 100
+    })
   })
 
   test('reset in both directions: copies received during a join are not counted during the leave', () => {
@@ -25,7 +30,12 @@ describe('the handoff counters', () => {
     tally.ringChanged()
     tally.planned('give', 2, 8, other)
     expect(tally.progress.take.partitions).toBe(0)
-    expect(tally.progress.give).toEqual({ partitions: 1, partitionsDone: 0, bytes: 0, bytesDone: 0 })
+    expect(tally.progress.give).toEqual({
+      partitions: 1,
+      partitionsDone: 0,
+      bytes: 0,
+      bytesDone: 0
+    })
   })
 
   test('keep counting if one direction is unfinished when the ring changes again', () => {

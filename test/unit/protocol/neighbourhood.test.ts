@@ -1,7 +1,11 @@
 import { describe, expect, test } from 'vitest'
 import type { PeerId, ReplicaId } from '../../../src/core/identifiers.ts'
 import type { MemberRecord } from '../../../src/core/members/member-record.ts'
-import { emptyView, mergeMember, type MembershipView } from '../../../src/core/members/membership-view.ts'
+import {
+  emptyView,
+  mergeMember,
+  type MembershipView
+} from '../../../src/core/members/membership-view.ts'
 import { Neighbourhood } from '../../../src/protocol/membership/neighbourhood.ts'
 import { neighboursOf } from '../../../src/protocol/membership/wanted-peers.ts'
 import { ringMembers } from '../../../src/core/members/membership-view.ts'
@@ -14,7 +18,15 @@ const self = name(0)
 const { io, detector } = peerOf(self, [self], configuration)
 
 function record(peerId: PeerId, sequence = 1): MemberRecord {
-  const said = { incarnation: 1, status: 'up', weight: 1, durable: true, zone: undefined, addresses: [], ending: 0 } as const
+  const said = {
+    incarnation: 1,
+    status: 'up',
+    weight: 1,
+    durable: true,
+    zone: undefined,
+    addresses: [],
+    ending: 0
+  } as const
   return {
     ...said,
     peerId,
@@ -27,21 +39,34 @@ function record(peerId: PeerId, sequence = 1): MemberRecord {
 }
 
 function viewOf(count: number): MembershipView {
-  return Array.from({ length: count }, (_, index) => record(name(index))).reduce((view, each) => mergeMember(view, each).view, emptyView)
+  return Array.from({ length: count }, (_, index) => record(name(index))).reduce(
+    (view, each) => mergeMember(view, each).view,
+    emptyView
+  )
 }
 
 function neighbourhood(view: MembershipView, neighboursMax: number): Neighbourhood {
-  return new Neighbourhood({ io, detector }, { signer: { peerId: self }, configuration, view, neighboursMax })
+  return new Neighbourhood(
+    { io, detector },
+    { signer: { peerId: self }, configuration, view, neighboursMax }
+  )
 }
 
 /** The neighbours of each member of the view. */
-function allNeighbours(view: MembershipView, most: number): ReadonlyMap<PeerId, ReadonlySet<PeerId>> {
+function allNeighbours(
+  view: MembershipView,
+  most: number
+): ReadonlyMap<PeerId, ReadonlySet<PeerId>> {
   const ring = createRing(ringMembers(view), configuration)
   return new Map(view.present.map(peer => [peer, neighboursOf(view, ring, peer, most)]))
 }
 
 /** The peers that are wanted after the record of `peer` changed. */
-function wantedAfter(news: Neighbourhood, view: MembershipView, peer: PeerId): readonly PeerId[] | undefined {
+function wantedAfter(
+  news: Neighbourhood,
+  view: MembershipView,
+  peer: PeerId
+): readonly PeerId[] | undefined {
   const effects = io.begin(now)
   news.update(mergeMember(view, record(peer, 2)).view, [peer])
   const want = effects.find(effect => effect.kind === 'want')
@@ -57,12 +82,17 @@ describe('the neighbours of a peer', () => {
   })
 
   test('include two edge peers as relays for a tab that owns nothing', () => {
-    const tabs = Array.from({ length: 100 }, (_, index) => ({ ...record(name(index + 2)), durable: false, weight: 0 }))
+    const tabs = Array.from({ length: 100 }, (_, index) => ({
+      ...record(name(index + 2)),
+      durable: false,
+      weight: 0
+    }))
     const all = allNeighbours(
       tabs.reduce((view, tab) => mergeMember(view, tab).view, viewOf(2)),
       8
     )
-    for (const { peerId } of tabs) expect([...(all.get(peerId) ?? [])]).toEqual(expect.arrayContaining([name(0), name(1)]))
+    for (const { peerId } of tabs)
+      expect([...(all.get(peerId) ?? [])]).toEqual(expect.arrayContaining([name(0), name(1)]))
   })
 
   test('are bounded where members are many; the others are distant', () => {
@@ -102,9 +132,11 @@ describe('the neighbours of a peer', () => {
 
   test('mostly stay the same when a member joins', () => {
     const [before, after] = [allNeighbours(viewOf(200), 96), allNeighbours(viewOf(201), 96)]
-    const made = [...before].map(([peer, others]) => [...(after.get(peer) ?? [])].filter(other => !others.has(other)).length)
-    // New links: the newcomer's own, those of peers whose partitions it takes, and a few more. Choosing neighbours at fixed distances in
-    // the list made four times as many.
+    const made = [...before].map(
+      ([peer, others]) => [...(after.get(peer) ?? [])].filter(other => !others.has(other)).length
+    )
+    // New links: the newcomer's own, those of peers whose partitions it takes, and a few more.
+    // Choosing neighbours at fixed distances in the list made four times as many.
     expect(made.reduce((sum, count) => sum + count, 0)).toBeLessThan(100)
   })
 })

@@ -8,12 +8,29 @@ import { createRing, type Ring, type RingMember } from '../../../src/core/ring/r
 import { ownersInBoth, ringsOf } from '../../../src/protocol/membership/rings.ts'
 import { partitionsOf } from '../../setup/ring-fixtures.ts'
 
-const ringOf = (members: readonly RingMember[]): Ring => createRing(members, { cluster: 'rings', partitions: 64, replicas: 3 })
+const ringOf = (members: readonly RingMember[]): Ring =>
+  createRing(members, { cluster: 'rings', partitions: 64, replicas: 3 })
 
 function record(name: string, status: MemberStatus, sequence: number): MemberRecord {
   const peerId = name as PeerId
-  const said = { incarnation: 1, weight: 1, durable: true, zone: undefined, addresses: [], ending: 0, ticket: undefined } as const
-  return { ...said, peerId, status, sequence, issuer: peerId, replica: '00000000000000aa' as ReplicaId, signature: Uint8Array.of(1) }
+  const said = {
+    incarnation: 1,
+    weight: 1,
+    durable: true,
+    zone: undefined,
+    addresses: [],
+    ending: 0,
+    ticket: undefined
+  } as const
+  return {
+    ...said,
+    peerId,
+    status,
+    sequence,
+    issuer: peerId,
+    replica: '00000000000000aa' as ReplicaId,
+    signature: Uint8Array.of(1)
+  }
 }
 
 function view(statuses: Readonly<Record<string, MemberStatus>>, sequence = 1): MembershipView {
@@ -58,12 +75,16 @@ test('a ring is computed once for all views with its members, whatever else they
 
 test('the combined owners list those of the next ring first, then the outgoing owners', () => {
   const rings = ringsOf(view({ ...stable, eve: 'joining' }), ringOf)
-  const displaced = partitionsOf(rings.next).filter(partition => rings.next.isOwner('eve' as PeerId, partition))
+  const displaced = partitionsOf(rings.next).filter(partition =>
+    rings.next.isOwner('eve' as PeerId, partition)
+  )
   expect(displaced.length).toBeGreaterThan(10)
   for (const partition of displaced) {
     const owners = ownersInBoth(rings, partition)
     expect(owners.slice(0, 3)).toEqual(rings.next.owners(partition))
-    expect(owners.slice(3)).toEqual(rings.serving.owners(partition).filter(owner => !rings.next.isOwner(owner, partition)))
+    expect(owners.slice(3)).toEqual(
+      rings.serving.owners(partition).filter(owner => !rings.next.isOwner(owner, partition))
+    )
     expect(owners.length).toBeGreaterThan(3)
   }
 })

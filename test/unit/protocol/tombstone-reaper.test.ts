@@ -1,4 +1,7 @@
-/** Reaping at one owner: what it remembers of a tombstone that it dropped, and how it counts one without a time. */
+/**
+ * Reaping at one owner: what it remembers of a tombstone that it dropped, and how it counts one
+ * without a time.
+ */
 import { describe, expect, test } from 'vitest'
 import { equalBytes } from '../../../src/core/bytes.ts'
 import { encodeUtf8 } from '../../../src/core/codec.ts'
@@ -25,14 +28,19 @@ const [teller, self] = ring.owners(partitionOfKey(ring, key)) as [PeerId, PeerId
 const row = rowOf(1)
 
 /** An owner that reaps, its replica and what it remembers. */
-function owner(): Pick<RingPeer, 'io' | 'replica' | 'reaped'> & { readonly reaper: TombstoneReaper } {
+function owner(): Pick<RingPeer, 'io' | 'replica' | 'reaped'> & {
+  readonly reaper: TombstoneReaper
+} {
   const peer = peerOf(self, members, configuration)
   const { io, replica, reaped, time } = peer
   time.follow(2 * time.graceMs)
   return { reaper: new TombstoneReaper(peer), io, replica, reaped }
 }
 
-function effectOf<Kind extends Effect['kind']>(effects: readonly Effect[], kind: Kind): Extract<Effect, { kind: Kind }> {
+function effectOf<Kind extends Effect['kind']>(
+  effects: readonly Effect[],
+  kind: Kind
+): Extract<Effect, { kind: Kind }> {
   return effects.find(effect => effect.kind === kind) as Extract<Effect, { kind: Kind }>
 }
 
@@ -42,7 +50,9 @@ describe('an owner that has reaped a tombstone', () => {
     const told = (): Effect[] => {
       const effects = io.begin(now)
       const entries = [{ key, hash: recordHash(row.record) }]
-      spawn(reaper.answer(teller, { type: 'reap', id: 1, ring: ring.digest, entries, isOrder: true }))
+      spawn(
+        reaper.answer(teller, { type: 'reap', id: 1, ring: ring.digest, entries, isOrder: true })
+      )
       return effects
     }
 
@@ -50,7 +60,8 @@ describe('an owner that has reaped a tombstone', () => {
     effectOf(dropped, 'read').done([encodeRow(row)])
     // The grave is looked for and written. The write that drops the record stays under way.
     dropped.findLast(effect => effect.kind === 'read')?.done([undefined])
-    for (const effect of dropped.filter(({ kind }) => kind === 'write')) if (effect.kind === 'write') effect.done?.()
+    for (const effect of dropped.filter(({ kind }) => kind === 'write'))
+      if (effect.kind === 'write') effect.done?.()
     expect(reaped.holds(key, recordHash(row.record))).toBe(true)
 
     for (let other = 0; other < replicaWorkMax; other++) {
@@ -60,7 +71,9 @@ describe('an owner that has reaped a tombstone', () => {
     const again = told()
     effectOf(again, 'read').done([encodeRow(row)])
     expect(again).toContainEqual(
-      expect.objectContaining({ message: expect.objectContaining({ type: 'reaped', entries: [], isOrder: true }) })
+      expect.objectContaining({
+        message: expect.objectContaining({ type: 'reaped', entries: [], isOrder: true })
+      })
     )
     expect(reaped.holds(key, recordHash(row.record))).toBe(true)
   })
@@ -69,8 +82,14 @@ describe('an owner that has reaped a tombstone', () => {
 describe('a delete without a time', () => {
   const found = { key: tombstoneKey(0, key), value: encodeNumber(0) }
   const { siblings, context } = row.record
-  const deleted = { ...row, record: { context, siblings: siblings.map(sibling => ({ ...sibling, clusterMs: 0 })) } }
-  const written = { ...row, record: { context, siblings: siblings.map(sibling => ({ ...sibling, value: encodeUtf8('v') })) } }
+  const deleted = {
+    ...row,
+    record: { context, siblings: siblings.map(sibling => ({ ...sibling, clusterMs: 0 })) }
+  }
+  const written = {
+    ...row,
+    record: { context, siblings: siblings.map(sibling => ({ ...sibling, value: encodeUtf8('v') })) }
+  }
 
   test.each([
     ['is counted from the first look on', deleted, 'put'],
@@ -84,6 +103,8 @@ describe('a delete without a time', () => {
     expect(looked.filter(({ kind }) => kind === 'write')).toEqual([])
     effectOf(looked, 'read').done([encodeRow(current)])
     const batches = looked.flatMap(effect => (effect.kind === 'write' ? effect.batch : []))
-    expect(batches.filter(operation => equalBytes(operation.key, found.key))).toEqual([expect.objectContaining({ type })])
+    expect(batches.filter(operation => equalBytes(operation.key, found.key))).toEqual([
+      expect.objectContaining({ type })
+    ])
   })
 })

@@ -1,4 +1,7 @@
-/** `wire.proto` is accurate: an independent protobuf implementation reads what the codec writes, and writes it back byte for byte. */
+/**
+ * `wire.proto` is accurate: an independent protobuf implementation reads what the codec writes, and
+ * writes it back byte for byte.
+ */
 import { readFileSync } from 'node:fs'
 import protobuf from 'protobufjs'
 import { describe, expect, test } from 'vitest'
@@ -12,7 +15,9 @@ import { listPrefix } from '../../../src/core/ring/two-part-key.ts'
 import type { WholeRecord } from '../../../src/core/versions/record.ts'
 import { type Message, readMessage, writeMessage } from '../../../src/protocol/wire/messages.ts'
 
-const description = protobuf.parse(readFileSync(new URL('../../../src/protocol/wire/wire.proto', import.meta.url), 'utf8')).root
+const description = protobuf.parse(
+  readFileSync(new URL('../../../src/protocol/wire/wire.proto', import.meta.url), 'utf8')
+).root
 const described = description.lookupType('dynamesh.v1.Message')
 
 const [ada, ben] = ['12D3KooWAda', '12D3KooWBen'] as PeerId[] as [PeerId, PeerId]
@@ -26,8 +31,22 @@ const context = withDot(withDot(emptyContext, { actor, counter: 1 }), dot)
 const record: WholeRecord = {
   context,
   siblings: [
-    { dot: { actor, counter: 1 }, request, wallTime: 1_700_000_000_000, clusterMs: 1, value: encodeUtf8('milk'), superseded: [] },
-    { dot, request, wallTime: 1_700_000_000_001, clusterMs: 1, value: undefined, superseded: [{ request, dot }] }
+    {
+      dot: { actor, counter: 1 },
+      request,
+      wallTime: 1_700_000_000_000,
+      clusterMs: 1,
+      value: encodeUtf8('milk'),
+      superseded: []
+    },
+    {
+      dot,
+      request,
+      wallTime: 1_700_000_000_001,
+      clusterMs: 1,
+      value: undefined,
+      superseded: [{ request, dot }]
+    }
   ]
 }
 const member: MemberRecord = {
@@ -96,7 +115,12 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
   fetched: { type: 'fetched', id: 3, status: 'ok', record, hasGaps: true, version: 5 },
   handoff: { type: 'handoff', id: 4, entries: [{ key, record }] },
   'handed-off': { type: 'handed-off', id: 4, stored: [0, 2, 9], copies: [] },
-  compare: { type: 'compare', id: 31, ring, prefixes: [{ depth: 10, prefix: 7, sum: { high: 1, low: 2, count: 3 } }] },
+  compare: {
+    type: 'compare',
+    id: 31,
+    ring,
+    prefixes: [{ depth: 10, prefix: 7, sum: { high: 1, low: 2, count: 3 } }]
+  },
   compared: {
     type: 'compared',
     id: 31,
@@ -108,16 +132,42 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     ]
   },
   ping: { type: 'ping', id: 5, timeMs: 90_000_000, missed: [ada] },
-  pong: { type: 'pong', id: 5, timeMs: 1, mayVouch: true, seen: [ada, ben], gaps: new Set([3]), gravesMs: 1 },
+  pong: {
+    type: 'pong',
+    id: 5,
+    timeMs: 1,
+    mayVouch: true,
+    seen: [ada, ben],
+    gaps: new Set([3]),
+    gravesMs: 1
+  },
   recognise: { type: 'recognise', id: 5, servers: [ada, ben] },
   recognised: { type: 'recognised', id: 5, isSame: true, hasServer: true },
   'compare-graves': { type: 'compare-graves', id: 5, sums: [{ partition: 3, sum: 2 ** 47 }] },
-  'compared-graves': { type: 'compared-graves', id: 5, sums: [{ partition: 3, sum: 1 }], lacking: new Set([3]) },
-  'fetch-graves': { type: 'fetch-graves', id: 5, partition: 3, after: key, until: key, known: new Uint8Array(12).fill(3) },
+  'compared-graves': {
+    type: 'compared-graves',
+    id: 5,
+    sums: [{ partition: 3, sum: 1 }],
+    lacking: new Set([3])
+  },
+  'fetch-graves': {
+    type: 'fetch-graves',
+    id: 5,
+    partition: 3,
+    after: key,
+    until: key,
+    known: new Uint8Array(12).fill(3)
+  },
   'fetched-graves': {
     type: 'fetched-graves',
     id: 5,
-    graves: [{ place: new Uint8Array(16).fill(4), dugMs: 9, record: { context, siblings: record.siblings.slice(1) } }],
+    graves: [
+      {
+        place: new Uint8Array(16).fill(4),
+        dugMs: 9,
+        record: { context, siblings: record.siblings.slice(1) }
+      }
+    ],
     last: key
   },
   'view-summary': {
@@ -129,9 +179,32 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
   'view-records': { type: 'view-records', records: [member], wanted: [ada, ben] },
   'transfer-query': { type: 'transfer-query', rings: ring + ring, refill: 1025 },
   'transfer-done': { type: 'transfer-done', rings: ring + ring, lacking: [ada] },
-  'fetch-range': { type: 'fetch-range', id: 9, list: key, from: key, before: key, limit: 100, isBackwards: true, isDigest: true },
-  'fetched-range': { type: 'fetched-range', id: 9, status: 'ok', entries: [{ key, record }], isEnd: true, hasGaps: true },
-  'follow-list': { type: 'follow-list', id: 9, list: listPrefix(key), task: 'read', cursor: [{ sum: 2 ** 47, atMs: 9 }], after: key },
+  'fetch-range': {
+    type: 'fetch-range',
+    id: 9,
+    list: key,
+    from: key,
+    before: key,
+    limit: 100,
+    isBackwards: true,
+    isDigest: true
+  },
+  'fetched-range': {
+    type: 'fetched-range',
+    id: 9,
+    status: 'ok',
+    entries: [{ key, record }],
+    isEnd: true,
+    hasGaps: true
+  },
+  'follow-list': {
+    type: 'follow-list',
+    id: 9,
+    list: listPrefix(key),
+    task: 'read',
+    cursor: [{ sum: 2 ** 47, atMs: 9 }],
+    after: key
+  },
   'list-page': {
     type: 'list-page',
     id: 9,
@@ -145,8 +218,23 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     version: 7,
     check: 8
   },
-  'list-changed': { type: 'list-changed', list: listPrefix(key), version: 7, span: 1, state: { sum: 6, atMs: 9 }, check: 8, items: key },
-  inspect: { type: 'inspect', id: 8, task: 'repair', after: key, owners: [ada], partitions: [0, 1023] },
+  'list-changed': {
+    type: 'list-changed',
+    list: listPrefix(key),
+    version: 7,
+    span: 1,
+    state: { sum: 6, atMs: 9 },
+    check: 8,
+    items: key
+  },
+  inspect: {
+    type: 'inspect',
+    id: 8,
+    task: 'repair',
+    after: key,
+    owners: [ada],
+    partitions: [0, 1023]
+  },
   inspected: {
     type: 'inspected',
     clients: [{ peer: member.peerId, requests: 1, bytes: 2, refused: 3 }],
@@ -161,14 +249,32 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
   reap: { type: 'reap', id: 7, ring, entries: [{ key, hash: ring }], isOrder: true },
   cutoffs: {
     type: 'cutoffs',
-    notes: [{ peer: member.peerId, atMs: 1, untilMs: 2, issuer: member.peerId, signature: key, ticket: key }],
+    notes: [
+      {
+        peer: member.peerId,
+        atMs: 1,
+        untilMs: 2,
+        issuer: member.peerId,
+        signature: key,
+        ticket: key
+      }
+    ],
     digests: new Uint8Array(256),
     isAnswer: true
   },
   tickets: {
     type: 'tickets',
     ticket: key,
-    revocations: [{ peer: member.peerId, atMs: 1, wasMember: true, issuer: member.peerId, signature: key, ticket: key }],
+    revocations: [
+      {
+        peer: member.peerId,
+        atMs: 1,
+        wasMember: true,
+        issuer: member.peerId,
+        signature: key,
+        ticket: key
+      }
+    ],
     digests: new Uint8Array(256),
     isAnswer: true
   },
@@ -190,7 +296,17 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     status: 'read-only',
     from: 3,
     to: 5,
-    changes: { entries: [{ slot: 4, version: 2, said: key, isRelayed: true, who: { peer: 'ada' as PeerId, id: ring } }] }
+    changes: {
+      entries: [
+        {
+          slot: 4,
+          version: 2,
+          said: key,
+          isRelayed: true,
+          who: { peer: 'ada' as PeerId, id: ring }
+        }
+      ]
+    }
   },
   reaped: { type: 'reaped', id: 7, ring, entries: [{ key, hash: ring }], isOrder: true }
 }
@@ -214,9 +330,11 @@ describe('each message', () => {
   })
 
   test('that wire.proto describes has a type', () => {
-    const names = described.oneofsArray.flatMap(({ fieldsArray }) => fieldsArray.map(field => field.name))
-    expect(names.map(name => name.replaceAll(/[A-Z]/g, letter => `-${letter.toLowerCase()}`)).toSorted()).toEqual(
-      Object.keys(samples).toSorted()
+    const names = described.oneofsArray.flatMap(({ fieldsArray }) =>
+      fieldsArray.map(field => field.name)
     )
+    expect(
+      names.map(name => name.replaceAll(/[A-Z]/g, letter => `-${letter.toLowerCase()}`)).toSorted()
+    ).toEqual(Object.keys(samples).toSorted())
   })
 })

@@ -13,7 +13,13 @@ class Callers {
 
   call(name: string, { timeoutMs = 5000, bytes = 0 } = {}): void {
     const begin = (): void => void this.begun.push(name)
-    const place = this.queue.place({ kind: 'write', bytes, timeoutMs, begin, refuse: () => this.refused.push(name) })
+    const place = this.queue.place({
+      kind: 'write',
+      bytes,
+      timeoutMs,
+      begin,
+      refuse: () => this.refused.push(name)
+    })
     this.#places.set(name, place)
     this.queue.join(place)
   }

@@ -6,8 +6,14 @@ import { virtualClock } from '../../setup/virtual-clock.ts'
 test('TURN credentials are renewed through a week, and the last ones are used while the function fails or hangs', async () => {
   const [clock, warnings] = [virtualClock(), [] as unknown[]]
   let calls = 0
-  let answer = (): unknown => [{ urls: 'turn:edge.example', username: 'ada', credential: `secret ${++calls}` }]
-  const servers = freshIceServers(() => answer(), clock, { debug: () => {}, info: () => {}, warn: (...told) => void warnings.push(told) })
+  let answer = (): unknown => [
+    { urls: 'turn:edge.example', username: 'ada', credential: `secret ${++calls}` }
+  ]
+  const servers = freshIceServers(() => answer(), clock, {
+    debug: () => {},
+    info: () => {},
+    warn: (...told) => void warnings.push(told)
+  })
   const credential = async () => {
     const [[first]] = await Promise.all([servers(), clock.advance(5000)])
     return first?.credential
@@ -16,7 +22,11 @@ test('TURN credentials are renewed through a week, and the last ones are used wh
     expect([await credential(), await credential()]).toEqual([`secret ${day}`, `secret ${day}`])
     await clock.advance(86_400_000)
   }
-  for (answer of [() => Promise.reject(new Error('secret')), () => [{ urls: 'turn:edge.example' }], () => new Promise(() => {})]) {
+  for (answer of [
+    () => Promise.reject(new Error('secret')),
+    () => [{ urls: 'turn:edge.example' }],
+    () => new Promise(() => {})
+  ]) {
     expect(await credential()).toBe('secret 7')
     await clock.advance(86_400_000)
   }

@@ -14,7 +14,9 @@ test('a write that waited for room does not overwrite a later write of its row',
   await kept.written()
   const key = Uint8Array.of(1)
   const results = await Promise.allSettled(
-    [500, 1].map(bytes => kept.makingRoom().write([{ type: 'put', key, value: new Uint8Array(bytes) }]))
+    [500, 1].map(bytes =>
+      kept.makingRoom().write([{ type: 'put', key, value: new Uint8Array(bytes) }])
+    )
   )
   expect(await disk.read([key])).toEqual([new Uint8Array(1)])
   expect(results).toMatchObject([{ reason: { code: 'ERR_QUOTA' } }, { status: 'fulfilled' }])

@@ -44,7 +44,9 @@ describe.each(Object.entries(pastings))('pasted %s', (_how, paste) => {
     expect(authorityOf(paste(key))).toBe(authority)
     expect(ticketText(parseTicketText(paste(ticket)))).toBe(ticket)
     expect(checked({ authority: paste(authority), ticket }).authorities).toEqual([authority])
-    expect(memberNamed([{ peerId: authority, status: 'up' }], paste(authority)).peerId).toBe(authority)
+    expect(memberNamed([{ peerId: authority, status: 'up' }], paste(authority)).peerId).toBe(
+      authority
+    )
   })
 
   test.each([address, 'https://shop.example:8443/peers'])('the address %s stays the same', text => {
@@ -53,7 +55,8 @@ describe.each(Object.entries(pastings))('pasted %s', (_how, paste) => {
 })
 
 test('a ticket is read from the JSON that the command prints, and from a quoted mail', () => {
-  for (const text of [JSON.stringify({ ticket }), `> ${wrapped(ticket, '\n> ')}`]) expect(ticketText(parseTicketText(text))).toBe(ticket)
+  for (const text of [JSON.stringify({ ticket }), `> ${wrapped(ticket, '\n> ')}`])
+    expect(ticketText(parseTicketText(text))).toBe(ticket)
 })
 
 test.each([
@@ -82,9 +85,14 @@ describe('a join address', () => {
     expect(checked({ secret, join }).join).toEqual(expected)
   })
 
-  test.each([' "https://shop.example" ', 'wss://shop.example', `${address} /dns4/shop.example/tcp/1`])(
-    'like %j does not take a cluster without a secret beyond this machine',
-    join => expect(() => checked({ join })).toThrow(expect.objectContaining({ code: 'ERR_SECRET_REQUIRED' }))
+  test.each([
+    ' "https://shop.example" ',
+    'wss://shop.example',
+    `${address} /dns4/shop.example/tcp/1`
+  ])('like %j does not take a cluster without a secret beyond this machine', join =>
+    expect(() => checked({ join })).toThrow(
+      expect.objectContaining({ code: 'ERR_SECRET_REQUIRED' })
+    )
   )
 })
 
@@ -95,7 +103,10 @@ describe('a text that may be meant as it is', () => {
     'stays the secret that it was, and is in doubt unless it is marked (%#)',
     text => {
       expect(checked({ secret: text })).toMatchObject({ secrets: [text], doubts })
-      expect(checked({ secret: `dynamesh-exact:${text}` })).toMatchObject({ secrets: [text], doubts: [] })
+      expect(checked({ secret: `dynamesh-exact:${text}` })).toMatchObject({
+        secrets: [text],
+        doubts: []
+      })
     }
   )
 
@@ -108,19 +119,32 @@ describe('a text that may be meant as it is', () => {
   )
 
   test('needs no mark when nothing seems to be added to it', () => {
-    for (const text of [`shop:${secret}`, secret + createSecret(), '#k9$Lm=2xQ!vR7&pZ4wT@', 'Xk3=9f$Lm2xQ!vR7&pZ4"'])
+    for (const text of [
+      `shop:${secret}`,
+      secret + createSecret(),
+      '#k9$Lm=2xQ!vR7&pZ4wT@',
+      'Xk3=9f$Lm2xQ!vR7&pZ4"'
+    ])
       expect(checked({ secret: ` ${text}\r\n` })).toMatchObject({ secrets: [text], doubts: [] })
-    for (const zone of ['eu west 1', 'zürich', 'rack=7', 'می\u200cخانه']) expect(checked({ zone })).toMatchObject({ zone, doubts: [] })
+    for (const zone of ['eu west 1', 'zürich', 'rack=7', 'می\u200cخانه'])
+      expect(checked({ zone })).toMatchObject({ zone, doubts: [] })
   })
 })
 
 test('a whole secret file in the option is refused without the advice to make a new secret', () => {
-  expect(() => checked({ secret: `# the shop\n${secret}\n` })).toThrow(/Leave out lines of comment(?!.*dynamesh secret)/)
+  expect(() => checked({ secret: `# the shop\n${secret}\n` })).toThrow(
+    /Leave out lines of comment(?!.*dynamesh secret)/
+  )
 })
 
 test('a schema that answers later is refused, also with the promise of another realm', () => {
-  for (const later of [Promise.resolve({ issues: [] }), runInNewContext('Promise.resolve({ issues: [] })') as Promise<never>]) {
-    const schema: StandardSchemaV1 = { '~standard': { version: 1, vendor: 'later', validate: () => later } }
+  for (const later of [
+    Promise.resolve({ issues: [] }),
+    runInNewContext('Promise.resolve({ issues: [] })') as Promise<never>
+  ]) {
+    const schema: StandardSchemaV1 = {
+      '~standard': { version: 1, vendor: 'later', validate: () => later }
+    }
     expect(() => issuesOf(schema, 1)).toThrow(/asynchronous.*validateSync/)
   }
 })

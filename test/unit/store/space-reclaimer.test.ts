@@ -63,7 +63,11 @@ test('a storage that gives space back by itself is not asked, and one that is cl
   const none = new SpaceReclaimer({}, clock, () => undefined)
   dropMany(none, reclaimAfterRows * 2)
   expect(clock.pending).toBe(0)
-  const closed = new SpaceReclaimer({ reclaim: () => Promise.reject(new Error('closed')) }, clock, () => undefined)
+  const closed = new SpaceReclaimer(
+    { reclaim: () => Promise.reject(new Error('closed')) },
+    clock,
+    () => undefined
+  )
   dropMany(closed, reclaimAfterRows)
   await clock.advance(10_000)
   expect(clock.pending).toBe(0)

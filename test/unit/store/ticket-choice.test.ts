@@ -7,7 +7,11 @@ import type { TicketGrant } from '../../../src/store/api/access.ts'
 
 const key = createKey()
 const termsWith = (grant: TicketGrant): TicketTerms | undefined =>
-  termsOf(parseTicketText(issueTicket(key, { cluster: 'tabs', peerId: authorityOf(key), grants: [grant] })).ticket)
+  termsOf(
+    parseTicketText(
+      issueTicket(key, { cluster: 'tabs', peerId: authorityOf(key), grants: [grant] })
+    ).ticket
+  )
 const both = { read: true, write: true }
 
 test.each<[TicketGrant, TicketGrant, number]>([

@@ -1,9 +1,19 @@
 /**
- * Shared shopping lists that work offline. Open it with `?name=Ada&join=` and an address that `dynamesh start --cluster family` prints.
+ * Shared shopping lists that work offline. Open it with `?name=Ada&join=` and an address that
+ * `dynamesh start --cluster family` prints.
  *
  * @jsxImportSource react
  */
-import { counter, flag, record, text, type Collection, type Entry, type Peer, type ValueOf } from 'dynamesh'
+import {
+  counter,
+  flag,
+  record,
+  text,
+  type Collection,
+  type Entry,
+  type Peer,
+  type ValueOf
+} from 'dynamesh'
 import { useEntries, useEntry, usePeer, usePresence, useSyncState } from 'dynamesh/react'
 import { StrictMode, Suspense, useState } from 'react'
 import { createRoot } from 'react-dom/client'
@@ -18,7 +28,12 @@ const query = new URLSearchParams(location.search)
 const newId = () => `${new Date().toISOString()} ${crypto.randomUUID()}`
 
 function App() {
-  const peer = usePeer({ cluster: 'family', storage: 'lists', settleMs: 0, join: query.getAll('join') })
+  const peer = usePeer({
+    cluster: 'family',
+    storage: 'lists',
+    settleMs: 0,
+    join: query.getAll('join')
+  })
   return peer ? <Lists peer={peer} /> : <p>Starting…</p>
 }
 
@@ -54,7 +69,10 @@ function List({ peer, id, save }: { peer: Peer; id: string; save: Save }) {
   return (
     <section>
       <h2>{value?.name}</h2>
-      <Ask label='New item' onAnswer={title => save(items.put(newId(), { title, done: false, amount: 1 }))} />
+      <Ask
+        label='New item'
+        onAnswer={title => save(items.put(newId(), { title, done: false, amount: 1 }))}
+      />
       <Suspense fallback={<p>Loading…</p>}>
         <Items items={items} save={save} />
       </Suspense>
@@ -76,7 +94,8 @@ function Items({ items, save }: { items: Collection<Item>; save: Save }) {
 
 function Row({ id, value, items, save }: Entry<Item> & { items: Collection<Item>; save: Save }) {
   const [isRenaming, setRenaming] = useState(false)
-  const edit = (change: (old: Item) => Partial<Item>) => save(items.update(id, old => old && { ...old, ...change(old) }))
+  const edit = (change: (old: Item) => Partial<Item>) =>
+    save(items.update(id, old => old && { ...old, ...change(old) }))
   const rename = (title: string) => {
     edit(() => ({ title }))
     setRenaming(false)
@@ -84,7 +103,11 @@ function Row({ id, value, items, save }: Entry<Item> & { items: Collection<Item>
   return (
     <li>
       <label>
-        <input type='checkbox' checked={value.done} onChange={() => edit(() => ({ done: !value.done }))} />
+        <input
+          type='checkbox'
+          checked={value.done}
+          onChange={() => edit(() => ({ done: !value.done }))}
+        />
         {value.amount} {value.title}
       </label>
       <button onClick={() => edit(({ amount }) => ({ amount: amount + 1 }))}>More</button>

@@ -17,11 +17,14 @@ export type Board = ValueOf<typeof board>
 export type Card = ValueOf<typeof card>
 export type Comment = ValueOf<typeof comment>
 
-export const boardsOf = (peer: Peer, user: string) => peer.collection('user', { of: board }).in(user)
+export const boardsOf = (peer: Peer, user: string) =>
+  peer.collection('user', { of: board }).in(user)
 /** Each board is a group of this collection. */
 export const allCards = (peer: Peer) => peer.collection('board', { of: card })
-export const commentsOf = (peer: Peer, board: string, card: string) => peer.collection('board', { of: comment }).in(board).in(card)
-export const descriptionOf = (board: string, card: string) => [`board:${board}:descriptions`, card] as const
+export const commentsOf = (peer: Peer, board: string, card: string) =>
+  peer.collection('board', { of: comment }).in(board).in(card)
+export const descriptionOf = (board: string, card: string) =>
+  [`board:${board}:descriptions`, card] as const
 export const roomOf = (board: string) => `board:${board}`
 
 export const grantsOf = (user: string, boards: readonly string[]) => [
@@ -30,4 +33,5 @@ export const grantsOf = (user: string, boards: readonly string[]) => [
 ]
 
 /** Ids sort by time, so boards and comments stay in the order in which they were made. */
-export const newId = (timeMs = Date.now()) => `${timeMs.toString(36)}-${crypto.randomUUID().slice(0, 8)}`
+export const newId = (timeMs = Date.now()) =>
+  `${timeMs.toString(36)}-${crypto.randomUUID().slice(0, 8)}`

@@ -1,9 +1,10 @@
 /**
  * Checks the files of a LevelDB database before it is opened. Nothing is written here.
  *
- * LevelDB does not check them: without `CURRENT` it begins a new database and deletes the files of the old one, a log that is missing
- * counts as an empty one, and a table that was cut short is noticed only when it is read. So the files are compared with the manifest,
- * which names them all, and with their checksums.
+ * LevelDB does not check them: without `CURRENT` it begins a new database and deletes the files of
+ * the old one, a log that is missing counts as an empty one, and a table that was cut short is
+ * noticed only when it is read. So the files are compared with the manifest, which names them all,
+ * and with their checksums.
  */
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -27,11 +28,17 @@ export interface LevelFiles {
   readonly hasRows: boolean
   /** The manifest that `CURRENT` should name, where nothing else is wrong. */
   readonly unnamed: string | undefined
-  /** True when rows count as lost: tables or logs are damaged, or they are gone and there are no others in which the rows could be. */
+  /**
+   * True when rows count as lost: tables or logs are damaged, or they are gone and there are no
+   * others in which the rows could be.
+   */
   readonly isIncomplete: boolean
 }
 
-/** Looks at the files of the database at `path`, and reads the logs; with `isThorough` also all tables. */
+/**
+ * Looks at the files of the database at `path`, and reads the logs; with `isThorough` also all
+ * tables.
+ */
 export async function findLevelFiles(path: string, isThorough = false): Promise<LevelFiles> {
   const sizes = await fileSizes(path)
   const found = await compareWithManifest(path, sizes)
@@ -39,36 +46,67 @@ export async function findLevelFiles(path: string, isThorough = false): Promise<
   const damaged: string[] = []
   for (const name of found.names.filter(file => isThorough || isLog(file))) {
     const bytes = await unlessMissing(readFile(join(path, name)))
-    if (bytes !== undefined && (isLog(name) ? readLog(bytes, lengths.get(name)).isDamaged : !isTableSound(bytes))) damaged.push(name)
+    if (
+      bytes !== undefined &&
+      (isLog(name) ? readLog(bytes, lengths.get(name)).isDamaged : !isTableSound(bytes))
+    )
+      damaged.push(name)
   }
   // The manifest may be lost, or not know of the newest log yet.
-  const newest = found.isIncomplete ? [] : [...lengths.keys()].toSorted((one, other) => numberOf(one) - numberOf(other)).slice(-1)
-  const gone = newest.filter(log => !found.names.some(name => isLog(name) && numberOf(name) >= numberOf(log)))
+  const newest = found.isIncomplete
+    ? []
+    : [...lengths.keys()].toSorted((one, other) => numberOf(one) - numberOf(other)).slice(-1)
+  const gone = newest.filter(
+    log => !found.names.some(name => isLog(name) && numberOf(name) >= numberOf(log))
+  )
   if (damaged.length + gone.length === 0) return { ...found, damaged }
-  const untold = [...damaged, ...gone].filter(name => !found.problems.some(problem => problem.startsWith(name)))
-  const problems = [...found.problems, ...untold.map(name => `${name} is ${sizes.has(name) ? 'damaged' : 'missing'}`)]
+  const untold = [...damaged, ...gone].filter(
+    name => !found.problems.some(problem => problem.startsWith(name))
+  )
+  const problems = [
+    ...found.problems,
+    ...untold.map(name => `${name} is ${sizes.has(name) ? 'damaged' : 'missing'}`)
+  ]
   return { ...found, problems, damaged, unnamed: undefined, isIncomplete: true }
 }
 
-async function compareWithManifest(path: string, sizes: ReadonlyMap<string, number>): Promise<Omit<LevelFiles, 'damaged'>> {
+async function compareWithManifest(
+  path: string,
+  sizes: ReadonlyMap<string, number>
+): Promise<Omit<LevelFiles, 'damaged'>> {
   const names = [...sizes.keys()].filter(name => /^\d+\.(?:ldb|sst|log)$/.test(name))
-  const found = { names, hasRows: names.some(name => sizes.get(name) !== 0), unnamed: undefined, isIncomplete: names.length === 0 }
-  const named = /^(MANIFEST-\d+)\n$/.exec((await unlessMissing(readFile(join(path, currentFile), 'latin1'))) ?? '')?.[1]
+  const found = {
+    names,
+    hasRows: names.some(name => sizes.get(name) !== 0),
+    unnamed: undefined,
+    isIncomplete: names.length === 0
+  }
+  const named = /^(MANIFEST-\d+)\n$/.exec(
+    (await unlessMissing(readFile(join(path, currentFile), 'latin1'))) ?? ''
+  )?.[1]
   const problems = nameProblems(named, sizes)
-  const last = [...sizes.keys()].filter(name => /^MANIFEST-\d+$/.test(name)).toSorted((one, other) => numberOf(one) - numberOf(other))
+  const last = [...sizes.keys()]
+    .filter(name => /^MANIFEST-\d+$/.test(name))
+    .toSorted((one, other) => numberOf(one) - numberOf(other))
   const name = problems.length === 0 ? named : last.at(-1)
   if (name === undefined) return { ...found, problems }
-  const manifest = readManifest((await unlessMissing(readFile(join(path, name)))) ?? Buffer.alloc(0))
+  const manifest = readManifest(
+    (await unlessMissing(readFile(join(path, name)))) ?? Buffer.alloc(0)
+  )
   if (manifest === undefined) return { ...found, problems: [...problems, `${name} is damaged`] }
   const lost = lostFiles(manifest, sizes)
-  const isInUse = (file: string): boolean => (isLog(file) ? numberOf(file) >= manifest.log : manifest.tables.has(numberOf(file)))
-  // If the manifest's end is cut off, unlisted tables may hold the rows of older files. A log is only replaced by a newer one.
+  const isInUse = (file: string): boolean =>
+    isLog(file) ? numberOf(file) >= manifest.log : manifest.tables.has(numberOf(file))
+  // If the manifest's end is cut off, unlisted tables may hold the rows of older files. A log is
+  // only replaced by a newer one.
   const isNewer = (problem: string, name: string): boolean =>
-    numberOf(name) > numberOf(problem) && (/log/.test(problem) ? name.endsWith('.log') : !manifest.tables.has(numberOf(name)))
+    numberOf(name) > numberOf(problem) &&
+    (/log/.test(problem) ? name.endsWith('.log') : !manifest.tables.has(numberOf(name)))
   const hasOthers = lost.every(problem => names.some(name => isNewer(problem, name)))
   return {
     ...found,
-    // Leftovers of an interrupted compaction are not damage. They are only needed to replace lost files.
+    // Leftovers of an interrupted compaction are not damage. They are only needed to replace lost
+    // files.
     names: lost.length === 0 ? names.filter(isInUse) : names,
     problems: [...problems, ...lost],
     unnamed: problems.length > 0 && lost.length === 0 ? name : undefined,
@@ -85,12 +123,18 @@ async function fileSizes(path: string): Promise<ReadonlyMap<string, number>> {
   return sizes
 }
 
-function nameProblems(named: string | undefined, sizes: ReadonlyMap<string, number>): readonly string[] {
+function nameProblems(
+  named: string | undefined,
+  sizes: ReadonlyMap<string, number>
+): readonly string[] {
   if (named !== undefined) return sizes.has(named) ? [] : [`${named} is missing`]
   return [`${currentFile} is ${sizes.has(currentFile) ? 'damaged' : 'missing'}`]
 }
 
-function lostFiles({ tables, log }: Manifest, sizes: ReadonlyMap<string, number>): readonly string[] {
+function lostFiles(
+  { tables, log }: Manifest,
+  sizes: ReadonlyMap<string, number>
+): readonly string[] {
   const lost: string[] = []
   for (const [number, bytes] of tables) {
     const [name, olderName] = [fileName(number, 'ldb'), fileName(number, 'sst')]

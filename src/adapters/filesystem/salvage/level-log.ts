@@ -1,9 +1,10 @@
 /**
- * The format of LevelDB's logs and manifests: blocks of 32 KiB with records of a checksum, a length, a type and a body (`doc/log_format.md`
- * of LevelDB).
+ * The format of LevelDB's logs and manifests: blocks of 32 KiB with records of a checksum, a
+ * length, a type and a body (`doc/log_format.md` of LevelDB).
  *
- * LevelDB skips what it cannot read, and the rest of the block with it. But each commit is flushed before the next begins, so a crash tears
- * the last one only: whatever is unreadable before another commit is damage.
+ * LevelDB skips what it cannot read, and the rest of the block with it. But each commit is flushed
+ * before the next begins, so a crash tears the last one only: whatever is unreadable before another
+ * commit is damage.
  */
 import { crc32c } from '../../rows/row-checksum.ts'
 
@@ -31,7 +32,13 @@ export function readRun(bytes: Buffer, from: number): Run {
   for (;;) {
     at += padding(at)
     const next = recordEnd(bytes, at)
-    if (next > bytes.length || next - at > roomAt(at) || isBeginning(bytes, at) !== (parts.length === 0) || !isSound(bytes, at, next)) break
+    if (
+      next > bytes.length ||
+      next - at > roomAt(at) ||
+      isBeginning(bytes, at) !== (parts.length === 0) ||
+      !isSound(bytes, at, next)
+    )
+      break
     parts.push(bytes.subarray(at + HEADER_BYTES, next))
     if (bytes[at + 6] === RecordType.whole || bytes[at + 6] === RecordType.last) {
       bodies.push(Buffer.concat(parts.splice(0)))
@@ -42,17 +49,30 @@ export function readRun(bytes: Buffer, from: number): Run {
   return { bodies, end, stop: at }
 }
 
-/** True if only a torn record or zeros follow `at`. LevelDB rejects a manifest with any other ending. */
+/**
+ * True if only a torn record or zeros follow `at`. LevelDB rejects a manifest with any other
+ * ending.
+ */
 export function endsAt(bytes: Buffer, at: number): boolean {
-  return (recordEnd(bytes, at) > bytes.length && at + roomAt(at) >= bytes.length) || bytes.subarray(at).every(byte => byte === 0)
+  return (
+    (recordEnd(bytes, at) > bytes.length && at + roomAt(at) >= bytes.length) ||
+    bytes.subarray(at).every(byte => byte === 0)
+  )
 }
 
-/** All sound commits of a log, and whether others were lost. `flushed` bytes of it are known to have been acknowledged. */
-export function readLog(bytes: Buffer, flushed = 0): { readonly commits: readonly Buffer[]; readonly isDamaged: boolean } {
+/**
+ * All sound commits of a log, and whether others were lost. `flushed` bytes of it are known to have
+ * been acknowledged.
+ */
+export function readLog(
+  bytes: Buffer,
+  flushed = 0
+): { readonly commits: readonly Buffer[]; readonly isDamaged: boolean } {
   const { bodies, end, stop } = readRun(bytes, 0)
   let commits = bodies
   // A last record with only a damaged length looks like a torn record.
-  let isDamaged = end < flushed || (stop + HEADER_BYTES < bytes.length && isSound(bytes, stop, bytes.length))
+  let isDamaged =
+    end < flushed || (stop + HEADER_BYTES < bytes.length && isSound(bytes, stop, bytes.length))
   for (let at = stop + 1; at + HEADER_BYTES < bytes.length; at++) {
     if (!isBeginning(bytes, at)) continue
     const run = readRun(bytes, at)
@@ -72,7 +92,9 @@ export function writeLog(commits: readonly Buffer[]): Buffer {
     for (let [done, isFirst] = [0, true]; done < commit.length; isFirst = false) {
       const part = commit.subarray(done, done + roomAt(at) - HEADER_BYTES)
       done += part.length
-      const [ending, goingOn] = isFirst ? [RecordType.whole, RecordType.first] : [RecordType.last, RecordType.middle]
+      const [ending, goingOn] = isFirst
+        ? [RecordType.whole, RecordType.first]
+        : [RecordType.last, RecordType.middle]
       const end = HEADER_BYTES + part.length
       const record = Buffer.alloc(end + padding(at + end))
       record.writeUInt16LE(part.length, 4)
@@ -91,7 +113,10 @@ export function masked(crc: number): number {
   return (((~crc >>> 15) | (~crc << 17)) + 0xa282_ead8) >>> 0
 }
 
-/** A stored value may itself contain a log. Sequence numbers tell its records from real ones: they grow by less than one per byte. */
+/**
+ * A stored value may itself contain a log. Sequence numbers tell its records from real ones: they
+ * grow by less than one per byte.
+ */
 function mayFollow(last: Buffer | undefined, next: Buffer | undefined, gapBytes: number): boolean {
   if (next === undefined || next.length < commitHeaderBytes) return false
   if (last === undefined) return true
@@ -100,7 +125,9 @@ function mayFollow(last: Buffer | undefined, next: Buffer | undefined, gapBytes:
 }
 
 function recordEnd(bytes: Buffer, at: number): number {
-  return at + HEADER_BYTES > bytes.length ? Infinity : at + HEADER_BYTES + bytes.readUInt16LE(at + 4)
+  return at + HEADER_BYTES > bytes.length
+    ? Infinity
+    : at + HEADER_BYTES + bytes.readUInt16LE(at + 4)
 }
 
 function isBeginning(bytes: Buffer, at: number): boolean {

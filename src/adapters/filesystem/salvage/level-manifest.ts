@@ -1,7 +1,8 @@
 /**
  * Reads a manifest of LevelDB: which tables and logs a database consists of.
  *
- * It is a log of changes (see level-log.ts), each a list of tags with their values (`db/version_edit.cc` of LevelDB).
+ * It is a log of changes (see level-log.ts), each a list of tags with their values
+ * (`db/version_edit.cc` of LevelDB).
  */
 import { FieldReader } from './level-fields.ts'
 import { endsAt, logBlockBytes, readRun } from './level-log.ts'
@@ -33,15 +34,19 @@ export function unreadFrom(before: Manifest | undefined): number {
 }
 
 /**
- * Parses a manifest; `undefined` where it is damaged. A torn last record, left by a crash, is ignored. `bytes` begin at
- * `unreadFrom(before)`: a manifest grows as long as its database is open.
+ * Parses a manifest; `undefined` where it is damaged. A torn last record, left by a crash, is
+ * ignored. `bytes` begin at `unreadFrom(before)`: a manifest grows as long as its database is open.
  */
 export function readManifest(bytes: Buffer, before?: Manifest): Manifest | undefined {
   const { bodies, end, stop } = readRun(bytes, (before?.end ?? 0) % logBlockBytes)
   return endsAt(bytes, stop) ? changed(before, bodies, unreadFrom(before) + end) : undefined
 }
 
-function changed(before: Manifest | undefined, bodies: readonly Buffer[], end: number): Manifest | undefined {
+function changed(
+  before: Manifest | undefined,
+  bodies: readonly Buffer[],
+  end: number
+): Manifest | undefined {
   const tables = new Map(before?.tables)
   let log = before?.log
   for (const body of bodies) {
@@ -55,7 +60,8 @@ function changed(before: Manifest | undefined, bodies: readonly Buffer[], end: n
         tables.set(number, size)
         edit.skipText()
         edit.skipText()
-      } else if (tag === Tag.nextFile || tag === Tag.lastSequence || tag === Tag.previousLog) edit.number()
+      } else if (tag === Tag.nextFile || tag === Tag.lastSequence || tag === Tag.previousLog)
+        edit.number()
       else if (tag === Tag.comparator) edit.skipText()
       else if (tag === Tag.compactPointer) {
         edit.number()

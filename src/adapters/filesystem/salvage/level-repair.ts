@@ -1,14 +1,26 @@
 /**
- * Repairs a LevelDB database whose files do not match its manifest. The files stay untouched until the outcome is known.
+ * Repairs a LevelDB database whose files do not match its manifest. The files stay untouched until
+ * the outcome is known.
  *
- * LevelDB can rebuild a database from any tables and logs, but it works in place and does not notice missing data. So it runs on hard links
- * in a scratch folder, numbered above all files in use. A damaged file is replaced there by a log of its intact rows. The result is
- * counted, then activated by changing one file, `CURRENT`. LevelDB deletes the old files at the next open.
+ * LevelDB can rebuild a database from any tables and logs, but it works in place and does not
+ * notice missing data. So it runs on hard links in a scratch folder, numbered above all files in
+ * use. A damaged file is replaced there by a log of its intact rows. The result is counted, then
+ * activated by changing one file, `CURRENT`. LevelDB deletes the old files at the next open.
  *
- * A hard link to the lock file keeps other processes out meanwhile: the lock is on the file, not on its name. On a file system without hard
- * links, the folder must be copied elsewhere for repair.
+ * A hard link to the lock file keeps other processes out meanwhile: the lock is on the file, not on
+ * its name. On a file system without hard links, the folder must be copied elsewhere for repair.
  */
-import { link, mkdir, mkdtemp, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import {
+  link,
+  mkdir,
+  mkdtemp,
+  open,
+  readdir,
+  readFile,
+  rename,
+  rm,
+  writeFile
+} from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { StoreError } from '../../../core/errors.ts'
 import { unlessMissing } from '../filesystem-error.ts'
@@ -16,7 +28,14 @@ import { LevelEngine, loadEngine, rowsFolder, type RowCount } from '../level-eng
 import { closingFile } from '../closing-note.ts'
 import { readLog, writeLog } from './level-log.ts'
 import { rescueTable } from './level-table.ts'
-import { currentFile, fileName, findLevelFiles, isLog, numberOf, type LevelFiles } from './level-files.ts'
+import {
+  currentFile,
+  fileName,
+  findLevelFiles,
+  isLog,
+  numberOf,
+  type LevelFiles
+} from './level-files.ts'
 import { syncFile, syncFolder } from '../make-folder.ts'
 
 const LOCK = 'LOCK'
@@ -40,7 +59,12 @@ export class LevelRepair {
   readonly #unlock: () => Promise<void>
   readonly files: LevelFiles
 
-  private constructor(folder: string, bench: string, unlock: () => Promise<void>, files: LevelFiles) {
+  private constructor(
+    folder: string,
+    bench: string,
+    unlock: () => Promise<void>,
+    files: LevelFiles
+  ) {
     this.#folder = folder
     this.bench = bench
     this.#unlock = unlock
@@ -48,15 +72,20 @@ export class LevelRepair {
   }
 
   /**
-   * Locks the storage in `folder`; nobody in this process may have it open. Rejects with the engine's `LEVEL_LOCKED` when another process
-   * has.
+   * Locks the storage in `folder`; nobody in this process may have it open. Rejects with the
+   * engine's `LEVEL_LOCKED` when another process has.
    */
   static async begin(folder: string): Promise<LevelRepair> {
     const bench = await mkdtemp(join(folder, BENCH))
     try {
       const unlock = await lock(join(folder, rowsFolder, LOCK), join(bench, 'lock'))
       // Check again under the lock: another process's writes may have looked like damage.
-      return new LevelRepair(folder, bench, unlock, await findLevelFiles(join(folder, rowsFolder), true))
+      return new LevelRepair(
+        folder,
+        bench,
+        unlock,
+        await findLevelFiles(join(folder, rowsFolder), true)
+      )
     } catch (error) {
       await rm(bench, { recursive: true, force: true })
       throw error
@@ -73,16 +102,21 @@ export class LevelRepair {
       const [file, number] = [join(this.#folder, rowsFolder, name), numberOf(name) + behind]
       if (this.files.damaged.includes(name)) {
         const bytes = await readFile(file)
-        await writeFile(join(rows, fileName(number, 'log')), writeLog(isLog(name) ? readLog(bytes).commits : rescueTable(bytes)))
+        await writeFile(
+          join(rows, fileName(number, 'log')),
+          writeLog(isLog(name) ? readLog(bytes).commits : rescueTable(bytes))
+        )
       } else await link(file, join(rows, fileName(number, isLog(name) ? 'log' : 'ldb')))
     }
     const { ClassicLevel } = await loadEngine()
     await ClassicLevel.repair(rows)
-    // On Windows LevelDB writes no info log below a path that is not ASCII. The checksums of the files and the byte total show a loss too.
+    // On Windows LevelDB writes no info log below a path that is not ASCII. The checksums of the
+    // files and the byte total show a loss too.
     const infoLog = (await unlessMissing(readFile(join(rows, 'LOG'), 'latin1'))) ?? ''
     const engine = await LevelEngine.open(this.bench)
     try {
-      // Repaired tables overlap, and a read would take the one with the highest number, which need not be the latest.
+      // Repaired tables overlap, and a read would take the one with the highest number, which need
+      // not be the latest.
       await engine.compactAll()
       const count = await engine.count()
       const { isIncomplete } = this.files
@@ -99,15 +133,21 @@ export class LevelRepair {
     }
   }
 
-  /** Replaces the storage's rows with the recovered ones. With `aside`, the old files are kept in a folder of that name. */
+  /**
+   * Replaces the storage's rows with the recovered ones. With `aside`, the old files are kept in a
+   * folder of that name.
+   */
   async replace(aside?: string): Promise<void> {
     const rows = join(this.#folder, rowsFolder)
     if (aside !== undefined) {
       await mkdir(join(this.#folder, aside))
-      for (const name of await readdir(rows)) if (name !== LOCK) await link(join(rows, name), join(this.#folder, aside, name))
+      for (const name of await readdir(rows))
+        if (name !== LOCK) await link(join(rows, name), join(this.#folder, aside, name))
     }
     const saved = join(this.bench, rowsFolder)
-    const names = (await readdir(saved)).filter(name => /^(?:MANIFEST-\d+|\d+\.(?:ldb|log))$/.test(name))
+    const names = (await readdir(saved)).filter(name =>
+      /^(?:MANIFEST-\d+|\d+\.(?:ldb|log))$/.test(name)
+    )
     for (const name of names) await link(join(saved, name), join(rows, name))
     await this.name((await readFile(join(saved, currentFile), 'latin1')).trim())
     await rm(join(rows, closingFile), { force: true })
@@ -129,23 +169,30 @@ export class LevelRepair {
     await syncFolder(rows)
   }
 
-  /** Unlocks the storage and removes scratch files, including those of an earlier interrupted repair. */
+  /**
+   * Unlocks the storage and removes scratch files, including those of an earlier interrupted
+   * repair.
+   */
   async end(): Promise<void> {
-    const benches = (await readdir(this.#folder)).filter(name => name.startsWith(BENCH) && name !== basename(this.bench))
-    for (const bench of benches) await rm(join(this.#folder, bench), { recursive: true, force: true })
+    const benches = (await readdir(this.#folder)).filter(
+      name => name.startsWith(BENCH) && name !== basename(this.bench)
+    )
+    for (const bench of benches)
+      await rm(join(this.#folder, bench), { recursive: true, force: true })
     await this.#unlock()
     await rm(this.bench, { recursive: true, force: true })
   }
 }
 
 /**
- * Repairs the database in `folder` if that loses no rows. Returns a description of the problem and the repair, or `undefined` if none was
- * needed. `isThorough` also checks every table.
+ * Repairs the database in `folder` if that loses no rows. Returns a description of the problem and
+ * the repair, or `undefined` if none was needed. `isThorough` also checks every table.
  *
  * @throws `ERR_RECORD_CORRUPT` when rows are missing; then nothing was changed
  */
 export async function mendRows(folder: string, isThorough: boolean): Promise<string | undefined> {
-  if ((await findLevelFiles(join(folder, rowsFolder), isThorough)).problems.length === 0) return undefined
+  if ((await findLevelFiles(join(folder, rowsFolder), isThorough)).problems.length === 0)
+    return undefined
   const repair = await LevelRepair.begin(folder)
   try {
     const { problems, unnamed, isIncomplete } = repair.files
@@ -163,7 +210,8 @@ export async function mendRows(folder: string, isThorough: boolean): Promise<str
 }
 
 function incompleteError(folder: string, problems: readonly string[]): StoreError {
-  const shown = problems.length > 4 ? [...problems.slice(0, 3), `${problems.length - 3} more`] : problems
+  const shown =
+    problems.length > 4 ? [...problems.slice(0, 3), `${problems.length - 3} more`] : problems
   const message =
     `The storage ${folder} is damaged: ${shown.join(', ')}. Nothing was changed. ` +
     `Put back what is missing, or run "npx dynamesh salvage --data ${folder}": it tells what can be saved before it does anything.`

@@ -1,9 +1,11 @@
 /**
- * Checks a LevelDB table, and reads the intact rows of a damaged one (`doc/table_format.md` of LevelDB).
+ * Checks a LevelDB table, and reads the intact rows of a damaged one (`doc/table_format.md` of
+ * LevelDB).
  *
- * As it is opened here, LevelDB verifies no checksum of a table: with a damaged key, index or filter it misses rows, shows older ones, or
- * aborts the process. So it gets no table with such damage, not even for a repair. Damage within a value does no harm to it, and the row's
- * own checksum detects it on read.
+ * As it is opened here, LevelDB verifies no checksum of a table: with a damaged key, index or
+ * filter it misses rows, shows older ones, or aborts the process. So it gets no table with such
+ * damage, not even for a repair. Damage within a value does no harm to it, and the row's own
+ * checksum detects it on read.
  */
 import { crc32c, decodeRow } from '../../rows/row-checksum.ts'
 import { encodeRow } from '../../rows/row-writing.ts'
@@ -30,23 +32,32 @@ interface Entry {
 /** True when LevelDB finds every row of the table. */
 export function isTableSound(table: Buffer): boolean {
   const blocks = indexedBlocks(table)
-  return blocks !== undefined && blocks.others.every(isSound) && blocks.rows.every(block => isSound(block) || isOneValueDamaged(block))
+  return (
+    blocks !== undefined &&
+    blocks.others.every(isSound) &&
+    blocks.rows.every(block => isSound(block) || isOneValueDamaged(block))
+  )
 }
 
 /**
- * The newest change of each key, if it is sound, as commits for a log. They keep their sequence numbers, and so their order with those of
- * other files.
+ * The newest change of each key, if it is sound, as commits for a log. They keep their sequence
+ * numbers, and so their order with those of other files.
  */
 export function rescueTable(table: Buffer): readonly Buffer[] {
   const commits: Buffer[] = []
   const seen = new Set<string>()
   for (const block of indexedBlocks(table)?.rows ?? searchedBlocks(table)) {
     const isBlockSound = isSound(block)
-    for (const entry of (isBlockSound ? [0] : restarts(block)).flatMap(from => entries(block, from))) {
+    for (const entry of (isBlockSound ? [0] : restarts(block)).flatMap(from =>
+      entries(block, from)
+    )) {
       const text = entry.key.toString('latin1')
       // A delete has no checksum of its own.
-      const isTrusted = entry.isPut ? hasSoundValue(entry) : isBlockSound && entry.value.length === 0
-      if (isTrusted && entry.sequence < SEQUENCE_MAX && !seen.has(text)) commits.push(commitOf(entry))
+      const isTrusted = entry.isPut
+        ? hasSoundValue(entry)
+        : isBlockSound && entry.value.length === 0
+      if (isTrusted && entry.sequence < SEQUENCE_MAX && !seen.has(text))
+        commits.push(commitOf(entry))
       if (isTrusted || !entry.isPut) seen.add(text)
     }
   }
@@ -54,24 +65,35 @@ export function rescueTable(table: Buffer): readonly Buffer[] {
 }
 
 /** The blocks with their trailers, or `undefined` where the footer or the index is damaged. */
-function indexedBlocks(table: Buffer): { readonly rows: readonly Buffer[]; readonly others: readonly Buffer[] } | undefined {
-  if (table.length < FOOTER_BYTES || table.readBigUInt64LE(table.length - 8) !== MAGIC) return undefined
+function indexedBlocks(
+  table: Buffer
+): { readonly rows: readonly Buffer[]; readonly others: readonly Buffer[] } | undefined {
+  if (table.length < FOOTER_BYTES || table.readBigUInt64LE(table.length - 8) !== MAGIC)
+    return undefined
   const blockAt = (handle: FieldReader): Buffer => {
     const [offset, size] = handle.numbers(2)
     return table.subarray(offset, offset + size + TRAILER_BYTES)
   }
   // Only other programs compress. Blocks listed in a compressed index are not checked.
   const named = (index: Buffer): Buffer[] =>
-    index.at(-TRAILER_BYTES) === 0 ? entries(index, 0).map(({ value }) => blockAt(new FieldReader(value))) : []
+    index.at(-TRAILER_BYTES) === 0
+      ? entries(index, 0).map(({ value }) => blockAt(new FieldReader(value)))
+      : []
   const footer = new FieldReader(table.subarray(-FOOTER_BYTES))
   const [filters, index] = [blockAt(footer), blockAt(footer)]
-  return isSound(index) ? { rows: named(index), others: isSound(filters) ? named(filters) : [filters] } : undefined
+  return isSound(index)
+    ? { rows: named(index), others: isSound(filters) ? named(filters) : [filters] }
+    : undefined
 }
 
 /** Without an index, a block ends where its checksum follows. */
 function* searchedBlocks(table: Buffer): Generator<Buffer, void, undefined> {
   let [start, at, crc] = [0, 0, ~0]
-  for (let zero = table.indexOf(0); zero >= 0 && zero + TRAILER_BYTES <= table.length; zero = table.indexOf(0, at)) {
+  for (
+    let zero = table.indexOf(0);
+    zero >= 0 && zero + TRAILER_BYTES <= table.length;
+    zero = table.indexOf(0, at)
+  ) {
     crc = crc32c(table.subarray(at, zero + 1), crc)
     at = zero + 1
     if (masked(crc) !== table.readUInt32LE(at)) continue
@@ -82,21 +104,29 @@ function* searchedBlocks(table: Buffer): Generator<Buffer, void, undefined> {
 }
 
 function isSound(block: Buffer): boolean {
-  return block.length >= TRAILER_BYTES && masked(crc32c(block.subarray(0, -4), ~0)) === block.readUInt32LE(block.length - 4)
+  return (
+    block.length >= TRAILER_BYTES &&
+    masked(crc32c(block.subarray(0, -4), ~0)) === block.readUInt32LE(block.length - 4)
+  )
 }
 
 /**
- * True when one row explains the block's wrong checksum. Either the row's own checksum changed, or its value did: then both checksums,
- * being the same linear function, are off by the same bits at the value's end. Flipping those bits in the next four bytes then makes the
- * block's checksum match.
+ * True when one row explains the block's wrong checksum. Either the row's own checksum changed, or
+ * its value did: then both checksums, being the same linear function, are off by the same bits at
+ * the value's end. Flipping those bits in the next four bytes then makes the block's checksum
+ * match.
  */
 function isOneValueDamaged(block: Buffer): boolean {
-  const entry = entries(block, 0).find(found => found.isPut && isRowKey(found.key) && !hasSoundValue(found))
+  const entry = entries(block, 0).find(
+    found => found.isPut && isRowKey(found.key) && !hasSoundValue(found)
+  )
   if (entry === undefined || entry.value.length < 4) return false
   const start = entry.value.byteOffset - block.byteOffset
   const end = start + entry.value.length
   if (end + 4 > block.length) return false
-  const checksum = Buffer.from(encodeRow(checkedKeyOf(entry.key), entry.value.subarray(4))).readInt32BE()
+  const checksum = Buffer.from(
+    encodeRow(checkedKeyOf(entry.key), entry.value.subarray(4))
+  ).readInt32BE()
   const [otherChecksum, otherValue] = [Buffer.from(block), Buffer.from(block)]
   otherChecksum.writeInt32BE(checksum, start)
   otherValue.writeInt32LE(block.readInt32LE(end) ^ checksum ^ block.readInt32BE(start), end)
@@ -107,10 +137,14 @@ function hasSoundValue({ key, value }: Entry): boolean {
   return decodeRow(checkedKeyOf(key), value) !== undefined
 }
 
-/** Restart points: offsets of keys stored in full, where reading can resume after damage. The block lists them after its entries. */
+/**
+ * Restart points: offsets of keys stored in full, where reading can resume after damage. The block
+ * lists them after its entries.
+ */
 function restarts(block: Buffer): readonly number[] {
   const places = new Set([0])
-  for (let at = entriesEnd(block); at < block.length - TRAILER_BYTES - 4; at += 4) places.add(block.readUInt32LE(at))
+  for (let at = entriesEnd(block); at < block.length - TRAILER_BYTES - 4; at += 4)
+    places.add(block.readUInt32LE(at))
   return [...places]
 }
 
@@ -120,7 +154,9 @@ function entriesEnd(block: Buffer): number {
   return end < 0 ? block.length : end
 }
 
-/** Parses entries from `from` until one is invalid. Each key shares a prefix with the previous one. */
+/**
+ * Parses entries from `from` until one is invalid. Each key shares a prefix with the previous one.
+ */
 function entries(block: Buffer, from: number): readonly Entry[] {
   const found: Entry[] = []
   const fields = new FieldReader(block.subarray(from, entriesEnd(block)))
@@ -132,7 +168,12 @@ function entries(block: Buffer, from: number): readonly Entry[] {
     const value = fields.bytes(valueBytes)
     if (fields.isCut || tagged.length <= TAG_BYTES) break
     const sequence = tagged.readBigUInt64LE(tagged.length - TAG_BYTES) >> 8n
-    found.push({ key: tagged.subarray(0, -TAG_BYTES), isPut: tagged.at(-TAG_BYTES) !== 0, sequence, value })
+    found.push({
+      key: tagged.subarray(0, -TAG_BYTES),
+      isPut: tagged.at(-TAG_BYTES) !== 0,
+      sequence,
+      value
+    })
   }
   return found
 }
@@ -142,5 +183,9 @@ function commitOf({ key, isPut, sequence, value }: Entry): Buffer {
   const header = Buffer.alloc(commitHeaderBytes)
   header.writeBigUInt64LE(sequence)
   header.writeUInt32LE(1, 8)
-  return Buffer.concat([header, Buffer.of(isPut ? 1 : 0), ...(isPut ? [key, value] : [key]).map(textField)])
+  return Buffer.concat([
+    header,
+    Buffer.of(isPut ? 1 : 0),
+    ...(isPut ? [key, value] : [key]).map(textField)
+  ])
 }

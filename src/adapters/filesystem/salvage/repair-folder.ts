@@ -1,5 +1,6 @@
 /**
- * Two-phase repair of a storage folder: the recoverable rows are collected in a scratch folder, then the operator applies or discards them.
+ * Two-phase repair of a storage folder: the recoverable rows are collected in a scratch folder,
+ * then the operator applies or discards them.
  */
 import { readdir, stat } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
@@ -12,12 +13,18 @@ import { claimForRepair, noteRows } from '../storage-folder.ts'
 
 /** A prepared repair. The folder is locked and unchanged. */
 export interface FolderRepair {
-  /** What is wrong with the files, in plain words. Empty if a start would find no problem; rows may be missing even then. */
+  /**
+   * What is wrong with the files, in plain words. Empty if a start would find no problem; rows may
+   * be missing even then.
+   */
   readonly problems: readonly string[]
   readonly saved: SavedRows
   /** The recovered rows as an unopened storage, for inspection. */
   readonly storage: Storage
-  /** Replaces the storage's rows with the recovered ones. Returns the folder that keeps the old files. */
+  /**
+   * Replaces the storage's rows with the recovered ones. Returns the folder that keeps the old
+   * files.
+   */
   apply(): Promise<string>
   /** Unlocks the folder, and removes what was not applied. */
   end(): Promise<void>
@@ -26,8 +33,9 @@ export interface FolderRepair {
 /**
  * Finds out what can be saved of the storage in `folder`.
  *
- * @throws `ERR_STORE_LOCKED` while somebody has it open; `ERR_RECORD_CORRUPT` when there is nothing that could hold a row; `ERR_QUOTA`
- * without room for another copy of the rows; `ERR_CONFIG` when there is no such folder; `ERR_IO`, `ERR_STORE_VERSION`
+ * @throws `ERR_STORE_LOCKED` while somebody has it open; `ERR_RECORD_CORRUPT` when there is nothing
+ * that could hold a row; `ERR_QUOTA` without room for another copy of the rows; `ERR_CONFIG` when
+ * there is no such folder; `ERR_IO`, `ERR_STORE_VERSION`
  */
 export async function repairFolder(folder: string): Promise<FolderRepair> {
   const location = resolve(folder)
@@ -52,7 +60,13 @@ export async function repairFolder(folder: string): Promise<FolderRepair> {
         await noteRows(claim)
         return join(location, aside)
       }
-      return { problems: [...claim.problems, ...repair.files.problems], saved, storage: filesystemStorage(repair.bench), apply, end }
+      return {
+        problems: [...claim.problems, ...repair.files.problems],
+        saved,
+        storage: filesystemStorage(repair.bench),
+        apply,
+        end
+      }
     } catch (error) {
       await end()
       throw error
@@ -64,11 +78,16 @@ export async function repairFolder(folder: string): Promise<FolderRepair> {
 
 async function freeName(path: string): Promise<string> {
   const names = await readdir(path)
-  for (let number = 1; ; number++) if (!names.includes(`damaged-${number}`)) return `damaged-${number}`
+  for (let number = 1; ; number++)
+    if (!names.includes(`damaged-${number}`)) return `damaged-${number}`
 }
 
 function noFolderError(folder: string): StoreError {
-  return new StoreError('ERR_CONFIG', `There is no folder ${folder}. Name the data folder of a peer.`, { details: { folder } })
+  return new StoreError(
+    'ERR_CONFIG',
+    `There is no folder ${folder}. Name the data folder of a peer.`,
+    { details: { folder } }
+  )
 }
 
 function emptyError(folder: string): StoreError {

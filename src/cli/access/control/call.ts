@@ -1,26 +1,37 @@
 /**
- * One request on the control socket. If a write is interrupted, the command asks the peer to cancel it and briefly waits for the answer,
- * which says whether the write happened. An interrupted read just closes the connection. If the peer hangs, an interruption, or a long
- * silence, ends the wait.
+ * One request on the control socket. If a write is interrupted, the command asks the peer to cancel
+ * it and briefly waits for the answer, which says whether the write happened. An interrupted read
+ * just closes the connection. If the peer hangs, an interruption, or a long silence, ends the wait.
  */
 import { randomUUID } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import process from 'node:process'
 import { pipeline } from 'node:stream/promises'
-import { errorCodes, isStoreError, StoreError, type ErrorCode, type WriteOutcome } from '../../../core/errors.ts'
+import {
+  errorCodes,
+  isStoreError,
+  StoreError,
+  type ErrorCode,
+  type WriteOutcome
+} from '../../../core/errors.ts'
 import { timerDelay } from '../timer-delay.ts'
 import { readBytesMax } from '../../../core/limits.ts'
 import { encodeFrame, headBytesMax } from './frame.ts'
 import type { Plain } from './plain.ts'
 
-/** An `import` would also load the module's WebSocket client, which is a quarter of the time of a command. */
+/**
+ * An `import` would also load the module's WebSocket client, which is a quarter of the time of a
+ * command.
+ */
 const { request: httpRequest } = process.getBuiltinModule('node:http')
 
 /** How long an interrupted command waits to learn what became of its write. */
 const cancelWaitMs = 2000
 /** Largest answer taken: more than the largest record that peers exchange. */
 const answerBytesMax: number = 4 + headBytesMax + readBytesMax
-/** How long a peer may be silent beyond the request's timeout: longer than the largest plan takes. */
+/**
+ * How long a peer may be silent beyond the request's timeout: longer than the largest plan takes.
+ */
 export const silenceMsDefault: number = 60_000
 /** Operations that may have taken effect even if no answer came. */
 const CHANGES: ReadonlySet<string> = new Set(['put', 'delete', 'evict', 'revoke', 'expireTickets'])
@@ -43,8 +54,10 @@ export async function call(
   value: Uint8Array,
   signal?: AbortSignal
 ): Promise<Uint8Array> {
-  if (signal?.aborted === true) throw new StoreError('ERR_ABORTED', 'The request was given up before it was sent.')
-  if (signal === undefined || !CHANGES.has(operation)) return ask(socket, operation, encodeFrame(head, value), head, signal)
+  if (signal?.aborted === true)
+    throw new StoreError('ERR_ABORTED', 'The request was given up before it was sent.')
+  if (signal === undefined || !CHANGES.has(operation))
+    return ask(socket, operation, encodeFrame(head, value), head, signal)
   const id = randomUUID()
   const answer = ask(socket, operation, encodeFrame({ ...head, id }, value), head)
   const over = new AbortController()
@@ -56,8 +69,19 @@ export async function call(
 }
 
 /** Sends one request and returns the lines of its body as they come. */
-export async function* callLines(socket: ControlSocket, operation: string, head: Plain, signal?: AbortSignal): AsyncIterable<string> {
-  const response = await send(socket, operation, encodeFrame(head), silenceMsOf(socket, head), signal)
+export async function* callLines(
+  socket: ControlSocket,
+  operation: string,
+  head: Plain,
+  signal?: AbortSignal
+): AsyncIterable<string> {
+  const response = await send(
+    socket,
+    operation,
+    encodeFrame(head),
+    silenceMsOf(socket, head),
+    signal
+  )
   // No timeout from here on: the peer may have nothing to send, or the reader may be slow.
   response.socket.setTimeout(0)
   let pending = ''
@@ -68,7 +92,8 @@ export async function* callLines(socket: ControlSocket, operation: string, head:
       const [rest = '', ...later] = part.split('\n')
       const lines = [pending + rest, ...later]
       pending = lines.pop() ?? ''
-      if (pending.length > lineCharactersMax) throw new StoreError('ERR_WIRE_MALFORMED', 'The running peer sent a line that is too long.')
+      if (pending.length > lineCharactersMax)
+        throw new StoreError('ERR_WIRE_MALFORMED', 'The running peer sent a line that is too long.')
       for (const line of lines) {
         if (line === '{"end":true}') return
         if (line.startsWith('{"code":')) throw parseError(Buffer.from(line))
@@ -83,14 +108,19 @@ export async function* callLines(socket: ControlSocket, operation: string, head:
 }
 
 /** Sends one request and returns its body as it comes. */
-export async function* download(socket: ControlSocket, operation: string, signal?: AbortSignal): AsyncIterable<Uint8Array> {
+export async function* download(
+  socket: ControlSocket,
+  operation: string,
+  signal?: AbortSignal
+): AsyncIterable<Uint8Array> {
   const response = await send(socket, operation, encodeFrame({}), socket.silenceMs, signal)
   try {
     yield* response as AsyncIterable<Uint8Array>
   } catch (error) {
     throw signal?.aborted === true ? interrupted(operation) : endedEarly(error)
   }
-  if (response.trailers['error'] !== undefined) throw parseError(Buffer.from(response.trailers['error'], 'base64'))
+  if (response.trailers['error'] !== undefined)
+    throw parseError(Buffer.from(response.trailers['error'], 'base64'))
 }
 
 /** Streams `body` in place of a frame, and returns the answer. */
@@ -104,11 +134,21 @@ export async function upload(
 }
 
 function endedEarly(cause: unknown): StoreError {
-  return new StoreError('ERR_CLOSED', 'The answer ended early: the peer stopped or could not go on.', { cause })
+  return new StoreError(
+    'ERR_CLOSED',
+    'The answer ended early: the peer stopped or could not go on.',
+    { cause }
+  )
 }
 
 /** Sends a frame and reads the whole answer, within the timeout in the frame's head. */
-async function ask(socket: ControlSocket, operation: string, frame: Uint8Array, head: Plain, signal?: AbortSignal): Promise<Uint8Array> {
+async function ask(
+  socket: ControlSocket,
+  operation: string,
+  frame: Uint8Array,
+  head: Plain,
+  signal?: AbortSignal
+): Promise<Uint8Array> {
   try {
     return await readAll(await send(socket, operation, frame, silenceMsOf(socket, head), signal))
   } catch (error) {
@@ -124,8 +164,17 @@ function interrupted(operation: string): StoreError {
   return new StoreError('ERR_ABORTED', `The wait for \`${operation}\` was interrupted.`)
 }
 
-/** When `signal` aborts, asks the peer to cancel request `id`, then rejects after a delay. Does nothing once `over` has aborted. */
-function interruption(socket: ControlSocket, id: string, operation: string, signal: AbortSignal, over: AbortSignal): Promise<never> {
+/**
+ * When `signal` aborts, asks the peer to cancel request `id`, then rejects after a delay. Does
+ * nothing once `over` has aborted.
+ */
+function interruption(
+  socket: ControlSocket,
+  id: string,
+  operation: string,
+  signal: AbortSignal,
+  over: AbortSignal
+): Promise<never> {
   return new Promise((_, reject) => {
     const cancel = (): void => {
       ask(socket, 'cancel', encodeFrame({ id }), {}).catch(() => {})
@@ -151,9 +200,14 @@ async function send(
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     const headers = { 'content-type': 'application/octet-stream', connection: 'close' }
     const where = { socketPath: socket.path, path: `/v1/${operation}`, method: 'POST', headers }
-    const request = httpRequest({ ...where, timeout: timerDelay(silenceMs), ...(signal === undefined ? {} : { signal }) }, resolve)
+    const request = httpRequest(
+      { ...where, timeout: timerDelay(silenceMs), ...(signal === undefined ? {} : { signal }) },
+      resolve
+    )
     request.on('timeout', () => request.destroy(silent(socket, operation, silenceMs)))
-    request.on('error', error => reject(isStoreError(error) ? error : connectionError(socket, operation, error)))
+    request.on('error', error =>
+      reject(isStoreError(error) ? error : connectionError(socket, operation, error))
+    )
     if (frame instanceof Uint8Array) request.end(frame)
     else pipeline(frame, request).catch((error: unknown) => reject(endedEarly(error)))
   })
@@ -167,15 +221,23 @@ async function readAll(response: IncomingMessage): Promise<Uint8Array> {
   try {
     for await (const part of response as AsyncIterable<Uint8Array>) {
       bytes += part.length
-      if (bytes > answerBytesMax) throw new StoreError('ERR_WIRE_FRAME_TOO_LARGE', `The answer has more than ${answerBytesMax} bytes.`)
+      if (bytes > answerBytesMax)
+        throw new StoreError(
+          'ERR_WIRE_FRAME_TOO_LARGE',
+          `The answer has more than ${answerBytesMax} bytes.`
+        )
       parts.push(part)
     }
   } catch (error) {
     if (isStoreError(error)) throw error
-    throw new StoreError('ERR_CLOSED', 'The peer stopped before it had answered; whether a write happened is unknown.', {
-      outcome: 'indeterminate',
-      cause: error
-    })
+    throw new StoreError(
+      'ERR_CLOSED',
+      'The peer stopped before it had answered; whether a write happened is unknown.',
+      {
+        outcome: 'indeterminate',
+        cause: error
+      }
+    )
   }
   return Buffer.concat(parts)
 }
@@ -196,19 +258,38 @@ function connectionError(socket: ControlSocket, operation: string, error: Error)
     return new StoreError('ERR_NETWORK', message, { cause: error })
   }
   if (code === 'EACCES')
-    return new StoreError('ERR_NETWORK', `The peer on ${socket.folder} belongs to another user of this machine.`, { cause: error })
-  return new StoreError('ERR_CLOSED', `The peer on ${socket.folder} closed the connection before it had answered: ${error.message}.`, {
-    outcome: outcomeOf(operation),
-    cause: error
-  })
+    return new StoreError(
+      'ERR_NETWORK',
+      `The peer on ${socket.folder} belongs to another user of this machine.`,
+      { cause: error }
+    )
+  return new StoreError(
+    'ERR_CLOSED',
+    `The peer on ${socket.folder} closed the connection before it had answered: ${error.message}.`,
+    {
+      outcome: outcomeOf(operation),
+      cause: error
+    }
+  )
 }
 
 function parseError(body: Uint8Array): StoreError {
   const plain = parsePlain(body)
-  const code = errorCodes().find(entry => entry.code === plain['code'])?.code ?? ('ERR_INTERNAL' satisfies ErrorCode)
-  const outcome: WriteOutcome = plain['outcome'] === 'applied' || plain['outcome'] === 'indeterminate' ? plain['outcome'] : 'none'
-  const details = typeof plain['details'] === 'object' && plain['details'] !== null ? (plain['details'] as Plain) : {}
-  const message = typeof plain['message'] === 'string' ? plain['message'] : 'The peer answered with an error that has no message.'
+  const code =
+    errorCodes().find(entry => entry.code === plain['code'])?.code ??
+    ('ERR_INTERNAL' satisfies ErrorCode)
+  const outcome: WriteOutcome =
+    plain['outcome'] === 'applied' || plain['outcome'] === 'indeterminate'
+      ? plain['outcome']
+      : 'none'
+  const details =
+    typeof plain['details'] === 'object' && plain['details'] !== null
+      ? (plain['details'] as Plain)
+      : {}
+  const message =
+    typeof plain['message'] === 'string'
+      ? plain['message']
+      : 'The peer answered with an error that has no message.'
   return new StoreError(code, message, { outcome, details })
 }
 

@@ -1,7 +1,8 @@
 /**
- * Where the control socket of a data folder is. It lies in the folder itself, readable by its owner alone, so whoever may read the
- * data may use the peer, and nobody else. Two exceptions: Windows has named pipes, and an operating system takes only about 100
- * bytes of a socket's path, so the socket of a deeply nested folder is in the temporary folder and its path is written down.
+ * Where the control socket of a data folder is. It lies in the folder itself, readable by its owner
+ * alone, so whoever may read the data may use the peer, and nobody else. Two exceptions: Windows
+ * has named pipes, and an operating system takes only about 100 bytes of a socket's path, so the
+ * socket of a deeply nested folder is in the temporary folder and its path is written down.
  */
 import { createHash } from 'node:crypto'
 import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
@@ -21,13 +22,17 @@ export interface ControlEndpoint {
   release(): Promise<void>
 }
 
-/** Prepares the endpoint of `folder`, which the caller must have locked: what a dead process left there is removed. */
+/**
+ * Prepares the endpoint of `folder`, which the caller must have locked: what a dead process left
+ * there is removed.
+ */
 export async function claimEndpoint(folder: string): Promise<ControlEndpoint> {
   if (process.platform === 'win32') return { path: pipeName(folder), release: async () => {} }
   const pointer = join(folder, POINTER)
   await removeStale(folder)
   const direct = join(folder, SOCKET)
-  if (Buffer.byteLength(direct) <= socketPathBytesMax) return { path: direct, release: () => rm(direct, { force: true }) }
+  if (Buffer.byteLength(direct) <= socketPathBytesMax)
+    return { path: direct, release: () => rm(direct, { force: true }) }
   const temporary = await mkdtemp(join(tmpdir(), 'dynamesh-'))
   await chmod(temporary, 0o700)
   const path = join(temporary, SOCKET)
@@ -49,14 +54,18 @@ export async function findEndpoint(folder: string): Promise<string> {
 
 async function removeStale(folder: string): Promise<void> {
   const previous = await readPointer(folder)
-  if (previous !== undefined && isTemporaryFolder(dirname(previous))) await rm(dirname(previous), { force: true, recursive: true })
+  if (previous !== undefined && isTemporaryFolder(dirname(previous)))
+    await rm(dirname(previous), { force: true, recursive: true })
   await rm(join(folder, POINTER), { force: true })
   await rm(join(folder, SOCKET), { force: true })
 }
 
 /** True for a folder that {@link claimEndpoint} may have made, whatever the pointer file says. */
 function isTemporaryFolder(folder: string): boolean {
-  return dirname(resolve(folder)) === resolve(tmpdir()) && basename(resolve(folder)).startsWith('dynamesh-')
+  return (
+    dirname(resolve(folder)) === resolve(tmpdir()) &&
+    basename(resolve(folder)).startsWith('dynamesh-')
+  )
 }
 
 async function readPointer(folder: string): Promise<string | undefined> {

@@ -1,8 +1,10 @@
 /**
- * One request or answer on the control socket that carries a value: a JSON head with the metadata, then raw bytes.
+ * One request or answer on the control socket that carries a value: a JSON head with the metadata,
+ * then raw bytes.
  *
- * Layout: length of the head (4 bytes, big-endian), the head (UTF-8 JSON object), the bytes. A context can be larger than what HTTP allows
- * in a header, and base64 would cost a third more for values; hence not headers and not JSON alone.
+ * Layout: length of the head (4 bytes, big-endian), the head (UTF-8 JSON object), the bytes. A
+ * context can be larger than what HTTP allows in a header, and base64 would cost a third more for
+ * values; hence not headers and not JSON alone.
  */
 import { concatBytes } from '../../../core/bytes.ts'
 import { StoreError } from '../../../core/errors.ts'
@@ -34,7 +36,8 @@ export function decodeFrame(frame: Uint8Array): ControlFrame {
 function parseHead(bytes: Uint8Array): Readonly<Record<string, unknown>> {
   try {
     const head: unknown = JSON.parse(decodeUtf8(bytes) ?? '')
-    if (typeof head === 'object' && head !== null && !Array.isArray(head)) return head as Readonly<Record<string, unknown>>
+    if (typeof head === 'object' && head !== null && !Array.isArray(head))
+      return head as Readonly<Record<string, unknown>>
   } catch {
     // Reported below, like any other malformed head.
   }
@@ -42,5 +45,8 @@ function parseHead(bytes: Uint8Array): Readonly<Record<string, unknown>> {
 }
 
 function malformed(how: string): StoreError {
-  return new StoreError('ERR_WIRE_MALFORMED', `A frame on the control socket ${how}; are both sides of the same version of dynamesh?`)
+  return new StoreError(
+    'ERR_WIRE_MALFORMED',
+    `A frame on the control socket ${how}; are both sides of the same version of dynamesh?`
+  )
 }

@@ -1,8 +1,16 @@
-/** Results and options of a peer as plain JSON data on the control socket, and back: bytes as base64url, absent as `null` or left out. */
+/**
+ * Results and options of a peer as plain JSON data on the control socket, and back: bytes as
+ * base64url, absent as `null` or left out.
+ */
 import { toBase64Url } from '../../../core/bytes.ts'
 import { fromBase64Url } from '../../../core/from-base64.ts'
 import { StoreError } from '../../../core/errors.ts'
-import type { DeleteOptions, GetResult, PutResult, SiblingInfo } from '../../../store/api/requests.ts'
+import type {
+  DeleteOptions,
+  GetResult,
+  PutResult,
+  SiblingInfo
+} from '../../../store/api/requests.ts'
 import type { KeyInfo, KeyPlacement } from '../../../store/api/status.ts'
 import { decodeUtf8 } from '../../terminal/escape.ts'
 import { decodeFrame, encodeFrame } from './frame.ts'
@@ -32,7 +40,10 @@ export function numberField(head: Plain, name: string): number | undefined {
 }
 
 /** The options of any request; the peer itself checks their ranges. */
-export function optionsOf(head: Plain, signal: AbortSignal): DeleteOptions & { readonly r?: number } {
+export function optionsOf(
+  head: Plain,
+  signal: AbortSignal
+): DeleteOptions & { readonly r?: number } {
   const r = numberField(head, 'r')
   const w = numberField(head, 'w')
   const timeoutMs = numberField(head, 'timeoutMs')
@@ -51,7 +62,14 @@ export function optionsOf(head: Plain, signal: AbortSignal): DeleteOptions & { r
 /** A `get`'s result as a frame: the siblings' values follow the head, in order. */
 export function encodeGetResult(result: GetResult): Uint8Array {
   const [siblings, values] = encodeSiblings(result.siblings)
-  const head = { siblings, context: toBase64Url(result.context), from: result.from, replied: result.replied, r: result.r, n: result.n }
+  const head = {
+    siblings,
+    context: toBase64Url(result.context),
+    from: result.from,
+    replied: result.replied,
+    r: result.r,
+    n: result.n
+  }
   return encodeFrame(head, ...values)
 }
 
@@ -60,31 +78,65 @@ export function decodeGetResult(frame: Uint8Array): GetResult {
   const siblings = decodeSiblings(head, bytes)
   const values = siblings.flatMap(sibling => (sibling.value === undefined ? [] : [sibling.value]))
   const { from, replied, r, n } = head as unknown as GetResult
-  return { values, texts: values.map(decodeUtf8), siblings, context: contextOf(head), from, replied, r, n }
+  return {
+    values,
+    texts: values.map(decodeUtf8),
+    siblings,
+    context: contextOf(head),
+    from,
+    replied,
+    r,
+    n
+  }
 }
 
 /** Siblings as plain data, and their values apart. */
-export function encodeSiblings(siblings: readonly SiblingInfo[]): readonly [plain: readonly PlainSibling[], values: readonly Uint8Array[]] {
-  return [siblings.map(plainSibling), siblings.flatMap(sibling => (sibling.value === undefined ? [] : [sibling.value]))]
+export function encodeSiblings(
+  siblings: readonly SiblingInfo[]
+): readonly [plain: readonly PlainSibling[], values: readonly Uint8Array[]] {
+  return [
+    siblings.map(plainSibling),
+    siblings.flatMap(sibling => (sibling.value === undefined ? [] : [sibling.value]))
+  ]
 }
 
-function plainSibling({ value, writer, writerReplica, wallTimeMs, hybridTime, expiresAt, requestId, dot }: SiblingInfo): PlainSibling {
-  return { bytes: value?.length ?? null, writer, writerReplica, wallTimeMs, hybridTime, expiresAt, requestId, dot }
+function plainSibling({
+  value,
+  writer,
+  writerReplica,
+  wallTimeMs,
+  hybridTime,
+  expiresAt,
+  requestId,
+  dot
+}: SiblingInfo): PlainSibling {
+  return {
+    bytes: value?.length ?? null,
+    writer,
+    writerReplica,
+    wallTimeMs,
+    hybridTime,
+    expiresAt,
+    requestId,
+    dot
+  }
 }
 
 /** The field `siblings` of `head`, with their values from `bytes`. */
 export function decodeSiblings(head: Plain, bytes: Uint8Array): readonly SiblingInfo[] {
   let offset = 0
-  return (head['siblings'] as readonly PlainSibling[]).map(({ bytes: length, ...rest }): SiblingInfo => {
-    const value = length === null ? undefined : bytes.subarray(offset, (offset += length))
-    return {
-      ...rest,
-      writer: rest.writer ?? undefined,
-      expiresAt: rest.expiresAt ?? undefined,
-      value,
-      text: value === undefined ? undefined : decodeUtf8(value)
+  return (head['siblings'] as readonly PlainSibling[]).map(
+    ({ bytes: length, ...rest }): SiblingInfo => {
+      const value = length === null ? undefined : bytes.subarray(offset, (offset += length))
+      return {
+        ...rest,
+        writer: rest.writer ?? undefined,
+        expiresAt: rest.expiresAt ?? undefined,
+        value,
+        text: value === undefined ? undefined : decodeUtf8(value)
+      }
     }
-  })
+  )
 }
 
 type PlainSibling = Omit<SiblingInfo, 'value' | 'text'> & { readonly bytes: number | null }
@@ -94,7 +146,9 @@ export function plainResult(result: { readonly context: Uint8Array }): Plain {
   return { ...result, context: toBase64Url(result.context) }
 }
 
-export function parseResult<Result extends { readonly context: Uint8Array } = PutResult>(plain: Plain): Result {
+export function parseResult<Result extends { readonly context: Uint8Array } = PutResult>(
+  plain: Plain
+): Result {
   return { ...plain, context: contextOf(plain) } as unknown as Result
 }
 
@@ -112,5 +166,8 @@ function contextOf(plain: Plain): Uint8Array {
 }
 
 function badField(name: string, kind: string): StoreError {
-  return new StoreError('ERR_WIRE_MALFORMED', `Field '${name}' on the control socket must be ${kind}.`)
+  return new StoreError(
+    'ERR_WIRE_MALFORMED',
+    `Field '${name}' on the control socket must be ${kind}.`
+  )
 }

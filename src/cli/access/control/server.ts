@@ -1,7 +1,8 @@
 /**
- * The control endpoint of a running peer: what `dynamesh get`, `put` and the others talk to. HTTP over a socket in the data
- * folder; every request is a POST of one frame (`frame.ts`) to `/v1/<operation>`, every error is JSON with the fields of a
- * `StoreError`. It is for commands of the same machine, user and version, not a public interface: nothing listens on the network.
+ * The control endpoint of a running peer: what `dynamesh get`, `put` and the others talk to. HTTP
+ * over a socket in the data folder; every request is a POST of one frame (`frame.ts`) to
+ * `/v1/<operation>`, every error is JSON with the fields of a `StoreError`. It is for commands of
+ * the same machine, user and version, not a public interface: nothing listens on the network.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import process from 'node:process'
@@ -18,9 +19,21 @@ import type { RingTools } from '../ring-tools.ts'
 import { claimEndpoint } from './endpoint.ts'
 import { decodeFrame, headBytesMax, type ControlFrame } from './frame.ts'
 import { pageLines } from './list-lines.ts'
-import { bytesField, encodeGetResult, numberField, optionsOf, plainKeyed, plainResult, textField, type Plain } from './plain.ts'
+import {
+  bytesField,
+  encodeGetResult,
+  numberField,
+  optionsOf,
+  plainKeyed,
+  plainResult,
+  textField,
+  type Plain
+} from './plain.ts'
 
-/** Commands that may be connected at a time; further ones are turned away by the operating system's queue. */
+/**
+ * Commands that may be connected at a time; further ones are turned away by the operating system's
+ * queue.
+ */
 const connectionsMax = 256
 /** Interval between progress reports. */
 const tellEveryMs = 250
@@ -70,26 +83,48 @@ const OPERATIONS: Readonly<Record<string, (call: Call) => Promise<void>>> = {
   get: async ({ peer, head, signal, response }) =>
     sendBytes(response, encodeGetResult(await peer.get(keyOf(head), optionsOf(head, signal)))),
   put: async ({ peer, head, bytes, signal, response }) =>
-    sendJson(response, plainResult(await peer.put(keyOf(head), bytesField(head, 'context'), bytes, optionsOf(head, signal)))),
+    sendJson(
+      response,
+      plainResult(
+        await peer.put(keyOf(head), bytesField(head, 'context'), bytes, optionsOf(head, signal))
+      )
+    ),
   delete: async ({ peer, head, signal, response }) =>
-    sendJson(response, plainResult(await peer.delete(keyOf(head), bytesField(head, 'context'), optionsOf(head, signal)))),
+    sendJson(
+      response,
+      plainResult(
+        await peer.delete(keyOf(head), bytesField(head, 'context'), optionsOf(head, signal))
+      )
+    ),
   keys: streamKeys,
   range: streamRange,
   changes: streamChanges,
   top: async ({ peer, head, signal, response }) =>
-    sendJson(response, await peer.top({ limit: numberField(head, 'limit') ?? 0, timeoutMs: numberField(head, 'timeoutMs') ?? 0 }, signal)),
+    sendJson(
+      response,
+      await peer.top(
+        { limit: numberField(head, 'limit') ?? 0, timeoutMs: numberField(head, 'timeoutMs') ?? 0 },
+        signal
+      )
+    ),
   repair: streamRepair,
   export: streamBackup,
   members: async ({ peer, response }) => sendJson(response, peer.members()),
   ring: async ({ peer, response }) => sendJson(response, peer.ring()),
-  place: async ({ peer, head, response }) => sendJson(response, plainKeyed(peer.place(keyOf(head)))),
+  place: async ({ peer, head, response }) =>
+    sendJson(response, plainKeyed(peer.place(keyOf(head)))),
   status: async ({ peer, response }) => sendJson(response, peer.status()),
-  plan: async ({ peer, head, response }) => sendJson(response, peer.planChange(head['change'] as MembershipChange)),
+  plan: async ({ peer, head, response }) =>
+    sendJson(response, peer.planChange(head['change'] as MembershipChange)),
   evict: async ({ peer, head, signal, response }) =>
-    sendJson(response, await peer.evict(textField(head, 'peer') ?? '', { force: head['force'] === true, signal })),
+    sendJson(
+      response,
+      await peer.evict(textField(head, 'peer') ?? '', { force: head['force'] === true, signal })
+    ),
   expireTickets: async ({ peer, head, signal, response }) =>
     sendJson(response, await peer.expireTickets(textField(head, 'peer') ?? '', { signal })),
-  revoke: async ({ peer, head, signal, response }) => sendJson(response, await peer.revoke(textField(head, 'peer') ?? '', { signal })),
+  revoke: async ({ peer, head, signal, response }) =>
+    sendJson(response, await peer.revoke(textField(head, 'peer') ?? '', { signal })),
   leave: streamLeave
 }
 
@@ -118,7 +153,10 @@ export async function controlServer(peer: ControlledPeer, folder: string): Promi
   }
 }
 
-/** Listens with a socket that only its owner may open; set before the socket exists, so that there is no gap. */
+/**
+ * Listens with a socket that only its owner may open; set before the socket exists, so that there
+ * is no gap.
+ */
 async function listenPrivately(server: Server, path: string): Promise<void> {
   const umask = process.platform === 'win32' ? undefined : process.umask(0o177)
   try {
@@ -140,7 +178,8 @@ async function answer(
   let id: string | undefined
   try {
     const operation = operationOf(request)
-    if (operation === 'import') return sendJson(response, await takeBackup(peer, request, abort.signal))
+    if (operation === 'import')
+      return sendJson(response, await takeBackup(peer, request, abort.signal))
     const frame = await readFrame(request)
     id = textField(frame.head, 'id')
     if (operation === 'cancel') return cancel(calls, id, response)
@@ -163,7 +202,11 @@ async function perform(operation: string, call: Call): Promise<void> {
   await handler(call)
 }
 
-function cancel(calls: Map<string, AbortController>, id: string | undefined, response: ServerResponse): void {
+function cancel(
+  calls: Map<string, AbortController>,
+  id: string | undefined,
+  response: ServerResponse
+): void {
   if (id !== undefined) calls.get(id)?.abort()
   sendJson(response, {})
 }
@@ -171,7 +214,10 @@ function cancel(calls: Map<string, AbortController>, id: string | undefined, res
 function operationOf(request: IncomingMessage): string {
   const [, version, operation] = (request.url ?? '').split('/')
   if (request.method !== 'POST' || version !== 'v1' || operation === undefined) {
-    throw new StoreError('ERR_WIRE_UNSUPPORTED', 'The control socket takes POST requests to /v1/<operation> only.')
+    throw new StoreError(
+      'ERR_WIRE_UNSUPPORTED',
+      'The control socket takes POST requests to /v1/<operation> only.'
+    )
   }
   return operation
 }
@@ -182,7 +228,10 @@ async function readFrame(request: IncomingMessage): Promise<ControlFrame> {
   for await (const part of request as AsyncIterable<Uint8Array>) {
     bytes += part.length
     if (bytes > requestBytesMax) {
-      throw new StoreError('ERR_VALUE_TOO_LARGE', `The request has more than ${requestBytesMax} bytes; a value may have ${valueBytesMax}.`)
+      throw new StoreError(
+        'ERR_VALUE_TOO_LARGE',
+        `The request has more than ${requestBytesMax} bytes; a value may have ${valueBytesMax}.`
+      )
     }
     parts.push(part)
   }
@@ -209,23 +258,39 @@ async function streamKeys({ peer, head, signal, response }: Call): Promise<void>
 
 function streamRange(call: Call): Promise<void> {
   const { peer, head, signal } = call
-  const bounds = { from: bytesField(head, 'from'), to: bytesField(head, 'to'), limit: numberField(head, 'limit') }
-  return streamPages(call, rangePages(peer, keyOf(head), { ...optionsOf(head, signal), ...bounds, reverse: head['reverse'] === true }))
+  const bounds = {
+    from: bytesField(head, 'from'),
+    to: bytesField(head, 'to'),
+    limit: numberField(head, 'limit')
+  }
+  return streamPages(
+    call,
+    rangePages(peer, keyOf(head), {
+      ...optionsOf(head, signal),
+      ...bounds,
+      reverse: head['reverse'] === true
+    })
+  )
 }
 
 function streamChanges(call: Call): Promise<void> {
   const { peer, head, signal, response } = call
   const pages = changesPages(peer, keyOf(head), { cursor: textField(head, 'cursor'), signal })
-  // The first page waits for an owner, and the command would take that silence for a peer that hangs.
+  // The first page waits for an owner, and the command would take that silence for a peer that
+  // hangs.
   response.flushHeaders()
   return streamPages(call, pages)
 }
 
 /** An error is the last line, because a later page may fail when the status has long been sent. */
-async function streamPages({ signal, response }: Call, pages: AsyncIterable<ListPage<object>>): Promise<void> {
+async function streamPages(
+  { signal, response }: Call,
+  pages: AsyncIterable<ListPage<object>>
+): Promise<void> {
   try {
     for await (const { items, ...rest } of pages) {
-      for (const line of pageLines(items, rest)) if (!response.write(line)) await drained(response, signal)
+      for (const line of pageLines(items, rest))
+        if (!response.write(line)) await drained(response, signal)
       if (signal.aborted) return
     }
     response.end(lastLine)
@@ -235,7 +300,10 @@ async function streamPages({ signal, response }: Call, pages: AsyncIterable<List
 }
 
 async function streamRepair({ peer, head, signal, response }: Call): Promise<void> {
-  for await (const progress of peer.repair({ first: numberField(head, 'first') ?? 0, last: numberField(head, 'last') ?? 0 }, signal))
+  for await (const progress of peer.repair(
+    { first: numberField(head, 'first') ?? 0, last: numberField(head, 'last') ?? 0 },
+    signal
+  ))
     if (!response.write(JSON.stringify(progress) + '\n')) await drained(response, signal)
   response.end(lastLine)
 }
@@ -249,13 +317,22 @@ async function streamBackup({ peer, signal, response }: Call): Promise<void> {
     }
   } catch (error) {
     const { code, message } = toStoreError(error)
-    response.addTrailers({ error: Buffer.from(JSON.stringify({ code, message })).toString('base64') })
+    response.addTrailers({
+      error: Buffer.from(JSON.stringify({ code, message })).toString('base64')
+    })
   }
   response.end()
 }
 
-/** The body is the backup itself. After a refusal the rest is read too, or the command would see a broken pipe and not the reason. */
-async function takeBackup(peer: ControlledPeer, request: IncomingMessage, signal: AbortSignal): Promise<unknown> {
+/**
+ * The body is the backup itself. After a refusal the rest is read too, or the command would see a
+ * broken pipe and not the reason.
+ */
+async function takeBackup(
+  peer: ControlledPeer,
+  request: IncomingMessage,
+  signal: AbortSignal
+): Promise<unknown> {
   const stale = (['restore', 'skip'] as const).find(word => request.url === `/v1/import/${word}`)
   try {
     return await peer.import(request.iterator({ destroyOnReturn: false }), { stale, signal })
@@ -301,7 +378,10 @@ function sendBytes(response: ServerResponse, bytes: Uint8Array): void {
   response.end(bytes)
 }
 
-/** A stream that has already begun cannot turn into an error: it ends without its last line, which the client notices. */
+/**
+ * A stream that has already begun cannot turn into an error: it ends without its last line, which
+ * the client notices.
+ */
 function sendError(response: ServerResponse, error: StoreError): void {
   if (response.headersSent) {
     response.destroy()

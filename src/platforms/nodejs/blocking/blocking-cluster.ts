@@ -1,5 +1,6 @@
 /**
- * The simulated cluster for scripts and the REPL of Node.js: a scenario reads line by line, without `await`.
+ * The simulated cluster for scripts and the REPL of Node.js: a scenario reads line by line, without
+ * `await`.
  *
  *     import { Cluster } from 'dynamesh/simulation'
  *
@@ -11,21 +12,26 @@
  *     cluster.peer(ben).clock.wallSkewMs += 60_000
  *     cluster.runUntil(() => cluster.get(ben, 'cart').values.length === 0, 10_000)
  *
- * The cluster runs in another thread, and each call blocks this one until it is answered. It is the cluster that `simulateCluster` gives,
- * member by member and event by event, with these differences:
+ * The cluster runs in another thread, and each call blocks this one until it is answered. It is the
+ * cluster that `simulateCluster` gives, member by member and event by event, with these
+ * differences:
  *
  * - A peer that was started or added has read its storage when the call returns.
- * - Results are copied. Class instances, like a peer or its storage, are proxied instead, and so are their plain-object members, like
- *   `network.statistics`.
- * - Callbacks, like an observer's, are called while the cluster waits. They may call everything that takes no virtual time. The condition
- *   of `cluster.runUntil` may call everything.
- * - All clusters of a process share one thread. A cluster is freed by garbage collection, but never in a script without `await`. A script
- *   that makes hundreds of clusters calls `cluster.close()` after each.
+ * - Results are copied. Class instances, like a peer or its storage, are proxied instead, and so
+ *   are their plain-object members, like `network.statistics`.
+ * - Callbacks, like an observer's, are called while the cluster waits. They may call everything
+ *   that takes no virtual time. The condition of `cluster.runUntil` may call everything.
+ * - All clusters of a process share one thread. A cluster is freed by garbage collection, but never
+ *   in a script without `await`. A script that makes hundreds of clusters calls `cluster.close()`
+ *   after each.
  *
  * In tests that run side by side, and in a server, use `simulateCluster`, which blocks nobody.
  */
 import type { PeerId } from '../../../core/identifiers.ts'
-import type { Cluster as AwaitedCluster, ClusterOptions } from '../../../simulation/cluster/cluster.ts'
+import type {
+  Cluster as AwaitedCluster,
+  ClusterOptions
+} from '../../../simulation/cluster/cluster.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import type { Channel } from './channel.ts'
 import { openChannel } from './open-channel.ts'
@@ -85,7 +91,11 @@ class LocalMembers {
   }
 }
 
-export const Cluster: new (options?: ClusterOptions) => Cluster = LocalMembers as unknown as new (options?: ClusterOptions) => Cluster
+export const Cluster: new (options?: ClusterOptions) => Cluster = LocalMembers as unknown as new (
+  options?: ClusterOptions
+) => Cluster
 
 /** Frees clusters that nobody can reach any more. */
-const unreachable = new FinalizationRegistry<Channel<FromScript, FromClusters>>(channel => channel.close({ type: 'closing' }))
+const unreachable = new FinalizationRegistry<Channel<FromScript, FromClusters>>(channel =>
+  channel.close({ type: 'closing' })
+)

@@ -1,9 +1,15 @@
 /**
- * `simulate` and `shrink` under Node.js. They answer promises, and once answered their results at once. So the promises here also have the
- * fields of their results: reading one blocks this thread until the run is over.
+ * `simulate` and `shrink` under Node.js. They answer promises, and once answered their results at
+ * once. So the promises here also have the fields of their results: reading one blocks this thread
+ * until the run is over.
  */
 import { StoreError } from '../../../core/errors.ts'
-import { shrink as shrinkAwaited, shrinking, type ShrinkOptions, type ShrunkRun } from '../../../simulation/run/shrink.ts'
+import {
+  shrink as shrinkAwaited,
+  shrinking,
+  type ShrinkOptions,
+  type ShrunkRun
+} from '../../../simulation/run/shrink.ts'
 import { simulate as simulateAwaited } from '../../../simulation/run/simulate.ts'
 import type { SimulationOptions, SimulationResult } from '../../../simulation/run/simulation-api.ts'
 import { openChannel } from './open-channel.ts'
@@ -24,7 +30,10 @@ const resultFields: Fields<SimulationResult> = {
   replay: true
 }
 
-/** Runs one simulation. Failures are listed in the result. Await it: reading a field of the promise blocks, and is deprecated. */
+/**
+ * Runs one simulation. Failures are listed in the result. Await it: reading a field of the promise
+ * blocks, and is deprecated.
+ */
 export function simulate(given: SimulationOptions): Promise<SimulationResult> & SimulationResult {
   const options = { ...given }
   return awaitedOrBlocking(
@@ -34,8 +43,15 @@ export function simulate(given: SimulationOptions): Promise<SimulationResult> & 
   )
 }
 
-/** Reduces the failing run of `options`, which failed with `result`. Await it: reading a field of the promise blocks, and is deprecated. */
-export function shrink(options: SimulationOptions, result: SimulationResult, how: ShrinkOptions = {}): Promise<ShrunkRun> & ShrunkRun {
+/**
+ * Reduces the failing run of `options`, which failed with `result`. Await it: reading a field of
+ * the promise blocks, and is deprecated.
+ */
+export function shrink(
+  options: SimulationOptions,
+  result: SimulationResult,
+  how: ShrinkOptions = {}
+): Promise<ShrunkRun> & ShrunkRun {
   return awaitedOrBlocking<ShrunkRun>(
     { options: true, result: true, runs: true },
     () => shrinkAwaited(options, result, how),
@@ -53,17 +69,28 @@ function simulateBlocking(options: SimulationOptions): SimulationResult {
   }
 }
 
-function shrinkBlocking(options: SimulationOptions, failed: SimulationResult, how: ShrinkOptions): ShrunkRun {
+function shrinkBlocking(
+  options: SimulationOptions,
+  failed: SimulationResult,
+  how: ShrinkOptions
+): ShrunkRun {
   const runs = shrinking(options, failed, how)
   for (let next = runs.next(); ;) {
     if (next.done === true) return next.value
     const result = how.run?.(next.value) ?? simulateBlocking(next.value)
-    if (!('ok' in result)) throw new StoreError('ERR_USAGE', 'The function `run` answers a promise, so await the result of shrink.')
+    if (!('ok' in result))
+      throw new StoreError(
+        'ERR_USAGE',
+        'The function `run` answers a promise, so await the result of shrink.'
+      )
     next = runs.next(result)
   }
 }
 
-/** The awaited run begins in the next microtask, and only if no field was read by then. So a caller of either kind causes one run. */
+/**
+ * The awaited run begins in the next microtask, and only if no field was read by then. So a caller
+ * of either kind causes one run.
+ */
 function awaitedOrBlocking<Result extends object>(
   fields: Fields<Result>,
   awaited: () => Promise<Result>,
@@ -76,6 +103,8 @@ function awaitedOrBlocking<Result extends object>(
     promise.catch(() => undefined)
     return (known ??= blocking())
   }
-  const getters = Object.keys(fields).map(name => [name, { enumerable: true, get: (): unknown => Reflect.get(read(), name) }] as const)
+  const getters = Object.keys(fields).map(
+    name => [name, { enumerable: true, get: (): unknown => Reflect.get(read(), name) }] as const
+  )
   return Object.defineProperties(promise, Object.fromEntries(getters)) as Promise<Result> & Result
 }

@@ -1,18 +1,24 @@
 /**
- * Values on their way from one thread to the other. Plain data is copied, with its arrays, maps, sets and bytes; all else stays where it is
- * and travels as a reference.
+ * Values on their way from one thread to the other. Plain data is copied, with its arrays, maps,
+ * sets and bytes; all else stays where it is and travels as a reference.
  */
 import { types } from 'node:util'
 import { isStoreError, StoreError } from '../../../core/errors.ts'
 
 /** Something that stays in its thread. */
 export interface Reference {
-  /** An object or a function of the clusters' thread, a promise there that cannot be awaited yet, or a function of the script. */
+  /**
+   * An object or a function of the clusters' thread, a promise there that cannot be awaited yet, or
+   * a function of the script.
+   */
   readonly kind: 'object' | 'function' | 'promise' | 'callback'
   readonly id: number
 }
 
-/** Answers the reference to a value that is not to be copied. `owner` is the object that it is a member of. */
+/**
+ * Answers the reference to a value that is not to be copied. `owner` is the object that it is a
+ * member of.
+ */
 export type Refer = (value: object, owner: object | undefined) => Reference | undefined
 
 /** The key by which a reference, or an error, is told from data. */
@@ -25,7 +31,8 @@ export function pack(value: unknown, refer: Refer, owner?: object): unknown {
   if (reference !== undefined) return { [referenceKey]: reference }
   const each = (member: unknown): unknown => pack(member, refer, value)
   if (Array.isArray(value)) return value.map(each)
-  if (types.isMap(value)) return new Map([...value].map(([key, member]) => [each(key), each(member)]))
+  if (types.isMap(value))
+    return new Map([...value].map(([key, member]) => [each(key), each(member)]))
   if (types.isSet(value)) return new Set([...value].map(each))
   if (ArrayBuffer.isView(value) || types.isAnyArrayBuffer(value)) return value
   if (value instanceof Error) return { [errorKey]: packError(value, each) }
@@ -36,7 +43,8 @@ export function unpack(value: unknown, resolve: (reference: Reference) => unknow
   if (typeof value !== 'object' || value === null) return value
   const each = (member: unknown): unknown => unpack(member, resolve)
   if (Array.isArray(value)) return value.map(each)
-  if (value instanceof Map) return new Map([...value].map(([key, member]) => [each(key), each(member)]))
+  if (value instanceof Map)
+    return new Map([...value].map(([key, member]) => [each(key), each(member)]))
   if (value instanceof Set) return new Set([...value].map(each))
   if (ArrayBuffer.isView(value) || types.isAnyArrayBuffer(value)) return value
   if (referenceKey in value) return resolve(value[referenceKey] as Reference)
@@ -68,13 +76,22 @@ interface PackedError {
 }
 
 function packError(error: Error, each: (member: unknown) => unknown): unknown {
-  const members = Object.fromEntries(Object.entries(error).map(([name, member]) => [name, each(member)]))
-  return { name: error.name, message: error.message, stack: error.stack, members } satisfies PackedError
+  const members = Object.fromEntries(
+    Object.entries(error).map(([name, member]) => [name, each(member)])
+  )
+  return {
+    name: error.name,
+    message: error.message,
+    stack: error.stack,
+    members
+  } satisfies PackedError
 }
 
 function unpackError({ name, message, stack, members }: PackedError): Error {
   const error = Object.assign(new Error(message), members)
-  const told = isStoreError(error) ? new StoreError(error.code, message, error) : Object.assign(error, { name })
+  const told = isStoreError(error)
+    ? new StoreError(error.code, message, error)
+    : Object.assign(error, { name })
   if (stack !== undefined) told.stack = stack
   return told
 }

@@ -1,14 +1,16 @@
 /**
- * A blocking channel between two threads. The receiver sleeps until a message arrives, without an event loop.
+ * A blocking channel between two threads. The receiver sleeps until a message arrives, without an
+ * event loop.
  *
- * A sleeping thread gets no events, so a watcher thread signals the exit of the clusters' thread through shared memory.
+ * A sleeping thread gets no events, so a watcher thread signals the exit of the clusters' thread
+ * through shared memory.
  */
 import { receiveMessageOnPort, type MessagePort } from 'node:worker_threads'
 import { StoreError } from '../../../core/errors.ts'
 
 /**
- * Shared by both threads: how many messages were sent to the script, how many to the clusters, whether the clusters' thread has ended,
- * and whether the watcher has started.
+ * Shared by both threads: how many messages were sent to the script, how many to the clusters,
+ * whether the clusters' thread has ended, and whether the watcher has started.
  */
 export type Signals = Int32Array<SharedArrayBuffer>
 
@@ -17,10 +19,14 @@ export const toClusters = 1
 const hasEnded = 2
 const isWatched = 3
 
-/** Time for the watcher to start. If it cannot, as when a bundler has left its file out, nobody would ever wake the script. */
+/**
+ * Time for the watcher to start. If it cannot, as when a bundler has left its file out, nobody
+ * would ever wake the script.
+ */
 const watcherStartMsMax = 30_000
 
-export const newSignals = (): Signals => new Int32Array(new SharedArrayBuffer(4 * Int32Array.BYTES_PER_ELEMENT))
+export const newSignals = (): Signals =>
+  new Int32Array(new SharedArrayBuffer(4 * Int32Array.BYTES_PER_ELEMENT))
 
 /** Wakes the script, which will never get an answer. */
 export function tellEnd(signals: Signals): void {
@@ -61,7 +67,10 @@ export class Channel<Sent, Received> {
     Atomics.notify(this.#signals, other)
   }
 
-  /** Closes the channel. `last` tells the other end to do the same: it would not notice while this thread has no event loop. */
+  /**
+   * Closes the channel. `last` tells the other end to do the same: it would not notice while this
+   * thread has no event loop.
+   */
   close(last?: Sent): void {
     if (this.#isClosed) return
     if (last !== undefined) this.send(last)
@@ -80,9 +89,13 @@ export class Channel<Sent, Received> {
           'ERR_INTERNAL',
           'The thread of the simulated clusters has ended; the reason was printed. If it had no memory left, use fewer clusters at a time: `cluster.close()` frees one.'
         )
-      const isQuiet = Atomics.wait(this.#signals, this.#own, seen, watcherStartMsMax) === 'timed-out'
+      const isQuiet =
+        Atomics.wait(this.#signals, this.#own, seen, watcherStartMsMax) === 'timed-out'
       if (isQuiet && Atomics.load(this.#signals, isWatched) === 0)
-        throw new StoreError('ERR_INTERNAL', 'The thread of the simulated clusters did not start. In a bundle, use `simulateCluster`.')
+        throw new StoreError(
+          'ERR_INTERNAL',
+          'The thread of the simulated clusters did not start. In a bundle, use `simulateCluster`.'
+        )
     }
   }
 }

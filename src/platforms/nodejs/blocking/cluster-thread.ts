@@ -1,7 +1,14 @@
-/** The thread in which the clusters of a script run: see `blocking-cluster.ts`. Every cluster has its own channel. */
+/**
+ * The thread in which the clusters of a script run: see `blocking-cluster.ts`. Every cluster has
+ * its own channel.
+ */
 import { workerData, type MessagePort } from 'node:worker_threads'
 import { assert } from '../../../core/errors.ts'
-import { simulateCluster, type Cluster, type ClusterOptions } from '../../../simulation/cluster/cluster.ts'
+import {
+  simulateCluster,
+  type Cluster,
+  type ClusterOptions
+} from '../../../simulation/cluster/cluster.ts'
 import { promisesSettled } from '../../../simulation/cluster/promises-settled.ts'
 import type { SimulatedPeer } from '../../../simulation/cluster/simulated-peer.ts'
 import { simulate } from '../../../simulation/run/simulate.ts'
@@ -23,7 +30,10 @@ export interface ThreadData {
 
 const simulator = { simulate }
 
-/** Errors that nobody caught. The script makes one call at a time, so they belong to the call that it waits for. */
+/**
+ * Errors that nobody caught. The script makes one call at a time, so they belong to the call that
+ * it waits for.
+ */
 const uncaught: unknown[] = []
 process.on('uncaughtException', error => void uncaught.push(error))
 
@@ -37,7 +47,8 @@ function serve(port: MessagePort, signals: Signals): void {
     },
     wait: async (target, promise) => {
       // These advance virtual time themselves. For other targets it is advanced here.
-      if (target === simulator || target === cluster || target === cluster?.time) return await promise
+      if (target === simulator || target === cluster || target === cluster?.time)
+        return await promise
       let isSettled = false
       const settle = (): void => void (isSettled = true)
       promise.then(settle, settle)
@@ -57,7 +68,8 @@ function serve(port: MessagePort, signals: Signals): void {
 /** Waits for newly started peers, because the script may inspect them next. */
 async function started(cluster: Cluster): Promise<void> {
   const { nowMs } = cluster.time
-  const isReading = ({ isRunning, ringPeer }: SimulatedPeer): boolean => isRunning && ringPeer === undefined
+  const isReading = ({ isRunning, ringPeer }: SimulatedPeer): boolean =>
+    isRunning && ringPeer === undefined
   const starting = cluster.running().filter(peer => peer.startedAtMs === nowMs && isReading(peer))
   if (starting.length > 0) await cluster.runUntil(() => !starting.some(isReading), startMsMax)
 }

@@ -1,5 +1,11 @@
-/** The checks of `simulation/checks/convergence.ts` for both kinds of clusters: they are synchronous. */
-import { agreedRecord as agreed, divergences as found } from '../../../simulation/checks/convergence.ts'
+/**
+ * The checks of `simulation/checks/convergence.ts` for both kinds of clusters: they are
+ * synchronous.
+ */
+import {
+  agreedRecord as agreed,
+  divergences as found
+} from '../../../simulation/checks/convergence.ts'
 import type { Cluster as AwaitedCluster } from '../../../simulation/cluster/cluster.ts'
 import type { Cluster } from './blocking-cluster.ts'
 

@@ -20,8 +20,13 @@ function startThread(): NonNullable<typeof thread> {
   const { port1, port2 } = new MessageChannel()
   const signals = newSignals()
   const workerData: ThreadData = { door: port2, signals }
-  const watch = new Worker(siblingFile('thread-watch'), { workerData, transferList: [port2], execArgv: [] })
-  // A script that waits hears of a failed thread through the signals. The event must not end its process later.
+  const watch = new Worker(siblingFile('thread-watch'), {
+    workerData,
+    transferList: [port2],
+    execArgv: []
+  })
+  // A script that waits hears of a failed thread through the signals. The event must not end its
+  // process later.
   watch.on('error', () => undefined)
   // The process ends with its script.
   watch.unref()

@@ -1,14 +1,22 @@
 /**
- * Objects of another thread, as the script sees them: each member is read, called or assigned there, while this thread waits.
+ * Objects of another thread, as the script sees them: each member is read, called or assigned
+ * there, while this thread waits.
  *
- * Functions that the script hands over stay here. They are called while it waits, and the other thread waits for them; so they can look at
- * anything and change anything, but nothing that takes virtual time.
+ * Functions that the script hands over stay here. They are called while it waits, and the other
+ * thread waits for them; so they can look at anything and change anything, but nothing that takes
+ * virtual time.
  */
 import { inspect, types, type InspectOptions } from 'node:util'
 import { assert, StoreError } from '../../../core/errors.ts'
 import { pack, unpack, type Reference } from './carried-values.ts'
 import type { Channel } from './channel.ts'
-import { methodMark, type Act, type Callback, type FromClusters, type FromScript } from './requests.ts'
+import {
+  methodMark,
+  type Act,
+  type Callback,
+  type FromClusters,
+  type FromScript
+} from './requests.ts'
 
 type AnyFunction = (...args: readonly unknown[]) => unknown
 
@@ -16,7 +24,10 @@ type AnyFunction = (...args: readonly unknown[]) => unknown
 const waitedFor: RemoteObjects[] = []
 
 /** The remote object behind each proxy, across all clusters. */
-const references = new WeakMap<object, { readonly owner: RemoteObjects; readonly reference: Reference }>()
+const references = new WeakMap<
+  object,
+  { readonly owner: RemoteObjects; readonly reference: Reference }
+>()
 
 /** The REPL shows a proxy's traps beside the object. */
 const shownInRepl = { [inspect.custom]: (): string => 'in another thread' }
@@ -24,7 +35,10 @@ const shownInRepl = { [inspect.custom]: (): string => 'in another thread' }
 export class RemoteObjects {
   readonly #channel: Channel<FromScript, FromClusters>
   readonly #known = new Map<number, object>()
-  readonly #callbacks = new Map<number, { readonly call: AnyFunction; readonly owner: object | undefined }>()
+  readonly #callbacks = new Map<
+    number,
+    { readonly call: AnyFunction; readonly owner: object | undefined }
+  >()
   #lastCallback = 0
   /** What a function of the script threw. */
   #thrown: { readonly error: unknown } | undefined
@@ -37,7 +51,10 @@ export class RemoteObjects {
   ask(act: Act, target: number, ...args: readonly unknown[]): unknown {
     const inside = waitedFor.at(-1)
     if (inside !== undefined && inside !== this)
-      throw new StoreError('ERR_USAGE', 'A function that one simulated cluster waits for cannot call another cluster.')
+      throw new StoreError(
+        'ERR_USAGE',
+        'A function that one simulated cluster waits for cannot call another cluster.'
+      )
     this.#channel.send({ type: 'request', act, target, args: args.map(value => this.#pack(value)) })
     for (;;) {
       const message = this.#channel.receive()
@@ -54,7 +71,10 @@ export class RemoteObjects {
   /** Frees the objects, at both ends. */
   close(): void {
     if (waitedFor.length > 0)
-      throw new StoreError('ERR_USAGE', 'A simulated cluster cannot be closed inside a function that a cluster waits for.')
+      throw new StoreError(
+        'ERR_USAGE',
+        'A simulated cluster cannot be closed inside a function that a cluster waits for.'
+      )
     this.#channel.close({ type: 'closing' })
   }
 
@@ -64,9 +84,11 @@ export class RemoteObjects {
     const methods = new Map<string, unknown>()
     Object.defineProperty(shown, inspect.custom, {
       configurable: true,
-      value: (depth: number, { colors }: InspectOptions) => this.ask('inspect', id, { depth, colors })
+      value: (depth: number, { colors }: InspectOptions) =>
+        this.ask('inspect', id, { depth, colors })
     })
-    const isOwn = (name: string | symbol): name is symbol => typeof name === 'symbol' || name in shown
+    const isOwn = (name: string | symbol): name is symbol =>
+      typeof name === 'symbol' || name in shown
     const proxy = new Proxy(shown, {
       ...shownInRepl,
       get: (_, name, receiver) => {
@@ -85,7 +107,9 @@ export class RemoteObjects {
       ownKeys: () => this.ask('ownKeys', id) as string[],
       getOwnPropertyDescriptor: (_, name) => {
         if (typeof name === 'symbol') return undefined
-        const descriptor = this.ask('getOwnPropertyDescriptor', id, name) as PropertyDescriptor | undefined
+        const descriptor = this.ask('getOwnPropertyDescriptor', id, name) as
+          | PropertyDescriptor
+          | undefined
         return descriptor === undefined ? undefined : { ...descriptor, configurable: true }
       }
     })
@@ -103,7 +127,10 @@ export class RemoteObjects {
       const known = references.get(value)
       if (known !== undefined) {
         if (known.owner === this) return known.reference
-        throw new StoreError('ERR_USAGE', 'An object of one simulated cluster cannot be given to another.')
+        throw new StoreError(
+          'ERR_USAGE',
+          'An object of one simulated cluster cannot be given to another.'
+        )
       }
       if (types.isPromise(value)) {
         // The result is never used; avoid an unhandled rejection.
@@ -123,7 +150,8 @@ export class RemoteObjects {
       const known = this.#known.get(reference.id)
       if (known !== undefined) return known
       if (reference.kind !== 'function') return this.standIn({}, reference)
-      const call = (...args: readonly unknown[]): unknown => this.ask('apply', reference.id, ...args)
+      const call = (...args: readonly unknown[]): unknown =>
+        this.ask('apply', reference.id, ...args)
       this.#keep(call, reference)
       return call
     })
@@ -138,7 +166,8 @@ export class RemoteObjects {
       const value: unknown = Reflect.apply(callback.call, callback.owner, given)
       this.#channel.send({ type: 'answer', value: this.#pack(value) })
     } catch (error) {
-      // The simulation continues as if the callback had returned nothing. The error is rethrown when the script's call returns.
+      // The simulation continues as if the callback had returned nothing. The error is rethrown
+      // when the script's call returns.
       this.#thrown ??= { error }
       this.#channel.send({ type: 'answer', value: undefined })
     } finally {

@@ -1,4 +1,7 @@
-/** Messages between the script's thread and the clusters' thread. Values are packed by `carried-values.ts`. */
+/**
+ * Messages between the script's thread and the clusters' thread. Values are packed by
+ * `carried-values.ts`.
+ */
 
 /** Operations on an object of the other thread: the proxy traps, plus `call` for methods. */
 export type Act =

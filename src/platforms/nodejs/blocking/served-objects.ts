@@ -1,9 +1,19 @@
-/** The other side of `remote-objects.ts`: objects that a script in another thread reads, calls and changes, one request at a time. */
+/**
+ * The other side of `remote-objects.ts`: objects that a script in another thread reads, calls and
+ * changes, one request at a time.
+ */
 import { inspect, types, type InspectOptions } from 'node:util'
 import { StoreError } from '../../../core/errors.ts'
 import { isPlain, pack, unpack, type Reference } from './carried-values.ts'
 import type { Channel } from './channel.ts'
-import { methodMark, type Answer, type Failure, type FromClusters, type FromScript, type Request } from './requests.ts'
+import {
+  methodMark,
+  type Answer,
+  type Failure,
+  type FromClusters,
+  type FromScript,
+  type Request
+} from './requests.ts'
 
 /** Hooks for creating the served objects and awaiting their work. */
 export interface Host {
@@ -25,7 +35,10 @@ export class ServedObjects {
   readonly #channel: Channel<FromClusters, FromScript>
   readonly #host: Host
   readonly #served: Served[] = []
-  /** Promises that a callback asked for and could not await. They end before the answer, or they would call back a script that has gone on. */
+  /**
+   * Promises that a callback asked for and could not await. They end before the answer, or they
+   * would call back a script that has gone on.
+   */
   readonly #abandoned: (() => Promise<unknown>)[] = []
   readonly #references = new WeakMap<object, Reference>()
   readonly #unused = new FinalizationRegistry<number>(id => {
@@ -56,7 +69,9 @@ export class ServedObjects {
     this.#send(answer)
   }
 
-  /** The script waits until it gets something, so an answer that cannot be copied becomes a failure. */
+  /**
+   * The script waits until it gets something, so an answer that cannot be copied becomes a failure.
+   */
   #send(answer: Answer | Failure): void {
     try {
       this.#channel.send(answer)
@@ -84,20 +99,27 @@ export class ServedObjects {
         this.#refer(await this.#host.create(...this.#given(request)))
         return { type: 'answer', value: undefined }
       }
-      const value = await this.#finished(this.#served[request.target]?.value, this.#perform(request))
+      const value = await this.#finished(
+        this.#served[request.target]?.value,
+        this.#perform(request)
+      )
       return { type: 'answer', value: this.#packAnswer(request, value) }
     } catch (error) {
       return this.#failure(error)
     }
   }
 
-  /** Serves a request made from inside a callback. This thread is blocked then, so it cannot await. */
+  /**
+   * Serves a request made from inside a callback. This thread is blocked then, so it cannot await.
+   */
   #answerAtOnce(request: Request): Answer | Failure {
     try {
       const value = this.#perform(request)
       if (types.isPromise(value)) {
         const ended = value.catch(() => undefined)
-        this.#abandoned.push(() => this.#host.wait(this.#served[request.target]?.value, ended).catch(() => undefined))
+        this.#abandoned.push(() =>
+          this.#host.wait(this.#served[request.target]?.value, ended).catch(() => undefined)
+        )
       }
       return { type: 'answer', value: this.#packAnswer(request, value) }
     } catch (error) {
@@ -149,31 +171,50 @@ export class ServedObjects {
     }
   }
 
-  /** A member that is an object stays here, plain or not: it may change, and the script may change it. */
+  /**
+   * A member that is an object stays here, plain or not: it may change, and the script may change
+   * it.
+   */
   #packAnswer({ act, target, args }: Request, value: unknown): unknown {
     if (act === 'get') {
       const owner = this.#served[target]?.value
-      if (typeof value === 'function' && owner !== undefined && !Object.hasOwn(owner, args[0] as string)) return methodMark
+      if (
+        typeof value === 'function' &&
+        owner !== undefined &&
+        !Object.hasOwn(owner, args[0] as string)
+      )
+        return methodMark
       if (typeof value === 'object' && value !== null && isPlain(value)) this.#refer(value)
     }
     return this.#pack(value)
   }
 
   #pack(given: unknown): unknown {
-    return pack(given, (value, owner) => this.#references.get(value) ?? (isData(value) ? undefined : this.#refer(value, owner)))
+    return pack(
+      given,
+      (value, owner) =>
+        this.#references.get(value) ?? (isData(value) ? undefined : this.#refer(value, owner))
+    )
   }
 
   #refer(value: object, owner?: object): Reference {
     const known = this.#references.get(value)
     if (known !== undefined) return known
-    const kind = typeof value === 'function' ? 'function' : types.isPromise(value) || isAsyncIterable(value) ? 'promise' : 'object'
+    const kind =
+      typeof value === 'function'
+        ? 'function'
+        : types.isPromise(value) || isAsyncIterable(value)
+          ? 'promise'
+          : 'object'
     const reference: Reference = { kind, id: this.#served.push({ value, owner }) - 1 }
     this.#references.set(value, reference)
     return reference
   }
 
   #unpack(value: unknown): unknown {
-    return unpack(value, ({ kind, id }) => (kind === 'callback' ? this.#callback(id) : this.#served[id]?.value))
+    return unpack(value, ({ kind, id }) =>
+      kind === 'callback' ? this.#callback(id) : this.#served[id]?.value
+    )
   }
 
   /** A function of the script: this thread waits for it, and serves what it asks for meanwhile. */
@@ -195,16 +236,28 @@ export class ServedObjects {
 type AnyFunction = (...args: readonly unknown[]) => unknown
 
 /** Requests that change nothing. */
-const reads: ReadonlySet<string> = new Set(['get', 'has', 'ownKeys', 'getOwnPropertyDescriptor', 'inspect'])
+const reads: ReadonlySet<string> = new Set([
+  'get',
+  'has',
+  'ownKeys',
+  'getOwnPropertyDescriptor',
+  'inspect'
+])
 
 function isAsyncIterable(value: unknown): value is AsyncIterable<unknown> {
   return typeof value === 'object' && value !== null && Symbol.asyncIterator in value
 }
 
-/** True for what is copied: everything but functions, objects of classes, and object literals that have functions or getters. */
+/**
+ * True for what is copied: everything but functions, objects of classes, and object literals that
+ * have functions or getters.
+ */
 function isData(value: object): boolean {
-  if (Array.isArray(value) || types.isMap(value) || types.isSet(value) || ArrayBuffer.isView(value)) return true
+  if (Array.isArray(value) || types.isMap(value) || types.isSet(value) || ArrayBuffer.isView(value))
+    return true
   if (types.isAnyArrayBuffer(value) || value instanceof Error) return true
   if (typeof value === 'function' || !isPlain(value)) return false
-  return Object.values(Object.getOwnPropertyDescriptors(value)).every(member => 'value' in member && typeof member.value !== 'function')
+  return Object.values(Object.getOwnPropertyDescriptors(value)).every(
+    member => 'value' in member && typeof member.value !== 'function'
+  )
 }

@@ -1,15 +1,23 @@
 /**
- * Who makes an edit of a counter, a set or a map. An actor may go on only from its own last edit, or it would overwrite that edit's count.
+ * Who makes an edit of a counter, a set or a map. An actor may go on only from its own last edit,
+ * or it would overwrite that edit's count.
  *
- * A disk cannot tell what the last edit was, because it may have been restored or copied. So an actor lives in memory, and ends with its
- * page or process. It also ends when the value read lacks its last edit, as after a stale read, a refused write or a delete. And it ends
- * when something that it wrote has gone with a map's key, because that may come back, and later edits would then pass for its successors.
+ * A disk cannot tell what the last edit was, because it may have been restored or copied. So an
+ * actor lives in memory, and ends with its page or process. It also ends when the value read lacks
+ * its last edit, as after a stale read, a refused write or a delete. And it ends when something
+ * that it wrote has gone with a map's key, because that may come back, and later edits would then
+ * pass for its successors.
  *
- * An actor's name says on which device it began, and when. That lets a device retire its old actors (`retirement.ts`).
+ * An actor's name says on which device it began, and when. That lets a device retire its old actors
+ * (`retirement.ts`).
  */
 import { toBase64Url } from '../../../core/bytes.ts'
 import { sha256 } from '../../../core/hash.ts'
-import { deviceActorsBesideRefusedMax, deviceActorsMax, editedEntriesMax } from '../../../core/limits.ts'
+import {
+  deviceActorsBesideRefusedMax,
+  deviceActorsMax,
+  editedEntriesMax
+} from '../../../core/limits.ts'
 import { RecentMap } from '../../../core/recent-map.ts'
 import type { Random } from '../../../ports/random.ts'
 import type { Dotted } from '../../api/data-types.ts'
@@ -31,7 +39,10 @@ export interface Writer {
   readonly isPut: boolean
   /** The name of the request, if the caller has given an id. */
   readonly request: string | undefined
-  /** The dot for a value that has `seen` these actors, and in whose maps they have left these traces (`removals.ts`). */
+  /**
+   * The dot for a value that has `seen` these actors, and in whose maps they have left these traces
+   * (`removals.ts`).
+   */
   nextDot(seen: ReadonlyMap<string, number>, traceOf: (actor: string) => number): EditDot
   /** Says which trace the actor must find, if it is to go on after this edit. */
   leaves(trace: number): void
@@ -56,7 +67,10 @@ export interface Origin {
   readonly beganMs: number
 }
 
-/** An actor ends long before it can be retired. It also ends after a pause, because a page that has slept may not know of newer actors. */
+/**
+ * An actor ends long before it can be retired. It also ends after a pause, because a page that has
+ * slept may not know of newer actors.
+ */
 const inUse = { pauseMs: 3_600_000, newestActors: (deviceActorsMax * 2) / 3 } as const
 
 /** The device, a full stop, the time in base 36, and four random characters. */
@@ -64,7 +78,10 @@ const actorName = /^([\w-]{6})\.([\da-z]{1,10})[\w-]{4}$/
 
 interface ActingPeer {
   readonly peerId: string
-  /** True while a write waits that no value of this device contains, and that may be sent again at any time. */
+  /**
+   * True while a write waits that no value of this device contains, and that may be sent again at
+   * any time.
+   */
   readonly hasRefused: boolean
 }
 
@@ -81,7 +98,12 @@ export class Actors {
   }
 
   /** The writer for one edit of the entry with this key. */
-  writer(key: string | readonly string[], wallMs: number, isPut: boolean, request?: string): Writer {
+  writer(
+    key: string | readonly string[],
+    wallMs: number,
+    isPut: boolean,
+    request?: string
+  ): Writer {
     const entry = JSON.stringify(key)
     const nowMs = Math.floor(wallMs)
     const device = toBase64Url(sha256(utf8(this.#peer.peerId))).slice(0, 6)
@@ -90,31 +112,67 @@ export class Actors {
     const nextDot: Writer['nextDot'] = (seen, traceOf) => {
       const mayGoOn = (step: Step | undefined, known = seen): step is Step =>
         step !== undefined && isInUse(step, known, nowMs) && traceOf(step.actor) === step.trace
-      // An edit that is made again keeps its dot, if that is still its actor's next. So it counts once, should both forms ever meet.
+      // An edit that is made again keeps its dot, if that is still its actor's next. So it counts
+      // once, should both forms ever meet.
       if (from === undefined || !mayGoOn(from, new Map([[from.actor, 0], ...seen]))) {
         const last = this.#lastSteps.get(entry)
-        const beganMs = Math.max(nowMs, (beginningsOf(device, seen)[0] ?? 0) + 1, (seen.get(device) ?? 0) + 1)
+        const beganMs = Math.max(
+          nowMs,
+          (beginningsOf(device, seen)[0] ?? 0) + 1,
+          (seen.get(device) ?? 0) + 1
+        )
         from = mayGoOn(last)
           ? last
-          : { actor: `${device}.${beganMs.toString(36)}${toBase64Url(this.#random.bytes(3))}`, counter: 0, atMs: nowMs, trace: 0 }
+          : {
+              actor: `${device}.${beganMs.toString(36)}${toBase64Url(this.#random.bytes(3))}`,
+              counter: 0,
+              atMs: nowMs,
+              trace: 0
+            }
       }
       return { actor: from.actor, counter: from.counter + 1 }
     }
     const leaves = (trace: number): void => {
-      if (from !== undefined) this.#lastSteps.set(entry, { actor: from.actor, counter: from.counter + 1, atMs: nowMs, trace })
+      if (from !== undefined)
+        this.#lastSteps.set(entry, {
+          actor: from.actor,
+          counter: from.counter + 1,
+          atMs: nowMs,
+          trace
+        })
     }
-    const isAnswered = ({ actor, counter }: EditDot): boolean => this.#answered.get(actor + counter) === true
+    const isAnswered = ({ actor, counter }: EditDot): boolean =>
+      this.#answered.get(actor + counter) === true
     const answered = (): void => {
       if (from !== undefined) this.#answered.set(from.actor + (from.counter + 1), true)
     }
     const actorsMax = this.#peer.hasRefused ? deviceActorsBesideRefusedMax : deviceActorsMax
-    return { device, actorsMax, wallMs: nowMs, isPut, request, nextDot, leaves, isAnswered, answered }
+    return {
+      device,
+      actorsMax,
+      wallMs: nowMs,
+      isPut,
+      request,
+      nextDot,
+      leaves,
+      isAnswered,
+      answered
+    }
   }
 }
 
-function isInUse({ actor, counter, atMs }: Step, seen: ReadonlyMap<string, number>, nowMs: number): boolean {
+function isInUse(
+  { actor, counter, atMs }: Step,
+  seen: ReadonlyMap<string, number>,
+  nowMs: number
+): boolean {
   const origin = originOf(actor)
-  if (origin === undefined || seen.get(actor) !== counter || Math.abs(nowMs - atMs) >= inUse.pauseMs) return false
+  if (
+    origin === undefined ||
+    seen.get(actor) !== counter ||
+    Math.abs(nowMs - atMs) >= inUse.pauseMs
+  )
+    return false
   const rank = beginningsOf(origin.device, seen).indexOf(origin.beganMs)
   return rank >= 0 && rank < inUse.newestActors
 }
@@ -122,7 +180,9 @@ function isInUse({ actor, counter, atMs }: Step, seen: ReadonlyMap<string, numbe
 /** `undefined` for the actors of upgrades and of commit 817c4ac, which have plain random names. */
 export function originOf(actor: string): Origin | undefined {
   const [, device, time] = actorName.exec(actor) ?? []
-  return device === undefined || time === undefined ? undefined : { device, beganMs: Number.parseInt(time, 36) }
+  return device === undefined || time === undefined
+    ? undefined
+    : { device, beganMs: Number.parseInt(time, 36) }
 }
 
 /** When the actors of a device began that are not retired, the newest first. */

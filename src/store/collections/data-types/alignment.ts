@@ -1,18 +1,35 @@
 /**
- * An upgrade converts a counter by adding to its old counts, so its original must have just the old counts that the value has.
+ * An upgrade converts a counter by adding to its old counts, so its original must have just the old
+ * counts that the value has.
  *
- * In a map, the merge of the originals may have others, because it knows nothing of later edits: one can save a key that the old app has
- * removed, and a removal can take away one of two concurrent edits. So there the original is made to follow the value.
+ * In a map, the merge of the originals may have others, because it knows nothing of later edits:
+ * one can save a key that the old app has removed, and a removal can take away one of two
+ * concurrent edits. So there the original is made to follow the value.
  */
 import type { DotNode, Dotted } from '../../api/data-types.ts'
 import { isRetired } from './actors.ts'
-import { actorsIn, childOf, emptyNode, isEntry, leafOf, withChildren, type DotStore } from './dot-store.ts'
+import {
+  actorsIn,
+  childOf,
+  emptyNode,
+  isEntry,
+  leafOf,
+  withChildren,
+  type DotStore
+} from './dot-store.ts'
 import { lastCounts } from './merge.ts'
 import { removedAtVersion } from './removals.ts'
 import { upgradersOf } from './upgrades.ts'
 
-/** The `merged` originals, with those parts of each of them on which the entries of maps in `store` rest. */
-export function aligned(store: DotStore, merged: DotStore, originals: readonly DotStore[]): DotStore {
+/**
+ * The `merged` originals, with those parts of each of them on which the entries of maps in `store`
+ * rest.
+ */
+export function aligned(
+  store: DotStore,
+  merged: DotStore,
+  originals: readonly DotStore[]
+): DotStore {
   const upgraders = upgradersOf(store)
 
   const counts = (held: DotNode, own: DotNode, sides: readonly DotNode[]): DotNode => {
@@ -20,28 +37,51 @@ export function aligned(store: DotStore, merged: DotStore, originals: readonly D
       const [actor, counter] = count
       if (upgraders.has(actor)) return own.values.includes(count) ? [count] : []
       // The sum of retired actors has the name of their device, with which their own names begin.
-      const same = held.values.find(([each]) => each === actor || (isRetired(actor, store.seen) && actor.startsWith(each)))
+      const same = held.values.find(
+        ([each]) => each === actor || (isRetired(actor, store.seen) && actor.startsWith(each))
+      )
       return same === undefined ? [] : [same[1] < counter ? same : count]
     }
     return leafOf(...lastCounts([...sides, own].flatMap(({ values }) => values)).flatMap(asHeld))
   }
 
-  const below = (held: DotNode, node: DotNode, sides: readonly DotNode[], follows: boolean): DotNode => {
+  const below = (
+    held: DotNode,
+    node: DotNode,
+    sides: readonly DotNode[],
+    follows: boolean
+  ): DotNode => {
     const next = (name: string): DotNode => {
-      const [child, own, others] = [childOf(held, name), childOf(node, name), sides.map(side => childOf(side, name))]
+      const [child, own, others] = [
+        childOf(held, name),
+        childOf(node, name),
+        sides.map(side => childOf(side, name))
+      ]
       if (follows && name === '#') return counts(child, own, others)
-      if (follows && name === '=') return leafOf(...own.values.filter(value => child.values.some(each => each[2] >= value[2])))
+      if (follows && name === '=')
+        return leafOf(...own.values.filter(value => child.values.some(each => each[2] >= value[2])))
       if (!isEntry(name)) return below(child, own, others, follows)
       if (child === emptyNode) return own
-      // Any other key may be one that the upgrade has renamed, so that the value lacks what the original must keep.
+      // Any other key may be one that the upgrade has renamed, so that the value lacks what the
+      // original must keep.
       const isUpgraded = [...actorsIn(child)].some(actor => upgraders.has(actor))
       const entry =
-        own === emptyNode && isUpgraded ? (others.find(side => side.values.some(([actor]) => !upgraders.has(actor))) ?? own) : own
-      return below(child, entry, others, follows || isUpgraded || removedAtVersion(held, name) === store.version)
+        own === emptyNode && isUpgraded
+          ? (others.find(side => side.values.some(([actor]) => !upgraders.has(actor))) ?? own)
+          : own
+      return below(
+        child,
+        entry,
+        others,
+        follows || isUpgraded || removedAtVersion(held, name) === store.version
+      )
     }
     return withChildren(
       node,
-      [...new Set([...held.children.keys(), ...node.children.keys()])].map(name => [name, next(name)])
+      [...new Set([...held.children.keys(), ...node.children.keys()])].map(name => [
+        name,
+        next(name)
+      ])
     )
   }
 

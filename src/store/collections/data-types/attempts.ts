@@ -1,13 +1,17 @@
 /**
- * An edit that is repeated under its request id counts once, also where the repetition could not see the first attempt.
+ * An edit that is repeated under its request id counts once, also where the repetition could not
+ * see the first attempt.
  *
- * For that, a value has a note on each of its latest *attempts*: the request, the dot, and what it added to each counter. An edit that finds
- * its request there does nothing. Where a counter holds several attempts of one request, the one whose note has the lowest name stands, and
- * each of the others gets a count that undoes it. Both the notes and these counts follow from the attempts alone, so every merge agrees.
- * A note that is pushed out by later ones leaves a fingerprint of its request, if the caller had named that (`fingerprints.ts`).
+ * For that, a value has a note on each of its latest *attempts*: the request, the dot, and what it
+ * added to each counter. An edit that finds its request there does nothing. Where a counter holds
+ * several attempts of one request, the one whose note has the lowest name stands, and each of the
+ * others gets a count that undoes it. Both the notes and these counts follow from the attempts
+ * alone, so every merge agrees. A note that is pushed out by later ones leaves a fingerprint of its
+ * request, if the caller had named that (`fingerprints.ts`).
  *
- * A caller may learn the request id only from the error of its first attempt. That attempt is made before it has an id, so its note has no
- * request in its name, and readers put in that of the sibling. The note is dropped when the call has succeeded.
+ * A caller may learn the request id only from the error of its first attempt. That attempt is made
+ * before it has an id, so its note has no request in its name, and readers put in that of the
+ * sibling. The note is dropped when the call has succeeded.
  */
 import { toBase64Url } from '../../../core/bytes.ts'
 import { crc32 } from '../../../core/crc32.ts'
@@ -15,12 +19,26 @@ import { attemptNotesBytesMax, namedAttemptsMax, unnamedAttemptsMax } from '../.
 import type { DotNode, Dotted } from '../../api/data-types.ts'
 import { utf8 } from '../../runtime/text.ts'
 import type { EditDot, EditWriter } from './actors.ts'
-import { byTime, childOf, compare, emptyNode, leafOf, list, parsed, string, withChildren, type DotStore } from './dot-store.ts'
+import {
+  byTime,
+  childOf,
+  compare,
+  emptyNode,
+  leafOf,
+  list,
+  parsed,
+  string,
+  withChildren,
+  type DotStore
+} from './dot-store.ts'
 import { hasFingerprint, withFingerprints } from './fingerprints.ts'
 import { withoutSummed } from './retirement.ts'
 import { snapshotsOf, withoutSnapshots, withSnapshots } from './snapshots.ts'
 
-/** What an attempt added to a counter, and the names of the nodes that lead to it. A note's value is the actor and all its additions. */
+/**
+ * What an attempt added to a counter, and the names of the nodes that lead to it. A note's value is
+ * the actor and all its additions.
+ */
 type Addition = readonly [amount: number, ...path: string[]]
 
 /** What one attempt added to one counter. */
@@ -29,7 +47,10 @@ interface Step extends EditDot {
   readonly path: readonly string[]
 }
 
-/** The name of a note is `@`, the 24 digits that name its request, and the actor if the caller had named the request. */
+/**
+ * The name of a note is `@`, the 24 digits that name its request, and the actor if the caller had
+ * named the request.
+ */
 const requestEnd = 25
 
 /** True if the store has an attempt of the request with this name. */
@@ -41,7 +62,8 @@ export function hasAttempt({ root }: DotStore, request: string): boolean {
 export function writtenBy(request: string, store: DotStore): DotStore {
   const notes = notesOf(store.root)
   if (request === '' || !notes.some(isOwn)) return store
-  // A page of commit 817c4ac passes on the note of the write before its own, also when it repeats a request.
+  // A page of commit 817c4ac passes on the note of the write before its own, also when it repeats a
+  // request.
   if (hasAttempt(store, request))
     return withNotes(
       store,
@@ -53,16 +75,28 @@ export function writtenBy(request: string, store: DotStore): DotStore {
   )
 }
 
-/** The store that the edit with this dot has made of `before`, with a note on that edit and without those that are no longer kept. */
-export function withAttempt(before: DotStore, after: DotStore, dot: EditDot, { request, wallMs, isAnswered }: EditWriter): DotStore {
+/**
+ * The store that the edit with this dot has made of `before`, with a note on that edit and without
+ * those that are no longer kept.
+ */
+export function withAttempt(
+  before: DotStore,
+  after: DotStore,
+  dot: EditDot,
+  { request, wallMs, isAnswered }: EditWriter
+): DotStore {
   const additions = additionsOf(dot.actor, before.root, after.root, [])
   const isNamed = (note: Dotted): boolean => note[0].length > requestEnd
   const notes = notesOf(before.root).filter(
-    note => isNamed(note) || !(isOwn(note) || isAnswered({ actor: actorOf(note), counter: note[1] }))
+    note =>
+      isNamed(note) || !(isOwn(note) || isAnswered({ actor: actorOf(note), counter: note[1] }))
   )
   // A put finds its request in its own draft. Both are one attempt.
   if (request === undefined ? additions.length > 0 : !hasAttempt(before, request)) {
-    const timeMs = Math.min(Math.max(wallMs, ...notes.map(note => note[2] + 1)), Number.MAX_SAFE_INTEGER)
+    const timeMs = Math.min(
+      Math.max(wallMs, ...notes.map(note => note[2] + 1)),
+      Number.MAX_SAFE_INTEGER
+    )
     const name = request === undefined ? '@' : `@${request} ${dot.actor}`
     notes.push([name, Math.max(dot.counter, 1), timeMs, JSON.stringify([dot.actor, additions])])
   }
@@ -85,27 +119,46 @@ export function withAttempt(before: DotStore, after: DotStore, dot: EditDot, { r
 /** The store in which no counter counts a request more than once. */
 export function withRepeatsUndone(store: DotStore): DotStore {
   const inOrder = notesOf(store.root).toSorted((a, b) => compare(a[0], b[0]))
-  const root = groupsOf(inOrder, requestOf).reduce((node, [, notes]) => undoneBelow(node, notes.flatMap(stepsOf), 0), store.root)
+  const root = groupsOf(inOrder, requestOf).reduce(
+    (node, [, notes]) => undoneBelow(node, notes.flatMap(stepsOf), 0),
+    store.root
+  )
   return root === store.root ? store : { ...store, root }
 }
 
-/** What undoes an attempt belongs to the merge, and to no snapshot. So it goes when a removal takes the other attempt away. */
+/**
+ * What undoes an attempt belongs to the merge, and to no snapshot. So it goes when a removal takes
+ * the other attempt away.
+ */
 function undoneBelow(node: DotNode, steps: readonly Step[], depth: number): DotNode {
   const changed = groupsOf(steps, ({ path }) => path[depth] ?? '#').flatMap(([name, below]) => {
     const child = childOf(node, name)
-    const next = name === '#' ? undoneIn(child, below) : child === emptyNode ? child : undoneBelow(child, below, depth + 1)
+    const next =
+      name === '#'
+        ? undoneIn(child, below)
+        : child === emptyNode
+          ? child
+          : undoneBelow(child, below, depth + 1)
     if (next === child) return []
-    return [[name, child.children.has('?') ? withSnapshots(withoutSnapshots(next), snapshotsOf(child)) : next] as const]
+    return [
+      [
+        name,
+        child.children.has('?') ? withSnapshots(withoutSnapshots(next), snapshotsOf(child)) : next
+      ] as const
+    ]
   })
   return changed.length === 0 ? node : withChildren(node, changed)
 }
 
 function undoneIn(counter: DotNode, steps: readonly Step[]): DotNode {
   const { values } = counter
-  const isHeld = (step: Step): boolean => values.some(([actor, last]) => actor === step.actor && last >= step.counter)
+  const isHeld = (step: Step): boolean =>
+    values.some(([actor, last]) => actor === step.actor && last >= step.counter)
   // The sum of retired actors has the name of their device, with which their own names begin.
   const isSummed = (count: Dotted): boolean =>
-    !withoutSummed([...values.filter(([actor]) => count[0].startsWith(actor)), count]).includes(count)
+    !withoutSummed([...values.filter(([actor]) => count[0].startsWith(actor)), count]).includes(
+      count
+    )
   const missing = steps
     .filter(step => isHeld(step) || isSummed(undoing(step)))
     .slice(1)
@@ -115,17 +168,29 @@ function undoneIn(counter: DotNode, steps: readonly Step[]): DotNode {
 }
 
 /**
- * The count that undoes a step. Its actor began with that of the step, so the two are retired together. With the counter 0, a page of commit
- * 817c4ac rather drops it than keeps it without the step, and the next newer page makes it again.
+ * The count that undoes a step. Its actor began with that of the step, so the two are retired
+ * together. With the counter 0, a page of commit 817c4ac rather drops it than keeps it without the
+ * step, and the next newer page makes it again.
  */
 function undoing({ actor, counter, amount }: Step): Dotted {
   // Three bytes take the place of the actor's random ones, and differ for each of its steps.
   const word = crc32(utf8(actor)) + counter
-  return [actor.slice(0, -4) + toBase64Url(Uint8Array.of(word >> 16, word >> 8, word)), 0, 0, JSON.stringify(-amount)]
+  return [
+    actor.slice(0, -4) + toBase64Url(Uint8Array.of(word >> 16, word >> 8, word)),
+    0,
+    0,
+    JSON.stringify(-amount)
+  ]
 }
 
-function additionsOf(actor: string, before: DotNode, after: DotNode, path: readonly string[]): readonly Addition[] {
-  const countIn = ({ values }: DotNode): number => Number(values.find(value => value[0] === actor)?.[3] ?? 0)
+function additionsOf(
+  actor: string,
+  before: DotNode,
+  after: DotNode,
+  path: readonly string[]
+): readonly Addition[] {
+  const countIn = ({ values }: DotNode): number =>
+    Number(values.find(value => value[0] === actor)?.[3] ?? 0)
   return [...after.children].flatMap(([name, child]): readonly Addition[] => {
     const old = childOf(before, name)
     if (child === old) return []
@@ -138,14 +203,23 @@ function stepsOf(note: Dotted): readonly Step[] {
   const [actor, additions] = list(parsed(note[3]), 2)
   return list(additions).map(addition => {
     const [amount, ...path] = list(addition)
-    return { actor: string(actor), counter: note[1], amount: Number(amount), path: path.map(string) }
+    return {
+      actor: string(actor),
+      counter: note[1],
+      amount: Number(amount),
+      path: path.map(string)
+    }
   })
 }
 
 /** The items that share their key with others, in their order. */
-function groupsOf<Item>(items: readonly Item[], keyOf: (item: Item) => string): readonly (readonly [string, readonly Item[]])[] {
+function groupsOf<Item>(
+  items: readonly Item[],
+  keyOf: (item: Item) => string
+): readonly (readonly [string, readonly Item[]])[] {
   const groups = new Map<string, Item[]>()
-  for (const item of items) if (groups.get(keyOf(item))?.push(item) === undefined) groups.set(keyOf(item), [item])
+  for (const item of items)
+    if (groups.get(keyOf(item))?.push(item) === undefined) groups.set(keyOf(item), [item])
   return [...groups].filter(([, group]) => group.length > 1)
 }
 
@@ -168,7 +242,9 @@ function notesOf(root: DotNode): readonly Dotted[] {
 }
 
 function withNotes(store: DotStore, notes: readonly Dotted[]): DotStore {
-  return notes.length + notesOf(store.root).length === 0 ? store : { ...store, root: withChildren(store.root, [['@', leafOf(...notes)]]) }
+  return notes.length + notesOf(store.root).length === 0
+    ? store
+    : { ...store, root: withChildren(store.root, [['@', leafOf(...notes)]]) }
 }
 
 /** True for the note of the write that has stored this value, while it lacks its request. */

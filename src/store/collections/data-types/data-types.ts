@@ -1,27 +1,48 @@
 /**
- * Values that merge by themselves, after Riak's data types (Brown et al. 2014). Callers see plain values. A type turns the difference
- * between the value read and the value written into dots (`dot-store.ts`).
+ * Values that merge by themselves, after Riak's data types (Brown et al. 2014). Callers see plain
+ * values. A type turns the difference between the value read and the value written into dots
+ * (`dot-store.ts`).
  *
- * Each kind of type names its children with its own first character. So a field whose type changes between versions is never misread.
+ * Each kind of type names its children with its own first character. So a field whose type changes
+ * between versions is never misread.
  */
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { StoreError } from '../../../core/errors.ts'
 import type { OnlyJson } from '../../api/json.ts'
 import { kindOf } from '../../runtime/text.ts'
-import { childOf, compare, emptyNode, isSameJson, latest, leafOf, parsed, sumOf, withChildren } from './dot-store.ts'
+import {
+  childOf,
+  compare,
+  emptyNode,
+  isSameJson,
+  latest,
+  leafOf,
+  parsed,
+  sumOf,
+  withChildren
+} from './dot-store.ts'
 import { editOfEntry } from './removals.ts'
 import type { DotNode, Edit, DataType, ValueOf } from '../../api/data-types.ts'
 import { issuesOf } from './schema.ts'
 import { withoutSnapshots } from './snapshots.ts'
 
 /**
- * Any JSON value, replaced as a whole. An edit wins over all that it has seen; of concurrent edits, the later by the writers' clocks wins.
- * `fallback` is shown while the field is missing or does not fit `schema`. The stored value is then kept until the field is changed.
+ * Any JSON value, replaced as a whole. An edit wins over all that it has seen; of concurrent edits,
+ * the later by the writers' clocks wins. `fallback` is shown while the field is missing or does not
+ * fit `schema`. The stored value is then kept until the field is changed.
  *
  * @example register<'kg' | 'l'>('kg', z.enum(['kg', 'l']))
  */
-export function register<Value>(fallback: Value, schema?: StandardSchemaV1<Value, unknown>, ..._json: OnlyJson<Value>): DataType<Value> {
-  return registerOf(fallback, 'a value that fits its schema', value => value !== undefined && issuesOf(schema, value) === undefined)
+export function register<Value>(
+  fallback: Value,
+  schema?: StandardSchemaV1<Value, unknown>,
+  ..._json: OnlyJson<Value>
+): DataType<Value> {
+  return registerOf(
+    fallback,
+    'a value that fits its schema',
+    value => value !== undefined && issuesOf(schema, value) === undefined
+  )
 }
 
 /**
@@ -51,7 +72,11 @@ export function flag(): DataType<boolean> {
   return registerOf<boolean>(false, 'true or false', value => typeof value === 'boolean')
 }
 
-function registerOf<Value>(fallback: Value, expected: string, fits: (value: unknown) => boolean): DataType<Value> {
+function registerOf<Value>(
+  fallback: Value,
+  expected: string,
+  fits: (value: unknown) => boolean
+): DataType<Value> {
   const read = (node: DotNode): Value => {
     const held = latest(childOf(node, '=').values)
     const value = held && parsed(held[3])
@@ -64,8 +89,14 @@ function registerOf<Value>(fallback: Value, expected: string, fits: (value: unkn
       need(fits(value), expected, value, edit)
       const isChanged = !isSameJson(value, read(node))
       if (!isChanged && !edit.isNew && edit.kind !== 'put') return node
-      const dot = edit.registerActor === undefined ? edit : { actor: edit.registerActor, counter: Number(edit.kind === 'upgrade') }
-      const afterMs = Math.min((latest(childOf(node, '=').values)?.[2] ?? 0) + 1, Number.MAX_SAFE_INTEGER)
+      const dot =
+        edit.registerActor === undefined
+          ? edit
+          : { actor: edit.registerActor, counter: Number(edit.kind === 'upgrade') }
+      const afterMs = Math.min(
+        (latest(childOf(node, '=').values)?.[2] ?? 0) + 1,
+        Number.MAX_SAFE_INTEGER
+      )
       // A default that an update only fills in loses to whatever anybody has stated.
       const timeMs = isChanged || edit.kind !== 'update' ? Math.max(edit.wallMs, afterMs) : 0
       return withChildren(node, [['=', leaf(dot, JSON.stringify(value), timeMs)]])
@@ -74,8 +105,8 @@ function registerOf<Value>(fallback: Value, expected: string, fits: (value: unkn
 }
 
 /**
- * An integer that counts up and down. Concurrent changes add up, so two devices that both lower 3 to 0 leave -3. For an amount that
- * people set, see {@link number}.
+ * An integer that counts up and down. Concurrent changes add up, so two devices that both lower 3
+ * to 0 leave -3. For an amount that people set, see {@link number}.
  *
  * @example await peer.collection('likes', { of: counter() }).update('post', (likes = 0) => likes + 1)
  */
@@ -84,12 +115,21 @@ export function counter(): DataType<number> {
     needsDots: true,
     read: node => sumOf(childOf(node, '#').values),
     write: (node, value, edit) => {
-      need(Number.isSafeInteger(value), 'an integer', value, edit, Number.isFinite(value) ? String(value) : undefined)
+      need(
+        Number.isSafeInteger(value),
+        'an integer',
+        value,
+        edit,
+        Number.isFinite(value) ? String(value) : undefined
+      )
       const { values } = childOf(node, '#')
       if (value === sumOf(values)) return node
       const others = values.filter(([actor]) => actor !== edit.actor)
       return withChildren(node, [
-        ['#', leafOf(...others, [edit.actor, edit.counter, 0, JSON.stringify(value - sumOf(others))])],
+        [
+          '#',
+          leafOf(...others, [edit.actor, edit.counter, 0, JSON.stringify(value - sumOf(others))])
+        ],
         ['%', noteOfTaken(node, value, edit)]
       ])
     }
@@ -97,26 +137,38 @@ export function counter(): DataType<number> {
 }
 
 /**
- * For a counter that an upgrade has filled, notes the most that a writer has taken from that count, and the count itself (`upgrades.ts`).
- * Every merge keeps the note with the highest time, so the amount stands in that place.
+ * For a counter that an upgrade has filled, notes the most that a writer has taken from that count,
+ * and the count itself (`upgrades.ts`). Every merge keeps the note with the highest time, so the
+ * amount stands in that place.
  */
 function noteOfTaken(node: DotNode, value: number, { kind, upgraders }: Edit): DotNode {
   const [{ values }, note] = [childOf(node, '#'), childOf(node, '%')]
   const [base, second] = values.filter(([actor]) => upgraders.has(actor))
   // A counter that was converted in place has old counts beside that of the upgrade.
-  if (kind === 'upgrade' || base === undefined || second !== undefined || (values.length > 1 && note === emptyNode)) return note
+  if (
+    kind === 'upgrade' ||
+    base === undefined ||
+    second !== undefined ||
+    (values.length > 1 && note === emptyNode)
+  )
+    return note
   const taken = value < 0 ? 0 : Math.max(sumOf([base]) - value, 0)
-  return taken > (note.values[0]?.[2] ?? -1) ? leafOf(['', 0, taken, JSON.stringify([base[0], base[3]])]) : note
+  return taken > (note.values[0]?.[2] ?? -1)
+    ? leafOf(['', 0, taken, JSON.stringify([base[0], base[3]])])
+    : note
 }
 
 /**
- * A set of strings or numbers, shown as a sorted array. An add wins over a concurrent removal. Appending an element that is already
- * there counts as an add.
+ * A set of strings or numbers, shown as a sorted array. An add wins over a concurrent removal.
+ * Appending an element that is already there counts as an add.
  *
  * @example await peer.collection('tags', { of: set() }).update('post', (tags = []) => [...tags, 'new'])
  */
-export function set<Element extends string | number = string>(): DataType<readonly NoInfer<Element>[]> {
-  const isElement = (value: unknown): value is Element => typeof value === 'string' || Number.isFinite(value)
+export function set<Element extends string | number = string>(): DataType<
+  readonly NoInfer<Element>[]
+> {
+  const isElement = (value: unknown): value is Element =>
+    typeof value === 'string' || Number.isFinite(value)
   return {
     needsDots: true,
     read: node =>
@@ -125,9 +177,16 @@ export function set<Element extends string | number = string>(): DataType<readon
         .filter(isElement)
         .sort((a, b) => compare(typeof a, typeof b) || compare(a, b)),
     write: (node, elements, edit) => {
-      need(Array.isArray(elements) && elements.every(isElement), 'an array of strings or numbers', elements, edit)
+      need(
+        Array.isArray(elements) && elements.every(isElement),
+        'an array of strings or numbers',
+        elements,
+        edit
+      )
       const removed = new Set(namesIn(node, '+'))
-      const added = elements.map(element => JSON.stringify(element)).filter(name => !removed.delete(name) || edit.kind === 'put')
+      const added = elements
+        .map(element => JSON.stringify(element))
+        .filter(name => !removed.delete(name) || edit.kind === 'put')
       return withChildren(node, [
         ...[...removed].map(name => [`+${name}`, emptyNode] as const),
         ...added.map(name => [`+${name}`, leaf(edit)] as const)
@@ -147,29 +206,44 @@ export function record<Fields extends Readonly<Record<string, DataType<unknown>>
   const types = Object.entries(fields)
   for (const [name, type] of types)
     if (kindOf(type) !== 'an object')
-      throw new StoreError('ERR_OPTIONS', `The field ${name} must be a data type, such as text(), got ${kindOf(type)}.`)
+      throw new StoreError(
+        'ERR_OPTIONS',
+        `The field ${name} must be a data type, such as text(), got ${kindOf(type)}.`
+      )
   return {
     needsDots: types.some(([, type]) => type.needsDots),
     read: node =>
-      Object.fromEntries(types.map(([name, type]) => [name, type.read(childOf(node, `.${name}`))])) as {
+      Object.fromEntries(
+        types.map(([name, type]) => [name, type.read(childOf(node, `.${name}`))])
+      ) as {
         [Name in keyof Fields]: ValueOf<Fields[Name]>
       },
     write: (node, value, edit) => {
       const expected = `an object with only the fields ${Object.keys(fields).join(', ')}`
       need(kindOf(value) === 'an object', expected, value, edit)
       const unknown = Object.keys(value).find(name => !Object.hasOwn(fields, name))
-      need(unknown === undefined, expected, value, edit, `one with ${JSON.stringify(unknown?.slice(0, 64))}`)
+      need(
+        unknown === undefined,
+        expected,
+        value,
+        edit,
+        `one with ${JSON.stringify(unknown?.slice(0, 64))}`
+      )
       return withChildren(
         node,
-        types.map(([name, type]) => [`.${name}`, type.write(childOf(node, `.${name}`), value[name], { ...edit, field: name })])
+        types.map(([name, type]) => [
+          `.${name}`,
+          type.write(childOf(node, `.${name}`), value[name], { ...edit, field: name })
+        ])
       )
     }
   }
 }
 
 /**
- * Any keys, with values of one type. An edit wins over a concurrent removal of its key. The key then has the whole value that the writer of
- * the edit saw, merged with that of any other edit that no removal has seen.
+ * Any keys, with values of one type. An edit wins over a concurrent removal of its key. The key
+ * then has the whole value that the writer of the edit saw, merged with that of any other edit that
+ * no removal has seen.
  *
  * @example await peer.collection('polls', { of: map(counter()) }).update('lunch', votes => ({ ...votes, soup: (votes?.soup ?? 0) + 1 }))
  */
@@ -188,30 +262,51 @@ export function map<Value>(type: DataType<Value>): DataType<Readonly<Record<stri
         const held = entryOf(node, name)
         const isNew = held === emptyNode
         const inner = { ...edit, isNew, registerActor: undefined }
-        if (!isNew && edit.kind !== 'put' && isSameJson(type.read(held), value)) return [`/${name}`, held]
+        if (!isNew && edit.kind !== 'put' && isSameJson(type.read(held), value))
+          return [`/${name}`, held]
         if (!isNew && edit.kind === 'upgrade') return [`/${name}`, type.write(held, value, inner)]
-        return [`/${name}`, { ...type.write(renewed(withoutSnapshots(held), edit), value, inner), values: [editOfEntry(held, edit)] }]
+        return [
+          `/${name}`,
+          {
+            ...type.write(renewed(withoutSnapshots(held), edit), value, inner),
+            values: [editOfEntry(held, edit)]
+          }
+        ]
       })
       const removed = namesIn(node, '/').filter(name => !Object.hasOwn(entries, name))
-      return withChildren(node, [...removed.map(name => [`/${name}`, emptyNode] as const), ...written])
+      return withChildren(node, [
+        ...removed.map(name => [`/${name}`, emptyNode] as const),
+        ...written
+      ])
     }
   }
 }
 
 /**
- * Gives the registers of a map entry a new dot with their old time, also those that only a newer client knows. A page of commit 817c4ac
- * needs that to keep them through a concurrent removal of the entry. An upgrade's value stays too, so that the copy is known for its own.
+ * Gives the registers of a map entry a new dot with their old time, also those that only a newer
+ * client knows. A page of commit 817c4ac needs that to keep them through a concurrent removal of
+ * the entry. An upgrade's value stays too, so that the copy is known for its own.
  */
 function renewed(node: DotNode, edit: Edit): DotNode {
-  const fields = namesIn(node, '.').map(name => [`.${name}`, renewed(childOf(node, `.${name}`), edit)] as const)
+  const fields = namesIn(node, '.').map(
+    name => [`.${name}`, renewed(childOf(node, `.${name}`), edit)] as const
+  )
   const { values } = childOf(node, '=')
   const held = latest(values)
   if (held === undefined) return withChildren(node, fields)
-  const upgraded = values.filter(([actor, , timeMs]) => edit.upgraders.has(actor) && timeMs === held[2])
-  return withChildren(node, [...fields, ['=', leafOf(...upgraded, [edit.actor, edit.counter, held[2], held[3]])]])
+  const upgraded = values.filter(
+    ([actor, , timeMs]) => edit.upgraders.has(actor) && timeMs === held[2]
+  )
+  return withChildren(node, [
+    ...fields,
+    ['=', leafOf(...upgraded, [edit.actor, edit.counter, held[2], held[3]])]
+  ])
 }
 
-/** An entry exists while it has a dot of its own. What an upgrade added to a removed one does not count. */
+/**
+ * An entry exists while it has a dot of its own. What an upgrade added to a removed one does not
+ * count.
+ */
 function entryOf(map: DotNode, name: string): DotNode {
   const entry = childOf(map, `/${name}`)
   return entry.values.length > 0 ? entry : emptyNode
@@ -225,8 +320,17 @@ function namesIn(node: DotNode, kind: string): readonly string[] {
   return [...node.children.keys()].filter(name => name.startsWith(kind)).map(name => name.slice(1))
 }
 
-function need(fits: boolean, expected: string, value: unknown, { field }: Edit, got = kindOf(value)): void {
+function need(
+  fits: boolean,
+  expected: string,
+  value: unknown,
+  { field }: Edit,
+  got = kindOf(value)
+): void {
   if (fits) return
   const what = field === undefined ? 'The value' : `The field ${field}`
-  throw new StoreError('ERR_VALUE_TYPE', `${what} does not fit its data type: expected ${expected}, got ${got}.`)
+  throw new StoreError(
+    'ERR_VALUE_TYPE',
+    `${what} does not fit its data type: expected ${expected}, got ${got}.`
+  )
 }

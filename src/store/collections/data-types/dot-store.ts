@@ -1,8 +1,9 @@
 /**
- * The state of every data type: a tree of dotted values under one version vector (a causal CRDT: Almeida, Shoker and Baquero 2018).
+ * The state of every data type: a tree of dotted values under one version vector (a causal CRDT:
+ * Almeida, Shoker and Baquero 2018).
  *
- * The first character of a node's name says what the node is. So the merge needs no types, and a client also merges and keeps the fields
- * that only a newer client understands.
+ * The first character of a node's name says what the node is. So the merge needs no types, and a
+ * client also merges and keeps the fields that only a newer client understands.
  *
  * | name    | the node is                                | its values are                                         |
  * | ------- | ------------------------------------------ | ------------------------------------------------------ |
@@ -20,7 +21,8 @@
  * | `@`     | a note at the root                         | the latest edits, which may be repeated (`attempts.ts`) |
  * | `~`     | a note at the root                         | the requests of earlier edits (`fingerprints.ts`)      |
  *
- * Commit 817c4ac knows no notes. It keeps them all the same, because it takes their values for edits that it has not seen.
+ * Commit 817c4ac knows no notes. It keeps them all the same, because it takes their values for
+ * edits that it has not seen.
  */
 import { StoreError } from '../../../core/errors.ts'
 import { jsonDepthMax } from '../../../core/limits.ts'
@@ -30,12 +32,18 @@ import type { Dotted, DotNode } from '../../api/data-types.ts'
 export interface DotStore {
   /** The highest schema version among its writers. */
   readonly version: number
-  /** The last counter of each actor. For a device, it is the time up to which its actors are retired. */
+  /**
+   * The last counter of each actor. For a device, it is the time up to which its actors are
+   * retired.
+   */
   readonly seen: ReadonlyMap<string, number>
   readonly root: DotNode
 }
 
-/** The store that was last read or written. One edit needs its value several times, and decoding a large one takes most of its time. */
+/**
+ * The store that was last read or written. One edit needs its value several times, and decoding a
+ * large one takes most of its time.
+ */
 let last: { readonly text: string; readonly store: DotStore } | undefined
 
 export const emptyNode: DotNode = { values: [], children: new Map() }
@@ -45,16 +53,23 @@ export function childOf(node: DotNode, name: string): DotNode {
 }
 
 /** Replaces children. An empty one is removed. */
-export function withChildren(node: DotNode, changed: readonly (readonly [string, DotNode])[]): DotNode {
+export function withChildren(
+  node: DotNode,
+  changed: readonly (readonly [string, DotNode])[]
+): DotNode {
   const children = new Map(node.children)
   for (const [name, child] of changed) {
     if (child.values.length + child.children.size === 0) children.delete(name)
     else children.set(name, child)
   }
-  // A new name has gone to the end. Sorting is what takes the time, in a large map and in each node that is read.
+  // A new name has gone to the end. Sorting is what takes the time, in a large map and in each node
+  // that is read.
   const names = [...children.keys()]
   const isInOrder = names.every((name, index) => index === 0 || name > (names[index - 1] as string))
-  return { values: node.values, children: isInOrder ? children : new Map([...children].sort(([a], [b]) => compare(a, b))) }
+  return {
+    values: node.values,
+    children: isInOrder ? children : new Map([...children].sort(([a], [b]) => compare(a, b)))
+  }
 }
 
 /** The value that wins in a register. */
@@ -67,9 +82,14 @@ export function sumOf(counts: readonly Dotted[]): number {
 }
 
 /** Replaces each child with what `change` makes of it. */
-export function withEachChild(node: DotNode, change: (child: DotNode, name: string) => DotNode): DotNode {
+export function withEachChild(
+  node: DotNode,
+  change: (child: DotNode, name: string) => DotNode
+): DotNode {
   const changed = [...node.children].map(([name, child]) => [name, change(child, name)] as const)
-  return changed.every(([name, child]) => child === node.children.get(name)) ? node : withChildren(node, changed)
+  return changed.every(([name, child]) => child === node.children.get(name))
+    ? node
+    : withChildren(node, changed)
 }
 
 export function leafOf(...values: readonly Dotted[]): DotNode {
@@ -108,7 +128,10 @@ export function compare<Value extends string | number>(a: Value, b: Value): numb
   return Number(a > b) - Number(a < b)
 }
 
-/** JSON: `[version, [[actor, counter]…], node]`, where a node is `[values, [[name, node]…]]`. Equal stores are equal bytes. */
+/**
+ * JSON: `[version, [[actor, counter]…], node]`, where a node is `[values, [[name, node]…]]`. Equal
+ * stores are equal bytes.
+ */
 export function encodeStore(store: DotStore): Uint8Array {
   last = { text: textOfStore(store), store }
   return utf8(last.text)
@@ -147,7 +170,10 @@ export function nodeOf(plain: unknown, depth = 0): DotNode {
   return below.length === 0 ? node : withChildren(node, below)
 }
 
-export function pairs<Value>(plain: unknown, read: (value: unknown) => Value): readonly (readonly [string, Value])[] {
+export function pairs<Value>(
+  plain: unknown,
+  read: (value: unknown) => Value
+): readonly (readonly [string, Value])[] {
   return list(plain).map(each => {
     const pair = list(each, 2)
     return [string(pair[0]), read(pair[1])]
@@ -157,14 +183,19 @@ export function pairs<Value>(plain: unknown, read: (value: unknown) => Value): r
 /** JSON in which the order of an object's properties does not count. */
 export function sortedJson(value: unknown): string {
   return JSON.stringify(value, (_name, part: unknown) =>
-    kindOf(part) === 'an object' ? Object.fromEntries(Object.entries(part as object).sort(([a], [b]) => compare(a, b))) : part
+    kindOf(part) === 'an object'
+      ? Object.fromEntries(Object.entries(part as object).sort(([a], [b]) => compare(a, b)))
+      : part
   )
 }
 
-/** True if both have the same {@link sortedJson}, which would take several times as long to make. */
+/**
+ * True if both have the same {@link sortedJson}, which would take several times as long to make.
+ */
 export function isSameJson(a: unknown, b: unknown): boolean {
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return a === b
-  const own = (parts: object, name: string): unknown => (Object.hasOwn(parts, name) ? Reflect.get(parts, name) : undefined)
+  const own = (parts: object, name: string): unknown =>
+    Object.hasOwn(parts, name) ? Reflect.get(parts, name) : undefined
   return (
     Array.isArray(a) === Array.isArray(b) &&
     Object.keys(a).every(name => isSameJson(own(a, name), own(b, name))) &&
@@ -185,7 +216,9 @@ export function list(plain: unknown, length?: number): readonly unknown[] {
 }
 
 export function count(plain: unknown): number {
-  return typeof plain === 'number' && Number.isSafeInteger(plain) && plain >= 0 ? plain : malformed()
+  return typeof plain === 'number' && Number.isSafeInteger(plain) && plain >= 0
+    ? plain
+    : malformed()
 }
 
 export function string(plain: unknown): string {

@@ -1,4 +1,7 @@
-/** One put or update of a stored value: it gets a dot, its type writes it, and what it removed and counted is noted. */
+/**
+ * One put or update of a stored value: it gets a dot, its type writes it, and what it removed and
+ * counted is noted.
+ */
 import type { DataType } from '../../api/data-types.ts'
 import type { EditWriter } from './actors.ts'
 import { withAttempt } from './attempts.ts'
@@ -15,7 +18,9 @@ export function edited<Value>(
   writer: EditWriter
 ): DotStore {
   const before = held ?? { version, seen: new Map<string, number>(), root: emptyNode }
-  const dot = type.needsDots ? writer.nextDot(before.seen, actor => traceOf(actor, before.root)) : { actor: '', counter: 0 }
+  const dot = type.needsDots
+    ? writer.nextDot(before.seen, actor => traceOf(actor, before.root))
+    : { actor: '', counter: 0 }
   const upgraders = upgradersOf(before)
   const kind = writer.isPut ? 'put' : 'update'
   const written = type.write(before.root, value, {

@@ -1,9 +1,11 @@
 /**
- * Remembers thousands of requests whose notes a value has dropped (`attempts.ts`). A *fingerprint* tells a repeated edit that the value has
- * it already. It cannot undo an attempt, because it does not say what that added.
+ * Remembers thousands of requests whose notes a value has dropped (`attempts.ts`). A *fingerprint*
+ * tells a repeated edit that the value has it already. It cannot undo an attempt, because it does
+ * not say what that added.
  *
- * Fingerprints are stored in *blocks*: a name made of the content, the times of the first and the last edit, and the fingerprints as one
- * string. A merge only unites the blocks, of which siblings share all but the newest. The next edit drops what is there twice, and the oldest.
+ * Fingerprints are stored in *blocks*: a name made of the content, the times of the first and the
+ * last edit, and the fingerprints as one string. A merge only unites the blocks, of which siblings
+ * share all but the newest. The next edit drops what is there twice, and the oldest.
  */
 import { toBase64Url } from '../../../core/bytes.ts'
 import { crc32 } from '../../../core/crc32.ts'
@@ -13,7 +15,10 @@ import type { DotNode, Dotted } from '../../api/data-types.ts'
 import { utf8 } from '../../runtime/text.ts'
 import { byTime, childOf, leafOf, withChildren } from './dot-store.ts'
 
-/** That is 60 bits, and they may match at any place of a block. So a full memory mistakes a new request once in 28 trillion edits. */
+/**
+ * That is 60 bits, and they may match at any place of a block. So a full memory mistakes a new
+ * request once in 28 trillion edits.
+ */
 const printLength = 10
 const eachPrint = /.{10}/g
 const blockLengthMax = 128 * printLength
@@ -23,9 +28,15 @@ export function hasFingerprint(root: DotNode, request: string): boolean {
   return values.length > 0 && isIn(values, fingerprintOf(request))
 }
 
-/** The root with the fingerprints of the requests that were made at these times, and without those that are no longer kept. */
+/**
+ * The root with the fingerprints of the requests that were made at these times, and without those
+ * that are no longer kept.
+ */
 export function withFingerprints(root: DotNode, timesMs: ReadonlyMap<string, number>): DotNode {
-  const blocks = [...childOf(root, '~').values, ...[...timesMs].map(([request, timeMs]) => blockOf(fingerprintOf(request), timeMs, timeMs))]
+  const blocks = [
+    ...childOf(root, '~').values,
+    ...[...timesMs].map(([request, timeMs]) => blockOf(fingerprintOf(request), timeMs, timeMs))
+  ]
   if (blocks.length === 0) return root
   const kept: Dotted[] = []
   let room = requestFingerprintsMax * printLength
@@ -37,7 +48,10 @@ export function withFingerprints(root: DotNode, timesMs: ReadonlyMap<string, num
   return withChildren(root, [['~', leafOf(...joined(kept))]])
 }
 
-/** The block without what later ones have. Only those whose times reach back into it are searched, and usually there are none. */
+/**
+ * The block without what later ones have. Only those whose times reach back into it are searched,
+ * and usually there are none.
+ */
 function without(later: readonly Dotted[], block: Dotted): Dotted {
   const [, fromMs, untilMs] = block
   const overlapping = later.filter(other => other[1] <= untilMs)
@@ -50,13 +64,21 @@ function without(later: readonly Dotted[], block: Dotted): Dotted {
       )
 }
 
-/** Neighbours that fit into one block become one, the oldest first. So a full block stays as it is. */
+/**
+ * Neighbours that fit into one block become one, the oldest first. So a full block stays as it is.
+ */
 function joined(blocks: readonly Dotted[]): readonly Dotted[] {
   const all: Dotted[] = []
   for (const block of blocks) {
     const last = all.at(-1)
-    if (last === undefined || printsOf(last).length + printsOf(block).length > blockLengthMax) all.push(block)
-    else all[all.length - 1] = blockOf(printsOf(last) + printsOf(block), Math.min(last[1], block[1]), block[2])
+    if (last === undefined || printsOf(last).length + printsOf(block).length > blockLengthMax)
+      all.push(block)
+    else
+      all[all.length - 1] = blockOf(
+        printsOf(last) + printsOf(block),
+        Math.min(last[1], block[1]),
+        block[2]
+      )
   }
   return all
 }

@@ -1,16 +1,28 @@
 /**
- * Merges the stores of concurrent writes. Neither their order nor their grouping matters, and neither does merging a store twice.
+ * Merges the stores of concurrent writes. Neither their order nor their grouping matters, and
+ * neither does merging a store twice.
  *
  * - An element of a set, or an edit of a map's entry, stays unless a side has removed it.
- * - An entry of a map is the merge of what the writers of its staying edits left in it (`snapshots.ts`). So an edit that wins over a removal
- *   keeps the value that its writer saw.
+ * - An entry of a map is the merge of what the writers of its staying edits left in it
+ *   (`snapshots.ts`). So an edit that wins over a removal keeps the value that its writer saw.
  * - Counts and the values of registers are never removed, only replaced by later ones.
  * - A counter counts a request once, however many attempts it holds (`attempts.ts`).
  */
 import type { DotNode, Dotted } from '../../api/data-types.ts'
 import { hasSeen, isRetired } from './actors.ts'
 import { withRepeatsUndone } from './attempts.ts'
-import { actorsIn, byTime, childOf, emptyNode, holds, isEntry, isMember, withChildren, withEachChild, type DotStore } from './dot-store.ts'
+import {
+  actorsIn,
+  byTime,
+  childOf,
+  emptyNode,
+  holds,
+  isEntry,
+  isMember,
+  withChildren,
+  withEachChild,
+  type DotStore
+} from './dot-store.ts'
 import { hasAllNotes, removedAtVersion, removedInside } from './removals.ts'
 import { withoutSummed } from './retirement.ts'
 import { plus, snapshotsOf, withSnapshots } from './snapshots.ts'
@@ -29,21 +41,31 @@ type Upgraders = ReadonlyMap<string, number>
 
 const nothing: ReadonlyMap<string, number> = new Map()
 
-/** Also one store may need this, because a page of commit 817c4ac merges without regard to upgrades, retired actors and repeats. */
+/**
+ * Also one store may need this, because a page of commit 817c4ac merges without regard to upgrades,
+ * retired actors and repeats.
+ */
 export function mergeStores(given: readonly DotStore[]): DotStore {
   const mayConflict = given.length > 1 || given.some(({ root }) => root.children.has('^'))
   const stores = mayConflict ? given.map(withUpgradesRecognised) : given
   const [first] = stores
-  if (stores.length === 1 && first !== undefined && isSettled(first)) return withRepeatsUndone(first)
+  if (stores.length === 1 && first !== undefined && isSettled(first))
+    return withRepeatsUndone(first)
   const seen = new Map<string, number>()
-  for (const store of stores) for (const [actor, counter] of store.seen) seen.set(actor, Math.max(counter, seen.get(actor) ?? 0))
+  for (const store of stores)
+    for (const [actor, counter] of store.seen)
+      seen.set(actor, Math.max(counter, seen.get(actor) ?? 0))
   const sides = stores.map(store => ({ node: store.root, seen: store.seen, removed: store.seen }))
   const root = mergedChildren(sides, upgradersOf(...stores))
-  return withRepeatsUndone(withOneUpgrade({ version: Math.max(...stores.map(({ version }) => version)), seen, root }))
+  return withRepeatsUndone(
+    withOneUpgrade({ version: Math.max(...stores.map(({ version }) => version)), seen, root })
+  )
 }
 
 function isSettled({ root, seen }: DotStore): boolean {
-  return childOf(root, '^').values.length < 2 && ![...seen.keys()].some(actor => isRetired(actor, seen))
+  return (
+    childOf(root, '^').values.length < 2 && ![...seen.keys()].some(actor => isRetired(actor, seen))
+  )
 }
 
 function mergedChildren(sides: readonly Side[], upgraders: Upgraders): DotNode {
@@ -51,10 +73,13 @@ function mergedChildren(sides: readonly Side[], upgraders: Upgraders): DotNode {
   const names = new Set(sides.flatMap(({ node }) => [...node.children.keys()]))
   const merged = (name: string): DotNode => {
     const below = sides.map(side => ({ ...side, node: childOf(side.node, name) }))
-    if (!isMember(name)) return { ...mergedChildren(below, upgraders), values: mergedValues(name, below, upgraders) }
+    if (!isMember(name))
+      return { ...mergedChildren(below, upgraders), values: mergedValues(name, below, upgraders) }
     const removedAt = Math.max(...sides.map(({ node }) => removedAtVersion(node, name)))
     const isUndone = (actor: string): boolean => (upgraders.get(actor) ?? Infinity) < removedAt
-    const values = staying(below, (side, value) => hasSeen(side.removed, value)).filter(([actor]) => !isUndone(actor))
+    const values = staying(below, (side, value) => hasSeen(side.removed, value)).filter(
+      ([actor]) => !isUndone(actor)
+    )
     if (values.length === 0 || !isEntry(name)) return { ...emptyNode, values }
     return mergedEntry(below, values, upgraders, isUndone)
   }
@@ -64,7 +89,10 @@ function mergedChildren(sides: readonly Side[], upgraders: Upgraders): DotNode {
   )
 }
 
-/** The entry that has these `edits`. An upgrade is no edit, so of the sides without one of them only the upgrades count. */
+/**
+ * The entry that has these `edits`. An upgrade is no edit, so of the sides without one of them only
+ * the upgrades count.
+ */
 function mergedEntry(
   sides: readonly Side[],
   edits: readonly Dotted[],
@@ -73,23 +101,37 @@ function mergedEntry(
 ): DotNode {
   const isEditor = ({ node }: Side): boolean => edits.some(edit => holds(node, edit))
   const editors = sides.filter(isEditor)
-  // An entry that holds an upgrade needs the one that wins. One that was made anew after a removal must not get it.
-  const isUpgraded = upgraders.size > 0 && editors.some(({ node }) => [...actorsIn(node)].some(actor => upgraders.has(actor)))
+  // An entry that holds an upgrade needs the one that wins. One that was made anew after a removal
+  // must not get it.
+  const isUpgraded =
+    upgraders.size > 0 &&
+    editors.some(({ node }) => [...actorsIn(node)].some(actor => upgraders.has(actor)))
   const isNewUpgrade = (actor: string): boolean =>
-    upgraders.has(actor) && (isUpgraded || (!isUndone(actor) && !editors.some(({ seen }) => seen.has(actor))))
+    upgraders.has(actor) &&
+    (isUpgraded || (!isUndone(actor) && !editors.some(({ seen }) => seen.has(actor))))
   const upgrades = sides
-    .filter(side => upgraders.size > 0 && !isEditor(side) && [...actorsIn(side.node)].some(isNewUpgrade))
+    .filter(
+      side => upgraders.size > 0 && !isEditor(side) && [...actorsIn(side.node)].some(isNewUpgrade)
+    )
     .map(({ node }) => ({ node: onlyBy(isNewUpgrade, node), seen: nothing, removed: nothing }))
-  // Where all have just these edits, they also have the same snapshots, and their note on them stays as it is.
-  const isSame = editors.every(({ node }) => node.values.length === edits.length && edits.every(edit => holds(node, edit)))
+  // Where all have just these edits, they also have the same snapshots, and their note on them
+  // stays as it is.
+  const isSame = editors.every(
+    ({ node }) => node.values.length === edits.length && edits.every(edit => holds(node, edit))
+  )
   const snapshots = editors
     .flatMap(({ node: entry, seen }) =>
-      (isSame ? [entry] : snapshotsOf(entry)).map(node => ({ node, seen, removed: removedInside(node, upgraders) ?? seen }))
+      (isSame ? [entry] : snapshotsOf(entry)).map(node => ({
+        node,
+        seen,
+        removed: removedInside(node, upgraders) ?? seen
+      }))
     )
     .filter(isEditor)
   const merged = { ...mergedChildren([...snapshots, ...upgrades], upgraders), values: edits }
   if (isSame || edits.length < 2 || !hasAllNotes(merged, upgraders)) return merged
-  // The upgrade that wins belongs to every snapshot, because it takes the place of the one that the writer had.
+  // The upgrade that wins belongs to every snapshot, because it takes the place of the one that the
+  // writer had.
   const upgraded = { ...onlyBy(actor => upgraders.has(actor), merged), values: [] }
   const snapshotOf = (edit: Dotted): DotNode => {
     const own = snapshots.filter(({ node }) => holds(node, edit))
@@ -99,26 +141,43 @@ function mergedEntry(
 }
 
 function onlyBy(isAuthor: (actor: string) => boolean, node: DotNode): DotNode {
-  return { ...withEachChild(node, child => onlyBy(isAuthor, child)), values: node.values.filter(([actor]) => isAuthor(actor)) }
+  return {
+    ...withEachChild(node, child => onlyBy(isAuthor, child)),
+    values: node.values.filter(([actor]) => isAuthor(actor))
+  }
 }
 
-function mergedValues(name: string, sides: readonly Side[], upgraders: Upgraders): readonly Dotted[] {
+function mergedValues(
+  name: string,
+  sides: readonly Side[],
+  upgraders: Upgraders
+): readonly Dotted[] {
   if (name === '#') return lastCounts(sides.flatMap(({ node }) => node.values))
   // What an upgrade has replaced stays, since that upgrade may yet lose to another.
   const hasReplaced = ({ node, removed }: Side, value: Dotted): boolean =>
-    name === '=' && value[0] !== '' && hasSeen(removed, value) && node.values.some(own => own[2] >= value[2] && !upgraders.has(own[0]))
+    name === '=' &&
+    value[0] !== '' &&
+    hasSeen(removed, value) &&
+    node.values.some(own => own[2] >= value[2] && !upgraders.has(own[0]))
   return staying(sides, hasReplaced)
 }
 
 /** The latest value of each actor, of those that no side has dropped. */
-function staying(sides: readonly Side[], drops: (side: Side, value: Dotted) => boolean): readonly Dotted[] {
+function staying(
+  sides: readonly Side[],
+  drops: (side: Side, value: Dotted) => boolean
+): readonly Dotted[] {
   const all = new Set(sides.flatMap(({ node }) => node.values))
-  const kept = [...all].filter(value => !sides.some(side => !holds(side.node, value) && drops(side, value)))
+  const kept = [...all].filter(
+    value => !sides.some(side => !holds(side.node, value) && drops(side, value))
+  )
   return [...new Map(kept.sort(byTime).map(value => [value[0], value])).values()]
 }
 
 /** The last state of each count, less those that are in a sum of retired actors. */
 export function lastCounts(all: readonly Dotted[]): readonly Dotted[] {
   const inOrder = all.toSorted((a, b) => a[1] - b[1] || byTime(a, b))
-  return withoutSummed([...new Map(inOrder.map(value => [`${value[0]} ${value[2]}`, value])).values()])
+  return withoutSummed([
+    ...new Map(inOrder.map(value => [`${value[0]} ${value[2]}`, value])).values()
+  ])
 }

@@ -5,11 +5,20 @@ import { edited } from './edit.ts'
 import { mergeStores } from './merge.ts'
 
 /**
- * What `now` becomes by the edit that turned `before` into `after`. The edit is replayed as a concurrent and later one. So a counter changes
- * by the difference, a set keeps what others have added, and a register that the edit did not change keeps its newer value.
+ * What `now` becomes by the edit that turned `before` into `after`. The edit is replayed as a
+ * concurrent and later one. So a counter changes by the difference, a set keeps what others have
+ * added, and a register that the edit did not change keeps its newer value.
  */
-export function rebased<Value>(type: DataType<Value>, { before, after, now }: Readonly<Record<'before' | 'after' | 'now', Value>>): Value {
-  const write = (held: DotStore | undefined, value: Value, actor: string, wallMs: number): DotStore =>
+export function rebased<Value>(
+  type: DataType<Value>,
+  { before, after, now }: Readonly<Record<'before' | 'after' | 'now', Value>>
+): Value {
+  const write = (
+    held: DotStore | undefined,
+    value: Value,
+    actor: string,
+    wallMs: number
+  ): DotStore =>
     edited(type, held, 1, value, {
       wallMs,
       isPut: false,
@@ -19,5 +28,7 @@ export function rebased<Value>(type: DataType<Value>, { before, after, now }: Re
       isAnswered: () => true
     })
   const common = write(undefined, before, 'before', 1)
-  return type.read(mergeStores([write(common, now, 'now', 2), write(common, after, 'after', 3)]).root)
+  return type.read(
+    mergeStores([write(common, now, 'now', 2), write(common, after, 'after', 3)]).root
+  )
 }

@@ -1,28 +1,50 @@
 /**
- * Most removals leave no trace: a dot that a store has seen and does not hold was removed. This file has the notes for the two cases in
- * which that is not enough.
+ * Most removals leave no trace: a dot that a store has seen and does not hold was removed. This
+ * file has the notes for the two cases in which that is not enough.
  *
- * - Inside a map's entry, a missing dot may have gone with the whole entry. An edit that wins over that removal must keep the dot. So each
- *   entry notes the last edit of each actor that was removed *inside* it, and there the merge goes by this note.
- * - Each upgrade has dots of its own, so removing one upgrade's element would not remove the same element of another. The note is by name.
+ * - Inside a map's entry, a missing dot may have gone with the whole entry. An edit that wins over
+ *   that removal must keep the dot. So each entry notes the last edit of each actor that was
+ *   removed *inside* it, and there the merge goes by this note.
+ * - Each upgrade has dots of its own, so removing one upgrade's element would not remove the same
+ *   element of another. The note is by name.
  */
 import type { DotNode, Dotted, Edit } from '../../api/data-types.ts'
 import { originOf } from './actors.ts'
-import { actorsIn, childOf, holds, isEntry, isMember, leafOf, withChildren, type DotStore } from './dot-store.ts'
+import {
+  actorsIn,
+  childOf,
+  holds,
+  isEntry,
+  isMember,
+  leafOf,
+  withChildren,
+  type DotStore
+} from './dot-store.ts'
 
 type Upgraders = Edit['upgraders']
 
-/** The dot with which an edit keeps an entry alive. Its time is 1 if a page of commit 817c4ac, which notes nothing, has ever edited it. */
+/**
+ * The dot with which an edit keeps an entry alive. Its time is 1 if a page of commit 817c4ac, which
+ * notes nothing, has ever edited it.
+ */
 export function editOfEntry(entry: DotNode, { actor, counter, upgraders }: Edit): Dotted {
   return [actor, counter, hasAllNotes(entry, upgraders) ? 0 : 1, '0']
 }
 
 export function hasAllNotes({ values }: DotNode, upgraders: Upgraders): boolean {
-  return values.every(([actor, , time]) => time === 0 && (originOf(actor) !== undefined || upgraders.has(actor)))
+  return values.every(
+    ([actor, , time]) => time === 0 && (originOf(actor) !== undefined || upgraders.has(actor))
+  )
 }
 
-/** For each actor, its last edit that was removed inside the entry. `undefined` if not every writer has noted that. */
-export function removedInside(entry: DotNode, upgraders: Upgraders): ReadonlyMap<string, number> | undefined {
+/**
+ * For each actor, its last edit that was removed inside the entry. `undefined` if not every writer
+ * has noted that.
+ */
+export function removedInside(
+  entry: DotNode,
+  upgraders: Upgraders
+): ReadonlyMap<string, number> | undefined {
   return hasAllNotes(entry, upgraders) ? removalsOf(childOf(entry, '-')) : undefined
 }
 
@@ -30,22 +52,30 @@ export function removalsOf({ values }: DotNode): Map<string, number> {
   return new Map(values.map(([actor, , counter]) => [actor.slice(1), counter]))
 }
 
-/** Every merge keeps the value with the highest time for each actor, so the counter stands in that place. */
+/**
+ * Every merge keeps the value with the highest time for each actor, so the counter stands in that
+ * place.
+ */
 export function noteOfRemovals(removals: ReadonlyMap<string, number>): DotNode {
   return leafOf(...[...removals].map(([actor, counter]): Dotted => [`-${actor}`, 1, counter, '0']))
 }
 
 /**
- * How much of an actor's work the entries of maps hold: the sum, over all entries in these trees, of its last edit that is counted, held or
- * noted as removed inside. Nothing but the removal of a key makes it smaller.
+ * How much of an actor's work the entries of maps hold: the sum, over all entries in these trees,
+ * of its last edit that is counted, held or noted as removed inside. Nothing but the removal of a
+ * key makes it smaller.
  */
 export function traceOf(actor: string, ...roots: readonly DotNode[]): number {
   const lastEdits = new Map<string, number>()
   const visit = (node: DotNode, path: string, entry: string): void => {
     for (const [name, child] of node.children) {
       if (entry !== '' && name !== '=') {
-        const counter = name === '-' ? removalsOf(child).get(actor) : child.values.find(([each]) => each === actor)?.[1]
-        if (counter !== undefined) lastEdits.set(entry, Math.max(counter, lastEdits.get(entry) ?? 0))
+        const counter =
+          name === '-'
+            ? removalsOf(child).get(actor)
+            : child.values.find(([each]) => each === actor)?.[1]
+        if (counter !== undefined)
+          lastEdits.set(entry, Math.max(counter, lastEdits.get(entry) ?? 0))
       }
       if (child.children.size === 0) continue
       const below = `${path}${name.length} ${name}`
@@ -56,7 +86,10 @@ export function traceOf(actor: string, ...roots: readonly DotNode[]): number {
   return [...lastEdits.values()].reduce((sum, counter) => sum + counter, 0)
 }
 
-/** The version of the entry at the time when an upgrade's work was removed from this child of `node`; otherwise 0. */
+/**
+ * The version of the entry at the time when an upgrade's work was removed from this child of
+ * `node`; otherwise 0.
+ */
 export function removedAtVersion(node: DotNode, name: string): number {
   return childOf(node, `!${name}`).values[0]?.[2] ?? 0
 }
@@ -73,9 +106,11 @@ export function withRemovalsNoted(held: DotStore, root: DotNode, upgraders: Upgr
         continue
       }
       const gone = old.values.filter(value => !holds(next, value))
-      for (const [actor, counter] of gone) if (!upgraders.has(actor)) removals.set(actor, Math.max(counter, removals.get(actor) ?? 0))
+      for (const [actor, counter] of gone)
+        if (!upgraders.has(actor)) removals.set(actor, Math.max(counter, removals.get(actor) ?? 0))
       const authors = next.values.length === 0 ? [...actorsIn(old)] : gone.map(([actor]) => actor)
-      if (authors.some(actor => upgraders.has(actor))) changed.push([`!${name}`, leafOf(['', 0, held.version, '0'])])
+      if (authors.some(actor => upgraders.has(actor)))
+        changed.push([`!${name}`, leafOf(['', 0, held.version, '0'])])
       if (!isEntry(name) || old.values.length === 0 || next.values.length === 0) continue
       const inside = removalsOf(childOf(next, '-'))
       const entry = noted(old, next, inside)

@@ -1,19 +1,24 @@
 /**
- * Keeps the number of actors in a value bounded. Each start of a device begins a new one (`actors.ts`), so the device retires its old ones.
+ * Keeps the number of actors in a value bounded. Each start of a device begins a new one
+ * (`actors.ts`), so the device retires its old ones.
  *
- * Their counts become one sum under the device's own name. In `seen`, that name has the time at which the last of them began, and it
- * stands for all actors of the device that began until then.
+ * Their counts become one sum under the device's own name. In `seen`, that name has the time at
+ * which the last of them began, and it stands for all actors of the device that began until then.
  *
- * That is true only if the device has seen them all, which a restored device has not. So it retires actors only in a value that owners
- * have, and only behind its newest ones. By then the edits of its other life have arrived. A refused write is missing for as long as the
- * application leaves it waiting, so meanwhile many more actors stay apart.
+ * That is true only if the device has seen them all, which a restored device has not. So it retires
+ * actors only in a value that owners have, and only behind its newest ones. By then the edits of
+ * its other life have arrived. A refused write is missing for as long as the application leaves it
+ * waiting, so meanwhile many more actors stay apart.
  */
 import type { DotNode, Dotted } from '../../api/data-types.ts'
 import { beginningsOf, isRetired, originOf, type Writer } from './actors.ts'
 import { actorsIn, compare, leafOf, sumOf, withEachChild, type DotStore } from './dot-store.ts'
 import { noteOfRemovals, removalsOf } from './removals.ts'
 
-/** How many names of a device stay when nothing else is left of them. `sinceMin` is a time in seconds that is above every real counter. */
+/**
+ * How many names of a device stay when nothing else is left of them. `sinceMin` is a time in
+ * seconds that is above every real counter.
+ */
 const idle = { namesMax: 8, namesBesideEarlierMax: 64, sinceMin: 1_000_000_000 } as const
 
 const earlierActorName = /^[\da-f]{16}$/
@@ -28,22 +33,30 @@ interface Span {
 /** The store with the old actors of this device retired. */
 export function retired(store: DotStore, { device, actorsMax, wallMs }: Writer): DotStore {
   const untilMs = beginningsOf(device, store.seen)[actorsMax]
-  return withFewIdleNames(untilMs === undefined ? store : retiredUntil(store, device, untilMs), device, wallMs)
+  return withFewIdleNames(
+    untilMs === undefined ? store : retiredUntil(store, device, untilMs),
+    device,
+    wallMs
+  )
 }
 
 /** The counts that no sum among them contains. */
 export function withoutSummed(counts: readonly Dotted[]): readonly Dotted[] {
   const spans = counts.map(spanOf)
   const sums = new Map<string, readonly Span[]>()
-  for (const span of spans) if (span.isSum) sums.set(span.device, [...(sums.get(span.device) ?? []), span])
+  for (const span of spans)
+    if (span.isSum) sums.set(span.device, [...(sums.get(span.device) ?? []), span])
   const isSummed = (span: Span): boolean =>
-    sums.get(span.device)?.some(sum => sum !== span && sum.fromMs <= span.fromMs && span.untilMs <= sum.untilMs) === true
+    sums
+      .get(span.device)
+      ?.some(sum => sum !== span && sum.fromMs <= span.fromMs && span.untilMs <= sum.untilMs) ===
+    true
   return counts.filter((_count, index) => !isSummed(spans[index] as Span))
 }
 
 /**
- * When the actors of a count began. A sum says that by its time and its counter. It needs both, because a count that was removed with a map's
- * key is in no later sum, and may come back.
+ * When the actors of a count began. A sum says that by its time and its counter. It needs both,
+ * because a count that was removed with a map's key is in no later sum, and may come back.
  */
 function spanOf([actor, counter, time]: Dotted): Span {
   const origin = originOf(actor)
@@ -72,25 +85,40 @@ function retiredUntil(store: DotStore, device: string, untilMs: number): DotStor
     return noteOfRemovals(removals)
   }
   const below = (node: DotNode): DotNode =>
-    withEachChild(node, (child, name) => (name === '#' ? summed(child) : name === '-' ? shortened(child) : below(child)))
-  return { version: store.version, seen: new Map([...store.seen, ...until]), root: below(store.root) }
+    withEachChild(node, (child, name) =>
+      name === '#' ? summed(child) : name === '-' ? shortened(child) : below(child)
+    )
+  return {
+    version: store.version,
+    seen: new Map([...store.seen, ...until]),
+    root: below(store.root)
+  }
 }
 
 /**
- * A page of commit 817c4ac knows nothing of retirement. It drops what a stale sibling holds of an actor only if it finds that actor in `seen`.
- * So the names that were last in use stay for a while, and many more of them where such a page has edited the value.
+ * A page of commit 817c4ac knows nothing of retirement. It drops what a stale sibling holds of an
+ * actor only if it finds that actor in `seen`. So the names that were last in use stay for a while,
+ * and many more of them where such a page has edited the value.
  */
 function withFewIdleNames(store: DotStore, device: string, nowMs: number): DotStore {
   const untilMs = store.seen.get(device)
   if (untilMs === undefined) return store
-  const [seen, present, until] = [new Map(store.seen), actorsIn(store.root), new Map([[device, untilMs]])]
-  // A retired actor makes no more edits, so its counter is free to say since when nothing of it is left.
-  const idleSince = (counter: number): number => (counter >= idle.sinceMin ? counter : Math.max(Math.floor(nowMs / 1000), idle.sinceMin))
+  const [seen, present, until] = [
+    new Map(store.seen),
+    actorsIn(store.root),
+    new Map([[device, untilMs]])
+  ]
+  // A retired actor makes no more edits, so its counter is free to say since when nothing of it is
+  // left.
+  const idleSince = (counter: number): number =>
+    counter >= idle.sinceMin ? counter : Math.max(Math.floor(nowMs / 1000), idle.sinceMin)
   const names = [...seen]
     .filter(([actor]) => isRetired(actor, until) && !present.has(actor))
     .map(([actor, counter]) => [actor, idleSince(counter)] as const)
     .sort((a, b) => b[1] - a[1] || compare(b[0], a[0]))
-  const namesMax = [...seen.keys()].some(actor => earlierActorName.test(actor)) ? idle.namesBesideEarlierMax : idle.namesMax
+  const namesMax = [...seen.keys()].some(actor => earlierActorName.test(actor))
+    ? idle.namesBesideEarlierMax
+    : idle.namesMax
   for (const [rank, [actor, since]] of names.entries()) {
     if (rank < namesMax) seen.set(actor, since)
     else seen.delete(actor)

@@ -6,9 +6,13 @@ import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { StoreError } from '../../../core/errors.ts'
 
 /** What the schema finds wrong with the value; `undefined` if it is valid. */
-export function issuesOf(schema: StandardSchemaV1 | undefined, value: unknown): readonly StandardSchemaV1.Issue[] | undefined {
+export function issuesOf(
+  schema: StandardSchemaV1 | undefined,
+  value: unknown
+): readonly StandardSchemaV1.Issue[] | undefined {
   const result = schema?.['~standard'].validate(value)
-  // A promise of another realm, such as a test runner's, is no instance of ours, and would pass for a result without issues.
+  // A promise of another realm, such as a test runner's, is no instance of ours, and would pass for
+  // a result without issues.
   if (result === undefined || !('then' in result)) return result?.issues
   result.then(undefined, () => undefined)
   throw new StoreError(
@@ -21,7 +25,10 @@ export function issuesOf(schema: StandardSchemaV1 | undefined, value: unknown): 
 const pathsMax = 100
 const stepLengthMax = 256
 
-/** Returns the value if it is valid. The error names only paths: a schema's messages may quote the value. */
+/**
+ * Returns the value if it is valid. The error names only paths: a schema's messages may quote the
+ * value.
+ */
 export function validated<Value>(
   schema: StandardSchemaV1 | undefined,
   value: Value,
@@ -30,8 +37,17 @@ export function validated<Value>(
   const paths = issuesOf(schema, value)
     ?.slice(0, pathsMax)
     .map(({ path = [] }) =>
-      ['$', ...path.map(step => String(typeof step === 'object' ? step.key : step).slice(0, stepLengthMax))].join('.')
+      [
+        '$',
+        ...path.map(step =>
+          String(typeof step === 'object' ? step.key : step).slice(0, stepLengthMax)
+        )
+      ].join('.')
     )
   if (paths === undefined) return value
-  throw new StoreError(code, `The value does not fit the schema at ${paths.join(', ')}. Write a value that does.`, { details: { paths } })
+  throw new StoreError(
+    code,
+    `The value does not fit the schema at ${paths.join(', ')}. Write a value that does.`,
+    { details: { paths } }
+  )
 }

@@ -1,15 +1,30 @@
 /**
- * The *snapshot* of an edit is a map's entry as the writer of that edit left it. An entry with concurrent edits holds the merge of their
- * snapshots. A removal that arrives later may have seen only some of these edits, and must then take away just what those brought.
- * So such an entry has a note from which the snapshot of each edit can be made again, until its next edit.
+ * The *snapshot* of an edit is a map's entry as the writer of that edit left it. An entry with
+ * concurrent edits holds the merge of their snapshots. A removal that arrives later may have seen
+ * only some of these edits, and must then take away just what those brought. So such an entry has a
+ * note from which the snapshot of each edit can be made again, until its next edit.
  *
- * The note says how each snapshot differs from the one before it, and the first from the merge. Concurrent edits mostly differ from each
- * other in little, so that keeps the note small however many they are.
+ * The note says how each snapshot differs from the one before it, and the first from the merge.
+ * Concurrent edits mostly differ from each other in little, so that keeps the note small however
+ * many they are.
  */
 import type { DotNode, Dotted } from '../../api/data-types.ts'
-import { childOf, emptyNode, leafOf, list, nodeOf, parsed, plainOf, withChildren, withEachChild } from './dot-store.ts'
+import {
+  childOf,
+  emptyNode,
+  leafOf,
+  list,
+  nodeOf,
+  parsed,
+  plainOf,
+  withChildren,
+  withEachChild
+} from './dot-store.ts'
 
-/** One entry for each edit. Without a note that fits, as after a merge by a page of commit 817c4ac, it is the entry as a whole. */
+/**
+ * One entry for each edit. Without a note that fits, as after a merge by a page of commit 817c4ac,
+ * it is the entry as a whole.
+ */
 export function snapshotsOf(entry: DotNode): readonly DotNode[] {
   const [note] = childOf(entry, '?').values
   const whole = withoutSnapshots(entry)
@@ -19,7 +34,8 @@ export function snapshotsOf(entry: DotNode): readonly DotNode[] {
     const [lacks, has] = list(step, 2)
     return (snapshot = plus(minus(snapshot, nodeOf(lacks)), nodeOf(has)))
   })
-  const edits = (nodes: readonly DotNode[]): string => String(nodes.flatMap(({ values }) => values.map(String)).sort())
+  const edits = (nodes: readonly DotNode[]): string =>
+    String(nodes.flatMap(({ values }) => values.map(String)).sort())
   return edits(snapshots) === edits([whole]) ? snapshots : [whole]
 }
 
@@ -38,14 +54,22 @@ export function withoutSnapshots(entry: DotNode): DotNode {
 
 /** The values of both, each in its place. */
 export function plus(node: DotNode, more: DotNode): DotNode {
-  const children = [...more.children].map(([name, child]) => [name, plus(childOf(node, name), child)] as const)
-  return { ...withChildren(node, children), values: [...unlike(node.values, more.values), ...more.values] }
+  const children = [...more.children].map(
+    ([name, child]) => [name, plus(childOf(node, name), child)] as const
+  )
+  return {
+    ...withChildren(node, children),
+    values: [...unlike(node.values, more.values), ...more.values]
+  }
 }
 
 function minus(node: DotNode, less: DotNode): DotNode {
   if (less === emptyNode) return node
   if (less === node) return emptyNode
-  return { ...withEachChild(node, (child, name) => minus(child, childOf(less, name))), values: unlike(node.values, less.values) }
+  return {
+    ...withEachChild(node, (child, name) => minus(child, childOf(less, name))),
+    values: unlike(node.values, less.values)
+  }
 }
 
 function unlike(values: readonly Dotted[], others: readonly Dotted[]): readonly Dotted[] {

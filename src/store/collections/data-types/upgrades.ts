@@ -1,8 +1,10 @@
 /**
- * An upgrade is no edit. Several devices may upgrade an entry, each from the value that it has, and only one of these upgrades counts.
+ * An upgrade is no edit. Several devices may upgrade an entry, each from the value that it has, and
+ * only one of these upgrades counts.
  *
- * So an upgrade writes under actors of its own, and leaves a note at the root. The upgrade to the highest version wins, and among those
- * the one from the latest value. A merge drops all that the others wrote. What people edited afterwards has their dots, and stays.
+ * So an upgrade writes under actors of its own, and leaves a note at the root. The upgrade to the
+ * highest version wins, and among those the one from the latest value. A merge drops all that the
+ * others wrote. What people edited afterwards has their dots, and stays.
  */
 import { toHex } from '../../../core/bytes.ts'
 import { sha256 } from '../../../core/hash.ts'
@@ -39,7 +41,10 @@ interface Upgrade {
   readonly recency: number
   /** Its actors, and those of the upgrades that it was built on. */
   readonly actors: readonly string[]
-  /** The edits that it had seen. It is empty unless the upgrade, or one before it, replaced elements or keys. */
+  /**
+   * The edits that it had seen. It is empty unless the upgrade, or one before it, replaced elements
+   * or keys.
+   */
   readonly source: ReadonlyMap<string, number>
 }
 
@@ -49,32 +54,73 @@ const recognised = Number.MAX_SAFE_INTEGER
 /** How many versions back an upgrade by commit 817c4ac is looked for. */
 const recognisedVersionsMax = 16
 
-/** The store with `value`, the result of the application's `upgrade`, written into it. It wins over the upgrades of `rival`. */
-export function upgraded<Value>(type: DataType<Value>, held: DotStore, value: Value, version: number, rival: DotStore): DotStore {
+/**
+ * The store with `value`, the result of the application's `upgrade`, written into it. It wins over
+ * the upgrades of `rival`.
+ */
+export function upgraded<Value>(
+  type: DataType<Value>,
+  held: DotStore,
+  value: Value,
+  version: number,
+  rival: DotStore
+): DotStore {
   const [earlier] = upgradesIn(held)
   const upgraders = upgradersOf(held)
-  // What a losing upgrade has left in an edited entry is written again, so that it belongs to this upgrade from now on.
-  const isLeftOver = (actor: string): boolean => upgraders.has(actor) && earlier?.actors.includes(actor) !== true
+  // What a losing upgrade has left in an edited entry is written again, so that it belongs to this
+  // upgrade from now on.
+  const isLeftOver = (actor: string): boolean =>
+    upgraders.has(actor) && earlier?.actors.includes(actor) !== true
   const cleared = (node: DotNode): DotNode =>
-    withEachChild(node, (child, name) => (name === '^' ? child : without(isLeftOver, cleared(child))))
+    withEachChild(node, (child, name) =>
+      name === '^' ? child : without(isLeftOver, cleared(child))
+    )
   const base = cleared(held.root)
   const writtenBy = (actor: string, registerActor: string): DotNode =>
-    type.write(base, value, { kind: 'upgrade', actor, counter: 1, wallMs: 0, isNew: false, registerActor, upgraders })
+    type.write(base, value, {
+      kind: 'upgrade',
+      actor,
+      counter: 1,
+      wallMs: 0,
+      isNew: false,
+      registerActor,
+      upgraders
+    })
   const additions = additionsIn(writtenBy('upgrade', '')).get('upgrade')
   const actor = actorOf(held.version, additions ?? [])
-  const name = (originalOf(held) ?? '^') + hashOf(sortedJson([version, actor, earlier?.name, value])).slice(0, 10)
+  const name =
+    (originalOf(held) ?? '^') +
+    hashOf(sortedJson([version, actor, earlier?.name, value])).slice(0, 10)
   const actors = [...(earlier?.actors ?? []), ...(additions === undefined ? [] : [actor]), name]
   const root = withRemovalsNoted({ ...held, root: base }, writtenBy(actor, name), upgraders)
   const seen = additions === undefined ? held.seen : new Map(held.seen).set(actor, 1)
-  const needsSource = losesMembers(base, root) || upgradesIn(held).some(({ source }) => source.size > 0)
-  const source = new Map([...held.seen].filter(([each]) => needsSource && !upgraders.has(each) && !isRetired(each, held.seen)))
-  const recency = Math.min(Math.max(recencyOf(held), (upgradesIn(rival)[0]?.recency ?? 0) + 1), recognised - 1)
-  return withNote({ version, seen, root }, { name, from: held.version, to: version, recency, actors, source })
+  const needsSource =
+    losesMembers(base, root) || upgradesIn(held).some(({ source }) => source.size > 0)
+  const source = new Map(
+    [...held.seen].filter(
+      ([each]) => needsSource && !upgraders.has(each) && !isRetired(each, held.seen)
+    )
+  )
+  const recency = Math.min(
+    Math.max(recencyOf(held), (upgradesIn(rival)[0]?.recency ?? 0) + 1),
+    recognised - 1
+  )
+  return withNote(
+    { version, seen, root },
+    { name, from: held.version, to: version, recency, actors, source }
+  )
 }
 
-/** True if the store has an original, and the upgrade that counts was made of another. One by commit 817c4ac counts in any case. */
+/**
+ * True if the store has an original, and the upgrade that counts was made of another. One by commit
+ * 817c4ac counts in any case.
+ */
 export function isOutdated(store: DotStore): boolean {
-  return originalOf(store) !== undefined && upgradesIn(store)[0]?.recency !== recognised && !isUpToDate(store)
+  return (
+    originalOf(store) !== undefined &&
+    upgradesIn(store)[0]?.recency !== recognised &&
+    !isUpToDate(store)
+  )
 }
 
 /** True if the store has an original, and the upgrade that counts was made of it. */
@@ -88,14 +134,18 @@ export function winnerOf(store: DotStore): string | undefined {
   return upgradesIn(store)[0]?.name
 }
 
-/** The name of the note on the original, with which the name of an upgrade that is made of it begins. */
+/**
+ * The name of the note on the original, with which the name of an upgrade that is made of it
+ * begins.
+ */
 function originalOf({ root }: DotStore): string | undefined {
   return childOf(root, '<').values.find(([, , version]) => version > 0)?.[0]
 }
 
 function losesMembers(before: DotNode, after: DotNode): boolean {
   return [...before.children].some(
-    ([name, child]) => (isMember(name) && !after.children.has(name)) || losesMembers(child, childOf(after, name))
+    ([name, child]) =>
+      (isMember(name) && !after.children.has(name)) || losesMembers(child, childOf(after, name))
   )
 }
 
@@ -106,28 +156,41 @@ export function upgradersOf(...stores: readonly DotStore[]): ReadonlyMap<string,
 }
 
 /**
- * Drops what the losing upgrades wrote, with three exceptions that would lose what people wrote. None of them holds for what is in the
- * `original` of which the winner was made, because there the winner has seen everything.
+ * Drops what the losing upgrades wrote, with three exceptions that would lose what people wrote.
+ * None of them holds for what is in the `original` of which the winner was made, because there the
+ * winner has seen everything.
  *
  * - A map's entry in which the winner wrote nothing keeps the best upgrade that it has.
- * - A loser that has replaced elements or keys keeps its own, if it had seen edits that the winner had not. The originals are gone.
- * - A register that a loser has converted in place keeps that value, if the winner had not seen the edit that it was made of.
+ * - A loser that has replaced elements or keys keeps its own, if it had seen edits that the winner
+ *   had not. The originals are gone.
+ * - A register that a loser has converted in place keeps that value, if the winner had not seen the
+ *   edit that it was made of.
  */
 export function withOneUpgrade(store: DotStore, original?: DotStore): DotStore {
   const upgrades = upgradesIn(store)
   if (upgrades.length < 2) return store
   const upgraders = upgradersOf(store)
-  const losesTo = (winner: Upgrade | undefined) => (actor: string) => upgraders.has(actor) && winner?.actors.includes(actor) !== true
+  const losesTo = (winner: Upgrade | undefined) => (actor: string) =>
+    upgraders.has(actor) && winner?.actors.includes(actor) !== true
   const winnerSaw = original?.seen ?? upgrades[0]?.source ?? store.seen
-  const knewMore = upgrades.filter(({ source }) => [...source].some(([actor, counter]) => !hasSeen(winnerSaw, [actor, counter, 0, ''])))
+  const knewMore = upgrades.filter(({ source }) =>
+    [...source].some(([actor, counter]) => !hasSeen(winnerSaw, [actor, counter, 0, '']))
+  )
   const keepsMembers = new Set(knewMore.flatMap(({ actors }) => actors))
   const kept = (node: DotNode, winner: Upgrade | undefined, madeOf: DotNode): DotNode =>
     withEachChild(node, (child, name) => {
       if (name === '^') return child
       const hasLost = losesTo(winner)
       if (name === '=')
-        return registerWithout(hasLost, child, (value, rest) => madeOf === emptyNode && convertsUnseenEdit(upgrades, winner, value, rest))
-      const rest = without(actor => hasLost(actor) && !(isMember(name) && keepsMembers.has(actor)), child)
+        return registerWithout(
+          hasLost,
+          child,
+          (value, rest) => madeOf === emptyNode && convertsUnseenEdit(upgrades, winner, value, rest)
+        )
+      const rest = without(
+        actor => hasLost(actor) && !(isMember(name) && keepsMembers.has(actor)),
+        child
+      )
       if (name === '#') return withBaseKept(upgrades, winner, rest, child, childOf(node, '%'))
       const below = childOf(madeOf, name)
       if (isEntry(name) && rest.values.length === 0) return emptyNode
@@ -149,15 +212,23 @@ export function withOneUpgrade(store: DotStore, original?: DotStore): DotStore {
 }
 
 /**
- * A counter that the winner has filled with less than somebody has since taken from it keeps the count that this writer saw. Otherwise
- * it would fall below zero, which nobody meant. The `note` is made in `data-types.ts`.
+ * A counter that the winner has filled with less than somebody has since taken from it keeps the
+ * count that this writer saw. Otherwise it would fall below zero, which nobody meant. The `note` is
+ * made in `data-types.ts`.
  */
-function withBaseKept(upgrades: readonly Upgrade[], winner: Upgrade | undefined, rest: DotNode, all: DotNode, note: DotNode): DotNode {
+function withBaseKept(
+  upgrades: readonly Upgrade[],
+  winner: Upgrade | undefined,
+  rest: DotNode,
+  all: DotNode,
+  note: DotNode
+): DotNode {
   const [taken] = note.values
   if (taken === undefined || taken[2] === 0 || winner === undefined) return rest
   const [actor, json] = list(parsed(taken[3]), 2).map(string) as [string, string]
   const isWinner = (each: string): boolean => winner.actors.includes(each)
-  const isRival = (each: string): boolean => upgrades.some(({ to, actors }) => to === winner.to && actors.includes(each))
+  const isRival = (each: string): boolean =>
+    upgrades.some(({ to, actors }) => to === winner.to && actors.includes(each))
   const isTooLow =
     !isWinner(actor) &&
     isRival(actor) &&
@@ -170,7 +241,10 @@ function without(isDropped: (actor: string) => boolean, node: DotNode): DotNode 
   return { ...node, values: node.values.filter(([actor]) => !isDropped(actor)) }
 }
 
-/** An edit of a map's entry copies its registers, and the copies go too. A value that has replaced an earlier one leaves no gap. */
+/**
+ * An edit of a map's entry copies its registers, and the copies go too. A value that has replaced
+ * an earlier one leaves no gap.
+ */
 function registerWithout(
   hasLost: (actor: string) => boolean,
   register: DotNode,
@@ -180,14 +254,16 @@ function registerWithout(
   const isCopy = ([actor, , timeMs, json]: Dotted): boolean =>
     originOf(actor) !== undefined && lost.some(value => value[2] === timeMs && value[3] === json)
   const rest = register.values.filter(value => !lost.includes(value) && !isCopy(value))
-  const mustStay = (value: Dotted): boolean => (rest.length === 0 ? value[2] > 1 : stays(value, rest))
+  const mustStay = (value: Dotted): boolean =>
+    rest.length === 0 ? value[2] > 1 : stays(value, rest)
   const staying = lost.filter(mustStay)
   return rest.length === 0 && staying.length > 0 ? register : leafOf(...rest, ...staying)
 }
 
 /**
- * An upgrade dates a register one millisecond after the value that it replaces, so the time tells which edit it has converted. Only an
- * upgrade to the winner's version has the winner's units. Times up to that version are of values that no person wrote.
+ * An upgrade dates a register one millisecond after the value that it replaces, so the time tells
+ * which edit it has converted. Only an upgrade to the winner's version has the winner's units.
+ * Times up to that version are of values that no person wrote.
  */
 function convertsUnseenEdit(
   upgrades: readonly Upgrade[],
@@ -202,16 +278,22 @@ function convertsUnseenEdit(
 }
 
 /**
- * Adds the note that commit 817c4ac did not write. Its upgrades are known by their actors, which are hashes of what they added. They win over
- * others to the same version, because their registers cannot be told from those that people wrote.
+ * Adds the note that commit 817c4ac did not write. Its upgrades are known by their actors, which
+ * are hashes of what they added. They win over others to the same version, because their registers
+ * cannot be told from those that people wrote.
  */
 export function withUpgradesRecognised(store: DotStore): DotStore {
   if (store.version < 2) return store
   const known = upgradersOf(store)
-  const unknown = [...store.seen].filter(([actor, counter]) => counter === 1 && !known.has(actor) && originOf(actor) === undefined)
+  const unknown = [...store.seen].filter(
+    ([actor, counter]) => counter === 1 && !known.has(actor) && originOf(actor) === undefined
+  )
   if (unknown.length === 0) return store
   const additions = additionsIn(store.root)
-  const versions = Array.from({ length: Math.min(store.version - 1, recognisedVersionsMax) }, (_, back) => store.version - 1 - back)
+  const versions = Array.from(
+    { length: Math.min(store.version - 1, recognisedVersionsMax) },
+    (_, back) => store.version - 1 - back
+  )
   const found = unknown.flatMap(([actor]) => {
     const from = versions.find(version => actorOf(version, additions.get(actor) ?? []) === actor)
     return from === undefined ? [] : [{ actor, from }]
@@ -221,10 +303,20 @@ export function withUpgradesRecognised(store: DotStore): DotStore {
   const name = `^${hashOf(JSON.stringify([store.version, own])).slice(0, 10)}`
   const from = Math.min(...found.map(upgrade => upgrade.from))
   const actors = [...(upgradesIn(store).find(({ to }) => to <= from)?.actors ?? []), ...own, name]
-  return withNote(store, { name, from, to: store.version, recency: recognised, actors, source: new Map() })
+  return withNote(store, {
+    name,
+    from,
+    to: store.version,
+    recency: recognised,
+    actors,
+    source: new Map()
+  })
 }
 
-/** The same upgrade on two devices has the same actor. It must be made exactly as by commit 817c4ac, whose pages may upgrade too. */
+/**
+ * The same upgrade on two devices has the same actor. It must be made exactly as by commit 817c4ac,
+ * whose pages may upgrade too.
+ */
 function actorOf(from: number, additions: readonly unknown[]): string {
   return hashOf(JSON.stringify([from, additions])).slice(0, 16)
 }
@@ -248,11 +340,18 @@ function additionsIn(root: DotNode): ReadonlyMap<string, readonly unknown[]> {
 function recencyOf({ root, seen }: DotStore): number {
   const latestMs = (node: DotNode): number =>
     [...node.children].reduce(
-      (most, [name, child]) => Math.max(most, name === '=' ? Math.max(...child.values.map(value => value[2])) : latestMs(child)),
+      (most, [name, child]) =>
+        Math.max(
+          most,
+          name === '=' ? Math.max(...child.values.map(value => value[2])) : latestMs(child)
+        ),
       0
     )
   const devices = new Set([...seen.keys()].map(actor => originOf(actor)?.device))
-  const edits = [...seen].reduce((sum, [actor, counter]) => (devices.has(actor) || isRetired(actor, seen) ? sum : sum + counter), 0)
+  const edits = [...seen].reduce(
+    (sum, [actor, counter]) => (devices.has(actor) || isRetired(actor, seen) ? sum : sum + counter),
+    0
+  )
   return latestMs(root) + edits
 }
 
@@ -265,9 +364,16 @@ function withNote(store: DotStore, { name, from, to, recency, actors, source }: 
     name,
     from,
     recency,
-    JSON.stringify([to, actors.filter(actor => actor !== name), [...source].sort(([a], [b]) => compare(a, b))])
+    JSON.stringify([
+      to,
+      actors.filter(actor => actor !== name),
+      [...source].sort(([a], [b]) => compare(a, b))
+    ])
   ]
-  return { ...store, root: withChildren(store.root, [['^', leafOf(...childOf(store.root, '^').values, note)]]) }
+  return {
+    ...store,
+    root: withChildren(store.root, [['^', leafOf(...childOf(store.root, '^').values, note)]])
+  }
 }
 
 /** The winner comes first. */
@@ -275,7 +381,14 @@ function upgradesIn({ root }: DotStore): Upgrade[] {
   return childOf(root, '^')
     .values.map(([name, from, recency, json]): Upgrade => {
       const [to, actors, source] = list(parsed(json), 3)
-      return { name, from, to: count(to), recency, actors: [...list(actors).map(string), name], source: new Map(pairs(source, count)) }
+      return {
+        name,
+        from,
+        to: count(to),
+        recency,
+        actors: [...list(actors).map(string), name],
+        source: new Map(pairs(source, count))
+      }
     })
     .sort((a, b) => b.to - a.to || b.recency - a.recency || compare(b.name, a.name))
 }

@@ -1,11 +1,14 @@
 /**
- * From the first format to the second. Records are encoded anew and keep their dots, so every replica of a key arrives at
- * the same record without asking the others. Key pair, replica id, epoch lease and member records are the same in both formats.
+ * From the first format to the second. Records are encoded anew and keep their dots, so every
+ * replica of a key arrives at the same record without asking the others. Key pair, replica id,
+ * epoch lease and member records are the same in both formats.
  *
- * A collection's entry was the plain key `cart:42`, and is now `['cart', '42']`. Nothing in a row tells an entry from a plain key with a
- * colon, so each key that may be an entry is stored under both.
+ * A collection's entry was the plain key `cart:42`, and is now `['cart', '42']`. Nothing in a row
+ * tells an entry from a plain key with a colon, so each key that may be an entry is stored under
+ * both.
  *
- * The second release opened such a storage without noticing, so some rows may be in the second format already. They stay as they are.
+ * The second release opened such a storage without noticing, so some rows may be in the second
+ * format already. They stay as they are.
  */
 import { Reader } from '../../../core/codec.ts'
 import { isStoreError, StoreError } from '../../../core/errors.ts'
@@ -14,7 +17,12 @@ import { partBytesMaxDefault, valueBytesMax } from '../../../core/limits.ts'
 import { storedRequest } from '../../../core/stored-request.ts'
 import { dotBytesMax, readDot } from '../../../core/versions/context-codec.ts'
 import { asCopiedEntry, entryKeyOf, readFirstContext } from '../../../core/versions/first-format.ts'
-import { mergeRecords, nothingSuperseded, type Sibling, type StoredRecord } from '../../../core/versions/record.ts'
+import {
+  mergeRecords,
+  nothingSuperseded,
+  type Sibling,
+  type StoredRecord
+} from '../../../core/versions/record.ts'
 import type { Storage, StorageOperation, StorageRow } from '../../../ports/storage.ts'
 import { discardKey } from '../../../protocol/absence/discard.ts'
 import { settledRingKey } from '../../../protocol/handoff/transfer.ts'
@@ -40,22 +48,27 @@ import { bytesOf, pagesOf, type ConvertedPage, type MigrationStep } from './migr
 const dropped: readonly Uint8Array[] = [
   firstFormatSpareKey('seed'),
   firstFormatSpareKey('cluster'),
-  // The first format did not count the dots of a copy, so the next run must mint under an id of its own.
+  // The first format did not count the dots of a copy, so the next run must mint under an id of its
+  // own.
   mintingIdKey,
-  // The new key of an entry lies in another partition. Without this row the next run hands on what it does not own.
+  // The new key of an entry lies in another partition. Without this row the next run hands on what
+  // it does not own.
   settledRingKey,
-  // These judged an absence by the wall clock. Read as cluster time they could make the peer discard copies that nobody else has.
+  // These judged an absence by the wall clock. Read as cluster time they could make the peer
+  // discard copies that nobody else has.
   contactKey,
   discardKey
 ]
 
 export const fromFirstFormat: MigrationStep = {
   async *convert(storage) {
-    // Binary keys that look like those of entries come first, so that an entry which is merged with one of them replaces it.
+    // Binary keys that look like those of entries come first, so that an entry which is merged with
+    // one of them replaces it.
     const twoPartKeys = rowKey(Uint8Array.of(0xff))
     for (const range of [{ prefix: twoPartKeys }, { prefix: prefixes.row, before: twoPartKeys }])
       for await (const rows of pagesOf(storage, range)) yield convertedCopies(storage, rows)
-    for await (const rows of pagesOf(storage, { prefix: prefixes.hint })) yield convertedHints(storage, rows)
+    for await (const rows of pagesOf(storage, { prefix: prefixes.hint }))
+      yield convertedHints(storage, rows)
   },
 
   marks: description => [{ type: 'put', key: firstFormatSpareKey('cluster'), value: description }],
@@ -63,12 +76,18 @@ export const fromFirstFormat: MigrationStep = {
   async end(storage) {
     const seedKeys = [metaKey('seed'), spareKey('seed')]
     const seed = await firstIntact(storage, [...seedKeys, firstFormatSpareKey('seed')])
-    const seedRows = seed === undefined ? [] : seedKeys.map((key): StorageOperation => ({ type: 'put', key, value: seed }))
+    const seedRows =
+      seed === undefined
+        ? []
+        : seedKeys.map((key): StorageOperation => ({ type: 'put', key, value: seed }))
     return [...seedRows, ...dropped.map((key): StorageOperation => ({ type: 'delete', key }))]
   }
 }
 
-async function convertedCopies(storage: Storage, stored: readonly StorageRow[]): Promise<ConvertedPage> {
+async function convertedCopies(
+  storage: Storage,
+  stored: readonly StorageRow[]
+): Promise<ConvertedPage> {
   const copies = stored.flatMap(({ key, value }) => {
     const row = readable(decodeFirstRow, value)
     return row === undefined ? [] : [{ key: keyOfRow(key), row }]
@@ -84,20 +103,34 @@ async function convertedCopies(storage: Storage, stored: readonly StorageRow[]):
     const record = { context: asCopiedEntry(row.record.context), siblings: row.record.siblings }
     // What was written under the new key had not seen the old value, so the two are siblings.
     const other = readable(decodeRow, held[index]) ?? readable(decodeFirstRow, held[index])
-    rows.push(...rowsOf(key, other === undefined ? { ...row, record } : { ...other, record: mergeRecords(other.record, record) }))
+    rows.push(
+      ...rowsOf(
+        key,
+        other === undefined
+          ? { ...row, record }
+          : { ...other, record: mergeRecords(other.record, record) }
+      )
+    )
   }
   return { rows, readBytes: bytesOf(stored) }
 }
 
-/** A write that is owed to a peer is owed under both keys. If that peer does not own the second, handoff sends it to those that do. */
-async function convertedHints(storage: Storage, stored: readonly StorageRow[]): Promise<ConvertedPage> {
+/**
+ * A write that is owed to a peer is owed under both keys. If that peer does not own the second,
+ * handoff sends it to those that do.
+ */
+async function convertedHints(
+  storage: Storage,
+  stored: readonly StorageRow[]
+): Promise<ConvertedPage> {
   const rows: StorageRow[] = []
   for (const { key, value } of stored) {
     const hint = parseHintKey(key)
     const second = hint && entryKeyOf(hint.key)
     if (hint === undefined || second === undefined) continue
     const [copy] = await intactValues(storage, [rowKey(hint.key)], () => undefined)
-    if (readable(decodeFirstRow, copy) !== undefined) rows.push({ key: hintKey(hint.target, second), value })
+    if (readable(decodeFirstRow, copy) !== undefined)
+      rows.push({ key: hintKey(hint.target, second), value })
   }
   return { rows, readBytes: bytesOf(stored) }
 }
@@ -105,11 +138,20 @@ async function convertedHints(storage: Storage, stored: readonly StorageRow[]): 
 /** The rows of a copy: its own, and those of its large values. */
 function rowsOf(key: Uint8Array, copy: LocalRow): readonly StorageRow[] {
   const { row = copy, operations } = withValueRows(key, undefined, copy, partBytesMaxDefault)
-  return [{ key: rowKey(key), value: encodeRow(row) }, ...operations.filter(operation => operation.type === 'put')]
+  return [
+    { key: rowKey(key), value: encodeRow(row) },
+    ...operations.filter(operation => operation.type === 'put')
+  ]
 }
 
-/** No row can be read in both formats: field 2 is the record in the first, and a number in the second. */
-function readable(decode: (bytes: Uint8Array) => LocalRow, bytes: Uint8Array | undefined): LocalRow | undefined {
+/**
+ * No row can be read in both formats: field 2 is the record in the first, and a number in the
+ * second.
+ */
+function readable(
+  decode: (bytes: Uint8Array) => LocalRow,
+  bytes: Uint8Array | undefined
+): LocalRow | undefined {
   try {
     return bytes && decode(bytes)
   } catch (error) {
@@ -135,13 +177,16 @@ function readFirstRecord(reader: Reader): StoredRecord {
   const context = readFirstContext(atField(reader, 1).message(reader.remaining))
   const siblings: Sibling[] = []
   for (let field = reader.field([2]); field !== 0; field = reader.field([2]))
-    siblings.push(field === 2 ? readFirstSibling(reader.message(reader.remaining)) : reader.unknown(field))
+    siblings.push(
+      field === 2 ? readFirstSibling(reader.message(reader.remaining)) : reader.unknown(field)
+    )
   return { context, siblings }
 }
 
 /**
- * The request gets the id that a caller's id is stored under now, so a write that is retried after the upgrade counts once. There was no
- * cluster time. A delete without one gets its whole grace period from now on.
+ * The request gets the id that a caller's id is stored under now, so a write that is retried after
+ * the upgrade counts once. There was no cluster time. A delete without one gets its whole grace
+ * period from now on.
  */
 function readFirstSibling(reader: Reader): Sibling {
   const dot = readDot(atField(reader, 1).message(dotBytesMax))
@@ -153,10 +198,21 @@ function readFirstSibling(reader: Reader): Sibling {
     else if (field === 4) value = reader.bytes(valueBytesMax)
     else reader.unknown(field)
   }
-  return { dot, request: storedRequest(request, value), wallTime, clusterMs: 0, value, superseded: nothingSuperseded }
+  return {
+    dot,
+    request: storedRequest(request, value),
+    wallTime,
+    clusterMs: 0,
+    value,
+    superseded: nothingSuperseded
+  }
 }
 
 function atField(reader: Reader, field: number): Reader {
-  if (reader.field() !== field) throw new StoreError('ERR_WIRE_MALFORMED', `A row of the first format lacks its field ${field}.`)
+  if (reader.field() !== field)
+    throw new StoreError(
+      'ERR_WIRE_MALFORMED',
+      `A row of the first format lacks its field ${field}.`
+    )
   return reader
 }

@@ -1,4 +1,7 @@
-/** What the migration needs to know about one earlier format, and how it reads many rows with little memory. */
+/**
+ * What the migration needs to know about one earlier format, and how it reads many rows with little
+ * memory.
+ */
 import { scanPageBytes } from '../../../core/limits.ts'
 import type { ScanRange, Storage, StorageOperation, StorageRow } from '../../../ports/storage.ts'
 import { intactRows } from '../intact-rows.ts'
@@ -8,11 +11,19 @@ const pageRowsMax = 128
 
 /** The way from one format to the next. It only reads: `migration.ts` does the writing. */
 export interface MigrationStep {
-  /** The rows that the next format has in addition, or in place of those with their keys. Of two with one key the later counts. */
+  /**
+   * The rows that the next format has in addition, or in place of those with their keys. Of two
+   * with one key the later counts.
+   */
   convert(storage: Storage): AsyncIterable<ConvertedPage>
-  /** Rows by which `formatOf` knows the earlier format, for a storage that may have lost them. `description` names its cluster. */
+  /**
+   * Rows by which `formatOf` knows the earlier format, for a storage that may have lost them.
+   * `description` names its cluster.
+   */
   marks(description: Uint8Array): readonly StorageOperation[]
-  /** The changes of meta rows after which `formatOf` finds the next format. They are the last write. */
+  /**
+   * The changes of meta rows after which `formatOf` finds the next format. They are the last write.
+   */
   end(storage: Storage): Promise<readonly StorageOperation[]>
 }
 

@@ -1,13 +1,18 @@
 /**
- * Brings the rows of an earlier format to the current one, a format at a time. Only a storage that needs it loads this module.
+ * Brings the rows of an earlier format to the current one, a format at a time. Only a storage that
+ * needs it loads this module.
  *
- * 1. **Draft.** The new rows are written beside the old ones, under a prefix of their own. Nothing else changes, so after a crash or on a
- *    full disk the earlier release still finds everything. The next attempt begins a new draft.
- * 2. **Decide.** One write records that the draft is complete. It also makes earlier releases refuse the storage for now.
- * 3. **Replace.** Each batch moves some drafted rows to their places. After a crash the next start goes on with the rest.
+ * 1. **Draft.** The new rows are written beside the old ones, under a prefix of their own. Nothing
+ *    else changes, so after a crash or on a full disk the earlier release still finds everything.
+ *    The next attempt begins a new draft.
+ * 2. **Decide.** One write records that the draft is complete. It also makes earlier releases
+ *    refuse the storage for now.
+ * 3. **Replace.** Each batch moves some drafted rows to their places. After a crash the next start
+ *    goes on with the rest.
  * 4. **End.** One write deletes what marked the earlier format, and the record of step 2.
  *
- * Memory is bounded by one page of rows, and no step takes longer than a page before it waits for the storage.
+ * Memory is bounded by one page of rows, and no step takes longer than a page before it waits for
+ * the storage.
  */
 import { concatBytes } from '../../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../../core/errors.ts'
@@ -15,7 +20,12 @@ import { storedFormat, unconvertedFormat } from '../../../core/stored-format.ts'
 import type { Logger } from '../../../ports/logger.ts'
 import type { Storage, StorageOperation } from '../../../ports/storage.ts'
 import { replicaIdKey } from '../../../protocol/membership/membership.ts'
-import { firstFormatSpareKey, metaKey, prefixes, spareKey } from '../../../protocol/machine/storage-layout.ts'
+import {
+  firstFormatSpareKey,
+  metaKey,
+  prefixes,
+  spareKey
+} from '../../../protocol/machine/storage-layout.ts'
 import { encodeNumber } from '../../../protocol/machine/row-encoding.ts'
 import { utf8 } from '../../runtime/text.ts'
 import { firstIntact, readOrDamaged } from '../intact-rows.ts'
@@ -34,25 +44,46 @@ export interface MigrationOptions {
   readonly logger: Logger | undefined
 }
 
-/** Meta row that is there from the moment when the draft is complete until it has replaced the old rows. */
+/**
+ * Meta row that is there from the moment when the draft is complete until it has replaced the old
+ * rows.
+ */
 const decidedKey = metaKey('draft-is-complete')
 const [clusterKey, spareClusterKey] = [metaKey('cluster'), spareKey('cluster')]
-/** Every release reads its cluster before it writes, and prints the name when it is not the one that it expects. */
-const closedToEarlierReleases = utf8(JSON.stringify(['(none: a newer dynamesh has to finish its migration)', 0, 0]))
+/**
+ * Every release reads its cluster before it writes, and prints the name when it is not the one that
+ * it expects.
+ */
+const closedToEarlierReleases = utf8(
+  JSON.stringify(['(none: a newer dynamesh has to finish its migration)', 0, 0])
+)
 /** Rows that are made again from the replica rows. */
 const derivedPrefixes = [prefixes.index, prefixes.sum, prefixes.tombstone]
 const percentStep = 10
 const reclaimedRowsMax = 16_384
 
-/** @throws `ERR_QUOTA` without room for the new rows; `ERR_STORE_CLUSTER`; whatever the storage throws. Nothing is lost by any of them. */
-export async function migrate(storage: Storage, format: number, options: MigrationOptions): Promise<void> {
-  const stored = await firstIntact(storage, [spareClusterKey, firstFormatSpareKey('cluster'), clusterKey])
+/**
+ * @throws `ERR_QUOTA` without room for the new rows; `ERR_STORE_CLUSTER`; whatever the storage
+ * throws. Nothing is lost by any of them.
+ */
+export async function migrate(
+  storage: Storage,
+  format: number,
+  options: MigrationOptions
+): Promise<void> {
+  const stored = await firstIntact(storage, [
+    spareClusterKey,
+    firstFormatSpareKey('cluster'),
+    clusterKey
+  ])
   if (stored !== undefined) options.checkCluster(stored)
   const work = async (): Promise<void> => {
-    for (let from = format; from < unconvertedFormat; from++) await new Migration(storage, from, options).run()
+    for (let from = format; from < unconvertedFormat; from++)
+      await new Migration(storage, from, options).run()
     await ensureIndexed(storage)
   }
-  // The rows were within the limit when they were acknowledged, so it must not keep them from opening.
+  // The rows were within the limit when they were acknowledged, so it must not keep them from
+  // opening.
   await (storage.withoutLimit?.(work) ?? work())
   await reclaim(storage)
   options.logger?.warn('the storage was migrated', { format: storedFormat })
@@ -68,7 +99,8 @@ class Migration {
 
   constructor(storage: Storage, from: number, options: MigrationOptions) {
     const step = steps[from]
-    if (step === undefined) throw new StoreError('ERR_INTERNAL', `There is no migration from format ${from}.`)
+    if (step === undefined)
+      throw new StoreError('ERR_INTERNAL', `There is no migration from format ${from}.`)
     this.#storage = storage
     this.#from = from
     this.#step = step
@@ -78,17 +110,24 @@ class Migration {
   async run(): Promise<void> {
     const storage = this.#storage
     this.#tell(0)
-    // A storage reports lost rows only until its next write. Without its id the replica is still refilled after a crash.
-    if (storage.status().recovered > 0) await storage.write([...this.#step.marks(this.#options.description), deletion(replicaIdKey)])
+    // A storage reports lost rows only until its next write. Without its id the replica is still
+    // refilled after a crash.
+    if (storage.status().recovered > 0)
+      await storage.write([...this.#step.marks(this.#options.description), deletion(replicaIdKey)])
     if ((await readOrDamaged(storage, decidedKey)) === undefined) await this.#draft()
-    // A drafted row that was damaged has not replaced its old one, so a second draft makes it again.
+    // A drafted row that was damaged has not replaced its old one, so a second draft makes it
+    // again.
     if (!(await this.#replace())) {
       await storage.write([deletion(decidedKey)])
       await this.#draft()
       await this.#replace()
     }
     for (const prefix of [prefixes.draft, ...derivedPrefixes]) await this.#deleteAll(prefix)
-    await storage.write([...(await this.#step.end(storage)), put(clusterKey, this.#options.description), deletion(decidedKey)])
+    await storage.write([
+      ...(await this.#step.end(storage)),
+      put(clusterKey, this.#options.description),
+      deletion(decidedKey)
+    ])
   }
 
   async #draft(): Promise<void> {
@@ -98,11 +137,17 @@ class Migration {
     let readBytes = 0
     try {
       for await (const page of this.#step.convert(storage)) {
-        if (page.rows.length > 0) await storage.write(page.rows.map(({ key, value }) => put(concatBytes(prefixes.draft, key), value)))
+        if (page.rows.length > 0)
+          await storage.write(
+            page.rows.map(({ key, value }) => put(concatBytes(prefixes.draft, key), value))
+          )
         readBytes += page.readBytes
         this.#tell(readBytes / bytes / 2)
       }
-      const closing = [put(spareClusterKey, this.#options.description), put(clusterKey, closedToEarlierReleases)]
+      const closing = [
+        put(spareClusterKey, this.#options.description),
+        put(clusterKey, closedToEarlierReleases)
+      ]
       await storage.write([...closing, ...distrustIndex, put(decidedKey, encodeNumber(this.#from))])
     } catch (error) {
       if (!isStoreError(error) || error.code !== 'ERR_QUOTA') throw error
@@ -119,8 +164,17 @@ class Migration {
     // The draft is about half of the storage.
     const draftBytes = storage.status().bytes / 2
     let [movedBytes, isWhole] = [0, true]
-    for await (const rows of pagesOf(storage, { prefix: prefixes.draft }, () => (isWhole = false))) {
-      await storage.write(rows.flatMap(({ key, value }) => [deletion(key), put(key.subarray(prefixes.draft.length), value)]))
+    for await (const rows of pagesOf(
+      storage,
+      { prefix: prefixes.draft },
+      () => (isWhole = false)
+    )) {
+      await storage.write(
+        rows.flatMap(({ key, value }) => [
+          deletion(key),
+          put(key.subarray(prefixes.draft.length), value)
+        ])
+      )
       movedBytes += bytesOf(rows)
       this.#tell((1 + movedBytes / draftBytes) / 2)
     }
@@ -136,10 +190,16 @@ class Migration {
 
   /** As a warning, because an operator sees only those, and must know why a start takes long. */
   #tell(share: number): void {
-    const percent = Math.min(Math.floor((share * 100) / percentStep) * percentStep, 100 - percentStep)
+    const percent = Math.min(
+      Math.floor((share * 100) / percentStep) * percentStep,
+      100 - percentStep
+    )
     if (percent <= this.#toldPercent) return
     this.#toldPercent = percent
-    this.#options.logger?.warn('the storage is being migrated from an earlier format', { format: this.#from, percent })
+    this.#options.logger?.warn('the storage is being migrated from an earlier format', {
+      format: this.#from,
+      percent
+    })
   }
 }
 

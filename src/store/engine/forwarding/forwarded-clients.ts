@@ -1,8 +1,10 @@
 /**
- * An owner's role: to the protocol, a client behind a gateway looks like one that is connected here.
+ * An owner's role: to the protocol, a client behind a gateway looks like one that is connected
+ * here.
  *
- * The gateway vouches for who the client is, and this peer checks the ticket. Only durable members are believed, and only about clients.
- * They may write every key anyway, so speaking for a client would gain them nothing.
+ * The gateway vouches for who the client is, and this peer checks the ticket. Only durable members
+ * are believed, and only about clients. They may write every key anyway, so speaking for a client
+ * would gain them nothing.
  */
 import type { Writer } from '../../../core/codec.ts'
 import type { PeerId } from '../../../core/identifiers.ts'
@@ -81,7 +83,13 @@ export class ForwardedClients {
     handlers.connected(client)
   }
 
-  #post(peer: PeerId, { gateway, session }: Way, kind: Envelope['kind'], bytes: Uint8Array, lane: Lane = 'request'): boolean {
+  #post(
+    peer: PeerId,
+    { gateway, session }: Way,
+    kind: Envelope['kind'],
+    bytes: Uint8Array,
+    lane: Lane = 'request'
+  ): boolean {
     return post(this.#parts, gateway, lane, { kind, peer, session, isForClient: true, bytes })
   }
 }

@@ -1,8 +1,9 @@
 /**
  * A client's role: it reaches the members that it has no connection to through a gateway.
  *
- * The first message opens a session, and waits for the member's hello. A member that the gateway does not reach is dialled at
- * the next attempt, because the gateway may be the one that is cut off, or the member may be of a release that opens no envelopes.
+ * The first message opens a session, and waits for the member's hello. A member that the gateway
+ * does not reach is dialled at the next attempt, because the gateway may be the one that is cut
+ * off, or the member may be of a release that opens no envelopes.
  */
 import type { Writer } from '../../../core/codec.ts'
 import type { PeerId } from '../../../core/identifiers.ts'
@@ -41,18 +42,27 @@ export class ForwardedMembers {
   /** True if a message for this member, which has no connection, would go through a gateway. */
   takes(member: PeerId): boolean {
     if (this.#sessions.has(member)) return true
-    return !this.#toDial.has(member) && this.#parts.ringPeer.neighbourhood.isDistant(member) && this.#gateway() !== undefined
+    return (
+      !this.#toDial.has(member) &&
+      this.#parts.ringPeer.neighbourhood.isDistant(member) &&
+      this.#gateway() !== undefined
+    )
   }
 
   send(member: PeerId, lane: Lane, encode: (out: Writer) => void): boolean {
-    const session = this.#sessions.get(member) ?? (this.takes(member) ? this.#open(member) : undefined)
+    const session =
+      this.#sessions.get(member) ?? (this.takes(member) ? this.#open(member) : undefined)
     if (session === undefined) return this.#parts.network.send(member, lane, encode)
     session.isUsed = true
     if (session.isOpen) return this.#post(member, session, 'frame', encoded(encode))
     return session.waiting.length < parcelsMax && session.waiting.push(encoded(encode)) > 0
   }
 
-  received(gateway: PeerId, lane: Lane, { kind, peer: member, session: number, bytes }: Envelope): void {
+  received(
+    gateway: PeerId,
+    lane: Lane,
+    { kind, peer: member, session: number, bytes }: Envelope
+  ): void {
     const { handlers } = this.#parts
     const session = this.#sessions.get(member)
     if (session?.gateway !== gateway || session.number !== number) return
@@ -88,7 +98,8 @@ export class ForwardedMembers {
 
   /** Without a `gateway`, all sessions end. */
   closeAll(gateway?: PeerId): void {
-    for (const [member, session] of this.#sessions) if (session.gateway === (gateway ?? session.gateway)) this.close(member)
+    for (const [member, session] of this.#sessions)
+      if (session.gateway === (gateway ?? session.gateway)) this.close(member)
     this.#toDial.clear()
   }
 
@@ -96,7 +107,14 @@ export class ForwardedMembers {
     const gateway = this.#gateway()
     if (gateway === undefined) return undefined
     const number = this.#parts.random.bytes(4).reduce((sum, byte) => sum * 256 + byte, 0)
-    const session: Session = { gateway, number, isOpen: false, waiting: [], isUsed: true, cancelTimer: () => undefined }
+    const session: Session = {
+      gateway,
+      number,
+      isOpen: false,
+      waiting: [],
+      isUsed: true,
+      cancelTimer: () => undefined
+    }
     this.#sessions.set(member, session)
     this.#greet(member, session, 1)
     return session
@@ -106,11 +124,14 @@ export class ForwardedMembers {
     const { clock, handlers, ringPeer } = this.#parts
     const nowMs = clock.monotonicMs()
     this.#post(member, session, 'hello', handlers.hello())
-    session.cancelTimer = clock.schedule(ringPeer.detector.times.dueMs(session.gateway, nowMs, waits.replyMs) - nowMs, () => {
-      handlers.step(() => ringPeer.detector.missed(session.gateway, nowMs))
-      if (hellos < hellosMax) this.#greet(member, session, hellos + 1)
-      else this.#lost(member, session)
-    })
+    session.cancelTimer = clock.schedule(
+      ringPeer.detector.times.dueMs(session.gateway, nowMs, waits.replyMs) - nowMs,
+      () => {
+        handlers.step(() => ringPeer.detector.missed(session.gateway, nowMs))
+        if (hellos < hellosMax) this.#greet(member, session, hellos + 1)
+        else this.#lost(member, session)
+      }
+    )
   }
 
   #closeWhenIdle(member: PeerId, session: Session): void {
@@ -128,7 +149,18 @@ export class ForwardedMembers {
     this.#parts.handlers.unreachable(member)
   }
 
-  #post(peer: PeerId, { gateway, number }: Session, kind: Envelope['kind'], bytes: Uint8Array): boolean {
-    return post(this.#parts, gateway, 'request', { kind, peer, session: number, isForClient: false, bytes })
+  #post(
+    peer: PeerId,
+    { gateway, number }: Session,
+    kind: Envelope['kind'],
+    bytes: Uint8Array
+  ): boolean {
+    return post(this.#parts, gateway, 'request', {
+      kind,
+      peer,
+      session: number,
+      isForClient: false,
+      bytes
+    })
   }
 }

@@ -1,13 +1,22 @@
 /**
- * The network as the protocol sees it: the real one, and sessions between clients and members that a gateway forwards.
+ * The network as the protocol sees it: the real one, and sessions between clients and members that
+ * a gateway forwards.
  *
- * A client is connected to one edge peer, its *gateway*, however many there are (the paper's load balancer, section 4.5). The other members
- * are distant to it: a session with one opens when the client first sends something there. So an edge peer has sockets only for its share
- * of the clients, and sessions only with those that use its keys. Above this layer, a session is a connection like any other.
+ * A client is connected to one edge peer, its *gateway*, however many there are (the paper's load
+ * balancer, section 4.5). The other members are distant to it: a session with one opens when the
+ * client first sends something there. So an edge peer has sockets only for its share of the
+ * clients, and sessions only with those that use its keys. Above this layer, a session is a
+ * connection like any other.
  */
 import type { Writer } from '../../../core/codec.ts'
 import type { PeerId } from '../../../core/identifiers.ts'
-import type { ConnectionInfo, Lane, NetworkHandlers, Obstacle, WantedPeer } from '../../../ports/network.ts'
+import type {
+  ConnectionInfo,
+  Lane,
+  NetworkHandlers,
+  Obstacle,
+  WantedPeer
+} from '../../../ports/network.ts'
 import { envelopeIn, envelopeVersion, type Envelope } from '../../../protocol/wire/envelope.ts'
 import type { JoiningNetwork } from '../../runtime/platform.ts'
 import { ForwardedClients } from './forwarded-clients.ts'
@@ -20,7 +29,10 @@ type Setting = Omit<ForwardingParts, 'direct' | 'handlers'>
 
 /** What a client or a member does differently from the real network. */
 interface Role {
-  readonly handlers: Pick<NetworkHandlers, 'connected' | 'disconnected' | 'partMoved' | 'unreachable'>
+  readonly handlers: Pick<
+    NetworkHandlers,
+    'connected' | 'disconnected' | 'partMoved' | 'unreachable'
+  >
   received(from: PeerId, lane: Lane, envelope: Envelope): void
   send(peer: PeerId, lane: Lane, encode: (out: Writer) => void): boolean
   disconnect(peer: PeerId): void
@@ -46,7 +58,11 @@ export class ForwardingNetwork implements JoiningNetwork {
 
   start(handlers: PeerHandlers): Promise<void> {
     const direct = new Set<PeerId>()
-    const role = (this.#setting.ringPeer.gate.isClient ? clientRole : memberRole)({ ...this.#setting, direct, handlers })
+    const role = (this.#setting.ringPeer.gate.isClient ? clientRole : memberRole)({
+      ...this.#setting,
+      direct,
+      handlers
+    })
     this.#role = role
     role.want?.(this.#wanted)
     return this.#network.start({
@@ -118,7 +134,10 @@ export class ForwardingNetwork implements JoiningNetwork {
   }
 
   obstacle(target: string): Obstacle | undefined {
-    return this.#network.obstacle?.(target) ?? this.#network.obstacle?.(this.#role?.standIn?.(target) ?? target)
+    return (
+      this.#network.obstacle?.(target) ??
+      this.#network.obstacle?.(this.#role?.standIn?.(target) ?? target)
+    )
   }
 
   redial(): void {
@@ -159,7 +178,8 @@ function clientRole(parts: ForwardingParts): Role {
   const { handlers, network, ringPeer, direct } = parts
   const choice = new GatewayChoice(parts)
   const members = new ForwardedMembers(parts, () => choice.reachable[0])
-  // Only a member that knows envelopes gets what a gateway forwards, so even the first message may be in that version.
+  // Only a member that knows envelopes gets what a gateway forwards, so even the first message may
+  // be in that version.
   ringPeer.wireVersions.assumed = peer => (members.takes(peer) ? envelopeVersion : undefined)
   return {
     handlers: {

@@ -1,13 +1,17 @@
 /**
- * Which connections a client keeps. Any durable member that it is connected to is its gateway, and then it wants no other. Without one it
- * tries two members at a time, beside its addresses to join by. With only earlier releases around it connects to all, as they expect.
+ * Which connections a client keeps. Any durable member that it is connected to is its gateway, and
+ * then it wants no other. Without one it tries two members at a time, beside its addresses to join
+ * by. With only earlier releases around it connects to all, as they expect.
  */
 import type { PeerId } from '../../../core/identifiers.ts'
 import type { WantedPeer } from '../../../ports/network.ts'
 import { envelopeVersion } from '../../../protocol/wire/envelope.ts'
 import type { ForwardingParts } from './parts.ts'
 
-/** The time after which the next member is tried, and the time for which a gateway may be a suspect before it is given up. */
+/**
+ * The time after which the next member is tried, and the time for which a gateway may be a suspect
+ * before it is given up.
+ */
 const choiceMs = { next: 3000, suspect: 5000 } as const
 const gatewaysMax = 2
 
@@ -47,11 +51,20 @@ export class GatewayChoice {
     if (direct.size > 0) this.#stopTrying(gateways)
     else if (this.#cancelNext === undefined) this.#tryNext()
     const kept = gateways.slice(0, gatewaysMax).map(peer => this.#wanted(peer))
-    network.want(gateways.length > 0 ? kept : direct.size > 0 || this.#tried.length === 0 ? this.#asked : this.#tried)
+    network.want(
+      gateways.length > 0
+        ? kept
+        : direct.size > 0 || this.#tried.length === 0
+          ? this.#asked
+          : this.#tried
+    )
     for (const [peer, cancel] of this.#suspects)
-      if ((!gateways.includes(peer) || reachable.length > 0) && this.#suspects.delete(peer)) cancel()
+      if ((!gateways.includes(peer) || reachable.length > 0) && this.#suspects.delete(peer))
+        cancel()
     // Behind a balancer, only a new connection leads to another edge peer.
-    for (const peer of reachable.length > 0 ? [] : gateways.filter(each => !this.#suspects.has(each)))
+    for (const peer of reachable.length > 0
+      ? []
+      : gateways.filter(each => !this.#suspects.has(each)))
       this.#suspects.set(
         peer,
         clock.schedule(choiceMs.suspect, () => network.disconnect(peer))
@@ -64,13 +77,18 @@ export class GatewayChoice {
   /** A member behind a gateway has not answered. The gateway may be the one that is silent. */
   doubt(): void {
     const { handlers, ringPeer, clock } = this.#parts
-    for (const gateway of this.reachable) handlers.step(() => ringPeer.detector.missed(gateway, clock.monotonicMs()))
+    for (const gateway of this.reachable)
+      handlers.step(() => ringPeer.detector.missed(gateway, clock.monotonicMs()))
   }
 
-  /** While there is no connection, the member that is being tried stands for those that wait for their turn. */
+  /**
+   * While there is no connection, the member that is being tried stands for those that wait for
+   * their turn.
+   */
   standIn(target: string): string {
     const { ringPeer } = this.#parts
-    const isWaiting = ringPeer.isDurable(target as PeerId) && !this.#tried.some(({ peer }) => peer === target)
+    const isWaiting =
+      ringPeer.isDurable(target as PeerId) && !this.#tried.some(({ peer }) => peer === target)
     return isWaiting ? (this.#tried.at(-1)?.peer ?? target) : target
   }
 
@@ -82,7 +100,9 @@ export class GatewayChoice {
 
   #gateways(): readonly PeerId[] {
     const { direct, ringPeer } = this.#parts
-    return [...direct].filter(peer => ringPeer.isDurable(peer) && (ringPeer.wireVersions.get(peer) ?? 0) >= envelopeVersion)
+    return [...direct].filter(
+      peer => ringPeer.isDurable(peer) && (ringPeer.wireVersions.get(peer) ?? 0) >= envelopeVersion
+    )
   }
 
   #wanted(peer: PeerId): WantedPeer {
@@ -94,7 +114,9 @@ export class GatewayChoice {
     const servers = ringPeer.view.present.filter(peer => ringPeer.isDurable(peer))
     const next = servers[this.#turn++ % servers.length]
     if (next === undefined) return
-    this.#tried = [...this.#tried.filter(({ peer }) => peer !== next), this.#wanted(next)].slice(-gatewaysMax)
+    this.#tried = [...this.#tried.filter(({ peer }) => peer !== next), this.#wanted(next)].slice(
+      -gatewaysMax
+    )
     this.#cancelNext = clock.schedule(choiceMs.next, () => {
       this.#cancelNext = undefined
       this.review()

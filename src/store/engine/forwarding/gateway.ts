@@ -1,4 +1,7 @@
-/** A gateway's role: it passes envelopes between its own clients and other members, and tells each side when the other has gone. */
+/**
+ * A gateway's role: it passes envelopes between its own clients and other members, and tells each
+ * side when the other has gone.
+ */
 import { isStoreError } from '../../../core/errors.ts'
 import type { PeerId } from '../../../core/identifiers.ts'
 import type { Lane } from '../../../ports/network.ts'
@@ -22,10 +25,15 @@ export class Gateway {
     const { ringPeer, direct } = this.#parts
     const { peer: member, kind, session } = envelope
     const sessions = this.#sessions.get(client) ?? new Map<PeerId, number>()
-    const isThere = direct.has(member) && ringPeer.gate.members.has(member) && ringPeer.wireVersions.with(member) >= envelopeVersion
+    const isThere =
+      direct.has(member) &&
+      ringPeer.gate.members.has(member) &&
+      ringPeer.wireVersions.with(member) >= envelopeVersion
     if (!isThere) {
-      // In a large cluster it may only be distant. A ping has it dialled for the client's next attempt.
-      if (ringPeer.neighbourhood.isDistant(member) && kind === 'hello') this.#parts.handlers.step(() => ringPeer.detector.ping(member))
+      // In a large cluster it may only be distant. A ping has it dialled for the client's next
+      // attempt.
+      if (ringPeer.neighbourhood.isDistant(member) && kind === 'hello')
+        this.#parts.handlers.step(() => ringPeer.detector.ping(member))
       return kind === 'closed' ? undefined : this.#close(client, member, session, true)
     }
     if (!this.#isWithinQuota(client, envelope)) return
@@ -47,7 +55,8 @@ export class Gateway {
   }
 
   disconnected(peer: PeerId, wasClient: boolean): void {
-    for (const [member, session] of this.#sessions.get(peer) ?? []) this.#close(member, peer, session, false)
+    for (const [member, session] of this.#sessions.get(peer) ?? [])
+      this.#close(member, peer, session, false)
     this.#sessions.delete(peer)
     if (wasClient) return
     for (const [client, sessions] of this.#sessions) {
@@ -57,20 +66,31 @@ export class Gateway {
     }
   }
 
-  /** A request past the client's limits is answered here, so that it takes no room on the links between servers. */
+  /**
+   * A request past the client's limits is answered here, so that it takes no room on the links
+   * between servers.
+   */
   #isWithinQuota(client: PeerId, envelope: Envelope): boolean {
     const { quotas, wireVersions } = this.#parts.ringPeer
     const [request, nowMs] = [requestIn(envelope), this.#parts.clock.monotonicMs()]
     if (request === undefined) return quotas.takesUpkeep(client, nowMs, envelope.bytes.length)
     if (quotas.takes(client, request, nowMs, envelope.bytes.length)) return true
-    const bytes = encoded(out => writeMessage(out, refusalOf(request, 'overloaded'), wireVersions.with(client)))
+    const bytes = encoded(out =>
+      writeMessage(out, refusalOf(request, 'overloaded'), wireVersions.with(client))
+    )
     post(this.#parts, client, 'request', { ...envelope, isForClient: true, bytes })
     return false
   }
 
   #close(to: PeerId, peer: PeerId, session: number, isForClient: boolean): void {
     if (isForClient === this.#parts.ringPeer.gate.clients.has(to))
-      post(this.#parts, to, 'request', { kind: 'closed', peer, session, isForClient, bytes: noBytes })
+      post(this.#parts, to, 'request', {
+        kind: 'closed',
+        peer,
+        session,
+        isForClient,
+        bytes: noBytes
+      })
   }
 }
 

@@ -32,7 +32,12 @@ export interface ForwardingParts {
 export const noBytes: Uint8Array = new Uint8Array(0)
 
 /** Sends only on an open connection: an envelope is never worth a dial. */
-export function post({ network, direct }: ForwardingParts, to: PeerId, lane: Lane, envelope: Envelope): boolean {
+export function post(
+  { network, direct }: ForwardingParts,
+  to: PeerId,
+  lane: Lane,
+  envelope: Envelope
+): boolean {
   return direct.has(to) && network.send(to, lane, out => writeEnvelope(out, envelope))
 }
 

@@ -1,8 +1,16 @@
-/** Counters, sets and records against a model that keeps every edit with its whole causal history, under every order of merging four replicas. */
+/**
+ * Counters, sets and records against a model that keeps every edit with its whole causal history,
+ * under every order of merging four replicas.
+ */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { dataTypeFormat } from '../../../../src/store/collections/formats.ts'
-import { counter, number, record, set } from '../../../../src/store/collections/data-types/data-types.ts'
+import {
+  counter,
+  number,
+  record,
+  set
+} from '../../../../src/store/collections/data-types/data-types.ts'
 import type { DataType } from '../../../../src/store/api/data-types.ts'
 import { decodeStore, encodeStore } from '../../../../src/store/collections/data-types/dot-store.ts'
 import { mergeStores } from '../../../../src/store/collections/data-types/merge.ts'
@@ -39,18 +47,35 @@ const steps = fc.array(
   { minLength: 1, maxLength: 20, size: 'max' }
 )
 
-/** Two concurrent edits at the smallest times that a clock can show. Random cases seldom end like this. */
-const earliestClocks = [2, 0].map((wallMs, at): Step => ({ at, from: at, name: 'a', amount: 1, removes: false, wallMs }))
+/**
+ * Two concurrent edits at the smallest times that a clock can show. Random cases seldom end like
+ * this.
+ */
+const earliestClocks = [2, 0].map((wallMs, at): Step => ({
+  at,
+  from: at,
+  name: 'a',
+  amount: 1,
+  removes: false,
+  wallMs
+}))
 
 const orders = <Each>(all: readonly Each[]): Each[][] =>
-  all.length === 0 ? [[]] : all.flatMap((first, index) => orders(all.toSpliced(index, 1)).map(rest => [first, ...rest]))
-const sum = (edits: readonly Edit[]): number => edits.reduce((total, { amount }) => total + amount, 0)
+  all.length === 0
+    ? [[]]
+    : all.flatMap((first, index) => orders(all.toSpliced(index, 1)).map(rest => [first, ...rest]))
+const sum = (edits: readonly Edit[]): number =>
+  edits.reduce((total, { amount }) => total + amount, 0)
 /** Edits of a name that no removal of it has seen. */
 const standing = (edits: readonly Edit[], name: string) =>
   edits.filter(
-    edit => edit.name === name && !edit.removes && !edits.some(other => other.removes && other.name === name && other.past.includes(edit))
+    edit =>
+      edit.name === name &&
+      !edit.removes &&
+      !edits.some(other => other.removes && other.name === name && other.past.includes(edit))
   )
-const maximal = (edits: readonly Edit[]) => edits.filter(edit => !edits.some(({ past }) => past.includes(edit)))
+const maximal = (edits: readonly Edit[]) =>
+  edits.filter(edit => !edits.some(({ past }) => past.includes(edit)))
 const present = (edits: readonly Edit[]) => names.filter(name => standing(edits, name).length > 0)
 
 function holds<Value>(
@@ -78,37 +103,64 @@ function holds<Value>(
     for (const [index, step] of all.entries()) {
       const met = [replicas[step.at], replicas[step.from]].filter(each => each !== undefined)
       const siblings = siblingsOf(...met.map(({ bytes }) => bytes))
-      const edit = { ...step, id: 10 + index, past: [...new Set(met.flatMap(({ edits }) => edits))] }
+      const edit = {
+        ...step,
+        id: 10 + index,
+        past: [...new Set(met.flatMap(({ edits }) => edits))]
+      }
       const value = format.read(siblings).value as Value
       expect(value).toEqual(model(edit.past))
-      replicas[step.at] = { bytes: write(siblings, change(value, edit), `r${step.at}`, step.wallMs), edits: [...edit.past, edit] }
+      replicas[step.at] = {
+        bytes: write(siblings, change(value, edit), `r${step.at}`, step.wallMs),
+        edits: [...edit.past, edit]
+      }
     }
     const stores = replicas.map(({ bytes }) => decodeStore(bytes))
     const merges = orders(stores)
-      .flatMap(order => [mergeStores(order), mergeStores([mergeStores(order.slice(0, 3)), mergeStores(order.slice(2))])])
+      .flatMap(order => [
+        mergeStores(order),
+        mergeStores([mergeStores(order.slice(0, 3)), mergeStores(order.slice(2))])
+      ])
       .map(encodeStore)
     expect(new Set(merges.map(bytes => Buffer.from(bytes).toString())).size).toBe(1)
-    expect(format.read(siblingsOf(merges[0])).value).toEqual(model([...new Set(replicas.flatMap(({ edits }) => edits))]))
+    expect(format.read(siblingsOf(merges[0])).value).toEqual(
+      model([...new Set(replicas.flatMap(({ edits }) => edits))])
+    )
   }
   fc.assert(fc.property(steps, run), { numRuns: sample(100), examples: [[earliestClocks]] })
 }
 
-test('a counter is the sum of all changes', () => holds(counter(), 0, (value, { amount }) => value + amount, sum))
+test('a counter is the sum of all changes', () =>
+  holds(counter(), 0, (value, { amount }) => value + amount, sum))
 
 test('a set has the elements with an add that no removal has seen', () =>
-  holds(set(), [], (value, { name, removes }) => (removes ? value.filter(each => each !== name) : [...value, name]), present))
+  holds(
+    set(),
+    [],
+    (value, { name, removes }) =>
+      removes ? value.filter(each => each !== name) : [...value, name],
+    present
+  ))
 
 test('a field of a record has an edit that no other has seen, whatever the clocks say: the latest of those', () => {
   const times = new WeakMap<Edit, number>()
-  // The defaults that the first update filled in have the time 0, and each edit is later than all that it has seen.
+  // The defaults that the first update filled in have the time 0, and each edit is later than all
+  // that it has seen.
   const timeOf = (edit: Edit): number => {
     const time =
-      times.get(edit) ?? Math.max(edit.wallMs, 1, ...edit.past.filter(({ name }) => name === edit.name).map(each => timeOf(each) + 1))
+      times.get(edit) ??
+      Math.max(
+        edit.wallMs,
+        1,
+        ...edit.past.filter(({ name }) => name === edit.name).map(each => timeOf(each) + 1)
+      )
     times.set(edit, time)
     return time
   }
   const last = (edits: readonly Edit[], name: string) =>
-    maximal(edits.filter(edit => edit.name === name)).sort((x, y) => timeOf(y) - timeOf(x) || y.id - x.id)[0]?.id ?? 0
+    maximal(edits.filter(edit => edit.name === name)).sort(
+      (x, y) => timeOf(y) - timeOf(x) || y.id - x.id
+    )[0]?.id ?? 0
   holds(
     record({ a: number(), b: number() }),
     { a: 0, b: 0 },
@@ -125,5 +177,7 @@ test.each([
   '[1,[],[[["a",1,0,"{"]],[]]]',
   `[1,[],${'[[],[["a",'.repeat(99)}[[],[]]${']]]'.repeat(99)}]`
 ])('malformed state %# is refused', text => {
-  expect(() => decodeStore(Buffer.from(text))).toThrow(expect.objectContaining({ code: 'ERR_VALUE_MALFORMED' }))
+  expect(() => decodeStore(Buffer.from(text))).toThrow(
+    expect.objectContaining({ code: 'ERR_VALUE_MALFORMED' })
+  )
 })

@@ -9,7 +9,9 @@ export const dayMs = 86_400_000
 
 /** Siblings that owners have. */
 export function siblingsOf(...values: readonly (Uint8Array | undefined)[]): SiblingInfo[] {
-  return values.flatMap(value => (value === undefined ? [] : [{ value, dot: 'ab', requestId: requestOf(value) } as SiblingInfo]))
+  return values.flatMap(value =>
+    value === undefined ? [] : [{ value, dot: 'ab', requestId: requestOf(value) } as SiblingInfo]
+  )
 }
 
 /** The name of the request that has stored these bytes, unless its caller chose another. */
@@ -39,7 +41,8 @@ export class World {
     const write =
       (isPut: boolean): Page['put'] =>
       (format, siblings, value, { request, isInDoubt = false } = {}) => {
-        if (request !== undefined && format.contains(siblings, request)) return format.merge(siblings) as Uint8Array
+        if (request !== undefined && format.contains(siblings, request))
+          return format.merge(siblings) as Uint8Array
         const writer = actors.writer('key', (this.wallMs += 1000), isPut, request)
         const bytes = format.write(siblings, value, writer)
         if (!isInDoubt) writer.answered()
@@ -47,7 +50,8 @@ export class World {
       }
     return {
       put: write(true),
-      update: (format, siblings, change, call) => write(false)(format, siblings, change(shown(format, siblings)), call)
+      update: (format, siblings, change, call) =>
+        write(false)(format, siblings, change(shown(format, siblings)), call)
     }
   }
 }
@@ -60,11 +64,24 @@ export interface Call {
 }
 
 export interface Page {
-  put<Value>(format: Format<Value>, siblings: readonly SiblingInfo[], value: Value, call?: Call): Uint8Array
-  update<Value>(format: Format<Value>, siblings: readonly SiblingInfo[], change: (value: Value) => Value, call?: Call): Uint8Array
+  put<Value>(
+    format: Format<Value>,
+    siblings: readonly SiblingInfo[],
+    value: Value,
+    call?: Call
+  ): Uint8Array
+  update<Value>(
+    format: Format<Value>,
+    siblings: readonly SiblingInfo[],
+    change: (value: Value) => Value,
+    call?: Call
+  ): Uint8Array
 }
 
-export function shown<Value>(format: Pick<Format<Value>, 'read'>, siblings: readonly SiblingInfo[]): Value {
+export function shown<Value>(
+  format: Pick<Format<Value>, 'read'>,
+  siblings: readonly SiblingInfo[]
+): Value {
   const { value, error } = format.read(siblings)
   if (error !== undefined) throw error
   return value as Value

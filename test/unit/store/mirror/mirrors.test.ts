@@ -1,4 +1,7 @@
-/** The mirrors of a tab against a scripted running peer, which can send what a real one sends only at great cost or by rare chance. */
+/**
+ * The mirrors of a tab against a scripted running peer, which can send what a real one sends only
+ * at great cost or by rare chance.
+ */
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { StoreError } from '../../../../src/core/errors.ts'
@@ -18,11 +21,23 @@ import type { Link } from '../../../../src/store/service/link.ts'
 import type { RangePatch, RangeState, ViewItem } from '../../../../src/store/watch/patches.ts'
 import { settled, virtualClock } from '../../../setup/virtual-clock.ts'
 
-const current: RangeState = { from: 'owners', isWhole: true, next: undefined, isKnown: true, isEditable: true, mark: 0 }
+const current: RangeState = {
+  from: 'owners',
+  isWhole: true,
+  next: undefined,
+  isKnown: true,
+  isEditable: true,
+  mark: 0
+}
 const context = new Uint8Array(1)
 
 function itemOf(id: string, value: number | string): ViewItem {
-  const sibling = { value: utf8(String(value)), dot: `a:${value}`, requestId: '', hybridTime: 0 } as SiblingInfo
+  const sibling = {
+    value: utf8(String(value)),
+    dot: `a:${value}`,
+    requestId: '',
+    hybridTime: 0
+  } as SiblingInfo
   return { item: utf8(id), siblings: [sibling], context }
 }
 
@@ -34,12 +49,21 @@ function scriptedTab(decodeMs = 0) {
   const counts = { decoded: 0 }
   const call = (name: string, _caller: unknown, ...input: unknown[]): unknown => {
     calls.push(name === 'resizeWatch' ? `resize to ${String(input[1])}` : name)
-    return name === 'watchList' ? new ReadableStream<RangePatch>({ start: stream => void streams.push(stream) }) : undefined
+    return name === 'watchList'
+      ? new ReadableStream<RangePatch>({ start: stream => void streams.push(stream) })
+      : undefined
   }
   const clock = { ...timers, monotonicMs: () => timers.monotonicMs() + counts.decoded * decodeMs }
-  const mirrors = new Mirrors({ call, clock, random: { bytes: (count: number) => new Uint8Array(count) } } as unknown as Link)
+  const mirrors = new Mirrors({
+    call,
+    clock,
+    random: { bytes: (count: number) => new Uint8Array(count) }
+  } as unknown as Link)
   const codec = json<number>()
-  const format = codecFormat({ codec: { ...codec, decode: bytes => (counts.decoded++, codec.decode(bytes)) }, merge: 'last-write-wins' })
+  const format = codecFormat({
+    codec: { ...codec, decode: bytes => (counts.decoded++, codec.decode(bytes)) },
+    merge: 'last-write-wins'
+  })
   const stopReason = new StopReason()
   const numbers = collectionReads(
     { peer: { stopped: () => stopReason.live } as Peer, mirrors, mustRun: () => undefined },
@@ -69,7 +93,10 @@ test('a list of 30,000 items is decoded in slices, and a change of it decodes on
   const live = numbers.live()
   const lengths: number[] = []
   live.subscribe(({ entries }) => lengths.push(entries.length))
-  await send({ isFirst: true, changed: Array.from({ length: 30_000 }, (_, index) => itemOf(String(100_000 + index), index)) })
+  await send({
+    isFirst: true,
+    changed: Array.from({ length: 30_000 }, (_, index) => itemOf(String(100_000 + index), index))
+  })
   expect(counts.decoded * 0.02).toBeLessThan(20)
   await send({ changed: [itemOf('100000', -1)], removed: [utf8('129999')] })
   await timers.advance(0)
@@ -78,20 +105,30 @@ test('a list of 30,000 items is decoded in slices, and a change of it decodes on
   expect(before[0]).toEqual({ id: '100000', value: -1 })
   await send({ changed: [itemOf('115000', -2)] })
   expect(counts.decoded - decoded).toBe(1)
-  expect(live.snapshot().entries.filter((entry, index) => entry !== before[index])).toEqual([{ id: '115000', value: -2 }])
+  expect(live.snapshot().entries.filter((entry, index) => entry !== before[index])).toEqual([
+    { id: '115000', value: -2 }
+  ])
 })
 
 test('a listing in pieces is shown only when it is whole, and raw entries that it repeats keep their identity', async () => {
   const { mirrors, send } = scriptedTab()
   const shown: (readonly { readonly itemText: string | undefined }[])[] = []
   void (async () => {
-    for await (const { entries } of watchRange(mirrors, checkRangeWatch('numbers', {}).range, undefined)) shown.push(entries)
+    for await (const { entries } of watchRange(
+      mirrors,
+      checkRangeWatch('numbers', {}).range,
+      undefined
+    ))
+      shown.push(entries)
   })()
   await send({ isFirst: true, changed: [itemOf('a', 1), itemOf('b', 2)] })
   await send({ isFirst: true, changed: [itemOf('b', 2)], view: undefined })
   await send({ changed: [itemOf('c', 3)] })
   await send({ changed: [itemOf('c', 3)] })
-  expect(shown.map(entries => entries.map(({ itemText }) => itemText).join())).toEqual(['a,b', 'b,c'])
+  expect(shown.map(entries => entries.map(({ itemText }) => itemText).join())).toEqual([
+    'a,b',
+    'b,c'
+  ])
   expect(shown[1]?.[0]).toBe(shown[0]?.[1])
 })
 
@@ -103,9 +140,18 @@ test('a live list keeps its entries through an error that can pass, and an unrea
   const read = { entries: [{ id: 'a' }], unreadable: [{ id: 'b' }], isKnown: true }
   await fail(new StoreError('ERR_STORE_EVICTED', 'The storage is gone.'))
   await timers.advance(1000)
-  expect(live.snapshot()).toMatchObject({ ...read, from: 'kept', error: { code: 'ERR_STORE_EVICTED' } })
+  expect(live.snapshot()).toMatchObject({
+    ...read,
+    from: 'kept',
+    error: { code: 'ERR_STORE_EVICTED' }
+  })
   await send({ isFirst: true, changed: [itemOf('a', 1), itemOf('b', 2)] })
-  expect(live.snapshot()).toMatchObject({ entries: [{ id: 'a' }, { id: 'b' }], unreadable: [], from: 'owners', error: undefined })
+  expect(live.snapshot()).toMatchObject({
+    entries: [{ id: 'a' }, { id: 'b' }],
+    unreadable: [],
+    from: 'owners',
+    error: undefined
+  })
   await fail(new StoreError('ERR_STORE_EVICTED', 'The storage is gone.'))
   stopReason.set(stoppedError())
   await timers.advance(60_000)
@@ -118,7 +164,11 @@ test('a live list that is not to be had offline says so, and is not taken for em
   live.subscribe(() => undefined)
   await send({ isFirst: true, changed: [itemOf('a', 1)] })
   await send({ view: { ...current, from: 'kept', isWhole: false, isKnown: false } })
-  expect(live.snapshot()).toMatchObject({ entries: [], isKnown: false, error: { code: 'ERR_NOT_KNOWN_YET' } })
+  expect(live.snapshot()).toMatchObject({
+    entries: [],
+    isKnown: false,
+    error: { code: 'ERR_NOT_KNOWN_YET' }
+  })
   await send({ isFirst: true })
   expect(live.snapshot()).toMatchObject({ entries: [], isKnown: true, error: undefined })
 })
@@ -145,24 +195,36 @@ test('after any patches, readers with any limits show the front of the list, and
     isFirst: fc.boolean(),
     joins: fc.integer({ min: 1, max: 9 })
   })
-  const run = fc.asyncProperty(fc.array(step, { maxLength: 8 }), fc.boolean(), async (steps, reverse) => {
-    const { numbers, send } = scriptedTab()
-    const model = new Map<string, number>()
-    const readers = []
-    for (const [version, { changed, removed, isFirst, joins }] of steps.entries()) {
-      readers.push({ limit: joins, live: numbers.live({ limit: joins, reverse }) })
-      readers.at(-1)?.live.subscribe(() => undefined)
-      if (isFirst) model.clear()
-      for (const id of changed) model.set(id, version)
-      for (const id of removed) model.delete(id)
-      await send({ isFirst, changed: changed.map(id => itemOf(id, version)), removed: removed.map(utf8) })
-      const all = (reverse ? ids.toReversed() : ids).flatMap(id => (model.has(id) ? [{ id, value: model.get(id) }] : []))
-      for (const { limit, live } of readers) {
-        const { entries, next } = live.snapshot()
-        expect(entries).toEqual(all.slice(0, limit))
-        expect(next && textOf(next)).toBe(all.length > limit ? `${all[limit - 1]?.id}${reverse ? '' : '\0'}` : undefined)
+  const run = fc.asyncProperty(
+    fc.array(step, { maxLength: 8 }),
+    fc.boolean(),
+    async (steps, reverse) => {
+      const { numbers, send } = scriptedTab()
+      const model = new Map<string, number>()
+      const readers = []
+      for (const [version, { changed, removed, isFirst, joins }] of steps.entries()) {
+        readers.push({ limit: joins, live: numbers.live({ limit: joins, reverse }) })
+        readers.at(-1)?.live.subscribe(() => undefined)
+        if (isFirst) model.clear()
+        for (const id of changed) model.set(id, version)
+        for (const id of removed) model.delete(id)
+        await send({
+          isFirst,
+          changed: changed.map(id => itemOf(id, version)),
+          removed: removed.map(utf8)
+        })
+        const all = (reverse ? ids.toReversed() : ids).flatMap(id =>
+          model.has(id) ? [{ id, value: model.get(id) }] : []
+        )
+        for (const { limit, live } of readers) {
+          const { entries, next } = live.snapshot()
+          expect(entries).toEqual(all.slice(0, limit))
+          expect(next && textOf(next)).toBe(
+            all.length > limit ? `${all[limit - 1]?.id}${reverse ? '' : '\0'}` : undefined
+          )
+        }
       }
     }
-  })
+  )
   await fc.assert(run)
 })

@@ -1,4 +1,7 @@
-/** The routes of the app server: logins, tickets, and who shares which board. Cards, text and comments never pass through here. */
+/**
+ * The routes of the app server: logins, tickets, and who shares which board. Cards, text and
+ * comments never pass through here.
+ */
 /* oxlint-disable oxc/no-async-endpoint-handlers -- Express 5 passes a rejection on to the error handler. */
 import { authorityOf, isStoreError } from 'dynamesh'
 import express, { type ErrorRequestHandler, type Express, type RequestHandler } from 'express'
@@ -30,7 +33,12 @@ export function createApp({ key, sharing, join, pageFolder }: AppOptions): Expre
     response.json({ ticket: await sharing.ticketFor(userOf(request), request.params.peerId) })
   })
   api.post('/boards', async (request, response) => {
-    response.json({ id: await sharing.create(userOf(request), (request.body as { name?: unknown } | undefined)?.name) })
+    response.json({
+      id: await sharing.create(
+        userOf(request),
+        (request.body as { name?: unknown } | undefined)?.name
+      )
+    })
   })
   api.put('/boards/:id/members/:member', async (request, response) => {
     await sharing.setMember(userOf(request), request.params.id, request.params.member, true)
@@ -49,11 +57,16 @@ export function createApp({ key, sharing, join, pageFolder }: AppOptions): Expre
 
 /** Another site cannot send this header without a permission that this server never gives. */
 const ownPageOnly: RequestHandler = (request, _response, next) => {
-  next(request.get('x-user') === undefined ? new Refusal(403, 'This route is for the page of the board.') : undefined)
+  next(
+    request.get('x-user') === undefined
+      ? new Refusal(403, 'This route is for the page of the board.')
+      : undefined
+  )
 }
 
 const tellError: ErrorRequestHandler = (error: unknown, _request, response, next) => {
   if (error instanceof Refusal) response.status(error.status).json({ message: error.message })
-  else if (isStoreError(error)) response.status(error.code === 'ERR_OPTIONS' ? 400 : 503).json({ message: error.message })
+  else if (isStoreError(error))
+    response.status(error.code === 'ERR_OPTIONS' ? 400 : 503).json({ message: error.message })
   else next(error)
 }

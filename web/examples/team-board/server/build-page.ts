@@ -4,14 +4,18 @@ import { build, type Plugin } from 'vite'
 
 const at = (path: string): string => fileURLToPath(new URL(`../page/${path}`, import.meta.url))
 
-/** Tells the service worker which files there are. The id changes its text with each build, and so browsers notice a new version. */
+/**
+ * Tells the service worker which files there are. The id changes its text with each build, and so
+ * browsers notice a new version.
+ */
 const fileList: Plugin = {
   name: 'file-list',
   enforce: 'post',
   generateBundle(_options, bundle) {
     const worker = bundle['service-worker.js']
     const files = Object.keys(bundle).filter(name => name.startsWith('assets/'))
-    if (worker?.type === 'chunk') worker.code = `self.build = ${JSON.stringify({ id: crypto.randomUUID(), files })};\n${worker.code}`
+    if (worker?.type === 'chunk')
+      worker.code = `self.build = ${JSON.stringify({ id: crypto.randomUUID(), files })};\n${worker.code}`
   }
 }
 
@@ -26,7 +30,10 @@ export async function buildPage(outDir: string): Promise<void> {
       emptyOutDir: true,
       rolldownOptions: {
         input: { index: at('index.html'), 'service-worker': at('service-worker.ts') },
-        output: { entryFileNames: ({ name }) => (name === 'service-worker' ? '[name].js' : 'assets/[name]-[hash].js') }
+        output: {
+          entryFileNames: ({ name }) =>
+            name === 'service-worker' ? '[name].js' : 'assets/[name]-[hash].js'
+        }
       }
     }
   })

@@ -1,4 +1,7 @@
-/** Logins as signed cookies. Anybody may be any sample account, so replace this file with your own login. */
+/**
+ * Logins as signed cookies. Anybody may be any sample account, so replace this file with your own
+ * login.
+ */
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import type { Request, Response } from 'express'
 import { accountOf } from '../accounts.ts'
@@ -8,23 +11,33 @@ const cookie = 'team-board-login'
 const lifetimeMs = 7 * 24 * 3_600_000
 
 export function loginsWith(secret: string) {
-  const signed = (text: string): string => `${text}.${createHmac('sha256', secret).update(`${cookie} ${text}`).digest('base64url')}`
+  const signed = (text: string): string =>
+    `${text}.${createHmac('sha256', secret).update(`${cookie} ${text}`).digest('base64url')}`
   return {
     logIn(response: Response, user: string): void {
       if (accountOf(user) === undefined) throw new Refusal(401, 'There is no such account.')
-      response.cookie(cookie, signed(`${user}.${Date.now() + lifetimeMs}`), { httpOnly: true, sameSite: 'strict', maxAge: lifetimeMs })
+      response.cookie(cookie, signed(`${user}.${Date.now() + lifetimeMs}`), {
+        httpOnly: true,
+        sameSite: 'strict',
+        maxAge: lifetimeMs
+      })
     },
 
     logOut(response: Response): void {
       response.clearCookie(cookie)
     },
 
-    /** The user of a request. The page names the user that it shows, because another tab may have logged in as somebody else. */
+    /**
+     * The user of a request. The page names the user that it shows, because another tab may have
+     * logged in as somebody else.
+     */
     userOf(request: Request): string {
-      const given = new RegExp(`(?:^|; )${cookie}=([^;]*)`).exec(request.get('cookie') ?? '')?.[1] ?? ''
+      const given =
+        new RegExp(`(?:^|; )${cookie}=([^;]*)`).exec(request.get('cookie') ?? '')?.[1] ?? ''
       const [user = '', endsAt = ''] = given.split('.')
       const isValid = areEqual(given, signed(`${user}.${endsAt}`)) && Number(endsAt) > Date.now()
-      if (!isValid || user !== request.get('x-user')) throw new Refusal(401, 'Your login has ended. Log in again.')
+      if (!isValid || user !== request.get('x-user'))
+        throw new Refusal(401, 'Your login has ended. Log in again.')
       return user
     }
   }

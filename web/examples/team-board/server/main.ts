@@ -1,4 +1,7 @@
-/** Starts the team board on this machine: three edge peers, and the app server with the page. Its data is kept between runs. */
+/**
+ * Starts the team board on this machine: three edge peers, and the app server with the page. Its
+ * data is kept between runs.
+ */
 import { once } from 'node:events'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import type { AddressInfo } from 'node:net'
@@ -38,21 +41,34 @@ const sharing = new Sharing(peer, key)
 const patiently = patience(line => process.stderr.write(`${line}\n`))
 await addSampleBoard(peer, sharing, Number(flags.cards), patiently)
 
-const app = createApp({ key, sharing, join: edges.map(({ address }) => address), pageFolder: join(folder, 'page') })
+const app = createApp({
+  key,
+  sharing,
+  join: edges.map(({ address }) => address),
+  pageFolder: join(folder, 'page')
+})
 const server = app.listen(Number(flags.port), '127.0.0.1')
 await once(server, 'listening')
-for (const { address, pid } of edges) process.stdout.write(`An edge peer runs as process ${pid} at ${address}\n`)
-process.stdout.write(`Open http://localhost:${(server.address() as AddressInfo).port}/ and log in. Ctrl-C stops everything.\n`)
+for (const { address, pid } of edges)
+  process.stdout.write(`An edge peer runs as process ${pid} at ${address}\n`)
+process.stdout.write(
+  `Open http://localhost:${(server.address() as AddressInfo).port}/ and log in. Ctrl-C stops everything.\n`
+)
 
 await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')])
 await Promise.all([peer.stop(), ...edges.map(edge => edge.stop())])
 process.exit()
 
-/** The cluster's key, which is made at the first start. It signs tickets, and never leaves the servers. */
+/**
+ * The cluster's key, which is made at the first start. It signs tickets, and never leaves the
+ * servers.
+ */
 async function keyIn(folder: string): Promise<string> {
   await mkdir(folder, { recursive: true })
-  await writeFile(join(folder, 'key'), createKey(), { flag: 'wx', mode: 0o600 }).catch((error: unknown) => {
-    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
-  })
+  await writeFile(join(folder, 'key'), createKey(), { flag: 'wx', mode: 0o600 }).catch(
+    (error: unknown) => {
+      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
+    }
+  )
   return readFile(join(folder, 'key'), 'utf8')
 }

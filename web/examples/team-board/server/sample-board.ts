@@ -26,13 +26,22 @@ const samples: readonly Sample[] = [
  * Numbered cards fill the board up to `cardCount`, to try a large one. Each id is made outside the
  * step that writes it, so a step that is repeated adds nothing twice.
  */
-export async function addSampleBoard(peer: Peer, sharing: Sharing, cardCount: number, patiently: Patiently): Promise<void> {
+export async function addSampleBoard(
+  peer: Peer,
+  sharing: Sharing,
+  cardCount: number,
+  patiently: Patiently
+): Promise<void> {
   if ((await patiently(() => boardsOf(peer, 'ada').keys({ r: 2 }))).length > 0) return
   const board = newId()
   await patiently(() => sharing.create('ada', 'Sample shop launch', board))
-  for (const member of ['ben', 'cyd']) await patiently(() => sharing.setMember('ada', board, member, true))
+  for (const member of ['ben', 'cyd'])
+    await patiently(() => sharing.setMember('ada', board, member, true))
 
-  const all = [...samples, ...Array.from({ length: Math.max(cardCount - samples.length, 0) }, numbered)]
+  const all = [
+    ...samples,
+    ...Array.from({ length: Math.max(cardCount - samples.length, 0) }, numbered)
+  ]
   const cards = columns.flatMap(column => {
     const own = all.filter(([inColumn]) => inColumn === column)
     const ids = own.map(() => newId())
@@ -44,20 +53,40 @@ export async function addSampleBoard(peer: Peer, sharing: Sharing, cardCount: nu
   // The workers share one iterator, so that a hundred writes are in flight.
   const waiting = cards.values()
   const work = async (): Promise<void> => {
-    for (const { id, value } of waiting) await patiently(() => allCards(peer).in(board).put(id, value))
+    for (const { id, value } of waiting)
+      await patiently(() => allCards(peer).in(board).put(id, value))
   }
   await Promise.all(Array.from({ length: 100 }, work))
-  await addComments(peer, board, cards.find(({ value }) => value.place.column === 'Doing')?.id ?? '', patiently)
+  await addComments(
+    peer,
+    board,
+    cards.find(({ value }) => value.place.column === 'Doing')?.id ?? '',
+    patiently
+  )
 }
 
 function numbered(_: unknown, index: number): Sample {
-  return [columns[index % 4] ?? '', `Sample card ${index + 1}`, labels[index % 5] ?? '', accounts[index % 7]?.id ?? '']
+  return [
+    columns[index % 4] ?? '',
+    `Sample card ${index + 1}`,
+    labels[index % 5] ?? '',
+    accounts[index % 7]?.id ?? ''
+  ]
 }
 
-async function addComments(peer: Peer, board: string, card: string, patiently: Patiently): Promise<void> {
+async function addComments(
+  peer: Peer,
+  board: string,
+  card: string,
+  patiently: Patiently
+): Promise<void> {
   for (let number = 1; number <= 12; number++) {
     const timeMs = Date.now() - (13 - number) * 3_600_000
-    const comment = { author: accounts[number % 3]?.id ?? '', text: `Sample comment ${number}`, writtenAt: new Date(timeMs).toISOString() }
+    const comment = {
+      author: accounts[number % 3]?.id ?? '',
+      text: `Sample comment ${number}`,
+      writtenAt: new Date(timeMs).toISOString()
+    }
     const id = newId(timeMs)
     await patiently(() => commentsOf(peer, board, card).put(id, comment))
   }

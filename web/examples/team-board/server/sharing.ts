@@ -1,4 +1,7 @@
-/** Who may use which board. A user's list of boards is the record of that, and each of their tickets is made from it. */
+/**
+ * Who may use which board. A user's list of boards is the record of that, and each of their tickets
+ * is made from it.
+ */
 import { flag, issueTicket, text, type Peer } from 'dynamesh'
 import { accountOf } from '../accounts.ts'
 import { boardsOf, cluster, grantsOf, newId, type Board } from '../model.ts'
@@ -25,14 +28,23 @@ export class Sharing {
       const { value: known = user } = await users.get(peerId)
       if (known !== user) throw new Refusal(403, 'This device belongs to another user.')
       const expiresAt = Date.now() + 2 * lifetimeMs
-      await Promise.all([users.put(peerId, user, { expiresAt }), this.#devicesOf(user).put(peerId, true, { expiresAt })])
-      return issueTicket(this.#key, { cluster, peerId, lifetimeMs, grants: grantsOf(user, await boardsOf(this.#peer, user).keys()) })
+      await Promise.all([
+        users.put(peerId, user, { expiresAt }),
+        this.#devicesOf(user).put(peerId, true, { expiresAt })
+      ])
+      return issueTicket(this.#key, {
+        cluster,
+        peerId,
+        lifetimeMs,
+        grants: grantsOf(user, await boardsOf(this.#peer, user).keys())
+      })
     })
   }
 
   /** After a failure, a call with the same `id` makes no second board. */
   async create(owner: string, name: unknown, id = newId()): Promise<string> {
-    if (typeof name !== 'string' || name.trim() === '' || name.length > 80) throw new Refusal(400, 'A name has 1 to 80 characters.')
+    if (typeof name !== 'string' || name.trim() === '' || name.length > 80)
+      throw new Refusal(400, 'A name has 1 to 80 characters.')
     await this.#inTurn(async () => {
       await this.#checkRoom(owner)
       await boardsOf(this.#peer, owner).put(id, { name: name.trim(), owner, members: [owner] })
@@ -43,7 +55,8 @@ export class Sharing {
 
   /** Shares a board, or unshares it. After a failure, the same call completes what was begun. */
   async setMember(owner: string, id: string, member: string, isMember: boolean): Promise<void> {
-    if (accountOf(member) === undefined || member === owner) throw new Refusal(400, 'Choose another account.')
+    if (accountOf(member) === undefined || member === owner)
+      throw new Refusal(400, 'Choose another account.')
     await this.#inTurn(async () => {
       const { value: old } = await boardsOf(this.#peer, owner).get(id)
       if (old?.owner !== owner) throw new Refusal(403, 'Only the owner of a board can share it.')
@@ -63,14 +76,18 @@ export class Sharing {
 
   async #checkRoom(user: string): Promise<void> {
     const boards = await boardsOf(this.#peer, user).keys()
-    if (boards.length >= boardsMax) throw new Refusal(409, `An account has at most ${boardsMax} boards.`)
+    if (boards.length >= boardsMax)
+      throw new Refusal(409, `An account has at most ${boardsMax} boards.`)
   }
 
   #devicesOf(user: string) {
     return this.#peer.collection('devices', { of: flag() }).in(user)
   }
 
-  /** One step at a time, so that no ticket is signed with grants that have changed since they were read. */
+  /**
+   * One step at a time, so that no ticket is signed with grants that have changed since they were
+   * read.
+   */
   #inTurn<Result>(step: () => Promise<Result>): Promise<Result> {
     const result = this.#turn.then(step)
     this.#turn = result.catch(() => undefined)

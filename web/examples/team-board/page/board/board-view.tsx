@@ -1,5 +1,6 @@
 /**
- * One board: its heading, its columns, and the card that is open. What the hooks give is all the state that it has of them.
+ * One board: its heading, its columns, and the card that is open. What the hooks give is all the
+ * state that it has of them.
  *
  * @jsxImportSource react
  */
@@ -12,9 +13,19 @@ import { Columns } from './columns.tsx'
 import { Sharing } from './sharing.tsx'
 import { WhoIsHere } from './who-is-here.tsx'
 
-const CardDialog = lazy(async () => ({ default: (await import('../card/card-dialog.tsx')).CardDialog }))
+const CardDialog = lazy(async () => ({
+  default: (await import('../card/card-dialog.tsx')).CardDialog
+}))
 
-export function BoardView({ id, board, openCard }: { id: string; board: Board; openCard: string | undefined }) {
+export function BoardView({
+  id,
+  board,
+  openCard
+}: {
+  id: string
+  board: Board
+  openCard: string | undefined
+}) {
   const { peer } = useDevice()
   const cards = useMemo(() => allCards(peer).in(id), [peer, id])
   const { entries, isKnown, from, error } = useEntries(cards)
@@ -30,12 +41,30 @@ export function BoardView({ id, board, openCard }: { id: string; board: Board; o
         <h1>{board.name}</h1>
         {isKnown && from === 'kept' && <span className='pill'>Offline copy</span>}
         <WhoIsHere board={id} />
-        <input type='search' aria-label='Find a card' placeholder='Find a card' onChange={event => setSearch(event.target.value)} />
+        <input
+          type='search'
+          aria-label='Find a card'
+          placeholder='Find a card'
+          onChange={event => setSearch(event.target.value)}
+        />
         <Sharing id={id} board={board} />
       </header>
-      {isDrawn ? <Columns board={id} cards={cards} entries={entries} search={search} /> : <p className='note'>{reason}</p>}
+      {isDrawn ? (
+        <Columns board={id} cards={cards} entries={entries} search={search} />
+      ) : (
+        <p className='note'>{reason}</p>
+      )}
       <Suspense>
-        {card && <CardDialog key={card.id} board={id} members={board.members} cards={cards} entries={entries} card={card} />}
+        {card && (
+          <CardDialog
+            key={card.id}
+            board={id}
+            members={board.members}
+            cards={cards}
+            entries={entries}
+            card={card}
+          />
+        )}
       </Suspense>
     </>
   )

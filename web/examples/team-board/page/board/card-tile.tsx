@@ -1,5 +1,6 @@
 /**
- * A card in its column. An entry that has not changed stays the same object, so `memo` redraws only the cards that have.
+ * A card in its column. An entry that has not changed stays the same object, so `memo` redraws only
+ * the cards that have.
  *
  * @jsxImportSource react
  */
@@ -17,10 +18,20 @@ interface CardTileProps {
   mark: 'dragged' | 'before' | 'after' | undefined
 }
 
-export const CardTile = memo(function CardTile({ board, card: { id, value }, mark }: CardTileProps) {
+export const CardTile = memo(function CardTile({
+  board,
+  card: { id, value },
+  mark
+}: CardTileProps) {
   return (
     <li data-card={id} data-mark={mark}>
-      <a className='card' id={`card-${id}`} href={linkTo(board, id)} draggable={false} aria-describedby='how-to-move'>
+      <a
+        className='card'
+        id={`card-${id}`}
+        href={linkTo(board, id)}
+        draggable={false}
+        aria-describedby='how-to-move'
+      >
         <span className='title'>{value.title}</span>
         <span className='grip' aria-hidden />
         <Label name={value.label} />

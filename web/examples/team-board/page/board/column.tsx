@@ -1,5 +1,6 @@
 /**
- * One column. It draws its first cards only, so that a board of thousands is as quick as a small one.
+ * One column. It draws its first cards only, so that a board of thousands is as quick as a small
+ * one.
  *
  * @jsxImportSource react
  */
@@ -17,7 +18,10 @@ interface ColumnProps {
   name: string
   cards: readonly Entry<Card>[]
   drag: Drag | undefined
-  /** The card that the user has moved last. It stays in sight when it passes the end of those that are drawn. */
+  /**
+   * The card that the user has moved last. It stays in sight when it passes the end of those that
+   * are drawn.
+   */
   movedId: string | undefined
   onAdd: (title: string) => void
 }
@@ -26,9 +30,20 @@ export function Column({ board, name, cards, drag, movedId, onAdd }: ColumnProps
   const [count, setCount] = useState(pageSize)
   const shown = cards.filter(({ id }, index) => index < count || id === movedId)
   const markOf = (id: string) =>
-    id === drag?.id ? 'dragged' : id === drag?.to?.before ? 'before' : id === drag?.to?.after ? 'after' : undefined
+    id === drag?.id
+      ? 'dragged'
+      : id === drag?.to?.before
+        ? 'before'
+        : id === drag?.to?.after
+          ? 'after'
+          : undefined
   return (
-    <section className='column' aria-label={name} data-column={name} data-is-target={drag?.to?.column === name}>
+    <section
+      className='column'
+      aria-label={name}
+      data-column={name}
+      data-is-target={drag?.to?.column === name}
+    >
       <h2>
         {name} <span className='count'>{cards.length}</span>
       </h2>

@@ -1,5 +1,6 @@
 /**
- * The columns of a board. A drag or a key says where a card is to go, and `dynamesh/order` does the rest.
+ * The columns of a board. A drag or a key says where a card is to go, and `dynamesh/order` does the
+ * rest.
  *
  * @jsxImportSource react
  */
@@ -21,13 +22,23 @@ interface ColumnsProps {
 
 export function Columns({ board, cards, entries, search }: ColumnsProps) {
   const sought = search.trim().toLowerCase()
-  const found = sought === '' ? entries : entries.filter(({ value }) => value.title.toLowerCase().includes(sought))
+  const found =
+    sought === ''
+      ? entries
+      : entries.filter(({ value }) => value.title.toLowerCase().includes(sought))
   const sorted = inColumns(found, columns)
   const [movedId, setMovedId] = useState<string>()
 
   const add = (column: string, title: string): void => {
     const id = newId()
-    attempt(cards.put(id, { title, label: '', assignee: '', place: placeFor(entries, id, { column, index: 0 }) }))
+    attempt(
+      cards.put(id, {
+        title,
+        label: '',
+        assignee: '',
+        place: placeFor(entries, id, { column, index: 0 })
+      })
+    )
   }
   const moveTo = (id: string, destination: Destination): void => {
     attempt(move(cards, entries, id, destination))
@@ -35,23 +46,39 @@ export function Columns({ board, cards, entries, search }: ColumnsProps) {
   }
   const onKeyDown = (event: KeyboardEvent): void => {
     const id = cardIdAt(event.target)
-    const destination = event.shiftKey && id !== undefined ? destinationOfKey(event.key, id, sorted) : undefined
+    const destination =
+      event.shiftKey && id !== undefined ? destinationOfKey(event.key, id, sorted) : undefined
     if (id === undefined || destination === undefined) return
     event.preventDefault()
     moveTo(id, destination)
   }
   const { drag, onPointerDown } = useDrag(moveTo)
-  // A card in another column is another element, so it needs the focus again, unless the user has gone on to something else.
+  // A card in another column is another element, so it needs the focus again, unless the user has
+  // gone on to something else.
   const movedTo = entries.find(({ id }) => id === movedId)?.value.place.position
   useEffect(() => {
-    if (document.activeElement?.closest('input, dialog') === null) document.getElementById(`card-${movedId}`)?.focus()
+    if (document.activeElement?.closest('input, dialog') === null)
+      document.getElementById(`card-${movedId}`)?.focus()
   }, [movedId, movedTo])
 
   return (
     <>
-      <div className='columns' role='presentation' onKeyDown={onKeyDown} onPointerDown={onPointerDown}>
+      <div
+        className='columns'
+        role='presentation'
+        onKeyDown={onKeyDown}
+        onPointerDown={onPointerDown}
+      >
         {[...sorted].map(([name, own]) => (
-          <Column key={name} board={board} name={name} cards={own} drag={drag} movedId={movedId} onAdd={title => add(name, title)} />
+          <Column
+            key={name}
+            board={board}
+            name={name}
+            cards={own}
+            drag={drag}
+            movedId={movedId}
+            onAdd={title => add(name, title)}
+          />
         ))}
       </div>
       <p id='how-to-move' className='hint soft'>

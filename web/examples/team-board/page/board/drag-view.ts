@@ -1,4 +1,7 @@
-/** What a drag needs of the screen: a copy of the card, the place under the pointer, and scrolling at the edges. */
+/**
+ * What a drag needs of the screen: a copy of the card, the place under the pointer, and scrolling
+ * at the edges.
+ */
 import type { Destination } from 'dynamesh/order'
 
 interface Point {
@@ -26,16 +29,24 @@ export function destinationAt(point: Point): Destination | undefined {
   if (section === undefined) return undefined
   const column = section.dataset['column']
   const cards = [...section.querySelectorAll<HTMLElement>('[data-card]')]
-  const next = cards.find(card => card.getBoundingClientRect().top + card.offsetHeight / 2 > point.y)
-  return next === undefined ? { column, after: cards.at(-1)?.dataset['card'] } : { column, before: next.dataset['card'] }
+  const next = cards.find(
+    card => card.getBoundingClientRect().top + card.offsetHeight / 2 > point.y
+  )
+  return next === undefined
+    ? { column, after: cards.at(-1)?.dataset['card'] }
+    : { column, before: next.dataset['card'] }
 }
 
 export function scrollAt(point: Point): void {
   const speed = (at: number, start: number, end: number): number =>
     at < start + edgePixels ? -scrollPixels : at > end - edgePixels ? scrollPixels : 0
-  for (const scroller of [document.querySelector('.columns'), columnAt(point)?.querySelector('ul')]) {
+  for (const scroller of [
+    document.querySelector('.columns'),
+    columnAt(point)?.querySelector('ul')
+  ]) {
     const box = scroller?.getBoundingClientRect()
-    if (box !== undefined) scroller?.scrollBy(speed(point.x, box.left, box.right), speed(point.y, box.top, box.bottom))
+    if (box !== undefined)
+      scroller?.scrollBy(speed(point.x, box.left, box.right), speed(point.y, box.top, box.bottom))
   }
 }
 

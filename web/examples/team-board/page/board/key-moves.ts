@@ -1,7 +1,13 @@
-/** Where an arrow key takes a card: past its neighbour, or to the same height in the next column. */
+/**
+ * Where an arrow key takes a card: past its neighbour, or to the same height in the next column.
+ */
 import type { Destination } from 'dynamesh/order'
 
-export function destinationOfKey(key: string, id: string, sorted: ReadonlyMap<string, readonly { id: string }[]>): Destination | undefined {
+export function destinationOfKey(
+  key: string,
+  id: string,
+  sorted: ReadonlyMap<string, readonly { id: string }[]>
+): Destination | undefined {
   const all = [...sorted]
   const x = all.findIndex(([, cards]) => cards.some(card => card.id === id))
   const [column, cards = []] = all[x] ?? []

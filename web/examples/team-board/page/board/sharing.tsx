@@ -15,7 +15,10 @@ import { ask } from '../state/session.ts'
 export function Sharing({ id, board: { name, owner, members } }: { id: string; board: Board }) {
   const { user } = useDevice()
   const [isOpen, setOpen] = useState(false)
-  const toggle = (member: string) => attempt(ask(user, members.includes(member) ? 'DELETE' : 'PUT', `boards/${id}/members/${member}`))
+  const toggle = (member: string) =>
+    attempt(
+      ask(user, members.includes(member) ? 'DELETE' : 'PUT', `boards/${id}/members/${member}`)
+    )
   return (
     <>
       <button className='main' onClick={() => setOpen(true)}>
@@ -33,7 +36,9 @@ export function Sharing({ id, board: { name, owner, members } }: { id: string; b
                   <span>{account.name}</span>
                   {account.id === owner && <span className='soft'>Owner</span>}
                   {account.id !== owner && user === owner && (
-                    <button onClick={() => toggle(account.id)}>{members.includes(account.id) ? 'Unshare' : 'Share'}</button>
+                    <button onClick={() => toggle(account.id)}>
+                      {members.includes(account.id) ? 'Unshare' : 'Share'}
+                    </button>
                   )}
                 </li>
               ))}

@@ -1,4 +1,7 @@
-/** Dragging a card. A mouse takes it anywhere. A finger takes it by its grip, because elsewhere a finger scrolls. */
+/**
+ * Dragging a card. A mouse takes it anywhere. A finger takes it by its grip, because elsewhere a
+ * finger scrolls.
+ */
 import type { Destination } from 'dynamesh/order'
 import { useEffect, useEffectEvent, useState, type PointerEvent as ReactPointerEvent } from 'react'
 import { destinationAt, ghostOf, scrollAt } from './drag-view.ts'
@@ -40,7 +43,8 @@ export function useDrag(onDrop: (id: string, to: Destination) => void) {
     }
     const onMove = (event: PointerEvent): void => {
       pointer = event
-      if (ghost !== undefined || Math.hypot(event.x - press.x, event.y - press.y) < slackPixels) return
+      if (ghost !== undefined || Math.hypot(event.x - press.x, event.y - press.y) < slackPixels)
+        return
       ghost = ghostOf(press.target as Element)
       // From here on the release is no click on the card.
       document.body.setPointerCapture(event.pointerId)

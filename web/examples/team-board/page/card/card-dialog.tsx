@@ -1,5 +1,6 @@
 /**
- * The open card. Its fields show the entry and write to it directly, because an edit is in the view before its call returns.
+ * The open card. Its fields show the entry and write to it directly, because an edit is in the view
+ * before its call returns.
  *
  * @jsxImportSource react
  */
@@ -24,14 +25,26 @@ interface CardDialogProps {
   card: Entry<Card>
 }
 
-export function CardDialog({ board, members, cards, entries, card: { id, value } }: CardDialogProps) {
+export function CardDialog({
+  board,
+  members,
+  cards,
+  entries,
+  card: { id, value }
+}: CardDialogProps) {
   const { peer } = useDevice()
-  const edit = (change: Partial<Card>) => attempt(cards.update(id, old => old && { ...old, ...change }))
+  const edit = (change: Partial<Card>) =>
+    attempt(cards.update(id, old => old && { ...old, ...change }))
   const remove = (): void => {
     attempt(cards.delete(id))
     // Offline, a device deletes only the comments and the text that it has.
-    for (const deletion of [commentsOf(peer, board, id).clear(), deleteDoc(peer, descriptionOf(board, id))])
-      attempt(deletion.catch((error: unknown) => isNotKnownYet(error) || Promise.reject(error as Error)))
+    for (const deletion of [
+      commentsOf(peer, board, id).clear(),
+      deleteDoc(peer, descriptionOf(board, id))
+    ])
+      attempt(
+        deletion.catch((error: unknown) => isNotKnownYet(error) || Promise.reject(error as Error))
+      )
     goTo(board)
   }
   return (
@@ -59,7 +72,12 @@ export function CardDialog({ board, members, cards, entries, card: { id, value }
           nameOf={user => accountOf(user)?.name}
           onChoose={assignee => edit({ assignee })}
         />
-        <Choice label='Label' value={value.label} among={['', ...labels]} onChoose={label => edit({ label })} />
+        <Choice
+          label='Label'
+          value={value.label}
+          among={['', ...labels]}
+          onChoose={label => edit({ label })}
+        />
       </div>
       <Description board={board} card={id} />
       <Comments board={board} card={id} />

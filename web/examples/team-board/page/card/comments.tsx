@@ -1,5 +1,6 @@
 /**
- * The comments of a card, the newest first. A larger limit keeps what is shown, and loads only the older ones.
+ * The comments of a card, the newest first. A larger limit keeps what is shown, and loads only the
+ * older ones.
  *
  * @jsxImportSource react
  */
@@ -19,10 +20,14 @@ export function Comments({ board, card }: { board: string; card: string }) {
   const comments = commentsOf(peer, board, card)
   const [limit, setLimit] = useState(pageSize)
   const { entries, next, isKnown, isWhole } = useEntries(comments, { reverse: true, limit })
-  const add = (text: string) => attempt(comments.put(newId(), { author: user, text, writtenAt: new Date().toISOString() }))
+  const add = (text: string) =>
+    attempt(comments.put(newId(), { author: user, text, writtenAt: new Date().toISOString() }))
   return (
     <section className='comments' aria-label='Comments'>
-      <h3>Comments {!(isKnown && isWhole) && <span className='soft'>are not all on this device yet</span>}</h3>
+      <h3>
+        Comments{' '}
+        {!(isKnown && isWhole) && <span className='soft'>are not all on this device yet</span>}
+      </h3>
       <Ask label='Write a comment' lengthMax={2000} onAnswer={add} />
       <ul>
         {entries.map(({ id, value: { author, text, writtenAt } }) => (
@@ -31,7 +36,10 @@ export function Comments({ board, card }: { board: string; card: string }) {
             <div>
               <strong>{accountOf(author)?.name}</strong>{' '}
               <time className='soft' dateTime={writtenAt}>
-                {new Date(writtenAt).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'short' })}
+                {new Date(writtenAt).toLocaleString(undefined, {
+                  dateStyle: 'medium',
+                  timeStyle: 'short'
+                })}
               </time>
               <p>{text}</p>
             </div>

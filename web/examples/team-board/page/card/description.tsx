@@ -1,5 +1,6 @@
 /**
- * The description, which people edit together: CodeMirror on a Yjs document, with the cursors of the others.
+ * The description, which people edit together: CodeMirror on a Yjs document, with the cursors of
+ * the others.
  *
  * @jsxImportSource react
  */
@@ -15,7 +16,9 @@ import { useDevice } from '../state/device.ts'
 export function Description({ board, card }: { board: string; card: string }) {
   const { peer, user } = useDevice()
   const { name, color } = accountOf(user) as Account
-  const { doc, awareness, isLoaded, error } = useDoc(peer, descriptionOf(board, card), { user: { name, color, colorLight: `${color}33` } })
+  const { doc, awareness, isLoaded, error } = useDoc(peer, descriptionOf(board, card), {
+    user: { name, color, colorLight: `${color}33` }
+  })
   const parent = useRef<HTMLDivElement>(null)
 
   useEffect(() => {

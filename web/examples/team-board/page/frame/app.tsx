@@ -26,7 +26,8 @@ export function App({ session: { user, authority } }: { session: Session }) {
     storage: `team-board-${user}`,
     // The app server names the edge peers in its dynamesh.json.
     join: location.origin,
-    ticket: async ({ peerId, signal }) => (await ask<{ ticket: string }>(user, 'POST', `tickets/${peerId}`, { signal })).ticket
+    ticket: async ({ peerId, signal }) =>
+      (await ask<{ ticket: string }>(user, 'POST', `tickets/${peerId}`, { signal })).ticket
   })
   const device = useMemo(() => peer && { peer, user }, [peer, user])
   // Another tab has logged out, or runs a newer version of the board.
@@ -45,7 +46,8 @@ function Workspace() {
   const { entries: boards, isKnown, error } = useEntries(boardsOf(peer, user))
   const { board: open = boards[0]?.id, card } = useRoute()
   const board = boards.find(({ id }) => id === open)
-  const absence = open === undefined ? 'You have no board yet.' : 'This board is not shared with you.'
+  const absence =
+    open === undefined ? 'You have no board yet.' : 'This board is not shared with you.'
   return (
     <div className='workspace'>
       <TopBar />
@@ -55,8 +57,12 @@ function Workspace() {
         <RefusedEdits />
         <Suspense>
           {open === myCards && <MyCards boards={boards} />}
-          {board !== undefined && <BoardView key={board.id} id={board.id} board={board.value} openCard={card} />}
-          {board === undefined && open !== myCards && <p className='note'>{isKnown ? absence : wordsOf(error ?? 'Loading…')}</p>}
+          {board !== undefined && (
+            <BoardView key={board.id} id={board.id} board={board.value} openCard={card} />
+          )}
+          {board === undefined && open !== myCards && (
+            <p className='note'>{isKnown ? absence : wordsOf(error ?? 'Loading…')}</p>
+          )}
         </Suspense>
       </main>
     </div>

@@ -13,7 +13,11 @@ export class Crash extends Component<{ children: ReactNode }, { message?: string
   }
 
   override render() {
-    return this.state.message === undefined ? this.props.children : <Stopped message={this.state.message} />
+    return this.state.message === undefined ? (
+      this.props.children
+    ) : (
+      <Stopped message={this.state.message} />
+    )
   }
 }
 

@@ -14,11 +14,17 @@ export function Login({ hasEnded }: { hasEnded: boolean }) {
     <main className='login'>
       <h1 className='brand'>Team board</h1>
       <p>
-        {hasEnded ? 'Your login has ended. Your edits are kept on this device until you log in again.' : 'Log in with a sample account.'}
+        {hasEnded
+          ? 'Your login has ended. Your edits are kept on this device until you log in again.'
+          : 'Log in with a sample account.'}
       </p>
       <Problem />
       {accounts.map(({ id, name }) => (
-        <button key={id} aria-label={`Log in as ${name}`} onClick={() => attempt(logIn(id).then(() => setProblem(undefined)))}>
+        <button
+          key={id}
+          aria-label={`Log in as ${name}`}
+          onClick={() => attempt(logIn(id).then(() => setProblem(undefined)))}
+        >
           <Avatar user={id} /> {name}
         </button>
       ))}

@@ -1,5 +1,6 @@
 /**
- * The user's cards on all their boards. TanStack DB runs the query on the device, and updates it with each change, also offline.
+ * The user's cards on all their boards. TanStack DB runs the query on the device, and updates it
+ * with each change, also offline.
  *
  * @jsxImportSource react
  */
@@ -16,8 +17,14 @@ const pageSize = 50
 
 export function MyCards({ boards }: { boards: readonly Entry<Board>[] }) {
   const { peer, user } = useDevice()
-  // The table has a group for each board that the user has, and stops watching them soon after this view is closed.
-  const [cards] = useState(() => createCollection({ ...dynameshOptions(allCards(peer), { groups: boardsOf(peer, user) }), gcTime: 5000 }))
+  // The table has a group for each board that the user has, and stops watching them soon after this
+  // view is closed.
+  const [cards] = useState(() =>
+    createCollection({
+      ...dynameshOptions(allCards(peer), { groups: boardsOf(peer, user) }),
+      gcTime: 5000
+    })
+  )
   const { data } = useLiveQuery({
     queryKey: [cards.id, user],
     query: query =>
@@ -33,7 +40,9 @@ export function MyCards({ boards }: { boards: readonly Entry<Board>[] }) {
       <h1>
         My cards <span className='count'>{isWhole && data.length}</span>
       </h1>
-      {data.length === 0 && <p className='note'>{isWhole ? 'No card is assigned to you.' : 'Loading…'}</p>}
+      {data.length === 0 && (
+        <p className='note'>{isWhole ? 'No card is assigned to you.' : 'Loading…'}</p>
+      )}
       <ul>
         {data.slice(0, shown).map(card => (
           <li key={`${card.group}/${card.id}`}>

@@ -11,10 +11,18 @@ import { attempt } from '../state/problem.ts'
 import { goTo, linkTo, myCards } from '../state/route.ts'
 import { ask } from '../state/session.ts'
 
-export function Navigation({ boards, open }: { boards: readonly Entry<Board>[]; open: string | undefined }) {
+export function Navigation({
+  boards,
+  open
+}: {
+  boards: readonly Entry<Board>[]
+  open: string | undefined
+}) {
   const { peer, user } = useDevice()
   const create = async (name: string): Promise<void> => {
-    const { id } = await ask<{ id: string }>(user, 'POST', 'boards', { body: JSON.stringify({ name }) })
+    const { id } = await ask<{ id: string }>(user, 'POST', 'boards', {
+      body: JSON.stringify({ name })
+    })
     await peer.renewTicket()
     goTo(id)
   }

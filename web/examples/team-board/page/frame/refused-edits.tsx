@@ -1,5 +1,6 @@
 /**
- * Edits that were made offline and then refused, as after the unsharing of a board. They are kept until the user decides.
+ * Edits that were made offline and then refused, as after the unsharing of a board. They are kept
+ * until the user decides.
  *
  * @jsxImportSource react
  */
@@ -13,19 +14,29 @@ export function RefusedEdits() {
   const refused = useRefused(useDevice().peer)
   const [first] = refused
   if (first === undefined) return null
-  const reason = first.error.code === 'ERR_FORBIDDEN' ? 'The board is no longer shared with you.' : first.error.message
+  const reason =
+    first.error.code === 'ERR_FORBIDDEN'
+      ? 'The board is no longer shared with you.'
+      : first.error.message
   return (
     <section className='banner' role='alert' aria-label='Refused edits'>
       <div>
-        <strong>{refused.length === 1 ? 'One edit was' : `${refused.length} edits were`} not saved.</strong> {reason}
+        <strong>
+          {refused.length === 1 ? 'One edit was' : `${refused.length} edits were`} not saved.
+        </strong>{' '}
+        {reason}
         <ul>
           {refused.slice(0, 50).map(write => (
             <li key={write.id}>{describe(write)}</li>
           ))}
         </ul>
       </div>
-      <button onClick={() => attempt(Promise.all(refused.map(write => write.retry())))}>Try again</button>
-      <button onClick={() => attempt(Promise.all(refused.map(write => write.discard())))}>Discard</button>
+      <button onClick={() => attempt(Promise.all(refused.map(write => write.retry())))}>
+        Try again
+      </button>
+      <button onClick={() => attempt(Promise.all(refused.map(write => write.discard())))}>
+        Discard
+      </button>
     </section>
   )
 }

@@ -5,7 +5,15 @@
  */
 import type { SubmitEvent } from 'react'
 
-export function Ask({ label, lengthMax, onAnswer }: { label: string; lengthMax: number; onAnswer: (answer: string) => void }) {
+export function Ask({
+  label,
+  lengthMax,
+  onAnswer
+}: {
+  label: string
+  lengthMax: number
+  onAnswer: (answer: string) => void
+}) {
   const submit = (event: SubmitEvent<HTMLFormElement>): void => {
     event.preventDefault()
     const answer = (new FormData(event.currentTarget).get('answer') as string).trim()
@@ -14,7 +22,14 @@ export function Ask({ label, lengthMax, onAnswer }: { label: string; lengthMax: 
   }
   return (
     <form className='ask' onSubmit={submit}>
-      <input name='answer' aria-label={label} placeholder={`+ ${label}`} maxLength={lengthMax} autoComplete='off' enterKeyHint='done' />
+      <input
+        name='answer'
+        aria-label={label}
+        placeholder={`+ ${label}`}
+        maxLength={lengthMax}
+        autoComplete='off'
+        enterKeyHint='done'
+      />
     </form>
   )
 }

@@ -1,4 +1,7 @@
-/** The last thing that went wrong. An edit is on the screen at once, so nothing waits for its call, and only a failure is told. */
+/**
+ * The last thing that went wrong. An edit is on the screen at once, so nothing waits for its call,
+ * and only a failure is told.
+ */
 import { isStoreError } from 'dynamesh'
 import { useSyncExternalStore } from 'react'
 
@@ -9,7 +12,10 @@ export function attempt(work: Promise<unknown>): void {
   work.catch((error: unknown) => setProblem(wordsOf(error)))
 }
 
-/** The library's messages are written for developers, so those that users meet in normal use get words of their own. */
+/**
+ * The library's messages are written for developers, so those that users meet in normal use get
+ * words of their own.
+ */
 export function wordsOf(error: unknown): string {
   if (isNotKnownYet(error)) return 'You are offline, and this is not on your device yet.'
   return error instanceof Error ? error.message : String(error)

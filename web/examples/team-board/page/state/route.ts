@@ -3,13 +3,17 @@ import { useSyncExternalStore } from 'react'
 
 export const myCards = 'mine'
 
-export const linkTo = (...ids: readonly string[]): string => `#${ids.map(encodeURIComponent).join('/')}`
+export const linkTo = (...ids: readonly string[]): string =>
+  `#${ids.map(encodeURIComponent).join('/')}`
 
 export function goTo(...ids: readonly string[]): void {
   location.hash = linkTo(...ids)
 }
 
-export function useRoute(): { readonly board: string | undefined; readonly card: string | undefined } {
+export function useRoute(): {
+  readonly board: string | undefined
+  readonly card: string | undefined
+} {
   const hash = useSyncExternalStore(subscribe, () => location.hash)
   const [board, card] = hash.slice(1).split('/').filter(Boolean).map(decoded)
   return { board, card }

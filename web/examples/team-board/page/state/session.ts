@@ -1,4 +1,7 @@
-/** Who is logged in, and the requests that are made for them. The browser remembers it, so that the board opens offline. */
+/**
+ * Who is logged in, and the requests that are made for them. The browser remembers it, so that the
+ * board opens offline.
+ */
 import type { Peer } from 'dynamesh'
 import { useMemo, useSyncExternalStore } from 'react'
 
@@ -6,13 +9,17 @@ export interface Session {
   readonly user: string
   /** The public half of the cluster's key. */
   readonly authority: string
-  /** True once the app server has refused the login. The user's edits stay on the device, and are sent after their next login. */
+  /**
+   * True once the app server has refused the login. The user's edits stay on the device, and are
+   * sent after their next login.
+   */
   readonly hasEnded?: boolean
 }
 
 const storageKey = 'team-board session'
 const stored = (): string | null => localStorage.getItem(storageKey)
-const parsed = (text: string | null): Session | undefined => (text === null ? undefined : (JSON.parse(text) as Session))
+const parsed = (text: string | null): Session | undefined =>
+  text === null ? undefined : (JSON.parse(text) as Session)
 
 export function useSession(): Session | undefined {
   const text = useSyncExternalStore(subscribe, stored)
@@ -26,14 +33,20 @@ export async function logIn(user: string): Promise<void> {
 
 /** Also deletes the user's data from this device. */
 export async function logOut(user: string, peer: Peer): Promise<void> {
-  if ((await peer.outbox()).length > 0) throw new Error('Some of your edits are not on the server. Logging out would lose them.')
+  if ((await peer.outbox()).length > 0)
+    throw new Error('Some of your edits are not on the server. Logging out would lose them.')
   await ask(user, 'DELETE', 'login')
   await peer.forget()
   remember(undefined)
 }
 
 /** Asks the app server, as `user`. */
-export async function ask<Answer>(user: string, method: string, route: string, more?: RequestInit): Promise<Answer> {
+export async function ask<Answer>(
+  user: string,
+  method: string,
+  route: string,
+  more?: RequestInit
+): Promise<Answer> {
   const headers = { 'x-user': user, 'content-type': 'application/json' }
   const response = await fetch(`/api/${route}`, { method, headers, ...more }).catch(() => undefined)
   const answer = (await response?.json().catch(() => undefined)) as { message?: string } | undefined
