@@ -48,6 +48,7 @@ describe('files', () => {
       '.ci',
       '.git',
       '.gitignore',
+      '.git-blame-ignore-revs',
       '.oxlintrc.json',
       '.oxfmtrc.json'
     ]
