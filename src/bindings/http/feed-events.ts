@@ -67,9 +67,8 @@ export class FeedEvents {
   }
 
   #follow(): AsyncIterator<ListChanges> {
-    return this.#call.peer
-      .changes(this.#listing.list, { cursor: this.#cursor || undefined, signal: this.#ended })
-      [Symbol.asyncIterator]()
+    const options = { cursor: this.#cursor || undefined, signal: this.#ended }
+    return this.#call.peer.changes(this.#listing.list, options)[Symbol.asyncIterator]()
   }
 
   /** Reads the next page, and makes its first event. */

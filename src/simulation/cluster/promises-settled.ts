@@ -13,9 +13,11 @@ const tasksPerTurn = 64
 export const promisesSettled: () => Promise<void> = nextTask()
 
 function nextTask(): () => Promise<void> {
-  // oxlint-disable-next-line no-restricted-globals -- the one place of a simulation that knows of a real event loop
+  // The one place of a simulation that knows of a real event loop.
+  /* oxlint-disable no-restricted-globals */
   if (typeof setImmediate === 'function')
     return queued(tasksPerTurn, task => void setImmediate(task))
+  /* oxlint-enable no-restricted-globals */
   const { port1, port2 } = new MessageChannel()
   const tasks: (() => void)[] = []
   port2.addEventListener('message', () => tasks.shift()?.())

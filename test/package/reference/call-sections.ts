@@ -11,7 +11,7 @@ import {
   requiredTagOf,
   tagOf
 } from './declarations.ts'
-import { code, fenced, paragraphs } from './markdown.ts'
+import { code, fenced, paragraphs, typeOnOneLine } from './markdown.ts'
 
 type Call = ts.FunctionDeclaration | ts.MethodSignature
 
@@ -67,7 +67,7 @@ function described(name: string, call: Call): string {
     tagOf(call, 'deprecated') === undefined ? requiredTagOf(call, 'example') : undefined
   return paragraphs([
     code(
-      `${name}(${parametersOf(call).join(', ')}): ${call.type?.getText().replace(/\s+/g, ' ') ?? 'void'}`
+      `${name}(${parametersOf(call).join(', ')}): ${typeOnOneLine(call.type?.getText() ?? 'void')}`
     ),
     meaningOf(call),
     throws === undefined ? '' : `It fails with ${throws}.`,

@@ -16,3 +16,12 @@ export function table(head: readonly string[], rows: readonly (readonly string[]
 }
 
 export const oneLine = (text: string): string => text.replace(/\s+/g, ' ').trim()
+
+/** A type as it would be written on one line, however the formatter has broken it. */
+export const typeOnOneLine = (text: string): string =>
+  oneLine(
+    text
+      .replace(/<\n\s*/g, '<')
+      .replace(/\n\s*>/g, '>')
+      .replace(/\n\s*(?=readonly )/g, '; ')
+  ).replaceAll('{;', '{')

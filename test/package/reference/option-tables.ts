@@ -1,7 +1,7 @@
 /** Tables of the options, results and events, made from the public types and their comments. */
 import ts from 'typescript'
 import { allMembersOf, meaningOf, nameOf, ownMembersOf, tagOf } from './declarations.ts'
-import { code, oneLine, table } from './markdown.ts'
+import { code, table, typeOnOneLine } from './markdown.ts'
 
 export function optionsTable(type: string): string {
   return table(
@@ -43,7 +43,7 @@ export function fieldsTable(type: string): string {
 
 export function eventsTable(): string {
   const detailOf = (event: ts.PropertySignature): string =>
-    oneLine(event.type?.getText() ?? '').replace(/\breadonly /g, '')
+    typeOnOneLine(event.type?.getText() ?? '').replace(/\breadonly /g, '')
   return table(
     ['event', '`detail`', 'means'],
     ownMembersOf('PeerEvents')
