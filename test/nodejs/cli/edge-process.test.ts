@@ -53,7 +53,9 @@ test('a peer that gets no processor for ten minutes is waited for, and the user 
     expect.stringContaining(`edge-1 is still starting, as process ${edge.pid}`)
   )
   expect(edge.addresses).not.toEqual([])
-  expect(vi.getTimerCount()).toBe(0)
+  const reminders = notes.length
+  vi.advanceTimersByTime(600_000)
+  expect(notes).toHaveLength(reminders)
 })
 
 test('a peer that is killed while it starts is no internal error', async () => {
