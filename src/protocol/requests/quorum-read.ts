@@ -223,12 +223,14 @@ export abstract class QuorumRead<
   }
 
   /**
-   * True for an owner that has not replied, if it or this peer is joining: their first connection
-   * is about to open.
+   * True for an owner that has not replied, if it or this peer is joining, or this peer has just
+   * started: their first connection is about to open. Otherwise a server that restarts would answer
+   * from its own stale copy and that of whichever fallback connects first.
    */
   #isAwaited(owner: PeerId): boolean {
     const { routing, detector } = this.parts
     if (this.tally.failed.includes(owner) || this.#standings.has(owner)) return false
+    if (this.isUnmet(owner)) return true
     if (!routing.isJoining(owner) && !routing.isJoining(routing.self)) return false
     return routing.isReachable(owner) || detector.opinion(owner) === 'unknown'
   }
