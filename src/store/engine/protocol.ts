@@ -97,8 +97,12 @@ export class Protocol {
     return this.#peer.clocks.leadMs
   }
 
+  /**
+   * The latest cluster time that this peer has heard. One that is back from a long absence adopts
+   * that time only when it has rejoined, but what it remembers is old at once.
+   */
   get clusterMs(): number {
-    return this.#peer.time.latestMs
+    return Math.max(this.#peer.time.latestMs, this.#peer.absence.rejoin?.toldMs ?? 0)
   }
 
   /** True while this peer serves none of its copies, because it may have missed deletes. */
