@@ -3,7 +3,7 @@ import { toMapKey } from '../../core/bytes.ts'
 import type { RequestId } from '../../core/identifiers.ts'
 import { seenWritesMax } from '../../core/limits.ts'
 import { beginningFirst } from '../../core/versions/beginning.ts'
-import { covers, joinContexts } from '../../core/versions/causal-context.ts'
+import { covers, isTooOldFor, joinContexts } from '../../core/versions/causal-context.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
 import {
@@ -228,6 +228,9 @@ export class Entry implements Write {
 
   /** True if the record has this write, or one that superseded it. */
   isIn(record: StoredRecord): boolean {
+    // A server writes a key, a hundred others overwrite it, and the server reads it again. The
+    // context has forgotten the server by then, and its old value would show as a sibling.
+    if (this.receipt !== undefined && isTooOldFor(record.context, this.receipt.stamp)) return true
     const dot = this.receipt ?? this.echo
     return (
       (dot !== undefined && covers(record.context, dot)) ||
