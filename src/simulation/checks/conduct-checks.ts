@@ -8,7 +8,8 @@
  */
 import { toHex, toMapKey } from '../../core/bytes.ts'
 import { covers } from '../../core/versions/causal-context.ts'
-import type { Dot } from '../../core/versions/dot.ts'
+import { compareDots, type Dot } from '../../core/versions/dot.ts'
+import { contextActorsMax } from '../../core/limits.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import {
   compareMembers,
@@ -247,6 +248,8 @@ export class ConductChecks {
     const { peer, key, kind, quorum, sloppy } = call
     const there = this.#there(call)
     if (!there.includes(coordinator)) return
+    // No quorum can be had over a link whose queue is longer than the call's timeout.
+    if (this.#cluster.network.lines.overloadedUntilMs > call.askedAtMs) return
     // An owner that still lacks copies does not count for a strict read.
     const counts = (owner: PeerId): boolean => {
       const { ringPeer } = this.#cluster.peer(owner)
@@ -329,7 +332,11 @@ export class ConductChecks {
     for (const { key, dot, atMs } of this.#acknowledged) {
       const owners = cluster.owners(key, peer)
       if (atMs > beforeMs || !owners.includes(peer) || this.#holds(peer, key, dot)) continue
-      if (owners.some(owner => this.#holds(owner, key, dot)))
+      // A full context forgets superseded writes, and the newcomer's may be the first to do so.
+      const isFull = (cluster.copy(peer, key)?.context.vector.size ?? 0) >= contextActorsMax
+      const isCurrentAt = (owner: PeerId): boolean =>
+        cluster.copy(owner, key)?.siblings.some(each => compareDots(each.dot, dot) === 0) === true
+      if (owners.some(owner => (isFull ? isCurrentAt(owner) : this.#holds(owner, key, dot))))
         this.#found(`${peer} has joined, and lacks a write of ${key} that it owns`)
     }
   }

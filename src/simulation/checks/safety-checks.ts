@@ -11,10 +11,15 @@ import {
   type CausalContext
 } from '../../core/versions/causal-context.ts'
 import { decodeUtf8 } from '../../core/codec.ts'
-import { formatDot } from '../../core/versions/dot.ts'
+import { compareDots, formatDot, type Dot } from '../../core/versions/dot.ts'
 import { toMapKey } from '../../core/bytes.ts'
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
-import { maximalSiblings, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
+import {
+  maximalSiblings,
+  type Sibling,
+  type StoredRecord,
+  type WholeRecord
+} from '../../core/versions/record.ts'
 import { isWhole } from '../../core/versions/record-values.ts'
 import { contextActorsMax, seenWritesMax } from '../../core/limits.ts'
 import type { BatchOperation } from '../../protocol/machine/effect.ts'
@@ -41,7 +46,7 @@ export class SafetyChecks {
   readonly #found: (problem: string) => void
   readonly #damaged: () => PeerId | undefined
   readonly #requestByDot = new Map<string, RequestId>()
-  readonly #dotByRequest = new Map<RequestId, string>()
+  readonly #dotsByRequest = new Map<RequestId, readonly Dot[]>()
   /** Requests that were coordinated more than once. */
   readonly #repeated = new Set<RequestId>()
   readonly #everDurable = new Map<string, CausalContext>()
@@ -81,9 +86,10 @@ export class SafetyChecks {
       if (known === undefined) this.#requestByDot.set(name, request)
       else if (known !== request)
         this.#problem(`dot ${text} was minted twice, for ${known} and ${request}`)
-      const other = this.#dotByRequest.get(request)
-      if (other === undefined) this.#dotByRequest.set(request, text)
-      else if (other !== text) this.#repeated.add(request)
+      const dots = this.#dotsByRequest.get(request) ?? []
+      if (dots.some(other => compareDots(other, dot) === 0)) continue
+      this.#dotsByRequest.set(request, [...dots, dot])
+      if (dots.length > 0) this.#repeated.add(request)
     }
   }
 
@@ -310,7 +316,12 @@ export class SafetyChecks {
     const asked = this.#asked.get(`${asker}>${teller} ${id}`) ?? []
     for (const [key, record] of asked.filter((_, number) => numbers.includes(number))) {
       const durable = this.#everDurable.get(copyName(teller, key)) ?? emptyContext
-      if (!hasSeen(durable, record))
+      // A write that met two coordinators has two dots. A peer that has reaped the delete of one
+      // takes the other by storing nothing.
+      const isBuried = ({ request }: Sibling): boolean =>
+        this.#dropped.has(copyName(teller, key)) &&
+        (this.#dotsByRequest.get(request) ?? []).some(dot => covers(durable, dot))
+      if (!record.siblings.every(sibling => covers(durable, sibling.dot) || isBuried(sibling)))
         this.#problem(
           `${teller} tells ${asker} that it holds ${keyText(key)} durably before it does`
         )

@@ -17,7 +17,12 @@ export interface Uplink {
 /** Messages up to this size do not wait for larger ones. */
 const smallBytes = 2048
 
+/** A link is overloaded if a message waits for half of the time that calls on slow links have. */
+const overloadMs = 30_000
+
 export class Uplinks {
+  /** When the last message arrives that has met an overloaded link. */
+  overloadedUntilMs: number = Number.NEGATIVE_INFINITY
   readonly #lines = new Map<PeerId, Uplink>()
   /** When each direction of a link is free again, by message size class. */
   readonly #freeAtMs = new Map<string, number>()
@@ -44,6 +49,8 @@ export class Uplinks {
     if (up !== undefined) doneMs = this.#carry(`${from} up ${size}`, doneMs, bytes / up.bytesPerMs)
     if (down !== undefined)
       doneMs = this.#carry(`${to} down ${size}`, doneMs, bytes / down.bytesPerMs)
+    if (doneMs - nowMs > overloadMs)
+      this.overloadedUntilMs = Math.max(this.overloadedUntilMs, doneMs)
     return doneMs - nowMs
   }
 

@@ -221,8 +221,9 @@ function takeOutUnheard(cluster: Cluster, forgetful: PeerId | undefined): void {
     const { ringPeer } = peer
     for (const gone of cluster.departed) {
       const seen = ringPeer?.view.get(gone)?.status
-      const isAwaited =
-        cluster.unheard.has(gone) && ringPeer?.status === 'joining' && seen === 'leaving'
+      // A lone peer evicts nobody by itself, because it may be the one that is cut off.
+      const isStuck = ringPeer?.status === 'joining' || cluster.running().length === 1
+      const isAwaited = cluster.unheard.has(gone) && isStuck && seen === 'leaving'
       if (isAwaited || (gone === forgetful && seen !== undefined && !isGone(seen))) peer.evict(gone)
     }
   }
