@@ -271,7 +271,10 @@ export async function writeKey(
       outcome.status === 'ok',
       `a write that ended as ${outcome.status} was told to its caller as a success`
     )
-    return { ...outcome, context: readContext(openContext(seal, bytes, result.context)) }
+    // While a retry is read back, the outbox may send the write once more with its own W, and the
+    // outcome is then that of this later attempt. A delete tells its caller no W.
+    const w = 'w' in result ? result.w : Math.min(outcome.w, quorum)
+    return { ...outcome, w, context: readContext(openContext(seal, bytes, result.context)) }
   }
   try {
     const result = await peer.call<PutResult | DeleteResult>(asked =>

@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
-import { seenWritesMax } from '../../../src/core/limits.ts'
+import { contextActorsMax, seenWritesMax } from '../../../src/core/limits.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { clusterOf } from '../../setup/cast.ts'
 
@@ -93,3 +93,23 @@ test.each([3, 4, 5])(
     expect((await cluster.get(first, key)).values).toEqual(['merged'])
   }
 )
+
+test('a device does not show its own write again when the key has forgotten its writer', async () => {
+  const cluster = await clusterOf(2, {
+    profile: index => ({ durable: index === 0 })
+  })
+  const [server, device] = cluster.peers as [PeerId, PeerId]
+  cluster.showsOwnPuts = true
+  // Only the server acknowledges this write, so the device keeps it.
+  await cluster.put(device, key, 'old', { quorum: 1 })
+  // Each of these servers coordinates its own write, and so adds an actor to the key's context.
+  for (let number = 0; number <= contextActorsMax; number++) {
+    const visitor = cluster.add({})
+    await cluster.runUntil(() => cluster.peer(visitor).ringPeer?.status === 'up')
+    await replace(cluster, visitor, `value ${number}`)
+    cluster.peer(visitor).leave()
+    await cluster.runUntil(() => cluster.departed.has(visitor))
+  }
+  expect(cluster.copy(server, key)?.context.vector.size).toBe(contextActorsMax)
+  expect((await cluster.get(device, key)).values).toEqual([`value ${contextActorsMax}`])
+})

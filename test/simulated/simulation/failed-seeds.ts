@@ -632,5 +632,30 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     seed: 4200163,
     operations: 300,
     found: 'two new servers met each other first, and were up without the copies of the old one'
+  },
+  {
+    seed: 4300005,
+    operations: 300,
+    found: 'a write showed again once the context of its key had forgotten its writer'
+  },
+  {
+    seed: 4300168,
+    operations: 300,
+    found: 'the check took the W of a later attempt for the one that a caller was told'
+  },
+  {
+    seed: 4300219,
+    operations: 300,
+    found: 'the check took the second dot of a deleted write for one that must be stored'
+  },
+  {
+    seed: 4300259,
+    operations: 300,
+    found: 'the simulated operator left a lone peer waiting for a member that had left'
+  },
+  {
+    seed: 4301286,
+    operations: 300,
+    found: 'the check asked for a quorum over a link with a queue of a minute'
   }
 ]
