@@ -84,6 +84,7 @@ export class DamagedRows extends Machine<DamagedRowsParts> {
       case prefixes.edit[0]:
       case prefixes.outbox[0]:
       case prefixes.kept[0]:
+      case prefixes.cursor[0]:
         return yield* this.io.write([gone])
       default:
         return yield* this.#mendMeta(gone)
