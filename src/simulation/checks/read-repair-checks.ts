@@ -96,7 +96,8 @@ export class ReadRepairChecks {
     if (hasTold()) return
     const sinceMs = cluster.time.nowMs
     const peer = cluster.peer(reader)
-    const { startedAtMs } = peer
+    // A peer whose lost storage comes back starts a new run in the same process, without its reads.
+    const { ringPeer } = peer
     cluster.time.after(replyWaitMs, () => {
       // A peer that lost ownership while the read still listened is not repaired, so check only
       // under a stable ring.
@@ -106,7 +107,7 @@ export class ReadRepairChecks {
       const isRepaired = (this.#repairedMs.get(name) ?? Number.NEGATIVE_INFINITY) >= sinceMs
       // A duplicated fetch is answered twice, and the second reply may show that the owner has
       // caught up.
-      if (!isRepaired && !hasTold() && peer.startedAtMs === startedAtMs && !peer.isPaused)
+      if (!isRepaired && !hasTold() && peer.ringPeer === ringPeer && !peer.isPaused)
         found(`${reader} read more of ${key} than ${owner} had, and did not repair it`)
     })
   }

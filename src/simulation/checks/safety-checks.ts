@@ -56,6 +56,8 @@ export class SafetyChecks {
   readonly #dropped = new Set<string>()
   /** Records that peers were asked to store, by sender, receiver and request number. */
   readonly #asked = new Map<string, readonly (readonly [key: Uint8Array, record: StoredRecord])[]>()
+  /** Writes that were sent a second time, by copy and dot, and the sibling that knew the first. */
+  readonly #writtenAgain = new Map<string, Dot>()
   /** Deletes that at least one peer has reaped. */
   readonly #reaped = new Set<RequestId>()
   /**
@@ -104,7 +106,8 @@ export class SafetyChecks {
         continue
       }
       const { record } = storedRow(operation.value)
-      this.#checkWrittenOnce(peer, keyOfRow(operation.key), record)
+      this.#checkWrittenOnce(peer, keyOfRow(operation.key), record, true)
+      this.#checkSentAgain(peer, keyOfRow(operation.key), record)
       this.#copies.set(name, record)
       const remembered = record.context.vector.size
       if (remembered > contextActorsMax + record.siblings.length)
@@ -125,7 +128,12 @@ export class SafetyChecks {
    * replica. Exceptions: a damaged disk forgets writes; a write may be reported after it was
    * superseded; and within one batch, an earlier write may push a request off the superseded list.
    */
-  #checkWrittenOnce(peer: PeerId, key: Uint8Array, { siblings }: StoredRecord): void {
+  #checkWrittenOnce(
+    peer: PeerId,
+    key: Uint8Array,
+    { siblings }: StoredRecord,
+    isDurable: boolean
+  ): void {
     const copy = this.#copies.get(copyName(peer, key))
     // A write with large values cannot be returned at once, so its retry is written again.
     const before =
@@ -137,17 +145,36 @@ export class SafetyChecks {
       )
         continue
       const isFirst = copy !== undefined && counterOf(copy.context, dot.actor) + 1 === dot.counter
-      if (
-        before.some(
-          held =>
-            held.request === request ||
-            (isFirst && held.superseded.some(earlier => earlier.request === request))
-        )
+      const witness = before.find(
+        held =>
+          held.request === request ||
+          (isFirst && held.superseded.some(earlier => earlier.request === request))
       )
-        this.#problem(
-          `${peer} wrote request ${request} a second time, though it has its first or what superseded it`
-        )
+      if (witness === undefined) continue
+      if (isDurable) this.#wroteAgain(peer, request)
+      else this.#writtenAgain.set(`${copyName(peer, key)}/${formatDot(dot)}`, witness.dot)
     }
+  }
+
+  /**
+   * A coordinator sends a write before its own row is durable. It may by then have merged writes
+   * that superseded the sibling which named the request, so only that row tells.
+   */
+  #checkSentAgain(peer: PeerId, key: Uint8Array, { siblings }: StoredRecord): void {
+    if (this.#writtenAgain.size === 0) return
+    for (const { dot, request } of siblings) {
+      const name = `${copyName(peer, key)}/${formatDot(dot)}`
+      const witness = this.#writtenAgain.get(name)
+      this.#writtenAgain.delete(name)
+      if (witness !== undefined && siblings.some(held => compareDots(held.dot, witness) === 0))
+        this.#wroteAgain(peer, request)
+    }
+  }
+
+  #wroteAgain(peer: PeerId, request: RequestId): void {
+    this.#problem(
+      `${peer} wrote request ${request} a second time, though it has its first or what superseded it`
+    )
   }
 
   /** A caller was told that its put succeeded. */
@@ -290,7 +317,7 @@ export class SafetyChecks {
   /** A peer tells another that something is durable: at this moment it must be. */
   sent(from: PeerId, to: PeerId, message: Message): void {
     if (message.type === 'replicate') {
-      this.#checkWrittenOnce(from, message.key, message.record)
+      this.#checkWrittenOnce(from, message.key, message.record, false)
       this.#asked.set(`${from}>${to} ${message.id}`, [[message.key, message.record]])
     }
     if (message.type === 'handoff')

@@ -657,5 +657,20 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     seed: 4301286,
     operations: 300,
     found: 'the check asked for a quorum over a link with a queue of a minute'
+  },
+  {
+    seed: 4400456,
+    operations: 300,
+    found: 'the check expected a repair from a run that had ended'
+  },
+  {
+    seed: 4400514,
+    operations: 300,
+    found: 'the damaged cursor of a list stayed on the disk until the next start'
+  },
+  {
+    seed: 4400654,
+    operations: 300,
+    found: 'the check judged a retry by a copy that its coordinator had replaced in memory'
   }
 ]
