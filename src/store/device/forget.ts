@@ -6,6 +6,7 @@
  * and no write can follow.
  */
 import { counted } from '../../core/counted.ts'
+import { documentNamed } from '../../core/document-log.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { scanPageRows } from '../../core/limits.ts'
@@ -27,6 +28,8 @@ const lookEveryMs = 50
 export interface Forgetting {
   readonly run: Run
   readonly outbox: Outbox
+  /** The Yjs documents whose last save has failed or is under way. */
+  unsavedDocuments(): ReadonlySet<string>
   /** Throws once the run is over. */
   mustRun(): void
   /** Resolves when the peer has left. */
@@ -79,7 +82,9 @@ export async function forgetDevice(
   // Leaving cannot deliver an outbox, so the peers stay if that will stop the call anyway.
   const isBlocked =
     !isForced &&
-    (left.inDoubt > 0 || peers.some(({ outbox }) => outbox.entries.undelivered().length > 0))
+    (left.inDoubt > 0 ||
+      peers.some(({ outbox }) => outbox.entries.undelivered().length > 0) ||
+      documentsAtRisk(own) > 0)
   const leaving = new Set<Forgetting>()
   const leave = (peer: Forgetting): void => {
     const over = (): boolean => leaving.delete(peer)
@@ -120,9 +125,21 @@ async function endAll(
   })
 }
 
-function keysAtRisk({ run, outbox }: Forgetting, doomed: readonly PeerId[]): number {
+function keysAtRisk(peer: Forgetting, doomed: readonly PeerId[]): number {
+  const { run, outbox } = peer
   const names = new Set(outbox.entries.undelivered().map(({ name }) => name))
-  return names.size + unsentKeys(run, names, doomed)
+  return names.size + unsentKeys(run, names, doomed) + documentsAtRisk(peer)
+}
+
+/**
+ * A user who has lost the grant to write types on. Those edits wait in the `Doc`, and not in the
+ * outbox. A document that also has edits in the outbox is counted there.
+ */
+function documentsAtRisk(peer: Forgetting): number {
+  const documents = new Set(peer.unsavedDocuments())
+  if (documents.size === 0) return 0
+  const inOutbox = new Set(peer.outbox.entries.undelivered().map(({ name }) => documentNamed(name)))
+  return [...documents].filter(name => !inOutbox.has(name)).length
 }
 
 /** Names what is in the way, because each kind needs another remedy. */
@@ -144,20 +161,26 @@ function unsentWrites(
   const ofRefused = `The owners have refused ${counted(ownRefused, 'write')}, and waiting does not help: retry or discard those (peer.refused()).`
   const ofClosed =
     'A closed tab has left writes that were refused or cannot be sent, and waiting does not help.'
+  const documents = documentsAtRisk(own)
+  const ofDocuments = `Edits of ${counted(documents, 'Yjs document')} could not be saved, and export() leaves them out: copy them from the Doc.`
   const ofOthers = own.run.connectivity.isReaching
     ? 'No server has taken the unsent ones yet, although this device is connected: try again with a longer timeoutMs.'
     : 'No server can be reached: try again when this device is online.'
   const reasons = [
     ...(ownRefused > 0 ? [ofRefused] : []),
     ...(refused > ownRefused || left.inDoubt > 0 ? [ofClosed] : []),
-    ...(keys > refusedKeys + left.inDoubt || peers.some(({ outbox }) => !outbox.isDelivered)
+    ...(documents > 0 ? [ofDocuments] : []),
+    ...(keys > refusedKeys + left.inDoubt + documents ||
+    peers.some(({ outbox }) => !outbox.isDelivered)
       ? [ofOthers]
       : [])
   ]
   const saving =
     keys > ownKeys
       ? 'Some are of closed tabs, which export() leaves out. You can'
-      : 'You can also save them with export(), or'
+      : keys === documents
+        ? 'You can'
+        : 'You can also save them with export(), or'
   const message = `Nothing was deleted: this device may have the only copy of some keys (${keys}). ${reasons.join(' ')} ${saving} give them up with force: true.`
   return new StoreError('ERR_UNSENT_WRITES', message, { details: { keys, refused } })
 }

@@ -206,6 +206,7 @@ export class Lifecycle {
     return {
       run: this.run,
       outbox: this.outbox,
+      unsavedDocuments: () => this.sync.unsavedDocuments(),
       mustRun: this.thisRun(),
       leave: () => (this.#departure ??= depart(this.run)).left(undefined),
       end: erase => this.#endForGood(erase)

@@ -603,3 +603,51 @@ describe('an awareness', () => {
     ])
   })
 })
+
+describe('signing out', () => {
+  test('keeps refused edits that are only in the Doc, until they are saved', async () => {
+    const { cluster, device, setTerms } = await withDevice()
+    const note = await openNote(cluster, device)
+    await typeSlowly(cluster, note, 'a')
+    await setTerms(readOnly)
+    await typeSlowly(cluster, note, 'bc')
+    await cluster.run(10_000)
+    await expect(cluster.ask(device, peer => peer.forget())).rejects.toMatchObject({
+      code: 'ERR_UNSENT_WRITES',
+      details: { keys: 1 },
+      message: expect.stringContaining('Yjs document')
+    })
+    await setTerms(own('note'))
+    await cluster.run(20_000)
+    expect(await cluster.ask(device, peer => peer.forget())).toEqual({ givenUp: 0 })
+    expect(await storedText(cluster, ada)).toBe('abc')
+  })
+
+  test('gives such edits up with force, and counts their document', async () => {
+    const { cluster, device } = await withDevice(readOnly)
+    await typeSlowly(cluster, await openNote(cluster, device), 'ab')
+    expect(await cluster.ask(device, peer => peer.forget({ force: true }))).toEqual({ givenUp: 1 })
+  })
+})
+
+test("a grant for one document's room shows a viewer's cursor there, and saves no edit", async () => {
+  const { cluster, device } = await withDevice({
+    grants: [
+      { prefix: 'notes', read: true },
+      { prefix: ':presence:notes/1:@yjs.5', read: true, write: true }
+    ]
+  })
+  const open = async (at: PeerId, id: string) => {
+    const awareness = new Awareness(new Doc())
+    onTestFinished(() => awareness.destroy())
+    const note = await openNote(cluster, at, { key: ['notes', id], doc: awareness.doc, awareness })
+    return { awareness, note }
+  }
+  const authors = [await open(ada, '1'), await open(ada, '2')]
+  const { note } = await open(device, '1')
+  await open(device, '2')
+  await cluster.run(2000)
+  expect(authors.map(({ awareness }) => awareness.getStates().size)).toEqual([2, 1])
+  note.type('a')
+  expect(await cluster.code(device, note.synced.saved)).toBe('ERR_FORBIDDEN')
+})
