@@ -1,5 +1,5 @@
 /** React's hooks over the live values of a peer. */
-import { use, useEffect, useMemo, useSyncExternalStore } from 'react'
+import { use, useEffect, useMemo, useState, useSyncExternalStore } from 'react'
 import type { StoreError } from '../../core/errors.ts'
 import type { CollectionReads, LiveEntries, LiveEntry } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -59,7 +59,8 @@ export function useEntry<Value>(
 }
 
 /**
- * Who is in a room. With `own`, you are too while the component is mounted.
+ * Who is in a room. With `own`, you are too while the component is mounted. If `own` cannot be
+ * sent, the others keep your last state, and the list's `error` says why.
  *
  * @example const visitors = usePresence(peer, 'kitchen', { name: 'Ada', state: { typing } })
  */
@@ -69,8 +70,33 @@ export function usePresence<State = undefined>(
   own?: Parameters<Presence<State>['set']>[0]
 ): Visitors<State> {
   const presence = useMemo(() => peer?.presence<State>(room), [peer, room])
-  useEffect(() => presence?.set(own), [presence, JSON.stringify(own)])
-  return useLive(presence, none)
+  const [error, setError] = useState<StoreError>()
+  useEffect(() => {
+    try {
+      presence?.set(own)
+      setError(undefined)
+    } catch (cause) {
+      // React unmounts the whole page when an effect throws.
+      const failure = cause as StoreError
+      setError(known => (known?.message === failure.message ? known : failure))
+    }
+  }, [presence, comparable(own)])
+  const visitors = useLive<Visitors<State>>(presence, none)
+  return useMemo(
+    () => (error && !visitors.error ? Object.assign([...visitors], { error }) : visitors),
+    [visitors, error]
+  )
+}
+
+/** A text that changes when the value does. JSON alone writes `NaN` as `null`, and may throw. */
+function comparable(value: unknown): string {
+  try {
+    return JSON.stringify(value, (_name, part: unknown) =>
+      typeof part === 'number' && !Number.isFinite(part) ? { notFinite: String(part) } : part
+    )
+  } catch {
+    return 'no JSON'
+  }
 }
 
 /**

@@ -18,12 +18,17 @@ import { kindOf, reasonOf, textOf, utf8 } from '../runtime/text.ts'
  * @example peer.collection('theme', { codec: json<string>(), merge: 'last-write-wins' })
  */
 export function json<Value = Json>(..._json: OnlyJson<Value>): Codec<Value> {
-  return { encode: encodeJson, decode: bytes => decodeJson(bytes) as Value }
+  return { encode: value => encodeJson(value, false), decode: bytes => decodeJson(bytes) as Value }
 }
 
-function encodeJson(value: unknown): Uint8Array {
+/** A copy in which -0 has become 0. It throws for all else that `json()` refuses. */
+export function copyWithoutMinusZero<Value>(value: Value): Value {
+  return decodeJson(encodeJson(value, true)) as Value
+}
+
+function encodeJson(value: unknown, takesMinusZero: boolean): Uint8Array {
   try {
-    check(value, '$', [])
+    check(value, '$', [], takesMinusZero)
     return utf8(JSON.stringify(value))
   } catch (error) {
     if (error instanceof StoreError) throw error
@@ -48,9 +53,19 @@ function decodeJson(bytes: Uint8Array): unknown {
   )
 }
 
-function check(value: unknown, path: string, ancestors: readonly object[]): void {
+function check(
+  value: unknown,
+  path: string,
+  ancestors: readonly object[],
+  takesMinusZero: boolean
+): void {
   if (value === null || typeof value === 'boolean' || typeof value === 'string') return
-  if (typeof value === 'number' && Number.isFinite(value) && !Object.is(value, -0)) return
+  if (
+    typeof value === 'number' &&
+    Number.isFinite(value) &&
+    (takesMinusZero || !Object.is(value, -0))
+  )
+    return
   if (typeof value !== 'object')
     throw notSerializable(path, typeof value === 'number' ? numberText(value) : kindOf(value))
   if (ancestors.includes(value)) throw notSerializable(path, 'a cycle')
@@ -63,10 +78,15 @@ function check(value: unknown, path: string, ancestors: readonly object[]): void
       }
     )
   }
-  checkProperties(value, path, [...ancestors, value])
+  checkProperties(value, path, [...ancestors, value], takesMinusZero)
 }
 
-function checkProperties(value: object, path: string, ancestors: readonly object[]): void {
+function checkProperties(
+  value: object,
+  path: string,
+  ancestors: readonly object[],
+  takesMinusZero: boolean
+): void {
   if (typeof Reflect.get(value, 'toJSON') === 'function')
     throw notSerializable(path, 'an object with toJSON')
   if (Object.getOwnPropertySymbols(value).length > 0)
@@ -75,14 +95,14 @@ function checkProperties(value: object, path: string, ancestors: readonly object
     if (Object.keys(value).length !== value.length)
       throw notSerializable(path, 'an array with holes or names')
     for (let index = 0; index < value.length; index++)
-      check(value[index], `${path}[${index}]`, ancestors)
+      check(value[index], `${path}[${index}]`, ancestors, takesMinusZero)
     return
   }
   const prototype: unknown = Object.getPrototypeOf(value)
   if (prototype !== Object.prototype && prototype !== null)
     throw notSerializable(path, 'an instance of a class')
   for (const [name, property] of Object.entries(value)) {
-    if (property !== undefined) check(property, `${path}.${name}`, ancestors)
+    if (property !== undefined) check(property, `${path}.${name}`, ancestors, takesMinusZero)
   }
 }
 

@@ -15,7 +15,7 @@ import { live } from '../runtime/live.ts'
 import { untilStopped, withReason } from '../runtime/stop-reason.ts'
 import { kindOf, utf8, utf8Bytes } from '../runtime/text.ts'
 import { compare } from './data-types/dot-store.ts'
-import { jsonCopy } from './formats.ts'
+import { copyWithoutMinusZero } from './json-codec.ts'
 import { ownOf, saidBy, type Own } from '../service/said.ts'
 import type { RoomNews, VisitAnswer, VisitQuestion } from '../service/visit.ts'
 
@@ -57,7 +57,8 @@ export function presenceOf<State>(parts: VisitParts, room: string): Presence<Sta
   return {
     ...untilStopped(parts.peer.stopped(), running, reason => withReason([], reason)),
     set: given => {
-      const { name, state } = jsonCopy(given ?? { name: '', state: undefined })
+      // A pointer's position is -0 after `Math.round(-0.25)`.
+      const { name, state } = copyWithoutMinusZero(given ?? { name: '', state: undefined })
       if (typeof name !== 'string')
         throw new StoreError(
           'ERR_VALUE_TYPE',
