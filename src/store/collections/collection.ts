@@ -248,7 +248,7 @@ export class Collections {
       context,
       acknowledged: [],
       hinted: [],
-      durable: true,
+      durable: this.#isOnServer(key),
       coordinator: writer ?? '',
       requestId,
       dot,
@@ -256,6 +256,14 @@ export class Collections {
       w: 0,
       n: read.n
     }
+  }
+
+  /** For a key whose value the owners have. They may all be tabs, or peers without a disk. */
+  #isOnServer(key: Key): boolean {
+    const { peer } = this.#parts
+    const state = peer.sync({ key }).snapshot()
+    if (state === 'saved here' || state === 'waiting for the network') return false
+    return peer.members().some(({ durable }) => durable)
   }
 }
 
