@@ -70,6 +70,8 @@ export async function putEntry(call: Call): Promise<Reply> {
 
 export async function patchEntry(call: Call): Promise<Reply> {
   const { collection, kind, id, key } = writableOf(call, false)
+  const of = call.settings.collections.get(call.target.text('collection'))?.of
+  const type = of !== undefined && 'inner' in of ? of.inner : of
   mustGrantKey(call.login, key, 'read')
   mustBeMergePatch(call.request)
   const body = await call.body()
@@ -80,7 +82,7 @@ export async function patchEntry(call: Call): Promise<Reply> {
       mustNotBeJsonPatch(call.request, patch)
       return collection.update(
         id,
-        value => (value === undefined ? undefined : patched(value, patch)),
+        value => (value === undefined ? undefined : patched(value, patch, type)),
         call.target.options
       )
     }

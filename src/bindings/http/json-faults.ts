@@ -124,6 +124,8 @@ function isKept(digits: string): boolean {
   if (digits.length <= 15 && !/e/i.test(digits)) return true
   const [number, decimal] = [Number(digits), decimalOf(digits)]
   if (!Number.isFinite(number)) return false
+  // JavaScript writes such an integer as `1e+21`, which other languages read as a float.
+  if (Math.abs(number) >= 1e21 && !/[.e]/i.test(digits)) return false
   return (
     decimal === decimalOf(String(number)) ||
     (/[.e]/i.test(digits) && decimal === decimalOf(number.toPrecision(17)))

@@ -23,9 +23,8 @@ export async function getKey(call: Call): Promise<Reply> {
     signal: request.signal
   })
   if (values.length === 0) return notFoundReply(call, context)
-  const wantsJson = /\bapplication\/json\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))/i.test(
-    request.headers.get('accept') ?? ''
-  )
+  const jsonQuality = qualityOf(request, 'application/json')
+  const wantsJson = jsonQuality > 0 && jsonQuality >= qualityOf(request, 'application/octet-stream')
   if (wantsJson || values.length > 1)
     return contextReply({ siblings: siblingsJson(siblings), from }, context, wantsJson ? 200 : 300)
   const headers = {
@@ -90,4 +89,13 @@ export function plainWrite({ durable, siblings, requestId }: PutResult): object 
 
 function keyOf({ target }: Call): Uint8Array {
   return keyBytes(target.name('key') ?? [target.name('list'), target.name('item')])
+}
+
+/**
+ * How much the `Accept` header likes a media type, from 0 to 1. It is 0 unless the type is named.
+ */
+function qualityOf({ headers }: Call['request'], type: string): number {
+  const ranges = (headers.get('accept') ?? '').toLowerCase().split(',')
+  const range = ranges.find(each => each.split(';')[0]?.trim() === type)
+  return range === undefined ? 0 : Number(/;\s*q=([\d.]+)/.exec(range)?.[1] ?? 1)
 }

@@ -42,6 +42,8 @@ export interface Edit {
  */
 export interface DataType<Value> {
   readonly needsDots: boolean
+  /** The type of a record's field, or of a map's values. */
+  typeOf?(name: string): DataType<unknown> | undefined
   read(node: DotNode): Value
   write(node: DotNode, value: Value, edit: Edit): DotNode
 }

@@ -1,7 +1,16 @@
 /** Collections as plain JSON over HTTP. */
 import { expect, test } from 'vitest'
 import { z } from 'zod'
-import { counter, encrypted, flag, json, map, record, text } from '../../../src/entry/nodejs.ts'
+import {
+  counter,
+  encrypted,
+  flag,
+  json,
+  map,
+  record,
+  register,
+  text
+} from '../../../src/entry/nodejs.ts'
 import { errorOf } from '../../setup/peers.ts'
 import { serve } from './served.ts'
 
@@ -133,4 +142,27 @@ test('wrong options are reported when the handler is made', async () => {
   expect(
     (await errorOf(() => serve({ path: 'data', origins: ['https://app.example/', '*'] }))).message
   ).toMatch(/path.*origins/s)
+})
+
+test("a null in a patch takes a record's field back to its fallback, at any depth", async () => {
+  const task = record({ due: register<string | null>(null), title: text('New') })
+  const of = record({ main: task, more: map(task), style: register<object>({ bold: true }) })
+  const { send } = await serve({ collections: { plans: { of } } })
+  const [path, due] = ['/collections/plans/entries/a', { due: 'May', title: 'Tax' }]
+  await send(
+    'PUT',
+    path,
+    JSON.stringify({ main: due, more: { a: due, b: due }, style: { bold: true } })
+  )
+  const patch = {
+    main: { due: null },
+    more: { a: { title: null }, b: null },
+    style: { bold: null }
+  }
+  expect((await send('PATCH', path, JSON.stringify(patch))).status).toBe(200)
+  expect((await send('GET', path)).json['value']).toEqual({
+    main: { due: null, title: 'Tax' },
+    more: { a: { due: 'May', title: 'New' } },
+    style: {}
+  })
 })

@@ -280,3 +280,18 @@ describe('an error', () => {
     expect(await send('GET', '/keys/a')).toMatchObject({ status: 503, code: 'ERR_CLOSED' })
   })
 })
+
+test('a value comes as JSON only if the client likes JSON at least as much as bytes', async () => {
+  const { send } = await serve()
+  await send('PUT', '/keys/a', 'bytes')
+  for (const [accept, type] of [
+    ['application/octet-stream, application/json;q=0.1', 'octet-stream'],
+    ['application/json-seq', 'octet-stream'],
+    ['application/json; charset=utf-8; q=0', 'octet-stream'],
+    ['application/octet-stream;q=0.5, Application/JSON', 'json'],
+    ['application/json, text/plain, */*', 'json']
+  ] as const) {
+    const { headers } = await send('GET', '/keys/a', undefined, { accept })
+    expect(headers.get('content-type'), accept).toContain(`application/${type}`)
+  }
+})

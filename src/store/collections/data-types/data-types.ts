@@ -212,6 +212,7 @@ export function record<Fields extends Readonly<Record<string, DataType<unknown>>
       )
   return {
     needsDots: types.some(([, type]) => type.needsDots),
+    typeOf: name => types.find(([field]) => field === name)?.[1],
     read: node =>
       Object.fromEntries(
         types.map(([name, type]) => [name, type.read(childOf(node, `.${name}`))])
@@ -250,6 +251,7 @@ export function record<Fields extends Readonly<Record<string, DataType<unknown>>
 export function map<Value>(type: DataType<Value>): DataType<Readonly<Record<string, Value>>> {
   return {
     needsDots: true,
+    typeOf: () => type,
     read: node =>
       Object.fromEntries(
         namesIn(node, '/')
