@@ -3,7 +3,6 @@
  * anything else replaces the whole.
  */
 import type { DataType } from '../../store/api/data-types.ts'
-import { emptyNode } from '../../store/collections/data-types/dot-store.ts'
 
 /** A record always has all its fields, so a field that is removed goes back to its fallback. */
 export function patched(value: unknown, patch: unknown, type?: DataType<unknown>): unknown {
@@ -11,13 +10,13 @@ export function patched(value: unknown, patch: unknown, type?: DataType<unknown>
   // In a map, `__proto__` is a name like any other.
   const members = new Map<string, unknown>(isObject(value) ? Object.entries(value) : [])
   for (const [name, change] of Object.entries(patch)) {
-    if (change === null) members.delete(name)
-    else members.set(name, patched(members.get(name), change, type?.typeOf?.(name)))
+    const next =
+      change === null
+        ? type?.fallbackOf?.(name)
+        : patched(members.get(name), change, type?.typeOf?.(name))
+    if (next === undefined) members.delete(name)
+    else members.set(name, next)
   }
-  for (const [name, fallback] of Object.entries(
-    type?.typeOf ? (type.read(emptyNode) as object) : {}
-  ))
-    if (Reflect.get(patch, name) === null) members.set(name, fallback)
   return Object.fromEntries(members)
 }
 

@@ -44,6 +44,8 @@ export interface DataType<Value> {
   readonly needsDots: boolean
   /** The type of a record's field, or of a map's values. */
   typeOf?(name: string): DataType<unknown> | undefined
+  /** What a record's field shows while it is not set. */
+  fallbackOf?(name: string): unknown
   read(node: DotNode): Value
   write(node: DotNode, value: Value, edit: Edit): DotNode
 }

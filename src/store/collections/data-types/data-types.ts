@@ -210,9 +210,12 @@ export function record<Fields extends Readonly<Record<string, DataType<unknown>>
         'ERR_OPTIONS',
         `The field ${name} must be a data type, such as text(), got ${kindOf(type)}.`
       )
+  const typeOf = (name: string): DataType<unknown> | undefined =>
+    types.find(([field]) => field === name)?.[1]
   return {
     needsDots: types.some(([, type]) => type.needsDots),
-    typeOf: name => types.find(([field]) => field === name)?.[1],
+    typeOf,
+    fallbackOf: name => typeOf(name)?.read(emptyNode),
     read: node =>
       Object.fromEntries(
         types.map(([name, type]) => [name, type.read(childOf(node, `.${name}`))])
