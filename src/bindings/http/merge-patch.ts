@@ -14,12 +14,13 @@ export function patched(value: unknown, patch: unknown): unknown {
   return Object.fromEntries(members)
 }
 
-/** True for a JSON Patch (RFC 6902), like `[{ "op": "remove", "path": "/plan" }]`. */
+/**
+ * True for a JSON Patch (RFC 6902), like `[{ "op": "remove", "path": "/plan" }]`. `[]` is one too:
+ * a client that compares two equal values sends it, and it would replace the entry by `[]`.
+ */
 export function isJsonPatch(patch: unknown): boolean {
   return (
-    Array.isArray(patch) &&
-    patch.length > 0 &&
-    patch.every(step => isObject(step) && 'op' in step && 'path' in step)
+    Array.isArray(patch) && patch.every(step => isObject(step) && 'op' in step && 'path' in step)
   )
 }
 

@@ -4,26 +4,36 @@
  */
 /// <reference types="node" preserve="true" />
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2'
 import { StoreError } from '../../core/errors.ts'
 import { readBefore } from './body.ts'
 import { failureOf } from './failures.ts'
 import type { HttpHandler } from './options.ts'
 import { jsonReply, responseOf } from './replies.ts'
 
+type NodejsRequest = IncomingMessage | Http2ServerRequest
+type NodejsResponse = ServerResponse | Http2ServerResponse
+
+/** Both kinds of response have these methods, but their union cannot be called. */
+interface AnswerWriter {
+  writeHead(status: number, headers: Record<string, string>): unknown
+  write(part: Uint8Array): boolean
+}
+
 /** A connection is closed if its client takes no byte of a waiting answer for so long. */
 const stalledMs = 60_000
 
 /**
- * Returns a listener for `createServer` of `node:http`, which is also a middleware for Express. The
- * second argument of `login` is then the request of Node.js, with whatever earlier middleware has
- * put on it. Mount it before any body parser.
+ * Returns a listener for `createServer` of `node:http` or `node:http2`, which is also a middleware
+ * for Express. The second argument of `login` is then the request of Node.js, with whatever earlier
+ * middleware has put on it. Mount it before any body parser.
  *
  * @example const listener = nodejsListener(httpHandler(peer, { login: () => ({ user: 'guest', grants: [{ prefix: 'news', read: true }] }) }))
  */
-export function nodejsListener<Incoming extends IncomingMessage>(
+export function nodejsListener<Incoming extends NodejsRequest>(
   handler: HttpHandler<Incoming> | HttpHandler
-): (incoming: Incoming, outgoing: ServerResponse) => void {
-  const serve = async (incoming: Incoming, outgoing: ServerResponse): Promise<void> => {
+): (incoming: Incoming, outgoing: ServerResponse | Http2ServerResponse) => void {
+  const serve = async (incoming: Incoming, outgoing: NodejsResponse): Promise<void> => {
     const left = new AbortController()
     outgoing.once('close', () => left.abort())
     // The client may have left while earlier middleware ran.
@@ -45,7 +55,7 @@ export function nodejsListener<Incoming extends IncomingMessage>(
  * `undefined` for a request that cannot be a `Request`, or whose path `URL` would turn into that of
  * another key.
  */
-function requestOf(incoming: IncomingMessage, signal: AbortSignal): Request | undefined {
+function requestOf(incoming: NodejsRequest, signal: AbortSignal): Request | undefined {
   const { method = 'GET', url = '' } = incoming
   if (!/^\/[!"$-~]*$/.test(url) || /^[^?]*(\\|\/(\.|%2e){1,2}(\/|\?|$))/i.test(url))
     return undefined
@@ -82,7 +92,7 @@ function malformed(): Response {
 /**
  * `Readable.toWeb` would close the connection when the body is refused, before the answer is out.
  */
-function bodyOf(incoming: IncomingMessage): ReadableStream<Uint8Array> {
+function bodyOf(incoming: NodejsRequest): ReadableStream<Uint8Array> {
   let isCancelled = false
   const take = (controller: ReadableStreamDefaultController<Uint8Array>): void => {
     if (incoming.readableDidRead) return controller.error(readBefore())
@@ -102,13 +112,14 @@ function bodyOf(incoming: IncomingMessage): ReadableStream<Uint8Array> {
 
 async function send(
   { status, headers, body }: Response,
-  outgoing: ServerResponse,
+  outgoing: NodejsResponse,
   left: AbortSignal
 ): Promise<void> {
-  outgoing.writeHead(status, Object.fromEntries(headers))
+  const answer: AnswerWriter = outgoing
+  answer.writeHead(status, Object.fromEntries(headers))
   for await (const part of body ?? []) {
     if (left.aborted) return
-    if (!outgoing.write(part)) await drained(outgoing, left)
+    if (!answer.write(part)) await drained(outgoing, left)
   }
   outgoing.end()
 }
@@ -117,7 +128,7 @@ async function send(
  * Resolves when the client has taken what was written, or has left. One that takes nothing for long
  * is made to leave.
  */
-function drained(outgoing: ServerResponse, left: AbortSignal): Promise<void> {
+function drained(outgoing: NodejsResponse, left: AbortSignal): Promise<void> {
   return new Promise(resolve => {
     // Over HTTP/2 nothing is closed by a timeout alone.
     const drop = (): void => void outgoing.destroy()

@@ -1,15 +1,21 @@
 /** The guide's ways to mount the routes and to follow many lists, over real sockets. */
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
-import { createServer, type Server } from 'node:http'
-import { connect, createServer as createHttp2Server, type IncomingHttpHeaders } from 'node:http2'
+import { createServer, type IncomingMessage, type Server } from 'node:http'
+import {
+  connect,
+  createSecureServer,
+  createServer as createHttp2Server,
+  type Http2ServerRequest,
+  type IncomingHttpHeaders
+} from 'node:http2'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import express from 'express'
 import fastify from 'fastify'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, expectTypeOf, onTestFinished, test } from 'vitest'
 import { httpHandler, nodejsListener } from '../../../src/entry/http.ts'
-import type { Peer } from '../../../src/entry/nodejs.ts'
+import { json, type Peer } from '../../../src/entry/nodejs.ts'
 import { startPeer, temporaryFolder } from '../../setup/peers.ts'
 import { readmeBlocks } from '../../setup/readme-blocks.ts'
 import { everything } from './served.ts'
@@ -29,8 +35,10 @@ async function documented<Exports>(file: string): Promise<Exports> {
 }
 
 async function mount(file: string, app: unknown, peer: Peer): Promise<void> {
-  const { mountData } = await documented<{ mountData(app: unknown, peer: Peer): void }>(file)
-  mountData(app, peer)
+  const { mountData } = await documented<{
+    mountData(app: unknown, peer: Peer, collections: object): void
+  }>(file)
+  mountData(app, peer, { user: { codec: json(), merge: 'last-write-wins' } })
 }
 
 async function urlOf(server: Server): Promise<string> {
@@ -39,14 +47,17 @@ async function urlOf(server: Server): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
+const renewedCookies = ['session=4', 'theme=dark']
+
 const userOf = (cookie: string | undefined): object => ({
   user: cookie === 'session=4' && { id: '4' }
 })
 
 async function withExpress(peer: Peer): Promise<string> {
-  const app = express().use((request, _response, next) =>
+  const app = express().use((request, response, next) => {
+    response.setHeader('set-cookie', renewedCookies)
     next(void Object.assign(request, userOf(request.headers.cookie)))
-  )
+  })
   await mount('http-express.js', app, peer)
   return urlOf(
     createServer(
@@ -56,10 +67,10 @@ async function withExpress(peer: Peer): Promise<string> {
 }
 
 async function withFastify(peer: Peer): Promise<string> {
-  const app = fastify().addHook(
-    'onRequest',
-    async request => void Object.assign(request, userOf(request.headers.cookie))
-  )
+  const app = fastify().addHook('onRequest', async (request, reply) => {
+    for (const cookie of renewedCookies) void reply.header('set-cookie', cookie)
+    Object.assign(request, userOf(request.headers.cookie))
+  })
   await mount('http-fastify.js', app, peer)
   await app.post('/echo', async ({ body }) => body).ready()
   return urlOf(app.server)
@@ -115,6 +126,45 @@ test.each([
   }
 )
 
+test.each([
+  ['Express', withExpress],
+  ['Fastify', withFastify]
+])(
+  'in %s a collection is written, and answers keep the cookies that the app has set',
+  async (_name, start) => {
+    const url = `${await start(await startPeer({ listen: [] }))}/data/collections/user/entries/a?group=4`
+    const written = await fetch(url, {
+      method: 'PUT',
+      body: '{}',
+      headers: { cookie: 'session=4' }
+    })
+    const refused = await fetch(url)
+    expect([written.status, written.headers.getSetCookie()]).toEqual([200, renewedCookies])
+    expect([refused.status, refused.headers.getSetCookie()]).toEqual([401, renewedCookies])
+  }
+)
+
+// The type check of the project compiles this test.
+test('the listener has a type that the servers of node:http and node:http2 take', async () => {
+  const peer = await startPeer({ listen: [] })
+  const login = (): typeof everything => everything
+  const ofHttp1 = (_request: Request, _incoming: IncomingMessage): typeof everything => everything
+  const ofHttp2 = (_request: Request, _incoming: Http2ServerRequest): typeof everything =>
+    everything
+  const listener = nodejsListener(httpHandler(peer, { login }))
+  const servers = [
+    createServer(listener),
+    createSecureServer({}, listener),
+    createSecureServer({}, nodejsListener(httpHandler(peer, { login }))),
+    createServer(nodejsListener(httpHandler(peer, { login: ofHttp1 }))),
+    createSecureServer({}, nodejsListener(httpHandler(peer, { login: ofHttp2 })))
+  ]
+  expect(servers.map(server => server.listenerCount('request'))).toEqual([1, 1, 1, 1, 1])
+  expectTypeOf(nodejsListener(httpHandler(peer, { login: ofHttp1 })))
+    .parameter(0)
+    .toEqualTypeOf<IncomingMessage>()
+})
+
 test('one round after the other follows eight lists, and gets each change once', async () => {
   const peer = await startPeer({ listen: [] })
   const listener = nodejsListener(httpHandler(peer, { login: () => everything }))
@@ -143,7 +193,7 @@ test('over HTTP/2, one connection carries eight feeds and a write of the same si
   const listener = nodejsListener(
     httpHandler(await startPeer({ listen: [] }), { login: () => everything })
   )
-  const server = createHttp2Server().on('request', listener)
+  const server = createHttp2Server(listener)
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
   const session = connect(origin)

@@ -88,6 +88,8 @@ test('a patch of another kind, and a PUT of a part, are refused and change nothi
   for (const [method, body, type] of [
     ['PATCH', steps, 'application/json-patch+json'],
     ['PATCH', steps, 'application/json'],
+    ['PATCH', '[]', 'application/json'],
+    ['PATCH', '[]', 'text/plain'],
     ['PATCH', '{"paid":true}', 'application/strategic-merge-patch+json'],
     ['PUT', '{"paid":true}', 'application/merge-patch+json']
   ] as const) {
@@ -111,6 +113,21 @@ test('a patch of another kind, and a PUT of a part, are refused and change nothi
   expect((await send('OPTIONS', path)).headers.get('accept-patch')).toBe(
     'application/merge-patch+json'
   )
+})
+
+test('an empty array that is named a merge patch, and one object with op and path, are merge patches', async () => {
+  const { send } = await serve({ collections: { orders } })
+  await send('PUT', path, '{"name":"Ada"}')
+  await send('PATCH', path, '{"op":"remove","path":"/name"}', {
+    'content-type': 'application/json'
+  })
+  expect((await send('GET', path)).json['value']).toEqual({
+    name: 'Ada',
+    op: 'remove',
+    path: '/name'
+  })
+  await send('PATCH', path, '[]', { 'content-type': 'application/merge-patch+json' })
+  expect((await send('GET', path)).json['value']).toEqual([])
 })
 
 describe('a number', () => {
