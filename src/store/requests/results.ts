@@ -162,7 +162,8 @@ export const PUT_ERRORS: {
 /** The error of a put that was not acknowledged. */
 export function putError(
   outcome: PutOutcome,
-  extra: Readonly<Record<string, unknown>> = {}
+  extra: Readonly<Record<string, unknown>> = {},
+  isLeaving = false
 ): StoreError {
   const { status, mayHaveHappened, acknowledged, w, request, dot } = outcome
   const [code, message] = PUT_ERRORS[status === 'ok' ? 'quorum' : status]
@@ -174,13 +175,16 @@ export function putError(
     dot: dot === undefined ? undefined : formatDot(dot),
     ...extra
   }
-  return new StoreError(code, message === '' ? quorumMessage(outcome) : message, {
+  return new StoreError(code, message === '' ? quorumMessage(outcome, isLeaving) : message, {
     outcome: mayHaveHappened ? 'indeterminate' : 'none',
     details
   })
 }
 
-function quorumMessage({ acknowledged, w, mayHaveHappened }: PutOutcome): string {
+function quorumMessage(
+  { acknowledged, w, mayHaveHappened }: PutOutcome,
+  isLeaving: boolean
+): string {
   const known = mayHaveHappened
     ? 'the write may still become visible; a retry with details.requestId cannot count twice'
     : 'nothing was written'
@@ -188,8 +192,9 @@ function quorumMessage({ acknowledged, w, mayHaveHappened }: PutOutcome): string
     acknowledged.length < w
       ? `${counted(acknowledged.length, 'peer')} stored it in time`
       : 'not all that had to confirm it did so in time'
-  const advice =
-    w > 1
+  const advice = isLeaving
+    ? 'This peer is leaving, so it keeps no write to send later. Write through another peer.'
+    : w > 1
       ? 'Try again, or write with a smaller w.'
       : 'Try again. A peer of weight 0 stores nothing itself, so it cannot write offline.'
   return `This write needs ${counted(w, 'peer')} to store it (W), and ${stored}: ${known}. ${advice} members() shows who is away; evict who will not come back.`

@@ -260,7 +260,8 @@ export class Writes {
 
   #failed(key: Uint8Array, outcome: PutOutcome, options: CheckedRequestOptions): Promise<never> {
     this.#run.metrics.count(`put.refused.${outcome.status}`)
-    if (outcome.status !== 'too-many-siblings') throw putError(outcome)
+    if (outcome.status !== 'too-many-siblings')
+      throw putError(outcome, {}, this.#run.protocol.isLeaving)
     return this.#toMerge(key, options).then(details => Promise.reject(putError(outcome, details)))
   }
 
