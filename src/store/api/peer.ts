@@ -185,7 +185,11 @@ export interface Peer extends EventTarget, DeviceCalls, OutboxCalls {
    * are among them. The options are `prefix`, `limit`, and `after` for the last key of the page
    * before.
    *
-   * @example for await (const { text } of peer.keys({ prefix: 'cart:' })) console.log(text)
+   * An item of a list, and so an entry of a collection, has no `text`, and no text as `prefix`
+   * finds it. `partsOf(key)` of `dynamesh/core` returns the bytes of its list's name and of its id.
+   * For the ids of one collection, use that collection's `keys()`.
+   *
+   * @example for await (const { key, text } of peer.keys()) console.log(text ?? partsOf(key)?.map(part => new TextDecoder().decode(part)))
    */
   keys(options?: {
     readonly prefix?: KeyInput
@@ -245,9 +249,12 @@ export interface Peer extends EventTarget, DeviceCalls, OutboxCalls {
    * Leaves the ring for good, then stops. The peer keeps serving until it has handed off all its
    * data. It does not wait for closed tabs once a durable member has the data. If no member is
    * reachable, it waits for one. It also waits for absent durable members and logs their names:
-   * `evict` those that are gone for good. A second call joins the same wait. The signal aborts the
-   * wait, but the peer keeps leaving. A device first sends its outbox. Once it is leaving, it keeps
-   * no further write there, so a write fails unless a replica takes it.
+   * `evict` those that are gone for good. A second call joins the same wait.
+   *
+   * A device first sends its outbox. While unsent writes wait for a server, it takes new writes as
+   * usual, and the signal gives the leave up: the peer runs on. With an empty outbox the peer
+   * begins to leave. From then on the signal aborts only the wait, and the peer keeps leaving. A
+   * write then no longer goes into the outbox, so it fails unless a replica takes it.
    *
    * @example await peer.leave({ signal: AbortSignal.timeout(60_000) })
    */
