@@ -88,6 +88,7 @@ test('the examples of the calls and data types compile', () => {
       if ((flags & ts.SymbolFlags.Function) !== 0) imported.set(name, module)
   const text = [
     ...[...imported].map(([name, module]) => `import { ${name} } from './${module}.ts'`),
+    "import { partsOf } from './entry/core.ts'",
     surroundings,
     ...examples.map(example => `{\n${example}}`)
   ].join('\n')
