@@ -9,6 +9,7 @@
  * `:presence:hall`, covers no key and no list.
  */
 import { concatBytes, equalBytes, toMapKey } from '../bytes.ts'
+import { isLogEnding } from '../document-log.ts'
 import { partsOf } from '../ring/two-part-key.ts'
 import { isRoomKey, roomKey } from '../room-key.ts'
 
@@ -43,12 +44,15 @@ export function grantsRoom(grants: readonly Grant[], right: Right, room: Uint8Ar
 
 /**
  * True if `key` is the key of a room that a grant for rooms opens. `:presence:hall` opens the room
- * `hall` alone, `:presence:hall/` the rooms whose names begin with `hall/`, and `:presence` all.
+ * `hall`, `:presence:hall/` the rooms whose names begin with `hall/`, and `:presence` all. The
+ * cursors of the Yjs document `hall` count as the room `hall`.
  */
 export function grantsRoomKey(grants: readonly Grant[], right: Right, key: Uint8Array): boolean {
   if (!isRoomKey(key)) return false
   const opens = ({ prefix }: Grant): boolean =>
-    [key.length, allRooms.length].includes(prefix.length) || prefix.at(-1) === SLASH
+    [key.length, allRooms.length].includes(prefix.length) ||
+    prefix.at(-1) === SLASH ||
+    isLogEnding(key.subarray(prefix.length))
   return [...grantsOver(grants, key), ...exactGrantsOf(grants, key)].some(
     grant => isForRooms(grant) && opens(grant) && grant[right]
   )

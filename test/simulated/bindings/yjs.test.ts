@@ -634,7 +634,7 @@ test("a grant for one document's room shows a viewer's cursor there, and saves n
   const { cluster, device } = await withDevice({
     grants: [
       { prefix: 'notes', read: true },
-      { prefix: ':presence:notes/1:@yjs.5', read: true, write: true }
+      { prefix: ':presence:notes/1', read: true, write: true }
     ]
   })
   const open = async (at: PeerId, id: string) => {

@@ -29,12 +29,13 @@ describe('a grant for rooms', () => {
     'hall/staff',
     'hall/staff:2',
     'hall:@yjs',
+    'hall:@yjs:staff',
     ':presence:hall',
     'cellar'
   ]
 
   test.each([
-    [':presence:hall', ['hall']],
+    [':presence:hall', ['hall', 'hall:@yjs']],
     [':presence:hall/', ['hall/staff', 'hall/staff:2']],
     [':presence', rooms]
   ])('%s opens the rooms that it names, and no key or list', async (prefix, opened) => {
