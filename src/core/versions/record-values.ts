@@ -12,6 +12,7 @@ import {
   type WholeRecord,
   isSameWrite
 } from './record.ts'
+import { unknownDot } from './unknown-dot.ts'
 
 /** True for a delete, and for a sibling whose value is in memory. */
 export function isAtHand(sibling: Sibling): sibling is Sibling<Uint8Array> {
@@ -82,7 +83,9 @@ export function siblingsAlone<Value extends ValueSize>(
     dot,
     ...superseded.map(write => write.dot)
   ])
-  return { context: withDots(emptyContext, seen), siblings }
+  // A write that is listed by name alone is no event. One owner's context would keep it for good.
+  const events = seen.filter(({ actor }) => actor !== unknownDot.actor)
+  return { context: withDots(emptyContext, events), siblings }
 }
 
 /** The part of a record whose values are in memory. */

@@ -672,5 +672,10 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     seed: 4400654,
     operations: 300,
     found: 'the check judged a retry by a copy that its coordinator had replaced in memory'
+  },
+  {
+    seed: 4400954,
+    operations: 300,
+    found: 'a part of a large record took a write that has only a name for an event'
   }
 ]
