@@ -174,7 +174,8 @@ function keepsOrder(folders: readonly string[] | undefined, file: string, target
 }
 
 /** The parts of the store that may read the fields of a `RingPeer`. */
-const protocolReaders = /^src\/store\/(engine\/|cluster\/|operations\/|local\/unsent\.ts$)/
+const protocolReaders =
+  /^src\/store\/(engine\/|cluster\/|operations\/|local\/unsent\.ts$|disk\/earlier-releases\/client-hints\.ts$)/
 
 /**
  * A sentence for each line by which another part of the store reaches into the protocol, past

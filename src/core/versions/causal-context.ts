@@ -196,3 +196,20 @@ function hasDot(sorted: readonly Dot[], dot: Dot): boolean {
   }
   return false
 }
+
+/** The context of somebody who has seen all of `context` but these events. */
+export function withoutDots(context: CausalContext, dots: readonly Dot[]): CausalContext {
+  const vector = new Map(context.vector)
+  const loose = [...context.loose]
+  for (const { actor, counter } of dots) {
+    const entry = vector.get(actor)
+    if (entry === undefined || counterOf({ vector, loose }, actor) < counter) continue
+    for (let later = counter + 1; later <= entry.counter; later++)
+      loose.push({ actor, counter: later })
+    vector.set(actor, { ...entry, counter: counter - 1 })
+  }
+  const kept = loose.filter(dot => !dots.some(other => compareDots(dot, other) === 0))
+  for (const [actor, { counter }] of vector)
+    if (counter === 0 && !kept.some(dot => dot.actor === actor)) vector.delete(actor)
+  return withDots({ vector, loose: [] }, kept, 0)
+}

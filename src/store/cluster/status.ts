@@ -22,7 +22,7 @@ import { joinFailures, links } from './links.ts'
 import { misconductOf } from './misconduct.ts'
 import { memberInfo, memberOf, peerState } from './peer-view.ts'
 import { ringInfo } from './ring-view.ts'
-import { listedRows } from '../disk/listed-rows.ts'
+import { listedRows } from '../disk/earlier-releases/listed-rows.ts'
 import type { CheckedListing } from '../input/call-input.ts'
 
 /** The writes in a device's outbox that it has accepted, and that no owner has yet. */

@@ -29,7 +29,7 @@ import {
   withOriginal
 } from './data-types/originals.ts'
 import { retired } from './data-types/retirement.ts'
-import { isProvisional } from '../outbox/nobody.ts'
+import { isProvisional } from '../outbox/provisional.ts'
 import { validated } from './data-types/schema.ts'
 import type { Writer } from './data-types/actors.ts'
 import { json } from './json-codec.ts'

@@ -15,7 +15,7 @@ import {
   spareKey
 } from '../../protocol/machine/storage-layout.ts'
 import { encodeNumber } from '../../protocol/machine/row-encoding.ts'
-import { dropEditRows } from './edit-rows.ts'
+import { dropEditRows } from './earlier-releases/edit-rows.ts'
 import { intactRows } from './intact-rows.ts'
 import type { MigrationOptions } from './migration/migration.ts'
 import { rowMigration } from './row-migration.ts'

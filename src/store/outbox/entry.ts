@@ -17,8 +17,7 @@ import {
 import { writeOf } from '../../core/versions/order.ts'
 import { deltaOf, afterPut } from '../../core/versions/puts.ts'
 import { unknownDot } from '../../core/versions/unknown-dot.ts'
-import { provisionalDot } from './provisional.ts'
-import { isProvisional } from './nobody.ts'
+import { isProvisional, provisionalDot } from './provisional.ts'
 
 /**
  * - `waiting`: no peer has acknowledged it.

@@ -11,13 +11,12 @@ import { prefixes } from '../../protocol/machine/storage-layout.ts'
 import { intactRows } from '../disk/intact-rows.ts'
 import { decodeEntry, encodeEntry, entryKey } from './entry-row.ts'
 import type { Entry } from './entry.ts'
-import { Lingering } from './lingering.ts'
 
 /**
  * In a stream of puts: how long a first row waits for the acknowledgement, and the row of a
  * delivered write for later writes to push it out.
  */
-const lingerMs = { sent: 50, delivered: 2000 } as const
+const delayMs = { sent: 50, delivered: 2000 } as const
 
 interface RowParts {
   readonly storage: Storage
@@ -31,7 +30,7 @@ interface RowParts {
 }
 
 /** The operations that bring one entry's rows up to date. They succeed or fail together. */
-interface Change {
+interface RowUpdate {
   readonly entry: Entry
   readonly hasRow: boolean
   readonly replaced: readonly Entry[]
@@ -46,8 +45,8 @@ export class OutboxRows {
   readonly #stored = new Set<number>()
   /** By entry: those whose place it takes. Their rows go in the commit that writes its own. */
   readonly #replaced = new Map<number, readonly Entry[]>()
-  readonly #sent: Lingering
-  readonly #delivered: Lingering
+  readonly #sent: DelayedRows
+  readonly #delivered: DelayedRows
   #waiting: { readonly entry: Entry; readonly resolve: () => void }[] = []
   #flushing: Promise<void> | undefined
   /** Resolves when the last of the writes that are expected has entered. */
@@ -55,8 +54,8 @@ export class OutboxRows {
 
   constructor(parts: RowParts) {
     this.#parts = parts
-    this.#sent = new Lingering(parts.clock, lingerMs.sent, entry => this.update(entry))
-    this.#delivered = new Lingering(parts.clock, lingerMs.delivered, entry => this.update(entry))
+    this.#sent = new DelayedRows(parts.clock, delayMs.sent, entry => this.update(entry))
+    this.#delivered = new DelayedRows(parts.clock, delayMs.delivered, entry => this.update(entry))
   }
 
   /** The entries of earlier runs. A row that cannot be read is reported to `damaged`. */
@@ -164,8 +163,8 @@ export class OutboxRows {
     this.#flushing = undefined
   }
 
-  #nextChanges(): readonly Change[] {
-    const changes: Change[] = []
+  #nextChanges(): readonly RowUpdate[] {
+    const changes: RowUpdate[] = []
     let bytes = 0
     for (const entry of this.#changed.values()) {
       if (bytes >= commitBytesMax || changes.length >= changesMax) break
@@ -175,7 +174,7 @@ export class OutboxRows {
     return changes
   }
 
-  #changeOf(entry: Entry): Change {
+  #changeOf(entry: Entry): RowUpdate {
     this.#changed.delete(entry.number)
     this.#writing.add(entry.number)
     const [hasRow, replaced] = [this.#parts.needsRow(entry), this.#replaced.get(entry.number) ?? []]
@@ -190,7 +189,7 @@ export class OutboxRows {
    * only kept as spares.
    */
   async #writeEach(
-    changes: readonly Change[],
+    changes: readonly RowUpdate[],
     failure: StoreError
   ): Promise<readonly (StoreError | undefined)[]> {
     const spare =
@@ -202,7 +201,7 @@ export class OutboxRows {
     return Promise.all(changes.map(change => this.#write([change])))
   }
 
-  async #write(changes: readonly Change[]): Promise<StoreError | undefined> {
+  async #write(changes: readonly RowUpdate[]): Promise<StoreError | undefined> {
     try {
       await this.#parts.storage.write(changes.flatMap(({ operations }) => operations))
     } catch (cause) {
@@ -227,4 +226,52 @@ const changesMax = 1024
 
 function deletion(entry: Entry): StorageOperation {
   return { type: 'delete', key: entryKey(entry) }
+}
+
+/**
+ * Entries whose rows wait a moment, because they will probably be outdated by then. That saves a
+ * stream of puts most of its commits.
+ */
+class DelayedRows {
+  readonly #clock: Clock
+  readonly #waitMs: number
+  readonly #due: (entry: Entry) => void
+  /**
+   * Those that came since the timer was set, and those that came before. One timer for all costs
+   * less than one for each.
+   */
+  #young = new InFlightMap<number, Entry>()
+  #old = new InFlightMap<number, Entry>()
+  #cancel: (() => void) | undefined
+
+  /** An entry is `due` after `waitMs` at the earliest, and after twice that at the latest. */
+  constructor(clock: Clock, waitMs: number, due: (entry: Entry) => void) {
+    this.#clock = clock
+    this.#waitMs = waitMs
+    this.#due = due
+  }
+
+  add(entry: Entry): void {
+    this.#young.set(entry.number, entry)
+    this.#cancel ??= this.#clock.schedule(this.#waitMs, () => this.#age())
+  }
+
+  delete({ number }: Entry): void {
+    if (this.#cancel !== undefined && !this.#young.delete(number)) this.#old.delete(number)
+  }
+
+  /** Makes all entries due now. */
+  release(): void {
+    while (this.#cancel !== undefined) this.#age()
+  }
+
+  #age(): void {
+    const due = this.#old
+    this.#old = this.#young
+    this.#young = new InFlightMap()
+    this.#cancel?.()
+    this.#cancel =
+      this.#old.size === 0 ? undefined : this.#clock.schedule(this.#waitMs, () => this.#age())
+    for (const entry of due.values()) this.#due(entry)
+  }
 }

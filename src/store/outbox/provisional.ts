@@ -8,10 +8,39 @@
  */
 import { fromHex } from '../../core/bytes.ts'
 import { crc32 } from '../../core/crc32.ts'
-import { actorOf, type RequestId } from '../../core/identifiers.ts'
+import { actorOf, type Actor, type ReplicaId, type RequestId } from '../../core/identifiers.ts'
+import type { CausalContext } from '../../core/versions/causal-context.ts'
 import type { Dot } from '../../core/versions/dot.ts'
-import { nobody } from './nobody.ts'
+import { isBeginning } from '../../core/versions/overdue.ts'
+import type { Seen, SupersededWrite } from '../../core/versions/record.ts'
+
+const replicaOfNoPeer = '0'.repeat(16) as ReplicaId
 
 export function provisionalDot(request: RequestId): Dot {
-  return { actor: actorOf(nobody, crc32(fromHex(request) ?? new Uint8Array(0))), counter: 1 }
+  const actor = actorOf(replicaOfNoPeer, crc32(fromHex(request) ?? new Uint8Array(0)))
+  return { actor, counter: 1 }
+}
+
+export function isProvisional({ actor }: { readonly actor: Actor }): boolean {
+  return actor.startsWith(replicaOfNoPeer)
+}
+
+export function hasProvisionalDots({ vector }: CausalContext): boolean {
+  // Actors are in ascending order, so provisional ones come first.
+  const first = vector.keys().next().value
+  return first !== undefined && isProvisional({ actor: first })
+}
+
+/** True for the name of a write that had no real dot when it was seen. */
+export function isUndotted(write: SupersededWrite): boolean {
+  return isProvisional(write.dot) && !isBeginning(write)
+}
+
+/** What a caller has seen, less all provisional dots. It is `seen` itself if there are none. */
+export function withoutProvisional(seen: Seen): Seen {
+  const { context, writes } = seen
+  if (!hasProvisionalDots(context) && !writes.some(isUndotted)) return seen
+  const vector = new Map([...context.vector].filter(([actor]) => !isProvisional({ actor })))
+  const loose = context.loose.filter(dot => !isProvisional(dot))
+  return { context: { vector, loose }, writes: writes.filter(write => !isUndotted(write)) }
 }

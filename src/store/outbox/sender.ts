@@ -18,7 +18,7 @@ import { pause } from '../runtime/wait.ts'
 import type { Entries } from './entries.ts'
 import { refusalReasons, type Entry, type RefusalReason } from './entry.ts'
 import { seriesIn } from './entry-series.ts'
-import { isProvisional } from './nobody.ts'
+import { isProvisional } from './provisional.ts'
 import { foundAtOwners } from './outcomes.ts'
 import { UploadWindow } from './upload-window.ts'
 

@@ -12,11 +12,18 @@ import type { Run } from '../engine/run.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import { itemOf } from '../local/stored-view.ts'
 import { textOf } from '../runtime/text.ts'
-import { smallTextOf, withLargeTexts } from './large-texts.ts'
 import type { RangeReading } from './ranges.ts'
 import type { Reading } from './reads.ts'
 import { getError, putError, putResult } from './results.ts'
-import { contents, getResult, siblingInfos, withContext, type Shown } from './read-results.ts'
+import {
+  contents,
+  getResult,
+  siblingInfos,
+  smallTextOf,
+  withContext,
+  withLargeTexts,
+  type Shown
+} from './read-results.ts'
 
 type Sealer = Pick<Run, 'protocol' | 'seal' | 'clock'>
 

@@ -23,7 +23,7 @@ import {
   text
 } from '../../../src/store/collections/data-types/data-types.ts'
 import { json } from '../../../src/store/collections/json-codec.ts'
-import { isProvisional } from '../../../src/store/outbox/nobody.ts'
+import { isProvisional } from '../../../src/store/outbox/provisional.ts'
 import { storedOverlay } from '../../../src/store/outbox/stored-overlay.ts'
 import { ada, addTab, aRequest, ben, clusterOf, cutOff, hintsLeft } from '../../setup/cast.ts'
 import { long } from '../../setup/sample.ts'

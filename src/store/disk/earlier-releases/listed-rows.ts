@@ -3,11 +3,11 @@
  * under two keys. Until somebody writes the new one, a list of all keys names the entry once, as it
  * did before.
  */
-import { partsOf } from '../../core/ring/two-part-key.ts'
-import { isCopiedEntry } from '../../core/versions/first-format.ts'
-import type { ScanRange, Storage, StorageRow } from '../../ports/storage.ts'
-import { decodeRow, keyOfRow } from '../../protocol/machine/storage-layout.ts'
-import { intactRows } from './intact-rows.ts'
+import { partsOf } from '../../../core/ring/two-part-key.ts'
+import { isCopiedEntry } from '../../../core/versions/first-format.ts'
+import type { ScanRange, Storage, StorageRow } from '../../../ports/storage.ts'
+import { decodeRow, keyOfRow } from '../../../protocol/machine/storage-layout.ts'
+import { intactRows } from '../intact-rows.ts'
 
 /** Like {@link intactRows}, for a range of replica rows. */
 export async function* listedRows(

@@ -2,9 +2,9 @@
  * Format 2 kept a row for every counter, set and map that a device had ever edited. Nothing reads
  * these rows any more.
  */
-import type { Storage, StorageOperation } from '../../ports/storage.ts'
-import { prefixes } from '../../protocol/machine/storage-layout.ts'
-import { intactRows } from './intact-rows.ts'
+import type { Storage, StorageOperation } from '../../../ports/storage.ts'
+import { prefixes } from '../../../protocol/machine/storage-layout.ts'
+import { intactRows } from '../intact-rows.ts'
 
 const batchRows = 1000
 

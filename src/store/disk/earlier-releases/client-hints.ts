@@ -1,18 +1,23 @@
 /** The hints of a client. Only 817c4ac made them, for its offline writes. */
-import { toMapKey } from '../../core/bytes.ts'
-import { all, spawn } from '../../protocol/machine/task.ts'
-import type { Run } from './run.ts'
+import { toMapKey } from '../../../core/bytes.ts'
+import { all, spawn } from '../../../protocol/machine/task.ts'
+import type { RingPeer } from '../../../protocol/ring-peer.ts'
 
-type Parts = Pick<Run, 'ringPeer' | 'driver'>
+/** What this folder needs of a running peer. */
+export interface RunningPeer {
+  readonly ringPeer: RingPeer
+  readonly protocol: { readonly isClient: boolean }
+  readonly driver: { begin(step: () => void, failed: (error: Error) => void): void }
+}
 
-export function hintedKeys({ ringPeer }: Parts): readonly Uint8Array[] {
+export function hintedKeys({ ringPeer }: RunningPeer): readonly Uint8Array[] {
   const hints = [...ringPeer.hints.targets.values()].flatMap(target => [...target.hints.values()])
   return [...new Map(hints.map(({ key }) => [toMapKey(key), key])).values()]
 }
 
 /** Deletes the hints of these keys, and the copies that they stand for. */
 export function dropHints(
-  { ringPeer, driver }: Parts,
+  { ringPeer, driver }: RunningPeer,
   keys: readonly Uint8Array[]
 ): Promise<unknown> {
   const dropAll = all(keys, key => ringPeer.hints.giveUp(key))

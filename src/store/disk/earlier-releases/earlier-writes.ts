@@ -5,19 +5,26 @@
  * not say why, so the write would be offered for ever. As an entry it keeps its request id, and so
  * counts once even if an owner has it already.
  */
-import { seenWritesMax, transferPageRows } from '../../core/limits.ts'
-import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
-import { maximalSiblings, type WholeRecord } from '../../core/versions/record.ts'
-import { isRoomKey } from '../../core/room-key.ts'
-import { dropHints, hintedKeys } from '../engine/client-hints.ts'
-import type { Run } from '../engine/run.ts'
-import type { Outbox } from './outbox.ts'
-import { withoutDots } from './seen-without.ts'
+import { seenWritesMax, transferPageRows } from '../../../core/limits.ts'
+import { withoutDots } from '../../../core/versions/causal-context.ts'
+import { wallTimeMs } from '../../../core/versions/hybrid-clock.ts'
+import { maximalSiblings, type WholeRecord } from '../../../core/versions/record.ts'
+import { isRoomKey } from '../../../core/room-key.ts'
+import type { PutCall } from '../../../protocol/wire/messages.ts'
+import { dropHints, hintedKeys, type RunningPeer } from './client-hints.ts'
+
+interface AdoptingOutbox {
+  /** Resolves to true once the write is on the disk. */
+  adopt(
+    write: Pick<PutCall, 'key' | 'seen' | 'value' | 'request' | 'isUpdate' | 'expiresAtMs'>,
+    madeAtMs: number
+  ): Promise<boolean>
+}
 
 /** `copyOf` reads the replica. A key whose writes cannot be stored keeps its hints. */
 export async function adoptEarlierWrites(
-  run: Pick<Run, 'ringPeer' | 'driver' | 'protocol'>,
-  outbox: Outbox,
+  run: RunningPeer,
+  outbox: AdoptingOutbox,
   copyOf: (key: Uint8Array) => Promise<WholeRecord | undefined>
 ): Promise<void> {
   const keys = run.protocol.isClient ? hintedKeys(run) : []
@@ -34,7 +41,11 @@ export async function adoptEarlierWrites(
     )
 }
 
-async function adoptCopy(outbox: Outbox, key: Uint8Array, copy: WholeRecord): Promise<boolean> {
+async function adoptCopy(
+  outbox: AdoptingOutbox,
+  key: Uint8Array,
+  copy: WholeRecord
+): Promise<boolean> {
   const siblings = maximalSiblings(copy)
   const stored = siblings.map(({ dot, request, value, superseded, wallTime, expiresAtMs = 0 }) => {
     // The copy's context covers all its siblings, and none of them has seen another.
