@@ -21,7 +21,7 @@ import { pause } from '../runtime/wait.ts'
 import type { KeptCopies } from '../local/kept-copies.ts'
 import { mayBeUnsent } from '../local/unsent.ts'
 import { backupDot } from '../outbox/backup-dots.ts'
-import { Receipt, type Entry } from '../outbox/entry.ts'
+import type { OutboxEntry } from '../outbox/entry.ts'
 import type { Outbox } from '../outbox/outbox.ts'
 
 export async function* exportBackup(
@@ -106,12 +106,14 @@ async function* unsentEntries(run: Run, outbox: Outbox): AsyncGenerator<BackupEn
   }
 }
 
-function recordOf({ protocol }: Run, entry: Entry): WholeRecord {
+function recordOf({ protocol }: Run, entry: OutboxEntry): WholeRecord {
   if (entry.receipt !== undefined) return entry.recordWith(entry.receipt)
   const dot = backupDot(protocol.peerId, entry.request)
-  return entry.recordWith(
-    new Receipt(dot, nextStamp(entry.seen.context), hybridTime(entry.madeAtMs, []))
-  )
+  return entry.recordWith({
+    dot,
+    stamp: nextStamp(entry.seen.context),
+    wallTime: hybridTime(entry.madeAtMs, [])
+  })
 }
 
 /** A large value may be superseded before it is read. Then the newer copy follows. */

@@ -17,7 +17,7 @@ import { ringOf } from '../cluster/status.ts'
 import type { Run } from '../engine/run.ts'
 import { pause } from '../runtime/wait.ts'
 import { unsentKeys } from '../local/unsent.ts'
-import type { Entry } from '../outbox/entry.ts'
+import type { OutboxEntry } from '../outbox/entry.ts'
 import type { Outbox } from '../outbox/outbox.ts'
 import type { CheckedForgetting } from '../input/call-input.ts'
 
@@ -133,7 +133,7 @@ function unsentWrites(
   ownKeys: number
 ): StoreError {
   const peers = [own, ...left.peers]
-  const refusedOf = ({ outbox }: Forgetting): readonly Entry[] => [
+  const refusedOf = ({ outbox }: Forgetting): readonly OutboxEntry[] => [
     ...outbox.entries.at.refused.entries.values()
   ]
   const [refused, ownRefused] = [peers.flatMap(refusedOf).length, refusedOf(own).length]
@@ -169,7 +169,7 @@ function unsentWrites(
 function deliver(peer: Forgetting, isLate: () => boolean): () => boolean {
   const { run, outbox } = peer
   const { connectivity } = run
-  const isAnswered = outbox.askAfterDelivered()
+  const isAnswered = outbox.verifyDelivered()
   // A peer that has just started is on its own long before its first dial can have failed. One that
   // expects nobody reaches itself.
   const staysAlone = (): boolean =>

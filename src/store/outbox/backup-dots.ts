@@ -15,7 +15,7 @@ import type { Dot } from '../../core/versions/dot.ts'
 import { descends } from '../../core/versions/order.ts'
 import { clientMintingId } from '../../protocol/access/client-writes.ts'
 import { utf8 } from '../runtime/text.ts'
-import type { Entry } from './entry.ts'
+import type { OutboxEntry } from './entry.ts'
 
 /**
  * It is the same in every backup of a device. It is the device's own, because owners believe a
@@ -31,10 +31,13 @@ export function backupDot(device: PeerId, request: RequestId): Dot {
  * Gives each unacknowledged entry of one key its backup dot, and those of the entries that it has
  * seen. Returns the entries that changed.
  */
-export function noteBackupDots(device: PeerId, entries: readonly Entry[]): readonly Entry[] {
+export function noteBackupDots(
+  device: PeerId,
+  entries: readonly OutboxEntry[]
+): readonly OutboxEntry[] {
   const unsent = entries.filter(({ receipt }) => receipt === undefined)
   const dots = new Map(unsent.map(({ request }) => [request, backupDot(device, request)]))
-  const changed: Entry[] = []
+  const changed: OutboxEntry[] = []
   for (const entry of unsent) {
     const { context, writes } = entry.seen
     const requests = [entry.request, ...entry.follows, ...writes.map(({ request }) => request)]
@@ -50,13 +53,14 @@ export function noteBackupDots(device: PeerId, entries: readonly Entry[]): reado
 }
 
 /**
- * True if `context` has an acknowledged entry without its backup dot. The attempt that the owners
- * stored had left before the export.
+ * True if `context` has an acknowledged entry without its backup dot. The device sent the write,
+ * the user exported a backup, and then the acknowledgement came. So the owners have never seen that
+ * dot. Unless the next write brings it, an import would show the old value beside the new one.
  */
 export function lacksBackupDot(
   device: PeerId,
   context: CausalContext,
-  { request, receipt, seen }: Entry
+  { request, receipt, seen }: OutboxEntry
 ): boolean {
   if (receipt === undefined || !covers(context, receipt) || descends(context, seen.context))
     return false

@@ -13,33 +13,35 @@ import { waits } from '../../protocol/partition/routing.ts'
 import { aborted } from '../engine/calls.ts'
 import type { Run } from '../engine/run.ts'
 import type { CheckedRequestOptions } from '../input/options.ts'
-import type { Entry } from './entry.ts'
+import type { OutboxEntry } from './entry.ts'
+import type { Invariants } from './invariants.ts'
 import { provisionalDot } from './provisional.ts'
 
-/** How often the waiting calls are looked at. One timer for all costs less than one for each. */
-const lookEveryMs = 50
+/** How often the waiting calls are checked. One timer for all costs less than one for each. */
+const checkEveryMs = 50
 
+/** One call that waits for its write. */
 export class Caller {
   /** The entry that has its write: its own, or one that has replaced that. */
-  entry: Entry
+  entry: OutboxEntry
   readonly request: RequestId
   readonly options: CheckedRequestOptions
   /** True if its write was made to a fresh read, as an update's is. */
   readonly isEdit: boolean
   readonly sinceMs: number
   /** How long it waits for a connection. */
-  patienceMs = 0
-  /** Whether its write is on the disk, or why it is not. */
-  stored: boolean | StoreError = false
+  connectionWaitMs = 0
+  /** Whether its write is on the disk. An error says why the disk has not taken it. */
+  row: 'pending' | 'stored' | StoreError = 'pending'
   /** True once an attempt to send its key has failed. */
-  isLetDown = false
+  hasAttemptFailed = false
   isAnswered = false
   resolve!: (outcome: PutOutcome) => void
   reject!: (error: StoreError) => void
   release: (() => void) | undefined
 
   constructor(
-    entry: Entry,
+    entry: OutboxEntry,
     request: RequestId,
     options: CheckedRequestOptions,
     isEdit: boolean,
@@ -53,20 +55,21 @@ export class Caller {
   }
 }
 
-interface Answers {
+interface CallerHooks {
   /** A caller waits no longer, and relies on the entry to be sent. */
-  accepted(entry: Entry): void
+  accepted(entry: OutboxEntry): void
   /** The outcome of a write that only this device has. */
   storedHere(caller: Caller): PutOutcome
   /** Neither the disk nor the network has taken the entry. */
-  failed(entry: Entry, failure: StoreError): void
+  failed(entry: OutboxEntry, failure: StoreError): void
 }
 
-const nobody: readonly Caller[] = []
+const noCallers: readonly Caller[] = []
 
 export class Callers {
   readonly #parts: Pick<Run, 'clock' | 'connectivity'>
-  readonly #answers: Answers
+  readonly #hooks: CallerHooks
+  readonly #invariants: Invariants
   /**
    * By the number of their entry. An entry that was replaced keeps its callers until its row is
    * written.
@@ -74,18 +77,23 @@ export class Callers {
   readonly #byEntry = new InFlightMap<number, readonly Caller[]>()
   #cancel: (() => void) | undefined
 
-  constructor(parts: Pick<Run, 'clock' | 'connectivity'>, answers: Answers) {
+  constructor(
+    parts: Pick<Run, 'clock' | 'connectivity'>,
+    hooks: CallerHooks,
+    invariants: Invariants
+  ) {
     this.#parts = parts
-    this.#answers = answers
+    this.#hooks = hooks
+    this.#invariants = invariants
   }
 
-  of({ number }: Entry): readonly Caller[] {
-    return this.#byEntry.get(number)?.filter(({ isAnswered }) => !isAnswered) ?? nobody
+  of({ number }: OutboxEntry): readonly Caller[] {
+    return this.#byEntry.get(number)?.filter(({ isAnswered }) => !isAnswered) ?? noCallers
   }
 
   /** `request` is that of the entry, or of a write that it has replaced. */
   wait(
-    entry: Entry,
+    entry: OutboxEntry,
     request: RequestId,
     options: CheckedRequestOptions,
     isEdit: boolean
@@ -93,11 +101,11 @@ export class Callers {
     const { clock, connectivity } = this.#parts
     const { signal } = options
     const caller = new Caller(entry, request, options, isEdit, clock.monotonicMs())
-    caller.patienceMs = connectivity.isOnItsOwn ? 0 : waits.replyMs
+    caller.connectionWaitMs = connectivity.isOnItsOwn ? 0 : waits.replyMs
     this.#byEntry.set(entry.number, [...this.of(entry), caller])
-    this.#lookLater()
+    this.#checkLater()
     if (signal !== undefined) {
-      const onAbort = (): void => this.#leave(caller, aborted(request, signal))
+      const onAbort = (): void => this.#rejectAndKeepWrite(caller, aborted(request, signal))
       signal.addEventListener('abort', onAbort)
       caller.release = () => signal.removeEventListener('abort', onAbort)
     }
@@ -108,41 +116,42 @@ export class Callers {
   }
 
   /** The callers of `earlier` now wait for `later`. */
-  pass(earlier: Entry, later: Entry): void {
+  transfer(earlier: OutboxEntry, later: OutboxEntry): void {
     const callers = this.of(earlier)
     for (const caller of callers) {
       caller.entry = later
-      caller.stored = caller.stored === true
+      // A failure to store the earlier row says nothing about the later one.
+      if (caller.row !== 'stored') caller.row = 'pending'
     }
     if (callers.length > 0) this.#byEntry.set(later.number, [...callers, ...this.of(later)])
   }
 
   /** The entry's row was written, or with `failure` was not. */
-  stored(entry: Entry, failure: StoreError | undefined): void {
+  rowWritten(entry: OutboxEntry, failure: StoreError | undefined): void {
     const callers = this.of(entry)
     for (const caller of callers)
-      if (caller.stored !== true && (failure === undefined || caller.entry === entry))
-        caller.stored = failure ?? true
-    for (const caller of callers) this.#look(caller)
+      if (caller.row !== 'stored' && (failure === undefined || caller.entry === entry))
+        caller.row = failure ?? 'stored'
+    for (const caller of callers) this.#answerIfDue(caller)
   }
 
-  /** The entry will not be acknowledged soon. */
-  letDown(entry: Entry): void {
+  /** The entry will not be acknowledged soon, so its callers wait only for the disk from now on. */
+  attemptFailed(entry: OutboxEntry): void {
     const callers = this.of(entry)
-    for (const caller of callers) caller.isLetDown = true
-    for (const caller of callers) this.#look(caller)
+    for (const caller of callers) caller.hasAttemptFailed = true
+    for (const caller of callers) this.#answerIfDue(caller)
   }
 
   /** Takes the entry's callers out, to be answered by whoever takes them. */
-  take(entry: Entry): readonly Caller[] {
+  take(entry: OutboxEntry): readonly Caller[] {
     const callers = this.of(entry)
     this.#byEntry.delete(entry.number)
-    for (const caller of callers) this.#close(caller)
+    for (const caller of callers) this.#markAnswered(caller)
     return callers
   }
 
   /** Tells the entry's callers what the owners have answered. */
-  acknowledged(entry: Entry, outcome: PutOutcome): void {
+  acknowledged(entry: OutboxEntry, outcome: PutOutcome): void {
     for (const { request, resolve } of this.take(entry))
       resolve(
         request === outcome.request
@@ -151,64 +160,77 @@ export class Callers {
       )
   }
 
-  lookAtAll(): void {
+  answerAllDue(): void {
     for (const [number, callers] of [...this.#byEntry]) {
       const own = callers.filter(({ entry, isAnswered }) => entry.number === number && !isAnswered)
-      for (const caller of own) this.#look(caller)
+      try {
+        for (const caller of own) this.#answerIfDue(caller)
+      } catch (error) {
+        return this.#invariants.rethrowUnlessBroken(error)
+      }
       if (callers.every(({ isAnswered }) => isAnswered)) this.#byEntry.delete(number)
     }
   }
 
-  /** The run ends. Writes that are on the disk count as accepted. */
+  /**
+   * The run ends. A call whose write is on the disk resolves, because the next run sends it. After
+   * a broken invariant that is not certain, and every call is rejected.
+   */
   stop({ code, message }: StoreError): void {
     this.#cancel?.()
     for (const caller of [...this.#byEntry.values()].flat()) {
-      if (caller.stored === true) this.#accept(caller)
-      else this.#leave(caller, inDoubt(code, message, caller))
+      if (caller.row === 'stored' && this.#invariants.broken === undefined)
+        this.#resolveAsStoredHere(caller)
+      else this.#rejectAndKeepWrite(caller, indeterminateError(code, message, caller))
     }
   }
 
-  #lookLater(): void {
-    this.#cancel ??= this.#parts.clock.schedule(lookEveryMs, () => {
+  #checkLater(): void {
+    this.#cancel ??= this.#parts.clock.schedule(checkEveryMs, () => {
       this.#cancel = undefined
-      this.lookAtAll()
-      if (this.#byEntry.size > 0) this.#lookLater()
+      this.answerAllDue()
+      if (this.#byEntry.size > 0) this.#checkLater()
     })
   }
 
-  #look(caller: Caller): void {
+  #answerIfDue(caller: Caller): void {
     if (caller.isAnswered) return
     const { clock, connectivity } = this.#parts
-    const { stored, options, patienceMs } = caller
+    const { row, options, connectionWaitMs } = caller
     const waitedMs = clock.monotonicMs() - caller.sinceMs
-    if (stored === false)
+    if (row === 'pending')
       return waitedMs < options.timeoutMs
         ? undefined
-        : this.#leave(caller, inDoubt('ERR_IO', diskHangs, caller))
+        : this.#rejectAndKeepWrite(caller, indeterminateError('ERR_IO', diskHangs, caller))
     // Without the disk, the network is the only hope, and gets all of the time.
-    const isLate = waitedMs >= (stored === true ? options.timeoutMs / 2 : options.timeoutMs)
-    const isCutOff = !connectivity.isReaching && (waitedMs >= patienceMs || connectivity.isOffline)
-    if (!caller.isLetDown && !isLate && !isCutOff) return
-    if (stored === true) this.#accept(caller)
-    else this.#answers.failed(caller.entry, stored)
+    const isLate = waitedMs >= (row === 'stored' ? options.timeoutMs / 2 : options.timeoutMs)
+    const isCutOff =
+      !connectivity.isReaching && (waitedMs >= connectionWaitMs || connectivity.isOffline)
+    if (!caller.hasAttemptFailed && !isLate && !isCutOff) return
+    if (row === 'stored') this.#resolveAsStoredHere(caller)
+    else this.#hooks.failed(caller.entry, row)
   }
 
-  #accept(caller: Caller): void {
+  #resolveAsStoredHere(caller: Caller): void {
     if (caller.isAnswered) return
-    this.#close(caller)
-    this.#answers.accepted(caller.entry)
-    caller.resolve(this.#answers.storedHere(caller))
+    this.#invariants.assert(
+      caller.entry.stage === 'waiting',
+      'a call that resolves without an acknowledgement leaves a write that will be sent'
+    )
+    this.#markAnswered(caller)
+    this.#hooks.accepted(caller.entry)
+    caller.resolve(this.#hooks.storedHere(caller))
   }
 
-  /** The caller stops waiting, and its write goes on. */
-  #leave(caller: Caller, error: StoreError): void {
+  /** The call was aborted or has timed out. Its write may be stored already, so it goes on. */
+  #rejectAndKeepWrite(caller: Caller, error: StoreError): void {
     if (caller.isAnswered) return
-    this.#close(caller)
-    this.#answers.accepted(caller.entry)
+    this.#markAnswered(caller)
+    if (this.#invariants.broken === undefined) this.#hooks.accepted(caller.entry)
     caller.reject(error)
   }
 
-  #close(caller: Caller): void {
+  #markAnswered(caller: Caller): void {
     caller.isAnswered = true
     caller.release?.()
   }
@@ -216,7 +238,11 @@ export class Callers {
 
 const diskHangs = 'The storage of this device did not answer in time, and no other peer did.'
 
-function inDoubt(code: StoreError['code'], message: string, { request }: Caller): StoreError {
+function indeterminateError(
+  code: StoreError['code'],
+  message: string,
+  { request }: Caller
+): StoreError {
   const more =
     'The write was not acknowledged; it may still become visible. A retry with details.requestId cannot count twice.'
   return new StoreError(code, `${message} ${more}`, {

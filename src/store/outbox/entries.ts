@@ -3,85 +3,147 @@
  * peer, so early reads use it too.
  */
 import { toMapKey } from '../../core/bytes.ts'
+import { assert } from '../../core/errors.ts'
 import { InFlightMap } from '../../core/in-flight-map.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
 import { valueBytes } from '../../core/versions/record-size.ts'
 import type { OwnWrites } from '../local/overlay.ts'
-import type { Entry, Stage } from './entry.ts'
+import type { OutboxEntry } from './entry.ts'
+import { isStoredStage, nextStages, type EntryState, type StoredStage } from './entry-state.ts'
+import type { Asserting } from './invariants.ts'
+import { sharedScopesOf } from './sync-scopes.ts'
 
-const none: readonly Entry[] = []
+const none: readonly OutboxEntry[] = []
 
 /** The entries at one stage, in the order in which they reached it. */
-class Shelf {
-  readonly entries = new InFlightMap<number, Entry>()
-  /** Bytes of their keys and values. */
+class StageEntries {
+  readonly entries = new InFlightMap<number, OutboxEntry>()
+  /** Bytes of their keys and values, and of the records that were read back for them. */
   bytes = 0
 
   get size(): number {
     return this.entries.size
   }
+
+  add(entry: OutboxEntry): void {
+    this.entries.set(entry.number, entry)
+    this.bytes += entry.bytes + recordBytes(entry.receipt?.readBack)
+  }
+
+  delete(entry: OutboxEntry): void {
+    if (this.entries.delete(entry.number))
+      this.bytes -= entry.bytes + recordBytes(entry.receipt?.readBack)
+  }
+}
+
+/**
+ * The sync state asks whether a list or a Yjs document has an entry that is not delivered. A screen
+ * asks at each render, so the answer must not take a walk through a week of offline work.
+ */
+class UndeliveredEntries extends StageEntries {
+  readonly #byScope = new Map<string, InFlightMap<number, OutboxEntry>>()
+
+  /** The oldest entry that has this among its `sharedScopesOf`. */
+  oldestIn(scope: string): OutboxEntry | undefined {
+    return this.#byScope.get(scope)?.oldest
+  }
+
+  override add(entry: OutboxEntry): void {
+    super.add(entry)
+    for (const scope of sharedScopesOf(entry.key)) {
+      const entries = this.#byScope.get(scope) ?? new InFlightMap<number, OutboxEntry>()
+      entries.set(entry.number, entry)
+      this.#byScope.set(scope, entries)
+    }
+  }
+
+  override delete(entry: OutboxEntry): void {
+    super.delete(entry)
+    for (const scope of sharedScopesOf(entry.key)) {
+      const entries = this.#byScope.get(scope)
+      if (entries?.delete(entry.number) === true && entries.size === 0) this.#byScope.delete(scope)
+    }
+  }
 }
 
 export class Entries implements OwnWrites {
-  readonly at: Readonly<Record<Stage, Shelf>> = {
-    waiting: new Shelf(),
-    held: new Shelf(),
-    delivered: new Shelf(),
-    refused: new Shelf()
+  readonly at: Readonly<Record<Exclude<StoredStage, 'delivered'>, UndeliveredEntries>> & {
+    readonly delivered: StageEntries
+  } = {
+    waiting: new UndeliveredEntries(),
+    held: new UndeliveredEntries(),
+    delivered: new StageEntries(),
+    refused: new UndeliveredEntries()
   }
-  readonly #byKey = new InFlightMap<string, readonly Entry[]>()
-  readonly #isOutlived: (entry: Entry) => boolean
+  readonly #byKey = new InFlightMap<string, readonly OutboxEntry[]>()
+  readonly #isTooOldToShow: (delivered: OutboxEntry) => boolean
+  readonly #invariants: Asserting
 
   /**
-   * A delivered write that `isOutlived` is not shown any more: it may have been deleted, and its
-   * tombstone reaped.
+   * A delivered write `isTooOldToShow` once somebody may have deleted it, and the owners may have
+   * reaped the tombstone. Nothing would hide the write then, and the user would see it come back.
    */
-  constructor(isOutlived: (entry: Entry) => boolean) {
-    this.#isOutlived = isOutlived
+  constructor(
+    isTooOldToShow: (delivered: OutboxEntry) => boolean,
+    invariants: Asserting = { assert }
+  ) {
+    this.#isTooOldToShow = isTooOldToShow
+    this.#invariants = invariants
   }
 
   /** The entries of a key in their order. `name` is the key by {@link toMapKey}. */
-  of(name: string): readonly Entry[] {
+  of(name: string): readonly OutboxEntry[] {
     return this.#byKey.get(name) ?? none
   }
 
-  ofKey(key: Uint8Array): readonly Entry[] {
+  ofKey(key: Uint8Array): readonly OutboxEntry[] {
     return this.#byKey.size === 0 ? none : this.of(toMapKey(key))
   }
 
-  contains(entry: Entry): boolean {
-    return this.at[entry.stage].entries.get(entry.number) === entry
+  contains(entry: OutboxEntry): boolean {
+    return this.#atStageOf(entry)?.entries.get(entry.number) === entry
   }
 
-  add(entry: Entry): void {
+  /** Adds an entry that has its stage already: it was loaded, or was taken out for a while. */
+  add(entry: OutboxEntry): void {
     const others = this.#byKey.get(entry.name)
+    this.#invariants.assert(isStoredStage(entry.stage), 'an outbox entry has a stage with a row')
+    this.#invariants.assert(others?.includes(entry) !== true, 'an entry is in the outbox once')
     this.#byKey.set(entry.name, others === undefined ? [entry] : [...others, entry].sort(byNumber))
-    this.#shelve(entry)
+    this.#atStageOf(entry)?.add(entry)
   }
 
-  remove(entry: Entry): void {
+  remove(entry: OutboxEntry): void {
     const others = this.of(entry.name).filter(other => other !== entry)
     if (others.length === 0) this.#byKey.delete(entry.name)
     else this.#byKey.set(entry.name, others)
-    this.#unshelve(entry)
+    this.#atStageOf(entry)?.delete(entry)
   }
 
-  move(entry: Entry, stage: Stage): void {
-    this.#unshelve(entry)
-    entry.stage = stage
-    this.#shelve(entry)
+  /** Takes an entry to its next stage, and so into the outbox or out of it, as that stage needs. */
+  move(entry: OutboxEntry, state: EntryState): void {
+    if (!nextStages[entry.stage].includes(state.stage))
+      this.#invariants.assert(false, `no ${entry.stage} outbox entry becomes ${state.stage}`)
+    const [wasIn, isIn] = [this.contains(entry), isStoredStage(state.stage)]
+    if (wasIn && isIn) this.#atStageOf(entry)?.delete(entry)
+    else if (wasIn) this.remove(entry)
+    entry.state = state
+    if (wasIn && isIn) this.#atStageOf(entry)?.add(entry)
+    else if (isIn) this.add(entry)
   }
 
-  /** Shows this record in place of the entry's write, or with `undefined` the write again. */
-  show(entry: Entry, readBack: WholeRecord | undefined): void {
-    if (this.contains(entry))
-      this.at[entry.stage].bytes += recordBytes(readBack) - recordBytes(entry.readBack)
-    entry.readBack = readBack
+  /** Shows this record in place of the write of an acknowledged entry. */
+  setReadBack(entry: OutboxEntry, record: WholeRecord): void {
+    const { receipt } = entry
+    const atStage = this.contains(entry) ? this.#atStageOf(entry) : undefined
+    if (receipt === undefined || atStage === undefined) return
+    atStage.bytes += recordBytes(record) - recordBytes(receipt.readBack)
+    receipt.readBack = record
   }
 
   /** The entries that are not delivered, oldest first. */
-  undelivered(): readonly Entry[] {
+  undelivered(): readonly OutboxEntry[] {
     return [this.at.waiting, this.at.held, this.at.refused]
       .flatMap(({ entries }) => [...entries.values()])
       .sort(byNumber)
@@ -90,10 +152,11 @@ export class Entries implements OwnWrites {
   onTop(key: Uint8Array, confirmed: WholeRecord): WholeRecord {
     let record = confirmed
     for (const entry of this.ofKey(key)) {
-      // The record may come from the disk, and the next one may no longer name the write.
-      if (entry.stage === 'waiting') entry.noteEcho(confirmed)
+      // After a reload, a kept copy may be the only record that still names the write. If the next
+      // record has a delete of it, only the echo keeps the write from coming back beside that.
+      entry.noteEcho(confirmed)
       const isOnTop = this.#isShown(entry) && !entry.isIn(confirmed)
-      entry.isShownAlone = isOnTop && entry.stage === 'delivered'
+      if (entry.state.stage === 'delivered') entry.state.isShownWithoutCopy = isOnTop
       if (isOnTop) record = entry.onTopOf(record)
     }
     return record
@@ -104,8 +167,8 @@ export class Entries implements OwnWrites {
   }
 
   /**
-   * Also those whose writes are outlived: a watch may still show such a write, and drops it when
-   * the outbox is asked about its key.
+   * Also the keys whose writes are too old to show: a watch may still show such a write, and drops
+   * it when the outbox is asked about its key.
    */
   keys(list: Uint8Array): Iterable<Uint8Array> {
     const prefix = toMapKey(listPrefix(list))
@@ -119,23 +182,14 @@ export class Entries implements OwnWrites {
     return keys
   }
 
-  /** An unread write stands in for the kept copy of its key, which is shown at any age too. */
-  #isShown(entry: Entry): boolean {
-    return (
-      entry.stage !== 'refused' &&
-      (entry.isUnread || !(entry.stage === 'delivered' && this.#isOutlived(entry)))
-    )
+  /** A kept copy is shown at any age, and so is an entry that stands in for one. */
+  #isShown(entry: OutboxEntry): boolean {
+    if (entry.stage !== 'delivered') return entry.stage !== 'refused'
+    return entry.standsInForKeptCopy || !this.#isTooOldToShow(entry)
   }
 
-  #shelve(entry: Entry): void {
-    const shelf = this.at[entry.stage]
-    shelf.entries.set(entry.number, entry)
-    shelf.bytes += entry.bytes + recordBytes(entry.readBack)
-  }
-
-  #unshelve(entry: Entry): void {
-    const shelf = this.at[entry.stage]
-    if (shelf.entries.delete(entry.number)) shelf.bytes -= entry.bytes + recordBytes(entry.readBack)
+  #atStageOf({ stage }: OutboxEntry): StageEntries | undefined {
+    return isStoredStage(stage) ? this.at[stage] : undefined
   }
 }
 
@@ -143,6 +197,6 @@ function recordBytes(record: WholeRecord | undefined): number {
   return record === undefined ? 0 : valueBytes(record)
 }
 
-function byNumber(a: Entry, b: Entry): number {
+function byNumber(a: OutboxEntry, b: OutboxEntry): number {
   return a.number - b.number
 }

@@ -19,9 +19,22 @@ import {
   optionalBytes,
   rowCodec,
   uint,
-  word
+  word,
+  type ValuesOf
 } from '../../protocol/wire/fields.ts'
-import { Entry, Receipt, refusalReasons, stages } from './entry.ts'
+import { OutboxEntry } from './entry.ts'
+import {
+  Delivered,
+  Held,
+  isStoredStage,
+  Receipt,
+  refusalReasons,
+  Refused,
+  storedStages,
+  Waiting,
+  type EntryState
+} from './entry-state.ts'
+import { hasProvisionalDots, isProvisional } from './provisional.ts'
 
 const numberBytes = 6
 
@@ -34,8 +47,8 @@ const fields = {
   expiresAtMs: uint(6),
   madeAtMs: uint(7),
   follows: list(hex<RequestId>(8, identifierBytes.request)),
-  stage: word(9, stages),
-  mayBeStored: bool(10),
+  stage: word(9, storedStages),
+  mayBeStoredElsewhere: bool(10),
   /** The place in `refusalReasons`, counted from 1. */
   reason: uint(11, refusalReasons.length),
   dot: nested(12, 'Dot', writeDot, readDot),
@@ -44,7 +57,7 @@ const fields = {
   wallMs: uint(15),
   clusterMs: uint(16),
   echo: nested(17, 'Dot', writeDot, readDot),
-  isRepeated: bool(18),
+  isUnreadRepetition: bool(18),
   series: list(hex<RequestId>(19, identifierBytes.request))
 }
 const entryRow = rowCodec('an entry of the outbox', fields)
@@ -55,7 +68,7 @@ const scratch = {
   bytesMax: 64 * 1024
 } as const
 
-export function entryKey({ number }: Entry): Uint8Array {
+export function entryKey({ number }: OutboxEntry): Uint8Array {
   const key = pooledBytes(1 + numberBytes)
   key.set(prefixes.outbox)
   for (let at = numberBytes, rest = number; rest > 0; at--, rest = Math.floor(rest / 256))
@@ -63,7 +76,7 @@ export function entryKey({ number }: Entry): Uint8Array {
   return key
 }
 
-export function encodeEntry(entry: Entry): Uint8Array {
+export function encodeEntry(entry: OutboxEntry): Uint8Array {
   const {
     key,
     seen,
@@ -74,13 +87,20 @@ export function encodeEntry(entry: Entry): Uint8Array {
     madeAtMs,
     follows,
     series,
-    stage,
-    mayBeStored,
-    receipt
+    state,
+    mayBeStoredElsewhere,
+    receipt,
+    echo
   } = entry
-  const { stamp = 0, wallTime = 0, wallMs = 0, clusterMs = 0, isRepeated = false } = receipt ?? {}
-  const reason = entry.reason === undefined ? 0 : refusalReasons.indexOf(entry.reason) + 1
-  const row = {
+  const {
+    stamp = 0,
+    wallTime = 0,
+    wallMs = 0,
+    clusterMs = 0,
+    isUnreadRepetition = false
+  } = receipt ?? {}
+  const reason = state.stage === 'refused' ? refusalReasons.indexOf(state.reason) + 1 : 0
+  const row: ValuesOf<typeof fields> = {
     key,
     seen,
     value,
@@ -90,16 +110,17 @@ export function encodeEntry(entry: Entry): Uint8Array {
     madeAtMs,
     follows,
     series,
-    stage,
-    mayBeStored,
+    // The next run takes a draft for an ordinary write.
+    stage: isStoredStage(state.stage) ? state.stage : 'waiting',
+    mayBeStoredElsewhere,
     reason,
     dot: receipt,
     stamp,
     wallTime,
     wallMs,
     clusterMs,
-    echo: receipt === undefined ? entry.echo : undefined,
-    isRepeated
+    echo,
+    isUnreadRepetition
   }
   if (entry.bytes > scratch.bytesMax) return entryRow.encode(row)
   scratch.out.reset()
@@ -107,29 +128,39 @@ export function encodeEntry(entry: Entry): Uint8Array {
   return pooledCopy(scratch.out.view())
 }
 
-/** `undefined` for a row that is no entry. */
-export function decodeEntry({ key, value }: StorageRow): Entry | undefined {
+/** `undefined` for a row that the outbox cannot have written. */
+export function decodeEntry({ key, value }: StorageRow): OutboxEntry | undefined {
   const row = entryRow.decode(value.slice())
   if (row === undefined || key.length !== 1 + numberBytes) return undefined
-  const isAcknowledged = row.stage === 'held' || row.stage === 'delivered'
-  if (isAcknowledged !== (row.dot !== undefined) || (row.stage === 'refused') !== row.reason > 0)
-    return undefined
+  const state = stateOf(row)
+  if (state === undefined || hasProvisionalDots(row.seen.context)) return undefined
   const number = key.subarray(1).reduce((sum, byte) => sum * 256 + byte, 0)
-  const entry = new Entry(number, row, row.madeAtMs)
+  const entry = new OutboxEntry(number, row, row.madeAtMs)
+  entry.state = state
+  entry.mayBeStoredElsewhere = row.mayBeStoredElsewhere
   entry.follows = row.follows
   entry.series = row.series
-  entry.stage = row.stage
-  entry.echo = row.echo
-  entry.mayBeStored = row.mayBeStored
-  entry.reason = refusalReasons[row.reason - 1]
-  // Its caller has gone with the run that stored it.
-  entry.isAccepted = true
-  if (row.dot === undefined) return entry
-  entry.receipt = new Receipt(row.dot, row.stamp, row.wallTime)
-  entry.receipt.isRepeated = row.isRepeated
-  // After a read, the row no longer says whether the owners had known the request.
-  entry.mayBeOtherAttempt = entry.isUpdate
-  entry.receipt.wallMs = row.wallMs
-  entry.receipt.clusterMs = row.clusterMs
   return entry
+}
+
+/** `undefined` if the row's fields do not fit its stage. */
+function stateOf(row: ValuesOf<typeof fields>): EntryState | undefined {
+  const { stage, dot } = row
+  const reason = refusalReasons[row.reason - 1]
+  if ((stage === 'refused') !== (reason !== undefined)) return undefined
+  if (stage === 'waiting' || stage === 'refused') {
+    if (dot !== undefined) return undefined
+    // The write is accepted, because its caller has gone with the run that stored it.
+    const waiting = new Waiting(true)
+    waiting.echo = row.echo
+    return reason === undefined ? waiting : new Refused(reason, waiting)
+  }
+  if (dot === undefined || isProvisional(dot)) return undefined
+  const receipt = new Receipt(dot, row.stamp, row.wallTime)
+  receipt.wallMs = row.wallMs
+  receipt.clusterMs = row.clusterMs
+  receipt.isUnreadRepetition = row.isUnreadRepetition
+  // Once a repetition has been read, its row no longer says that it was one. So any update may be.
+  receipt.mayBeOfOtherAttempt = row.isUpdate
+  return stage === 'held' ? new Held(receipt) : new Delivered(receipt)
 }

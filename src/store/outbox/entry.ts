@@ -1,7 +1,7 @@
 /** An entry of the outbox: one finished put or delete, and how far it has come. */
 import { toMapKey } from '../../core/bytes.ts'
 import type { RequestId } from '../../core/identifiers.ts'
-import { seenWritesMax } from '../../core/limits.ts'
+import { seenWritesMax, seriesMax } from '../../core/limits.ts'
 import { beginningFirst } from '../../core/versions/beginning.ts'
 import { covers, joinContexts } from '../../core/versions/causal-context.ts'
 import type { Dot } from '../../core/versions/dot.ts'
@@ -16,21 +16,10 @@ import {
 } from '../../core/versions/record.ts'
 import { writeOf } from '../../core/versions/order.ts'
 import { deltaOf, afterPut } from '../../core/versions/puts.ts'
+import { nextInSeries, seriesOf } from '../../core/versions/series.ts'
 import { unknownDot } from '../../core/versions/unknown-dot.ts'
+import { asNew, type EntryState, type Receipt, type Stage, type Version } from './entry-state.ts'
 import { isProvisional, provisionalDot } from './provisional.ts'
-
-/**
- * - `waiting`: no peer has acknowledged it.
- * - `held`: peers have, but none that is durable, although the cluster has one.
- * - `delivered`: it is as safe as the cluster can make it.
- * - `refused`: the owners will not take it. It is not in the view.
- */
-export const stages = ['waiting', 'held', 'delivered', 'refused'] as const
-export type Stage = (typeof stages)[number]
-
-/** The answers of owners that trying again does not change. */
-export const refusalReasons = ['forbidden', 'max-keys', 'too-many-siblings', 'list-full'] as const
-export type RefusalReason = (typeof refusalReasons)[number]
 
 /** A finished put. */
 export interface Write {
@@ -43,43 +32,10 @@ export interface Write {
   readonly expiresAtMs: number
 }
 
-/**
- * What a coordinator has told of a write, and when. Not a literal, for the reason given in
- * `core/in-flight-map.ts`.
- */
-export class Receipt implements Dot {
-  readonly actor: Dot['actor']
-  readonly counter: number
-  readonly stamp: number
-  readonly wallTime: number
-  wallMs = 0
-  clusterMs = 0
-  /** Monotonic time. For a receipt of an earlier run it is long ago. */
-  atMs = Number.NEGATIVE_INFINITY
-  /** How often this peer had been away for long. */
-  absences = 0
-  /**
-   * True if the owners wrote nothing because they knew the write, until a read has shown what
-   * became of it.
-   */
-  isRepeated = false
-
-  constructor({ actor, counter }: Dot, stamp: number, wallTime: number) {
-    this.actor = actor
-    this.counter = counter
-    this.stamp = stamp
-    this.wallTime = wallTime
-  }
-
-  get dot(): Dot {
-    return { actor: this.actor, counter: this.counter }
-  }
-}
-
 const noRequests: readonly RequestId[] = []
 
-export class Entry implements Write {
-  /** Entries of one key go in the order of their numbers. */
+export class OutboxEntry implements Write {
+  /** The entries of one key are sent in the order of their numbers. */
   readonly number: number
   readonly key: Uint8Array
   /** The key, by {@link toMapKey}. */
@@ -90,63 +46,34 @@ export class Entry implements Write {
   readonly expiresAtMs: number
   /** Wall time of the call. */
   readonly madeAtMs: number
+  /** True if the caller chose the request id, so this may be a retry of a write of any age. */
+  readonly hasCallersRequestId: boolean
+
+  /** Only `Entries.move` changes it, once the entry has been made or loaded. */
+  state: EntryState = asNew
+  /**
+   * True once an attempt may have left the write on another peer. The row says so before the write
+   * is sent. Such an entry is never replaced by a later edit, which needs its dot to supersede it.
+   */
+  mayBeStoredElsewhere = false
+
+  // What the write supersedes. It grows as the writes before it get their dots.
+
   /** What its writer had seen, with real dots only. */
   seen: Seen
   /** The writes that its writer had seen before they had a dot, latest first. */
   follows = noRequests
   /**
-   * The series of offline edits that it ends, and those that it has replaced (`entry-series.ts`).
-   * Empty if it has replaced no entry.
+   * The series of offline edits (`core/versions/series.ts`) that the entry ends, and the series
+   * that it has replaced. Empty if it has replaced no entry.
    */
   series = noRequests
-  /** True if it was made in this run, and no later entry has continued its series. */
-  isEndOfSeries = false
-  stage: Stage = 'waiting'
-  /** True once it may have reached another peer. This is on the disk before the entry is sent. */
-  mayBeStored = false
-  /** True if a caller relies on it: its call has resolved, or no longer waits. */
-  isAccepted = false
-  /** False for a delivered write that is remembered only briefly, and has no row. */
-  isKept = true
-  /**
-   * True if its caller has chosen its request id, so that it may be a retry of a write that owners
-   * know.
-   */
-  hasCallersId = false
-  /**
-   * True if it was stored ahead of the owners' answer, in place of a write that had yet to be made.
-   */
-  isDraft = false
-  /** True if it was sent again because a read lacked it, until a read has it. */
-  wasMissed = false
-  /**
-   * True if it is delivered, and was last shown on top of a confirmed state that lacks it, as when
-   * its kept copy was evicted.
-   */
-  isShownAlone = false
-  receipt: Receipt | undefined
-  /**
-   * True if the dot of the receipt may be that of an earlier attempt, which was made to another
-   * value and so has other bytes. Whoever has seen only this entry must then supersede it by its
-   * name, which fits these bytes alone.
-   */
-  mayBeOtherAttempt = false
-  /**
-   * Its dot, if owners have shown the write before they acknowledged it. A feed does not name it
-   * again once it is superseded.
-   */
-  echo: Dot | undefined
-  /**
-   * Shown in place of a retry that the owners knew already. Only they know what its first attempt
-   * has superseded, so this is their record as it was read back. Set by `Entries.show`.
-   */
-  readBack: WholeRecord | undefined
-  reason: RefusalReason | undefined
 
   constructor(
     number: number,
     { key, seen, value, request, isUpdate, expiresAtMs }: Write,
-    madeAtMs: number
+    madeAtMs: number,
+    hasCallersRequestId = false
   ) {
     this.number = number
     this.key = key
@@ -157,6 +84,24 @@ export class Entry implements Write {
     this.isUpdate = isUpdate
     this.expiresAtMs = expiresAtMs
     this.madeAtMs = madeAtMs
+    this.hasCallersRequestId = hasCallersRequestId
+  }
+
+  get stage(): Stage {
+    return this.state.stage
+  }
+
+  /** `undefined` unless the entry is held or delivered. */
+  get receipt(): Receipt | undefined {
+    const { state } = this
+    return state.stage === 'held' || state.stage === 'delivered' ? state.receipt : undefined
+  }
+
+  /** The dot under which the owners have shown a write that they have not acknowledged. */
+  get echo(): Dot | undefined {
+    const { state } = this
+    if (state.stage === 'refused') return state.before.echo
+    return state.stage === 'waiting' ? state.echo : undefined
   }
 
   /** Bytes of its key and value. */
@@ -164,41 +109,78 @@ export class Entry implements Write {
     return this.key.length + (this.value?.length ?? 0)
   }
 
+  /** True if the write has yet to be acknowledged, and the application relies on it being sent. */
+  get isAcceptedAndWaiting(): boolean {
+    return this.state.stage === 'waiting' && this.state.isAccepted
+  }
+
   /**
-   * True for a kept write that the confirmed state lacks, because the owners' answer to a
-   * repetition does not say what they hold.
+   * True if only this entry can show the write. An acknowledgement usually makes a kept copy of the
+   * key. That of a repetition does not, because it does not say what the owners have.
    */
-  get isUnread(): boolean {
-    return this.isKept && this.receipt?.isRepeated === true
+  get standsInForKeptCopy(): boolean {
+    const { receipt } = this
+    return receipt !== undefined && receipt.isSpareCopy && receipt.isUnreadRepetition
+  }
+
+  /** The series that the entry stands for, its own first. If it replaced none, it begins one. */
+  get seriesToSend(): readonly RequestId[] {
+    return this.series.length > 0 ? this.series : [seriesOf(this.request)]
+  }
+
+  /** The application relies on the write from now on. That matters only while it is waiting. */
+  accept(): void {
+    if (this.state.stage === 'waiting') this.state.isAccepted = true
+  }
+
+  /**
+   * This new entry takes the place of entries that were never sent. It continues a series only
+   * once, and only one of this run. Suppose that a user copies the device's folder, and edits the
+   * key in both copies. If both continued the stored series, the owners would take the second write
+   * for one that they know, and it would be lost.
+   */
+  continueSeries(replaced: readonly OutboxEntry[]): void {
+    const last = replaced.at(-1)
+    if (last?.state.stage !== 'waiting') return
+    const earlier = replaced.toReversed().flatMap(entry => entry.seriesToSend)
+    const next = last.state.isEndOfSeries
+      ? nextInSeries(earlier[0] as RequestId, this.madeAtMs - last.madeAtMs)
+      : undefined
+    last.state.isEndOfSeries = false
+    this.series = (
+      next === undefined ? [seriesOf(this.request), ...earlier] : earlier.with(0, next)
+    ).slice(0, seriesMax)
   }
 
   /** True if its writer had seen the other write, so that it supersedes it. */
-  hasSeen({ request, receipt }: Entry): boolean {
+  hasSeen({ request, receipt }: OutboxEntry): boolean {
     if (this.follows.includes(request) || this.seen.writes.some(write => write.request === request))
       return true
     return receipt !== undefined && covers(this.seen.context, receipt)
   }
 
   /** Takes over what an earlier write had seen, and its dot if it has one. */
-  inherit({ seen, request, receipt, mayBeOtherAttempt }: Entry): void {
+  inherit({ seen, request, receipt }: OutboxEntry): void {
     const joined = joinContexts(this.seen.context, seen.context)
     const own =
-      receipt === undefined ? [] : [{ request, dot: mayBeOtherAttempt ? unknownDot : receipt.dot }]
+      receipt === undefined
+        ? []
+        : [{ request, dot: receipt.mayBeOfOtherAttempt ? unknownDot : receipt.dot }]
     const names = new Map(
       [...own, ...this.seen.writes, ...seen.writes].map(write => [write.request, write])
     )
     const context =
-      receipt === undefined || mayBeOtherAttempt
+      receipt === undefined || receipt.mayBeOfOtherAttempt
         ? joined
         : afterPut(joined, receipt.dot, receipt.stamp, Infinity)
     this.seen = { context, writes: beginningFirst([...names.values()]).slice(0, seenWritesMax) }
   }
 
   /**
-   * What owners are told that it has seen. Writes without a dot get at most half of the names,
-   * unless there is room.
+   * What the write has seen, as a put carries it to the owners. A put has room for few names, and
+   * writes without a dot get at most half of them, unless the others leave more.
    */
-  get told(): Seen {
+  get seenToSend(): Seen {
     const { context, writes } = this.seen
     if (this.follows.length === 0) return this.seen
     const unnamed = this.follows.filter(request => !writes.some(write => write.request === request))
@@ -212,14 +194,15 @@ export class Entry implements Write {
     }
   }
 
+  /** Remembers the dot under which the owners' record has this write, if it is still waiting. */
   noteEcho(record: StoredRecord): void {
+    if (this.state.stage !== 'waiting') return
     const dot = writeOf(record, this.request)?.dot
-    if (dot !== undefined && !isProvisional(dot)) this.echo = dot
+    if (dot !== undefined && !isProvisional(dot)) this.state.echo = dot
   }
 
   /**
-   * True if it still waits for its acknowledgement, and the context has it under the dot that
-   * owners have shown.
+   * True if the write still waits for its acknowledgement, and the context covers its echo.
    */
   isEchoedIn(context: Seen['context']): boolean {
     return this.stage === 'waiting' && this.echo !== undefined && covers(context, this.echo)
@@ -245,29 +228,31 @@ export class Entry implements Write {
   }
 
   /** The write and what its writer had seen, as owners hold it. */
-  recordWith({ dot, stamp, wallTime }: Receipt): WholeRecord {
-    const { request, value, expiresAtMs, told } = this
+  recordWith({ dot, stamp, wallTime }: Version): WholeRecord {
+    const { request, value, expiresAtMs, seenToSend } = this
     const sibling = {
       dot,
       request,
       wallTime,
       clusterMs: 0,
       value,
-      superseded: told.writes,
+      superseded: seenToSend.writes,
       ...expiring(expiresAtMs)
     }
-    return { context: afterPut(told.context, dot, stamp), siblings: [sibling] }
+    return { context: afterPut(seenToSend.context, dot, stamp), siblings: [sibling] }
   }
 
   /** The record after this write, which it does not have yet. */
   onTopOf<Value extends ValueSize>(
     record: StoredRecord<Value | Uint8Array>
   ): StoredRecord<Value | Uint8Array> {
-    const { request, value, expiresAtMs, seen, receipt, readBack } = this
-    // A retry that nobody could read back is shown only where the key would otherwise look absent.
+    const { request, value, expiresAtMs, seen, receipt } = this
+    const readBack = receipt?.readBack
+    // An empty `readBack` stands for a repetition that nobody could read back. Such a write is
+    // shown only where the key would otherwise look absent.
     if (readBack !== undefined && readBack.siblings.length + record.siblings.length > 0)
       return mergeRecords(record, readBack)
-    if (receipt !== undefined && !this.mayBeOtherAttempt)
+    if (receipt !== undefined && !receipt.mayBeOfOtherAttempt)
       return mergeRecords(record, this.recordWith(receipt))
     const dot = provisionalDot(request)
     if (covers(record.context, dot)) return record

@@ -1,6 +1,6 @@
 /**
  * The keys with a write that this device has accepted, and that no owner has yet. An application
- * sees such a write like a copy that the device owes to the owners: `keys()` lists it,
+ * sees such a write like a hinted copy that has yet to reach the owners: `keys()` lists it,
  * `status().hints` counts it, and it has the events of a key and of a hint.
  */
 import { toMapKey } from '../../core/bytes.ts'
@@ -10,11 +10,11 @@ import type { Unsent } from '../cluster/status.ts'
 import type { Run } from '../engine/run.ts'
 import type { CheckedListing } from '../input/call-input.ts'
 import type { Entries } from './entries.ts'
-import type { Entry } from './entry.ts'
+import type { OutboxEntry } from './entry.ts'
 
 interface OfflineKey {
   /** Its latest accepted write. */
-  readonly latest: Entry
+  readonly latest: OutboxEntry
   readonly partition: number
   /** True if the replica here has no copy of it, as far as that is known without the disk. */
   readonly isNew: boolean
@@ -26,7 +26,7 @@ export class OfflineKeys implements Unsent {
   readonly #parts: Pick<Run, 'protocol' | 'events'>
   readonly #entries: Entries
   readonly #byName = new Map<string, OfflineKey>()
-  /** Kept between the pages of a listing. */
+  /** Reused between the pages of a listing. */
   #sortedNames: readonly string[] | undefined
 
   constructor(parts: Pick<Run, 'protocol' | 'events'>, entries: Entries) {
@@ -35,11 +35,11 @@ export class OfflineKeys implements Unsent {
   }
 
   /** The entries of this key may have changed. */
-  update({ key, name }: Pick<Entry, 'key' | 'name'>): void {
+  update({ key, name }: Pick<OutboxEntry, 'key' | 'name'>): void {
     const { protocol } = this.#parts
     const entries = this.#entries.of(name)
     const before = this.#byName.get(name)
-    const latest = entries.findLast(({ stage, isAccepted }) => stage === 'waiting' && isAccepted)
+    const latest = entries.findLast(entry => entry.isAcceptedAndWaiting)
     if (latest === before?.latest) return
     if (before !== undefined) this.#count(before, -1)
     if (latest === undefined) this.#byName.delete(name)

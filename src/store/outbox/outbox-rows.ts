@@ -10,7 +10,9 @@ import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
 import { intactRows } from '../disk/intact-rows.ts'
 import { decodeEntry, encodeEntry, entryKey } from './entry-row.ts'
-import type { Entry } from './entry.ts'
+import type { OutboxEntry } from './entry.ts'
+import type { Invariants } from './invariants.ts'
+import { hasProvisionalDots } from './provisional.ts'
 
 /**
  * In a stream of puts: how long a first row waits for the acknowledgement, and the row of a
@@ -21,33 +23,36 @@ const delayMs = { sent: 50, delivered: 2000 } as const
 interface RowParts {
   readonly storage: Storage
   readonly clock: Clock
+  readonly invariants: Invariants
   /** False for an entry whose row is to be deleted. */
-  needsRow(entry: Entry): boolean
+  needsRow(entry: OutboxEntry): boolean
   /** The row of an entry was written or deleted, or with `failure` was not. */
-  written(entry: Entry, failure: StoreError | undefined): void
+  written(entry: OutboxEntry, failure: StoreError | undefined): void
   /** The storage is full. Returns entries that no longer need their rows. */
-  makeRoom(): readonly Entry[]
+  makeRoom(): readonly OutboxEntry[]
 }
 
 /** The operations that bring one entry's rows up to date. They succeed or fail together. */
 interface RowUpdate {
-  readonly entry: Entry
+  readonly entry: OutboxEntry
   readonly hasRow: boolean
-  readonly replaced: readonly Entry[]
+  readonly replaced: readonly OutboxEntry[]
   readonly operations: readonly StorageOperation[]
 }
 
 export class OutboxRows {
   readonly #parts: RowParts
-  readonly #changed = new InFlightMap<number, Entry>()
+  /** The entries whose rows are outdated, and the numbers of those in the current commit. */
+  readonly #changed = new InFlightMap<number, OutboxEntry>()
   readonly #writing = new Set<number>()
   /** The numbers of the rows on the disk. */
   readonly #stored = new Set<number>()
   /** By entry: those whose place it takes. Their rows go in the commit that writes its own. */
-  readonly #replaced = new Map<number, readonly Entry[]>()
+  readonly #replaced = new Map<number, readonly OutboxEntry[]>()
   readonly #sent: DelayedRows
   readonly #delivered: DelayedRows
-  #waiting: { readonly entry: Entry; readonly resolve: () => void }[] = []
+  /** The calls of `save` that have yet to resolve. */
+  #saves: { readonly entry: OutboxEntry; readonly resolve: () => void }[] = []
   #flushing: Promise<void> | undefined
   /** Resolves when the last of the writes that are expected has entered. */
   #expected: Promise<void> | undefined
@@ -59,7 +64,7 @@ export class OutboxRows {
   }
 
   /** The entries of earlier runs. A row that cannot be read is reported to `damaged`. */
-  async *load(damaged: (row: Uint8Array) => void): AsyncGenerator<Entry> {
+  async *load(damaged: (row: Uint8Array) => void): AsyncGenerator<OutboxEntry> {
     for await (const row of intactRows(this.#parts.storage, { prefix: prefixes.outbox }, damaged)) {
       const entry = decodeEntry(row)
       if (entry === undefined) damaged(row.key.slice())
@@ -71,20 +76,20 @@ export class OutboxRows {
   }
 
   /** True if the entry has a row, perhaps an outdated one. */
-  isStored({ number }: Entry): boolean {
+  isStored({ number }: OutboxEntry): boolean {
     return this.#stored.has(number)
   }
 
   /** True if the disk has, or is getting, something of this entry or of one that it replaces. */
-  isKnown({ number }: Entry): boolean {
+  hasOrAwaitsRow({ number }: OutboxEntry): boolean {
     return this.#stored.has(number) || this.#writing.has(number) || this.#replaced.has(number)
   }
 
   /** Writes or deletes the entry's row, as it needs. */
-  update(entry: Entry): void {
+  update(entry: OutboxEntry): void {
     this.#sent.delete(entry)
     this.#delivered.delete(entry)
-    if (!this.#parts.needsRow(entry) && !this.isKnown(entry))
+    if (!this.#parts.needsRow(entry) && !this.hasOrAwaitsRow(entry))
       return void this.#changed.delete(entry.number)
     this.#changed.set(entry.number, entry)
     this.#flushing ??= this.#flush()
@@ -94,21 +99,23 @@ export class OutboxRows {
    * Like {@link update}, for an entry in a stream of puts. A row that is on the disk already must
    * not stay outdated, so it does not wait.
    */
-  updateLater(entry: Entry): void {
+  updateLater(entry: OutboxEntry): void {
     const isDelivered = entry.stage === 'delivered'
-    const mayWait = isDelivered ? entry.isKept : entry.stage === 'waiting' && entry.mayBeStored
-    if (!mayWait || this.isKnown(entry) || this.#changed.get(entry.number) !== undefined)
+    const mayWait = isDelivered
+      ? entry.receipt?.isSpareCopy === true
+      : entry.stage === 'waiting' && entry.mayBeStoredElsewhere
+    if (!mayWait || this.hasOrAwaitsRow(entry) || this.#changed.get(entry.number) !== undefined)
       return this.update(entry)
     this.#sent.delete(entry)
     ;(isDelivered ? this.#delivered : this.#sent).add(entry)
   }
 
   /** Like {@link update}. Resolves when the row is as it should be, or the storage has failed. */
-  save(entry: Entry): Promise<void> {
+  save(entry: OutboxEntry): Promise<void> {
     this.update(entry)
     return this.#flushing === undefined
       ? Promise.resolve()
-      : new Promise(resolve => this.#waiting.push({ entry, resolve }))
+      : new Promise(resolve => this.#saves.push({ entry, resolve }))
   }
 
   /** Holds the next commit back until the returned function is called, or the next task begins. */
@@ -120,19 +127,22 @@ export class OutboxRows {
   }
 
   /** The row of `earlier` stays until that of `later` is written. */
-  replace(earlier: Entry, later: Entry): void {
+  replace(earlier: OutboxEntry, later: OutboxEntry): void {
     const isOnDisk = this.#stored.has(earlier.number) || this.#writing.has(earlier.number)
     const all = [
       ...this.takeReplaced(later),
       ...this.takeReplaced(earlier),
       ...(isOnDisk ? [earlier] : [])
     ]
+    // A caller retried a write directly while its entry was being sent. The retry was acknowledged
+    // first and replaced the entry, which now replaces the retry. It must not delete its own row.
+    const others = all.filter(entry => entry !== later)
     this.#changed.delete(earlier.number)
-    if (all.length > 0) this.#replaced.set(later.number, all)
+    if (others.length > 0) this.#replaced.set(later.number, others)
   }
 
   /** The entries that this one was to replace. They keep their rows, if they have any. */
-  takeReplaced({ number }: Entry): readonly Entry[] {
+  takeReplaced({ number }: OutboxEntry): readonly OutboxEntry[] {
     const replaced = this.#replaced.get(number) ?? []
     this.#replaced.delete(number)
     return replaced
@@ -148,18 +158,26 @@ export class OutboxRows {
   async #flush(): Promise<void> {
     // The changes of one step share a commit.
     await this.#expected
-    while (this.#changed.size + this.#waiting.length > 0) {
-      const changes = this.#nextChanges()
-      const failure = changes.length === 0 ? undefined : await this.#write(changes)
-      const failures = failure === undefined ? [] : await this.#writeEach(changes, failure)
-      this.#writing.clear()
-      for (const [index, { entry }] of changes.entries())
-        this.#parts.written(entry, failures[index])
-      const waiting = this.#waiting
-      this.#waiting = waiting.filter(({ entry }) => this.#changed.get(entry.number) !== undefined)
-      for (const { entry, resolve } of waiting)
-        if (this.#changed.get(entry.number) === undefined) resolve()
+    const { invariants } = this.#parts
+    try {
+      while (this.#changed.size + this.#saves.length > 0) {
+        if (invariants.broken !== undefined) break
+        const changes = this.#nextChanges()
+        const failure = changes.length === 0 ? undefined : await this.#write(changes)
+        const failures = failure === undefined ? [] : await this.#writeEach(changes, failure)
+        this.#writing.clear()
+        for (const [index, { entry }] of changes.entries())
+          this.#parts.written(entry, failures[index])
+        const saves = this.#saves
+        this.#saves = saves.filter(({ entry }) => this.#changed.get(entry.number) !== undefined)
+        for (const { entry, resolve } of saves)
+          if (this.#changed.get(entry.number) === undefined) resolve()
+      }
+    } catch (error) {
+      invariants.rethrowUnlessBroken(error)
     }
+    // Only a broken invariant leaves any of these.
+    for (const { resolve } of this.#saves.splice(0)) resolve()
     this.#flushing = undefined
   }
 
@@ -174,10 +192,18 @@ export class OutboxRows {
     return changes
   }
 
-  #changeOf(entry: Entry): RowUpdate {
+  #changeOf(entry: OutboxEntry): RowUpdate {
     this.#changed.delete(entry.number)
     this.#writing.add(entry.number)
     const [hasRow, replaced] = [this.#parts.needsRow(entry), this.#replaced.get(entry.number) ?? []]
+    this.#parts.invariants.assert(
+      !hasRow || !hasProvisionalDots(entry.seen.context),
+      'a stored write has seen real dots only'
+    )
+    this.#parts.invariants.assert(
+      !replaced.includes(entry),
+      'the commit that stores an entry does not delete it'
+    )
     const own: StorageOperation = hasRow
       ? { type: 'put', key: entryKey(entry), value: encodeEntry(entry) }
       : deletion(entry)
@@ -186,7 +212,7 @@ export class OutboxRows {
 
   /**
    * One large entry that finds no room must not fail the others, and neither must writes that are
-   * only kept as spares.
+   * only spare copies.
    */
   async #writeEach(
     changes: readonly RowUpdate[],
@@ -202,6 +228,7 @@ export class OutboxRows {
   }
 
   async #write(changes: readonly RowUpdate[]): Promise<StoreError | undefined> {
+    if (this.#parts.invariants.broken !== undefined) return this.#parts.invariants.broken
     try {
       await this.#parts.storage.write(changes.flatMap(({ operations }) => operations))
     } catch (cause) {
@@ -224,7 +251,7 @@ export class OutboxRows {
 /** Encoding this many rows takes a few milliseconds. */
 const changesMax = 1024
 
-function deletion(entry: Entry): StorageOperation {
+function deletion(entry: OutboxEntry): StorageOperation {
   return { type: 'delete', key: entryKey(entry) }
 }
 
@@ -235,28 +262,28 @@ function deletion(entry: Entry): StorageOperation {
 class DelayedRows {
   readonly #clock: Clock
   readonly #waitMs: number
-  readonly #due: (entry: Entry) => void
+  readonly #due: (entry: OutboxEntry) => void
   /**
    * Those that came since the timer was set, and those that came before. One timer for all costs
    * less than one for each.
    */
-  #young = new InFlightMap<number, Entry>()
-  #old = new InFlightMap<number, Entry>()
+  #young = new InFlightMap<number, OutboxEntry>()
+  #old = new InFlightMap<number, OutboxEntry>()
   #cancel: (() => void) | undefined
 
   /** An entry is `due` after `waitMs` at the earliest, and after twice that at the latest. */
-  constructor(clock: Clock, waitMs: number, due: (entry: Entry) => void) {
+  constructor(clock: Clock, waitMs: number, due: (entry: OutboxEntry) => void) {
     this.#clock = clock
     this.#waitMs = waitMs
     this.#due = due
   }
 
-  add(entry: Entry): void {
+  add(entry: OutboxEntry): void {
     this.#young.set(entry.number, entry)
     this.#cancel ??= this.#clock.schedule(this.#waitMs, () => this.#age())
   }
 
-  delete({ number }: Entry): void {
+  delete({ number }: OutboxEntry): void {
     if (this.#cancel !== undefined && !this.#young.delete(number)) this.#old.delete(number)
   }
 

@@ -4,7 +4,7 @@
  *
  * A device puts each write here first, stores it, and sends it when it can. Other peers write
  * directly, and their writes come here when they are acknowledged, so that a stale replica cannot
- * hide them. `docs/design/outbox.md` has the life of an entry.
+ * hide them. `README.md` in this folder follows one edit all the way.
  */
 import { toHex } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
@@ -35,15 +35,25 @@ import type { Overlay } from '../local/overlay.ts'
 import { lacksBackupDot, noteBackupDots } from './backup-dots.ts'
 import { Callers, type Caller } from './callers.ts'
 import { Entries } from './entries.ts'
-import { Entry, Receipt, type RefusalReason, type Write } from './entry.ts'
-import { continueSeries } from './entry-series.ts'
+import { OutboxEntry, type Write } from './entry.ts'
+import {
+  asDraft,
+  asWithdrawn,
+  Delivered,
+  Held,
+  Receipt,
+  Refused,
+  Waiting,
+  type RefusalReason
+} from './entry-state.ts'
+import { Invariants } from './invariants.ts'
 import { OfflineKeys } from './offline-keys.ts'
 import { OutboxRows } from './outbox-rows.ts'
-import { storedHere, unasked } from './outcomes.ts'
+import { storedHereOutcome, unsentOutcome } from './outcomes.ts'
 import { isProvisional, isUndotted, provisionalDot, withoutProvisional } from './provisional.ts'
-import { idOf, outboxFull, reasonOf } from './refusals.ts'
-import { date, isJustMade, isOutlived, trim } from './retention.ts'
-import { Sender, type Dispatch, type SenderParts } from './sender.ts'
+import { idOf, outboxFull, refusalError } from './refusals.ts'
+import { forgetOldest, isTooYoungToBeReaped, mayHaveBeenReaped, noteArrival } from './retention.ts'
+import { Sender, type SenderParts, type SendingOutbox } from './sender.ts'
 
 /** What the outbox tells the local view. */
 export interface OutboxView {
@@ -56,21 +66,16 @@ export interface OutboxView {
 }
 
 /** How a write was made. */
-export interface Making {
+export interface WriteOrigin {
   /** It is the write of an update, which was made to a fresh read. */
   readonly isEdit?: boolean
   /** The draft whose place it takes. */
-  readonly draft?: Entry | undefined
+  readonly draft?: OutboxEntry | undefined
 }
 
-export class Outbox implements Overlay, Dispatch {
-  /**
-   * What a device has shown stays until the owners answer for its key. Otherwise an edit would miss
-   * what its screen still has.
-   */
-  readonly entries: Entries = new Entries(
-    entry => isOutlived(this.#parts, entry) && !(this.isDevice && entry.isShownAlone)
-  )
+export class Outbox implements Overlay, SendingOutbox {
+  readonly invariants: Invariants = new Invariants(error => this.#halt(error))
+  readonly entries: Entries = new Entries(entry => this.#isTooOldToShow(entry), this.invariants)
   /**
    * True for a peer that takes its user's writes while it reaches nobody. One of weight 0 that is
    * no client only passes them on.
@@ -88,13 +93,16 @@ export class Outbox implements Overlay, Dispatch {
    * more.
    */
   onNews: (() => void) | undefined
+  /** Called once if an invariant is broken. The whole peer must stop then. */
+  onBroken: ((error: StoreError) => void) | undefined
   readonly #parts: SenderParts
   readonly #rows: OutboxRows
   readonly #callers: Callers
   readonly #sender: Sender
-  readonly #drafts = new Set<Entry>()
-  #last = 0
-  #stopped: StoreError | undefined
+  /** The drafts that still need their rows. */
+  readonly #drafts = new Set<OutboxEntry>()
+  #lastNumber = 0
+  #stopReason: StoreError | undefined
 
   /** `storage` makes room when it is full. */
   constructor(parts: SenderParts, storage: Storage) {
@@ -105,25 +113,23 @@ export class Outbox implements Overlay, Dispatch {
     this.#rows = new OutboxRows({
       storage,
       clock: parts.clock,
-      needsRow: entry =>
-        this.entries.contains(entry)
-          ? entry.stage !== 'delivered' || entry.isKept
-          : this.#drafts.has(entry),
-      written: (entry, failure) => this.#written(entry, failure),
-      makeRoom: () => {
-        const kept = [...this.entries.at.delivered.entries.values()].filter(({ isKept }) => isKept)
-        for (const entry of kept) entry.isKept = false
-        return kept
-      }
+      invariants: this.invariants,
+      needsRow: entry => this.#needsRow(entry),
+      written: (entry, failure) => this.#rowWritten(entry, failure),
+      makeRoom: () => this.#giveUpSpareCopies()
     })
-    this.#callers = new Callers(parts, {
-      accepted: entry => {
-        entry.isAccepted = true
-        this.offlineKeys.update(entry)
+    this.#callers = new Callers(
+      parts,
+      {
+        accepted: entry => {
+          entry.accept()
+          this.offlineKeys.update(entry)
+        },
+        storedHere: caller => this.#storedHere(caller),
+        failed: (entry, failure) => this.#storedNowhere(entry, failure)
       },
-      storedHere: caller => this.#storedHere(caller),
-      failed: (entry, failure) => this.#notStored(entry, failure)
-    })
+      this.invariants
+    )
     this.#sender = new Sender(parts, this)
   }
 
@@ -131,88 +137,39 @@ export class Outbox implements Overlay, Dispatch {
   async open(): Promise<void> {
     const { protocol, connectivity } = this.#parts
     for await (const entry of this.#rows.load(row => protocol.damaged(row))) {
-      this.#last = Math.max(this.#last, entry.number)
+      this.#lastNumber = Math.max(this.#lastNumber, entry.number)
       this.entries.add(entry)
       this.offlineKeys.update(entry)
     }
     for (const entry of [...this.entries.at.delivered.entries.values()]) {
-      if (entry.isUnread) this.#sender.doubt(entry)
-      else if (isOutlived(this.#parts, entry)) this.#remove(entry)
+      if (entry.standsInForKeptCopy) this.#sender.verifySoon(entry)
+      else if (mayHaveBeenReaped(this.#parts, entry)) this.#remove(entry)
     }
     this.ticketChanged()
     connectivity.onChange(() => {
       this.#sender.restart()
-      this.#callers.lookAtAll()
+      this.#callers.answerAllDue()
     })
   }
 
   /** Ends the run. Resolves when all rows are written. */
   async stop(reason: StoreError): Promise<void> {
-    this.#stopped = reason
+    this.#stopReason ??= reason
     this.#sender.stop()
     await this.#rows.flushed()
     this.#callers.stop(reason)
     this.onNews?.()
   }
 
-  // The overlay of the local view.
-
-  onTop(key: Uint8Array, confirmed: WholeRecord): WholeRecord {
-    return this.entries.onTop(key, confirmed)
+  /** An invariant is broken. Unlike `stop`, this writes no further row and resolves no call. */
+  #halt(error: StoreError): void {
+    this.#stopReason = error
+    this.#sender.stop()
+    this.#callers.stop(error)
+    this.onBroken?.(error)
   }
 
-  has(key: Uint8Array): boolean {
-    return this.entries.has(key)
-  }
-
-  keys(list: Uint8Array): Iterable<Uint8Array> {
-    return this.entries.keys(list)
-  }
-
-  confirmed(key: Uint8Array, record: WholeRecord): void {
-    for (const entry of this.entries.ofKey(key)) {
-      if (entry.stage === 'waiting') this.#noteEcho(entry, record)
-      if (entry.stage !== 'delivered') continue
-      if (isOutlived(this.#parts, entry)) this.#remove(entry)
-      else if (!entry.isKept && entry.receipt?.isRepeated !== true) continue
-      else if (!entry.isIn(record)) this.#sender.doubt(entry)
-      else this.#echoed(entry, record)
-    }
-  }
-
-  /**
-   * Once a record no longer names a write, only its echo tells that it is superseded. So the next
-   * run needs that too.
-   */
-  #noteEcho(entry: Entry, record: WholeRecord): void {
-    entry.noteEcho(record)
-    if (entry.isEchoedIn(record.context) && writeOf(record, entry.request) === undefined)
-      this.#rows.update(entry)
-  }
-
-  /** The owners' record has a delivered entry, or a write that has superseded it. */
-  #echoed(entry: Entry, record: WholeRecord): void {
-    const { receipt } = entry
-    if (receipt === undefined) return
-    const wasRepeated = receipt.isRepeated
-    receipt.isRepeated = entry.wasMissed = false
-    this.#sender.trust(entry)
-    if (wasRepeated) this.#rows.update(entry)
-    if (record.siblings.some(({ request }) => request === entry.request)) {
-      if (wasRepeated) this.view?.confirm(entry.key, entry.recordWith(receipt))
-      return
-    }
-    // No device keeps the delete of an expiry. If the owners lose that, only this write can take
-    // away again what it had replaced.
-    if (entry.isKept && entry.hasExpiredIn(record)) return
-    // This device no longer has the last copy of anything. A repeated write may be of any age, so
-    // its delete may be reaped at any time.
-    entry.isKept = false
-    if (wasRepeated && isDeleted(record)) this.#remove(entry)
-    else this.#rows.update(entry)
-  }
-
-  // Writes.
+  // 1. A write enters.
 
   /**
    * True for a write that goes through the outbox. A client has no replica, so it needs the outbox
@@ -237,50 +194,84 @@ export class Outbox implements Overlay, Dispatch {
   put(
     write: Write,
     options: CheckedRequestOptions,
-    { isEdit = false, draft }: Making
+    { isEdit = false, draft }: WriteOrigin
   ): Promise<PutOutcome> {
-    if (this.#stopped !== undefined) throw this.#stopped
-    let entry = this.entryOf(write)
+    if (this.#stopReason !== undefined) throw this.#stopReason
+    let entry = this.entryOf(write, { hasCallersRequestId: options.named.includes('requestId') })
     const others = this.entries.of(entry.name)
-    const earlier = others.find(
+    const firstAttempt = others.find(
       ({ request, follows }) => request === write.request || follows.includes(write.request)
     )
-    if (earlier !== undefined && !this.#mayAskOwners(earlier, write.request))
-      return this.#again(earlier, write.request, options)
-    const replaced = others.filter(
-      other => other.stage === 'waiting' && !other.mayBeStored && entry.hasSeen(other)
-    )
-    if (
-      others.filter(other => other.stage === 'waiting' && !entry.hasSeen(other)).length >=
-      siblingsMax
-    )
-      return Promise.resolve(unasked(this.#parts, entry, 'too-many-siblings'))
+    if (firstAttempt !== undefined && !this.#isRetryForOwners(firstAttempt, write.request))
+      return this.#answerRetry(firstAttempt, write.request, options)
+    const waiting = others.filter(({ stage }) => stage === 'waiting')
+    if (waiting.filter(other => !entry.hasSeen(other)).length >= siblingsMax)
+      return Promise.resolve(unsentOutcome(this.#parts, entry, 'too-many-siblings'))
+    // A user who types offline makes a thousand edits of one key. Each contains the one before it,
+    // so only the last is stored and sent.
+    const replaced = waiting.filter(other => !other.mayBeStoredElsewhere && entry.hasSeen(other))
     this.mustHaveRoom(entry.bytes, replaced)
-    entry.hasCallersId = options.named.includes('requestId')
-    if (replaced.length > 0 && entry.hasCallersId) entry = this.#renamed(entry)
-    continueSeries(entry, replaced)
-    this.entries.add(entry)
+    if (replaced.length > 0 && entry.hasCallersRequestId) entry = this.#withFreshRequestId(entry)
+    entry.continueSeries(replaced)
+    const state = new Waiting(false)
+    state.isEndOfSeries = true
+    this.entries.move(entry, state)
     for (const other of replaced) this.#replace(other, entry)
     if (draft !== undefined && this.#drafts.delete(draft)) this.#rows.replace(draft, entry)
     const outcome = this.#callers.wait(entry, write.request, options, isEdit)
     this.#sender.wake(entry.name, true)
-    this.#changed(entry)
+    this.#storeAndShow(entry)
     return outcome
   }
 
   /**
-   * Another write is about to enter. The next commit waits until the returned function is called,
-   * but not beyond this task.
+   * Makes a new entry, which is not in the outbox yet. Its writer may have seen writes of this
+   * outbox that have no real dot. The entry names those by their request ids (`provisional.ts`).
    */
-  expect(): () => void {
-    return this.#rows.expect()
+  entryOf(
+    write: Write,
+    {
+      hasCallersRequestId = false,
+      madeAtMs = Math.max(Math.floor(this.#parts.clock.wallMs()), 1)
+    }: Partial<Pick<OutboxEntry, 'hasCallersRequestId' | 'madeAtMs'>> = {}
+  ): OutboxEntry {
+    const entry = new OutboxEntry(++this.#lastNumber, write, madeAtMs, hasCallersRequestId)
+    entry.seen = withoutProvisional(write.seen)
+    const [others, { context }] = [this.entries.of(entry.name), write.seen]
+    // The writer may also have seen an entry under its real dot. That is enough, except in two
+    // cases.
+    // 1. A feed showed the earlier write, its acknowledgement is still missing, and the user edits
+    //    it. An echo is seldom stored, so after a reload nothing would link that dot to the earlier
+    //    entry, and the user would see both values. So this entry names the earlier one as well.
+    // 2. The earlier entry has a backup dot that the owners have missed. This entry brings it.
+    const seenByRealDot = others.filter(
+      other =>
+        other.isEchoedIn(context) || lacksBackupDot(this.#parts.protocol.peerId, context, other)
+    )
+    if (entry.seen === write.seen && seenByRealDot.length === 0) return entry
+    const named = write.seen.writes.filter(isUndotted).map(({ request }) => request)
+    const isSeenWithoutDot = ({ request }: OutboxEntry): boolean =>
+      named.includes(request) || covers(write.seen.context, provisionalDot(request))
+    const seen = others.filter(
+      other =>
+        other.request !== write.request &&
+        (isSeenWithoutDot(other) || seenByRealDot.includes(other))
+    )
+    for (const other of seen) entry.inherit(other)
+    const undotted = seen
+      .flatMap(({ request, receipt }) => (receipt === undefined ? [request] : []))
+      .reverse()
+    const follows = new Set([...undotted, ...named, ...seen.flatMap(other => other.follows)])
+    follows.delete(write.request)
+    entry.follows = [...follows].slice(0, Math.max(undotted.length, supersededWritesMax))
+    return entry
   }
 
   /**
-   * Owners may know a caller's id, and drop the write as a retry. So one that stands for other
-   * writes goes under an id of its own.
+   * The owners may know the id that a caller has chosen, and would then drop the write as a retry.
+   * The unsent edits that the entry replaces would be lost with it. So it goes under a fresh id.
    */
-  #renamed(entry: Entry): Entry {
+  #withFreshRequestId(entry: OutboxEntry): OutboxEntry {
     const { protocol, random } = this.#parts
     const { key, seen, value, expiresAtMs, follows } = entry
     const request = requestOf((protocol.replicaId + toHex(random.bytes(8))) as RequestId, value)
@@ -290,53 +281,104 @@ export class Outbox implements Overlay, Dispatch {
   }
 
   /**
-   * Stores a write whose final form depends on an answer of the owners. It is neither shown nor
-   * sent, and that form takes its place. If the run ends before, the next one finds it as an
-   * ordinary entry.
+   * @throws `ERR_HINTS_FULL` unless there is room for a write of `moreBytes` in place of `replaced`
    */
-  draft(write: Write): Entry {
+  mustHaveRoom(moreBytes: number, replaced: readonly OutboxEntry[] = []): void {
+    const { waiting, held, refused } = this.entries.at
+    const count = waiting.size + held.size + refused.size - replaced.length
+    const bytes =
+      waiting.bytes +
+      held.bytes +
+      refused.bytes -
+      replaced.reduce((sum, other) => sum + other.bytes, 0)
+    if (count >= outboxWritesMax || bytes + moreBytes > outboxBytesMax)
+      throw outboxFull(count, bytes, refused.size)
+  }
+
+  /**
+   * Another write is about to enter. The next commit waits until the returned function is called,
+   * but not beyond this task.
+   */
+  expectWrite(): () => void {
+    return this.#rows.expect()
+  }
+
+  /**
+   * True while an edit of the key waits for its acknowledgement. The view is then as fresh as the
+   * read that it was made to.
+   */
+  isBeingEdited(key: Uint8Array): boolean {
+    return this.entries
+      .ofKey(key)
+      .some(entry => this.#callers.of(entry).some(({ isEdit }) => isEdit))
+  }
+
+  /**
+   * Takes over a write that an earlier release had accepted, and perhaps sent. Resolves to true
+   * once it is on the disk.
+   */
+  async adopt(write: Write, madeAtMs: number): Promise<boolean> {
+    const known = this.entries.ofKey(write.key).find(({ request }) => request === write.request)
+    const entry = known ?? this.entryOf(write, { madeAtMs })
+    if (known === undefined) {
+      entry.mayBeStoredElsewhere = true
+      this.entries.move(entry, new Waiting(true))
+      this.#show(entry)
+    }
+    await this.#rows.save(entry)
+    this.#sender.wake(entry.name, false)
+    return this.#rows.isStored(entry) || entry.receipt !== undefined
+  }
+
+  // Drafts.
+
+  /**
+   * Stores a write whose final form depends on an answer of the owners. It is neither shown nor
+   * sent, and the final form takes its place. If the run ends before, the next one finds the draft
+   * as an ordinary entry.
+   */
+  draft(write: Write): OutboxEntry {
     const draft = this.entryOf(write)
     this.mustHaveRoom(draft.bytes)
-    if (this.#stopped !== undefined) throw this.#stopped
-    draft.isDraft = true
+    if (this.#stopReason !== undefined) throw this.#stopReason
+    this.entries.move(draft, asDraft)
     this.#drafts.add(draft)
     this.#rows.update(draft)
     return draft
   }
 
   /** Deletes a draft that no write has taken the place of. */
-  async dropDraft(draft: Entry): Promise<void> {
+  async dropDraft(draft: OutboxEntry): Promise<void> {
     if (this.#drafts.delete(draft)) await this.#rows.save(draft)
   }
 
   /** Makes an ordinary entry of a draft that no write has taken the place of, and none will. */
-  enterDraft(draft: Entry): void {
-    if (this.#stopped !== undefined || !this.#drafts.delete(draft)) return
-    draft.isDraft = false
-    draft.isAccepted = true
-    this.entries.add(draft)
-    this.#changed(draft)
+  enterDraft(draft: OutboxEntry): void {
+    if (this.#stopReason !== undefined || !this.#drafts.delete(draft)) return
+    this.entries.move(draft, new Waiting(true))
+    this.#storeAndShow(draft)
     this.#sender.wake(draft.name, false)
   }
 
-  /**
-   * Answers the retry of an update, if an entry has a write that `isMeant`. For an acknowledged one
-   * the owners know best.
-   */
-  repeat(
+  // A caller retries a write under its request id.
+
+  /** Answers the retry of an update, if an entry stands for a write that `isMeant`. */
+  retryOfUpdate(
     key: Uint8Array,
     isMeant: (request: RequestId) => boolean,
     options: CheckedRequestOptions
   ): Promise<PutOutcome> | undefined {
     for (const entry of this.entries.ofKey(key)) {
       const request = [entry.request, ...entry.follows].find(isMeant)
-      if (request !== undefined)
-        return this.#mayAskOwners(entry, request) ? undefined : this.#again(entry, request, options)
+      if (request === undefined) continue
+      if (this.#isRetryForOwners(entry, request)) return undefined
+      return this.#answerRetry(entry, request, options)
     }
     return undefined
   }
 
-  #mayAskOwners(entry: Entry, request: RequestId): boolean {
+  /** The owners know best what has become of an acknowledged write, so they answer its retry. */
+  #isRetryForOwners(entry: OutboxEntry, request: RequestId): boolean {
     return (
       entry.request === request &&
       entry.receipt !== undefined &&
@@ -345,11 +387,16 @@ export class Outbox implements Overlay, Dispatch {
   }
 
   /** Answers the retry of a write that `entry` has. It is the same write, so it counts once. */
-  #again(entry: Entry, request: RequestId, options: CheckedRequestOptions): Promise<PutOutcome> {
+  #answerRetry(
+    entry: OutboxEntry,
+    request: RequestId,
+    options: CheckedRequestOptions
+  ): Promise<PutOutcome> {
+    this.#mustNotBeBroken()
     if (entry.receipt !== undefined)
       return Promise.resolve(this.#storedHere({ entry, request, options }))
     const outcome = this.#callers.wait(entry, request, options, false)
-    if (entry.stage === 'refused') this.#takeUp(entry)
+    this.#waitAgainIfRefused(entry)
     this.#rows.update(entry)
     this.#sender.wake(entry.name, true)
     return outcome
@@ -364,325 +411,132 @@ export class Outbox implements Overlay, Dispatch {
       .ofKey(key)
       .find(each => each.request === request && each.receipt !== undefined)
     if (entry === undefined || !entry.isIn(record)) return
-    this.entries.show(entry, record)
-    // The row has no room for the record. These names serve after a reload, and if the write is
-    // sent again.
+    this.entries.setReadBack(entry, record)
+    // The row has no room for the record. So the entry takes over the names of the writes that the
+    // first attempt superseded. They hide those writes after a reload, and if it is sent again.
     const own = record.siblings.find(sibling => sibling.request === request)
     if (own !== undefined)
       entry.seen = { context: entry.seen.context, writes: own.superseded.slice(0, seenWritesMax) }
-    this.#changed(entry)
-    trim(this.entries, this.isDevice, this.#forget)
+    this.#storeAndShow(entry)
+    forgetOldest(this.entries, this.isDevice, this.#forget)
+  }
+
+  // 2. The write is shown: the overlay of the local view.
+
+  onTop(key: Uint8Array, confirmed: WholeRecord): WholeRecord {
+    return this.entries.onTop(key, confirmed)
+  }
+
+  has(key: Uint8Array): boolean {
+    return this.entries.has(key)
+  }
+
+  keys(list: Uint8Array): Iterable<Uint8Array> {
+    return this.entries.keys(list)
   }
 
   /**
-   * An entry that is not in the outbox yet. Provisional dots in what its writer has seen become the
-   * writes that they stand for.
+   * A device that is offline for days may have a write on its screen whose kept copy was evicted.
+   * That write stays until the owners answer for its key. Otherwise the user would delete the item
+   * on the screen, and be told that it does not exist.
    */
-  entryOf(write: Write, madeAtMs = Math.max(Math.floor(this.#parts.clock.wallMs()), 1)): Entry {
-    const entry = new Entry(++this.#last, write, madeAtMs)
-    entry.seen = withoutProvisional(write.seen)
-    const [others, { context }] = [this.entries.of(entry.name), write.seen]
-    // Most echoes are not stored, so a later write names such an entry too. It also carries a
-    // backup dot that the owners have missed.
-    const inherited = others.filter(
-      other =>
-        other.isEchoedIn(context) || lacksBackupDot(this.#parts.protocol.peerId, context, other)
-    )
-    if (entry.seen === write.seen && inherited.length === 0) return entry
-    const named = write.seen.writes.filter(isUndotted).map(({ request }) => request)
-    const isSeen = ({ request }: Entry): boolean =>
-      named.includes(request) || covers(write.seen.context, provisionalDot(request))
-    const seen = others.filter(
-      other => other.request !== write.request && (isSeen(other) || inherited.includes(other))
-    )
-    for (const other of seen) entry.inherit(other)
-    const undotted = seen
-      .flatMap(({ request, receipt }) => (receipt === undefined ? [request] : []))
-      .reverse()
-    const follows = new Set([...undotted, ...named, ...seen.flatMap(other => other.follows)])
-    follows.delete(write.request)
-    entry.follows = [...follows].slice(0, Math.max(undotted.length, supersededWritesMax))
-    return entry
+  #isTooOldToShow(entry: OutboxEntry): boolean {
+    const { state } = entry
+    const isOnScreen = this.isDevice && state.stage === 'delivered' && state.isShownWithoutCopy
+    return mayHaveBeenReaped(this.#parts, entry) && !isOnScreen
   }
 
-  /**
-   * @throws `ERR_HINTS_FULL` unless there is room for a write of `moreBytes` in place of `replaced`
-   */
-  mustHaveRoom(moreBytes: number, replaced: readonly Entry[] = []): void {
-    const { waiting, held, refused } = this.entries.at
-    const count = waiting.size + held.size + refused.size - replaced.length
-    const bytes =
-      waiting.bytes +
-      held.bytes +
-      refused.bytes -
-      replaced.reduce((sum, other) => sum + other.bytes, 0)
-    if (count >= outboxWritesMax || bytes + moreBytes > outboxBytesMax)
-      throw outboxFull(count, bytes, refused.size)
-  }
+  // 3. The write is sent: what the sender asks and reports.
 
-  /**
-   * True while an edit of the key waits for its acknowledgement. The view is then as fresh as the
-   * read that it was made to.
-   */
-  isBeingEdited(key: Uint8Array): boolean {
-    return this.entries
-      .ofKey(key)
-      .some(entry => this.#callers.of(entry).some(({ isEdit }) => isEdit))
-  }
-
-  /**
-   * Takes over a write that was accepted, and perhaps sent, by other means. Resolves to true once
-   * it is on the disk.
-   */
-  async adopt(write: Write, madeAtMs: number): Promise<boolean> {
-    const known = this.entries.ofKey(write.key).find(({ request }) => request === write.request)
-    const entry = known ?? this.entryOf(write, madeAtMs)
-    if (known === undefined) {
-      entry.isAccepted = true
-      entry.mayBeStored = true
-      this.entries.add(entry)
-      this.#show(entry)
-    }
-    await this.#rows.save(entry)
-    this.#sender.wake(entry.name, false)
-    return this.#rows.isStored(entry) || entry.receipt !== undefined
-  }
-
-  /**
-   * The entries of these keys go into a backup (`backup-dots.ts`). They change at once, and it
-   * resolves when their rows have.
-   */
-  async backedUp(names: readonly string[]): Promise<void> {
-    if (this.#stopped !== undefined) return
-    const changed = names.flatMap(name =>
-      noteBackupDots(this.#parts.protocol.peerId, this.entries.of(name))
-    )
-    await Promise.all(changed.map(entry => this.#rows.save(entry)))
-  }
-
-  /** True if no write waits for a server. Refused ones wait for the application. */
-  get isDelivered(): boolean {
-    return this.entries.at.waiting.size + this.entries.at.held.size === 0
-  }
-
-  /**
-   * Asks the owners after the delivered writes, and sends again what they have lost. Returns a
-   * check that all are answered.
-   */
-  askAfterDelivered(): () => boolean {
-    this.#sender.doubtAll()
-    return () => this.#sender.doubts().length === 0
-  }
-
-  // Refusals.
-
-  /** Sends a refused entry again, with the same bytes and id. Resolves when that is on the disk. */
-  async retry(entry: Entry): Promise<void> {
-    this.#takeUp(entry)
-    const saved = this.#rows.save(entry)
-    this.#sender.wake(entry.name, false)
-    await saved
-  }
-
-  async discard(entry: Entry): Promise<void> {
-    this.#remove(entry)
-    this.onNews?.()
-    await this.#rows.save(entry)
-  }
-
-  /**
-   * What was refused for want of a grant goes again as soon as the ticket has one. It keeps its
-   * context, so it overwrites nothing newer.
-   */
-  ticketChanged(): void {
-    for (const entry of [...this.entries.at.refused.entries.values()])
-      if (entry.reason === 'forbidden' && this.#parts.tickets?.grants('write', entry.key) === true)
-        void this.retry(entry)
-  }
-
-  // What the sender asks and tells.
-
-  optionsOf(entry: Entry): CheckedRequestOptions | undefined {
+  callersOptions(entry: OutboxEntry): CheckedRequestOptions | undefined {
     return this.#callers.of(entry).at(-1)?.options
   }
 
-  markSent(entry: Entry): Promise<void> | undefined {
-    entry.mayBeStored = true
+  markSent(entry: OutboxEntry): Promise<void> | undefined {
+    entry.mayBeStoredElsewhere = true
     // The first row of a new entry will have the mark, so disk and network can work side by side.
-    return this.#rows.isKnown(entry) ? this.#rows.save(entry) : undefined
+    return this.#rows.hasOrAwaitsRow(entry) ? this.#rows.save(entry) : undefined
   }
 
   /** Also for a write that was made directly. */
-  acknowledged(entry: Entry, outcome: PutOutcome, wasSent: boolean): void {
+  acknowledged(entry: OutboxEntry, outcome: PutOutcome, wasSent: boolean): void {
+    this.#mustNotBeBroken()
     const { dot, stamp, wallTime } = outcome
     if (dot === undefined) return
-    const isRepeated = wallTime === 0
-    // A write with a fresh id has only met two coordinators.
-    if (isRepeated && !wasSent && entry.hasCallersId) this.#takeSeenOfFirstAttempt(entry)
-    const receipt = new Receipt(dot, stamp, isRepeated ? hybridTime(entry.madeAtMs, []) : wallTime)
-    receipt.isRepeated = isRepeated
-    entry.mayBeOtherAttempt = isRepeated && entry.isUpdate
-    const isHere = this.#parts.protocol.holds(entry.key)
-    this.#file(entry, receipt, outcome, isHere)
+    this.invariants.assert(entry.receipt === undefined, 'a write is acknowledged once per attempt')
+    // Owners that knew the write already have written nothing, so their answer has no time.
+    const isRepetition = wallTime === 0
+    const writtenAt = isRepetition ? hybridTime(entry.madeAtMs, []) : wallTime
+    const receipt = new Receipt(dot, stamp, writtenAt)
+    receipt.isUnreadRepetition = isRepetition
+    receipt.mayBeOfOtherAttempt = isRepetition && entry.isUpdate
+    // Owners may also know a write whose id is fresh, if two coordinators got the same attempt.
+    // Only with a caller's id can the first attempt have been another call.
+    if (isRepetition && !wasSent && entry.hasCallersRequestId)
+      this.#takeSeenOfFirstAttempt(entry, receipt)
+    const isInReplica = this.#parts.protocol.holds(entry.key)
+    this.#becomeHeldOrDelivered(entry, receipt, outcome, isInReplica)
     const w = Math.min(outcome.w, Math.max(outcome.n, 1))
-    const told: PutOutcome = this.isDevice
-      ? { ...outcome, status: 'ok', w, wallTime: wasSent ? receipt.wallTime : wallTime }
+    const answer: PutOutcome = this.isDevice
+      ? { ...outcome, status: 'ok', w, wallTime: wasSent ? writtenAt : wallTime }
       : outcome
-    if (this.isDevice) this.#callers.acknowledged(entry, told)
-    // The owners know such a write only as one that another has superseded.
+    if (this.isDevice) this.#callers.acknowledged(entry, answer)
+    // The owners know such a write only by its name, as one that another write has superseded.
     if (isProvisional(dot)) return this.#remove(entry)
-    this.#passOn(entry, told)
-    if (!isRepeated && (entry.isKept || !isHere))
+    this.#passOnDot(entry, answer)
+    if (!isRepetition && (receipt.isSpareCopy || !isInReplica))
       this.view?.confirm(entry.key, entry.recordWith(receipt))
     if (entry.stage === 'held') this.#sender.wake(entry.name, false)
-    else if (isRepeated && this.isDevice) this.#sender.doubt(entry)
-    this.#changed(entry)
-    trim(this.entries, this.isDevice, this.#forget)
+    else if (isRepetition && this.isDevice) this.#sender.verifySoon(entry)
+    this.#storeAndShow(entry)
+    forgetOldest(this.entries, this.isDevice, this.#forget)
   }
 
   /**
-   * A caller's retry may have a newer context than the attempt that was written. Only an entry of
-   * that attempt knows what it had seen.
+   * A caller writes, reads the key again, and retries the write with the newer context. The owners
+   * keep the first attempt, which has not seen the newer values. Shown with the retry's context,
+   * the write would hide them. Only an entry of the first attempt knows what that had seen.
    */
-  #takeSeenOfFirstAttempt(retry: Entry): void {
+  #takeSeenOfFirstAttempt(retry: OutboxEntry, receipt: Receipt): void {
     const first = this.entries
       .of(retry.name)
       .find(other => other.request === retry.request && other.receipt !== undefined)
     retry.seen = first?.seen ?? nothingSeen
     retry.follows = first?.follows ?? []
-    // Without that, the write would stand beside the value that it has replaced. So it stays out of
-    // the view until it is read back, unless a screen has shown it already.
-    const unknown = this.entries.contains(retry) ? undefined : emptyRecord
-    this.entries.show(retry, first === undefined ? unknown : first.readBack)
+    if (first !== undefined) receipt.readBack = first.receipt?.readBack
+    // Without such an entry, the write would stand beside the value that it has replaced. So it
+    // stays out of the view until it is read back, unless a screen has shown it already.
+    else if (!this.entries.contains(retry)) receipt.readBack = emptyRecord
   }
 
-  /**
-   * Makes an acknowledged entry held or delivered. `isHere` is true if the replica here has its
-   * key.
-   */
-  #file(
-    entry: Entry,
+  #becomeHeldOrDelivered(
+    entry: OutboxEntry,
     receipt: Receipt,
     { durable, acknowledged }: PutOutcome,
-    isHere: boolean
+    isInReplica: boolean
   ): void {
     const { protocol, options } = this.#parts
     // The heartbeats of a room are worth nothing a moment later.
     const isAtRisk = !options.durable && !isRoomKey(entry.key)
-    const stage = isAtRisk && !durable && hasServers(this.#parts) ? 'held' : 'delivered'
-    entry.receipt = receipt
-    entry.isKept = isAtRisk && this.isDevice && !(isHere && acknowledged.includes(protocol.peerId))
-    date(this.#parts, receipt, entry.isKept)
-    if (this.entries.contains(entry)) return this.entries.move(entry, stage)
-    entry.stage = stage
-    this.entries.add(entry)
+    const isInOwnReplica = isInReplica && acknowledged.includes(protocol.peerId)
+    receipt.isSpareCopy = isAtRisk && this.isDevice && !isInOwnReplica
+    receipt.isUnreadResend = entry.state.stage === 'waiting' && entry.state.isResend
+    receipt.earlierEcho = entry.echo
+    noteArrival(this.#parts, receipt)
+    const isHeld = isAtRisk && !durable && hasServers(this.#parts)
+    this.entries.move(entry, isHeld ? new Held(receipt) : new Delivered(receipt))
   }
 
   /**
-   * A value contains the edits before it. So the entries that have seen a refused one are refused
-   * too, and stand for it from now on.
+   * Gives an acknowledged write's dot to the later entries that have seen it, and takes out the
+   * entries that it has seen.
    */
-  refused(entry: Entry, reason: RefusalReason, outcome: PutOutcome | undefined): void {
-    if (!this.entries.contains(entry) || entry.stage !== 'waiting') return
-    const later = this.#followersOf(entry)
-    for (const follower of later) {
-      follower.mayBeStored ||= entry.mayBeStored
-      follower.isAccepted ||= entry.isAccepted
-    }
-    const [heir] = later
-    if (heir !== undefined) {
-      this.#replace(entry, heir)
-      for (const follower of later) this.refused(follower, reason, outcome)
-      return
-    }
-    const failure = outcome ?? unasked(this.#parts, entry, reason)
-    if (!entry.isAccepted) return this.#withdraw(entry, failure)
-    entry.reason = reason
-    this.entries.move(entry, 'refused')
-    this.#changed(entry)
-    // These callers' writes are kept with the accepted ones, and may be retried with them.
-    for (const { request, resolve } of this.#callers.take(entry))
-      resolve({ ...failure, request, mayHaveHappened: true })
-    const { events, options, metrics } = this.#parts
-    const error = reasonOf(entry)
-    metrics.count('outbox.refused')
-    options.logger.warn('a write was refused after its call had resolved: see peer.refused()', {
-      code: error.code
-    })
-    events.emit('write:refused', { id: idOf(entry), key: entry.key.slice(), ...error })
-    this.onNews?.()
-  }
-
-  postponed(entry: Entry, outcome: PutOutcome | undefined): void {
-    if (!this.entries.contains(entry) || entry.stage !== 'waiting') return
-    // While only its own callers rely on a write, they learn of a full or broken server as they
-    // would without an outbox.
-    const isAnswer =
-      outcome !== undefined && outcome.status !== 'quorum' && outcome.status !== 'overloaded'
-    const isReliedOn = entry.isAccepted || this.isEnding || this.#followersOf(entry).length > 0
-    if (isAnswer && outcome.status !== 'forbidden' && !isReliedOn)
-      return this.#withdraw(entry, outcome)
-    if (isAnswer)
-      this.#parts.options.logger.warn(
-        'the owners cannot take a write at the moment; it is tried again',
-        { status: outcome.status }
-      )
-    for (const each of this.entries.of(entry.name)) this.#callers.letDown(each)
-  }
-
-  delivered(entry: Entry): void {
-    this.entries.move(entry, 'delivered')
-    if (entry.isUnread) this.#sender.doubt(entry)
-    this.#changed(entry)
-    trim(this.entries, this.isDevice, this.#forget)
-  }
-
-  read(key: Uint8Array, { record, isHere }: GetOutcome): void {
-    this.view?.told(key, { record, isHere, owed: undefined })
-  }
-
-  found(entry: Entry, record: WholeRecord): void {
-    if (entry.stage === 'delivered') this.#echoed(entry, record)
-  }
-
-  missing(entry: Entry): void {
-    if (entry.stage === 'delivered' && this.#isGone(entry)) return this.#remove(entry)
-    // Without a row it is no last copy, and it leaves the view by itself.
-    if (entry.stage === 'delivered' && !entry.isKept && entry.receipt?.isRepeated === true) return
-    entry.wasMissed = true
-    this.#parts.metrics.count('outbox.resent')
-    entry.receipt = undefined
-    this.entries.show(entry, undefined)
-    entry.mayBeStored = true
-    entry.isAccepted = true
-    this.entries.move(entry, 'waiting')
-    this.#changed(entry)
-  }
-
-  /**
-   * True for a delivered entry that a read lacks because it was deleted, and its tombstone reaped.
-   * Owners that knew a repeated write may also have lost it since. Only sending it once more tells:
-   * then they write it anew, or still know it.
-   */
-  #isGone(entry: Entry): boolean {
-    if (isOutlived(this.#parts, entry)) return true
-    return (
-      entry.receipt?.isRepeated === true &&
-      (entry.wasMissed || !entry.isKept) &&
-      !isJustMade(this.#parts, entry)
-    )
-  }
-
-  /**
-   * Gives an acknowledged write's dot to the entries that have seen it, and lets go of those that
-   * it has seen.
-   */
-  #passOn(entry: Entry, outcome: PutOutcome): void {
+  #passOnDot(entry: OutboxEntry, outcome: PutOutcome): void {
     const others = this.entries.of(entry.name)
     if (others.length === 1) return
     for (const other of others) {
       if (other === entry) continue
-      if (other.stage === 'waiting' && other.number > entry.number && other.hasSeen(entry)) {
+      if (isBuiltOn(other, entry)) {
         other.inherit(entry)
         other.follows = other.follows.filter(request => request !== entry.request)
         this.#rows.update(other)
@@ -699,104 +553,334 @@ export class Outbox implements Overlay, Dispatch {
     for (const oldest of delivered.slice(0, -siblingsMax)) this.#remove(oldest)
   }
 
-  /**
-   * `later` has seen `earlier`, and takes its place. It has its own request id, so it is never
-   * taken for a retry of `earlier`.
-   */
-  #replace(earlier: Entry, later: Entry): void {
-    if (earlier.receipt === undefined) later.isAccepted ||= earlier.isAccepted
-    this.entries.remove(earlier)
-    this.#rows.replace(earlier, later)
-    this.#callers.pass(earlier, later)
-  }
-
-  #followersOf(entry: Entry): readonly Entry[] {
-    return this.entries
-      .of(entry.name)
-      .filter(
-        other => other.stage === 'waiting' && other.number > entry.number && other.hasSeen(entry)
+  postponed(entry: OutboxEntry, outcome: PutOutcome | undefined): void {
+    if (!this.entries.contains(entry) || entry.stage !== 'waiting') return
+    // While only its own callers rely on a write, they learn of a full or broken server as they
+    // would without an outbox.
+    const isOwnersAnswer =
+      outcome !== undefined && outcome.status !== 'quorum' && outcome.status !== 'overloaded'
+    const isReliedOn =
+      entry.isAcceptedAndWaiting || this.isEnding || this.#entriesBuiltOn(entry).length > 0
+    if (isOwnersAnswer && outcome.status !== 'forbidden' && !isReliedOn)
+      return this.#withdraw(entry, outcome)
+    if (isOwnersAnswer)
+      this.#parts.options.logger.warn(
+        'the owners cannot take a write at the moment; it is tried again',
+        { status: outcome.status }
       )
+    for (const each of this.entries.of(entry.name)) this.#callers.attemptFailed(each)
+  }
+
+  reachedServer(entry: OutboxEntry, receipt: Receipt): void {
+    this.entries.move(entry, new Delivered(receipt))
+    if (entry.standsInForKeptCopy) this.#sender.verifySoon(entry)
+    this.#storeAndShow(entry)
+    forgetOldest(this.entries, this.isDevice, this.#forget)
+  }
+
+  /** True if no write waits for a server. Refused ones wait for the application. */
+  get isDelivered(): boolean {
+    return this.entries.at.waiting.size + this.entries.at.held.size === 0
+  }
+
+  // 4. After the acknowledgement: do the owners still have the write?
+
+  confirmed(key: Uint8Array, record: WholeRecord): void {
+    for (const entry of this.entries.ofKey(key)) {
+      if (entry.stage === 'waiting') this.#noteEcho(entry, record)
+      if (entry.state.stage !== 'delivered') continue
+      const { isSpareCopy, isUnreadRepetition } = entry.state.receipt
+      if (mayHaveBeenReaped(this.#parts, entry)) this.#remove(entry)
+      else if (!isSpareCopy && !isUnreadRepetition) continue
+      else if (!entry.isIn(record)) this.#sender.verifySoon(entry)
+      else this.foundAtOwners(entry, record)
+    }
   }
 
   /**
-   * Takes out a write that nobody relies on. Its callers hear of the failure only when no reload
-   * can send it any more.
+   * A feed shows a write whose acknowledgement is missing, and then another user's write that
+   * supersedes it. That record no longer names the first write, so only the echo tells that it is
+   * superseded. The row gets the echo now, or the write would be shown again after a reload.
    */
-  #withdraw(entry: Entry, failure: PutOutcome): void {
+  #noteEcho(entry: OutboxEntry, record: WholeRecord): void {
+    entry.noteEcho(record)
+    if (entry.isEchoedIn(record.context) && writeOf(record, entry.request) === undefined)
+      this.#rows.update(entry)
+  }
+
+  /**
+   * Reads the keys of the spare copies, and sends again what the owners have lost. Returns a check
+   * that all reads are answered.
+   */
+  verifyDelivered(): () => boolean {
+    this.#sender.verifySpareCopies()
+    return () => this.#sender.unverifiedEntries().length === 0
+  }
+
+  ownersAnswered(key: Uint8Array, { record, isHere }: GetOutcome): void {
+    this.view?.told(key, { record, isHere, owed: undefined })
+  }
+
+  /** The owners' record has the entry's write, or a write that has superseded it. */
+  foundAtOwners(entry: OutboxEntry, record: WholeRecord): void {
+    if (entry.state.stage !== 'delivered') return
+    const { receipt } = entry.state
+    const wasRepetition = receipt.isUnreadRepetition
+    receipt.isUnreadRepetition = receipt.isUnreadResend = false
+    this.#sender.markVerified(entry)
+    if (wasRepetition) this.#rows.update(entry)
+    if (record.siblings.some(({ request }) => request === entry.request)) {
+      if (wasRepetition) this.view?.confirm(entry.key, entry.recordWith(receipt))
+      return
+    }
+    // The write replaced a value, and has expired since. No device keeps the delete of an expiry.
+    // If a server is now restored from an old backup, only this write can take that value away
+    // again.
+    if (receipt.isSpareCopy && entry.hasExpiredIn(record)) return
+    // The write is superseded, so a spare copy of it saves nothing.
+    receipt.isSpareCopy = false
+    // A repeated write may be of any age, so its tombstone may be reaped at any time. The entry
+    // would then show the deleted value again.
+    if (wasRepetition && isDeleted(record)) this.#remove(entry)
+    else this.#rows.update(entry)
+  }
+
+  missingAtOwners(entry: OutboxEntry, receipt: Receipt): void {
+    if (entry.stage === 'delivered') {
+      if (this.#wasDeletedAndReaped(entry, receipt)) return this.#remove(entry)
+      // This is no spare copy, so it is not sent again. It leaves the view by itself in a moment.
+      if (!receipt.isSpareCopy && receipt.isUnreadRepetition) return
+    }
+    this.#parts.metrics.count('outbox.resent')
+    const state = new Waiting(true)
+    state.isResend = true
+    state.echo = receipt.earlierEcho
+    entry.mayBeStoredElsewhere = true
+    this.entries.move(entry, state)
+    this.#storeAndShow(entry)
+  }
+
+  /**
+   * Why does a read lack a delivered write? Either the owners have lost it, and it must be sent
+   * again. Or somebody has deleted it and the tombstone is reaped, and sending would bring it back.
+   *
+   * Usually the age of the acknowledgement tells. That of a repetition does not, since the write
+   * itself may be much older. So such a write is sent once more. Owners that had lost it write it
+   * anew. If they still know it, and a read lacks it again, it was deleted.
+   */
+  #wasDeletedAndReaped(entry: OutboxEntry, receipt: Receipt): boolean {
+    if (mayHaveBeenReaped(this.#parts, entry)) return true
+    const willNotBeResent = receipt.isUnreadResend || !receipt.isSpareCopy
+    return (
+      receipt.isUnreadRepetition && willNotBeResent && !isTooYoungToBeReaped(this.#parts, entry)
+    )
+  }
+
+  // Refusals and failures.
+
+  /**
+   * A value contains the edits before it. So the entries that are built on a refused one are
+   * refused too, and stand for it from now on.
+   */
+  refused(entry: OutboxEntry, reason: RefusalReason, outcome: PutOutcome | undefined): void {
+    const { state } = entry
+    if (!this.entries.contains(entry) || state.stage !== 'waiting') return
+    const later = this.#entriesBuiltOn(entry)
+    for (const each of later) {
+      each.mayBeStoredElsewhere ||= entry.mayBeStoredElsewhere
+      if (state.isAccepted) each.accept()
+    }
+    const [next] = later
+    if (next !== undefined) {
+      this.#replace(entry, next)
+      for (const each of later) this.refused(each, reason, outcome)
+      return
+    }
+    const failure = outcome ?? unsentOutcome(this.#parts, entry, reason)
+    if (!state.isAccepted) return this.#withdraw(entry, failure)
+    this.entries.move(entry, new Refused(reason, state))
     const callers = this.#callers.take(entry)
+    this.#storeAndShow(entry)
+    // These callers' writes are part of the refused entry, and would be sent by its `retry()`.
+    for (const { request, resolve } of callers)
+      resolve({ ...failure, request, mayHaveHappened: true })
+    const { events, options, metrics } = this.#parts
+    const error = refusalError(entry, reason)
+    metrics.count('outbox.refused')
+    options.logger.warn('a write was refused after its call had resolved: see peer.refused()', {
+      code: error.code
+    })
+    events.emit('write:refused', { id: idOf(entry), key: entry.key.slice(), ...error })
+    this.onNews?.()
+  }
+
+  /** Sends a refused entry again, with the same bytes and id. Resolves when that is on the disk. */
+  async retry(entry: OutboxEntry): Promise<void> {
+    this.#waitAgainIfRefused(entry)
+    const saved = this.#rows.save(entry)
+    this.#sender.wake(entry.name, false)
+    await saved
+  }
+
+  async discard(entry: OutboxEntry): Promise<void> {
     this.#remove(entry)
-    entry.stage = 'refused'
+    this.onNews?.()
+    await this.#rows.save(entry)
+  }
+
+  /**
+   * What was refused for want of a grant goes again as soon as the ticket has one. It keeps its
+   * context, so it overwrites nothing newer.
+   */
+  ticketChanged(): void {
+    for (const entry of [...this.entries.at.refused.entries.values()]) {
+      const { state, key } = entry
+      const lackedGrant = state.stage === 'refused' && state.reason === 'forbidden'
+      if (lackedGrant && this.#parts.tickets?.grants('write', key) === true) void this.retry(entry)
+    }
+  }
+
+  #waitAgainIfRefused(entry: OutboxEntry): void {
+    if (entry.state.stage !== 'refused') return
+    this.entries.move(entry, entry.state.before)
+    this.#show(entry)
+    this.onNews?.()
+  }
+
+  /**
+   * Takes out a write that nobody relies on. Its callers hear of the failure only when its row is
+   * deleted. Otherwise a reload could send a write of which they were told that it had failed.
+   */
+  #withdraw(entry: OutboxEntry, failure: PutOutcome): void {
+    this.invariants.assert(!entry.isAcceptedAndWaiting, 'an accepted write is never withdrawn')
+    this.entries.move(entry, asWithdrawn)
+    const callers = this.#callers.take(entry)
+    this.#storeAndShow(entry)
     void this.#rows.save(entry).then(() => {
-      const mayHaveHappened = entry.mayBeStored || this.#rows.isKnown(entry)
+      const mayHaveHappened = entry.mayBeStoredElsewhere || this.#rows.hasOrAwaitsRow(entry)
       for (const { request, resolve } of callers) resolve({ ...failure, request, mayHaveHappened })
     })
   }
 
   /**
-   * Neither the disk nor the network has taken an entry. Those that it was to replace take their
-   * place again.
+   * Neither the disk nor the network has taken an entry, as when the user edits offline on a full
+   * disk. The entries that it was to replace still have their rows, and take their places again.
    */
-  #notStored(entry: Entry, { code, message }: StoreError): void {
+  #storedNowhere(entry: OutboxEntry, { code, message }: StoreError): void {
     const restored = this.#rows.takeReplaced(entry).filter(earlier => this.#rows.isStored(earlier))
-    // A draft of the write goes on in its place.
-    const isDrafted = restored.some(({ isDraft }) => isDraft)
-    const isInDoubt = entry.mayBeStored || isDrafted || this.#followersOf(entry).length > 0
+    // The write may yet count: by an attempt, by its draft, or as part of a later edit.
+    const mayYetCount =
+      entry.mayBeStoredElsewhere ||
+      restored.some(({ stage }) => stage === 'draft') ||
+      this.#entriesBuiltOn(entry).length > 0
+    const outcome = mayYetCount ? 'indeterminate' : 'none'
     for (const caller of this.#callers.take(entry)) {
       const details = { requestId: caller.request }
-      if (caller.stored === true) caller.resolve(this.#storedHere(caller))
-      else
-        caller.reject(
-          new StoreError(code, message, { outcome: isInDoubt ? 'indeterminate' : 'none', details })
-        )
+      if (caller.row === 'stored') caller.resolve(this.#storedHere(caller))
+      else caller.reject(new StoreError(code, message, { outcome, details }))
     }
     if (this.#rows.isStored(entry)) return
     for (const earlier of restored) {
-      earlier.isAccepted = true
-      this.entries.add(earlier)
+      earlier.accept()
+      if (earlier.stage === 'draft') this.entries.move(earlier, new Waiting(true))
+      else if (!this.entries.contains(earlier)) this.entries.add(earlier)
     }
-    this.#remove(entry)
-    entry.stage = 'refused'
+    this.entries.move(entry, asWithdrawn)
+    this.#storeAndShow(entry)
     this.#sender.wake(entry.name, false)
   }
 
-  #takeUp(entry: Entry): void {
-    entry.reason = undefined
-    this.entries.move(entry, 'waiting')
-    this.#show(entry)
-    this.onNews?.()
+  // Rows.
+
+  /**
+   * The entries of these keys go into a backup (`backup-dots.ts`). They change at once, and it
+   * resolves when their rows have.
+   */
+  async backedUp(names: readonly string[]): Promise<void> {
+    if (this.#stopReason !== undefined) return
+    const changed = names.flatMap(name =>
+      noteBackupDots(this.#parts.protocol.peerId, this.entries.of(name))
+    )
+    await Promise.all(changed.map(entry => this.#rows.save(entry)))
   }
 
-  #remove(entry: Entry): void {
+  #needsRow(entry: OutboxEntry): boolean {
+    const { state } = entry
+    if (state.stage === 'draft') return this.#drafts.has(entry)
+    return (
+      this.entries.contains(entry) && (state.stage !== 'delivered' || state.receipt.isSpareCopy)
+    )
+  }
+
+  /** The disk is full, and an unsent write matters more than a spare copy of a delivered one. */
+  #giveUpSpareCopies(): readonly OutboxEntry[] {
+    const spares: OutboxEntry[] = []
+    for (const entry of this.entries.at.delivered.entries.values()) {
+      if (entry.receipt?.isSpareCopy !== true) continue
+      entry.receipt.isSpareCopy = false
+      spares.push(entry)
+    }
+    return spares
+  }
+
+  #rowWritten(entry: OutboxEntry, failure: StoreError | undefined): void {
+    const { driver, events } = this.#parts
+    if (failure !== undefined) driver.checkGone(failure)
+    if (failure?.code === 'ERR_QUOTA' && (entry.stage === 'waiting' || entry.stage === 'draft'))
+      events.emit('storage:full', {
+        message: 'The storage is full: writes are refused until something is deleted.'
+      })
+    this.#callers.rowWritten(entry, this.#rows.isStored(entry) ? undefined : failure)
+  }
+
+  // Steps that the sections above share.
+
+  /**
+   * `later` has seen `earlier`, and takes its place. It has its own request id, so it is never
+   * taken for a retry of `earlier`.
+   */
+  #replace(earlier: OutboxEntry, later: OutboxEntry): void {
+    this.invariants.assert(
+      earlier !== later && earlier.name === later.name,
+      'an outbox entry is replaced only by another one of its key'
+    )
+    if (earlier.isAcceptedAndWaiting) later.accept()
+    this.entries.remove(earlier)
+    this.#rows.replace(earlier, later)
+    this.#callers.transfer(earlier, later)
+  }
+
+  #entriesBuiltOn(entry: OutboxEntry): readonly OutboxEntry[] {
+    return this.entries.of(entry.name).filter(other => isBuiltOn(other, entry))
+  }
+
+  #remove(entry: OutboxEntry): void {
+    this.invariants.assert(
+      entry.stage !== 'waiting',
+      'an unsent write leaves the outbox only if it is replaced or its call fails'
+    )
     this.entries.remove(entry)
-    this.#changed(entry)
+    this.#storeAndShow(entry)
   }
 
-  #changed(entry: Entry): void {
+  /** Like `#remove`, for a write that the confirmed state has. So the view does not change. */
+  readonly #forget = (entry: OutboxEntry): void => {
+    this.invariants.assert(entry.stage === 'delivered', 'only a delivered write is forgotten')
+    this.entries.remove(entry)
+    this.#rows.update(entry)
+  }
+
+  /** The entry has changed, entered or left. Its row and the local view follow. */
+  #storeAndShow(entry: OutboxEntry): void {
     if (this.#sender.isStreaming && this.entries.contains(entry)) this.#rows.updateLater(entry)
     else this.#rows.update(entry)
     this.#show(entry)
     if (!this.#parts.options.durable && this.entries.at.waiting.size === 0) this.onNews?.()
   }
 
-  #show(entry: Entry): void {
+  #show(entry: OutboxEntry): void {
     this.view?.changed(entry.key)
     this.offlineKeys.update(entry)
-  }
-
-  #written(entry: Entry, failure: StoreError | undefined): void {
-    const { driver, events } = this.#parts
-    if (failure !== undefined) driver.checkGone(failure)
-    if (failure?.code === 'ERR_QUOTA' && entry.stage === 'waiting')
-      events.emit('storage:full', {
-        message: 'The storage is full: writes are refused until something is deleted.'
-      })
-    this.#callers.stored(entry, this.#rows.isStored(entry) ? undefined : failure)
-  }
-
-  /** The confirmed state has such a write, so the view does not change. */
-  readonly #forget = (entry: Entry): void => {
-    this.entries.remove(entry)
-    this.#rows.update(entry)
   }
 
   #storedHere({
@@ -804,6 +888,17 @@ export class Outbox implements Overlay, Dispatch {
     request,
     options
   }: Pick<Caller, 'entry' | 'request' | 'options'>): PutOutcome {
-    return storedHere(this.#parts, this.entries, entry, request, options.w)
+    return storedHereOutcome(this.#parts, this.entries, entry, request, options.w)
   }
+
+  #mustNotBeBroken(): void {
+    if (this.invariants.broken !== undefined) throw this.invariants.broken
+  }
+}
+
+/**
+ * True if `later` is an unsent edit that was made to the value of `earlier`, and so contains it.
+ */
+function isBuiltOn(later: OutboxEntry, earlier: OutboxEntry): boolean {
+  return later.stage === 'waiting' && later.number > earlier.number && later.hasSeen(earlier)
 }

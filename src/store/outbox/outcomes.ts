@@ -8,15 +8,15 @@ import { nothingWritten } from '../../protocol/wire/refusals.ts'
 import type { Run } from '../engine/run.ts'
 import { hasServers } from '../engine/servers.ts'
 import type { Entries } from './entries.ts'
-import type { Entry } from './entry.ts'
+import type { OutboxEntry } from './entry.ts'
 import { provisionalDot } from './provisional.ts'
 
 type Parts = Omit<Run, 'seal'>
 
 /** The outcome of a write that no peer was asked to take. */
-export function unasked(
+export function unsentOutcome(
   { protocol, options }: Parts,
-  { key, request }: Entry,
+  { key, request }: OutboxEntry,
   status: PutOutcome['status']
 ): PutOutcome {
   const outcome = {
@@ -35,7 +35,7 @@ export function unasked(
  * The outcome of a write that a read has found at the owners. The view has that read, so the entry
  * needs no dot and leaves.
  */
-export function foundAtOwners(parts: Parts, entry: Entry): PutOutcome {
+export function foundOutcome(parts: Parts, entry: OutboxEntry): PutOutcome {
   const found = {
     mayHaveHappened: true,
     dot: provisionalDot(entry.request),
@@ -43,17 +43,17 @@ export function foundAtOwners(parts: Parts, entry: Entry): PutOutcome {
     siblings: 1,
     durable: hasServers(parts)
   }
-  return { ...unasked(parts, entry, 'ok'), ...found }
+  return { ...unsentOutcome(parts, entry, 'ok'), ...found }
 }
 
 /**
  * The outcome of a write that is on this device's disk. `request` is that of the entry, or of a
  * write that the entry stands for.
  */
-export function storedHere(
+export function storedHereOutcome(
   parts: Parts,
   entries: Entries,
-  entry: Entry,
+  entry: OutboxEntry,
   request: RequestId,
   w: number
 ): PutOutcome {
@@ -62,7 +62,7 @@ export function storedHere(
   const [self, owners] = [protocol.peerId, protocol.owners(key)]
   const others = entries.of(name).filter(other => other !== entry && other.stage === 'waiting')
   return {
-    ...unasked(parts, entry, 'ok'),
+    ...unsentOutcome(parts, entry, 'ok'),
     mayHaveHappened: true,
     request,
     dot: (request === entry.request ? receipt?.dot : undefined) ?? provisionalDot(request),

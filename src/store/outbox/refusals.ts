@@ -10,17 +10,18 @@ import type { OutboxWrite, RefusedWrite, UnsentWrite } from '../api/sync.ts'
 import { live, type Live } from '../runtime/live.ts'
 import { textOf } from '../runtime/text.ts'
 import type { Entries } from './entries.ts'
-import type { Entry, RefusalReason } from './entry.ts'
+import type { OutboxEntry } from './entry.ts'
+import type { RefusalReason } from './entry-state.ts'
 
 /** A `StoreError` as plain data. */
-interface Reason {
+interface PlainError {
   readonly code: ErrorCode
   readonly message: string
   readonly outcome: WriteOutcome
 }
 
 interface Refusal extends OutboxWrite {
-  readonly error: Reason
+  readonly error: PlainError
   readonly requestId: string
 }
 
@@ -52,17 +53,20 @@ const reasons: { readonly [Each in RefusalReason]: readonly [code: ErrorCode, me
 }
 
 /** The number alone would not do, because a later run may give it to another entry. */
-export function idOf({ request, number }: Entry): string {
+export function idOf({ request, number }: OutboxEntry): string {
   return `${request}-${number}`
 }
 
-export function reasonOf({ reason = 'forbidden', mayBeStored }: Entry): Reason {
+export function refusalError(
+  { mayBeStoredElsewhere }: OutboxEntry,
+  reason: RefusalReason
+): PlainError {
   const [code, message] = reasons[reason]
-  return { code, message, outcome: mayBeStored ? 'indeterminate' : 'none' }
+  return { code, message, outcome: mayBeStoredElsewhere ? 'indeterminate' : 'none' }
 }
 
 /** The refused entry with this id. Another tab may have retried or discarded it already. */
-export function refusedEntry({ at }: Entries, id: string): Entry | undefined {
+export function refusedEntry({ at }: Entries, id: string): OutboxEntry | undefined {
   const entry = at.refused.entries.get(Number(id.slice(id.indexOf('-') + 1)))
   return entry !== undefined && idOf(entry) === id ? entry : undefined
 }
@@ -75,20 +79,15 @@ export function unsentWrites(entries: Entries): readonly UnsentWrite[] {
 
 /** Returns a function that tells what has changed since it was last called. */
 export function refusalNews(entries: () => Entries, tell: (news: RefusalNews) => void): () => void {
-  let told: ReadonlySet<string> | undefined
+  let reportedIds: ReadonlySet<string> | undefined
   return () => {
-    const before = told
+    const before = reportedIds
     const refused = [...entries().at.refused.entries.values()].sort((a, b) => a.number - b.number)
-    const now = (told = new Set(refused.map(idOf)))
+    const now = (reportedIds = new Set(refused.map(idOf)))
     const added = refused.filter(entry => before?.has(idOf(entry)) !== true)
     const removed = [...(before ?? [])].filter(id => !now.has(id))
     if (before !== undefined && added.length + removed.length === 0) return
-    const refusalOf = (entry: Entry): Refusal => ({
-      ...described(entry),
-      error: reasonOf(entry),
-      requestId: entry.request
-    })
-    tell({ isFirst: before === undefined, added: added.map(refusalOf), removed })
+    tell({ isFirst: before === undefined, added: added.flatMap(refusalOf), removed })
   }
 }
 
@@ -101,7 +100,13 @@ export function outboxFull(writes: number, bytes: number, refused: number): Stor
   return new StoreError('ERR_HINTS_FULL', message, { details: { writes, bytes, refused } })
 }
 
-function described(entry: Entry): OutboxWrite {
+function refusalOf(entry: OutboxEntry): readonly Refusal[] {
+  const { state, request } = entry
+  if (state.stage !== 'refused') return []
+  return [{ ...described(entry), error: refusalError(entry, state.reason), requestId: request }]
+}
+
+function described(entry: OutboxEntry): OutboxWrite {
   const { key, value, madeAtMs } = entry
   const [list, item = key] = partsOf(key) ?? []
   return {

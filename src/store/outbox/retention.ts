@@ -8,7 +8,8 @@ import {
 } from '../../core/limits.ts'
 import type { Run } from '../engine/run.ts'
 import type { Entries } from './entries.ts'
-import type { Entry, Receipt } from './entry.ts'
+import type { OutboxEntry } from './entry.ts'
+import type { Receipt } from './entry-state.ts'
 
 type Parts = Pick<Run, 'clock' | 'protocol'>
 
@@ -16,13 +17,13 @@ type Parts = Pick<Run, 'clock' | 'protocol'>
 const recentMs = tombstoneGraceMsMin / 2
 
 /**
- * Notes when a write was acknowledged. Only one that `isKept` needs the times that hold over a
+ * Notes when a write was acknowledged. Only a spare copy needs the times that hold over a
  * reload.
  */
-export function date({ clock, protocol }: Parts, receipt: Receipt, isKept: boolean): void {
-  receipt.atMs = clock.monotonicMs()
+export function noteArrival({ clock, protocol }: Parts, receipt: Receipt): void {
+  receipt.monotonicMs = clock.monotonicMs()
   receipt.absences = protocol.absences
-  if (!isKept) return
+  if (!receipt.isSpareCopy) return
   receipt.wallMs = Math.max(Math.floor(clock.wallMs()), 1)
   receipt.clusterMs = protocol.clusterMs
 }
@@ -32,33 +33,39 @@ export function date({ clock, protocol }: Parts, receipt: Receipt, isKept: boole
  * that cannot have happened. The wall clock may be set, and cluster time stands still on a device
  * that is away, so both must agree that the write is young.
  */
-export function isOutlived({ clock, protocol }: Parts, { receipt, isKept }: Entry): boolean {
+export function mayHaveBeenReaped({ clock, protocol }: Parts, { receipt }: OutboxEntry): boolean {
   if (receipt === undefined) return false
-  if (clock.monotonicMs() - receipt.atMs < recentMs && receipt.absences === protocol.absences)
+  if (
+    clock.monotonicMs() - receipt.monotonicMs < recentMs &&
+    receipt.absences === protocol.absences
+  )
     return false
   const ageMs = Math.max(
     Math.abs(clock.wallMs() - receipt.wallMs),
     protocol.clusterMs - receipt.clusterMs
   )
-  return !isKept || ageMs >= protocol.tombstoneGraceMs / 2
+  return !receipt.isSpareCopy || ageMs >= protocol.tombstoneGraceMs / 2
 }
 
 /**
  * True for a write that is too young to have been deleted and reaped. One with a caller's id may
  * repeat a write of any age.
  */
-export function isJustMade({ clock }: Parts, { madeAtMs, hasCallersId }: Entry): boolean {
-  return !hasCallersId && Math.abs(clock.wallMs() - madeAtMs) < recentMs
+export function isTooYoungToBeReaped(
+  { clock }: Parts,
+  { madeAtMs, hasCallersRequestId }: OutboxEntry
+): boolean {
+  return !hasCallersRequestId && Math.abs(clock.wallMs() - madeAtMs) < recentMs
 }
 
 /**
  * Gives the oldest delivered writes to `forget`, a sixteenth at a time: a `Map` finds its oldest
  * entry more slowly after each deletion.
  */
-export function trim(
+export function forgetOldest(
   { at: { delivered } }: Entries,
   isDevice: boolean,
-  forget: (entry: Entry) => void
+  forget: (entry: OutboxEntry) => void
 ): void {
   const countMax = isDevice ? keptWritesMax : recentWritesMax
   const bytesMax = isDevice ? keptWriteBytesMax : recentWriteBytesMax

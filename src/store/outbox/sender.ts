@@ -1,5 +1,6 @@
 /**
- * Sends the entries of the outbox as ordinary puts, and asks after those that may not be safe.
+ * Sends the entries of the outbox as ordinary puts, and *verifies* those that may not be safe: it
+ * reads their keys, to see whether the owners have them.
  *
  * Each key has one request under way, so its entries arrive in order. Different keys go side by
  * side, and a key that fails waits by itself.
@@ -16,10 +17,11 @@ import { hasServers, reachableServers, serverCopies } from '../engine/servers.ts
 import type { CheckedRequestOptions } from '../input/options.ts'
 import { pause } from '../runtime/wait.ts'
 import type { Entries } from './entries.ts'
-import { refusalReasons, type Entry, type RefusalReason } from './entry.ts'
-import { seriesIn } from './entry-series.ts'
-import { isProvisional } from './provisional.ts'
-import { foundAtOwners } from './outcomes.ts'
+import type { OutboxEntry } from './entry.ts'
+import { refusalReasons, type Receipt, type RefusalReason, type Waiting } from './entry-state.ts'
+import type { Invariants } from './invariants.ts'
+import { hasProvisionalDots, isProvisional } from './provisional.ts'
+import { foundOutcome } from './outcomes.ts'
 import { UploadWindow } from './upload-window.ts'
 
 /**
@@ -47,40 +49,41 @@ const forbiddenTriesMax = 6
 const refusalTriesMax = 12
 
 /** What the sender asks of the outbox, and tells it. */
-export interface Dispatch {
+export interface SendingOutbox {
   readonly entries: Entries
+  readonly invariants: Invariants
   /** The options of a call that waits for the entry. */
-  optionsOf(entry: Entry): CheckedRequestOptions | undefined
+  callersOptions(entry: OutboxEntry): CheckedRequestOptions | undefined
   /**
    * Notes that the entry may be stored elsewhere from now on. If its row says otherwise, it returns
    * a promise for the new row.
    */
-  markSent(entry: Entry): Promise<void> | undefined
+  markSent(entry: OutboxEntry): Promise<void> | undefined
   /** `wasSent` is true if an earlier attempt may have been stored. */
-  acknowledged(entry: Entry, outcome: PutOutcome, wasSent: boolean): void
-  refused(entry: Entry, reason: RefusalReason, outcome: PutOutcome | undefined): void
+  acknowledged(entry: OutboxEntry, outcome: PutOutcome, wasSent: boolean): void
+  refused(entry: OutboxEntry, reason: RefusalReason, outcome: PutOutcome | undefined): void
   /**
    * An attempt has failed for a reason that may pass. Without an outcome, it never left this peer.
    */
-  postponed(entry: Entry, outcome: PutOutcome | undefined): void
-  /** A durable peer has the entry. */
-  delivered(entry: Entry): void
+  postponed(entry: OutboxEntry, outcome: PutOutcome | undefined): void
+  /** A durable peer has the write of a held entry. */
+  reachedServer(entry: OutboxEntry, receipt: Receipt): void
   /**
    * The owners have answered a read. The view must have that before an entry leaves it, or it would
    * show what the entry had replaced.
    */
-  read(key: Uint8Array, outcome: GetOutcome): void
+  ownersAnswered(key: Uint8Array, outcome: GetOutcome): void
   /** A fresh read of the owners has the acknowledged entry. */
-  found(entry: Entry, record: WholeRecord): void
+  foundAtOwners(entry: OutboxEntry, record: WholeRecord): void
   /** A fresh read of the owners lacks the acknowledged entry. */
-  missing(entry: Entry): void
+  missingAtOwners(entry: OutboxEntry, receipt: Receipt): void
 }
 
 export type SenderParts = Omit<Run, 'seal'>
 
 export class Sender {
   readonly #parts: SenderParts
-  readonly #outbox: Dispatch
+  readonly #outbox: SendingOutbox
   /**
    * Keys that may have something to do. Those whose callers wait do not queue behind a week of
    * offline work.
@@ -94,15 +97,15 @@ export class Sender {
   readonly #paused = new Set<string>()
   /** Failed attempts in a row, by key. */
   readonly #failures = new Map<string, number>()
-  /** Delivered entries that an answer of the owners has lacked. */
-  readonly #doubted = new WeakSet<Entry>()
+  /** Delivered entries that the owners may have lost, and whose keys are yet to be read. */
+  readonly #unverified = new WeakSet<OutboxEntry>()
   readonly #pace = new WritePace()
   #cancelSlowing: (() => void) | undefined
   #pauseMs: number = pauseMs.first
   #cancel: (() => void) | undefined
   #isStopped = false
 
-  constructor(parts: SenderParts, outbox: Dispatch) {
+  constructor(parts: SenderParts, outbox: SendingOutbox) {
     this.#parts = parts
     this.#outbox = outbox
   }
@@ -116,38 +119,38 @@ export class Sender {
     // While nobody is reached, the queues stay empty. `restart` finds all that there is to do.
     if (!this.#parts.connectivity.isReaching) return
     ;(isUrgent ? this.#urgent : this.#backlog).push(name)
-    this.#pump()
+    this.#startRequests()
   }
 
   /**
    * Asks the owners soon whether they have this delivered entry. The answer that lacked it may only
    * have been stale.
    */
-  doubt(entry: Entry): void {
+  verifySoon(entry: OutboxEntry): void {
     if (!this.#isGranted('read', entry)) return
-    this.#doubted.add(entry)
+    this.#unverified.add(entry)
     this.#pause(entry.name)
   }
 
   /**
-   * Asks the owners now whether they still have the kept entries. The latest go first, because a
-   * rollback loses those.
+   * Asks the owners now whether they still have the writes of the spare copies. The latest go
+   * first, because a rollback loses those.
    */
-  doubtAll(): void {
+  verifySpareCopies(): void {
     for (const entry of this.#outbox.entries.at.delivered.entries.values())
-      if (entry.isKept) this.#doubted.add(entry)
+      if (entry.receipt?.isSpareCopy === true) this.#unverified.add(entry)
     this.restart()
   }
 
   /** The delivered entries that the owners have yet to be asked about, latest first. */
-  doubts(): readonly Entry[] {
+  unverifiedEntries(): readonly OutboxEntry[] {
     return [...this.#outbox.entries.at.delivered.entries.values()]
-      .filter(entry => this.#isInDoubt(entry))
+      .filter(entry => this.#needsVerifying(entry))
       .reverse()
   }
 
-  trust(entry: Entry): void {
-    this.#doubted.delete(entry)
+  markVerified(entry: OutboxEntry): void {
+    this.#unverified.delete(entry)
   }
 
   /** Another peer has become reachable, so everything is tried at once. */
@@ -157,8 +160,14 @@ export class Sender {
     this.#urgent.clear()
     this.#backlog.clear()
     this.#bulky.clear()
-    for (const entry of [...waiting.entries.values(), ...held.entries.values(), ...this.doubts()])
-      (this.#outbox.optionsOf(entry) === undefined ? this.#backlog : this.#urgent).push(entry.name)
+    for (const entry of [
+      ...waiting.entries.values(),
+      ...held.entries.values(),
+      ...this.unverifiedEntries()
+    ])
+      (this.#outbox.callersOptions(entry) === undefined ? this.#backlog : this.#urgent).push(
+        entry.name
+      )
     this.#pauseMs = pauseMs.first
     this.#resume()
   }
@@ -169,7 +178,7 @@ export class Sender {
     this.#cancel?.()
   }
 
-  #pump(): void {
+  #startRequests(): void {
     while (!this.#isStopped && this.#parts.connectivity.isReaching) {
       if (this.#busy.size >= outboxInFlightMax) return
       const waitMs = this.#pace.waitMs(
@@ -182,9 +191,9 @@ export class Sender {
         ? (this.#bulky.shift() ?? this.#urgent.shift() ?? this.#backlog.shift())
         : this.#urgent.shift()
       if (name === undefined) return
-      const entry = this.#busy.has(name) ? undefined : this.#next(name)
+      const entry = this.#busy.has(name) ? undefined : this.#nextEntry(name)
       if (entry !== undefined && !hasRoom && entry.bytes > smallBytesMax) this.#bulky.push(name)
-      else if (entry !== undefined) void this.#work(entry)
+      else if (entry !== undefined) void this.#attempt(entry)
       else if (!this.#busy.has(name)) this.#failures.delete(name)
     }
   }
@@ -197,39 +206,41 @@ export class Sender {
     // A new ticket may allow more, so a long wait is looked at again.
     this.#cancelSlowing ??= this.#parts.clock.schedule(Math.min(waitMs, slowingMsMax), () => {
       this.#cancelSlowing = undefined
-      this.#pump()
+      this.#startRequests()
     })
     for (let name = this.#urgent.shift(); name !== undefined; name = this.#urgent.shift()) {
       this.#backlog.push(name)
-      const entry = this.#next(name)
+      const entry = this.#nextEntry(name)
       if (entry !== undefined) this.#outbox.postponed(entry, undefined)
     }
   }
 
-  #next(name: string): Entry | undefined {
+  #nextEntry(name: string): OutboxEntry | undefined {
     const entries = this.#outbox.entries.of(name)
-    const mayAsk = ({ key }: Entry): boolean =>
+    const mayAsk = ({ key }: OutboxEntry): boolean =>
       !hasServers(this.#parts) || reachableServers(this.#parts, key).length > 0
     return (
       entries.find(({ stage }) => stage === 'waiting') ??
       entries.find(entry =>
         entry.stage === 'held'
           ? mayAsk(entry)
-          : entry.stage === 'delivered' && this.#isInDoubt(entry)
+          : entry.stage === 'delivered' && this.#needsVerifying(entry)
       )
     )
   }
 
-  async #work(entry: Entry): Promise<void> {
-    const { name, bytes } = entry
+  async #attempt(entry: OutboxEntry): Promise<void> {
+    const { name, bytes, state, receipt } = entry
     this.#busy.add(name)
     const sinceMs = this.#parts.clock.monotonicMs()
     this.#window.begun(bytes)
     this.#pace.sent(entry.stage === 'waiting' ? bytes : 0)
     let isDone = false
     try {
-      isDone = await (entry.stage === 'waiting' ? this.#send(entry) : this.#askAfter(entry))
+      if (state.stage === 'waiting') isDone = await this.#send(entry, state)
+      else if (receipt !== undefined) isDone = await this.#verify(entry, receipt)
     } catch (error) {
+      if (this.#outbox.invariants.broken !== undefined) return
       if (!isStoreError(error) || error.code === 'ERR_INTERNAL') this.#report(error)
       if (entry.stage === 'waiting' && !this.#isStopped) this.#outbox.postponed(entry, undefined)
     }
@@ -237,20 +248,20 @@ export class Sender {
     this.#window.ended(bytes, this.#parts.clock.monotonicMs() - sinceMs, isDone)
     if (isDone) {
       this.#failures.delete(name)
-      const next = this.#next(name)
+      const next = this.#nextEntry(name)
       if (next !== undefined)
-        (this.#outbox.optionsOf(next) === undefined ? this.#backlog : this.#urgent).push(name)
+        (this.#outbox.callersOptions(next) === undefined ? this.#backlog : this.#urgent).push(name)
     } else {
       this.#failures.set(name, (this.#failures.get(name) ?? 0) + 1)
       this.#pause(name)
     }
     if (this.#failures.size === 0) this.#pauseMs = pauseMs.first
-    this.#pump()
+    this.#startRequests()
   }
 
   /** False if the entry has to be tried again. */
-  async #send(entry: Entry): Promise<boolean> {
-    const wasSent = entry.mayBeStored
+  async #send(entry: OutboxEntry, state: Waiting): Promise<boolean> {
+    const wasSent = entry.mayBeStoredElsewhere
     if (!this.#isGranted('write', entry)) {
       const isDone = await this.#refuse(entry, 'forbidden', undefined)
       // This may take no request, so a week of refused work would otherwise be one long step.
@@ -259,7 +270,13 @@ export class Sender {
     }
     const marked = wasSent ? undefined : this.#outbox.markSent(entry)
     if (marked !== undefined) await marked
-    const outcome = await this.#put(entry, wasSent)
+    const { invariants } = this.#outbox
+    if (invariants.broken !== undefined) return true
+    invariants.assert(entry.mayBeStoredElsewhere, 'a write is marked as sent before it is sent')
+    invariants.assert(!hasProvisionalDots(entry.seen.context), 'owners are sent real dots only')
+    const outcome = await this.#put(entry, state, wasSent)
+    // A provisional dot says that the owners know the write only as superseded, so the entry
+    // leaves.
     const mayLeave =
       outcome.dot === undefined ||
       !isProvisional(outcome.dot) ||
@@ -272,20 +289,21 @@ export class Sender {
       this.#outbox.acknowledged(entry, outcome, wasSent)
       return true
     }
-    entry.mayBeStored = wasSent || mayHaveHappened
+    entry.mayBeStoredElsewhere = wasSent || mayHaveHappened
     const reason = refusalReasons.find(each => each === status)
-    if (reason !== undefined && !this.#mayPass(entry, reason))
+    if (reason !== undefined && !this.#mayRefusalPass(entry, reason))
       return this.#refuse(entry, reason, outcome)
     this.#outbox.postponed(entry, outcome)
     return false
   }
 
   /**
-   * The owners may have the write from an attempt whose answer was lost, or that a restored disk
-   * knows nothing of. Then it is done.
+   * Reads the key before it reports a refusal. Suppose that an attempt was stored but its answer
+   * was lost, and then the user's grant ended. The next attempt is refused, and the user would hear
+   * that a write has failed which everybody else can see.
    */
   async #refuse(
-    entry: Entry,
+    entry: OutboxEntry,
     reason: RefusalReason,
     outcome: PutOutcome | undefined
   ): Promise<boolean> {
@@ -296,7 +314,7 @@ export class Sender {
     if (this.#isStopped || entry.stage !== 'waiting' || !this.#outbox.entries.contains(entry))
       return true
     if (record !== undefined && entry.isIn(record))
-      this.#outbox.acknowledged(entry, foundAtOwners(this.#parts, entry), true)
+      this.#outbox.acknowledged(entry, foundOutcome(this.#parts, entry), true)
     else if (wasGranted || !this.#isGranted('write', entry))
       this.#outbox.refused(entry, reason, outcome)
     return true
@@ -307,44 +325,47 @@ export class Sender {
    * have must be there first, since it may contain the write. The record is empty where no read is
    * due, and `undefined` if the read has failed.
    */
-  async #readBeforeLeaving(entry: Entry): Promise<WholeRecord | undefined> {
+  async #readBeforeLeaving(entry: OutboxEntry): Promise<WholeRecord | undefined> {
     if (
       this.#isStopped ||
-      this.#outbox.optionsOf(entry) !== undefined ||
+      this.#outbox.callersOptions(entry) !== undefined ||
       !this.#isGranted('read', entry)
     )
       return emptyRecord
     const read = await this.#read(entry.key)
-    if (read.status === 'ok' && !this.#isStopped) this.#outbox.read(entry.key, read)
+    if (read.status === 'ok' && !this.#isStopped) this.#outbox.ownersAnswered(entry.key, read)
     return read.status === 'ok' || read.status === 'too-large' ? read.record : undefined
   }
 
-  #mayPass(entry: Entry, reason: RefusalReason): boolean {
+  /** True if the owners' refusal is probably out of date soon, so that the write is sent again. */
+  #mayRefusalPass(entry: OutboxEntry, reason: RefusalReason): boolean {
     const failures = this.#failures.get(entry.name) ?? 0
     // The ticket here has the grant, so the owners have probably judged by an earlier one. They
     // learn of a new one within seconds.
     if (reason === 'forbidden') return failures < forbiddenTriesMax
-    if (reason !== 'list-full' || this.#outbox.optionsOf(entry) !== undefined) return false
-    // An offline addition may have overtaken the delete that makes room for it.
+    if (reason !== 'list-full' || this.#outbox.callersOptions(entry) !== undefined) return false
+    // Offline, a user deleted an item of a full list and added another. Different keys are sent
+    // side by side, so the addition may have overtaken the delete that makes room for it.
     for (const { value } of this.#outbox.entries.at.waiting.entries.values())
       if (value === undefined) return true
     return failures === 0
   }
 
   /**
-   * A write that a server may have is left to the servers, which know a retry. Coordinated here, it
-   * would get a second dot, which only later writes that still name it can hide. Only while no
-   * server can be reached does it go to the other devices that way.
+   * Whether this device must not coordinate the write itself. Suppose that a server has stored an
+   * attempt, and its answer was lost. A server would recognise the retry. This device would mint a
+   * second dot, and the user could see the write come back beside a later one. The device takes
+   * that risk only while no server can be reached, so that the other devices get the write.
    */
-  #notHere({ key }: Entry, wasSent: boolean): PutCall['notHere'] {
+  #notHere({ key }: OutboxEntry, wasSent: boolean): PutCall['notHere'] {
     if (reachableServers(this.#parts, key).length === 0) return undefined
     return wasSent ? 'ever' : 'once-forwarded'
   }
 
-  #put(entry: Entry, wasSent: boolean): Promise<PutOutcome> {
+  #put(entry: OutboxEntry, state: Waiting, wasSent: boolean): Promise<PutOutcome> {
     const { calls, protocol, options, metrics } = this.#parts
     const { key, value, request, isUpdate, expiresAtMs, bytes } = entry
-    const asked = this.#outbox.optionsOf(entry) ?? options
+    const asked = this.#outbox.callersOptions(entry) ?? options
     // A value that is too large for the link's speed gets more time at each attempt, or it would
     // never arrive.
     const firstMs = asked.timeoutMs + Math.max(bytes - smallBytesMax, 0) / bytesPerMsMin.first
@@ -361,10 +382,10 @@ export class Sender {
     metrics.count('put.started')
     const outcome = calls.run(subject, (call, failed, timeoutMs) => {
       const w = protocol.writeQuorum(key, asked.w)
-      const [madeAtMs, series] = entry.isAccepted ? [entry.madeAtMs, seriesIn(entry)] : [0, none]
+      const [madeAtMs, series] = state.isAccepted ? [entry.madeAtMs, entry.seriesToSend] : [0, none]
       const put = {
         key,
-        seen: entry.told,
+        seen: entry.seenToSend,
         value,
         request,
         w,
@@ -384,7 +405,7 @@ export class Sender {
    * Finds out whether an acknowledged entry is safe. It is sent again only if the owners lack it:
    * one of them could take it for a new write if it had been superseded long ago.
    */
-  async #askAfter(entry: Entry): Promise<boolean> {
+  async #verify(entry: OutboxEntry, receipt: Receipt): Promise<boolean> {
     const { key, name, stage } = entry
     const isUnchanged = (): boolean =>
       !this.#isStopped && entry.stage === stage && this.#outbox.entries.contains(entry)
@@ -394,21 +415,23 @@ export class Sender {
         !hasServers(this.#parts) ||
         (await serverCopies(this.#parts, key)).some(copy => entry.isIn(copy))
       if (!isUnchanged()) return true
-      if (isSafe) this.#outbox.delivered(entry)
-      // The tabs that hold it hand it to a server as soon as they reach one.
+      if (isSafe) this.#outbox.reachedServer(entry, receipt)
+      // The devices that have the write hand it to a server as soon as they reach one. So they get
+      // one pause for that, before a read asks whether they still have it.
       if (isSafe || !this.#failures.has(name)) return isSafe
     }
     const read = mayRead ? await this.#read(key) : undefined
-    if (read?.status === 'ok' && !this.#isStopped) this.#outbox.read(key, read)
+    if (read?.status === 'ok' && !this.#isStopped) this.#outbox.ownersAnswered(key, read)
     if (!isUnchanged()) return true
     if (read !== undefined && read.status !== 'ok') return false
-    this.#doubted.delete(entry)
-    // A context that is full may have forgotten the write.
+    this.#unverified.delete(entry)
+    // A context that is full may have forgotten the write's actor. Sent again, the write could come
+    // back beside the value that has superseded it.
     const mayHaveIt =
       read !== undefined &&
       (entry.isIn(read.record) || read.record.context.vector.size >= contextActorsMax)
-    if (mayHaveIt) this.#outbox.found(entry, read.record)
-    else this.#outbox.missing(entry)
+    if (mayHaveIt) this.#outbox.foundAtOwners(entry, read.record)
+    else this.#outbox.missingAtOwners(entry, receipt)
     return !mayHaveIt || stage === 'delivered'
   }
 
@@ -425,13 +448,13 @@ export class Sender {
 
   /**
    * Only a read can show that the owners have lost a write, and the grant for that may have gone
-   * since the doubt arose.
+   * since an answer lacked the write.
    */
-  #isInDoubt(entry: Entry): boolean {
-    return this.#doubted.has(entry) && this.#isGranted('read', entry)
+  #needsVerifying(entry: OutboxEntry): boolean {
+    return this.#unverified.has(entry) && this.#isGranted('read', entry)
   }
 
-  #isGranted(right: 'read' | 'write', { key }: Entry): boolean {
+  #isGranted(right: 'read' | 'write', { key }: OutboxEntry): boolean {
     return this.#parts.tickets?.grants(right, key) ?? true
   }
 
@@ -449,7 +472,7 @@ export class Sender {
     if (!this.#parts.connectivity.isReaching) return
     for (const name of this.#paused) this.#backlog.push(name)
     this.#paused.clear()
-    this.#pump()
+    this.#startRequests()
   }
 
   #report(error: unknown): void {

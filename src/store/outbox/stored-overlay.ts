@@ -3,7 +3,7 @@ import type { Storage } from '../../ports/storage.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
 import type { OwnWrites } from '../local/overlay.ts'
 import { Entries } from './entries.ts'
-import type { RefusalReason } from './entry.ts'
+import type { RefusalReason } from './entry-state.ts'
 import { decodeEntry } from './entry-row.ts'
 
 /**
@@ -14,7 +14,8 @@ export async function storedOverlay(rows: Pick<Storage, 'scan'>): Promise<OwnWri
   const entries = new Entries(() => true)
   for await (const row of rows.scan({ prefix: prefixes.outbox })) {
     const entry = decodeEntry(row)
-    if (entry !== undefined && (entry.stage !== 'delivered' || entry.isUnread)) entries.add(entry)
+    if (entry !== undefined && (entry.stage !== 'delivered' || entry.standsInForKeptCopy))
+      entries.add(entry)
   }
   return entries
 }
@@ -25,9 +26,9 @@ export async function hasUnsentEntries(
   refused: readonly RefusalReason[] = []
 ): Promise<boolean> {
   for await (const row of rows.scan({ prefix: prefixes.outbox })) {
-    const { stage, reason } = decodeEntry(row) ?? {}
-    if (stage === 'waiting' || stage === 'held' || refused.some(each => each === reason))
-      return true
+    const state = decodeEntry(row)?.state
+    if (state?.stage === 'waiting' || state?.stage === 'held') return true
+    if (state?.stage === 'refused' && refused.includes(state.reason)) return true
   }
   return false
 }

@@ -18,9 +18,10 @@ import type { CheckedScope } from '../input/call-input.ts'
 import { hintedCopies, whereCopiesAre } from '../local/unsent.ts'
 import { live, type Live } from '../runtime/live.ts'
 import { pause, untilAborted } from '../runtime/wait.ts'
-import type { Entry, Stage } from './entry.ts'
+import type { OutboxEntry } from './entry.ts'
+import type { StoredStage } from './entry-state.ts'
 import type { Outbox } from './outbox.ts'
-import { scopesOf, scopesOfClear, type SyncNews } from './sync-scopes.ts'
+import { scopesOf, scopesOfClear, wholePeer, type SyncNews } from './sync-scopes.ts'
 
 /** How often subscribed states are computed. Too many events bear on them to follow each. */
 const checkEveryMs = 250
@@ -46,6 +47,17 @@ interface Scope {
   readonly id: string
 }
 
+/** Why the scopes of a key, or the scopes with these names, are not `'on the server'`. */
+type Reason =
+  | { readonly state: SyncState; readonly key: Uint8Array }
+  | { readonly state: SyncState; readonly scopes: readonly string[] }
+
+/** The key of a call that is under way, also by {@link toMapKey}. */
+interface SavingWrite {
+  readonly key: Uint8Array
+  readonly name: string
+}
+
 /** A peer outlives the loss of its storage, and with it its outbox. */
 interface SyncedPeer {
   readonly run: Run
@@ -65,20 +77,15 @@ export class SyncStates {
    * The scopes in which a write has failed and none has begun since, and until when they say so.
    */
   readonly #failed = new RecentMap<string, number>(failedKeysMax)
-  readonly #states = new Map<(state: SyncState) => void, Scope>()
+  readonly #subscribers = new Map<(state: SyncState) => void, Scope>()
   readonly #listeners = new Set<() => void>()
-  /** The following tabs, and the states that they know. */
+  /** The following tabs. */
   readonly #followers = new Set<(news: SyncNews) => void>()
-  #told: { readonly rest: SyncState; readonly states: Map<string, SyncState> } = {
+  #sentToFollowers: { readonly rest: SyncState; readonly states: Map<string, SyncState> } = {
     rest: 'saving',
     states: new Map()
   }
   #nextWalkMs = 0
-  /**
-   * The Yjs documents whose edits may be in this outbox. Only for their keys must all entries be
-   * looked through.
-   */
-  readonly #documents = new WeakMap<Outbox, Set<string>>()
   #calls = 0
   #cancel: (() => void) | undefined
   #hasNews = false
@@ -93,8 +100,8 @@ export class SyncStates {
     const name = toMapKey(key ?? (list === undefined ? new Uint8Array(0) : listPrefix(list)))
     const scope = { name, isKey: key !== undefined, id: scopesOf(asked)[0] }
     const { subscribe } = live<SyncState>('saving', (set, signal) => {
-      this.#states.set(set, scope)
-      signal.addEventListener('abort', () => this.#states.delete(set))
+      this.#subscribers.set(set, scope)
+      signal.addEventListener('abort', () => this.#subscribers.delete(set))
       set(this.#state(scope))
       this.#schedule()
     })
@@ -106,9 +113,9 @@ export class SyncStates {
    * unsubscribes.
    */
   follow(tell: (news: SyncNews) => void): () => void {
-    this.#tellChanges()
+    this.#sendChanges()
     this.#followers.add(tell)
-    tell({ rest: this.#told.rest, states: [...this.#told.states] })
+    tell({ rest: this.#sentToFollowers.rest, states: [...this.#sentToFollowers.states] })
     this.#schedule()
     return () => void this.#followers.delete(tell)
   }
@@ -132,9 +139,9 @@ export class SyncStates {
     unsubscribe()
   }
 
-  /** All news of one step are told together. */
+  /** The outbox has changed. Listeners hear once of all the changes of one step. */
   readonly news = (): void => {
-    if (this.#hasNews || this.#states.size + this.#listeners.size + this.#followers.size === 0)
+    if (this.#hasNews || this.#subscribers.size + this.#listeners.size + this.#followers.size === 0)
       return
     this.#hasNews = true
     const { run, outbox } = this.#peer
@@ -142,7 +149,7 @@ export class SyncStates {
     void (isLong ? pause(run.clock, checkEveryMs) : Promise.resolve()).then(() => {
       this.#hasNews = false
       for (const listener of this.#listeners) listener()
-      if (this.#saving.size === 0) this.#check()
+      if (this.#saving.size === 0) this.#refresh()
     })
   }
 
@@ -151,12 +158,10 @@ export class SyncStates {
     if (isRoomKey(key)) return 0
     this.#saving.set(++this.#calls, key)
     if (this.#failed.size > 0) for (const scope of scopesOf({ key })) this.#failed.take(scope)
-    if (this.#followers.size > 0) this.#tellAtOnce(scopesOf({ key }), 'saving')
-    const document = this.#peer.run.options.durable ? undefined : documentOf(key)
-    if (document !== undefined) this.#documentsInOutbox().add(toMapKey(document))
-    if (this.#states.size === 0) return this.#calls
+    if (this.#followers.size > 0) this.#sendAtOnce(scopesOf({ key }), 'saving')
+    if (this.#subscribers.size === 0) return this.#calls
     const name = toMapKey(key)
-    for (const [set, scope] of [...this.#states]) if (isIn(scope, name)) set('saving')
+    for (const [set, scope] of [...this.#subscribers]) if (isIn(scope, name)) set('saving')
     return this.#calls
   }
 
@@ -169,8 +174,8 @@ export class SyncStates {
     const scopes = scopesOfClear(lists)
     this.#clears.set(prefixes, scopes)
     for (const scope of scopes) this.#failed.take(scope)
-    this.#tellAtOnce(scopes, 'saving')
-    this.#check()
+    this.#sendAtOnce(scopes, 'saving')
+    this.#refresh()
     return () => void this.#clears.delete(prefixes)
   }
 
@@ -202,7 +207,9 @@ export class SyncStates {
     else this.#noteFailure(scope, this.#peer.run.clock.monotonicMs() + rejectedMs)
   }
 
-  /** A write has failed, and no caller was told. */
+  /**
+   * A write has failed, and no call was rejected for it. So the mark stays until the next write.
+   */
   lost(scope: CheckedScope): void {
     this.#noteFailure(scope, Number.POSITIVE_INFINITY)
   }
@@ -216,7 +223,7 @@ export class SyncStates {
     const scopes = scopesOf(scope)
     for (const each of scopes)
       this.#failed.set(each, Math.max(untilMs, this.#failed.get(each) ?? 0))
-    this.#tellAtOnce(scopes, 'refused')
+    this.#sendAtOnce(scopes, 'refused')
     this.news()
   }
 
@@ -226,28 +233,28 @@ export class SyncStates {
   }
 
   #schedule(): void {
-    if (this.#isStopped || this.#states.size + this.#followers.size === 0) return
+    if (this.#isStopped || this.#subscribers.size + this.#followers.size === 0) return
     this.#cancel ??= this.#peer.run.clock.schedule(checkEveryMs, () => {
       this.#cancel = undefined
       this.#schedule()
-      this.#check()
+      this.#refresh()
     })
   }
 
-  #check(): void {
-    const saving = this.#savingNames()
-    for (const [set, scope] of [...this.#states]) set(this.#state(scope, saving))
+  #refresh(): void {
+    const saving = this.#savingWrites()
+    for (const [set, scope] of [...this.#subscribers]) set(this.#state(scope, saving))
     if (this.#followers.size > 0 && this.#peer.run.clock.monotonicMs() >= this.#nextWalkMs)
-      this.#tellChanges()
+      this.#sendChanges()
   }
 
   /**
    * A state that takes back `'on the server'` must reach a tab before the answer to its call does.
-   * The next walk corrects the rest.
+   * Otherwise the user would see an unsent edit marked as safe. The next walk corrects the rest.
    */
-  #tellAtOnce(scopes: readonly string[], state: SyncState): void {
+  #sendAtOnce(scopes: readonly string[], state: SyncState): void {
     if (this.#followers.size === 0) return
-    const { rest, states } = this.#told
+    const { rest, states } = this.#sentToFollowers
     const changed = scopes.filter(
       name => states.get(name) !== state && states.get(name) !== 'saving'
     )
@@ -256,14 +263,20 @@ export class SyncStates {
       for (const tell of this.#followers) tell({ rest, states: changed.map(name => [name, state]) })
   }
 
-  #tellChanges(): void {
+  #sendChanges(): void {
     const { run } = this.#peer
-    const before = this.#told
+    const before = this.#sentToFollowers
     const rest = whereCopiesAre(run, () => false)
     const states = new Map<string, SyncState>()
-    for (const [scopes, state] of this.#reasons(rest))
-      for (const name of scopes) if (!states.has(name)) states.set(name, state)
-    this.#told = { rest, states }
+    const note = (reason: Reason): void => {
+      for (const name of 'key' in reason ? scopesOf(reason) : reason.scopes)
+        if (!states.has(name)) states.set(name, reason.state)
+    }
+    for (const reason of this.#reasons(undefined, this.#savingWrites())) note(reason)
+    if (rest === 'on the server')
+      for (const [key, state] of hintedCopies(run, name => !name.startsWith(presencePrefix)))
+        note({ state, key })
+    this.#sentToFollowers = { rest, states }
     this.#nextWalkMs = run.clock.monotonicMs() + states.size * pauseMsPerScope
     const changed = [...new Set([...before.states.keys(), ...states.keys()])].filter(
       name => states.get(name) !== before.states.get(name)
@@ -273,64 +286,57 @@ export class SyncStates {
       tell({ rest, states: changed.map(name => [name, states.get(name)]) })
   }
 
+  /** The state of one scope is that of its first reason. Without one, the replica decides. */
+  #state(scope: Scope, saving = this.#savingWrites()): SyncState {
+    const [first] = this.#reasons(scope, saving)
+    const hasCopy = (name: string): boolean => isIn(scope, name) && !name.startsWith(presencePrefix)
+    return first?.state ?? whereCopiesAre(this.#peer.run, hasCopy)
+  }
+
   /**
-   * All that gives scopes another state than `rest`, in the order in which `#state` looks at it.
+   * The calls and entries that keep `scope` from being on the server, or without a scope those of
+   * all scopes. Of the reasons that concern a scope, the first gives it its state.
    */
-  *#reasons(rest: SyncState): Generator<readonly [scopes: readonly string[], state: SyncState]> {
-    const { run, outbox } = this.#peer
-    const { refused, waiting, held } = outbox.entries.at
-    for (const key of this.#saving.values()) yield [scopesOf({ key }), 'saving']
-    for (const scopes of this.#clears.values()) yield [scopes, 'saving']
-    for (const [scope] of this.#failed.entries())
-      if (this.#hasFailed(scope)) yield [[scope], 'refused']
-    for (const entry of refused.entries.values()) yield [scopesOf(entry), 'refused']
-    for (const { entries } of [waiting, held])
-      for (const entry of entries.values()) yield [scopesOf(entry), this.#stateOfUnsent(entry)]
-    if (rest !== 'on the server') return
-    for (const [key, state] of hintedCopies(run, name => !name.startsWith(presencePrefix)))
-      yield [scopesOf({ key }), state]
+  *#reasons(scope: Scope | undefined, saving: readonly SavingWrite[]): Generator<Reason> {
+    for (const { key, name } of saving)
+      if (scope === undefined || isIn(scope, name)) yield { state: 'saving', key }
+    for (const [prefixes, scopes] of this.#clears)
+      if (scope === undefined || prefixes.some(prefix => overlapsList(scope, prefix)))
+        yield { state: 'saving', scopes }
+    const failed = scope === undefined ? [...this.#failed.entries()].map(([id]) => id) : [scope.id]
+    for (const id of failed) if (this.#hasFailed(id)) yield { state: 'refused', scopes: [id] }
+    for (const stage of ['refused', 'waiting', 'held'] as const)
+      for (const { key } of this.#entriesAt(stage, scope))
+        yield { state: stage === 'refused' ? 'refused' : this.#stateOfUnsent(key), key }
   }
 
-  #savingNames(): readonly string[] {
-    return [...this.#saving.values()].map(key => toMapKey(key))
+  /** For a key or a list, one entry is enough. It is found without a walk through the outbox. */
+  #entriesAt(
+    stage: Exclude<StoredStage, 'delivered'>,
+    scope: Scope | undefined
+  ): Iterable<OutboxEntry> {
+    const { entries } = this.#peer.outbox
+    if (scope === undefined || scope.id === wholePeer) return entries.at[stage].entries.values()
+    const own = scope.isKey ? entries.of(scope.name).find(each => each.stage === stage) : undefined
+    const entry = own ?? entries.at[stage].oldestIn(scope.id)
+    return entry === undefined ? [] : [entry]
   }
 
-  #state(scope: Scope, saving = this.#savingNames()): SyncState {
-    const { run } = this.#peer
-    const isCleared = (prefix: string): boolean =>
-      isIn(scope, prefix) || scope.name.startsWith(prefix)
-    if (saving.some(name => isIn(scope, name)) || [...this.#clears.keys()].flat().some(isCleared))
-      return 'saving'
-    if (this.#hasFailed(scope.id) || this.#first(scope, 'refused') !== undefined) return 'refused'
-    const unsent = this.#first(scope, 'waiting') ?? this.#first(scope, 'held')
-    if (unsent === undefined)
-      return whereCopiesAre(run, name => isIn(scope, name) && !name.startsWith(presencePrefix))
-    return this.#stateOfUnsent(unsent)
+  #savingWrites(): readonly SavingWrite[] {
+    return [...this.#saving.values()].map(key => ({ key, name: toMapKey(key) }))
   }
 
-  #stateOfUnsent({ key }: Entry): SyncState {
+  #stateOfUnsent(key: Uint8Array): SyncState {
     const { run } = this.#peer
     const isOnItsWay =
       run.connectivity.isReaching && (!hasServers(run) || reachableServers(run, key).length > 0)
     return isOnItsWay ? 'saved here' : 'waiting for the network'
   }
+}
 
-  #first(scope: Scope, stage: Stage): Entry | undefined {
-    const { entries } = this.#peer.outbox
-    const isOneKey = scope.isKey && !this.#documentsInOutbox().has(scope.name)
-    for (const entry of isOneKey ? entries.of(scope.name) : entries.at[stage].entries.values())
-      if (entry.stage === stage && isIn(scope, entry.name)) return entry
-    return undefined
-  }
-
-  #documentsInOutbox(): Set<string> {
-    const { outbox } = this.#peer
-    const documents =
-      this.#documents.get(outbox) ??
-      new Set(outbox.entries.undelivered().flatMap(({ name }) => documentNamed(name) ?? []))
-    this.#documents.set(outbox, documents)
-    return documents
-  }
+/** True if the scope contains the list whose keys begin with `prefix`, or lies within that list. */
+function overlapsList(scope: Scope, prefix: string): boolean {
+  return isIn(scope, prefix) || scope.name.startsWith(prefix)
 }
 
 /**

@@ -16,7 +16,7 @@ import type { Run } from '../engine/run.ts'
 import { mustFit } from '../input/key-input.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import type { LocalView } from '../local/local-view.ts'
-import type { Entry, Write } from '../outbox/entry.ts'
+import type { OutboxEntry, Write } from '../outbox/entry.ts'
 import type { Outbox } from '../outbox/outbox.ts'
 import { CallerGone } from '../runtime/caller-gone.ts'
 import { atMost } from '../runtime/wait.ts'
@@ -59,7 +59,9 @@ export class EditBasis {
 
   read(key: Uint8Array, request: CheckedRequestOptions, patience: Patience): Promise<Reading> {
     const isDirect = !this.#outbox.takes(key, request) || mustBeMet(request, 'r')
-    return isDirect ? this.#reads.read(key, request) : this.#unlessHurried(key, request, patience)
+    return isDirect
+      ? this.#reads.read(key, request)
+      : this.#readUnlessHurried(key, request, patience)
   }
 
   /**
@@ -101,13 +103,13 @@ export class EditBasis {
     request: CheckedRequestOptions,
     read: Promise<Reading>,
     drafted: (local: Reading) => Promise<Write | undefined>
-  ): Promise<Entry | undefined> {
+  ): Promise<OutboxEntry | undefined> {
     const write = await this.localIfSlow(key, request, read)
       .then(local => local && drafted(local))
       .catch(() => undefined)
     if (write === undefined) return undefined
     this.#run.tickets?.mustGrant('write', key)
-    return this.#stored(write)
+    return this.#storeDraft(write)
   }
 
   /** What the view has, if the write goes through the outbox and `read` is slow. */
@@ -120,7 +122,7 @@ export class EditBasis {
     const isSlow =
       this.#outbox.takes(key, request) &&
       (await atMost(this.#run.clock, unsavedMs, read.then(isOver, isOver))) !== true
-    return isSlow ? this.#local(key, request) : undefined
+    return isSlow ? this.#readView(key, request) : undefined
   }
 
   /**
@@ -134,11 +136,11 @@ export class EditBasis {
     const draft =
       isKnown || this.#run.tickets?.grants('write', write.key) === false
         ? undefined
-        : this.#stored(write)
+        : this.#storeDraft(write)
     if (draft !== undefined) this.#outbox.enterDraft(draft)
   }
 
-  #stored(write: Write): Entry | undefined {
+  #storeDraft(write: Write): OutboxEntry | undefined {
     try {
       mustFit(write.value?.length ?? 0)
       return this.#outbox.draft(write)
@@ -151,12 +153,12 @@ export class EditBasis {
    * The call of a draft has ended. If that is because its tab has gone, the draft goes on, as it
    * would had that tab run the peer.
    */
-  async endDraft(draft: Entry, { signal }: CheckedRequestOptions): Promise<void> {
+  async endDraft(draft: OutboxEntry, { signal }: CheckedRequestOptions): Promise<void> {
     if (signal?.reason instanceof CallerGone) this.#outbox.enterDraft(draft)
     else await this.#outbox.dropDraft(draft)
   }
 
-  async #unlessHurried(
+  async #readUnlessHurried(
     key: Uint8Array,
     request: CheckedRequestOptions,
     patience: Patience
@@ -164,19 +166,23 @@ export class EditBasis {
     this.#run.tickets?.mustGrant('read', key)
     const name = toMapKey(key)
     // An update of a key that the view does not know would fail, so it waits on.
-    const willDo = ({ status }: Reading): boolean => status === 'ok' || patience !== 'always'
-    const local = this.isHurried(key) ? await this.#local(key, request) : undefined
-    if (local !== undefined && willDo(local)) return local
+    const isGoodEnough = ({ status }: Reading): boolean => status === 'ok' || patience !== 'always'
+    const local = this.isHurried(key) ? await this.#readView(key, request) : undefined
+    if (local !== undefined && isGoodEnough(local)) return local
     return new Promise<Reading>((resolve, reject) => {
       this.#waits.set(
         name,
-        () => void this.#local(key, request).then(found => willDo(found) && resolve(found), reject)
+        () =>
+          void this.#readView(key, request).then(
+            found => isGoodEnough(found) && resolve(found),
+            reject
+          )
       )
-      this.#onDevice(key, request, patience).then(resolve, reject)
+      this.#readOnDevice(key, request, patience).then(resolve, reject)
     }).finally(() => this.#waits.delete(name))
   }
 
-  async #onDevice(
+  async #readOnDevice(
     key: Uint8Array,
     request: CheckedRequestOptions,
     patience: Patience
@@ -192,14 +198,15 @@ export class EditBasis {
     if (signal?.aborted === true) throw aborted(undefined, signal)
     // An edit that the calling tab has made already is on the screen, so it must reach the disk
     // whatever the link does.
-    const isSettled = patience === 'never' || this.#isFresh(key, request)
-    const answer = connectivity.isReaching && !isSettled ? await this.#ask(key, request) : undefined
+    const needsNoRead = patience === 'never' || this.#isFresh(key, request)
+    const answer =
+      connectivity.isReaching && !needsNoRead ? await this.#askOwners(key, request) : undefined
     // A put needs no earlier value, so it must not fail because the owners are too busy for a read,
     // or their value is late.
-    const isLacking = answer?.status === 'overloaded' || answer?.status === 'unfinished'
-    if (answer !== undefined && (!isLacking || patience === 'always')) return answer
-    const reading = await this.#local(key, request)
-    // An owner whose own word is enough can tell that a key is absent, also offline.
+    const hasNoValue = answer?.status === 'overloaded' || answer?.status === 'unfinished'
+    if (answer !== undefined && (!hasNoValue || patience === 'always')) return answer
+    const reading = await this.#readView(key, request)
+    // An owner that is a read quorum by itself can tell that a key is absent, also offline.
     return reading.status === 'ok' || patience !== 'always' || connectivity.isOnline
       ? reading
       : this.#reads.read(key, request)
@@ -224,19 +231,19 @@ export class EditBasis {
    * `undefined` if the link turns out to be silent, or the view becomes current. A read would wait
    * on for a late reply.
    */
-  async #ask(key: Uint8Array, request: CheckedRequestOptions): Promise<Reading | undefined> {
+  async #askOwners(key: Uint8Array, request: CheckedRequestOptions): Promise<Reading | undefined> {
     const { connectivity } = this.#run
-    const needless = Promise.withResolvers<undefined>()
+    const readIsNeedless = Promise.withResolvers<undefined>()
     const unsubscribe = connectivity.onChange(() =>
-      connectivity.isOffline ? needless.resolve(undefined) : undefined
+      connectivity.isOffline ? readIsNeedless.resolve(undefined) : undefined
     )
     const endIfCurrent = (caughtUp?: Uint8Array): void => {
       if (this.#isFresh(key, request, caughtUp !== undefined && equalBytes(caughtUp, key)))
-        needless.resolve(undefined)
+        readIsNeedless.resolve(undefined)
     }
     this.#view.onCurrent.add(endIfCurrent)
     try {
-      return await Promise.race([this.#reads.read(key, request), needless.promise])
+      return await Promise.race([this.#reads.read(key, request), readIsNeedless.promise])
     } finally {
       unsubscribe()
       this.#view.onCurrent.delete(endIfCurrent)
@@ -244,7 +251,7 @@ export class EditBasis {
   }
 
   /** What the view has, without the network. */
-  async #local(key: Uint8Array, { r }: CheckedRequestOptions): Promise<Reading> {
+  async #readView(key: Uint8Array, { r }: CheckedRequestOptions): Promise<Reading> {
     const found = await this.#view.find(key)
     const { record = emptyRecord, confirmed = emptyRecord, isCurrent = false } = found ?? {}
     const [status, n] = [

@@ -65,9 +65,9 @@ export class Ranges {
    * with a long run of tombstones.
    */
   async #read(range: CheckedRange, asked: CheckedRequestOptions): Promise<RangeReading> {
-    const isFirm = mustBeMet(asked, 'r')
+    const isQuorumExplicit = mustBeMet(asked, 'r')
     const anyItem = itemKey(range.list, ZERO)
-    const request = isFirm ? asked : { ...asked, r: this.#reads.quorum(anyItem, asked.r) }
+    const request = isQuorumExplicit ? asked : { ...asked, r: this.#reads.quorum(anyItem, asked.r) }
     const endsAtMs = this.#parts.clock.monotonicMs() + request.timeoutMs
     const items: RangeReading['items'][number][] = []
     let replied: RangeReading['replied'] | undefined
@@ -89,16 +89,17 @@ export class Ranges {
     /**
      * If the owners stop answering, return the items so far as a page. The next page resumes there.
      */
-    const unmet = async (
+    const withoutQuorum = async (
       quorum: Pick<Reading, 'replied' | 'r' | 'n'> & Partial<Page<Item>>
     ): Promise<RangeReading> => {
       if (bounds !== first) return page(quorum, startOf(range, bounds))
-      const untilMs = Math.max(endsAtMs, this.#parts.clock.monotonicMs() + keptMs)
+      const untilMs = Math.max(endsAtMs, this.#parts.clock.monotonicMs() + localReadMs)
       const heard = (quorum.entries ?? []).flatMap(({ key, record }) =>
         isWhole(record) ? [{ key, record }] : []
       )
-      if (!isFirm) await Promise.all(heard.map(({ key, record }) => this.#view.heard(key, record)))
-      const kept = isFirm ? undefined : await this.#view.range(range, { heard, untilMs })
+      if (!isQuorumExplicit)
+        await Promise.all(heard.map(({ key, record }) => this.#view.heard(key, record)))
+      const kept = isQuorumExplicit ? undefined : await this.#view.range(range, { heard, untilMs })
       const { replied, r, n } = quorum
       return {
         status: kept === undefined ? 'quorum' : 'ok',
@@ -115,14 +116,14 @@ export class Ranges {
     for (let passed = 0, bytes = 0; ;) {
       // One extra item shows whether there is another page.
       const limit = Math.min(Math.max(range.limit + 1, passed), rangeRowsMax)
-      const canAsk = await this.#reads.canAsk(anyItem, request.r, isFirm)
+      const canAsk = await this.#reads.canAsk(anyItem, request.r, isQuorumExplicit)
       const ownLeft = canAsk ? ownNames.filter(isWithin(bounds)) : []
       const ownItems = await Promise.all(
-        ownLeft.slice(0, limit).map(name => this.#withOwed(own.get(name) as Uint8Array))
+        ownLeft.slice(0, limit).map(name => this.#withHintedCopy(own.get(name) as Uint8Array))
       )
       const outcome = canAsk ? await this.#page(range, { ...bounds, limit }, inTime()) : undefined
       if (outcome?.status !== 'ok')
-        return unmet(
+        return withoutQuorum(
           outcome ?? { replied: [], r: request.r, n: this.#parts.protocol.owners(anyItem).length }
         )
       const { entries, isEnd } = joined(range, outcome, {
@@ -136,7 +137,7 @@ export class Ranges {
         await breathe()
         const { key } = entry
         const reading = await this.#reading(entry, outcome, inTime())
-        if (isUnknown(reading)) return unmet(reading)
+        if (isUnknown(reading)) return withoutQuorum(reading)
         bounds = beyond(range, bounds, key)
         replied = inBoth(replied, reading.replied)
         // A large item is read by itself, and may have come from this device.
@@ -156,8 +157,8 @@ export class Ranges {
     }
   }
 
-  async #withOwed(key: Uint8Array): Promise<OwnItem> {
-    return { key, owed: await this.#reads.owed(key) }
+  async #withHintedCopy(key: Uint8Array): Promise<OwnItem> {
+    return { key, owed: await this.#reads.hintedCopy(key) }
   }
 
   #mayHaveValue({ key, record, owed = emptyRecord }: Item): boolean {
@@ -205,7 +206,7 @@ export class Ranges {
 
 const ZERO = Uint8Array.of(0)
 /** Extra time for the local read when waiting for the owners used up the caller's timeout. */
-const keptMs = 500
+const localReadMs = 500
 
 function inOrder(names: Iterable<string>, { reverse }: CheckedRange): readonly string[] {
   return reverse ? [...names].sort().reverse() : [...names].sort()
@@ -222,8 +223,8 @@ function isWithin({ from, before }: Bounds): (name: string) => boolean {
  * Merges a page from the owners with a local page, over the range that both cover. Items that only
  * the device knows have not reached the owners yet, or were deleted and reaped there.
  */
-function joined(range: CheckedRange, told: Page<Item>, own: Page<OwnItem>): Page<Item> {
-  const items = new Map(told.entries.map(entry => [toMapKey(entry.key), entry]))
+function joined(range: CheckedRange, fromOwners: Page<Item>, own: Page<OwnItem>): Page<Item> {
+  const items = new Map(fromOwners.entries.map(entry => [toMapKey(entry.key), entry]))
   for (const item of own.entries)
     items.set(toMapKey(item.key), {
       record: emptyRecord,
@@ -235,9 +236,9 @@ function joined(range: CheckedRange, told: Page<Item>, own: Page<OwnItem>): Page
     isEnd ? names.length : names.indexOf(toMapKey(entries.at(-1)?.key ?? ZERO)) + 1
   return {
     entries: names
-      .slice(0, Math.min(reach(told), reach(own)))
+      .slice(0, Math.min(reach(fromOwners), reach(own)))
       .flatMap(name => items.get(name) ?? []),
-    isEnd: told.isEnd && own.isEnd
+    isEnd: fromOwners.isEnd && own.isEnd
   }
 }
 

@@ -23,8 +23,8 @@ type ReadParts = Pick<
 export interface Reading extends GetOutcome {
   readonly from: 'owners' | 'kept'
   /**
-   * What the owners said, or what is kept of that. `record` is what callers see, with own writes on
-   * top.
+   * The owners' answer, or the kept copy of an earlier one. `record` is what callers see, with own
+   * writes on top.
    */
   readonly confirmed: WholeRecord
 }
@@ -41,33 +41,35 @@ export class Reads {
   /** `known` holds confirmed values that the caller has already; they are not transferred again. */
   async read(key: Uint8Array, asked: CheckedRequestOptions, known?: WholeRecord): Promise<Reading> {
     this.#parts.tickets?.mustGrant('read', key)
-    const isFirm = mustBeMet(asked, 'r')
-    const r = isFirm ? asked.r : this.quorum(key, asked.r)
+    const isQuorumExplicit = mustBeMet(asked, 'r')
+    const r = isQuorumExplicit ? asked.r : this.quorum(key, asked.r)
     const request = r === asked.r ? asked : { ...asked, r }
     if (request.signal?.aborted === true) throw aborted(undefined, request.signal)
-    if (!(await this.canAsk(key, request.r, isFirm))) {
+    if (!(await this.canAsk(key, request.r, isQuorumExplicit))) {
       const unasked = this.#unasked(key, request.r)
-      const kept = isFirm ? undefined : await this.#kept(key, unasked)
+      const local = isQuorumExplicit ? undefined : await this.#fromLocalView(key, unasked)
       const { protocol, connectivity, options } = this.#parts
       // A device that knows that it is offline does not keep its user waiting for a connection.
-      const isHopeless = protocol.hasMetNobody || (!options.durable && connectivity.isOffline)
-      if (kept !== undefined || isHopeless)
-        return kept ?? { ...unasked, from: 'kept', confirmed: emptyRecord }
+      const isWaitingPointless =
+        protocol.hasMetNobody || (!options.durable && connectivity.isOffline)
+      if (local !== undefined || isWaitingPointless)
+        return local ?? { ...unasked, from: 'kept', confirmed: emptyRecord }
     }
     // Read the hinted copy first: it may be handed off and dropped here during the read, after the
     // owner has replied without it.
-    const owed = this.#parts.protocol.hasHint(key) ? await this.owed(key) : undefined
+    const hinted = this.#parts.protocol.hasHint(key) ? await this.hintedCopy(key) : undefined
     const outcome = await this.#ask(key, request, known)
     const reading = this.answered(
       key,
       outcome,
-      { record: outcome.record, owed, isHere: outcome.isHere },
-      isFirm
+      { record: outcome.record, owed: hinted, isHere: outcome.isHere },
+      isQuorumExplicit
     )
-    if (outcome.status === 'ok' || outcome.status === 'too-large' || isFirm) return reading
+    if (outcome.status === 'ok' || outcome.status === 'too-large' || isQuorumExplicit)
+      return reading
     // If some values of a large key did not arrive, ignore the partial remote result.
     return (
-      (await this.#kept(
+      (await this.#fromLocalView(
         key,
         outcome.status === 'unfinished' ? this.#unasked(key, request.r) : outcome
       )) ?? reading
@@ -75,21 +77,26 @@ export class Reads {
   }
 
   /**
-   * The copy that this peer still owes to an owner, if any. To be read before the owners are asked.
-   * A peer that is closed leaves it out, because it has yet to learn whether that write was deleted
-   * while it was away.
+   * The copy that this peer has yet to hand to an owner, if any. To be read before the owners are
+   * asked. A peer that is closed leaves it out, because it has yet to learn whether that write was
+   * deleted while it was away.
    */
-  async owed(key: Uint8Array): Promise<WholeRecord | undefined> {
+  async hintedCopy(key: Uint8Array): Promise<WholeRecord | undefined> {
     const { protocol } = this.#parts
     return protocol.hasHint(key) && !protocol.isClosed ? this.#view.stored.replica(key) : undefined
   }
 
   /**
    * Gives the owners' answer to the local view, and returns what the caller sees. That is no older
-   * than what a watch shows, unless the read `isFirm`: then the caller wants the word of exactly
-   * that quorum.
+   * than what a watch shows, unless the caller has named an `r`: then it wants the answer of
+   * exactly that quorum.
    */
-  answered(key: Uint8Array, outcome: GetOutcome, given: Answer, isFirm: boolean): Reading {
+  answered(
+    key: Uint8Array,
+    outcome: GetOutcome,
+    given: Answer,
+    isQuorumExplicit: boolean
+  ): Reading {
     // The peer may have learned of its absence during the read.
     const answer =
       given.owed !== undefined && this.#parts.protocol.isClosed
@@ -98,13 +105,13 @@ export class Reads {
     const from = this.sourceOf(key)
     const confirmed =
       answer.owed === undefined ? answer.record : mergeRecords(answer.record, answer.owed)
-    const held =
+    const withWatched =
       outcome.status === 'ok' && from === 'owners' ? this.#view.told(key, answer) : confirmed
     return {
       from,
       ...outcome,
       confirmed,
-      record: this.#view.stored.shown(key, isFirm ? confirmed : held)
+      record: this.#view.stored.shown(key, isQuorumExplicit ? confirmed : withWatched)
     }
   }
 
@@ -112,10 +119,10 @@ export class Reads {
    * False if no owner can be queried: this peer has met nobody, or has no connection and none is
    * about to open.
    */
-  async canAsk(key: Uint8Array, r: number, isFirm: boolean): Promise<boolean> {
+  async canAsk(key: Uint8Array, r: number, isQuorumExplicit: boolean): Promise<boolean> {
     const { connectivity } = this.#parts
     if (this.#parts.protocol.hasMetNobody) return false
-    if (isFirm || this.#isOwnedAlone(key, r)) return true
+    if (isQuorumExplicit || this.#isOwnedAlone(key, r)) return true
     if (!connectivity.isOnline) await connectivity.decided()
     return !connectivity.isOnItsOwn
   }
@@ -148,10 +155,10 @@ export class Reads {
   }
 
   /**
-   * The local view, with what too few owners have said in `outcome`; `undefined` if the key is
+   * The local view, with what too few owners have answered in `outcome`; `undefined` if the key is
    * unknown.
    */
-  async #kept(key: Uint8Array, outcome: GetOutcome): Promise<Reading | undefined> {
+  async #fromLocalView(key: Uint8Array, outcome: GetOutcome): Promise<Reading | undefined> {
     await this.#view.heard(key, outcome.record)
     const found = await this.#view.find(key)
     if (found === undefined && outcome.record.siblings.length === 0) return undefined

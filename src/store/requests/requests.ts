@@ -16,7 +16,7 @@ import { Turns, type Turn, type WaitLimits } from './turns.ts'
 import type { Run } from '../engine/run.ts'
 import type { LocalView } from '../local/local-view.ts'
 import { rangeChange, readResult, seenForPut, writeResult } from './sealed-results.ts'
-import { plannedAsWrite, Updates, type Change, type PlannedWrite } from './update.ts'
+import { plannedAsWrite, Updates, type UpdateCall, type PlannedWrite } from './update.ts'
 import { Writes } from './write.ts'
 import { waitOf, type ContextToken } from '../input/call-input.ts'
 
@@ -43,7 +43,7 @@ export class Requests {
   readonly #ranges: Ranges
   readonly #writes: Writes
   readonly #updates: Updates
-  #hasWarnedOfGap = false
+  #hasWarnedOfQuorumGap = false
 
   constructor({ run, view, reads, outbox, sync, wrote, mustRun }: RequestParts) {
     const parts = { run, reads, outbox, wrote, basis: new EditBasis(run, reads, view, outbox) }
@@ -57,7 +57,7 @@ export class Requests {
     this.#ranges = new Ranges(run, view, reads)
     this.#writes = new Writes(parts)
     this.#updates = new Updates(parts, this.#writes)
-    this.#warnOfGap(run.options)
+    this.#warnOfQuorumGap(run.options)
   }
 
   async get(key: Uint8Array, request: CheckedRequestOptions): Promise<GetResult> {
@@ -139,24 +139,24 @@ export class Requests {
     })
   }
 
-  update(key: Uint8Array, change: Change, request: CheckedRequestOptions): Promise<PutResult> {
-    // A page may not live to see a second commit. So an edit that a tab has shown shares the commit
-    // of the one before it.
+  update(key: Uint8Array, call: UpdateCall, request: CheckedRequestOptions): Promise<PutResult> {
+    // A user makes two edits in one task, and closes the page. It may not live to see a second
+    // commit. So an edit that a tab has shown shares the commit of the one before it.
     const entered =
-      change.shown?.requestId !== undefined && this.#turns.isTaken(key)
-        ? this.#outbox.expect()
+      call.shown?.requestId !== undefined && this.#turns.isTaken(key)
+        ? this.#outbox.expectWrite()
         : undefined
     const update = (turn: Turn): Promise<PutResult> => {
       const end = (): void => {
         entered?.()
         turn.end()
       }
-      return this.#updates.run(key, change, request, { ...turn, end })
+      return this.#updates.run(key, call, request, { ...turn, end })
     }
     // An update that has yet to run is not on the screen, and must not cost the one before it the
     // owners' answer.
     const inTurn = (): Promise<PutResult> =>
-      change.patience === 'always'
+      call.patience === 'always'
         ? this.#turns.run(key, waitOf(request), update)
         : this.#inTurn(key, request, update)
     return this.#editing(key, request, this.#turns.isTaken(key), inTurn)
@@ -169,7 +169,7 @@ export class Requests {
    */
   hurry(key: Uint8Array, made: PlannedWrite | undefined): Promise<void> {
     if (made !== undefined) this.#basis.enter(plannedAsWrite(key, made, false))
-    return this.#hurrying(
+    return this.#inTurnHurryingOthers(
       key,
       0,
       { signal: undefined, timeoutMs: undefined },
@@ -212,11 +212,11 @@ export class Requests {
   ): Promise<Result> {
     const isBehind = this.#turns.isTaken(key) && this.#outbox.takes(key, request)
     return isBehind
-      ? this.#hurrying(key, unsavedMs, waitOf(request), action)
+      ? this.#inTurnHurryingOthers(key, unsavedMs, waitOf(request), action)
       : this.#turns.run(key, waitOf(request), action)
   }
 
-  #hurrying<Result>(
+  #inTurnHurryingOthers<Result>(
     key: Uint8Array,
     afterMs: number,
     limits: WaitLimits,
@@ -232,7 +232,7 @@ export class Requests {
 
   #admit(request: CheckedRequestOptions, wouldWait = false): void {
     this.#mustRun()
-    this.#warnOfGap(request)
+    this.#warnOfQuorumGap(request)
     // Updates that wait for a busy key must not keep calls of other keys out.
     this.#run.calls.mustHaveRoom(wouldWait ? undefined : this.#turns)
   }
@@ -240,10 +240,10 @@ export class Requests {
   /**
    * Warns once that read and write quorums do not overlap. That is a valid choice, not an error.
    */
-  #warnOfGap({ r, w }: Pick<CheckedRequestOptions, 'r' | 'w'>): void {
+  #warnOfQuorumGap({ r, w }: Pick<CheckedRequestOptions, 'r' | 'w'>): void {
     const { replicas, logger } = this.#run.options
-    if (this.#hasWarnedOfGap || r + w > replicas) return
-    this.#hasWarnedOfGap = true
+    if (this.#hasWarnedOfQuorumGap || r + w > replicas) return
+    this.#hasWarnedOfQuorumGap = true
     logger.warn(
       'a read may miss the latest write: r and w together are not more than the number of owners',
       { r, w, owners: replicas }

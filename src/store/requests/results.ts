@@ -33,7 +33,11 @@ export function putResult(outcome: PutOutcome, context: SealedContext): PutResul
  * result; otherwise nothing is known of the key. If a key has more values than a read returns, or
  * than arrived in time, `details` has the first ones.
  */
-export function getError(outcome: GetOutcome, partial: GetResult, isFirm: boolean): StoreError {
+export function getError(
+  outcome: GetOutcome,
+  partial: GetResult,
+  isQuorumExplicit: boolean
+): StoreError {
   const details = {
     needed: outcome.r,
     n: outcome.n,
@@ -58,13 +62,13 @@ export function getError(outcome: GetOutcome, partial: GetResult, isFirm: boolea
       }
     )
   if (outcome.status === 'overloaded') return new StoreError('ERR_OVERLOADED', tooBusy, { details })
-  if (!isFirm)
+  if (!isQuorumExplicit)
     return new StoreError('ERR_NOT_KNOWN_YET', notKnownYet, {
       details: { needed: outcome.r, n: outcome.n, replied: outcome.replied }
     })
   return new StoreError(
     'ERR_READ_QUORUM',
-    `${readShort(outcome)} details.values holds what came.`,
+    `${readQuorumMessage(outcome)} details.values holds what came.`,
     {
       details
     }
@@ -75,7 +79,7 @@ export function getError(outcome: GetOutcome, partial: GetResult, isFirm: boolea
  * R replies may not be enough: a fallback or an owner with incomplete copies cannot rule out a
  * newer version.
  */
-function readShort({ replied, r, n }: Pick<GetOutcome, 'replied' | 'r' | 'n'>): string {
+function readQuorumMessage({ replied, r, n }: Pick<GetOutcome, 'replied' | 'r' | 'n'>): string {
   if (n === 0) return noOwners
   const advice = 'Try again, or read with a smaller r.'
   if (n < r)
@@ -91,10 +95,10 @@ export function rangeError(
   replied: readonly string[],
   r: number,
   n: number,
-  isFirm: boolean
+  isQuorumExplicit: boolean
 ): StoreError {
   const details = { needed: r, n, replied: [...replied] }
-  if (!isFirm)
+  if (!isQuorumExplicit)
     return new StoreError(
       'ERR_NOT_KNOWN_YET',
       notKnownYet.replace('this key has a value', 'this list has items'),
@@ -102,7 +106,7 @@ export function rangeError(
     )
   return new StoreError(
     'ERR_READ_QUORUM',
-    readShort({ replied: replied as GetOutcome['replied'], r, n }),
+    readQuorumMessage({ replied: replied as GetOutcome['replied'], r, n }),
     { details }
   )
 }

@@ -49,9 +49,9 @@ export function earlierUpdate(
   const known = writeOf(record, id) ?? writeOfAnyValue(record, folded(id))
   // An id that ends in zeros is the stored id of an empty value as it is, so such a write says
   // nothing of other ids with these first digits.
-  const isInDoubt =
+  const mayBeAnotherWrite =
     !mayBeUnfolded(id, members) || writeOf(record, requestOf(id, undefined)) !== undefined
-  return known ?? (isInDoubt ? undefined : writeOfAnyValue(record, id))
+  return known ?? (mayBeAnotherWrite ? undefined : writeOfAnyValue(record, id))
 }
 
 /** Like {@link writeOf}, for a request whose value is unknown. */

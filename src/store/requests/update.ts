@@ -3,7 +3,7 @@
  * meanwhile.
  *
  * The caller gets a plan for the write and answers with the whole write. So a tab whose leader went
- * away can give the next one the same write again, and its change counts once.
+ * away can give the next one the same write again, and its update counts once.
  */
 import { equalBytes, toMapKey } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
@@ -23,7 +23,7 @@ import {
 } from '../../core/versions/record.ts'
 import type { PutResult, SiblingInfo } from '../api/requests.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
-import type { Entry, Write } from '../outbox/entry.ts'
+import type { OutboxEntry, Write } from '../outbox/entry.ts'
 import type { Outbox } from '../outbox/outbox.ts'
 import { CallerGone } from '../runtime/caller-gone.ts'
 import type { EditBasis, Patience } from './edit-basis.ts'
@@ -92,7 +92,8 @@ export interface ShownEdit {
   readonly requestId?: RequestId
 }
 
-export interface Change {
+/** An update as its caller has asked for it. */
+export interface UpdateCall {
   /** May answer with the plan of an earlier attempt, to repeat exactly that write. */
   readonly decide: (round: UpdateRound) => Promise<PlannedWrite>
   /** With any but `'always'`, a key that is not known yet counts as absent. */
@@ -111,7 +112,7 @@ export class Updates {
    * Direct writes that may have been stored. They never entered the outbox, and a retry must still
    * send the same bytes.
    */
-  readonly #inDoubt = new RecentMap<string, PlannedWrite>(indeterminateEditsMax)
+  readonly #indeterminateWrites = new RecentMap<string, PlannedWrite>(indeterminateEditsMax)
 
   constructor({ run, reads, basis, outbox }: WriteParts, writes: Writes) {
     this.#run = run
@@ -127,63 +128,63 @@ export class Updates {
    */
   async run(
     key: Uint8Array,
-    change: Change,
+    update: UpdateCall,
     request: CheckedRequestOptions,
     turn: Turn
   ): Promise<PutResult> {
-    const unsent = this.#repeatedInOutbox(key, request, turn)
-    if (unsent !== undefined) return unsent
-    const isPut = change.patience === 'if-known'
+    const retried = this.#retryInOutbox(key, request, turn)
+    if (retried !== undefined) return retried
+    const isPut = update.patience === 'if-known'
     // A put reads first, but its caller has asked to write.
     if (isPut) this.#run.tickets?.mustGrant('write', key)
-    const read = this.#basis.read(key, request, change.patience)
+    const read = this.#basis.read(key, request, update.patience)
     const draft = isPut
       ? await this.#basis.draft(key, request, read, local =>
-          this.#drafted(key, local, change, request)
+          this.#draftWrite(key, local, update, request)
         )
       : undefined
     // Only the owners can tell whether an update with a request id is a retry. Without an offer,
     // the update is merely hurried.
-    if (change.takesOffer && request.requestId === undefined)
-      this.#offer(key, read, change, request).catch(() => undefined)
+    if (update.takesOffer && request.requestId === undefined)
+      this.#offer(key, read, update, request).catch(() => undefined)
     let isMergedByReaders = false
     const decide = async (round: UpdateRound): Promise<PlannedWrite> => {
-      const write = await change.decide(round)
+      const write = await update.decide(round)
       isMergedByReaders = write.isMergedByReaders === true
       return write
     }
     let written: PutResult
     try {
       const reading = await read
-      const repeated = this.#repeated(key, reading, request, turn)
+      const repeated = this.#retryInRecord(key, reading, request, turn)
       if (repeated !== undefined) return await repeated
-      // The draft may yet count: the next leading tab finds it, and a backup has it. So the write
-      // supersedes it, and must contain it.
+      // The draft may yet be sent: the next leading tab finds it, and a backup has it. So the write
+      // is made on top of the draft, and supersedes it. Otherwise a counter would count both.
       const basis =
         draft === undefined ? reading : { ...reading, record: draft.onTopOf(reading.record) }
-      written = await this.#round(key, basis, { ...change, decide }, request, turn, draft)
+      written = await this.#round(key, basis, { ...update, decide }, request, turn, draft)
     } catch (error) {
       if (draft !== undefined && error instanceof CallerGone) this.#outbox.enterDraft(draft)
       throw error
     } finally {
       if (draft !== undefined) await this.#basis.endDraft(draft, request)
     }
-    // A tidying write is no edit, and yet it would win over a concurrent delete. A device's write
-    // may be under way for long.
+    // A further round would only tidy the siblings up. On a device it may be sent hours later. If
+    // another user has deleted the item meanwhile, it would come back although nobody edited it.
     if (isMergedByReaders && this.#outbox.takes(key, request)) return written
     for (let round = 2; written.siblings > 1 && round <= updateRoundsMax; round++) {
       this.#run.metrics.count('update.conflict')
       try {
         const merged = await this.#merge(
           key,
-          { ...change, shown: undefined },
+          { ...update, shown: undefined },
           { ...request, requestId: undefined, expiresAtMs: undefined },
           turn
         )
         if (merged === undefined) return written
         written = merged
       } catch (error) {
-        // The change itself was acknowledged. The next reader merges the remaining siblings.
+        // The update's own write was acknowledged. The next reader merges the remaining siblings.
         if (isStoreError(error)) return written
         throw error
       }
@@ -192,10 +193,10 @@ export class Updates {
   }
 
   /** The real write is made afterwards, because it must replace what the owners have. */
-  async #drafted(
+  async #draftWrite(
     key: Uint8Array,
     local: Reading,
-    { decide }: Change,
+    { decide }: UpdateCall,
     request: CheckedRequestOptions
   ): Promise<Write> {
     const { siblings } = resultOf(this.#run, key, local)
@@ -210,7 +211,7 @@ export class Updates {
   async #offer(
     key: Uint8Array,
     read: Promise<Reading>,
-    { decide }: Change,
+    { decide }: UpdateCall,
     request: CheckedRequestOptions
   ): Promise<void> {
     const local = mustBeMet(request, 'r')
@@ -245,7 +246,7 @@ export class Updates {
   /** `undefined` if a later write has merged the siblings already. */
   async #merge(
     key: Uint8Array,
-    change: Change,
+    update: UpdateCall,
     request: CheckedRequestOptions,
     turn: Turn
   ): Promise<PutResult | undefined> {
@@ -253,11 +254,14 @@ export class Updates {
     const reading = await this.#reads.read(key, request)
     return wasPassedOn && maximalSiblings(reading.record).length < 2
       ? undefined
-      : this.#round(key, reading, change, request, turn)
+      : this.#round(key, reading, update, request, turn)
   }
 
-  /** A retry of a write that the outbox has. Running the change again would count it twice. */
-  #repeatedInOutbox(
+  /**
+   * A retry of a write that the outbox has. Running the caller's function again would count it
+   * twice.
+   */
+  #retryInOutbox(
     key: Uint8Array,
     request: CheckedRequestOptions,
     turn: Turn
@@ -265,7 +269,7 @@ export class Updates {
     const { requestId } = request
     if (requestId === undefined || !this.#outbox.takes(key, request)) return undefined
     const name = withoutValue(folded(requestId))
-    const outcome = this.#outbox.repeat(
+    const outcome = this.#outbox.retryOfUpdate(
       key,
       stored => stored === requestId || withoutValue(stored) === name,
       request
@@ -281,7 +285,7 @@ export class Updates {
    * Handles a retried update that was already applied, perhaps as part of a later value. That value
    * is rewritten unchanged to reach the quorum.
    */
-  #repeated(
+  #retryInRecord(
     key: Uint8Array,
     { record, confirmed }: Reading,
     request: CheckedRequestOptions,
@@ -294,8 +298,10 @@ export class Updates {
       earlierUpdate(record, request.requestId, members) ??
       earlierUpdate(confirmed, request.requestId, members)
     if (earlier?.current === undefined) {
-      const inDoubt = this.#inDoubt.get(nameOf(key, request.requestId))
-      return inDoubt && this.#write(key, inDoubt, request, request.requestId, turn)
+      const indeterminateWrite = this.#indeterminateWrites.get(nameOf(key, request.requestId))
+      return (
+        indeterminateWrite && this.#write(key, indeterminateWrite, request, request.requestId, turn)
+      )
     }
     const { current, dot } = earlier
     // At a coordinator that lacks this write, it must supersede only what its original writer had
@@ -318,17 +324,17 @@ export class Updates {
   async #round(
     key: Uint8Array,
     reading: Reading,
-    change: Change,
+    update: UpdateCall,
     request: CheckedRequestOptions,
     turn: Turn,
-    draft?: Entry
+    draft?: OutboxEntry
   ): Promise<PutResult> {
-    const isBlind =
-      change.patience !== 'always' && reading.status === 'quorum' && !mustBeMet(request, 'r')
-    const { siblings } = isBlind
+    const isKeyUnknown =
+      update.patience !== 'always' && reading.status === 'quorum' && !mustBeMet(request, 'r')
+    const { siblings } = isKeyUnknown
       ? resultOf(this.#run, key, reading)
       : readResult(this.#run, key, reading, request)
-    const { shown } = change
+    const { shown } = update
     const plan = this.#plan(
       reading,
       siblings,
@@ -337,13 +343,16 @@ export class Updates {
     const unsent = this.#outbox.entries.ofKey(key).filter(({ stage }) => stage === 'waiting')
     let write: PlannedWrite
     try {
-      write = await change.decide({ siblings, plan, isKept: reading.from !== 'owners' })
+      write = await update.decide({ siblings, plan, isKept: reading.from !== 'owners' })
     } catch (error) {
       // A draft stands for the edit already.
       if (!(error instanceof CallerGone) || shown === undefined || draft !== undefined) throw error
       write = this.#asShown(shown, reading.record, plan)
     }
-    if (unsent.some(({ stage }) => stage === 'refused')) throw madeToRefused()
+    // An earlier edit failed while the caller's function ran. The new value contains that edit, so
+    // writing it would save what the user has just been told was not saved.
+    if (unsent.some(({ stage }) => stage === 'refused' || stage === 'withdrawn'))
+      throw madeToFailedEdit()
     // Another id than the plan's is that of an earlier attempt, which makes this write a retry.
     return this.#write(
       key,
@@ -356,8 +365,8 @@ export class Updates {
   }
 
   /**
-   * Only the calling tab can merge. So the values that it had not seen stay beside the edit, and
-   * the readers merge them.
+   * The write of an edit whose tab was closed before its turn came. Only that tab had the function
+   * that merges. So the values that it had not seen stay beside the edit, and readers merge them.
    */
   #asShown(
     { value, base, expiresAtMs }: ShownEdit,
@@ -385,7 +394,7 @@ export class Updates {
     request: CheckedRequestOptions,
     retryId: RequestId | undefined,
     turn: Turn,
-    draft?: Entry
+    draft?: OutboxEntry
   ): Promise<PutResult> {
     const { value, requestId, expiresAtMs } = write
     const options = {
@@ -408,7 +417,7 @@ export class Updates {
       return result(this.#run, key, isRepetition(request, written) ? nothingSeen : seen, written)
     } catch (error) {
       if (isStoreError(error) && error.outcome !== 'none')
-        this.#inDoubt.set(nameOf(key, requestId), write)
+        this.#indeterminateWrites.set(nameOf(key, requestId), write)
       throw error
     }
   }
@@ -433,7 +442,7 @@ function nameOf(key: Uint8Array, id: RequestId): string {
   return folded(id) + toMapKey(key)
 }
 
-function madeToRefused(): StoreError {
+function madeToFailedEdit(): StoreError {
   return new StoreError(
     'ERR_CONFLICT',
     'This edit was made on top of an earlier one, which has just failed. Nothing was written; try again.'

@@ -16,8 +16,8 @@ import type { DeleteResult } from '../api/requests.ts'
 import { aborted, type BeginCall } from '../engine/calls.ts'
 import { mustFit } from '../input/key-input.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
-import type { Entry, Write } from '../outbox/entry.ts'
-import type { Making, Outbox } from '../outbox/outbox.ts'
+import type { OutboxEntry, Write } from '../outbox/entry.ts'
+import type { Outbox, WriteOrigin } from '../outbox/outbox.ts'
 import type { EditBasis } from './edit-basis.ts'
 import type { Reading, Reads } from './reads.ts'
 import { getError, putError } from './results.ts'
@@ -35,7 +35,7 @@ export interface WriteParts {
 }
 
 /** How a write came about, if not by a plain put. */
-export interface Origin extends Making {
+export interface PutOrigin extends WriteOrigin {
   /** It counts once even if a retry has another value. */
   readonly isUpdate?: boolean
   /** The id for a request that has none and is no retry. */
@@ -44,7 +44,7 @@ export interface Origin extends Making {
   readonly entered?: () => void
 }
 
-const plain: Origin = {}
+const plain: PutOrigin = {}
 
 export class Writes {
   readonly #run: Run
@@ -108,16 +108,18 @@ export class Writes {
     outcome: Promise<PutOutcome>,
     options: CheckedRequestOptions
   ): Promise<PutOutcome> {
-    return outcome.then(told =>
-      told.status === 'ok' ? this.#succeeded(key, told, options) : this.#failed(key, told, options)
+    return outcome.then(ended =>
+      ended.status === 'ok'
+        ? this.#succeeded(key, ended, options)
+        : this.#failed(key, ended, options)
     )
   }
 
-  /** Deletes what the caller has `seen`. With `isBlind` the caller gave no context. */
+  /** Deletes what the caller has `seen`. */
   async delete(
     key: Uint8Array,
     seen: Seen,
-    isBlind: boolean,
+    hasNoContext: boolean,
     request: CheckedRequestOptions,
     origin = plain
   ): Promise<DeleteResult> {
@@ -125,7 +127,7 @@ export class Writes {
     const read = this.#basis.read(
       key,
       request,
-      request.isMade === true ? 'never' : isBlind || request.force ? 'always' : 'if-online'
+      request.isMade === true ? 'never' : hasNoContext || request.force ? 'always' : 'if-online'
     )
     const draft = await this.#basis.draft(key, request, read, async ({ record }) => {
       const covered = request.force ? seenIn(this.#run, record, seen) : seen
@@ -142,7 +144,10 @@ export class Writes {
       }
     })
     try {
-      return await this.#deleteAfter(await read, key, seen, isBlind, request, { ...origin, draft })
+      return await this.#deleteAfter(await read, key, seen, hasNoContext, request, {
+        ...origin,
+        draft
+      })
     } finally {
       if (draft !== undefined) await this.#basis.endDraft(draft, request)
     }
@@ -152,27 +157,28 @@ export class Writes {
     current: Reading,
     key: Uint8Array,
     seen: Seen,
-    isBlind: boolean,
+    hasNoContext: boolean,
     request: CheckedRequestOptions,
-    origin: Origin
+    origin: PutOrigin
   ): Promise<DeleteResult> {
     const found = resultOf(this.#run, key, current)
     const { record, status, from } = current
     // The values that the caller read existed. They are gone only if the replies cover its whole
     // context and have no value.
-    const isUnmet =
+    const mayStillExist =
       seen !== nothingSeen &&
       (status !== 'ok' || from !== 'owners' || !descends(record.context, seen.context))
     const requestId =
       request.requestId && deleteRequest(record, request.requestId, this.#run.protocol.members)
-    const isRepeated =
+    const isRetry =
       requestId !== undefined && writeOf(record, storedRequest(requestId, undefined)) !== undefined
-    const existed = found.values.length > 0 || isUnmet || isRepeated
+    const existed = found.values.length > 0 || mayStillExist || isRetry
     if (!existed && status !== 'ok') throw getError(current, found, mustBeMet(request, 'r'))
     if (!existed) return { existed: false, durable: true, context: found.context }
-    if (isBlind && !request.force && !isRepeated) throw contextRequired()
-    // A retry must not supersede writes made since the first attempt.
-    const covered = request.force && !isRepeated ? seenIn(this.#run, record, seen) : seen
+    if (hasNoContext && !request.force && !isRetry) throw contextRequired()
+    // A forced delete timed out, somebody wrote the key anew, and the caller retries. The retry
+    // must not delete that newer value.
+    const covered = request.force && !isRetry ? seenIn(this.#run, record, seen) : seen
     const written = await this.put(key, covered, undefined, { ...request, requestId }, origin)
     const { durable, context } = deleteResult(
       this.#run,
@@ -194,16 +200,18 @@ export class Writes {
     const { timeoutMs, sloppy, signal } = options
     // A device that is not durable accepts its user's writes even when the other peers are
     // unreachable.
-    const mayStandAlone = !this.#run.options.durable && !mustBeMet(options, 'w')
-    let entry: Entry
-    let counted: number
-    // Such a write stays in the outbox if only tabs acknowledge it.
+    const mayAcceptBelowQuorum = !this.#run.options.durable && !mustBeMet(options, 'w')
+    let entry: OutboxEntry
+    let quorum: number
+    // A direct write stays in the outbox too if only tabs acknowledge it, so it needs room there.
     if (this.#outbox.entries.at.held.size > 0) this.#outbox.mustHaveRoom(key.length + valueBytes)
     const begin: BeginCall = (call, failed, leftMs) => {
-      counted = mustBeMet(options, 'w') ? options.w : protocol.writeQuorum(key, options.w)
-      const w = mayStandAlone && connectivity.isOnItsOwn ? 1 : counted
-      entry = this.#outbox.entryOf(finished())
-      const { told: seen, value, request, isUpdate, expiresAtMs } = entry
+      quorum = mustBeMet(options, 'w') ? options.w : protocol.writeQuorum(key, options.w)
+      const w = mayAcceptBelowQuorum && connectivity.isOnItsOwn ? 1 : quorum
+      entry = this.#outbox.entryOf(finished(), {
+        hasCallersRequestId: options.requestId !== undefined
+      })
+      const { seenToSend: seen, value, request, isUpdate, expiresAtMs } = entry
       protocol.put(
         call,
         {
@@ -224,12 +232,14 @@ export class Writes {
     }
     const ended = (outcome: PutOutcome): PutOutcome | Promise<PutOutcome> => {
       const { status, acknowledged, n, request } = outcome
-      if (status !== 'ok' && !(status === 'quorum' && acknowledged.length > 0 && mayStandAlone))
+      if (
+        status !== 'ok' &&
+        !(status === 'quorum' && acknowledged.length > 0 && mayAcceptBelowQuorum)
+      )
         return this.#failed(key, outcome, options)
-      entry.hasCallersId = options.requestId !== undefined
       if (this.#run.platform.inspection?.hides(request) !== true)
         this.#outbox.acknowledged(entry, outcome, false)
-      const w = Math.min(counted, Math.max(n, 1))
+      const w = Math.min(quorum, Math.max(n, 1))
       return this.#succeeded(
         key,
         status === 'ok' && w === outcome.w ? outcome : { ...outcome, status: 'ok', w },

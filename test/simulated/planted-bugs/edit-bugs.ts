@@ -25,7 +25,7 @@ export const editBugs: readonly PlantedBug[] = [
     name: 'repetition-takes-first-dot',
     breaks: 'an edit on top of a repeated update replaces a first attempt that it has not seen',
     file: 'store/outbox/outbox.ts',
-    find: 'isRepeated && entry.isUpdate',
+    find: 'isRepetition && entry.isUpdate',
     replace: 'false',
     foundBy: requestIds
   },

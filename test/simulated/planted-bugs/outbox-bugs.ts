@@ -10,17 +10,17 @@ export const outboxBugs: readonly PlantedBug[] = [
     name: 'entry-leaves-at-acknowledgement',
     breaks: 'an own write disappears between its acknowledgement and its echo',
     file: 'store/outbox/entries.ts',
-    find: "entry.stage === 'delivered' && this.#isOutlived(entry)",
-    replace: "entry.stage === 'delivered' || this.#isOutlived(entry)",
+    find: 'entry.standsInForKeptCopy || !this.#isTooOldToShow(entry)',
+    replace: 'entry.standsInForKeptCopy',
     foundBy
   },
   {
     name: 'new-id-after-reload',
     breaks: 'an entry that may have been sent is a new write after a reload',
     file: 'store/outbox/entry-row.ts',
-    find: 'new Entry(number, row, row.madeAtMs)',
+    find: 'new OutboxEntry(number, row, row.madeAtMs)',
     replace:
-      'new Entry(number, { ...row, request: `ffff${row.request.slice(4)}` as RequestId }, row.madeAtMs)',
+      'new OutboxEntry(number, { ...row, request: `ffff${row.request.slice(4)}` as RequestId }, row.madeAtMs)',
     foundBy
   },
   {
@@ -34,16 +34,16 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'series-of-earlier-run-dropped',
     breaks: "a copy of a device's folder brings an offline edit back that a later run had replaced",
-    file: 'store/outbox/entry-series.ts',
-    find: '[seriesOf(entry.request), ...earlier]',
-    replace: '[seriesOf(entry.request)]',
+    file: 'store/outbox/entry.ts',
+    find: '[seriesOf(this.request), ...earlier]',
+    replace: '[seriesOf(this.request)]',
     foundBy: byOldWrites
   },
   {
     name: 'series-of-earlier-run-continued',
     breaks: 'an edit on a restored device is taken for one of its other life, and is lost',
-    file: 'store/outbox/entry-series.ts',
-    find: 'last.isEndOfSeries\n    ? nextInSeries(earlier[0] as RequestId, entry.madeAtMs - last.madeAtMs)\n    : undefined',
+    file: 'store/outbox/entry.ts',
+    find: 'last.state.isEndOfSeries\n      ? nextInSeries(earlier[0] as RequestId, this.madeAtMs - last.madeAtMs)\n      : undefined',
     replace: 'nextInSeries(earlier[0] as RequestId, 1)',
     foundBy: byOldWrites
   },
@@ -60,15 +60,15 @@ export const outboxBugs: readonly PlantedBug[] = [
     name: 'edit-folded-into-sent-entry',
     breaks: 'an entry that may have been sent is replaced, so its dot is never superseded',
     file: 'store/outbox/outbox.ts',
-    find: ' && !other.mayBeStored && ',
-    replace: ' && ',
+    find: '!other.mayBeStoredElsewhere && ',
+    replace: '',
     foundBy
   },
   {
     name: 'sent-before-marked',
     breaks: 'after a reload, an entry that was sent counts as never sent',
     file: 'store/outbox/outbox.ts',
-    find: 'this.#rows.isKnown(entry) ? this.#rows.save(entry) : undefined',
+    find: 'this.#rows.hasOrAwaitsRow(entry) ? this.#rows.save(entry) : undefined',
     replace: 'undefined',
     foundBy
   },
@@ -100,7 +100,7 @@ export const outboxBugs: readonly PlantedBug[] = [
     name: 'lost-write-not-sent-again',
     breaks: 'a device gives up the last copy of its write to a server that has lost it',
     file: 'store/outbox/outbox.ts',
-    find: 'else if (!entry.isIn(record)) this.#sender.doubt(entry)',
+    find: 'else if (!entry.isIn(record)) this.#sender.verifySoon(entry)',
     replace: 'else if (!entry.isIn(record)) this.#remove(entry)',
     foundBy
   },
@@ -125,16 +125,16 @@ export const outboxBugs: readonly PlantedBug[] = [
     name: 'refusal-takes-nothing-along',
     breaks: 'edits that contain a refused one are not refused with it',
     file: 'store/outbox/outbox.ts',
-    find: 'const later = this.#followersOf(entry)',
-    replace: 'const later = this.#followersOf(entry).slice(0, 0)',
+    find: 'const later = this.#entriesBuiltOn(entry)',
+    replace: 'const later = this.#entriesBuiltOn(entry).slice(0, 0)',
     foundBy: byRefusals
   },
   {
     name: 'expired-login-discards',
     breaks: 'a week of offline work is thrown away when the login has expired',
     file: 'store/outbox/outbox.ts',
-    find: 'if (!entry.isAccepted) return this.#withdraw',
-    replace: "if (!entry.isAccepted || reason === 'forbidden') return this.#withdraw",
+    find: 'if (!state.isAccepted) return this.#withdraw',
+    replace: "if (!state.isAccepted || reason === 'forbidden') return this.#withdraw",
     foundBy: byRefusals
   },
   {
@@ -149,23 +149,23 @@ export const outboxBugs: readonly PlantedBug[] = [
     name: 'refusal-denies-doubt',
     breaks: 'a refused write whose earlier attempt may be stored is reported as not stored',
     file: 'store/outbox/refusals.ts',
-    find: "mayBeStored ? 'indeterminate' : 'none'",
-    replace: "mayBeStored ? 'none' : 'none'",
+    find: "mayBeStoredElsewhere ? 'indeterminate' : 'none'",
+    replace: "mayBeStoredElsewhere ? 'none' : 'none'",
     foundBy: byRefusals
   },
   {
     name: 'repeated-write-is-given-up',
     breaks: 'a repeated write that its owners have lost counts as deleted',
     file: 'store/outbox/outbox.ts',
-    find: '(\n      entry.receipt?.isRepeated === true &&\n      (entry.wasMissed || !entry.isKept) &&\n      !isJustMade(this.#parts, entry)\n    )',
-    replace: 'entry.receipt?.isRepeated === true && !entry.wasMissed',
+    find: 'willNotBeResent && !isTooYoungToBeReaped(this.#parts, entry)',
+    replace: '!receipt.isUnreadResend',
     foundBy
   },
   {
     name: 'outbox-keeps-its-read',
     breaks: 'a write leaves the view, and the value that it had replaced comes back',
     file: 'store/outbox/sender.ts',
-    find: 'this.#outbox.read(key, read)',
+    find: 'this.#outbox.ownersAnswered(key, read)',
     replace: 'void read',
     foundBy
   },
@@ -173,8 +173,8 @@ export const outboxBugs: readonly PlantedBug[] = [
     name: 'expired-write-is-given-up',
     breaks: 'the value that an expired write had replaced comes back with a restored server',
     file: 'store/outbox/outbox.ts',
-    find: 'entry.isKept && entry.hasExpiredIn(record)',
-    replace: 'entry.isKept && entry.isDraft',
+    find: 'receipt.isSpareCopy && entry.hasExpiredIn(record)',
+    replace: 'false',
     foundBy
   }
 ]
