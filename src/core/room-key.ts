@@ -13,9 +13,9 @@ export function roomKey(room: Uint8Array): Uint8Array {
 }
 
 /**
- * Beside peers of wire version 1, visitors write heartbeats to the room's key. Those are no data of
- * the application, and are worth nothing a moment later: nobody waits for them, or keeps them for
- * sending.
+ * Visitors of release 0.1.0, and of 0.2.0 beside it, wrote heartbeats to the room's key, and a
+ * storage may still hold them. Those are no data of the application: nobody waits for them, or
+ * keeps them for sending.
  */
 export function isRoomKey(key: Uint8Array): boolean {
   return key[0] === prefixBytes[0] && equalBytes(key.subarray(0, prefixBytes.length), prefixBytes)

@@ -73,10 +73,6 @@ const runs: Readonly<Record<string, LongRun>> = {
     script: 'feed/run.ts',
     shows: 'a back end that is killed, and loses an owner, ends with a true copy of a list'
   },
-  'feed-versions': {
-    script: 'operating/feed-versions.ts',
-    shows: 'old and new readers follow a list at old, mixed and new servers'
-  },
   'add-release': {
     script: '../package/releases/add-release.ts',
     shows: 'writes the fixtures that make this commit a release',

@@ -35,8 +35,8 @@ export function gossipTopic(cluster: string): string {
  */
 const strangerScore = -60
 /**
- * Keeps a client out of the mesh, where it would take the place of a peer that forwards. Only
- * clients of wire version 1 subscribe, and they still get what this peer publishes.
+ * Keeps a client out of the mesh, where it would take the place of a peer that forwards. No
+ * client needs to subscribe, but one that does still gets what this peer publishes.
  */
 const clientScore = -1
 

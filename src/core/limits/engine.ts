@@ -583,10 +583,5 @@ export const indeterminateEditsMax = 256
  * and is then refused with `ERR_OVERLOADED`.
  */
 export const roomPlacesMax = 65_536
-/**
- * Bytes of a value that a grant for a room may write to the room's key, beside release 0.1.0. A
- * larger one is refused with `ERR_FORBIDDEN`.
- */
-export const heartbeatsBytesMax: number = 64 * 1024
 /** Expired keys that are deleted at the same time; the others wait. */
 export const expiryBatchMax = 16

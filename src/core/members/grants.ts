@@ -45,8 +45,7 @@ export function grantsRoom(grants: readonly Grant[], right: Right, room: Uint8Ar
  * True if `key` is the key of a room that a grant for rooms opens. `:presence:hall` opens the room
  * `hall` alone, `:presence:hall/` the rooms whose names begin with `hall/`, and `:presence` all.
  */
-export function grantsRoomKey(grants: readonly Grant[], right: Right, key: Uint8Array): boolean {
-  if (!isRoomKey(key)) return false
+function grantsRoomKey(grants: readonly Grant[], right: Right, key: Uint8Array): boolean {
   const opens = ({ prefix }: Grant): boolean =>
     [key.length, allRooms.length].includes(prefix.length) || prefix.at(-1) === SLASH
   return [...grantsOver(grants, key), ...exactGrantsOf(grants, key)].some(

@@ -33,7 +33,6 @@ import { withoutBuried } from '../replica/buried-writes.ts'
 import { graveRange, gravesIn, markBytes, markOf } from '../replica/grave-rows.ts'
 import type { Graves } from '../replica/graves.ts'
 import type { Grave, GraveSum, MessageOf } from '../wire/messages.ts'
-import type { WireVersions } from '../wire/versions.ts'
 
 /**
  * Pauses before sums are told: in the background, and at first while the other peer waits for
@@ -49,7 +48,6 @@ const noBytes: Uint8Array = new Uint8Array(0)
 export interface GraveExchangeParts extends CompletionParts {
   readonly graves: Graves
   readonly time: ClusterTime
-  readonly wireVersions: WireVersions
   gravesConfirmed(): void
 }
 
@@ -89,7 +87,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
 
   /** True while an owner may lack graves that are here. It is then told at once. */
   owes(peer: PeerId): boolean {
-    if (!this.#keepsGraves(peer)) return false
+    if (!this.#canExchangeWith(peer)) return false
     if (!this.parts.graves.isCounted) return true
     const isOwed = this.#owedTo(peer).length > 0
     if (isOwed) this.#tell(peer)
@@ -187,7 +185,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
       until: concatBytes(after, highestHash),
       known: noBytes
     }
-    for (const owner of owners.filter(each => this.#keepsGraves(each))) {
+    for (const owner of owners.filter(each => this.#canExchangeWith(each))) {
       const reply = yield* rpc.call(
         owner,
         id => ({ type: 'fetch-graves', id, ...asked }),
@@ -200,7 +198,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
   }
 
   *#catchUpWith(owner: PeerId, partitions: readonly number[]): Task {
-    for (let attempt = 0; attempt < catchUpAttemptsMax && this.#keepsGraves(owner); attempt++) {
+    for (let attempt = 0; attempt < catchUpAttemptsMax && this.#canExchangeWith(owner); attempt++) {
       const sums = partitions.map(partition => ({
         partition,
         sum: this.parts.graves.sums.get(partition) ?? 0
@@ -247,7 +245,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
   }
 
   #look(): void {
-    const { routing, graves, detector, wireVersions } = this.parts
+    const { routing, graves, detector } = this.parts
     this.gravesChanged()
     if (!graves.isCounted) return
     for (const owner of new Set(
@@ -255,9 +253,9 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
     )) {
       if (owner === routing.self || !routing.isReachable(owner) || this.#owedTo(owner).length === 0)
         continue
-      // Only a connection tells which version a distant member speaks.
-      if (!wireVersions.has(owner)) detector.ping(owner)
-      else if (this.#keepsGraves(owner)) this.#tell(owner)
+      // Graves go only over open connections. A ping has a distant member dialled.
+      if (!detector.isConnected(owner)) detector.ping(owner)
+      else if (this.#canExchangeWith(owner)) this.#tell(owner)
     }
     if (!this.#isDropping) spawn(this.#dropHandedOver())
   }
@@ -274,7 +272,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
   *#tellUntilConfirmed(owner: PeerId): Task {
     for (
       let pauseMs: number = exchangeMs.soon;
-      this.#keepsGraves(owner);
+      this.#canExchangeWith(owner);
       pauseMs = Math.min(2 * pauseMs, exchangeMs.look)
     ) {
       const [confirmed, sums] = [this.#confirmedBy(owner), this.#owedTo(owner)]
@@ -331,7 +329,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
     const fetched = this.#fetched
     for (let after = noBytes; ;) {
       const page = yield* this.#page(partition, after)
-      if (page === undefined || !this.#keepsGraves(from)) return false
+      if (page === undefined || !this.#canExchangeWith(from)) return false
       const asked = {
         partition,
         after,
@@ -417,9 +415,9 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
     return confirmed.sums
   }
 
-  /** Peers of wire version 1 have no graves, and clients may not ask for any. */
-  #keepsGraves(peer: PeerId): boolean {
-    const { routing, wireVersions, gate } = this.parts
-    return !gate.isClient && routing.isReachable(peer) && wireVersions.with(peer) >= 2
+  /** Graves go only between connected members. A client may not ask for any. */
+  #canExchangeWith(peer: PeerId): boolean {
+    const { routing, detector, gate } = this.parts
+    return !gate.isClient && routing.isReachable(peer) && detector.isConnected(peer)
   }
 }

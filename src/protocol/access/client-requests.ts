@@ -4,21 +4,8 @@
  */
 import { equalBytes } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import {
-  contextActorsMax,
-  heartbeatsBytesMax,
-  hintBatchMax,
-  siblingsMax
-} from '../../core/limits.ts'
-import {
-  grantsKey,
-  grantsList,
-  grantsRoom,
-  grantsRoomKey,
-  type Grant,
-  type Right
-} from '../../core/members/grants.ts'
-import { valueBytes } from '../../core/versions/record-size.ts'
+import { contextActorsMax, hintBatchMax, siblingsMax } from '../../core/limits.ts'
+import { grantsKey, grantsList, grantsRoom, type Grant } from '../../core/members/grants.ts'
 import { isForAnyone, type ClientMessage, type KeyCopy, type Message } from '../wire/messages.ts'
 import { isMintedBy } from './client-writes.ts'
 
@@ -34,38 +21,14 @@ export function isClientRequest(message: Message): message is ClientRequest {
   return isForAnyone(message) && !upkeep.some(type => type === message.type)
 }
 
-/** What a client's requests are judged by. */
-export interface Rights {
-  readonly grants: readonly Grant[]
-  /** True if the client, or a connected member, speaks only wire version 1. */
-  readonly isBesideFirstVersion: () => boolean
-}
-
-/**
- * Wire version 1 has no rooms, and its visitors write heartbeats into the room's key. So beside
- * such a peer, a grant for a room covers that one key, for a write of a few `bytes`.
- */
-export function allowsKey(
-  { grants, isBesideFirstVersion }: Rights,
-  right: Right,
-  key: Uint8Array,
-  bytes = 0
-): boolean {
-  return (
-    grantsKey(grants, right, key) ||
-    (bytes <= heartbeatsBytesMax && grantsRoomKey(grants, right, key) && isBesideFirstVersion())
-  )
-}
-
-export function isGranted(rights: Rights, request: ClientRequest): boolean {
-  const { grants } = rights
+export function isGranted(grants: readonly Grant[], request: ClientRequest): boolean {
   switch (request.type) {
     case 'forward-put':
-      return allowsKey(rights, 'write', request.key, request.value?.length)
+      return grantsKey(grants, 'write', request.key)
     case 'fetch':
       return request.isList && request.waitMs > 0
         ? grantsList(grants, request.key)
-        : allowsKey(rights, 'read', request.key)
+        : grantsKey(grants, 'read', request.key)
     case 'fetch-range': {
       const { list, from = list, before = list } = request
       return (
@@ -84,12 +47,15 @@ export function isGranted(rights: Rights, request: ClientRequest): boolean {
 }
 
 /** True for an entry of a handoff that holds the client's own writes, under its grants. */
-export function isOwnWrite(client: PeerId, rights: Rights, { key, record }: KeyCopy): boolean {
+export function isOwnWrite(
+  client: PeerId,
+  grants: readonly Grant[],
+  { key, record }: KeyCopy
+): boolean {
   const { siblings, context } = record
   if (siblings.length > 2 * siblingsMax || context.vector.size > contextActorsMax + siblings.length)
     return false
   return (
-    allowsKey(rights, 'write', key, valueBytes(record)) &&
-    siblings.every(({ dot }) => isMintedBy(client, dot.actor))
+    grantsKey(grants, 'write', key) && siblings.every(({ dot }) => isMintedBy(client, dot.actor))
   )
 }

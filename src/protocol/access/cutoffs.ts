@@ -18,8 +18,6 @@ import { rowCodec } from '../wire/fields.ts'
 import { parts as wireParts, type Cutoff, type MessageOf } from '../wire/messages.ts'
 import { SignedList, type SignedListOptions, type SignedListParts } from './signed-list.ts'
 
-/** The wire version that added cutoffs. */
-export const cutoffsVersion = 2
 /**
  * Cutoffs end on the hour. So members whose clocks differ a little disagree about their lists only
  * for a moment in each hour.
@@ -48,7 +46,6 @@ export class Cutoffs extends Machine<SignedListParts> {
     super(parts)
     this.#list = new SignedList<Said>(parts, options, options.cutoffRows ?? [], {
       notesMax: cutoffsMax,
-      since: cutoffsVersion,
       row: rowCodec('a cutoff', wireParts.Cutoff),
       rowKey: cutoffKey,
       signedBytes: said => cutoffBytes(options.configuration.cluster, said),

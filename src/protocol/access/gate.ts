@@ -10,7 +10,14 @@
 import { equalBytes } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { clientsMax, forwardedClientsMax } from '../../core/limits.ts'
-import { grantsList, grantsRoom, itemsMaxOf, type Right } from '../../core/members/grants.ts'
+import {
+  grantsKey,
+  grantsList,
+  grantsRoom,
+  itemsMaxOf,
+  type Grant,
+  type Right
+} from '../../core/members/grants.ts'
 import type { MemberRecord, MemberVerifier } from '../../core/members/member-record.ts'
 import { isGone } from '../../core/members/member-status.ts'
 import {
@@ -33,14 +40,7 @@ import {
   type MessageOf
 } from '../wire/messages.ts'
 import { refusalOf } from '../wire/refusals.ts'
-import type { WireVersions } from '../wire/versions.ts'
-import {
-  allowsKey,
-  isGranted,
-  isOwnWrite,
-  type ClientRequest,
-  type Rights
-} from './client-requests.ts'
+import { isGranted, isOwnWrite, type ClientRequest } from './client-requests.ts'
 
 /**
  * The longest time between two looks at the wall clock, the least between two tickets of a peer,
@@ -74,7 +74,6 @@ export interface GateParts {
   readonly io: Io
   readonly self: PeerId
   readonly membership: Membership
-  readonly wireVersions: WireVersions
   readonly revocations: { has(peer: PeerId): boolean }
   readonly cutoffs: { ends(peer: PeerId, terms: TicketTerms): boolean }
   readonly quotas: { takes(client: PeerId, request: ClientRequest, nowMs: number): boolean }
@@ -199,26 +198,21 @@ export class Gate extends Machine<GateParts> {
    * under.
    */
   mayRead(peer: PeerId, key: Uint8Array): boolean {
-    return this.isMember(peer) || allowsKey(this.#rightsOf(peer), 'read', key)
+    return this.isMember(peer) || grantsKey(this.#grantsOf(peer), 'read', key)
   }
 
   /** The same for all items of a list. */
   mayList(peer: PeerId, prefix: Uint8Array): boolean {
-    return this.isMember(peer) || grantsList(this.#rightsOf(peer).grants, prefix)
+    return this.isMember(peer) || grantsList(this.#grantsOf(peer), prefix)
   }
 
   /** To see the visitors of a room takes the right to read, and to be seen the right to write. */
   mayVisit(peer: PeerId, right: Right, room: Uint8Array): boolean {
-    return this.isMember(peer) || grantsRoom(this.#rightsOf(peer).grants, right, room)
+    return this.isMember(peer) || grantsRoom(this.#grantsOf(peer), right, room)
   }
 
   mayHandOff(peer: PeerId, entry: KeyCopy): boolean {
-    return this.isMember(peer) || isOwnWrite(peer, this.#rightsOf(peer), entry)
-  }
-
-  /** True if a connected member speaks only wire version 1, and so can host no room. */
-  hasMemberOfFirstVersion(): boolean {
-    return [...this.members.keys()].some(peer => this.parts.wireVersions.with(peer) === 1)
+    return this.isMember(peer) || isOwnWrite(peer, this.#grantsOf(peer), entry)
   }
 
   /** The bound on the list in which this peer writes an item, if it has one. */
@@ -299,7 +293,7 @@ export class Gate extends Machine<GateParts> {
     else if (!this.parts.quotas.takes(from, message, this.nowMs)) {
       this.io.count('refused.ERR_OVERLOADED')
       this.io.send(from, refusalOf(message, 'overloaded'))
-    } else if (isGranted(this.#rightsOf(from), message)) return message
+    } else if (isGranted(this.#grantsOf(from), message)) return message
     else {
       this.io.count('refused.ERR_FORBIDDEN')
       this.io.send(from, refusalOf(message, 'forbidden'))
@@ -307,12 +301,8 @@ export class Gate extends Machine<GateParts> {
     return undefined
   }
 
-  #rightsOf(client: PeerId): Rights {
-    return {
-      grants: this.#termsOfClient(client)?.grants ?? [],
-      isBesideFirstVersion: () =>
-        this.parts.wireVersions.with(client) === 1 || this.hasMemberOfFirstVersion()
-    }
+  #grantsOf(client: PeerId): readonly Grant[] {
+    return this.#termsOfClient(client)?.grants ?? []
   }
 
   #termsOfClient(peer: PeerId): TicketTerms | undefined {

@@ -45,7 +45,6 @@ export class Revocations extends Machine<SignedListParts> {
     super(parts)
     this.#list = new SignedList<Said>(parts, options, options.revocationRows ?? [], {
       notesMax: options.revocationsMax ?? revocationsMax,
-      since: 1,
       row: revocationRow,
       rowKey: revocationKey,
       signedBytes: said => revocationBytes(options.configuration.cluster, said),

@@ -18,7 +18,6 @@ import { Machine, Timer } from '../machine/io.ts'
 import { Semaphore, spawn, type Task } from '../machine/task.ts'
 import { MemberKeeper, type MemberRows } from '../membership/member-keeper.ts'
 import type { Message } from '../wire/messages.ts'
-import type { WireVersions } from '../wire/versions.ts'
 import type { Gate, GateOptions, GateParts } from './gate.ts'
 
 export const compareEveryMs = 2000
@@ -43,8 +42,6 @@ export interface ListNews<Note> {
 /** What sets one list apart from another. */
 interface NoteKind<Said> {
   readonly notesMax: number
-  /** The wire version that added its message. */
-  readonly since: number
   readonly row: {
     encode(note: Signed<Said>): Uint8Array
     decode(stored: Uint8Array): Signed<Said> | undefined
@@ -68,7 +65,6 @@ export interface SignedListOptions extends GateOptions {
 
 export type SignedListParts = Pick<GateParts, 'io' | 'self' | 'membership'> & {
   readonly gate: Gate
-  readonly wireVersions: WireVersions
 }
 
 export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<SignedListParts> {
@@ -167,7 +163,6 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
   }
 
   send(to: PeerId, notes: readonly Signed<Said>[]): void {
-    if (!this.#understands(to)) return
     const lane = notes.length > revocationBatchMax ? 'bulk' : 'request'
     for (let at = 0; at < notes.length; at += revocationBatchMax) {
       const news = {
@@ -238,10 +233,6 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
     return { peer, batch: [{ type: 'delete', key: this.#kind.rowKey(peer) }] }
   }
 
-  #understands(peer: PeerId): boolean {
-    return this.parts.wireVersions.with(peer) >= this.#kind.since
-  }
-
   #compare(): void {
     const { gate } = this.parts
     if (gate.isClient || this.size === 0) return
@@ -251,11 +242,7 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
   }
 
   #sendDigests(to: PeerId, isAnswer: boolean): void {
-    if (this.#understands(to))
-      this.io.send(
-        to,
-        this.#kind.messageOf({ notes: [], digests: this.#digests.slice(), isAnswer })
-      )
+    this.io.send(to, this.#kind.messageOf({ notes: [], digests: this.#digests.slice(), isAnswer }))
   }
 
   *#check(notes: readonly Signed<Said>[]): Task {

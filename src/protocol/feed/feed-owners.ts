@@ -14,11 +14,8 @@ import { ownersInBoth } from '../membership/rings.ts'
 import type { Rpc } from '../membership/rpc.ts'
 import { partitionOfList, waits, type Routing } from '../partition/routing.ts'
 import { fetchOf, type KeyCopy, type Message, type MessageOf } from '../wire/messages.ts'
-import type { WireVersions } from '../wire/versions.ts'
 import { unpackItems } from './page-items.ts'
 
-/** The wire version that added feeds. */
-const feedVersion = 2
 /**
  * Time for an owner's answer. An owner counts a list before its first one, and may serve a crowd.
  * To ask again would only add to its work, so it gets long, and twice as long after each silence.
@@ -43,8 +40,7 @@ export interface FeedOwnersParts {
   readonly gate: { readonly isClient: boolean }
   readonly neighbourhood: { isBehindGateway(peer: PeerId): boolean }
   readonly rpc: Rpc
-  readonly detector: Pick<FailureDetector, 'missed' | 'ping' | 'times'>
-  readonly wireVersions: WireVersions
+  readonly detector: Pick<FailureDetector, 'isConnected' | 'missed' | 'ping' | 'times'>
 }
 
 export class FeedOwners extends Machine<FeedOwnersParts> {
@@ -64,12 +60,12 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
    * peer takes itself, and a client its gateway.
    */
   inOrder(preferred?: PeerId): readonly PeerId[] {
-    return this.#ranked(preferred).filter(peer => this.#versionOf(peer) >= feedVersion)
+    return this.#ranked(preferred).filter(peer => this.#isConnected(peer))
   }
 
   /**
-   * Only a connection tells whether a distant owner serves feeds. Opens one to the best owner that
-   * is not in `except`, and returns it.
+   * An owner gives a lease only to a connected reader. This opens a connection to the best owner
+   * that is not in `except`, and returns that owner.
    */
   dial(except: ReadonlySet<PeerId>): PeerId | undefined {
     const owner = this.#ranked().find(peer => this.isUnconnected(peer) && !except.has(peer))
@@ -78,7 +74,7 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
   }
 
   isUnconnected(peer: PeerId): boolean {
-    return this.parts.routing.isReachable(peer) && this.#versionOf(peer) === 0
+    return this.parts.routing.isReachable(peer) && !this.#isConnected(peer)
   }
 
   /** True if no owner is missing among these peers, whether it can be reached or not. */
@@ -89,19 +85,7 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
   }
 
   has(peer: PeerId): boolean {
-    return this.#reachable().includes(peer) && this.#versionOf(peer) >= feedVersion
-  }
-
-  /**
-   * True when an owner of an older release can be reached. Unless `isOverdue`, no owner may be left
-   * that could still serve a feed.
-   */
-  areOld(isOverdue: boolean): boolean {
-    const isOld = (peer: PeerId): boolean =>
-      this.#versionOf(peer) > 0 && this.#versionOf(peer) < feedVersion
-    return isOverdue
-      ? this.#reachable().some(isOld)
-      : ownersInBoth(this.parts.routing.rings(), this.#partition).every(isOld)
+    return this.#reachable().includes(peer) && this.#isConnected(peer)
   }
 
   /** `undefined` when the owner refuses, is silent, or answers nonsense. */
@@ -157,7 +141,7 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
     request: (id: number) => Message,
     replyType: Type
   ): Task<MessageOf<Type> | undefined> {
-    // The owner may have gone since it was chosen, and come back as an older release.
+    // The owner may have gone since it was chosen.
     if (!this.has(owner)) return undefined
     const sentAtMs = this.nowMs
     const overdue = new Timer(this.io, () => this.parts.detector.missed(owner, sentAtMs))
@@ -195,9 +179,8 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
     return ownersInBoth(routing.rings(), this.#partition).filter(peer => routing.isReachable(peer))
   }
 
-  /** 0 without a connection. */
-  #versionOf(peer: PeerId): number {
-    return peer === this.parts.routing.self ? feedVersion : (this.parts.wireVersions.get(peer) ?? 0)
+  #isConnected(peer: PeerId): boolean {
+    return peer === this.parts.routing.self || this.parts.detector.isConnected(peer)
   }
 }
 

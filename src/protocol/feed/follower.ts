@@ -31,9 +31,7 @@ const followMs = {
   poll: 1000,
   /** Bounds of the pause after no owner has answered. It doubles each time. */
   retryMin: 50,
-  retryMax: 5000,
-  /** From this pause on, owners that serve no feed are better than none. */
-  oldOwners: 400
+  retryMax: 5000
 } as const
 
 /** `store/feed/feed-page.ts` says what the fields mean. */
@@ -77,8 +75,6 @@ export class Follower extends Machine<FollowerParts> {
   readonly following: Following
   /** The page that waits for the reader, until {@link proceed}. */
   page: FollowedPage | undefined
-  /** True while only owners of an older release answer. They serve no feeds. */
-  hasOnlyOldOwners = false
   /** The owner that is asked, or listened to. */
   owner: PeerId | undefined
   readonly #owners: FeedOwners
@@ -157,9 +153,6 @@ export class Follower extends Machine<FollowerParts> {
       if (this.#currentAt !== undefined) this.#lapse.after(followMs.asking)
       let answer = yield* this.#askOwners()
       this.#lapse.stop()
-      this.#noteOldOwners(
-        answer === undefined && this.#owners.areOld(retryMs >= followMs.oldOwners)
-      )
       if (answer === undefined) {
         this.owner = undefined
         yield* this.#hand({})
@@ -332,12 +325,6 @@ export class Follower extends Machine<FollowerParts> {
         yield* this.#hand({ items, isCurrent, check: live.check })
       }
     }
-  }
-
-  #noteOldOwners(areOld: boolean): void {
-    if (areOld === this.hasOnlyOldOwners) return
-    this.hasOnlyOldOwners = areOld
-    this.io.report({ type: 'watched-changed', name: this.following.name })
   }
 
   /** Without arguments, the page says that the reader is not current. */

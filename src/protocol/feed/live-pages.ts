@@ -52,6 +52,8 @@ interface LiveList {
 }
 
 export interface LivePagesParts extends StandingParts, CoOwnersParts {
+  /** Has every connected peer, clients too. */
+  readonly wireVersions: ReadonlyMap<PeerId, number>
   readonly gate: Gate
 }
 

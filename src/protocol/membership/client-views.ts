@@ -2,13 +2,11 @@
  * Keeps the views of clients current at little cost. Clients are many, and take no part in gossip.
  *
  * A member sends its clients the digest of its view when that has changed, and each asks for what
- * it lacks. So a client begins a comparison of its own only seldom. A member of wire version 1
- * sends no such news, and is asked as often as any neighbour.
+ * it lacks. So a client begins a comparison of its own only seldom.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { MembershipView } from '../../core/members/membership-view.ts'
 import { Machine, Timer } from '../machine/io.ts'
-import type { WireVersions } from '../wire/versions.ts'
 import { viewDigest } from './view-exchange.ts'
 
 /**
@@ -23,7 +21,7 @@ export interface ClientViewsParts {
   readonly gate: { readonly isClient: boolean; readonly clients: ReadonlyMap<PeerId, unknown> }
   readonly membership: { readonly shared: MembershipView; readonly knowsMembers: boolean }
   readonly time: { readonly graceMs: number }
-  readonly wireVersions: WireVersions
+  readonly neighbourhood: { needsDialling(peer: PeerId): boolean }
 }
 
 export class ClientViews extends Machine<ClientViewsParts> {
@@ -34,8 +32,10 @@ export class ClientViews extends Machine<ClientViewsParts> {
 
   /** True if this peer should use its turn to compare views with this neighbour. */
   takesTurn(neighbour: PeerId): boolean {
-    const { gate, membership, time, wireVersions } = this.parts
-    if (!gate.isClient || !membership.knowsMembers || wireVersions.with(neighbour) < 2) return true
+    const { gate, membership, time, neighbourhood } = this.parts
+    if (!gate.isClient || !membership.knowsMembers) return true
+    // A member sends its news only to the clients that are connected to it.
+    if (neighbourhood.needsDialling(neighbour)) return true
     // The replies also keep a client's cluster time running, which stops after a 24th of the grace
     // period.
     if (this.nowMs - this.#comparedMs < Math.min(clientViewsMs.comparison, time.graceMs / 96))
@@ -52,10 +52,9 @@ export class ClientViews extends Machine<ClientViewsParts> {
   }
 
   #tell(): void {
-    const { gate, membership, wireVersions } = this.parts
+    const { gate, membership } = this.parts
     const digest = viewDigest(membership.shared)
-    for (const client of gate.clients.keys())
-      if (wireVersions.with(client) >= 2) this.io.send(client, digest)
+    for (const client of gate.clients.keys()) this.io.send(client, digest)
     this.#toldMs = this.nowMs
     if (--this.#tellingsLeft > 0) this.#timer.after(clientViewsMs.news)
   }

@@ -120,13 +120,19 @@ export function judgeHello(
   }
 }
 
-function versionRefusal(hello: Hello): Refusal | undefined {
-  if (hello.versionMin <= protocolVersions.max && hello.versionMax >= protocolVersions.min)
-    return undefined
-  return {
-    code: 'ERR_WIRE_UNSUPPORTED',
-    message: `Protocol versions do not meet: the refusing peer speaks ${protocolVersions.min}..${protocolVersions.max}, the refused one ${hello.versionMin}..${hello.versionMax}. Upgrade the older one, a release at a time.`
-  }
+function versionRefusal({ versionMin, versionMax }: Hello): Refusal | undefined {
+  const { min, max } = protocolVersions
+  if (versionMin <= max && versionMax >= min) return undefined
+  const ranges =
+    `Protocol versions do not meet: the refusing peer speaks ${min}..${max}, ` +
+    `the refused one ${versionMin}..${versionMax}.`
+  // Both peers log these words, so they do not say which of the two is "this" one.
+  const advice =
+    versionMax === 1
+      ? 'The refused peer runs release 0.1.0 (817c4ac) of dynamesh. Upgrade it, and start it ' +
+        'again on the same storage: its data and its unsent writes are kept. See docs/upgrading.md.'
+      : 'Upgrade the older one, a release at a time.'
+  return { code: 'ERR_WIRE_UNSUPPORTED', message: `${ranges} ${advice}` }
 }
 
 function configurationRefusal(

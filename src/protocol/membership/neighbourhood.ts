@@ -35,6 +35,8 @@ export interface NeighbourhoodNews {
 }
 
 export class Neighbourhood extends Machine<{ readonly detector: FailureDetector }> {
+  /** True if a gateway would forward a message to this member. A client's network sets it. */
+  isForwardedTo: (peer: PeerId) => boolean = () => false
   readonly #self: PeerId
   readonly #options: RingOptions
   readonly #neighboursMax: number
@@ -142,6 +144,13 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
     for (const partition of withSelf.partitionsOf(this.#self))
       for (const owner of without.owners(partition)) found.add(owner)
     return [...found]
+  }
+
+  /** True for another member that has no connection, and that no gateway would forward to. */
+  needsDialling(peer: PeerId): boolean {
+    return (
+      peer !== this.#self && !this.parts.detector.isConnected(peer) && !this.isForwardedTo(peer)
+    )
   }
 
   /** True for a member that this client reaches only through a gateway. */

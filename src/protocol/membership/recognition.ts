@@ -18,7 +18,6 @@ import type { MemberRecord } from '../../core/members/member-record.ts'
 import { Machine, type Io } from '../machine/io.ts'
 import { spawn, type Task } from '../machine/task.ts'
 import type { MessageOf } from '../wire/messages.ts'
-import type { WireVersions } from '../wire/versions.ts'
 import type { FailureDetector } from './failure-detector.ts'
 import type { Membership } from './membership.ts'
 import type { Rpc } from './rpc.ts'
@@ -32,7 +31,6 @@ export interface RecognitionParts {
   readonly membership: Membership
   readonly detector: FailureDetector
   readonly rpc: Rpc
-  readonly wireVersions: WireVersions
 }
 
 export class Recognition extends Machine<RecognitionParts> {
@@ -92,18 +90,14 @@ export class Recognition extends Machine<RecognitionParts> {
   }
 
   #mayTake(from: PeerId, records: readonly MemberRecord[]): boolean {
-    const { membership, wireVersions } = this.parts
+    const { membership } = this.parts
     if (
       !this.#isDevice ||
       !records.some(record => this.#isUnknownServer(record)) ||
       this.#recognised.has(from)
     )
       return true
-    return (
-      membership.view.get(from)?.durable === true ||
-      wireVersions.with(from) < 2 ||
-      this.#servers().length === 0
-    )
+    return membership.view.get(from)?.durable === true || this.#servers().length === 0
   }
 
   #ask(peer: PeerId): void {

@@ -17,7 +17,6 @@ import { Machine } from '../machine/io.ts'
 import { encodeNumber } from '../machine/row-encoding.ts'
 import { spawn, type Task } from '../machine/task.ts'
 import type { MessageOf } from '../wire/messages.ts'
-import type { WireVersions } from '../wire/versions.ts'
 import type { Membership } from './membership.ts'
 import { clockLeadKey, storedLeadMs } from './clock-lead-row.ts'
 
@@ -36,7 +35,6 @@ interface Told {
 
 export class ServerClocks extends Machine<{
   readonly membership: Membership
-  readonly wireVersions: WireVersions
 }> {
   readonly #told = new Map<PeerId, Told>()
   #leadMs: number | undefined
@@ -55,7 +53,7 @@ export class ServerClocks extends Machine<{
 
   /** Tells the time to a peer that has connected, or has asked. */
   tell(peer: PeerId, askedMs = 0): void {
-    if (this.parts.membership.record?.durable === true && this.parts.wireVersions.with(peer) >= 2)
+    if (this.parts.membership.record?.durable === true)
       this.io.send(peer, { type: 'clock', wallMs: this.#wallMs, askedMs })
   }
 

@@ -6,7 +6,6 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { roomKey } from '../../core/room-key.ts'
 import type { FailureDetector } from '../membership/failure-detector.ts'
 import { partitionOfKey, type Routing } from '../partition/routing.ts'
-import type { WireVersions } from '../wire/versions.ts'
 
 /** Candidates that are considered at a time. */
 const candidatesMax = 3
@@ -14,7 +13,7 @@ const candidatesMax = 3
 export interface HostParts {
   readonly routing: Routing
   readonly detector: FailureDetector
-  readonly wireVersions: WireVersions
+  readonly neighbourhood: { needsDialling(peer: PeerId): boolean }
 }
 
 export class Hosts {
@@ -43,23 +42,11 @@ export class Hosts {
     return [...first(all, true), ...first(all, false)].slice(0, candidatesMax)
   }
 
-  /**
-   * True if the peer can be asked now. A distant one is dialled, because only its hello tells
-   * whether it knows rooms.
-   */
+  /** True if the peer can be asked now. A distant one is dialled, so that it can be asked later. */
   isReady(peer: PeerId): boolean {
-    const { detector } = this.#parts
-    if (knowsRooms(this.#parts, peer)) return true
-    if (!detector.isConnected(peer) && detector.isReachable(peer)) detector.ping(peer)
+    const { detector, neighbourhood } = this.#parts
+    if (!neighbourhood.needsDialling(peer)) return true
+    if (detector.isReachable(peer)) detector.ping(peer)
     return false
   }
-
-  /** True for a connected peer of a release that has no rooms. */
-  isOld(peer: PeerId): boolean {
-    return this.#parts.detector.isConnected(peer) && !knowsRooms(this.#parts, peer)
-  }
-}
-
-export function knowsRooms({ routing, wireVersions }: HostParts, peer: PeerId): boolean {
-  return peer === routing.self || wireVersions.with(peer) >= 2
 }

@@ -11,7 +11,7 @@ import { Machine, Timer, type Io } from '../machine/io.ts'
 import type { Rpc } from '../membership/rpc.ts'
 import { waits } from '../partition/routing.ts'
 import type { MessageOf, RoomChanges, Stay, VisitStatus } from '../wire/messages.ts'
-import { knowsRooms, type HostParts } from './hosts.ts'
+import type { HostParts } from './hosts.ts'
 import { costOf, flow, ranOut } from './room-log.ts'
 import { nameOf, presenceMs, type Entry, type Roster, type Source } from './roster.ts'
 
@@ -155,7 +155,7 @@ export class RoomLink extends Machine<LinkParts> {
   }
 
   #send(isRenewal: boolean, stays: readonly Stay[]): void {
-    if (!knowsRooms(this.parts, this.host)) return
+    if (this.parts.neighbourhood.needsDialling(this.host)) return
     const said = stays.filter(stay => !this.#isKept(stay))
     const renewed = isRenewal ? stays.filter(stay => this.#isKept(stay)).map(({ id }) => id) : []
     const { room, isHost } = this.#holder

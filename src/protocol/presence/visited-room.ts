@@ -24,13 +24,6 @@ export interface RoomState {
   readonly visitors: ReadonlyMap<string, Entry>
   /** The host's latest answer. */
   readonly status: VisitStatus
-  /** True if another peer hosts the room. */
-  readonly isHosted: boolean
-  /**
-   * True while a peer of wire version 1 would be among the hosts. Visitors then also meet in the
-   * room's key, as its pages do.
-   */
-  readonly hasOldHost: boolean
 }
 
 interface OwnStay {
@@ -51,22 +44,12 @@ export class VisitedRoom extends Machine<LinkParts> implements LinkHolder, RoomS
   readonly #timer = new Timer(this.io, () => this.#sweep())
   readonly #ended: () => void
   #link: RoomLink | undefined
-  #oldHostMs = Number.NEGATIVE_INFINITY
 
   constructor(parts: LinkParts, room: Uint8Array, ended: () => void) {
     super(parts)
     this.room = room
     this.#hosts = new Hosts(parts, room)
     this.#ended = ended
-  }
-
-  get isHosted(): boolean {
-    return this.#link?.host !== this.parts.routing.self
-  }
-
-  /** It outlasts a short break of the connection. */
-  get hasOldHost(): boolean {
-    return this.nowMs - this.#oldHostMs < presenceMs.lease
   }
 
   /** Enters a visitor, changes it, or says that it is still there. Version 0 only looks. */
@@ -86,7 +69,6 @@ export class VisitedRoom extends Machine<LinkParts> implements LinkHolder, RoomS
   /** The ring or the reachable peers may have changed. */
   review(): void {
     const candidates = this.#hosts.candidates()
-    if (candidates.some(peer => this.#hosts.isOld(peer))) this.#oldHostMs = this.nowMs
     const host = candidates.find(peer => this.#hosts.isReady(peer)) ?? this.parts.routing.self
     if (host === this.#link?.host) return
     this.#link?.end()

@@ -7,8 +7,6 @@ import { Reader, type Writer } from '../../core/codec.ts'
 import { frameBytesMax } from '../../core/limits.ts'
 import { bool, bytes, codecOf, needed, peer, uint, word, type ValuesOf } from './fields.ts'
 
-/** The wire version that added envelopes. */
-export const envelopeVersion = 2
 /** Its place among the numbers of the messages. */
 const envelopeNumber = 130
 

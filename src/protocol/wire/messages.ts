@@ -414,7 +414,7 @@ export const messages = {
     /** The replica has not been given all copies of the list's partition yet. */
     hasGaps: bool(5)
   }),
-  /** Asks for the next page of a list's feed. Since version 2. */
+  /** Asks for the next page of a list's feed. */
   'follow-list': message(
     100,
     'anyone',
@@ -463,7 +463,6 @@ export const messages = {
   }),
   /**
    * A live page, for the holder of a lease. It has no id, so that it is the same for all of them.
-   * Since version 2.
    */
   'list-changed': message(
     102,
@@ -549,7 +548,7 @@ export const messages = {
   /** The tombstones that the sender holds, or has dropped. */
   reaped: message(16, 'asked', tombstones),
   /**
-   * Version 2. The sums of the sender's graves. The receiver fetches those that it lacks of its own
+   * The sums of the sender's graves. The receiver fetches those that it lacks of its own
    * partitions.
    */
   'compare-graves': message(120, 'member', { id: id(), sums: graveSums }),
@@ -560,7 +559,7 @@ export const messages = {
     /** Partitions that the sender does not own, or of which it may lack graves. */
     lacking: partitionSet(3)
   }),
-  /** Version 2. Asks for one page of a partition's graves, in the order of their rows. */
+  /** Asks for one page of a partition's graves, in the order of their rows. */
   'fetch-graves': message(122, 'member', {
     id: id(),
     partition: uint(2, partitionsMax - 1),
@@ -625,7 +624,7 @@ export const messages = {
   /** Records that the receiver lacks, and members whose records the sender wants. */
   'view-records': message(20, 'anyone', { records: list(member), wanted: peers(2) }),
   /**
-   * Version 2. A device asks whether the receiver is of its cluster, before it takes the record of
+   * A device asks whether the receiver is of its cluster, before it takes the record of
    * a server that it does not know.
    */
   recognise: message(124, 'anyone', {
@@ -654,7 +653,7 @@ export const messages = {
     isAnswer: bool(4)
   }),
   /**
-   * Since version 2. Members compare and pass on cutoffs as they do revocations. A client is sent
+   * Members compare and pass on cutoffs as they do revocations. A client is sent
    * only its own.
    */
   cutoffs: message(140, 'member', {
@@ -667,7 +666,7 @@ export const messages = {
     id: id(),
     /**
      * 1: the most requested keys. 2: the largest and most conflicting of a page of keys. 3: compare
-     * and hand off now. 4, since version 2: a page of keys, with one item for each list.
+     * and hand off now. 4: a page of keys, with one item for each list.
      */
     task: word(2, ['hot', 'scan', 'repair', 'names']),
     /** The page begins after this key. */
@@ -699,7 +698,7 @@ export const messages = {
     }
   }),
   /**
-   * Since version 2. A durable peer tells its wall time when a connection opens, and when asked by
+   * A durable peer tells its wall time when a connection opens, and when asked by
    * a time of 0: see `membership/server-clocks.ts`.
    */
   clock: message(127, 'anyone', {
@@ -707,7 +706,7 @@ export const messages = {
     /** The asker's wall time, which the answer repeats. 0 if nobody has asked. */
     askedMs: uint(2)
   }),
-  /** Since version 2. Keeps the sender's copy of a room current, and its visitors in the room. */
+  /** Keeps the sender's copy of a room current, and its visitors in the room. */
   visit: message(110, 'anyone', {
     /** The same in all visits about one copy. */
     id: id(),
@@ -726,7 +725,7 @@ export const messages = {
     renewed: list(hex(8, 8))
   }),
   /**
-   * Since version 2. A batch of a room's changes, or the reply to a renewal. The status of a reply
+   * A batch of a room's changes, or the reply to a renewal. The status of a reply
    * is not-owner if the host has forgotten the copy, and read-only or full if it does not take the
    * sender's visitors.
    */

@@ -13,19 +13,16 @@
  */
 import type { PeerId } from '../../core/identifiers.ts'
 
-/** Oldest and newest version that this code speaks. */
-export const protocolVersions = { min: 1, max: 2 } as const
+/** Oldest and newest version that this code speaks. Release 0.2.0 speaks 1 and 2. */
+export const protocolVersions = { min: 2, max: 2 } as const
 
 /** The negotiated version of each connected peer. */
 export class WireVersions extends Map<PeerId, number> {
-  /** The version of a peer that is not connected yet, where the way to it tells. */
-  assumed: (peer: PeerId) => number | undefined = () => undefined
-
   /**
    * A message that waits for a connection is written in the oldest version, which every admitted
    * peer reads.
    */
   with(peer: PeerId): number {
-    return this.get(peer) ?? this.assumed(peer) ?? protocolVersions.min
+    return this.get(peer) ?? protocolVersions.min
   }
 }

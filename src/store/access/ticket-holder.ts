@@ -9,10 +9,15 @@
  */
 import { StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { grantsList, keepsReading, type Grant, type Right } from '../../core/members/grants.ts'
+import {
+  grantsKey,
+  grantsList,
+  keepsReading,
+  type Grant,
+  type Right
+} from '../../core/members/grants.ts'
 import { checkTicket, type TicketTerms } from '../../core/members/ticket.ts'
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
-import { allowsKey } from '../../protocol/access/client-requests.ts'
 import { metaKey } from '../../protocol/machine/storage-layout.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 import type { Platform } from '../runtime/platform.ts'
@@ -46,7 +51,6 @@ interface Listener {
   /** `readsLess` is true if the ticket lacks a right to read that the one before had. */
   renewed(ticket: Uint8Array, readsLess: boolean): void
   failed(error: StoreError): void
-  hasMemberOfFirstVersion(): boolean
 }
 
 export class TicketHolder {
@@ -199,10 +203,7 @@ export class TicketHolder {
   grants(right: Right | 'list', key: Uint8Array): boolean {
     const terms = this.held?.terms
     if (terms?.role !== 'client') return true
-    const isBesideFirstVersion = (): boolean => this.#listener?.hasMemberOfFirstVersion() === true
-    return right === 'list'
-      ? grantsList(terms.grants, key)
-      : allowsKey({ grants: terms.grants, isBesideFirstVersion }, right, key)
+    return right === 'list' ? grantsList(terms.grants, key) : grantsKey(terms.grants, right, key)
   }
 
   /** Refuses what the owners would refuse, also offline. */

@@ -73,10 +73,7 @@ export interface TicketOptions {
   readonly role?: Role | undefined
   /** Up to 1,024, for a client only. @default none: it may touch no key */
   readonly grants?: readonly TicketGrant[] | undefined
-  /**
-   * For a client only. Servers and pages of 0.1.0 refuse a ticket that names a limit, or has a
-   * grant with `itemsMax`.
-   */
+  /** For a client only. */
   readonly limits?: TicketLimits | undefined
   /**
    * Milliseconds until it expires: at least 1,000, for a client at most 30 days.
@@ -139,6 +136,6 @@ export interface ExpireTicketsResult {
    * this peer next meets a member.
    */
   readonly confirmed: boolean
-  /** What else must be done. Members of release 0.1.0 must be upgraded. */
+  /** What else must be done. In this release it is always empty. */
   readonly warnings: readonly string[]
 }

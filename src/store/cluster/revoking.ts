@@ -3,15 +3,12 @@ import { StoreError } from '../../core/errors.ts'
 import { isKeyId, type PeerId } from '../../core/identifiers.ts'
 import { cutoffsMax, revocationsMax } from '../../core/limits.ts'
 import { memberNamed } from '../../core/members/member-name.ts'
-import { cutoffsVersion } from '../../protocol/access/cutoffs.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { Run } from '../engine/run.ts'
 import type { ExpireTicketsResult, RevokeResult } from '../api/access.ts'
 
 const replaceSecret =
   'The revoked peer still knows the secret, and can come back under another id. Replace the secret as well.'
-const upgradeMembers =
-  'Members of release 0.1.0 accept the earlier tickets until those expire. Upgrade them, or revoke the peer.'
 
 /** @throws `ERR_FORBIDDEN` */
 export function mustBeOperator({ gate, membership }: RingPeer, call: string): void {
@@ -63,7 +60,7 @@ export async function expireTickets(
   signal: AbortSignal | undefined
 ): Promise<ExpireTicketsResult> {
   const { ringPeer, options } = run
-  const { cutoffs, gate, wireVersions } = ringPeer
+  const { cutoffs } = ringPeer
   if (options.authorities.length === 0)
     throw new StoreError(
       'ERR_CONFIG',
@@ -81,10 +78,7 @@ export async function expireTickets(
   const confirmed = await published(run, signal, done =>
     cutoffs.publish(peerId, lifetimeMs, options.timeoutMs, done)
   )
-  const hasOldMembers = [...gate.members.keys()].some(
-    member => wireVersions.with(member) < cutoffsVersion
-  )
-  return { peerId, confirmed, warnings: hasOldMembers ? [upgradeMembers] : [] }
+  return { peerId, confirmed, warnings: [] }
 }
 
 /** Publishes a note in a step of the protocol. Resolves to true once another member has it. */

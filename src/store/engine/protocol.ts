@@ -58,10 +58,6 @@ export class Protocol {
     return this.#peer.status === 'leaving' || this.#peer.status === 'left'
   }
 
-  hasMemberOfFirstVersion(): boolean {
-    return this.#peer.gate.hasMemberOfFirstVersion()
-  }
-
   /** True once this peer has exchanged views with a member. */
   get knowsMembers(): boolean {
     return this.#peer.membership.knowsMembers

@@ -49,13 +49,8 @@ export interface FeedPage {
    * of writes the two may differ for a page or two.
    */
   readonly check: number | undefined
-  /**
-   * The owner that the page comes from; `undefined` where owners serve no feed, and a quorum of
-   * them was read.
-   */
+  /** The owner that the page comes from; `undefined` while none answers. */
   readonly owner: PeerId | undefined
-  /** True if it only says that some item may have changed: see {@link FeedOptions.readsRanges}. */
-  readonly isNotice?: boolean
 }
 
 export interface FeedOptions {
@@ -64,11 +59,6 @@ export interface FeedOptions {
    * @default a reset
    */
   readonly cursor?: Uint8Array | 'now' | undefined
-  /**
-   * True for a reader that reads the ranges that it needs by itself. Where owners serve no feed, it
-   * gets notices in place of items.
-   */
-  readonly readsRanges?: boolean | undefined
   /** Ends the feed. */
   readonly signal?: AbortSignal | undefined
 }

@@ -1,7 +1,7 @@
 /**
  * Follows the feed of a list from inside the running peer. The protocol's follower does the work
- * (`protocol/feed/follower.ts`). This file begins another one after a lost storage, reads the list
- * again where owners serve no feed, and leaves out pages that say nothing new.
+ * (`protocol/feed/follower.ts`). This file begins another one after a lost storage, and leaves out
+ * pages that say nothing new.
  */
 import { equalBytes } from '../../core/bytes.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
@@ -11,7 +11,6 @@ import type { FollowedPage, Follower } from '../../protocol/feed/follower.ts'
 import type { Watchers } from '../engine/reporter.ts'
 import type { Run } from '../engine/run.ts'
 import type { FeedOptions, FeedPage, ListFeed } from './feed-page.ts'
-import { Rereading, type Page } from './rereading.ts'
 
 /** A feed outlives the loss of a storage, so it asks for the current `run` each time. */
 export interface FollowingPeer {
@@ -43,7 +42,6 @@ class Feed implements ListFeed {
   readonly #peer: FollowingPeer
   readonly #prefix: Uint8Array
   readonly #signal: AbortSignal | undefined
-  readonly #readsRanges: boolean
   readonly #name = `f${++feeds}`
   readonly #releases: (() => void)[] = []
   readonly #pages = this.#follow()
@@ -60,12 +58,11 @@ class Feed implements ListFeed {
   constructor(
     peer: FollowingPeer,
     prefix: Uint8Array,
-    { cursor = new Uint8Array(0), readsRanges = false, signal }: FeedOptions
+    { cursor = new Uint8Array(0), signal }: FeedOptions
   ) {
     this.#peer = peer
     this.#prefix = prefix
     this.#signal = signal
-    this.#readsRanges = readsRanges
     this.#cursor = cursor === 'now' ? cursor : decodeCursor(prefix, cursor)
     this.#told = {
       ...notCurrent,
@@ -105,13 +102,13 @@ class Feed implements ListFeed {
   }
 
   async *#follow(): AsyncGenerator<FeedPage, undefined, undefined> {
-    for (let hasOldOwners = false; !this.#hasEnded;) {
+    while (!this.#hasEnded) {
       const { run } = this.#peer
       if (this.#mustReset) this.#cursor = []
       this.#mustReset = false
       this.#listen(run)
       try {
-        hasOldOwners = yield* hasOldOwners ? this.#reread(run) : this.#read(run)
+        yield* this.#read(run)
       } finally {
         this.#release()
       }
@@ -119,43 +116,18 @@ class Feed implements ListFeed {
     return undefined
   }
 
-  /** Returns true if it has ended because only owners of an older release are left. */
-  async *#read(run: Run): AsyncGenerator<FeedPage, boolean, undefined> {
+  async *#read(run: Run): AsyncGenerator<FeedPage, void, undefined> {
     const follower = this.#followerOf(run, this.#cursor)
     for (; this.#goesOn(run); await this.#news()) {
-      if (follower.hasOnlyOldOwners) return true
       if (this.#lost === run) yield* this.#say(this.#stalled())
       else if (follower.page !== undefined) {
         yield* this.#say(follower.page)
         run.protocol.proceed(follower)
       }
     }
-    return false
   }
 
-  /** Meanwhile a follower looks for an owner that serves feeds. */
-  async *#reread(run: Run): AsyncGenerator<FeedPage, boolean, undefined> {
-    const scout = this.#followerOf(run, 'now')
-    const first = this.#cursor === 'now' ? 'now' : 'reset'
-    const rereading = new Rereading(
-      run,
-      this.#peer.watchers,
-      this.#prefix,
-      this.#readsRanges ? 'notice' : first,
-      this.#tell
-    )
-    this.#releases.push(() => rereading.end())
-    for (; this.#goesOn(run) && scout.page?.owner === undefined; await this.#news()) {
-      if (scout.page !== undefined) run.protocol.proceed(scout)
-      for await (const page of rereading.pages()) {
-        yield* this.#say(page ?? this.#stalled())
-        if (this.#hasEnded) break
-      }
-    }
-    return false
-  }
-
-  *#say(followed: Page): Generator<FeedPage> {
+  *#say(followed: FollowedPage): Generator<FeedPage> {
     const { items, cursor, reset, isCurrent } = followed
     // A reader that crashes during a reset must not come back with its old cursor.
     if (reset && this.#told.cursor.length > 0)
@@ -178,11 +150,7 @@ class Feed implements ListFeed {
       equalBytes(page.cursor, told.cursor)
     if (
       !this.#hasEnded &&
-      (items.length > 0 ||
-        reset ||
-        page.isNotice === true ||
-        !isSame ||
-        (isCurrent && page.owner !== told.owner))
+      (items.length > 0 || reset || !isSame || (isCurrent && page.owner !== told.owner))
     )
       yield page
   }

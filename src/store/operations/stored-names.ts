@@ -46,7 +46,6 @@ export async function storedNames(
   const { serving } = run.ringPeer.rings()
   const replies = await askOwners(
     run,
-    peer.peerId,
     after ?? (kind === 'lists' ? beforeLists : new Uint8Array()),
     signal
   )
@@ -74,20 +73,13 @@ export async function storedNames(
 
 async function askOwners(
   run: Run,
-  self: string,
   after: Uint8Array,
   signal: AbortSignal
 ): Promise<ReadonlyMap<PeerId, MessageOf<'inspected'>>> {
   const { ringPeer } = run
   const replies = new Map<PeerId, MessageOf<'inspected'>>()
   const ask = async (member: PeerId): Promise<void> => {
-    const knowsTask = (): boolean => member === self || ringPeer.wireVersions.with(member) >= 2
-    // A member's version is known once it is connected, and every version understands this
-    // question.
-    if (!knowsTask()) await inspect(run, member, { task: 'hot' }, signal)
-    const reply = knowsTask()
-      ? await inspect(run, member, { task: 'names', after }, signal)
-      : undefined
+    const reply = await inspect(run, member, { task: 'names', after }, signal)
     if (reply !== undefined) replies.set(member, reply)
   }
   const members = ringPeer.rings().serving.members.map(({ peerId }) => peerId)

@@ -31,7 +31,6 @@ import { Watches } from '../watch/watches.ts'
 import { listChanges } from './changes.ts'
 import { clearLists } from './clear.ts'
 import type { Lifecycle } from './lifecycle.ts'
-import { roomKeyCalls } from './room-key-calls.ts'
 import { serveVisit, type VisitAnswer, type VisitQuestion } from './visit.ts'
 
 /** Whoever makes a call. */
@@ -109,7 +108,7 @@ export function serviceOf(peer: Lifecycle) {
       return listChanges(peer, asked, signal)
     },
     visit: ({ signal, back }: AskedCaller<VisitQuestion, VisitAnswer>, room: Uint8Array) =>
-      serveVisit(peer, room, roomKeyCalls(peer, watches, room), back, signal),
+      serveVisit(peer, room, back, signal),
     async *keys(_caller: Caller, listing: CheckedListing) {
       yield* keysOf(running(), peer.outbox.offlineKeys, listing)
     },

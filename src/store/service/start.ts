@@ -335,8 +335,7 @@ async function startOn(
     failed: ({ message }) => {
       logger.warn('the ticket could not be renewed', { message })
       events.emit('ticket:failed', { message })
-    },
-    hasMemberOfFirstVersion: () => protocol.hasMemberOfFirstVersion()
+    }
   })
   try {
     await network.start(handlers(parts, configuration, helloSeal(issuers, random)))

@@ -12,7 +12,12 @@ import type { RoomState } from '../../protocol/presence/visited-room.ts'
 import type { Stay } from '../../protocol/wire/messages.ts'
 import type { Run } from '../engine/run.ts'
 import { untilAborted } from '../runtime/wait.ts'
-import { KeyVisit, type RoomKeyCalls, type Somebody } from './key-visit.ts'
+
+interface Somebody {
+  readonly id: string
+  readonly peerId: string
+  readonly said: Uint8Array
+}
 
 export interface RoomNews extends Pick<RoomState, 'status'> {
   /** True for the first news from this leader, which may know nothing of the room yet. */
@@ -40,7 +45,6 @@ type Back = (question: VisitQuestion) => Promise<VisitAnswer>
 export async function serveVisit(
   peer: VisitedPeer,
   room: Uint8Array,
-  key: RoomKeyCalls,
   back: Back,
   signal: AbortSignal | undefined
 ): Promise<void> {
@@ -56,12 +60,11 @@ export async function serveVisit(
       teller ??= new Teller(
         () => peer.run.protocol.roomState(room),
         nameOf(protocol.peerId, stay.id),
-        key,
         back
       )
       protocol.showVisitor(room, stay, teller.wake)
       if (hasLeft) return
-      teller.heard(stay.said)
+      teller.wake()
       after = stay.version
     }
   } finally {
@@ -73,19 +76,16 @@ export async function serveVisit(
 class Teller {
   readonly #state: () => RoomState | undefined
   readonly #self: string
-  readonly #key: RoomKeyCalls
   readonly #back: Back
   #told = new Map<string, Somebody>()
   #toldStatus: RoomState['status'] | undefined
-  #inKey: KeyVisit | undefined
   #isDue = false
   #isTelling = false
   #hasEnded = false
 
-  constructor(state: () => RoomState | undefined, self: string, key: RoomKeyCalls, back: Back) {
+  constructor(state: () => RoomState | undefined, self: string, back: Back) {
     this.#state = state
     this.#self = self
-    this.#key = key
     this.#back = back
   }
 
@@ -95,23 +95,8 @@ class Teller {
     if (!this.#isTelling) this.#tell().catch(() => this.end())
   }
 
-  /** The tab has answered what its visitor says. */
-  heard(said: Uint8Array): void {
-    if (this.#state()?.hasOldHost === true && !this.#hasEnded)
-      this.#inKey ??= new KeyVisit(this.#key, this.#self, this.wake)
-    else this.#leaveKey()
-    this.#inKey?.say(said)
-    this.wake()
-  }
-
   end(): void {
     this.#hasEnded = true
-    this.#leaveKey()
-  }
-
-  #leaveKey(): void {
-    this.#inKey?.end()
-    this.#inKey = undefined
   }
 
   async #tell(): Promise<void> {
@@ -127,13 +112,11 @@ class Teller {
     this.#isTelling = false
   }
 
-  #newsOf({ visitors, isHosted, status: hostStatus }: RoomState): RoomNews | undefined {
-    const hosted = [...visitors].map(([id, { peer, said }]) => ({ id, peerId: peer, said }))
-    const others = new Map(
-      [...(this.#inKey?.others() ?? []), ...hosted].map(each => [each.id, each])
+  #newsOf({ visitors, status }: RoomState): RoomNews | undefined {
+    const others = new Map<string, Somebody>(
+      [...visitors].map(([id, { peer, said }]) => [id, { id, peerId: peer, said }])
     )
     others.delete(this.#self)
-    const status = this.#inKey?.isRefused === true && !isHosted ? 'forbidden' : hostStatus
     const gone = [...this.#told.keys()].filter(id => !others.has(id))
     const changed = [...others.values()].filter(
       ({ id, said }) => !isSame(this.#told.get(id)?.said, said)

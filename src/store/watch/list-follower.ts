@@ -207,7 +207,6 @@ export class ListFollower implements Source {
     const ended = new AbortController()
     const feed = followList(peer, held.list, {
       cursor: this.isWhole ? this.#cursor : 'now',
-      readsRanges: !this.isWhole,
       signal: ended.signal
     })
     const attempt: Attempt = { ended, feed, source: undefined, named: undefined }
@@ -215,9 +214,7 @@ export class ListFollower implements Source {
     for await (const page of feed) {
       const hasLostOwner =
         attempt.source !== undefined && (page.owner !== attempt.source.owner || !hasSource(page))
-      // A list that has become whole since its feed began reads no ranges, so it needs a feed that
-      // has the items.
-      if (this.isWhole ? page.isNotice === true : page.reset || hasLostOwner) break
+      if (!this.isWhole && (page.reset || hasLostOwner)) break
       await this.#apply(attempt, page)
     }
     if (!ended.signal.aborted) this.#giveUp()
@@ -293,7 +290,6 @@ export class ListFollower implements Source {
     if (hasSource(page)) attempt.source = { owner: page.owner }
     this.#cursor = page.cursor
     this.#ownersCheck = page.check
-    if (page.isNotice === true) this.#outdated = [this.#all]
     if (this.isWhole) this.#keepCursor(attempt)
   }
 

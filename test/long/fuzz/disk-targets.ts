@@ -28,7 +28,6 @@ import { encodeSum, sumOfRow } from '../../../src/protocol/partition/partition-s
 import { parseTombstoneKey, tombstoneKey } from '../../../src/protocol/replica/tombstone-index.ts'
 import { rowCodec } from '../../../src/protocol/wire/fields.ts'
 import { parts } from '../../../src/protocol/wire/messages.ts'
-import { heartbeatsOf } from '../../../src/store/service/key-visit.ts'
 import { ownOf } from '../../../src/store/service/said.ts'
 import { decodeKept } from '../../../src/store/local/kept-rows.ts'
 import { encodeKept } from '../../../src/store/local/kept-row-writing.ts'
@@ -142,9 +141,6 @@ export const targets: readonly Target[] = [
     bytes => Object.values(ownOf(bytes) ?? {}).filter(part => part !== undefined),
     ['Ada', { x: 1 }]
   ),
-  jsonRows('presence', bytes => heartbeatsOf(Buffer.from(bytes).toString()), [
-    { id: 'a', peerId, count: 1, name: 'Ada', state: { x: 1 } }
-  ]),
   rows('times of graves', graveTimesRow, [{ beganMs: 7, forgottenMs: 1e9 }]),
   rows('minting id', leftRow, [{ id: 'ab'.repeat(8) as ReplicaId, run: '1.2', wallMs: 1e12 }]),
   rows('revocation', rowCodec('a revocation', parts.Revocation), [

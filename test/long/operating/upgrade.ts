@@ -1,6 +1,6 @@
 /**
- * `npm run upgrade [-- RELEASE]`: three servers go from a release to today's code and back, one at
- * a time and under load. The release is the newest unless one is named, and is built from git. A
+ * `npm run upgrade`: three servers go from the newest release to today's code and back, one at
+ * a time and under load. The release is built from git. A
  * client and a page of each version stay connected throughout, so each meets old, mixed and new
  * servers.
  */
@@ -10,7 +10,7 @@ import { pathToFileURL } from 'node:url'
 import * as today from '../../../src/entry/nodejs.ts'
 import { startBrowser } from '../../setup/launch.ts'
 import { Device, serveDevicePage } from '../../setup/releases/device.ts'
-import { compatibleReleases, newestRelease } from '../../setup/releases/fixtures.ts'
+import { newestRelease } from '../../setup/releases/fixtures.ts'
 import {
   lossesOf,
   type StoredCollection,
@@ -21,12 +21,7 @@ import { poll } from '../../setup/scrape.ts'
 import { builtRelease } from './built-release.ts'
 import { RollingCluster } from './rolling-cluster.ts'
 
-const [asked = newestRelease().name] = process.argv.slice(2)
-const release =
-  compatibleReleases.find(({ commit }) => commit.startsWith(asked)) ??
-  assert.fail(
-    `name one of these releases: ${compatibleReleases.map(({ name }) => name).join(', ')}`
-  )
+const release = newestRelease()
 const dist = join(builtRelease(release), 'dist')
 const released = (await import(
   pathToFileURL(join(dist, 'entry', 'nodejs.js')).href

@@ -38,7 +38,6 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
     'visitorsMax',
     'visitorsOfPeerMax',
     'roomPlacesMax',
-    'heartbeatsBytesMax',
     'presenceBytesMax'
   ],
   'Tickets and secrets': [

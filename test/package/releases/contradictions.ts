@@ -22,6 +22,10 @@ export interface Contradiction {
 export const contradictions: Readonly<Record<string, readonly Contradiction[]>> = {
   '817c4ac': [
     {
+      change: 'A release talks only to the one before it.',
+      advice: /A release talks to the one before it/
+    },
+    {
       change: 'A fifth sync state says that a write was refused.',
       advice: /Record<SyncState/,
       excuses: { check: 'compiling', finding: /Property 'refused' is missing/ }

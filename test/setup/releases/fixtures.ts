@@ -127,7 +127,7 @@ export const releases: readonly Release[] = readdirSync(releasesFolder, { withFi
   .map(({ name }) => new Release(name))
   .toSorted((a, b) => Date.parse(a.committedAt) - Date.parse(b.committedAt))
 
-/** The releases that work beside today's code, and that a storage can be rolled back to. */
+/** The releases whose programs run unchanged, and that a storage can be rolled back to. */
 export const compatibleReleases: readonly Release[] = releases.filter(
   ({ name }) => name !== 'ab2b810'
 )

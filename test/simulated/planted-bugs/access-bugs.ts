@@ -32,11 +32,12 @@ export const accessBugs: readonly PlantedBug[] = [
     foundBy: scope
   },
   {
-    name: 'heartbeats-of-any-size',
-    breaks: 'a client of wire version 1 stores large values in the key of its room',
+    name: 'room-grant-writes-its-key',
+    breaks: 'a client with a grant for a room stores values under the key of that room',
     file: 'protocol/access/client-requests.ts',
-    find: 'bytes <= heartbeatsBytesMax',
-    replace: 'bytes <= heartbeatsBytesMax * 16',
+    find: "grantsKey(grants, 'write', request.key)",
+    replace:
+      "grantsKey(grants, 'write', request.key) || grantsRoom(grants, 'write', request.key.subarray(10))",
     foundBy: hostile
   },
   {

@@ -55,13 +55,3 @@ test('a client learns of a new member within seconds without gossip, although th
   await cluster.run(5000)
   expect(knowsAll(cluster, client)).toBe(true)
 })
-
-test('a client keeps asking members of wire version 1, which send no news', async () => {
-  const cluster = await guardedCluster(3, { network: { gossipLossPerMille: 1000 } })
-  const client = await cluster.client(own('a'))
-  await cluster.run(5000)
-  for (const peer of cluster.peers) cluster.inside(peer).wireVersions.with = () => 1
-  cluster.admit(() => ({ role: 'replica' }))
-  await cluster.run(10_000)
-  expect(knowsAll(cluster, client)).toBe(true)
-})

@@ -264,44 +264,6 @@ test('a copy that an owner has dropped is no delete: a reader keeps it if anothe
   }
 })
 
-test('with owners of wire version 1 a reader gets the same changes by reading again, and a reset when one is upgraded', async () => {
-  const cluster = await clusterOf(4)
-  const { owners, other } = peersOf(cluster)
-  await write(cluster, other, { a: '1', b: 'x'.repeat(5000) })
-  for (const owner of owners) cluster.peer(other).ringPeer?.wireVersions.set(owner, 1)
-  const sent = feedMessages(cluster)
-  const [reader, late] = [
-    await new FeedReader(cluster).start(other),
-    await new FeedReader(cluster, 'now').start(other)
-  ]
-  await write(cluster, owners[0], { a: undefined, b: 'y'.repeat(5000) })
-  expect([sent, reader.isCurrent, reader.named.toSorted(), late.named.toSorted()]).toEqual([
-    [],
-    true,
-    ['a', 'a', 'b', 'b'],
-    ['a', 'b']
-  ])
-  await cluster.restart(owners[0])
-  await write(cluster, owners[1], { c: '3' }, 10_000)
-  for (const { copy } of [reader, late]) expect(copy).toEqual({ b: 'y'.repeat(5000), c: '3' })
-  expect([reader.resets, late.resets, sent.length > 0]).toEqual([2, 1, true])
-})
-
-test('a watch goes on when the owners that it has followed are rolled back to wire version 1', async () => {
-  const { cluster, owners, other } = await followed()
-  let shown: unknown
-  void cluster.peer(other).call(async peer => {
-    for await (const { entries } of peer.watchRange(list))
-      shown = entries.map(({ itemText }) => itemText)
-  })
-  await cluster.run(3000)
-  for (const owner of owners) cluster.peer(other).ringPeer?.wireVersions.set(owner, 1)
-  cluster.withholds = ({ message }) => message.type === 'list-changed'
-  await cluster.run(60_000)
-  await write(cluster, owners[0], { c: '3' })
-  expect(shown).toEqual(['a', 'b', 'c'])
-})
-
 describe('a reader that crashes before it saves its cursor', () => {
   test.each([0, 3 * graceMs])(
     'loses an item that was deleted meanwhile, %i ms later',

@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
 import { encodeUtf8 as bytes } from '../../../src/core/codec.ts'
 import { actorOf, type PeerId, type ReplicaId } from '../../../src/core/identifiers.ts'
-import { counterMax, heartbeatsBytesMax, siblingsMax } from '../../../src/core/limits.ts'
+import { counterMax, siblingsMax } from '../../../src/core/limits.ts'
 import {
   encodeMember,
   evictionOf,
@@ -31,7 +31,6 @@ import { simulatedSigner } from '../../../src/simulation/cluster/simulated-ident
 import { parseTicketText } from '../../../src/store/access/ticket-text.ts'
 import { messagesByType } from '../../setup/message-arbitraries.ts'
 import { guardedCluster, idOf, own } from './authority.ts'
-import { speakOldVersion } from './rooms.ts'
 import { ada, aRequest, ben, cyd } from '../../setup/cast.ts'
 
 let lastId = 0
@@ -231,28 +230,6 @@ test.each([
     ])
   }
   expect(cluster.keys(ada)).toEqual([])
-})
-
-test('a client of wire version 1 can write only small values, and only to the key of its room', async () => {
-  const cluster = await guardedCluster(1)
-  const client = await cluster.client(own(':presence:hall'))
-  speakOldVersion(cluster, [client])
-  const [key, large] = [':presence:hall', new Uint8Array(heartbeatsBytesMax + 1)]
-  const puts = [put(key, emptyContext, large), put(`${key}/file`), put(`${key}:staff`)]
-  expect(await cluster.raw(client, ada, ...puts)).toMatchObject(
-    puts.map(() => ({ status: 'forbidden' }))
-  )
-  expect(
-    await cluster.raw(client, ada, handoff(key, dotOf(client), emptyContext, large))
-  ).toMatchObject([{ stored: [] }])
-  expect(cluster.keys(ada)).toEqual([])
-  expect(await cluster.raw(client, ada, handoff(key, dotOf(client)))).toMatchObject([
-    { stored: [0] }
-  ])
-  expect(await cluster.raw(client, ada, put(key))).toMatchObject([{ status: 'ok' }])
-  expect(await cluster.raw(client, ada, fetchOf(++lastId, bytes(key)))).toMatchObject([
-    { status: 'ok' }
-  ])
 })
 
 test('a forged context of a client covers no later write', async () => {

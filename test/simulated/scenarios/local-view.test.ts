@@ -445,21 +445,6 @@ describe('a window', () => {
     }
   )
 
-  test('is read again, and not its whole list, where the owners serve no feed', async () => {
-    const { cluster, device } = await withNotes(200)
-    const whole = await bytesOf(cluster, async () =>
-      notesAt(cluster, await addTab(cluster, 0), notes => notes.entries())
-    )
-    cluster.peer(device).ringPeer?.wireVersions.set(ada, 1)
-    const screen = await show(cluster, device, { reverse: true, limit: 2 })
-    const change = (): Promise<unknown> =>
-      notesAt(cluster, ada, notes =>
-        Promise.all([notes.put(idOf(200), 'new'), notes.delete(idOf(199))])
-      )
-    expect(await bytesOf(cluster, change)).toBeLessThan(whole / 2)
-    expect([screen.ids(), screen.last().from]).toEqual([[idOf(200), idOf(198)], 'owners'])
-  })
-
   test('has a write that only the followed owner had when it was opened', async () => {
     const cluster = await clusterOf(3)
     await add(cluster, 0, 20)

@@ -9,7 +9,7 @@ import { runOf } from '../../../src/store/service/direct-link.ts'
 import { ada, addTab, ben, clusterOf } from '../../setup/cast.ts'
 import { bytesOf } from '../../setup/message-arbitraries.ts'
 import { guardedCluster, idOf, own, type GuardedCluster, type Terms } from './authority.ts'
-import { enter, hostsOf, names, speakOldVersion, type Guest } from './rooms.ts'
+import { enter, hostsOf, names, type Guest } from './rooms.ts'
 
 /** Three servers, and a client in the room for each name. All see all. */
 async function party<const Names extends readonly string[]>(...given: Names) {
@@ -402,51 +402,5 @@ describe('who gets in', () => {
     await cluster.run(20_000)
     expect(names(other)).toContain(`guest ${visitorsOfPeerMax}`)
     expect(crowd.at(-1)?.room.snapshot().error).toBeUndefined()
-  })
-})
-
-describe('with owners of wire version 1', () => {
-  test('visitors meet in the key, and stop writing it once the owners are new, without a blink', async () => {
-    const cluster = await guardedCluster()
-    const servers = cluster.peers
-    const clients = [
-      await cluster.client(own(':presence:hall')),
-      await cluster.client(own(':presence:hall'))
-    ] as const
-    speakOldVersion(cluster, servers)
-    const sent = listen(cluster)
-    const guests = [
-      await enter(cluster, clients[0], 'A'),
-      await enter(cluster, clients[1], 'B')
-    ] as const
-    const refused = await enter(cluster, clients[0], 'C', 'cellar')
-    await cluster.run(4000)
-    expect(guests.map(names)).toEqual(['A,B', 'A,B'])
-    expect(refused.room.snapshot().error?.code).toBe('ERR_FORBIDDEN')
-    expect(
-      sent.filter(({ from, to, message }) => from !== to && message.type.startsWith('visit'))
-    ).toEqual([])
-    for (const { seen } of guests) seen.length = 0
-    for (const upgraded of [1, 2, 3]) {
-      speakOldVersion(cluster, servers.slice(upgraded))
-      await cluster.run(10_000)
-    }
-    sent.length = 0
-    await cluster.run(10_000)
-    expect(sent.filter(({ message }) => message.type === 'forward-put')).toEqual([])
-    expect(guests.flatMap(({ seen }) => seen)).toEqual([])
-  })
-
-  test('visitors that have left do not pile up in the key', async () => {
-    const cluster = await clusterOf(2)
-    speakOldVersion(cluster, cluster.peers)
-    await enter(cluster, ada, 'A')
-    for (let visit = 0; visit < 12; visit++) {
-      const guest = await enter(cluster, ben, 'B')
-      await cluster.run(3100)
-      guest.leave()
-    }
-    const { values } = await cluster.get(ada, ':presence:hall')
-    expect((JSON.parse(values[0] ?? '') as unknown[]).length).toBeLessThan(6)
   })
 })

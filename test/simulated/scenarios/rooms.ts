@@ -38,16 +38,3 @@ export function hostsOf(
 ): readonly [PeerId, PeerId, ...PeerId[]] {
   return cluster.preferenceList(`:presence:${roomName}`) as [PeerId, PeerId, ...PeerId[]]
 }
-
-/**
- * Makes a peer and the others speak wire version 1 with each other, as a peer of an older release
- * does.
- */
-export function speakOldVersion(cluster: Cluster, old: readonly PeerId[]): void {
-  for (const { peer, ringPeer } of cluster.running()) {
-    if (ringPeer === undefined) continue
-    const { wireVersions } = ringPeer
-    wireVersions.with = other =>
-      old.includes(peer) || old.includes(other) ? 1 : (wireVersions.get(other) ?? 1)
-  }
-}

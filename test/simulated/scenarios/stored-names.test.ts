@@ -49,12 +49,3 @@ test('a long list is skipped in one step, and what was deleted is left out', asy
   expect(await pagesOf(cluster, 'lists')).toEqual([['a', 'c']])
   expect(await pagesOf(cluster, 'keys')).toEqual([[]])
 })
-
-test('members that speak only the first wire version are not asked, and the page says that names may be missing', async () => {
-  const cluster = await clusterOf(2, { replicas: 1 })
-  const names = await cluster.ask(ada, peer => {
-    runOf(peer).ringPeer.wireVersions.set(ben, 1)
-    return storedNames(peer, 'lists', undefined, signal)
-  })
-  expect(names).toEqual({ names: [], next: undefined, isWhole: false })
-})

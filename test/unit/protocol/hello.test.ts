@@ -10,6 +10,7 @@ import {
 import {
   decodeHello,
   encodeHello,
+  helloCodec,
   judgeHello,
   type ClusterConfiguration,
   type Greeting
@@ -91,6 +92,12 @@ describe('a hello', () => {
     expect(message).toContain(`${protocolVersions.max + 1}..${protocolVersions.max + 3}`)
   })
 
+  test('of wire version 1 is refused with the name of its release', () => {
+    const out = new Writer()
+    helloCodec.write(out, { versionMin: 1, versionMax: 1, ...shop, ...greeting(ben) })
+    expect(refusal(shop, out.finish())).toMatch(/^ERR_WIRE_UNSUPPORTED.*release 0\.1\.0.*Upgrade/)
+  })
+
   test("with another peer's member record is refused", () => {
     expect(refusal(shop, encodeHello(shop, greeting(ada)))).toMatch(/^ERR_NOT_ADMITTED/)
   })
@@ -135,7 +142,7 @@ describe('a hello', () => {
 
   test('is read back as it was written', () => {
     expect(decodeHello(encodeHello(shop, greeting(ben)))).toEqual({
-      versionMin: 1,
+      versionMin: 2,
       versionMax: 2,
       configuration: shop,
       greeting: greeting(ben)

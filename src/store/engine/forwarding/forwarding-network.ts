@@ -17,7 +17,7 @@ import type {
   Obstacle,
   WantedPeer
 } from '../../../ports/network.ts'
-import { envelopeIn, envelopeVersion, type Envelope } from '../../../protocol/wire/envelope.ts'
+import { envelopeIn, type Envelope } from '../../../protocol/wire/envelope.ts'
 import type { JoiningNetwork } from '../../runtime/platform.ts'
 import { ForwardedClients } from './forwarded-clients.ts'
 import { ForwardedMembers } from './forwarded-members.ts'
@@ -178,9 +178,7 @@ function clientRole(parts: ForwardingParts): Role {
   const { handlers, network, ringPeer, direct } = parts
   const choice = new GatewayChoice(parts)
   const members = new ForwardedMembers(parts, () => choice.reachable[0])
-  // Only a member that knows envelopes gets what a gateway forwards, so even the first message may
-  // be in that version.
-  ringPeer.wireVersions.assumed = peer => (members.takes(peer) ? envelopeVersion : undefined)
+  ringPeer.neighbourhood.isForwardedTo = peer => members.takes(peer)
   return {
     handlers: {
       connected: peer => {

@@ -5,7 +5,6 @@
  */
 import type { PeerId } from '../../../core/identifiers.ts'
 import type { WantedPeer } from '../../../ports/network.ts'
-import { envelopeVersion } from '../../../protocol/wire/envelope.ts'
 import type { ForwardingParts } from './parts.ts'
 
 /**
@@ -100,9 +99,7 @@ export class GatewayChoice {
 
   #gateways(): readonly PeerId[] {
     const { direct, ringPeer } = this.#parts
-    return [...direct].filter(
-      peer => ringPeer.isDurable(peer) && (ringPeer.wireVersions.get(peer) ?? 0) >= envelopeVersion
-    )
+    return [...direct].filter(peer => ringPeer.isDurable(peer))
   }
 
   #wanted(peer: PeerId): WantedPeer {

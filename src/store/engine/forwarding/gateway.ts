@@ -6,7 +6,7 @@ import { isStoreError } from '../../../core/errors.ts'
 import type { PeerId } from '../../../core/identifiers.ts'
 import type { Lane } from '../../../ports/network.ts'
 import { isClientRequest, type ClientRequest } from '../../../protocol/access/client-requests.ts'
-import { envelopeVersion, type Envelope } from '../../../protocol/wire/envelope.ts'
+import { type Envelope } from '../../../protocol/wire/envelope.ts'
 import { readMessage, writeMessage } from '../../../protocol/wire/messages.ts'
 import { refusalOf } from '../../../protocol/wire/refusals.ts'
 import { encoded, noBytes, post, type ForwardingParts } from './parts.ts'
@@ -25,10 +25,7 @@ export class Gateway {
     const { ringPeer, direct } = this.#parts
     const { peer: member, kind, session } = envelope
     const sessions = this.#sessions.get(client) ?? new Map<PeerId, number>()
-    const isThere =
-      direct.has(member) &&
-      ringPeer.gate.members.has(member) &&
-      ringPeer.wireVersions.with(member) >= envelopeVersion
+    const isThere = direct.has(member) && ringPeer.gate.members.has(member)
     if (!isThere) {
       // In a large cluster it may only be distant. A ping has it dialled for the client's next
       // attempt.
