@@ -120,18 +120,19 @@ export function judgeHello(
   }
 }
 
+/** Both peers log these words, so they do not say which of the two is "this" one. */
+export const adviceForVersion1: string =
+  'The older peer runs release 0.1.0 (817c4ac) of dynamesh. Upgrade it, and start it again on ' +
+  'the same storage: its data and its unsent writes are kept. See docs/upgrading.md.'
+
 function versionRefusal({ versionMin, versionMax }: Hello): Refusal | undefined {
   const { min, max } = protocolVersions
   if (versionMin <= max && versionMax >= min) return undefined
   const ranges =
     `Protocol versions do not meet: the refusing peer speaks ${min}..${max}, ` +
     `the refused one ${versionMin}..${versionMax}.`
-  // Both peers log these words, so they do not say which of the two is "this" one.
   const advice =
-    versionMax === 1
-      ? 'The refused peer runs release 0.1.0 (817c4ac) of dynamesh. Upgrade it, and start it ' +
-        'again on the same storage: its data and its unsent writes are kept. See docs/upgrading.md.'
-      : 'Upgrade the older one, a release at a time.'
+    versionMax === 1 ? adviceForVersion1 : 'Upgrade the older one, a release at a time.'
   return { code: 'ERR_WIRE_UNSUPPORTED', message: `${ranges} ${advice}` }
 }
 

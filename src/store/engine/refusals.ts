@@ -6,6 +6,7 @@ import { StoreError, type ErrorCode } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Refusal } from '../../ports/network.ts'
 import { refusalWords } from '../../protocol/access/gate.ts'
+import { adviceForVersion1 } from '../../protocol/membership/hello.ts'
 import type { JoinRefusal } from '../api/status.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 
@@ -29,6 +30,9 @@ function wordsOf(
   { code, message, by }: Refusal
 ): string {
   const name = `The peer ${peer ?? 'at an address to join by'}`
+  // A server of 0.1.0 refuses a new peer before it says hello, and names only its wire version.
+  if (by === 'other' && message.includes('the refusing peer speaks 1..1,'))
+    return `${name} refused this one. ${adviceForVersion1}`
   if (code !== 'ERR_NOT_ADMITTED') return `${name} and this one cannot connect: ${message}`
   if (authorities.length > 0 || /revoked|no ticket\.$/.test(message))
     return `${name} ${by === 'self' ? 'was refused here' : 'refused this one'}. ${message}`
