@@ -426,7 +426,8 @@ export interface ErrorTable {
   ERR_NOT_FOUND: 'NotFoundError'
   /**
    * dynamesh has hit a bug of its own. As an `error` event, it can also mean that one of your
-   * listeners threw.
+   * listeners threw. If the message says that an invariant is broken, the peer has stopped, so that
+   * it stores nothing wrong. Start it again on the same storage.
    * @remedy If the message names a listener, mend that. Otherwise report the message and its
    * `cause`.
    */

@@ -168,14 +168,20 @@ export function errorCodes(): readonly {
 }
 
 /**
- * Throws on a broken invariant: a bug in this library, never the caller's fault. Stays enabled in
- * production.
+ * Throws on a broken invariant: a bug in this library. It stays enabled in production, and in a
+ * step of the protocol it stops the peer. So assert only what no message, row or argument can make
+ * false.
  */
 export function assert(condition: boolean, what: string): asserts condition {
   if (!condition)
     throw new StoreError(
       'ERR_INTERNAL',
       `An invariant of dynamesh is broken: ${what}. Please report this.`,
-      { outcome: 'indeterminate' }
+      { outcome: 'indeterminate', details: { isBrokenInvariant: true } }
     )
+}
+
+/** True for what {@link assert} throws. */
+export function isBrokenInvariant(error: unknown): error is StoreError {
+  return isStoreError(error) && error.details['isBrokenInvariant'] === true
 }

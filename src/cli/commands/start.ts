@@ -272,7 +272,7 @@ async function serve(
     await reportReady(peer, data, terminal, isJson)
     if (invocation.list('join').length > 0 && tellsNews(invocation))
       reportJoined(peer, terminal, over.signal)
-    await Promise.race([untilInterrupted(terminal), left])
+    await Promise.race([untilInterrupted(terminal), left, untilBroken(peer)])
   } finally {
     over.abort()
     await control.then(server => server.close(stop), stop)
@@ -281,6 +281,15 @@ async function serve(
     terminal.note(
       hasLeft ? 'left the cluster for good' : 'stopped; the data and the place in the ring are kept'
     )
+}
+
+/** A peer that has stopped itself ends the process with a failure, so that it is started again. */
+function untilBroken(peer: Peer): Promise<never> {
+  return new Promise((_resolve, reject) => {
+    peer.stopped().subscribe(reason => {
+      if (reason?.code === 'ERR_INTERNAL') reject(reason)
+    })
+  })
 }
 
 /** True unless --json or --quiet is given. */

@@ -20,7 +20,7 @@
 import { assignOwners, type Assignment } from './assignment.ts'
 import { toHex } from '../bytes.ts'
 import { Writer } from '../codec.ts'
-import { StoreError } from '../errors.ts'
+import { assert, StoreError } from '../errors.ts'
 import { sha256 } from '../hash.ts'
 import type { PeerId } from '../identifiers.ts'
 import { walksCachedMax } from '../limits.ts'
@@ -100,6 +100,12 @@ class ComputedRing implements Ring {
     this.replicas = options.replicas
     this.#assignment = assignOwners(members, options)
     const indices = ownersInWalkOrder(this.#assignment)
+    const wanted = Math.min(options.replicas, members.length)
+    for (const owners of indices)
+      assert(
+        owners.length === wanted && owners.every((owner, place) => owners.indexOf(owner) === place),
+        'a partition does not have N distinct owners'
+      )
     this.#owners = indices.map(owners => Object.freeze(owners.map(index => this.#peer(index))))
     this.digest = digestOf(members, options, indices)
     this.warnings = ringWarnings(members, options, this.#assignment.placement)

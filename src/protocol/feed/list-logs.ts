@@ -7,6 +7,7 @@
  * after a long break, no state counts as older than the end of that break.
  */
 import { toMapKey } from '../../core/bytes.ts'
+import { assert } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import {
   epochLeaseSize,
@@ -167,6 +168,7 @@ export class ListLogs extends Machine<ListLogsParts> {
     const log = this.#logOf(key)
     if (log === undefined || isLoss(before, after)) return undefined
     const number = ++this.#numbered
+    assert(number >= this.durable, 'a change is logged before one that is durable already')
     const item = key.subarray(after === undefined ? key.length : log.prefix.length)
     const added = minus(sumOf(key, after), sumOf(key, before))
     return {
@@ -176,6 +178,7 @@ export class ListLogs extends Machine<ListLogsParts> {
   }
 
   written: RowLog['written'] = (key, before, after, number = 0) => {
+    assert(number <= this.#numbered, 'a change became durable that no log had numbered')
     this.durable = Math.max(this.durable, number)
     const log = this.#logOf(key)
     if (log === undefined) return

@@ -4,6 +4,7 @@
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { Counts } from '../../core/counts.ts'
+import { assert } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { hintBytesPerTargetMax } from '../../core/limits.ts'
 import { mapped } from '../../core/short-list.ts'
@@ -126,6 +127,7 @@ export class HintBook<Parts> extends Machine<Parts> {
     if (this.#undo.size === 0) return
     const name = toMapKey(key)
     for (const { target, before, isRemoved } of this.#undo.get(name)?.reverse() ?? []) {
+      assert(!isRemoved || this.#deleting.has(target), 'the deletion of a hint ended twice')
       if (isRemoved) this.#deleting.add(target, -1)
       if (!isDurable) this.#set(target, name, before)
     }

@@ -6,6 +6,7 @@
  * a restart begins after the last block. A storage that lost the lease gets a new replica id, and
  * begins after the epochs of its copies.
  */
+import { assert } from '../../core/errors.ts'
 import { epochLeaseSize } from '../../core/limits.ts'
 import type { StorageFailure } from '../machine/effect.ts'
 import { Machine, type Io } from '../machine/io.ts'
@@ -43,10 +44,12 @@ export class EpochLease extends Machine<{ readonly replica: Replica }> {
   renew(): void {
     if (this.#renewing) return
     this.#renewing = true
-    const value = encodeNumber(this.#limit + epochLeaseSize)
+    const blockEnd = this.#limit + epochLeaseSize
+    const value = encodeNumber(blockEnd)
     const ended = (failure: StorageFailure | undefined): void => {
       this.#renewing = false
       if (failure === undefined) this.#limit += epochLeaseSize
+      assert(this.#limit <= blockEnd, 'epochs are given out beyond the lease on the disk')
       this.parts.replica.resume(failure)
     }
     const batch = [{ type: 'put', key: epochLeaseKey, value }] as const

@@ -3,7 +3,7 @@
  * merge the record.
  */
 import { toMapKey } from '../../core/bytes.ts'
-import { StoreError } from '../../core/errors.ts'
+import { assert, StoreError } from '../../core/errors.ts'
 import {
   covers,
   stampOf,
@@ -256,6 +256,10 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     const mint = this.#nextMint(row, record.context, takenDots(write.seen, graves))
     if (mint === undefined) return 'wait'
     const dot: Dot = { actor: actorOf(this.mintingId, mint.epoch), counter: mint.minted }
+    assert(
+      mayFollow(dot, record.context, write.seen.context),
+      'a new dot does not follow the last one of its actor'
+    )
     const beside = filtered(record.siblings, other => !covers(write.seen.context, other.dot))
     const wallTime = timeOf(write, beside, this.io.now.wallMs)
     const clusterMs = this.parts.time.ofWrite(this.io.now)

@@ -6,7 +6,7 @@
  * durable row, and wait only for the first load.
  */
 import { toMapKey } from '../../core/bytes.ts'
-import { isStoreError } from '../../core/errors.ts'
+import { assert, isStoreError } from '../../core/errors.ts'
 import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { InFlightMap } from '../../core/in-flight-map.ts'
@@ -52,6 +52,8 @@ class Slot {
   /** True when the index row on disk does not match the row. */
   isMisindexed = false
   isResting = false
+  /** True while queued operations run. One that they queue in turn must see their result. */
+  isApplying = false
   /** True while operations that drop the copy are asked again, after the store has kept it. */
   isKept = false
   readings: readonly RowReading[] = none
@@ -236,6 +238,7 @@ export class Replica extends Machine<ReplicaParts> {
   }
 
   #written(slot: Slot, writing: Writing): void {
+    assert(slot.writing === writing, 'a write of a key ended that was not under way')
     this.parts.hints.written(slot.key, true)
     writing.change?.settle(true)
     if (slot.isMisindexed) this.parts.logs.doubt(slot.key)
@@ -287,7 +290,7 @@ export class Replica extends Machine<ReplicaParts> {
   }
 
   #advance(slot: Slot, isWanted = true): void {
-    if (slot.waiting.length > 0 && slot.writing === undefined) {
+    if (slot.waiting.length > 0 && slot.writing === undefined && !slot.isApplying) {
       if (slot.loaded) this.#applyWaiting(slot)
       else this.#load(slot)
     }
@@ -296,6 +299,21 @@ export class Replica extends Machine<ReplicaParts> {
 
   /** Applies the queued operations in order, and writes the result once. */
   #applyWaiting(slot: Slot): void {
+    let result: Applied
+    slot.isApplying = true
+    try {
+      result = this.#applyInOrder(slot)
+    } finally {
+      slot.isApplying = false
+    }
+    if (result.row === undefined && slot.row !== undefined && !slot.isKept)
+      this.#drop(slot, slot.row.record, result)
+    else this.#write(slot, result)
+    // An operation that failed has told its caller, who may have queued another one at once.
+    if (slot.waiting.length > 0 && !this.#stalled.has(slot)) this.#advance(slot)
+  }
+
+  #applyInOrder(slot: Slot): Applied {
     let row = slot.row
     const batch: BatchOperation[] = []
     let then: readonly Effect[] = none
@@ -315,9 +333,7 @@ export class Replica extends Machine<ReplicaParts> {
       if (change.then !== undefined) then = then === none ? change.then : [...then, ...change.then]
       applied = appended(applied, operation)
     }
-    if (row === undefined && slot.row !== undefined && !slot.isKept)
-      this.#drop(slot, slot.row.record, { row, applied, batch, then })
-    else this.#write(slot, { row, applied, batch, then })
+    return { row, applied, batch, then }
   }
 
   /**
@@ -345,6 +361,8 @@ export class Replica extends Machine<ReplicaParts> {
   }
 
   #write(slot: Slot, { row: changed, applied, batch, then }: Applied): void {
+    assert(slot.loaded, 'a row is changed that was not read')
+    assert(slot.writing === undefined, 'two writes of one key are under way')
     const { row, operations } =
       changed === slot.row
         ? { row: changed, operations: [] }
@@ -364,6 +382,7 @@ export class Replica extends Machine<ReplicaParts> {
     if (change !== undefined)
       batch.push(...change.operations, ...tombstoneOperations(slot.key, slot.row, row))
     if (batch.length === 0) {
+      assert(row === slot.row, 'a change is acknowledged that was not written')
       for (const effect of then) this.io.emit(effect)
       return this.#settled(applied)
     }

@@ -9,10 +9,11 @@
  * acknowledged write is on its way to every owner.
  */
 import { toMapKey } from '../../core/bytes.ts'
+import { assert } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { InFlightMap } from '../../core/in-flight-map.ts'
 import { rememberedRequestsMax } from '../../core/limits.ts'
-import { ask, wasAsked } from '../../core/quorum-tally.ts'
+import { ask, assertQuorum, wasAsked } from '../../core/quorum-tally.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import type { Ring } from '../../core/ring/ring.ts'
 import { filtered, none, without } from '../../core/short-list.ts'
@@ -221,6 +222,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     }
     if (status !== 'ok') return this.giveUp(from)
     if (from === routing.self) {
+      assert(this.#write !== undefined, 'a coordinator acknowledged a write that it had not minted')
       admission.served(this.nowMs - this.startedMs)
       coordinator.hasDiskFailed = false
       if (!this.#isReplicating) this.#replicate()
@@ -399,6 +401,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     const { dot, stamp, wallTime, siblings } = this.#write ?? nothingWritten
     // A copy without spare room, because the answer is remembered.
     const acknowledged = this.tally.acknowledged.slice()
+    if (status === 'ok') assertQuorum(this.tally)
     const hinted = filtered(acknowledged, peer => !this.#everOwners.includes(peer))
     const answer = {
       status,

@@ -6,6 +6,7 @@
  * An owner that denies being one has another view, so the views are compared. It is asked again
  * soon, and so is an owner that still lacks copies.
  */
+import { assert } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { replicasMax } from '../../core/limits.ts'
 import { askAgain, isShort, wasAsked } from '../../core/quorum-tally.ts'
@@ -304,6 +305,10 @@ export abstract class QuorumRead<
       quorumIn(ring, this.partition, this.asked.r),
       ring.owners(this.partition).length
     ]
+    assert(
+      status !== 'ok' || this.#standings.size >= r,
+      'a read succeeded with fewer replies than R'
+    )
     this.isSettled = true
     this.io.emit({
       kind: 'settle',

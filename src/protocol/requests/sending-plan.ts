@@ -2,6 +2,7 @@
  * Who gets a write: every owner, or the next reachable peer in its place (hinted handoff; the
  * paper, section 4.6).
  */
+import { assert } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { none, without } from '../../core/short-list.ts'
 import { ownersInBoth } from '../membership/rings.ts'
@@ -44,5 +45,16 @@ export function sendingPlan(routing: Routing, partition: number, sloppy: boolean
       recipients.set(owner, [])
   // Only hints keep the copy of a fallback, or one that may be discarded. So there is one for every
   // owner.
-  return { recipients, ownHints: isFallback || routing.isClosed() ? others : unreached }
+  const plan = { recipients, ownHints: isFallback || routing.isClosed() ? others : unreached }
+  for (const owner of others)
+    assert(reaches(plan, owner), 'an owner gets neither a write nor a hint')
+  return plan
+}
+
+function reaches({ recipients, ownHints }: SendingPlan, owner: PeerId): boolean {
+  return (
+    recipients.has(owner) ||
+    ownHints.includes(owner) ||
+    [...recipients.values()].some(owners => owners.includes(owner))
+  )
 }

@@ -295,7 +295,8 @@ export interface Peer extends EventTarget, DeviceCalls, OutboxCalls {
   stop(): Promise<void>
   /**
    * Why the peer has stopped, or `undefined` while it runs. The error is `ERR_CLOSED` after `stop`,
-   * `leave` and `forget`. After a `forget` in any tab, its `details.isForgotten` is true.
+   * `leave` and `forget`. After a `forget` in any tab, its `details.isForgotten` is true. It
+   * is `ERR_INTERNAL` if the peer has found an invariant of its own broken.
    *
    * @example peer.stopped().subscribe(reason => reason && console.log(reason.message))
    */

@@ -8,9 +8,13 @@
  *
  * A step that throws is a bug. It is reported, the effects it had already produced are performed,
  * and the peer continues: one failing key must not affect the others.
+ *
+ * A broken invariant is different, because the peer's state cannot be trusted any more. The effects
+ * of that step are dropped, and no further step is taken. So nothing more is stored, and a write
+ * that was already on its way to the disk is not acknowledged.
  */
 import { pooledCopy } from '../../core/pooled-bytes.ts'
-import { isStoreError, StoreError } from '../../core/errors.ts'
+import { isBrokenInvariant, isStoreError, StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { none } from '../../core/short-list.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -44,6 +48,8 @@ export interface DriverParts {
   keep(drop: Drop): Promise<void>
   /** Reports an internal error. Must not throw. */
   threw(error: StoreError): void
+  /** An invariant is broken, and the driver has stopped for good. Must not throw. */
+  broke(error: StoreError): void
   /** The storage is unusable until it is reopened. Must not throw. */
   storageGone(error: StoreError): void
   readonly inspection: Inspection | undefined
@@ -73,11 +79,17 @@ export class Driver {
   #stepping = false
   #isScheduling = false
   #stopped = false
+  #isBroken = false
   #wakeAtMs = Number.POSITIVE_INFINITY
   #cancelWake: () => void = () => undefined
 
   constructor(parts: DriverParts) {
     this.#parts = parts
+  }
+
+  /** True once an invariant was found broken. */
+  get isBroken(): boolean {
+    return this.#isBroken
   }
 
   /**
@@ -130,6 +142,17 @@ export class Driver {
       this.#parts.storageGone(error)
   }
 
+  /**
+   * An invariant is broken. Takes no further step, performs no further effect, and stops the peer.
+   */
+  halt(error: StoreError): void {
+    if (this.#isBroken) return
+    this.#isBroken = true
+    void this.stop()
+    this.#parts.broke(error)
+    this.#report(error)
+  }
+
   /** Stops stepping; resolves when pending storage operations have finished. */
   async stop(): Promise<void> {
     this.#stopped = true
@@ -142,6 +165,7 @@ export class Driver {
   }
 
   #take<Answer>(step: Step<Answer>): Answer | undefined {
+    if (this.#isBroken) return undefined
     const effects = this.#parts.peer.io.begin(this.#now())
     let answer: Answer | undefined
     try {
@@ -154,6 +178,7 @@ export class Driver {
   }
 
   #perform(effect: Effect): void {
+    if (this.#isBroken) return
     try {
       this.#performOrThrow(effect)
     } catch (error) {
@@ -361,6 +386,11 @@ export class Driver {
   }
 
   #threw(error: unknown): void {
+    if (isBrokenInvariant(error)) this.halt(error)
+    else this.#report(error)
+  }
+
+  #report(error: unknown): void {
     this.#parts.metrics.count('internal.errors')
     this.#parts.threw(internalError(error))
   }

@@ -46,6 +46,8 @@ export interface Started {
   readonly indexed: Promise<void>
   /** Resolves when the storage becomes unusable and must be reopened. */
   readonly storageGone: Promise<StoreError>
+  /** Resolves when an invariant is found broken, and the peer must stop. */
+  readonly broken: Promise<StoreError>
 }
 
 /** Lifecycle hooks supplied by the peer's creator. */
@@ -237,11 +239,18 @@ export class Lifecycle {
     return this.#stopping
   }
 
-  #begin({ run, view, outbox, reads, storageGone }: Started): Requests {
+  #begin({ run, view, outbox, reads, storageGone, broken }: Started): Requests {
     outbox.onNews = this.sync.news
     this.sync.news()
     void storageGone.then(error => {
       if (this.#phase === 'running') this.#returning = this.#return(error)
+    })
+    void broken.then(async error => {
+      // No call can be answered any more, so none gets the grace period of an ordinary stop.
+      const stopping = this.stop(error)
+      run.calls.close(error)
+      // Whoever calls `stop` hears of a failure to close.
+      await stopping.catch(() => undefined)
     })
     return new Requests({
       run,
@@ -353,7 +362,9 @@ export class Lifecycle {
   }
 
   async #leaveMintingId(): Promise<void> {
-    const { protocol, storage } = this.run
+    const { driver, protocol, storage } = this.run
+    // After a broken invariant the counters are in doubt, so the next run takes a new id.
+    if (driver.isBroken) return
     try {
       await storage.write([protocol.mintingIdRow()])
     } catch {

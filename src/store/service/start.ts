@@ -275,6 +275,7 @@ async function startOn(
     events.emit('error', { code: error.code, message: error.message, outcome: error.outcome })
   }
   const gone = Promise.withResolvers<StoreError>()
+  const broken = Promise.withResolvers<StoreError>()
   const driver = new Driver({
     peer: ringPeer,
     storage: kept.makingRoom(),
@@ -284,6 +285,7 @@ async function startOn(
     report,
     keep: drop => dropped.keep(drop),
     threw,
+    broke: broken.resolve,
     storageGone: gone.resolve,
     settle: (call, outcome) => calls.settle(call, outcome),
     inspection
@@ -373,6 +375,7 @@ async function startOn(
       expiry.stop()
     },
     storageGone: gone.promise,
+    broken: broken.promise,
     indexed,
     startedEmpty: emptinessOf(state, remembered),
     hasMetOthers: state.view.size > 1

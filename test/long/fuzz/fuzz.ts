@@ -22,6 +22,10 @@ export interface Target {
    *   reads back as itself.
    */
   readonly form?: 'sealed' | 'stable'
+  /** True for a running peer. It has other work too, so the cost of an input is not bounded. */
+  readonly isPeer?: true
+  /** The part of the usual number of mutants that a slow target gets. @default 1 */
+  readonly share?: number
   /** Decodes, and encodes the result again. It refuses by `undefined` or a `StoreError`. */
   read(bytes: Uint8Array): Read | Promise<Read>
 }
@@ -78,7 +82,7 @@ export async function fuzz(
 
 /** True if the input is accepted. Throws if the decoder breaks a rule. */
 async function check(target: Target, input: Uint8Array): Promise<boolean> {
-  const output = await withinBudget(target, input)
+  const output = await (target.isPeer ? read : withinBudget)(target, input)
   if (Object.keys(Object.prototype).length > 0) throw new Error('a prototype was changed')
   if (output === undefined) return false
   if (target.form === 'sealed') {

@@ -1,5 +1,5 @@
 /**
- * Fuzzes every decoder. The same flags give the same mutants.
+ * Fuzzes every decoder, and running peers. The same flags give the same mutants.
  *
  *   npm run long -- fuzz                                         two million mutants
  *   npm run long -- fuzz --mutants 50000 --seed 7 --only wire   of the decoders whose names contain this text
@@ -46,12 +46,13 @@ async function fuzzAll(progress: Int32Array): Promise<void> {
     ...(await import('./wire-targets.ts')).targets,
     ...(await import('./disk-targets.ts')).targets,
     ...(await import('./backup-targets.ts')).targets,
-    ...(await import('./caller-targets.ts')).targets
+    ...(await import('./caller-targets.ts')).targets,
+    ...(await import('./peer-targets.ts')).targets
   ]
   const chosen = all.filter(({ name }) => name.includes(values.only))
   let [total, failed] = [0, 0]
   for (const target of chosen) {
-    const count = Math.ceil(Number(values.mutants) / chosen.length)
+    const count = Math.ceil((Number(values.mutants) / chosen.length) * (target.share ?? 1))
     const { mutants, accepted, failure } = await fuzz(target, Number(values.seed), count, () =>
       Atomics.add(progress, 0, 1)
     )

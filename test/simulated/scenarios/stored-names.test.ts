@@ -3,8 +3,7 @@ import { expect, test } from 'vitest'
 import { decodeUtf8 } from '../../../src/core/codec.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { storedNames, type NameKind } from '../../../src/store/operations/stored-names.ts'
-import { runOf } from '../../../src/store/service/direct-link.ts'
-import { ada, ben, clusterOf, eve } from '../../setup/cast.ts'
+import { ada, clusterOf, eve } from '../../setup/cast.ts'
 
 const { signal } = new AbortController()
 const numbered = (name: string, count: number): string[] =>
