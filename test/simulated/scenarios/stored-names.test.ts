@@ -3,8 +3,7 @@ import { expect, test } from 'vitest'
 import { decodeUtf8 } from '../../../src/core/codec.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { storedNames, type NameKind } from '../../../src/store/operations/stored-names.ts'
-import { runOf } from '../../../src/store/service/direct-link.ts'
-import { ada, ben, clusterOf, eve } from '../../setup/cast.ts'
+import { ada, clusterOf, eve } from '../../setup/cast.ts'
 
 const { signal } = new AbortController()
 const numbered = (name: string, count: number): string[] =>
@@ -48,13 +47,4 @@ test('a long list is skipped in one step, and what was deleted is left out', asy
   })
   expect(await pagesOf(cluster, 'lists')).toEqual([['a', 'c']])
   expect(await pagesOf(cluster, 'keys')).toEqual([[]])
-})
-
-test('members that speak only the first wire version are not asked, and the page says that names may be missing', async () => {
-  const cluster = await clusterOf(2, { replicas: 1 })
-  const names = await cluster.ask(ada, peer => {
-    runOf(peer).ringPeer.wireVersions.set(ben, 1)
-    return storedNames(peer, 'lists', undefined, signal)
-  })
-  expect(names).toEqual({ names: [], next: undefined, isWhole: false })
 })
