@@ -14,10 +14,10 @@ export interface Asserting {
 export class Invariants implements Asserting {
   /** The first broken invariant. From then on nothing is stored, sent or acknowledged. */
   broken: StoreError | undefined
-  readonly #halt: (error: StoreError) => void
+  readonly #onBroken: (error: StoreError) => void
 
-  constructor(halt: (error: StoreError) => void) {
-    this.#halt = halt
+  constructor(onBroken: (error: StoreError) => void) {
+    this.#onBroken = onBroken
   }
 
   /** Halts before it throws, so no `catch` on the way up can let the outbox go on. */
@@ -25,9 +25,16 @@ export class Invariants implements Asserting {
     try {
       assert(condition, what)
     } catch (error) {
-      if (this.broken === undefined) this.#halt((this.broken = error as StoreError))
+      this.halt(error as StoreError)
       throw error
     }
+  }
+
+  /** Also for a broken invariant of the protocol. */
+  halt(error: StoreError): void {
+    if (this.broken !== undefined) return
+    this.broken = error
+    this.#onBroken(error)
   }
 
   /** For work that no caller awaits. A broken invariant has been reported, and other errors not. */

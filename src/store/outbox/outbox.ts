@@ -93,8 +93,6 @@ export class Outbox implements Overlay, SendingOutbox {
    * more.
    */
   onNews: (() => void) | undefined
-  /** Called once if an invariant is broken. The whole peer must stop then. */
-  onBroken: ((error: StoreError) => void) | undefined
   readonly #parts: SenderParts
   readonly #rows: OutboxRows
   readonly #callers: Callers
@@ -166,7 +164,7 @@ export class Outbox implements Overlay, SendingOutbox {
     this.#stopReason = error
     this.#sender.stop()
     this.#callers.stop(error)
-    this.onBroken?.(error)
+    this.#parts.driver.halt(error)
   }
 
   // 1. A write enters.

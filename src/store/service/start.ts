@@ -285,7 +285,10 @@ async function startOn(
     report,
     keep: drop => dropped.keep(drop),
     threw,
-    broke: broken.resolve,
+    broke: error => {
+      outbox.invariants.halt(error)
+      broken.resolve(error)
+    },
     storageGone: gone.resolve,
     settle: (call, outcome) => calls.settle(call, outcome),
     inspection
@@ -309,7 +312,7 @@ async function startOn(
     connectivity,
     tickets
   }
-  const outbox = new Outbox(parts, kept.makingRoom())
+  const outbox: Outbox = new Outbox(parts, kept.makingRoom())
   const view = new LocalView(parts, kept, outbox)
   outbox.view = view
   const dropped: DroppedCopies = new DroppedCopies(view)
