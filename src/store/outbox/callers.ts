@@ -244,7 +244,8 @@ function indeterminateError(
   { request }: Caller
 ): StoreError {
   const more =
-    'The write was not acknowledged; it may still become visible. A retry with details.requestId cannot count twice.'
+    'The write was not acknowledged; it may still become visible. ' +
+    'A retry with details.requestId cannot count twice.'
   return new StoreError(code, `${message} ${more}`, {
     outcome: 'indeterminate',
     details: { requestId: request }

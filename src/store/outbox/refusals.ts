@@ -36,19 +36,24 @@ export interface RefusalNews {
 const reasons: { readonly [Each in RefusalReason]: readonly [code: ErrorCode, message: string] } = {
   forbidden: [
     'ERR_FORBIDDEN',
-    'The ticket of this device has no grant to write this key. The write is kept, and is sent when a ticket has the grant. Call discard() to give it up.'
+    'The ticket of this device has no grant to write this key. ' +
+      'The write is kept, and is sent when a ticket has the grant. ' +
+      'Call discard() to give it up.'
   ],
   'max-keys': [
     'ERR_MAX_KEYS',
-    'The servers hold as many keys as they may (keysMax). The write is kept: call retry() when they have room, or discard() to give it up.'
+    'The servers hold as many keys as they may (keysMax). The write is kept: ' +
+      'call retry() when they have room, or discard() to give it up.'
   ],
   'list-full': [
     'ERR_LIST_FULL',
-    'The list has as many items as the ticket allows (itemsMax). The write is kept: call retry() when the list has room, or discard() to give it up.'
+    'The list has as many items as the ticket allows (itemsMax). The write is kept: ' +
+      'call retry() when the list has room, or discard() to give it up.'
   ],
   'too-many-siblings': [
     'ERR_TOO_MANY_SIBLINGS',
-    'The key has as many concurrent values as it may. The write is kept: merge them with an update and call retry(), or call discard() to give it up.'
+    'The key has as many concurrent values as it may. The write is kept: ' +
+      'merge them with an update and call retry(), or call discard() to give it up.'
   ]
 }
 
@@ -95,8 +100,13 @@ export function outboxFull(writes: number, bytes: number, refused: number): Stor
   const advice =
     refused > 0
       ? `The owners have refused ${refused} of them: retry or discard those (peer.refused()).`
-      : 'They are sent when a server can be reached, which makes room. Until then, ask the user to go online.'
-  const message = `This write was not saved, because the outbox of this device is full: it has ${counted(writes, 'unsent write')} of ${bytes} bytes, and holds ${outboxWritesMax} writes or ${outboxBytesMax} bytes. ${advice} peer.outbox() lists them.`
+      : 'They are sent when a server can be reached, which makes room. ' +
+        'Until then, ask the user to go online.'
+  const message =
+    'This write was not saved, because the outbox of this device is full: ' +
+    `it has ${counted(writes, 'unsent write')} of ${bytes} bytes, and holds ` +
+    `${outboxWritesMax} writes or ${outboxBytesMax} bytes. ` +
+    `${advice} peer.outbox() lists them.`
   return new StoreError('ERR_HINTS_FULL', message, { details: { writes, bytes, refused } })
 }
 

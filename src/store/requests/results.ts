@@ -48,7 +48,8 @@ export function getError(
   if (outcome.status === 'too-large')
     return new StoreError(
       'ERR_TOO_MANY_SIBLINGS',
-      `The key has more values than a read returns (${readBytesMax} bytes, or ${heldSiblingsMax / 2} values). ${mergeFirst}`,
+      `The key has more values than a read returns (${readBytesMax} bytes, or ` +
+        `${heldSiblingsMax / 2} values). ${mergeFirst}`,
       {
         details
       }
@@ -83,11 +84,17 @@ function readQuorumMessage({ replied, r, n }: Pick<GetOutcome, 'replied' | 'r' |
   if (n === 0) return noOwners
   const advice = 'Try again, or read with a smaller r.'
   if (n < r)
-    return `This read needs replies of ${r} owners (R), and this peer knows of only ${n} so far. ${advice}`
+    return (
+      `This read needs replies of ${r} owners (R), and this peer knows of only ${n} so far. ` +
+      advice
+    )
   const needs = `This read needs replies of ${r} of the ${counted(n, 'owner')} (R)`
   if (replied.length < r)
     return `${needs}, and ${counted(replied.length, 'peer')} replied in time. ${advice}`
-  return `${needs}. ${counted(replied.length, 'peer')} replied, but too few of them are owners that have all copies: others are away, or still receive theirs. ${advice}`
+  return (
+    `${needs}. ${counted(replied.length, 'peer')} replied, but too few of them are owners ` +
+    `that have all copies: others are away, or still receive theirs. ${advice}`
+  )
 }
 
 /** The error of a range that did not reach its quorum. */
@@ -112,14 +119,22 @@ export function rangeError(
 }
 
 const noOwners =
-  'This peer knows no owner to ask: it has not met its cluster yet, or no member stores data. Try again when it has joined. status().joinFailures says why an address leads to no peer.'
+  'This peer knows no owner to ask: it has not met its cluster yet, or no member stores ' +
+  'data. Try again when it has joined. ' +
+  'status().joinFailures says why an address leads to no peer.'
 const mergeFirst =
-  'details.values holds the first of them: merge these, write the result with details.context, and read again.'
+  'details.values holds the first of them: ' +
+  'merge these, write the result with details.context, and read again.'
 const notKnownYet =
-  'Whether this key has a value is not known yet: its owners cannot be reached, and this peer keeps no copy of it. Show that it is loading, and try again. Or put without a context, which writes beside whatever is there (with w: 1 where only this peer is left).'
+  'Whether this key has a value is not known yet: ' +
+  'its owners cannot be reached, and this peer keeps no copy of it. ' +
+  'Show that it is loading, and try again. ' +
+  'Or put without a context, which writes beside whatever is there ' +
+  '(with w: 1 where only this peer is left).'
 
 const tooBusy =
-  'The peers that store this key have too much to do at the moment, or this client is past the limits of its ticket. Try again in a few seconds, and not more often than before.'
+  'The peers that store this key have too much to do at the moment, or this client is past ' +
+  'the limits of its ticket. Try again in a few seconds, and not more often than before.'
 
 export const PUT_ERRORS: {
   readonly [Status in Exclude<PutOutcome['status'], 'ok'>]: readonly [
@@ -135,31 +150,39 @@ export const PUT_ERRORS: {
   ],
   full: [
     'ERR_QUOTA',
-    'No reachable peer has room for this write. Delete something or raise storageBytesMax, then try again.'
+    'No reachable peer has room for this write. ' +
+      'Delete something or raise storageBytesMax, then try again.'
   ],
   failed: [
     'ERR_IO',
-    'No reachable peer could store this write: their storage fails. Their logs and `dynamesh status` say why. Mend it, then try again.'
+    'No reachable peer could store this write: their storage fails. ' +
+      'Their logs and `dynamesh status` say why. Mend it, then try again.'
   ],
   'hints-full': [
     'ERR_HINTS_FULL',
-    'The reachable peers hold as many hints as they may for the owners that are away. Bring the owners back, or evict them.'
+    'The reachable peers hold as many hints as they may for the owners that are away. ' +
+      'Bring the owners back, or evict them.'
   ],
   'max-keys': [
     'ERR_MAX_KEYS',
-    'The peers that store this key hold as many keys as they may. Existing keys can still be written. Add a server, or raise keysMax.'
+    'The peers that store this key hold as many keys as they may. ' +
+      'Existing keys can still be written. Add a server, or raise keysMax.'
   ],
   'list-full': [
     'ERR_LIST_FULL',
-    'The list has as many items as the ticket allows (itemsMax). Delete one, or get a ticket that allows more.'
+    'The list has as many items as the ticket allows (itemsMax). ' +
+      'Delete one, or get a ticket that allows more.'
   ],
   'not-owner': [
     'ERR_NOT_OWNER',
-    'The peers asked do not consider themselves owners of this key: their view of the ring differs. Try again in a moment.'
+    'The peers asked do not consider themselves owners of this key: ' +
+      'their view of the ring differs. Try again in a moment.'
   ],
   'too-many-siblings': [
     'ERR_TOO_MANY_SIBLINGS',
-    `The key has as many concurrent values, or bytes of them, as it may (${siblingsMax} values, ${recordBytesMax} bytes). Read it, merge the values (details.values) and write with the context (details.context).`
+    `The key has as many concurrent values, or bytes of them, as it may (${siblingsMax} ` +
+      `values, ${recordBytesMax} bytes). Read it, merge the values (details.values) and write ` +
+      'with the context (details.context).'
   ]
 }
 
@@ -196,5 +219,8 @@ function quorumMessage({ acknowledged, w, mayHaveHappened }: PutOutcome): string
     w > 1
       ? 'Try again, or write with a smaller w.'
       : 'Try again. A peer of weight 0 stores nothing itself, so it cannot write offline.'
-  return `This write needs ${counted(w, 'peer')} to store it (W), and ${stored}: ${known}. ${advice} members() shows who is away; evict who will not come back.`
+  return (
+    `This write needs ${counted(w, 'peer')} to store it (W), and ${stored}: ${known}. ` +
+    `${advice} members() shows who is away; evict who will not come back.`
+  )
 }

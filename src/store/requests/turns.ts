@@ -122,6 +122,8 @@ export class Turns {
 }
 
 function tooLate(timeoutMs: number): StoreError {
-  const message = `Other updates of this key were still under way after ${timeoutMs} ms (timeoutMs). Nothing was done; try again.`
+  const message =
+    `Other updates of this key were still under way after ${timeoutMs} ms (timeoutMs). ` +
+    'Nothing was done; try again.'
   return new StoreError('ERR_OVERLOADED', message, { details: { timeoutMs } })
 }

@@ -445,6 +445,7 @@ function nameOf(key: Uint8Array, id: RequestId): string {
 function madeToFailedEdit(): StoreError {
   return new StoreError(
     'ERR_CONFLICT',
-    'This edit was made on top of an earlier one, which has just failed. Nothing was written; try again.'
+    'This edit was made on top of an earlier one, which has just failed. ' +
+      'Nothing was written; try again.'
   )
 }

@@ -329,6 +329,7 @@ export function isRepetition(
 function contextRequired(): StoreError {
   return new StoreError(
     'ERR_CONTEXT_REQUIRED',
-    'delete needs the context of a read, so that it removes what you saw and nothing newer. Read the key first, or pass { force: true } to delete what this peer can see now.'
+    'delete needs the context of a read, so that it removes what you saw and nothing newer. ' +
+      'Read the key first, or pass { force: true } to delete what this peer can see now.'
   )
 }
