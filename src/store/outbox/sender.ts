@@ -478,7 +478,7 @@ export class Sender {
   #report(error: unknown): void {
     const message =
       'A write of the outbox could not be sent, and is tried again: ' +
-      `${error instanceof Error ? error.message : 'unknown'}`
+      (error instanceof Error ? error.message : 'unknown')
     this.#parts.events.emit('error', { code: 'ERR_INTERNAL', message, outcome: 'indeterminate' })
   }
 }
