@@ -6,10 +6,8 @@ import { deleteDB, openDB, unwrap, type IDBPDatabase, type IDBPTransaction } fro
 import { StoreError } from '../../core/errors.ts'
 import { readableSince, storedLabel, unknownFormatError } from '../../core/stored-format.ts'
 import { evictedError } from './evicted-error.ts'
-import { unavailableError } from './indexeddb-error.ts'
-import { isConnectionLost } from './open-database-error.ts'
-import { abort } from './transactions.ts'
-import { unwatched } from './requests.ts'
+import { isConnectionLost, unavailableError } from './indexeddb-error.ts'
+import { abort, unwatched } from './requests.ts'
 
 /** Browsers have been seen to leave an open request unanswered for ever. */
 const OPEN_TIMEOUT_MS = 10_000
@@ -138,5 +136,24 @@ async function versionError(location: string): Promise<StoreError> {
     )
   } finally {
     connection.close()
+  }
+}
+
+/**
+ * Opens a database of any version, without creating or upgrading it. `undefined` if there is none.
+ */
+export async function connectIfThere(name: string): Promise<IDBPDatabase | undefined> {
+  let isAbsent = false
+  try {
+    return await openDB(name, undefined, {
+      upgrade(_database, _oldVersion, _newVersion, transaction) {
+        isAbsent = true
+        void unwatched(transaction.done)
+        transaction.abort()
+      }
+    })
+  } catch (error) {
+    if (isAbsent) return undefined
+    throw unavailableError(name, error)
   }
 }

@@ -8,14 +8,13 @@
  * deleted and made anew, and the rows are written back. At every moment one of the two has all
  * rows, and each opener looks for the copy. So a tab may be closed at any point.
  */
-import { openDB, unwrap, wrap, type IDBPDatabase } from 'idb'
+import { openDB, unwrap, type IDBPDatabase } from 'idb'
 import { scanPageBytes } from '../../core/limits.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { lockedError } from '../rows/lifecycle.ts'
 import { decodeRow } from '../rows/row-checksum.ts'
-import { copyNameOf, deleteDatabase, withTimeout, writing } from './connection.ts'
-import { connectIfThere } from './connect-if-there.ts'
+import { connectIfThere, copyNameOf, deleteDatabase, withTimeout, writing } from './connection.ts'
 import { isQuotaExceeded } from './indexeddb-error.ts'
 import { reading, resultOf } from './requests.ts'
 import { recordOf, unreadableRow } from './stored-rows.ts'
@@ -81,9 +80,8 @@ export async function takeBack(
   location: string,
   logger: Logger | undefined
 ): Promise<void> {
-  const found = await connectIfThere(copyNameOf(location))
-  if (found === undefined) return
-  const copy = wrap(found)
+  const copy = await connectIfThere(copyNameOf(location))
+  if (copy === undefined) return
   copy.addEventListener('versionchange', () => copy.close())
   try {
     let isWhole = true

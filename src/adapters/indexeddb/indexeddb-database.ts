@@ -24,8 +24,7 @@ import { isQuotaExceeded } from './indexeddb-error.ts'
 import type { PackedRow } from './packed-rows.ts'
 import { packedBytes } from './row-packing.ts'
 import { recover, type Recovered } from './recovery.ts'
-import { resultOf, unwatched } from './requests.ts'
-import { abort, completion } from './transactions.ts'
+import { abort, completion, resultOf, unwatched } from './requests.ts'
 import {
   binaryKey,
   DamagedPage,

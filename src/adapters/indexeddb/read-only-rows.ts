@@ -2,9 +2,10 @@
  * Reads the rows of a database without its lock and without an epoch. It creates nothing, and
  * leaves no connection open.
  */
+import { unwrap } from 'idb'
 import type { Storage } from '../../ports/storage.ts'
 import { decodeRow } from '../rows/row-checksum.ts'
-import { connectIfThere } from './connect-if-there.ts'
+import { connectIfThere } from './connection.ts'
 import { damagedError, unavailableError } from './indexeddb-error.ts'
 import {
   readLog,
@@ -24,8 +25,9 @@ export function readOnlyRows(location: string): Pick<Storage, 'read' | 'scan'> {
   const using = async <Result>(
     read: (connection: IDBDatabase, logged: LoggedRows) => Promise<Result>
   ): Promise<Result | undefined> => {
-    const connection = await connectIfThere(location)
-    if (connection === undefined) return undefined
+    const database = await connectIfThere(location)
+    if (database === undefined) return undefined
+    const connection = unwrap(database)
     try {
       // One after the other, so that a page that begins with many reads loads the log once.
       const followed = log.then(known => follow(connection, known))

@@ -7,8 +7,7 @@
  */
 import { valueBytesOf } from '../rows/row-checksum.ts'
 import { unpack, type PackedRow } from './packed-rows.ts'
-import { reading, resultOf } from './requests.ts'
-import { completion } from './transactions.ts'
+import { completion, reading, resultOf } from './requests.ts'
 import { readLog, recordOf, textOf } from './stored-rows.ts'
 import { WriteAheadLog } from './write-ahead-log.ts'
 
