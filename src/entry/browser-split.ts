@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 import { rebuilding } from '../adapters/indexeddb/rebuilding.ts'
-import { rowMigration } from '../store/disk/row-migration.ts'
+import { rowMigration } from '../store/disk/row-format.ts'
 import type { Peer } from '../store/api/peer.ts'
 import type { PeerOptions } from '../store/api/options.ts'
 import { startInBrowser } from '../platforms/browser/browser-start.ts'

@@ -58,23 +58,24 @@ import type {
   MembershipChange
 } from './api/members.ts'
 import { planChange } from './cluster/change-plan.ts'
-import { placement, ringInfo } from './cluster/ring-view.ts'
+import { placement, ringInfo } from './cluster/peer-view.ts'
 import { Clearings } from './collections/clearing.ts'
 import { Collections } from './collections/collection.ts'
 import { Editor } from './collections/editor.ts'
 import { presenceOf } from './collections/presence.ts'
 import { chunksOf } from './device/backup-source.ts'
 import {
+  checkChanges,
   checkCutoff,
   checkEviction,
   checkForgetting,
   checkImport,
   checkListing,
+  checkRangeWatch,
   checkRevocation,
   checkScope,
   checkSignal
 } from './input/call-input.ts'
-import { checkChanges } from './input/changes-input.ts'
 import { contextInput, keyBytes, valueBytes } from './input/key-input.ts'
 import {
   checkJoinList,
@@ -83,7 +84,6 @@ import {
   type CheckedRequestOptions,
   type requestOptions
 } from './input/options.ts'
-import { checkRangeWatch } from './input/watch-input.ts'
 import { Mirrors } from './mirror/mirrors.ts'
 import { watchKey, watchRange } from './mirror/raw-watches.ts'
 import type { PlannedWrite, UpdateRound } from './requests/update.ts'

@@ -110,7 +110,6 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'store/api/',
     'store/operations/',
     'store/device/backup-format.ts',
-    'store/input/doubts.ts',
     'store/input/secret.ts',
     'adapters/filesystem/disk-space.ts',
     'adapters/filesystem/make-folder.ts',

@@ -4,8 +4,12 @@
  */
 import { StoreError } from '../../core/errors.ts'
 import { exactMark, isCommentLine, trimmedLines } from '../../core/pasted-text.ts'
-import { isCreatedSecret, secretDoubt } from '../../store/input/doubts.ts'
-import { secretProblem, secretRefusal } from '../../store/input/secret.ts'
+import {
+  isCreatedSecret,
+  secretWarning,
+  secretProblem,
+  secretRefusal
+} from '../../store/input/secret.ts'
 
 /** Tools that print base64 or hexadecimal digits wrap their lines at 60 to 80 characters. */
 const FULL_LINE = /^[\w+/-]{60,80}$/
@@ -60,7 +64,7 @@ function lineProblem(
     return `it may be a comment or a secret. Put a space after the mark of a comment (# …), ${orExact}`
   if (next !== undefined && isWrapped(line, next))
     return `it may be a secret that was wrapped and goes on in the next line. Join the lines, ${orExact}`
-  const refusal = secretDoubt(line) ?? secretRefusal(line)
+  const refusal = secretWarning(line) ?? secretRefusal(line)
   if (!hasOthers) return refusal
   if (refusal !== undefined)
     return `${refusal}. Each line is a secret of its own: join a wrapped one, and begin a comment with "# "`

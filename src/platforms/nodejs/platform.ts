@@ -11,7 +11,7 @@ import { memoryStorage } from '../../adapters/memory/memory-storage.ts'
 import { systemClock } from '../../adapters/system/system-clock.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
 import { Inspector } from '../../protocol/inspection/inspector.ts'
-import { rowMigration } from '../../store/disk/row-migration.ts'
+import { rowMigration } from '../../store/disk/row-format.ts'
 import type { Platform } from '../../store/runtime/platform.ts'
 
 /** The Node.js platform. */

@@ -1,5 +1,11 @@
-/** The `ticket` functions that a peer can ask: its own, and those of the tabs that share it. */
+/**
+ * The `ticket` functions that a peer can ask, which are its own and those of the tabs that share
+ * it, and how it asks them.
+ */
 import type { TicketSource } from '../api/access.ts'
+import { StoreError } from '../../core/errors.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { within } from '../runtime/wait.ts'
 
 export class TicketSources {
   /** The id of the tab that runs the peer. */
@@ -32,4 +38,80 @@ export class TicketSources {
     // A tab that has connected again may have added its next source by then.
     return () => void (this.#functions.get(tab) === source && this.#functions.delete(tab))
   }
+}
+
+/** How long a start waits for a fresh ticket if it has an earlier one to go on with. */
+export const startWaitMs = 500
+const answerMsMax = 30_000
+
+/**
+ * Calls a `ticket` function once, in the tab that has it. Rejects, and aborts the function's
+ * signal, after 30 seconds or when `stopped` aborts.
+ */
+export async function askInTime(
+  source: TicketSource,
+  peerId: string,
+  clock: Clock,
+  stopped: AbortSignal
+): Promise<unknown> {
+  if (stopped.aborted) throw new StoreError('ERR_ABORTED', 'the peer has stopped')
+  const [asking, over] = [new AbortController(), new AbortController()]
+  const late = Promise.withResolvers<never>()
+  const giveUp = (): void => {
+    late.reject(new StoreError('ERR_ABORTED', 'the ticket function did not answer in time'))
+    asking.abort()
+  }
+  const cancel = clock.schedule(answerMsMax, giveUp)
+  stopped.addEventListener('abort', giveUp, { signal: over.signal })
+  try {
+    return await Promise.race([source({ peerId, signal: asking.signal }), late.promise])
+  } finally {
+    cancel()
+    over.abort()
+  }
+}
+
+/** How long the first tab is waited for before the other tabs are asked too. */
+const firstAloneMs = 1000
+/** How long a ticket with fewer rights waits for a better one from a slow tab. */
+const betterWaitMs = 2000
+
+interface Round<Answer> {
+  readonly clock: Clock
+  readonly sources: Pick<TicketSources, 'tabs'>
+  /** Never rejects. */
+  ask(tab: string): Promise<Answer>
+  /** True once a ticket has been taken, so that no further answer is needed. */
+  isOver(): boolean
+  /** True if this answer may be taken when no better one comes. */
+  mayDo(tab: string, answer: Answer): boolean
+}
+
+/**
+ * Asks `firstTab`, and then all others, also those that open meanwhile. A tab that is slow or
+ * silent holds up no other. It fills `answers`, and skips the tabs that have one there already.
+ */
+export async function askTabs<Answer>(
+  round: Round<Answer>,
+  firstTab: string,
+  answers: Map<string, Answer>
+): Promise<void> {
+  const { clock, sources } = round
+  const asked = new Set(answers.keys())
+  let untilMs = Infinity
+  let wake = (): void => undefined
+  const ask = async (tab: string): Promise<void> => {
+    asked.add(tab)
+    const answer = await round.ask(tab)
+    answers.set(tab, answer)
+    if (round.mayDo(tab, answer)) untilMs = Math.min(untilMs, clock.monotonicMs() + betterWaitMs)
+    wake()
+  }
+  const nextAnswer = (): Promise<void> => within(clock, firstAloneMs, done => (wake = done))
+  if (!asked.has(firstTab)) void ask(firstTab)
+  do {
+    if (asked.size > answers.size) await nextAnswer()
+    if (round.isOver()) return
+    for (const tab of sources.tabs) if (!asked.has(tab)) void ask(tab)
+  } while (asked.size > answers.size && clock.monotonicMs() < untilMs)
 }

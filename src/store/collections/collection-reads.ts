@@ -23,20 +23,20 @@ import type {
   WatchOptions,
   WatchRangeOptions
 } from '../api/requests.ts'
-import { checkSignal } from '../input/call-input.ts'
+import { checkRangeWatch, checkSignal } from '../input/call-input.ts'
 import { keyBytes } from '../input/key-input.ts'
-import { checkRangeWatch } from '../input/watch-input.ts'
 import { noContext } from '../mirror/edits.ts'
 import type { Mirrors } from '../mirror/mirrors.ts'
 import type { Projected, Reading, Turned } from '../mirror/projection.ts'
 import { keySubject, rangeSubject } from '../mirror/subjects.ts'
 import { kindOf, textOf, utf8Bytes } from '../runtime/text.ts'
 import type { ViewItem } from '../watch/patches.ts'
-import { collectionChanges } from './collection-changes.ts'
 import type { Formats } from './formats.ts'
 import { following } from './live-reads.ts'
 import { isSameData } from './same-data.ts'
 import { unknownEntries, unknownEntry } from './unknown.ts'
+import type { CollectionChanges, ListChanges } from '../api/changes.ts'
+import { mapped } from '../runtime/mapped.ts'
 
 /**
  * The key of an entry. An item of a list cannot be empty, and takes two bytes more than `list:id`,
@@ -243,4 +243,26 @@ function continued<State extends Omit<Item<unknown>, 'from'>>(
 ): State {
   const value = isSameData(before?.value, now.value) ? before?.value : now.value
   return { ...now, value, context: now.context === noContext ? before?.context : now.context }
+}
+
+/**
+ * Decodes the pages of a collection's feed. An entry that cannot be read stops no other, and is not
+ * taken for a deleted one.
+ */
+function collectionChanges<Value>(
+  pages: AsyncIterable<ListChanges>,
+  formats: Formats<Value>
+): AsyncIterable<CollectionChanges<Value>> {
+  return mapped(pages, page => {
+    const read = page.changes.flatMap(({ itemText: id, siblings }) =>
+      id === undefined ? [] : [{ id, ...formats(id).read(siblings) }]
+    )
+    return {
+      ...page,
+      changes: read.flatMap(({ id, value, error }) =>
+        value === undefined && error !== undefined ? [] : [{ id, value }]
+      ),
+      unreadable: read.flatMap(({ id, error }) => (error === undefined ? [] : [{ id, error }]))
+    }
+  })
 }

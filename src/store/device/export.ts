@@ -15,7 +15,6 @@ import { valueRowsOf, withStoredValues } from '../../protocol/replica/stored-val
 import { intactRows } from '../disk/intact-rows.ts'
 import { decodeKept } from '../local/kept-rows.ts'
 import { BackupWriter, copiesIn, type BackupEntry } from './backup-format.ts'
-import { stateBlocks } from './backup-state.ts'
 import type { Run } from '../engine/run.ts'
 import { pause } from '../runtime/wait.ts'
 import type { KeptCopies } from '../local/kept-copies.ts'
@@ -23,6 +22,9 @@ import { mayBeUnsent } from '../local/unsent.ts'
 import { backupDot } from '../outbox/backup-dots.ts'
 import { Receipt, type Entry } from '../outbox/entry.ts'
 import type { Outbox } from '../outbox/outbox.ts'
+import type { Storage, StorageRow } from '../../ports/storage.ts'
+import { revocationKey, revocationRow } from '../../protocol/access/revocations.ts'
+import { gravesIn } from '../../protocol/replica/grave-rows.ts'
 
 export async function* exportBackup(
   run: Run,
@@ -159,4 +161,42 @@ function damagedCopy(): StoreError {
     'ERR_RECORD_CORRUPT',
     'A stored copy is damaged. Export again once the other owners have repaired it.'
   )
+}
+
+/**
+ * The blocks of a backup that hold no copies: the revocations, and then the graves. They come
+ * first, so they count for all copies.
+ */
+async function* stateBlocks(
+  storage: Storage,
+  writer: BackupWriter
+): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+  for await (const rows of blocksOf(storage, revocationKey())) {
+    const revocations = rows.flatMap(({ value }) => revocationRow.decode(value) ?? [])
+    if (revocations.length > 0) yield writer.block([], { revocations })
+  }
+  for await (const rows of blocksOf(storage, prefixes.grave)) {
+    const graves = gravesIn(rows)
+    if (graves.length > 0) yield writer.block([], { graves })
+  }
+}
+
+/** A damaged row is left out. Other members have the same, and so do their backups. */
+async function* blocksOf(
+  storage: Storage,
+  prefix: Uint8Array
+): AsyncGenerator<readonly StorageRow[]> {
+  const rows: StorageRow[] = []
+  let bytes = 0
+  for await (const { key, value } of intactRows(storage, { prefix }, () => undefined)) {
+    bytes += value.length
+    if (
+      rows.push({ key: key.slice(), value: value.slice() }) < backupBlockCopiesMax &&
+      bytes < backupBlockBytes
+    )
+      continue
+    bytes = 0
+    yield rows.splice(0)
+  }
+  yield rows
 }

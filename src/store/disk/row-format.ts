@@ -18,7 +18,7 @@ import { encodeNumber } from '../../protocol/machine/row-encoding.ts'
 import { dropEditRows } from './edit-rows.ts'
 import { intactRows } from './intact-rows.ts'
 import type { MigrationOptions } from './migration/migration.ts'
-import { rowMigration } from './row-migration.ts'
+import { MigrationCode } from '../../core/migration-code.ts'
 
 /** The rows by which {@link formatOf} decides, in the order in which it takes them. */
 export const formatKeys: readonly Uint8Array[] = [
@@ -91,3 +91,8 @@ async function beginsWithFirstFormat(storage: Storage): Promise<boolean> {
 }
 
 const RECORD_IN_FIELD_2 = 0x12
+
+import type * as Migration from './migration/migration.ts'
+
+/** Loads the code that migrates rows. Each platform provides its own way to do that. */
+export const rowMigration: MigrationCode<typeof Migration> = new MigrationCode()

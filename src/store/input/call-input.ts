@@ -8,7 +8,8 @@ import type { ImportOptions } from '../api/device.ts'
 import { kindOf } from '../runtime/text.ts'
 import { keyBytes, partBytes, type contextInput } from './key-input.ts'
 import { OptionReader } from './option-reader.ts'
-import type { CheckedRequestOptions } from './options.ts'
+import { checkRange, type CheckedRange, type CheckedRequestOptions } from './options.ts'
+import type { KeyPart } from '../api/keys.ts'
 
 /** A caller's context, not yet opened. */
 export type ContextToken = ReturnType<typeof contextInput>
@@ -146,4 +147,59 @@ export function checkForgetting(options: unknown): CheckedForgetting {
   }
   reader.finish()
   return checked
+}
+
+/** Which feed to read, and from where. */
+export interface CheckedChanges {
+  readonly list: Uint8Array
+  readonly cursor: string | undefined
+}
+
+/** Checks the arguments of `changes`. */
+export function checkChanges(
+  name: KeyPart,
+  options: unknown
+): { readonly asked: CheckedChanges; readonly signal: AbortSignal | undefined } {
+  const reader = new OptionReader('changes options', options, ['cursor', 'signal'])
+  const signal = reader.signal('signal')
+  // A storage that has no cursor yet often answers with null.
+  const cursor = reader.get('cursor') ?? undefined
+  if (cursor !== undefined && typeof cursor !== 'string')
+    reader.problem(
+      'ERR_OPTIONS',
+      `cursor must be the cursor of a page or 'now', got ${kindOf(cursor)}`
+    )
+  reader.finish()
+  const { list } = checkRange(name, undefined)
+  // Throws for a name that leaves no room for an item.
+  keyBytes([list, Uint8Array.of(0)])
+  return { asked: { list, cursor: cursor as string | undefined }, signal }
+}
+
+const rangeOptions = ['from', 'to', 'limit', 'reverse']
+
+/**
+ * Checks the arguments of a watch of a list. Unlike a range, it arrives in pieces, so its limit has
+ * no ceiling. Without a `limitDefault`, that of a range counts.
+ */
+export function checkRangeWatch(
+  list: unknown,
+  options: unknown,
+  limitDefault?: number
+): { readonly range: CheckedRange; readonly signal: AbortSignal | undefined } {
+  const signal = checkSignal('watchRange', options, rangeOptions)
+  const reader = new OptionReader('range options', options, ['signal', ...rangeOptions])
+  const limit =
+    reader.get('limit') === Infinity
+      ? Infinity
+      : reader.integer('limit', limitDefault, 1, Number.MAX_SAFE_INTEGER)
+  reader.finish()
+  const range = checkRange(list, {
+    from: reader.get('from'),
+    to: reader.get('to'),
+    reverse: reader.get('reverse')
+  })
+  // Throws for a name that leaves no room for an item.
+  keyBytes([range.list, Uint8Array.of(0)])
+  return { range: { ...range, limit: limit ?? range.limit }, signal }
 }

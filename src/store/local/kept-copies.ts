@@ -27,11 +27,19 @@ import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { keptKey, keyOfRow, prefixes } from '../../protocol/machine/storage-layout.ts'
 import { intactRows } from '../disk/intact-rows.ts'
 import { breather } from '../runtime/breather.ts'
-import { decodeKept, isOutdated, markedSpans, MARKS, marksOf, type KeptRow } from './kept-rows.ts'
-import { cursorKey, encodeKept, markOf } from './kept-row-writing.ts'
+import {
+  cursorKey,
+  decodeKept,
+  encodeKept,
+  isOutdated,
+  markedSpans,
+  markOf,
+  MARKS,
+  marksOf,
+  type KeptRow
+} from './kept-rows.ts'
 import { bytesOf, KeptWrites, operationOf } from './kept-writes.ts'
-import { withSpan, type Span } from './spans.ts'
-import { boundsOf } from './span-bounds.ts'
+import { boundsOf, withSpan, type Span } from './spans.ts'
 
 /**
  * A use rewrites the row only if it is older than this: the LRU order on disk need not be exact.

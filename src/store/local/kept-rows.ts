@@ -3,11 +3,14 @@ import { concatBytes } from '../../core/bytes.ts'
 import { encodeUtf8, Reader } from '../../core/codec.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { tombstoneGraceMsMin } from '../../core/limits.ts'
-import { listPrefix } from '../../core/ring/two-part-key.ts'
+import { itemKey, listPrefix } from '../../core/ring/two-part-key.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
 import { readWholeRecord } from '../../core/versions/record-codec.ts'
-import { spanOf, withSpan, type Span } from './spans.ts'
+import { spanOf, withSpan, type Bounds, type Span } from './spans.ts'
+import { borrowWriter, finishBorrowed } from '../../core/scratch.ts'
+import { writeRecord } from '../../core/versions/record-writing.ts'
+import { prefixes } from '../../protocol/machine/storage-layout.ts'
 
 /** A change of the kept copy of a key; a deletion if it has no value. */
 export interface KeptRow {
@@ -67,4 +70,30 @@ export function decodeKept(
     if (!isStoreError(error)) throw error
     return undefined
   }
+}
+
+/** `undefined` if the record exceeds the storage limits. */
+export function encodeKept(usedMs: number, record: WholeRecord): Uint8Array | undefined {
+  const out = borrowWriter()
+  try {
+    out.uint(1, Math.max(Math.floor(usedMs), 0))
+    out.message(2, body => writeRecord(body, record))
+    return finishBorrowed(out)
+  } catch (error) {
+    if (!isStoreError(error)) throw error
+    return undefined
+  }
+}
+
+/** Key of a mark: an empty copy that records that no item of a stretch of a list is missing. */
+export function markOf({ list, from, to }: Bounds): Uint8Array {
+  return itemKey(
+    marksOf(list),
+    concatBytes(...[from, to].map(bound => listPrefix(bound ?? new Uint8Array(0))))
+  )
+}
+
+/** The row with the cursor of a list that is kept whole. */
+export function cursorKey(list: Uint8Array): Uint8Array {
+  return concatBytes(prefixes.cursor, list)
 }

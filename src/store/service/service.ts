@@ -13,14 +13,18 @@ import { importBackup } from '../device/import.ts'
 import { rememberedJoin, remembersJoin } from '../disk/remembered-join.ts'
 import type { Run } from '../engine/run.ts'
 import type {
+  CheckedChanges,
   CheckedForgetting,
   CheckedListing,
   CheckedScope,
   ContextToken
 } from '../input/call-input.ts'
-import type { CheckedChanges } from '../input/changes-input.ts'
-import { checkJoin, sortAddresses } from '../input/address-checks.ts'
-import type { CheckedRange, CheckedRequestOptions as Request } from '../input/options.ts'
+import {
+  checkJoin,
+  sortAddresses,
+  type CheckedRange,
+  type CheckedRequestOptions as Request
+} from '../input/options.ts'
 import { refusalNews, refusedEntry, unsentWrites, type RefusalNews } from '../outbox/refusals.ts'
 import type { SyncNews } from '../outbox/sync-scopes.ts'
 import type { Patience } from '../requests/edit-basis.ts'

@@ -24,9 +24,13 @@ import { LocalView } from '../local/local-view.ts'
 import { adoptEarlierWrites } from '../outbox/earlier-writes.ts'
 import { Outbox } from '../outbox/outbox.ts'
 import { Lifecycle, type Started } from './lifecycle.ts'
-import { addressCheck, sortAddresses } from '../input/address-checks.ts'
-import { doubtsOf } from '../input/doubts.ts'
-import { checkPeerOptions, type CheckedPeerOptions } from '../input/options.ts'
+import {
+  addressCheck,
+  checkPeerOptions,
+  optionWarnings,
+  sortAddresses,
+  type CheckedPeerOptions
+} from '../input/options.ts'
 import { PeerEventEmitter } from '../engine/peer-events.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
 import type { Platform } from '../runtime/platform.ts'
@@ -85,7 +89,7 @@ async function startLifecycle(
   shared?: TicketSources
 ): Promise<Lifecycle> {
   const given = checkPeerOptions(platform, options, addressCheck(platform))
-  for (const doubt of doubtsOf(given))
+  for (const doubt of optionWarnings(given))
     given.logger.warn('an option may not be what was meant', { doubt })
   const checked = { ...given, logger: sparingLogger(given.logger, platform.clock) }
   const storage =

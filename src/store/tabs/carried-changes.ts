@@ -4,7 +4,7 @@
  */
 import { isStoreError } from '../../core/errors.ts'
 import type { ListChanges } from '../api/changes.ts'
-import type { CheckedChanges } from '../input/changes-input.ts'
+import type { CheckedChanges } from '../input/call-input.ts'
 import type { OpenCalls } from './open-calls.ts'
 import { pulled } from './pulled.ts'
 

@@ -4,8 +4,7 @@
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
-import { isIn, withSpan, type Span } from '../local/spans.ts'
-import { boundsOf, clipped } from '../local/span-bounds.ts'
+import { boundsOf, clipped, isIn, withSpan, type Span } from '../local/spans.ts'
 import { hasValue } from '../local/stored-view.ts'
 import { HeldItems, type HeldItemsParts } from './held-items.ts'
 import { SortedNames } from './sorted-names.ts'

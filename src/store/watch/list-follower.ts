@@ -18,6 +18,8 @@ import { hasAll } from '../../protocol/requests/quorum-read.ts'
 import type { FeedPage, ListFeed } from '../feed/feed-page.ts'
 import { followList } from '../feed/list-feed.ts'
 import {
+  boundsOf,
+  clipped,
   isCovered,
   isIn,
   pageSpan,
@@ -26,7 +28,6 @@ import {
   withSpan,
   type Span
 } from '../local/spans.ts'
-import { boundsOf, clipped } from '../local/span-bounds.ts'
 import { hasValue } from '../local/stored-view.ts'
 import { inSlices } from './in-slices.ts'
 import type { Doubts } from './doubts.ts'

@@ -1,11 +1,11 @@
 /** How errors of operating systems and browsers map to typed errors. */
 import { describe, expect, test } from 'vitest'
 import { filesystemError } from '../../../src/adapters/filesystem/filesystem-error.ts'
-import { unavailableError } from '../../../src/adapters/indexeddb/indexeddb-error.ts'
 import {
+  indexedDbError,
   isConnectionLost,
-  indexedDbError
-} from '../../../src/adapters/indexeddb/open-database-error.ts'
+  unavailableError
+} from '../../../src/adapters/indexeddb/indexeddb-error.ts'
 
 /** A LevelDB error: its own message followed by the system's, with its code on the outer error. */
 function engineError(words: string): Error {

@@ -9,9 +9,12 @@ import { authorityOf, createKey, issueTicket } from '../../../src/platforms/node
 import { createSecret } from '../../../src/platforms/secret.ts'
 import { parseTicketText, ticketText } from '../../../src/store/access/ticket-text.ts'
 import { issuesOf } from '../../../src/store/collections/data-types/schema.ts'
-import { addressCheck } from '../../../src/store/input/address-checks.ts'
-import { doubtsOf } from '../../../src/store/input/doubts.ts'
-import { checkPeerOptions, type CheckedPeerOptions } from '../../../src/store/input/options.ts'
+import {
+  addressCheck,
+  checkPeerOptions,
+  optionWarnings,
+  type CheckedPeerOptions
+} from '../../../src/store/input/options.ts'
 
 const [secret, key] = [createSecret(), createKey()]
 const authority = authorityOf(key)
@@ -24,7 +27,7 @@ function checked(options: object): CheckedPeerOptions & { doubts: readonly strin
     { cluster: 'shop', storage: 'memory', ...options },
     addressCheck({ isLocal, checkAddress })
   )
-  return { ...given, doubts: doubtsOf(given) }
+  return { ...given, doubts: optionWarnings(given) }
 }
 
 const wrapped = (text: string, gap: string): string => text.replace(/.{20}(?=.)/g, `$&${gap}`)
