@@ -36,7 +36,7 @@ import { following } from './live-reads.ts'
 import { isSameData } from './same-data.ts'
 import { unknownEntries, unknownEntry } from './unknown.ts'
 import type { CollectionChanges, ListChanges } from '../api/changes.ts'
-import { mapped } from '../runtime/mapped.ts'
+import { mapped } from '../runtime/iterators.ts'
 
 /**
  * The key of an entry. An item of a list cannot be empty, and takes two bytes more than `list:id`,

@@ -26,7 +26,7 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { keptKey, keyOfRow, prefixes } from '../../protocol/machine/storage-layout.ts'
 import { intactRows } from '../disk/intact-rows.ts'
-import { breather } from '../runtime/breather.ts'
+import { TimeSlice } from '../runtime/time-slice.ts'
 import {
   cursorKey,
   decodeKept,
@@ -357,7 +357,7 @@ export class KeptCopies {
   async #load(): Promise<void> {
     const found: (readonly [mapKey: string, entry: Entry])[] = []
     const damaged: Uint8Array[] = []
-    const breathe = breather(this.#clock)
+    const slice = new TimeSlice(this.#clock)
     for await (const row of intactRows(this.#storage, { prefix: prefixes.kept }, row =>
       damaged.push(keyOfRow(row))
     )) {
@@ -377,7 +377,7 @@ export class KeptCopies {
           }
         ])
       }
-      await breathe()
+      await slice.pauseIfOver()
     }
     const cursors: (readonly [list: Uint8Array, cursor: Uint8Array])[] = []
     for await (const { key, value } of intactRows(this.#storage, { prefix: prefixes.cursor }, key =>

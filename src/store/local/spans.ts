@@ -5,6 +5,7 @@
 import { concatBytes, toMapKey } from '../../core/bytes.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
 import type { CheckedRange } from '../input/options.ts'
+import { forwards } from '../runtime/sorted-rows.ts'
 
 /** The names from `from` on, and before `before`. */
 export interface Span {
@@ -15,7 +16,7 @@ export interface Span {
 export type Bounds = Pick<CheckedRange, 'list'> & Partial<Pick<CheckedRange, 'from' | 'to'>>
 
 /** Sorts after every byte. */
-export const END = '\u0100'
+const END = forwards.end
 
 export function spanOf({ list, from, to }: Bounds): Span {
   const prefix = toMapKey(listPrefix(list))

@@ -31,7 +31,7 @@ import {
 import { valueRowsOf, withStoredValues } from '../../protocol/replica/stored-values.ts'
 import { intactRows, intactValues } from '../disk/intact-rows.ts'
 import type { CheckedRange } from '../input/options.ts'
-import { breather } from '../runtime/breather.ts'
+import { TimeSlice } from '../runtime/time-slice.ts'
 import { decodeKept, isOutdated, type KeptRow } from './kept-rows.ts'
 import type { OwnWrites } from './overlay.ts'
 import { isCovered, isIn, nextAfter, pageSpan, spanOf, type Span } from './spans.ts'
@@ -135,7 +135,7 @@ export class StoredView {
       this.#scan(prefixes.kept, range),
       inOrder(keys, span, range.reverse)
     ]
-    const breathe = breather(clock)
+    const slice = new TimeSlice(clock)
     for await (const { name, key, values } of zipped(sources, range.reverse)) {
       const found = await this.#merged(
         key,
@@ -143,7 +143,7 @@ export class StoredView {
         waiting.has(name) ? waiting.get(name)?.value : values[1]
       )
       yield found ?? { key, record: emptyRecord, learnedMs: 0 }
-      await breathe()
+      await slice.pauseIfOver()
     }
   }
 

@@ -8,8 +8,8 @@ import type { SiblingInfo } from '../api/requests.ts'
 import { pause } from '../runtime/wait.ts'
 import type { Link } from '../service/link.ts'
 import type { RangeState, ViewItem } from '../watch/patches.ts'
-import { Slice } from './slice.ts'
-import { SortedRows } from './sorted-rows.ts'
+import { TimeSlice } from '../runtime/time-slice.ts'
+import { SortedRows } from '../runtime/sorted-rows.ts'
 import type { Subject } from './subjects.ts'
 
 export interface Reader {
@@ -129,18 +129,18 @@ export class Mirror {
   async #follow(): Promise<void> {
     const { clock } = this.#link
     const { signal } = this.#ended
-    let slice: Slice | undefined
+    let slice: TimeSlice | undefined
     for await (const patch of this.subject.patches(this.#link, this.#id, this.#limit, signal)) {
       if (signal.aborted) return
-      slice ??= new Slice(clock)
+      slice ??= new TimeSlice(clock)
       // A view that knows nothing has no items either, whatever an earlier leader has told.
       if (patch.isFirst || patch.view?.isKnown === false) this.#beginListing()
       let isOver = false
       for (const told of patch.changed)
-        isOver = slice.isOverAfter(this.#put(told).siblings) || isOver
+        isOver = slice.isOverAfterRow(this.#put(told).siblings) || isOver
       for (const item of patch.removed) {
         this.#set(toMapKey(item), undefined)
-        isOver = slice.isOverAfter() || isOver
+        isOver = slice.isOverAfterRow() || isOver
       }
       if (patch.view !== undefined) this.#show(patch.view)
       // In the leading tab, nothing else lets the page draw between the pieces of a long list.

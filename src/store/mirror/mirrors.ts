@@ -5,6 +5,7 @@
 import { toMapKey } from '../../core/bytes.ts'
 import { isStoreError, type StoreError } from '../../core/errors.ts'
 import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
+import { abortable } from '../runtime/iterators.ts'
 import type { Link } from '../service/link.ts'
 import { Edits } from './edits.ts'
 import { Mirror } from './mirror.ts'
@@ -41,20 +42,9 @@ export class Mirrors {
     signal: AbortSignal | undefined,
     changeOf: (projected: Projected<Row, Fault>) => Change
   ): AsyncIterableIterator<Change> {
-    const returned = new AbortController()
-    const over = signal === undefined ? returned.signal : AbortSignal.any([signal, returned.signal])
-    const changes = this.#changes(subject, { ...reading, showsEdits: false }, over, changeOf)
-    return {
-      next: () => changes.next(),
-      // A generator alone would let `return` wait for the next change.
-      return: () => {
-        returned.abort()
-        return changes.return(undefined)
-      },
-      [Symbol.asyncIterator]() {
-        return this
-      }
-    }
+    return abortable(signal, over =>
+      this.#changes(subject, { ...reading, showsEdits: false }, over, changeOf)
+    )
   }
 
   /** Shows the state with this tab's edits on top until the signal aborts, also after errors. */

@@ -8,8 +8,8 @@ import type { RangeChange } from '../api/requests.ts'
 import type { RangeState, ViewItem } from '../watch/patches.ts'
 import type { Edits } from './edits.ts'
 import type { Mirror, Reader } from './mirror.ts'
-import { Slice } from './slice.ts'
-import { SortedRows } from './sorted-rows.ts'
+import { TimeSlice } from '../runtime/time-slice.ts'
+import { SortedRows } from '../runtime/sorted-rows.ts'
 
 /** An item may give a row, a fault that says why it cannot be read, both or neither. */
 export interface Turned<Row, Fault> {
@@ -143,7 +143,7 @@ export class Projection<Row, Fault> implements Reader {
     this.#cancelSlice?.()
     this.#cancelSlice = undefined
     this.#moveReach()
-    const slice = new Slice(clock)
+    const slice = new TimeSlice(clock)
     if (this.#turnTouched(slice) && this.#fill(slice)) {
       // A part must not pass for the whole range, or an app would show a wrong total.
       this.#state =
@@ -185,22 +185,22 @@ export class Projection<Row, Fault> implements Reader {
   }
 
   /** False if the slice ended first. */
-  #turnTouched(slice: Slice): boolean {
+  #turnTouched(slice: TimeSlice): boolean {
     for (const name of this.#touched) {
       this.#touched.delete(name)
-      if (slice.isOverAfter(this.#turn(name)?.siblings)) return false
+      if (slice.isOverAfterRow(this.#turn(name)?.siblings)) return false
     }
     return true
   }
 
   /** Turns the items that have come within reach. False if the slice ended first. */
-  #fill(slice: Slice): boolean {
+  #fill(slice: TimeSlice): boolean {
     const { items, state, subject } = this.#parts.mirror
     if (state === undefined) return true
     const end = items.countBefore(this.#reach)
     for (let index = items.countBefore(this.#filled); index < end; index++) {
       const name = items.names[index] as string
-      if (!slice.isOverAfter(this.#turn(name)?.siblings)) continue
+      if (!slice.isOverAfterRow(this.#turn(name)?.siblings)) continue
       this.#filled = subject.order.after(name)
       return false
     }

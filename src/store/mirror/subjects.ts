@@ -7,7 +7,7 @@ import { listPrefix } from '../../core/ring/two-part-key.ts'
 import type { CheckedRange } from '../input/options.ts'
 import type { Link } from '../service/link.ts'
 import type { RangePatch } from '../watch/patches.ts'
-import { backwards, forwards, type Order } from './sorted-rows.ts'
+import { backwards, forwards, type Order } from '../runtime/sorted-rows.ts'
 
 export interface Subject {
   /** What the keys of its items begin with, as a name. */

@@ -12,7 +12,7 @@ import type { RangeCall } from '../../protocol/requests/range-coordinator.ts'
 import { mustBeMet, type CheckedRange, type CheckedRequestOptions } from '../input/options.ts'
 import type { Reading, Reads } from './reads.ts'
 import type { Run } from '../engine/run.ts'
-import { breather } from '../runtime/breather.ts'
+import { TimeSlice } from '../runtime/time-slice.ts'
 import type { LocalView } from '../local/local-view.ts'
 import { nextAfter, pageSpan } from '../local/spans.ts'
 import { hasValue, itemOf, type StoredRange } from '../local/stored-view.ts'
@@ -131,9 +131,9 @@ export class Ranges {
       })
       replied = inBoth(replied, outcome.replied)
       if (this.#reads.sourceOf(anyItem) === 'kept') from = 'kept'
-      const breathe = breather(this.#parts.clock)
+      const slice = new TimeSlice(this.#parts.clock)
       for (const [index, entry] of entries.entries()) {
-        await breathe()
+        await slice.pauseIfOver()
         const { key } = entry
         const reading = await this.#reading(entry, outcome, inTime())
         if (isUnknown(reading)) return unmet(reading)

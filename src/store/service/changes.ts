@@ -11,7 +11,7 @@ import { followList, type FollowingPeer } from '../feed/list-feed.ts'
 import type { CheckedChanges } from '../input/call-input.ts'
 import { withLargeTexts } from '../requests/large-texts.ts'
 import { withSmallTexts } from '../requests/sealed-results.ts'
-import { mapped } from '../runtime/mapped.ts'
+import { mapped } from '../runtime/iterators.ts'
 import { textOf } from '../runtime/text.ts'
 
 /** Names the form of a cursor, and keeps its text from being empty. */

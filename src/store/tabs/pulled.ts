@@ -2,6 +2,7 @@
  * Turns a call that pushes items into an iterator. The producer waits for the reader, so a slow
  * reader of a watch gets the latest state.
  */
+import { abortable } from '../runtime/iterators.ts'
 
 /** Resolves when the reader wants another item. An item that was not taken yet is replaced. */
 export type Push<Item> = (item: Item) => Promise<void>
@@ -10,9 +11,7 @@ export function pulled<Item>(
   signal: AbortSignal | undefined,
   produce: (push: Push<Item>, signal: AbortSignal) => Promise<void>
 ): AsyncIterableIterator<Item> {
-  const returned = new AbortController()
-  const over = signal === undefined ? returned.signal : AbortSignal.any([signal, returned.signal])
-  async function* read(): AsyncGenerator<Item, undefined, undefined> {
+  async function* read(over: AbortSignal): AsyncGenerator<Item, undefined, undefined> {
     const slot: Item[] = []
     let wanted = Promise.withResolvers<void>()
     let wake = (): void => undefined
@@ -40,15 +39,5 @@ export function pulled<Item>(
     }
     return undefined
   }
-  const items = read()
-  return {
-    next: () => items.next(),
-    return: () => {
-      returned.abort()
-      return items.return(undefined)
-    },
-    [Symbol.asyncIterator]() {
-      return this
-    }
-  }
+  return abortable(signal, read)
 }

@@ -7,7 +7,7 @@ import { isStoreError } from '../../core/errors.ts'
 import { boundsOf, clipped, isIn, withSpan, type Span } from '../local/spans.ts'
 import { hasValue } from '../local/stored-view.ts'
 import { HeldItems, type HeldItemsParts } from './held-items.ts'
-import { SortedNames } from './sorted-names.ts'
+import { forwards, SortedRows } from '../runtime/sorted-rows.ts'
 import type { WatchedPeer } from './watched-peer.ts'
 
 /** A stretch that a window lacks, and how many items it wants of it. */
@@ -20,8 +20,7 @@ export interface Lack {
 export class HeldList {
   readonly list: Uint8Array
   readonly items: HeldItems
-  /** The items that show a value. */
-  readonly names = new SortedNames()
+
   /** Where all that this device has is in memory. */
   loaded: readonly Span[] = []
   /** Where no item was missing when the owners were last heard. */
@@ -31,6 +30,8 @@ export class HeldList {
   /** True once the disk has given an item that shows a value. */
   hasStoredItems = false
   readonly #peer: WatchedPeer
+  /** The items that show a value, in order, so that a window finds its edge without a scan. */
+  readonly #visible = new SortedRows<true>(forwards)
   /**
    * Stretches that count as loaded although the disk failed, so that the owners can fill them
    * meanwhile.
@@ -45,7 +46,7 @@ export class HeldList {
       forgets: true,
       doubted,
       changed: (name, shown) => {
-        this.names.set(name, hasValue(shown))
+        this.#visible.set(name, hasValue(shown) || undefined)
         changed(name, shown)
       }
     })
@@ -53,6 +54,33 @@ export class HeldList {
 
   get hasFailedToLoad(): boolean {
     return this.#unread.length > 0
+  }
+
+  /** How many items show a value. */
+  get visibleCount(): number {
+    return this.#visible.names.length
+  }
+
+  /** How many items of a span show a value. */
+  countIn({ from, before }: Span): number {
+    return Math.max(this.#visible.countBefore(before) - this.#visible.countBefore(from), 0)
+  }
+
+  /** The names of the items of a span that show a value. */
+  namesIn({ from, before }: Span, reverse: boolean): readonly string[] {
+    const visible = this.#visible
+    const names = visible.names.slice(visible.countBefore(from), visible.countBefore(before))
+    return reverse ? names.reverse() : names
+  }
+
+  /** Cuts a span down to its first `count` items that show a value, or in reverse to its last. */
+  shortened(span: Span, count: number, reverse: boolean): Span {
+    if (this.countIn(span) <= count) return span
+    const visible = this.#visible
+    if (reverse)
+      return { ...span, from: visible.names[visible.countBefore(span.before) - count] as string }
+    const last = visible.names[visible.countBefore(span.from) + count - 1] as string
+    return { ...span, before: forwards.after(last) }
   }
 
   /** Reads from the disk. */
@@ -69,7 +97,7 @@ export class HeldList {
         if (!hasValue(this.items.all.get(name)?.shown ?? item.record)) continue
         this.hasStoredItems = true
         if (--left > 0) continue
-        read = reverse ? { ...span, from: name } : { ...span, before: `${name}\0` }
+        read = reverse ? { ...span, from: name } : { ...span, before: forwards.after(name) }
         break
       }
       for (const marked of clipped(view.kept.spans(this.list), [read]))
@@ -103,7 +131,7 @@ export class HeldList {
   keepOnly(spans: readonly Span[]): void {
     const stays = (name: string): boolean => spans.some(span => isIn(span, name))
     for (const name of this.items.all.keys()) if (!stays(name)) this.items.drop(name)
-    this.names.keepOnly(stays)
+    this.#visible.removeAll((_, name) => !stays(name))
     this.loaded = clipped(this.loaded, spans)
     this.known = clipped(this.known, spans)
     this.followed = clipped(this.followed, spans)

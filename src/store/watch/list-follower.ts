@@ -29,7 +29,7 @@ import {
   type Span
 } from '../local/spans.ts'
 import { hasValue } from '../local/stored-view.ts'
-import { inSlices } from './in-slices.ts'
+import { inSlices } from '../runtime/time-slice.ts'
 import type { Doubts } from './doubts.ts'
 import type { HeldList, Lack } from './held-list.ts'
 import { News } from './news.ts'

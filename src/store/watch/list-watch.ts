@@ -8,7 +8,7 @@ import { emptyRecord, type WholeRecord } from '../../core/versions/record.ts'
 import type { CheckedRange } from '../input/options.ts'
 import type { Holder } from '../local/local-view.ts'
 import { isIn, spanOf } from '../local/spans.ts'
-import { inSlices } from './in-slices.ts'
+import { inSlices } from '../runtime/time-slice.ts'
 import { Doubts } from './doubts.ts'
 import { HeldList, type Lack } from './held-list.ts'
 import { ListFollower, smallListMax } from './list-follower.ts'
@@ -230,9 +230,9 @@ export class ListWatch implements Holder {
    * little.
    */
   #trim(): void {
-    const { names } = this.held
+    const { visibleCount } = this.held
     if (
-      names.size <= smallListMax ||
+      visibleCount <= smallListMax ||
       this.#loading !== undefined ||
       this.#follower.isFilling ||
       this.#wantsAll()
@@ -240,8 +240,8 @@ export class ListWatch implements Holder {
       return
     const needed = [...this.#windows].map(window => window.needed)
     if (
-      names.size <=
-      smallListMax + 2 * needed.reduce((count, span) => count + names.count(span), 0)
+      visibleCount <=
+      smallListMax + 2 * needed.reduce((count, span) => count + this.held.countIn(span), 0)
     )
       return
     for (const window of this.#windows) window.letGoBeyondLimit()

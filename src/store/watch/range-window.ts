@@ -69,7 +69,7 @@ export class RangeWindow {
   lack(spans: readonly Span[]): Lack | undefined {
     const { reverse } = this.#range
     const { reached, rest } = splitAtHole(spans, this.span, reverse)
-    const count = rest === undefined ? Infinity : this.#source.held.names.count(reached)
+    const count = rest === undefined ? Infinity : this.#source.held.countIn(reached)
     return rest === undefined || count > this.limit
       ? undefined
       : { span: rest, count: this.limit + spareItems - count, reverse }
@@ -146,7 +146,7 @@ export class RangeWindow {
     const { held, isDownloading } = this.#source
     return (
       isDownloading &&
-      held.names.count(stretch) < Math.min(this.limit, this.#sent.size) &&
+      held.countIn(stretch) < Math.min(this.limit, this.#sent.size) &&
       this.lack(held.followed) !== undefined
     )
   }
@@ -162,7 +162,7 @@ export class RangeWindow {
   /** The stretch of the first `count` items, as far as `spans` have no hole. */
   #first(spans: readonly Span[], count: number): Span {
     const { reverse } = this.#range
-    return this.#source.held.names.first(
+    return this.#source.held.shortened(
       splitAtHole(spans, this.span, reverse).reached,
       count,
       reverse
@@ -176,7 +176,7 @@ export class RangeWindow {
   #isKnown(stretch: Span): boolean {
     const { held, isDownloading } = this.#source
     if (isCovered(held.known, stretch)) return true
-    if (held.names.count(stretch) > 0 && (held.hasStoredItems || !isDownloading)) return true
+    if (held.countIn(stretch) > 0 && (held.hasStoredItems || !isDownloading)) return true
     for (const key of this.#peer.view.overlay.keys(held.list))
       if (isIn(this.span, toMapKey(key))) return true
     return false
@@ -207,8 +207,7 @@ export class RangeWindow {
       this.#stretch === undefined ? start : edgeOf(this.#stretch),
       edgeOf(stretch)
     ].sort() as [string, string]
-    for (const name of this.#source.held.names.within({ from, before }, reverse))
-      this.#dirty.add(name)
+    for (const name of this.#source.held.namesIn({ from, before }, reverse)) this.#dirty.add(name)
     this.#stretch = stretch
   }
 

@@ -6,6 +6,7 @@ import { toMapKey } from '../../core/bytes.ts'
 import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
 import type { CheckedRange } from '../input/options.ts'
 import type { Holder } from '../local/local-view.ts'
+import { abortable } from '../runtime/iterators.ts'
 import { KeyWatch } from './key-watch.ts'
 import { ListWatch } from './list-watch.ts'
 import type { News } from './news.ts'
@@ -147,43 +148,28 @@ export class Watches {
     signal: AbortSignal | undefined,
     join: () => Joined<Patch>
   ): AsyncIterableIterator<Patch> {
-    const returned = new AbortController()
-    const patches = this.#patches(
-      id,
-      signal === undefined ? [returned.signal] : [returned.signal, signal],
-      join
-    )
-    return {
-      next: () => patches.next(),
-      return: () => {
-        returned.abort()
-        return patches.return(undefined)
-      },
-      [Symbol.asyncIterator]() {
-        return this
-      }
-    }
+    return abortable(signal, ended => this.#patches(id, ended, join))
   }
 
   async *#patches<Patch>(
     id: string,
-    signals: readonly AbortSignal[],
+    signal: AbortSignal,
     join: () => Joined<Patch>
   ): AsyncGenerator<Patch, undefined> {
-    if (this.#peer.isStopped || signals.some(({ aborted }) => aborted)) return undefined
+    if (this.#peer.isStopped || signal.aborted) return undefined
     const joined = join()
     const { reader, shared } = joined
     const state = { hasLeft: false }
     const leave = (): void => {
       if (state.hasLeft) return
       state.hasLeft = true
-      for (const signal of signals) signal.removeEventListener('abort', leave)
+      signal.removeEventListener('abort', leave)
       if (this.#streams.get(id) === joined) this.#streams.delete(id)
       joined.leave()
       if (--shared.readers === 0) shared.ended.abort()
       reader.news.tell()
     }
-    for (const signal of signals) signal.addEventListener('abort', leave)
+    signal.addEventListener('abort', leave)
     this.#streams.set(id, joined)
     try {
       while (!state.hasLeft && !shared.ended.signal.aborted) {

@@ -86,8 +86,8 @@ export class SortedRows<Row> {
   }
 
   /** Removes many rows in one pass, and returns their names. */
-  removeAll(isGone: (row: Row) => boolean): readonly string[] {
-    const stays = this.#rows.map(row => !isGone(row))
+  removeAll(isGone: (row: Row, name: string) => boolean): readonly string[] {
+    const stays = this.#rows.map((row, index) => !isGone(row, this.#names[index] as string))
     const gone = this.#names.filter((_, index) => stays[index] === false)
     this.#names = this.#names.filter((_, index) => stays[index])
     this.#rows = this.#rows.filter((_, index) => stays[index])

@@ -1,0 +1,63 @@
+/** Cuts long work into slices of time, so that a page can draw and take input between them. */
+import type { Clock } from '../../ports/clock.ts'
+import { pause } from './wait.ts'
+
+const sliceMs = 12
+/** {@link TimeSlice.isOverAfterRow} reads the clock after this much work. */
+const checkEveryBytes = 65_536
+/** What a row costs beside its values. */
+const rowBytes = 256
+
+export class TimeSlice {
+  readonly #clock: Clock
+  #endMs: number
+  #uncheckedBytes = 0
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+    this.#endMs = clock.monotonicMs() + sliceMs
+  }
+
+  /**
+   * To be awaited after each small step. If the slice is over, it pauses and begins the next one.
+   * Otherwise it returns no promise, and costs next to nothing.
+   */
+  pauseIfOver(): Promise<void> | undefined {
+    if (!this.#isOver()) return undefined
+    return pause(this.#clock, 0).then(() => {
+      this.#endMs = this.#clock.monotonicMs() + sliceMs
+    })
+  }
+
+  /**
+   * Counts the work on one row with these siblings, and says whether the slice is over. It is never
+   * over within the first 64 KiB, so a short list is drawn in one piece however busy the machine is.
+   */
+  isOverAfterRow(siblings: readonly { readonly value: Uint8Array | undefined }[] = []): boolean {
+    this.#uncheckedBytes += rowBytes
+    for (const { value } of siblings) this.#uncheckedBytes += value?.length ?? 0
+    if (this.#uncheckedBytes < checkEveryBytes) return false
+    this.#uncheckedBytes = 0
+    return this.#isOver()
+  }
+
+  #isOver(): boolean {
+    return this.#clock.monotonicMs() >= this.#endMs
+  }
+}
+
+/**
+ * Runs the steps of a generator, and pauses only where a slice is over. So short work is done at
+ * once, before anything else can run.
+ */
+export async function inSlices(
+  clock: Clock,
+  steps: Iterator<undefined>,
+  signal: AbortSignal
+): Promise<void> {
+  const slice = new TimeSlice(clock)
+  while (!signal.aborted && steps.next().done !== true) {
+    const paused = slice.pauseIfOver()
+    if (paused !== undefined) await paused
+  }
+}
