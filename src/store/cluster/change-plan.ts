@@ -32,7 +32,7 @@ export interface PlanParts {
 }
 
 /** The validated joins and departures. */
-interface Change {
+interface CheckedRingChange {
   readonly join: readonly RingMember[]
   readonly leave: readonly PeerId[]
   readonly evict: readonly PeerId[]
@@ -66,7 +66,7 @@ export function planChange(parts: PlanParts, change: unknown): ChangePlan {
   }
 }
 
-function checkChange(ringPeer: Planner, change: unknown): Change {
+function checkChange(ringPeer: Planner, change: unknown): CheckedRingChange {
   const reader = new OptionReader('a change', change ?? {}, ['join', 'leave', 'evict'])
   const leave = namedMembers(ringPeer, reader, 'leave')
   const evict = namedMembers(ringPeer, reader, 'evict')

@@ -27,7 +27,7 @@ import { checkRangeWatch, checkSignal } from '../input/call-input.ts'
 import { keyBytes } from '../input/key-input.ts'
 import { noContext } from '../mirror/edits.ts'
 import type { Mirrors } from '../mirror/mirrors.ts'
-import type { Projected, Reading, Turned } from '../mirror/projection.ts'
+import type { Projected, RowDecoder, Decoded } from '../mirror/projection.ts'
 import { keySubject, rangeSubject } from '../mirror/subjects.ts'
 import { kindOf, textOf, utf8Bytes } from '../runtime/text.ts'
 import type { ViewItem } from '../watch/patches.ts'
@@ -101,7 +101,7 @@ export function collectionReads<Value>(
     const subject = keySubject(keyBytes(entryKey(list, id)))
     return mirrors.watch(
       subject,
-      { limit: 1, turn: row => ({ row }) },
+      { limit: 1, decode: row => ({ row }) },
       checkSignal('watch', options),
       ({ rows: [only], from }) => ({
         ...itemOf(id, only as ViewItem),
@@ -114,13 +114,13 @@ export function collectionReads<Value>(
     const { range, signal } = checkRangeWatch(list, options, Infinity)
     return mirrors.watch(
       rangeSubject(range),
-      { limit: range.limit, turn: entryOf },
+      { limit: range.limit, decode: entryOf },
       signal,
       entriesOf
     )
   }
   const entries = async (options?: EntriesOptions): Promise<Entries<Value>> => {
-    const read: Turned<Entry<Value>, Unreadable>[] = []
+    const read: Decoded<Entry<Value>, Unreadable>[] = []
     let [next, from, isWhole]: [Uint8Array | undefined, Source, boolean] = [
       undefined,
       'owners',
@@ -172,7 +172,7 @@ export function collectionReads<Value>(
           const { range } = checkRangeWatch(list, options, Infinity)
           mirrors.follow(
             rangeSubject(range),
-            { limit: range.limit, turn: entryOf },
+            { limit: range.limit, decode: entryOf },
             signal,
             follower
           )
@@ -184,7 +184,7 @@ export function collectionReads<Value>(
         follow: (signal, follower) =>
           mirrors.follow(
             keySubject(keyBytes(entryKey(list, id))),
-            { limit: 1, turn: (item, before) => ({ row: continued(before, itemOf(id, item)) }) },
+            { limit: 1, decode: (item, before) => ({ row: continued(before, itemOf(id, item)) }) },
             signal,
             follower
           ),
@@ -203,8 +203,10 @@ type Unreadable = Entries<unknown>['unreadable'][number]
  * Decodes each version of an item once for all readers of a collection. An entry whose value is as
  * before stays the same object.
  */
-function entryDecoder<Value>(formats: Formats<Value>): Reading<Entry<Value>, Unreadable>['turn'] {
-  const decoded = new WeakMap<ViewItem, Turned<Entry<Value>, Unreadable>>()
+function entryDecoder<Value>(
+  formats: Formats<Value>
+): RowDecoder<Entry<Value>, Unreadable>['decode'] {
+  const decoded = new WeakMap<ViewItem, Decoded<Entry<Value>, Unreadable>>()
   return (item, before) => {
     const known = decoded.get(item)
     if (known !== undefined) return known

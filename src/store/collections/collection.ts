@@ -49,7 +49,7 @@ import type { ContextInput } from '../api/keys.ts'
 import type { Random } from '../../ports/random.ts'
 
 type Key = ReturnType<typeof entryKey>
-type Change<Value> = (value: Value | undefined) => Value | undefined
+type Updater<Value> = (value: Value | undefined) => Value | undefined
 
 interface CollectionParts extends ReadParts {
   readonly random: Random
@@ -183,7 +183,7 @@ export class Collections {
   #updateOf<Value>(list: string, formats: Formats<Value>): Collection<Value>['update'] {
     const update = async (
       id: string,
-      change: Change<Value>,
+      change: Updater<Value>,
       options?: UpdateOptions
     ): Promise<PutResult | undefined> =>
       this.#update(this.#keyToWrite(list, id), formats(id), change, options)
@@ -194,7 +194,7 @@ export class Collections {
   async #update<Value>(
     key: Key,
     format: Format<Value>,
-    change: Change<Value>,
+    change: Updater<Value>,
     options: UpdateOptions | undefined
   ): Promise<PutResult | undefined> {
     this.#parts.editor.preparing(key, () => {

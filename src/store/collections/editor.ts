@@ -19,7 +19,7 @@ import {
   type CheckedRequestOptions,
   type requestOptions
 } from '../input/options.ts'
-import { Edit, type Edits, type Shown } from '../mirror/edits.ts'
+import { PendingEdit, type PendingEdits, type ShownEntry } from '../mirror/edits.ts'
 import type { PlannedWrite, ShownEdit, UpdateRound } from '../requests/update.ts'
 import { textOf } from '../runtime/text.ts'
 import { within } from '../runtime/wait.ts'
@@ -32,7 +32,7 @@ import { isAtOwners, type Format } from './formats.ts'
 type Siblings = readonly SiblingInfo[]
 type Key = string | readonly [list: string, id: string]
 
-export interface Change<Value> {
+export interface ValueChange<Value> {
   /** A put needs no earlier value, so it takes a key that is not known yet as absent. */
   readonly isPut: boolean
   /** Makes the new value. It may throw, which ends the edit. */
@@ -70,7 +70,7 @@ const runsMax = 64
 
 export class Editor {
   readonly #link: Link
-  readonly #edits: Edits
+  readonly #edits: PendingEdits
   readonly #clearings: Clearings
   readonly #actors: Actors
   /**
@@ -79,7 +79,7 @@ export class Editor {
    */
   readonly #runs = new RecentMap<string, number>(runsMax)
 
-  constructor(link: Link, edits: Edits, clearings: Clearings) {
+  constructor(link: Link, edits: PendingEdits, clearings: Clearings) {
     this.#link = link
     this.#edits = edits
     this.#clearings = clearings
@@ -90,7 +90,7 @@ export class Editor {
   async write<Value>(
     key: Key,
     format: Format<Value>,
-    change: Change<Value>,
+    change: ValueChange<Value>,
     options: unknown
   ): Promise<PutResult> {
     const edit = this.#editOf(key)
@@ -121,7 +121,7 @@ export class Editor {
         ...this.#sibling(bytes, base),
         expiresAt: (request.expiresAtMs ?? keptExpiryMs(base)) || undefined
       }
-      edit.leadsTo(this.#leftMs(request) > 0 ? [own] : [], true)
+      edit.setResult(this.#leftMs(request) > 0 ? [own] : [], true)
       return { base, own }
     }
     const shown = this.#shown(edit, request)
@@ -136,7 +136,7 @@ export class Editor {
         // The put is shown now. Its bytes will be made again, of the state that the running peer
         // reads.
         onScreen = bytesAfter(shown.siblings)
-        edit.leadsTo([this.#sibling(onScreen, shown.siblings)], false)
+        edit.setResult([this.#sibling(onScreen, shown.siblings)], false)
       } catch {
         // What is shown may be stale. If the fault is real, the second attempt reports it.
       }
@@ -162,7 +162,7 @@ export class Editor {
         await within(this.#link.clock, 0, done => (edit.onFailure = done))
       if (edit.failure !== undefined) throw edit.failure
       const value = this.#withUnseen(format, made ?? make(siblings, isKept), siblings)
-      edit.isWrittenAs(plan.requestId)
+      edit.setRequest(plan.requestId)
       if (made === undefined) this.#edits.show(edit)
       // Others may have written or deleted since the change saw the value. The result lasts as long
       // as concurrent values would.
@@ -186,7 +186,7 @@ export class Editor {
         asShown
       )
     const result = await this.#during(edit, request, () => this.#clearings.inTurn(edit.key, call))
-    writer?.answered()
+    writer?.noteSuccess()
     return result
   }
 
@@ -228,7 +228,7 @@ export class Editor {
     // later edit is made to the result.
     const isSure = value !== undefined || (shown !== undefined && hasValue(shown))
     if (shown !== undefined)
-      edit.leadsTo(
+      edit.setResult(
         [
           ...staying(shown.siblings),
           ...(value === undefined ? [] : [this.#sibling(value, shown.siblings)])
@@ -238,13 +238,13 @@ export class Editor {
     return this.#during(edit, request, call)
   }
 
-  #editOf(key: Key): Edit {
-    return new Edit(this.preparing(key, () => keyBytes(key)))
+  #editOf(key: Key): PendingEdit {
+    return new PendingEdit(this.preparing(key, () => keyBytes(key)))
   }
 
   /** Shows an edit during its call, but not beyond the expiry that the call names. */
   #during<Result>(
-    edit: Edit,
+    edit: PendingEdit,
     request: CheckedRequestOptions,
     call: () => Promise<Result>
   ): Promise<Result> {
@@ -252,7 +252,7 @@ export class Editor {
     const leftMs = this.#leftMs(request)
     if (leftMs > callMsMax) return writing
     const cancel = this.#link.clock.schedule(Math.max(leftMs, 0), () => {
-      if (edit.item !== undefined) edit.leadsTo([], edit.isMade)
+      if (edit.item !== undefined) edit.setResult([], edit.isFinal)
       this.#edits.show(edit)
     })
     writing.then(cancel, cancel)
@@ -272,7 +272,7 @@ export class Editor {
   }
 
   #request(
-    { key }: Edit,
+    { key }: PendingEdit,
     kind: keyof typeof requestOptions,
     options: unknown,
     call = kind
@@ -288,7 +288,10 @@ export class Editor {
    * counted. Nor is an edit of a list that is being cleared, because what is shown of it is about
    * to go.
    */
-  #shown({ key }: Edit, { requestId, signal }: CheckedRequestOptions): Shown | undefined {
+  #shown(
+    { key }: PendingEdit,
+    { requestId, signal }: CheckedRequestOptions
+  ): ShownEntry | undefined {
     return requestId === undefined && signal?.aborted !== true && !this.#clearings.holdsBack(key)
       ? this.#edits.shown(key)
       : undefined
@@ -299,7 +302,7 @@ export class Editor {
    * through a reconnect or a change of the leading tab, because a text field that waits loses the
    * letters that are typed meanwhile.
    */
-  #isFit({ key }: Edit, { isKnown, isEditable, siblings }: Shown): boolean {
+  #isFit({ key }: PendingEdit, { isKnown, isEditable, siblings }: ShownEntry): boolean {
     const entry = toMapKey(key)
     const nowMs = this.#nowMs
     // A tab that has just woken up may still show an overdue value. The running peer decides that.
@@ -363,7 +366,7 @@ function shownEdit(
   }
 }
 
-function hasValue({ siblings }: Shown): boolean {
+function hasValue({ siblings }: ShownEntry): boolean {
   return siblings.some(({ value }) => value !== undefined)
 }
 

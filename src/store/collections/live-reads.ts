@@ -1,14 +1,14 @@
 /** What a collection's live values show before the first read, in an error, and after a stop. */
 import { StoreError } from '../../core/errors.ts'
 import type { Known } from '../api/collections.ts'
-import type { Follower } from '../mirror/mirrors.ts'
+import type { LiveListener } from '../mirror/mirrors.ts'
 import type { Projected } from '../mirror/projection.ts'
 import { live, type Live } from '../runtime/live.ts'
 import { isForgotten, untilStopped, type Stopped } from '../runtime/stop-reason.ts'
 
 interface Followed<State, Row, Fault> {
   /** Throws for bad arguments. */
-  follow(signal: AbortSignal, follower: Follower<Row, Fault>): void
+  follow(signal: AbortSignal, follower: LiveListener<Row, Fault>): void
   stateOf(projected: Projected<Row, Fault>): Omit<State, 'isKnown'>
 }
 

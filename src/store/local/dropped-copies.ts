@@ -25,21 +25,21 @@ export class DroppedCopies {
     const { kept } = this.#view
     if (cause === 'deleted') return
     await kept.load()
-    if (cause === 'maybe-deleted') kept.distrust(key)
-    else if (isWhole(record)) await kept.dropped(key, record)
+    if (cause === 'maybe-deleted') kept.invalidateListOf(key)
+    else if (isWhole(record)) await kept.keepDropped(key, record)
     else {
       const turn = this.#large.then(() => this.#keepLarge(key, record))
       this.#large = turn.catch(() => undefined)
       await turn
     }
-    await kept.stored(key)
+    await kept.committed(key)
   }
 
   /** Large values have rows of their own. */
   async #keepLarge(key: Uint8Array, record: StoredRecord): Promise<void> {
     const { kept, stored } = this.#view
     const whole = kept.hasRoom(valueBytes(record)) ? await stored.replica(key) : undefined
-    if (whole?.siblings.length === record.siblings.length) await kept.dropped(key, whole)
-    else kept.distrust(key)
+    if (whole?.siblings.length === record.siblings.length) await kept.keepDropped(key, whole)
+    else kept.invalidateListOf(key)
   }
 }

@@ -31,11 +31,11 @@ import {
   cursorKey,
   decodeKept,
   encodeKept,
-  isOutdated,
+  wasDeletedBy,
   markedSpans,
-  markOf,
-  MARKS,
-  marksOf,
+  spanMarkKey,
+  SPAN_MARKS,
+  spanMarksOf,
   type KeptRow
 } from './kept-rows.ts'
 import { bytesOf, KeptWrites, operationOf } from './kept-writes.ts'
@@ -46,11 +46,11 @@ import { boundsOf, withSpan, type Span } from './spans.ts'
  */
 const usedEveryMs = 24 * 3_600_000
 /** Separate stretches of one list that are marked; past it the oldest is forgotten. */
-const marksMax = 32
+const spanMarksMax = 32
 /** Lists whose latest loss is remembered; past it all count as having just lost an item. */
 const lossesMax = 1024
 
-interface Entry {
+interface IndexedCopy {
   readonly key: Uint8Array
   readonly bytes: number
   readonly usedMs: number
@@ -70,7 +70,7 @@ export class KeptCopies {
   readonly #clock: Clock
   readonly #bytesMax: number
   /** Least recently used first. */
-  #entries = new Map<string, Entry>()
+  #index = new Map<string, IndexedCopy>()
   /** For each list, the keys of its items (except those cached as absent) and of its marks. */
   readonly #lists = new Map<string, Map<string, Uint8Array>>()
   #bytes = 0
@@ -80,7 +80,7 @@ export class KeptCopies {
   readonly #cursors = new Map<string, Uint8Array>()
   readonly #writes: KeptWrites
   /** The latest change of each row among the batches that may be retried once there is room. */
-  readonly #latest = new InFlightMap<string, StorageOperation>()
+  readonly #latestOperations = new InFlightMap<string, StorageOperation>()
   #loading: Promise<void> | undefined
   #isLoaded = false
   #losses = 0
@@ -93,11 +93,13 @@ export class KeptCopies {
     this.#storage = storage
     this.#clock = clock
     this.#bytesMax = bytesMax
-    this.#writes = new KeptWrites(storage, (error, rows, bytes) => this.#failed(error, rows, bytes))
+    this.#writes = new KeptWrites(storage, (error, rows, bytes) =>
+      this.#commitFailed(error, rows, bytes)
+    )
   }
 
   get size(): number {
-    return this.#entries.size
+    return this.#index.size
   }
 
   /** Changes of copies that are on their way to the disk, by the name of their key. */
@@ -135,7 +137,7 @@ export class KeptCopies {
 
   /** The stretches of a list of which no item is missing. */
   spans(list: Uint8Array): readonly Span[] {
-    return markedSpans(list, this.items(marksOf(list)).values())
+    return markedSpans(list, this.items(spanMarksOf(list)).values())
   }
 
   /** Where the feed of a list that is kept whole goes on. */
@@ -153,14 +155,14 @@ export class KeptCopies {
   }
 
   /** Records that no item of a stretch is missing. */
-  mark(list: Uint8Array, span: Span): void {
-    const marks = withSpan(this.spans(list), span)
-      .slice(-marksMax)
-      .map(each => markOf(boundsOf(list, each)))
-    for (const mark of [...this.items(marksOf(list)).values()])
-      if (!marks.some(other => equalBytes(other, mark))) this.forget(mark)
+  markComplete(list: Uint8Array, span: Span): void {
+    const spanMarks = withSpan(this.spans(list), span)
+      .slice(-spanMarksMax)
+      .map(each => spanMarkKey(boundsOf(list, each)))
+    for (const spanMark of [...this.items(spanMarksOf(list)).values()])
+      if (!spanMarks.some(other => equalBytes(other, spanMark))) this.forget(spanMark)
     const isIntact = this.guard(list)
-    for (const mark of marks) if (isIntact()) this.keep(mark, emptyRecord)
+    for (const spanMark of spanMarks) if (isIntact()) this.keep(spanMark, emptyRecord)
   }
 
   /**
@@ -169,11 +171,11 @@ export class KeptCopies {
    */
   keepCursor(list: Uint8Array, cursor: Uint8Array | undefined): void {
     const [name, key] = [toMapKey(list), cursorKey(list)]
-    if (cursor === undefined || !this.has(markOf({ list }))) {
-      if (this.#cursors.delete(name)) this.#writes.claim({ type: 'delete', key })
+    if (cursor === undefined || !this.has(spanMarkKey({ list }))) {
+      if (this.#cursors.delete(name)) this.#writes.writeClaim({ type: 'delete', key })
     } else if (!equalBytes(cursor, this.#cursors.get(name) ?? new Uint8Array(0))) {
       this.#cursors.set(name, cursor)
-      this.#writes.claim({ type: 'put', key, value: cursor })
+      this.#writes.writeClaim({ type: 'put', key, value: cursor })
     }
   }
 
@@ -181,15 +183,15 @@ export class KeptCopies {
    * Removes a copy that is damaged. Its list is then no longer whole, so the next reader fetches it
    * again.
    */
-  lose(key: Uint8Array): void {
-    this.distrust(key)
+  forgetDamaged(key: Uint8Array): void {
+    this.invalidateListOf(key)
     this.forget(key)
   }
 
   /** The list of this key may lack an item, so its claims are removed. */
-  distrust(key: Uint8Array): void {
+  invalidateListOf(key: Uint8Array): void {
     const list = partsOf(key)?.[0]
-    if (list === undefined || isMark(key)) return
+    if (list === undefined || isSpanMark(key)) return
     if (this.#lastLosses.size >= lossesMax) {
       this.#lastLosses.clear()
       this.#forgottenLosses = this.#losses
@@ -201,23 +203,23 @@ export class KeptCopies {
   /** Replaces the key's kept copy with `record`. */
   keep(key: Uint8Array, record: WholeRecord): void {
     const mapKey = toMapKey(key)
-    const known = this.#entries.get(mapKey)
+    const known = this.#index.get(mapKey)
     const usedMs = this.#clock.wallMs()
     const hash = hashOf(record)
     if (known?.hash === hash && Math.abs(usedMs - known.usedMs) < usedEveryMs) {
-      this.#entries.delete(mapKey)
-      this.#entries.set(mapKey, known)
+      this.#index.delete(mapKey)
+      this.#index.set(mapKey, known)
       return
     }
     const value = encodeKept(usedMs, record)
-    if (value === undefined || accounted(key, value) > this.#bytesMax) {
-      this.#lost({ key, hash })
+    if (value === undefined || chargedBytes(key, value) > this.#bytesMax) {
+      this.#noteLoss({ key, hash })
       return this.forget(key)
     }
     this.#remove(mapKey)
     this.#add(mapKey, {
       key,
-      bytes: accounted(key, value),
+      bytes: chargedBytes(key, value),
       usedMs,
       hash,
       list: listOf({ key, hash })
@@ -228,24 +230,24 @@ export class KeptCopies {
 
   /** True when there is a copy of the key, as far as {@link load} has found out. */
   has(key: Uint8Array): boolean {
-    return this.#entries.size > 0 && this.#entries.has(toMapKey(key))
+    return this.#index.size > 0 && this.#index.has(toMapKey(key))
   }
 
   /** True if the copy of the key says that it was absent. */
   isAbsent(key: Uint8Array): boolean {
-    return this.#entries.size > 0 && this.#entries.get(toMapKey(key))?.hash === absentHash
+    return this.#index.size > 0 && this.#index.get(toMapKey(key))?.hash === absentHash
   }
 
   /** Merges `record` into the key's kept copy. */
   async add(key: Uint8Array, record: WholeRecord): Promise<void> {
     const mapKey = toMapKey(key)
-    let entry: Entry | undefined
+    let indexed: IndexedCopy | undefined
     let before: WholeRecord | undefined
     do {
-      entry = this.#entries.get(mapKey)
+      indexed = this.#index.get(mapKey)
       before = this.mayHave(key) ? await this.find(key) : undefined
       // Retry if the copy changed during the read.
-    } while (this.#entries.get(mapKey) !== entry)
+    } while (this.#index.get(mapKey) !== indexed)
     this.keep(key, before === undefined ? record : mergeRecords(before, record))
   }
 
@@ -253,12 +255,12 @@ export class KeptCopies {
    * Keeps a copy that the replica drops, unless it is outdated or the cache is full. A tombstone
    * only updates a key that is already kept.
    */
-  async dropped(key: Uint8Array, record: WholeRecord): Promise<void> {
-    const known = this.#entries.get(toMapKey(key))
-    if (known?.hash === absentHash && isOutdated(record, known.usedMs)) return
-    const isNews = !isDeleted(record) && this.hasRoom(keptRowBytesMin)
-    if (isNews || this.has(key)) await this.add(key, record)
-    else if (!isDeleted(record)) this.distrust(key)
+  async keepDropped(key: Uint8Array, record: WholeRecord): Promise<void> {
+    const known = this.#index.get(toMapKey(key))
+    if (known?.hash === absentHash && wasDeletedBy(record, known.usedMs)) return
+    const isWorthKeeping = !isDeleted(record) && this.hasRoom(keptRowBytesMin)
+    if (isWorthKeeping || this.has(key)) await this.add(key, record)
+    else if (!isDeleted(record)) this.invalidateListOf(key)
   }
 
   /** True if `bytes` fit without evicting a copy. */
@@ -275,10 +277,17 @@ export class KeptCopies {
   }
 
   /** Removes a copy that `isSpare`, unless it changes meanwhile. */
-  async forgetIf(key: Uint8Array, isSpare: (copy: WholeRecord) => Promise<boolean>): Promise<void> {
-    const entry = this.#entries.get(toMapKey(key))
+  async forgetIf(
+    key: Uint8Array,
+    isRedundant: (copy: WholeRecord) => Promise<boolean>
+  ): Promise<void> {
+    const indexed = this.#index.get(toMapKey(key))
     const copy = await this.find(key)
-    if (copy !== undefined && (await isSpare(copy)) && this.#entries.get(toMapKey(key)) === entry)
+    if (
+      copy !== undefined &&
+      (await isRedundant(copy)) &&
+      this.#index.get(toMapKey(key)) === indexed
+    )
       this.forget(key)
   }
 
@@ -295,7 +304,7 @@ export class KeptCopies {
       status: () => storage.status(),
       write: batch =>
         this.#isLoaded &&
-        this.#entries.size + this.#latest.size === 0 &&
+        this.#index.size + this.#latestOperations.size === 0 &&
         this.#writes.writing === undefined
           ? storage.write(batch)
           : this.#writeWithRoom(batch)
@@ -306,7 +315,7 @@ export class KeptCopies {
    * Resolves when the disk has the latest change of this key, and has lost the claims that were
    * removed, or a commit has failed to.
    */
-  stored(key: Uint8Array): Promise<void> | undefined {
+  committed(key: Uint8Array): Promise<void> | undefined {
     return this.#writes.committed(toMapKey(key))
   }
 
@@ -318,14 +327,16 @@ export class KeptCopies {
 
   async #writeWithRoom(batch: readonly StorageOperation[]): Promise<void> {
     const changes = new Map(batch.map(operation => [toMapKey(operation.key), operation]))
-    for (const [name, operation] of changes) this.#latest.set(name, operation)
+    for (const [name, operation] of changes) this.#latestOperations.set(name, operation)
     try {
       await this.#writeEvicting(batch, () =>
-        [...changes].some(([name, operation]) => !isSameChange(operation, this.#latest.get(name)))
+        [...changes].some(
+          ([name, operation]) => !isSameChange(operation, this.#latestOperations.get(name))
+        )
       )
     } finally {
       for (const [name, operation] of changes)
-        if (this.#latest.get(name) === operation) this.#latest.delete(name)
+        if (this.#latestOperations.get(name) === operation) this.#latestOperations.delete(name)
     }
   }
 
@@ -345,7 +356,7 @@ export class KeptCopies {
         if (!isFull(error)) throw error
         await this.#loading
         // Another write may have made room already.
-        if (this.#entries.size === 0 && this.#writes.writing === undefined) throw error
+        if (this.#index.size === 0 && this.#writes.writing === undefined) throw error
         this.#evict(bytes)
         await this.#writes.writing
         if (isOvertaken()) throw error
@@ -355,7 +366,7 @@ export class KeptCopies {
   }
 
   async #load(): Promise<void> {
-    const found: (readonly [mapKey: string, entry: Entry])[] = []
+    const found: (readonly [mapKey: string, entry: IndexedCopy])[] = []
     const damaged: Uint8Array[] = []
     const slice = new TimeSlice(this.#clock)
     for await (const row of intactRows(this.#storage, { prefix: prefixes.kept }, row =>
@@ -370,7 +381,7 @@ export class KeptCopies {
           toMapKey(key),
           {
             key,
-            bytes: accounted(key, row.value),
+            bytes: chargedBytes(key, row.value),
             usedMs: kept.usedMs,
             hash,
             list: listOf({ key, hash })
@@ -381,23 +392,23 @@ export class KeptCopies {
     }
     const cursors: (readonly [list: Uint8Array, cursor: Uint8Array])[] = []
     for await (const { key, value } of intactRows(this.#storage, { prefix: prefixes.cursor }, key =>
-      this.#writes.claim({ type: 'delete', key })
+      this.#writes.writeClaim({ type: 'delete', key })
     ))
       cursors.push([keyOfRow(key).slice(), value.slice()])
-    const newer = this.#entries
-    this.#entries = new Map()
+    const newer = this.#index
+    this.#index = new Map()
     this.#bytes = 0
     // Changes made since the scan began take precedence.
     const older = found.filter(([mapKey]) => !newer.has(mapKey) && !this.#writes.rows.has(mapKey))
-    for (const [mapKey, entry] of older.sort(([, a], [, b]) => a.usedMs - b.usedMs))
-      this.#add(mapKey, entry)
-    for (const [mapKey, entry] of newer) this.#add(mapKey, entry)
+    for (const [mapKey, copy] of older.sort(([, a], [, b]) => a.usedMs - b.usedMs))
+      this.#add(mapKey, copy)
+    for (const [mapKey, copy] of newer) this.#add(mapKey, copy)
     for (const [list, cursor] of cursors) {
       this.#cursors.set(toMapKey(list), cursor)
       // A release without cursors may have evicted items, and the mark with them.
-      if (!this.has(markOf({ list }))) this.keepCursor(list, undefined)
+      if (!this.has(spanMarkKey({ list }))) this.keepCursor(list, undefined)
     }
-    for (const key of damaged) if (!this.has(key)) this.lose(key)
+    for (const key of damaged) if (!this.has(key)) this.forgetDamaged(key)
     for (const { list } of this.#lastLosses.values()) this.#dropClaims(list)
     this.#isLoaded = true
     this.#evict(this.#bytes - this.#bytesMax)
@@ -408,23 +419,23 @@ export class KeptCopies {
     return this.#bytesMax > 0 && (!this.#isLoaded || this.has(key))
   }
 
-  #add(mapKey: string, entry: Entry): void {
-    this.#entries.set(mapKey, entry)
-    this.#bytes += entry.bytes
-    const { list } = entry
+  #add(mapKey: string, copy: IndexedCopy): void {
+    this.#index.set(mapKey, copy)
+    this.#bytes += copy.bytes
+    const { list } = copy
     if (list !== undefined)
       this.#lists.set(
         list,
-        (this.#lists.get(list) ?? new Map<string, Uint8Array>()).set(mapKey, entry.key)
+        (this.#lists.get(list) ?? new Map<string, Uint8Array>()).set(mapKey, copy.key)
       )
   }
 
   #remove(mapKey: string): void {
-    const entry = this.#entries.get(mapKey)
-    if (entry === undefined) return
-    this.#bytes -= entry.bytes
-    this.#entries.delete(mapKey)
-    const list = entry.list ?? ''
+    const copy = this.#index.get(mapKey)
+    if (copy === undefined) return
+    this.#bytes -= copy.bytes
+    this.#index.delete(mapKey)
+    const list = copy.list ?? ''
     const items = this.#lists.get(list)
     items?.delete(mapKey)
     if (items?.size === 0) this.#lists.delete(list)
@@ -434,13 +445,13 @@ export class KeptCopies {
    * A list that has lost an item may wrongly look complete. The loss of a key that was absent does
    * no harm.
    */
-  #lost(entry: Pick<Entry, 'key' | 'hash'>): void {
-    if (listOfItem(entry) !== undefined) this.distrust(entry.key)
+  #noteLoss(copy: Pick<IndexedCopy, 'key' | 'hash'>): void {
+    if (listOfItem(copy) !== undefined) this.invalidateListOf(copy.key)
   }
 
   #dropClaims(list: Uint8Array): void {
     this.keepCursor(list, undefined)
-    for (const mark of this.items(marksOf(list)).values()) this.forget(mark)
+    for (const mark of this.items(spanMarksOf(list)).values()) this.forget(mark)
   }
 
   /**
@@ -450,30 +461,32 @@ export class KeptCopies {
    */
   #evict(bytes: number): void {
     const bytesLeft = this.#bytes - bytes
-    for (const [mapKey, entry] of this.#entries) {
+    for (const [mapKey, copy] of this.#index) {
       if (this.#bytes <= bytesLeft) return
-      const list = listOfItem(entry)
+      const list = listOfItem(copy)
       if (list !== undefined && this.cursor(list) !== undefined) {
-        this.#entries.delete(mapKey)
-        this.#entries.set(mapKey, entry)
-      } else this.#evictOne(entry)
+        this.#index.delete(mapKey)
+        this.#index.set(mapKey, copy)
+      } else this.#evictOne(copy)
     }
   }
 
-  #evictOne(entry: Entry): void {
-    const list = isMark(entry.key) ? partsOf(entry.key)?.[0].subarray(MARKS.length) : undefined
+  #evictOne(copy: IndexedCopy): void {
+    const list = isSpanMark(copy.key)
+      ? partsOf(copy.key)?.[0].subarray(SPAN_MARKS.length)
+      : undefined
     const items = list === undefined || this.cursor(list) === undefined ? noItems : this.items(list)
     const [anyItem] = items.values()
-    if (anyItem !== undefined) this.distrust(anyItem)
+    if (anyItem !== undefined) this.invalidateListOf(anyItem)
     for (const key of items.values()) this.forget(key)
     if (list !== undefined) this.keepCursor(list, undefined)
-    this.#lost(entry)
-    this.#remove(toMapKey(entry.key))
-    this.#write(toMapKey(entry.key), { key: entry.key, value: undefined })
+    this.#noteLoss(copy)
+    this.#remove(toMapKey(copy.key))
+    this.#write(toMapKey(copy.key), { key: copy.key, value: undefined })
   }
 
   #write(mapKey: string, row: KeptRow): void {
-    if (isMark(row.key)) this.#writes.claim(operationOf(row))
+    if (isSpanMark(row.key)) this.#writes.writeClaim(operationOf(row))
     else this.#writes.write(mapKey, row)
   }
 
@@ -481,14 +494,14 @@ export class KeptCopies {
    * Forgets the copies that were not written. If the storage is full, older ones are evicted to
    * make room for the next write.
    */
-  #failed(
+  #commitFailed(
     error: unknown,
     rows: readonly (readonly [mapKey: string, row: KeptRow])[],
     bytes: number
   ): void {
     this.onFailure?.(error)
     for (const [mapKey, { key, value }] of rows) {
-      if (value !== undefined) this.distrust(key)
+      if (value !== undefined) this.invalidateListOf(key)
       this.#remove(mapKey)
     }
     if (isFull(error)) this.#evict(bytes)
@@ -503,22 +516,22 @@ function hashOf(record: WholeRecord): string {
   return `${recordHash(record)} ${maximalSiblings(record).length}`
 }
 
-function isMark(key: Uint8Array): boolean {
+function isSpanMark(key: Uint8Array): boolean {
   const list = partsOf(key)?.[0]
-  return list !== undefined && equalBytes(list.subarray(0, MARKS.length), MARKS)
+  return list !== undefined && equalBytes(list.subarray(0, SPAN_MARKS.length), SPAN_MARKS)
 }
 
 /** The list of an item that exists or was recently deleted. */
-function listOfItem({ key, hash }: Pick<Entry, 'key' | 'hash'>): Uint8Array | undefined {
+function listOfItem({ key, hash }: Pick<IndexedCopy, 'key' | 'hash'>): Uint8Array | undefined {
   const list = partsOf(key)?.[0]
   return list !== undefined && hash !== absentHash ? list : undefined
 }
 
 /** Name of the list that an item or a mark is found under. */
-function listOf(entry: Pick<Entry, 'key' | 'hash'>): string | undefined {
-  const list = partsOf(entry.key)?.[0]
+function listOf(copy: Pick<IndexedCopy, 'key' | 'hash'>): string | undefined {
+  const list = partsOf(copy.key)?.[0]
   if (list === undefined) return undefined
-  return listOfItem(entry) !== undefined || isMark(entry.key) ? toMapKey(list) : undefined
+  return listOfItem(copy) !== undefined || isSpanMark(copy.key) ? toMapKey(list) : undefined
 }
 
 function isSameChange(a: StorageOperation, b: StorageOperation | undefined): boolean {
@@ -526,7 +539,7 @@ function isSameChange(a: StorageOperation, b: StorageOperation | undefined): boo
 }
 
 /** The size charged against the limit. Small copies are charged extra for their in-memory entry. */
-function accounted(key: Uint8Array, value: Uint8Array): number {
+function chargedBytes(key: Uint8Array, value: Uint8Array): number {
   return Math.max(key.length + value.length, keptRowBytesMin)
 }
 

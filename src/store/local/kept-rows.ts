@@ -23,7 +23,7 @@ export interface KeptRow {
  * absent. A replica may hear of a delete long after a reader has. A write that was young then may
  * only have been on its way.
  */
-export function isOutdated({ siblings }: WholeRecord, absentMs: number): boolean {
+export function wasDeletedBy({ siblings }: WholeRecord, absentMs: number): boolean {
   return siblings.every(({ wallTime }) => wallTimeMs(wallTime) < absentMs - tombstoneGraceMsMin / 2)
 }
 
@@ -32,7 +32,7 @@ export function isOutdated({ siblings }: WholeRecord, absentMs: number): boolean
  * which the last two are its length.
  */
 export function spanOfMark(list: Uint8Array, mark: Uint8Array): Span {
-  const bounds = mark.subarray(listPrefix(marksOf(list)).length)
+  const bounds = mark.subarray(listPrefix(spanMarksOf(list)).length)
   const fromEnd = 3 + ((bounds[1] ?? 0) << 8) + (bounds[2] ?? 0)
   const to = bounds.subarray(fromEnd + 3)
   return spanOf({ list, from: bounds.subarray(3, fromEnd), to: to.length === 0 ? undefined : to })
@@ -46,11 +46,11 @@ export function markedSpans(list: Uint8Array, marks: Iterable<Uint8Array>): read
 }
 
 /** The marks of a list are a list of their own. No text begins with 0xff. */
-export function marksOf(list: Uint8Array): Uint8Array {
-  return concatBytes(MARKS, list)
+export function spanMarksOf(list: Uint8Array): Uint8Array {
+  return concatBytes(SPAN_MARKS, list)
 }
 
-export const MARKS = Uint8Array.of(0xff, ...encodeUtf8('marks'))
+export const SPAN_MARKS = Uint8Array.of(0xff, ...encodeUtf8('marks'))
 
 /** `undefined` for malformed bytes: the copy counts as lost. */
 export function decodeKept(
@@ -86,9 +86,9 @@ export function encodeKept(usedMs: number, record: WholeRecord): Uint8Array | un
 }
 
 /** Key of a mark: an empty copy that records that no item of a stretch of a list is missing. */
-export function markOf({ list, from, to }: Bounds): Uint8Array {
+export function spanMarkKey({ list, from, to }: Bounds): Uint8Array {
   return itemKey(
-    marksOf(list),
+    spanMarksOf(list),
     concatBytes(...[from, to].map(bound => listPrefix(bound ?? new Uint8Array(0))))
   )
 }

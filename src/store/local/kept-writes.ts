@@ -21,20 +21,20 @@ type NamedRow = readonly [name: string, row: KeptRow]
  * Is told of a failed commit, with those of its rows that have not changed again since, and its
  * size.
  */
-type Failed = (error: unknown, rows: readonly NamedRow[], bytes: number) => void
+type CommitFailed = (error: unknown, rows: readonly NamedRow[], bytes: number) => void
 
 export class KeptWrites {
   /** Is set while anything is unwritten, and resolves when nothing is. */
   writing: Promise<void> | undefined
   readonly #storage: Storage
-  readonly #failed: Failed
+  readonly #failed: CommitFailed
   readonly #rows = new Map<string, KeptRow>()
   /** By the name of their row. */
   readonly #claims = new Map<string, StorageOperation>()
   /** Those who wait for the commit of a row, by its name. */
   readonly #awaited = new Map<string, PromiseWithResolvers<void>>()
 
-  constructor(storage: Storage, failed: Failed) {
+  constructor(storage: Storage, failed: CommitFailed) {
     this.#storage = storage
     this.#failed = failed
   }
@@ -49,7 +49,7 @@ export class KeptWrites {
     this.writing ??= this.#writeAll()
   }
 
-  claim(operation: StorageOperation): void {
+  writeClaim(operation: StorageOperation): void {
     this.#claims.set(toMapKey(operation.key), operation)
     this.writing ??= this.#writeAll()
   }
@@ -70,9 +70,9 @@ export class KeptWrites {
     await Promise.resolve()
     while (this.#rows.size + this.#claims.size + this.#awaited.size > 0) {
       const rows = this.#nextRows()
-      const served = this.#takeAwaited(rows)
+      const ready = this.#takeAwaited(rows)
       if (rows.length + this.#claims.size > 0) await this.#commit(rows)
-      for (const resolve of served) resolve()
+      for (const resolve of ready) resolve()
     }
     this.writing = undefined
   }
@@ -81,9 +81,9 @@ export class KeptWrites {
   #takeAwaited(rows: readonly NamedRow[]): readonly (() => void)[] {
     if (this.#awaited.size === 0) return []
     const names = new Set(rows.map(([name]) => name))
-    const served = [...this.#awaited].filter(([name]) => names.has(name) || !this.#rows.has(name))
-    for (const [name] of served) this.#awaited.delete(name)
-    return served.map(([, { resolve }]) => resolve)
+    const ready = [...this.#awaited].filter(([name]) => names.has(name) || !this.#rows.has(name))
+    for (const [name] of ready) this.#awaited.delete(name)
+    return ready.map(([, { resolve }]) => resolve)
   }
 
   async #commit(rows: readonly NamedRow[]): Promise<void> {
@@ -102,7 +102,7 @@ export class KeptWrites {
       // found no room.
       const again = batch.some(({ type }) => type === 'put') ? claims : []
       for (const [name, claim] of again)
-        if (claim.type === 'delete' && !this.#claims.has(name)) this.claim(claim)
+        if (claim.type === 'delete' && !this.#claims.has(name)) this.writeClaim(claim)
       this.#failed(error, rows.filter(isCurrent), bytesOf(batch))
     }
     for (const row of rows) if (isCurrent(row)) this.#rows.delete(row[0])

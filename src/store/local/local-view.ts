@@ -19,14 +19,14 @@ import { decodeRow, keyOfRow, prefixes, rowKey } from '../../protocol/machine/st
 import { hasAll } from '../../protocol/requests/quorum-read.ts'
 import type { Run } from '../engine/run.ts'
 import type { CheckedRange } from '../input/options.ts'
-import { hiding } from './hiding.ts'
+import { withHiddenWritesNamed } from './hidden-writes.ts'
 import type { KeptCopies } from './kept-copies.ts'
 import type { Overlay } from './overlay.ts'
 import { isIn, spanOf } from './spans.ts'
 import { hasValue, StoredView, type RangeParts, type StoredRange } from './stored-view.ts'
 
 /** A watch, which holds the confirmed state of its subject in memory. */
-export interface Holder {
+export interface ViewWatch {
   /** `undefined` if it does not know the key. */
   confirmed(key: Uint8Array): WholeRecord | undefined
   /** True while it would hear of a change of the key, and has missed none. */
@@ -35,16 +35,16 @@ export interface Holder {
    * The owners have answered a read of the key. Returns what it makes of that, unless it does not
    * hold the key.
    */
-  told(key: Uint8Array, record: WholeRecord): WholeRecord | undefined
+  applyAnswer(key: Uint8Array, record: WholeRecord): WholeRecord | undefined
   /** Some owner has these writes. */
-  acknowledged(key: Uint8Array, record: WholeRecord): void
+  mergeWrites(key: Uint8Array, record: WholeRecord): void
   /** The own writes of the key have changed. */
-  changed(key: Uint8Array): void
+  ownWritesChanged(key: Uint8Array): void
   /** The replica has stored a change of the key. */
-  stored(key: Uint8Array): void
+  replicaStored(key: Uint8Array): void
 }
 
-export interface Found {
+export interface KnownKey {
   /** As callers see it. */
   readonly record: WholeRecord
   readonly confirmed: WholeRecord
@@ -60,14 +60,14 @@ export interface Answer {
   readonly isHere: boolean | undefined
 }
 
-const nobody: readonly Holder[] = []
+const noWatches: readonly ViewWatch[] = []
 
 export class LocalView {
   readonly kept: KeptCopies
   readonly stored: StoredView
   readonly overlay: Overlay
   /** The watches that a key concerns. They outlive this run, and so they set it themselves. */
-  holdersOf: (key: Uint8Array) => readonly Holder[] = () => nobody
+  watchesOf: (key: Uint8Array) => readonly ViewWatch[] = () => noWatches
   /**
    * These are called whenever more of a watched list may have become current, and with its key when
    * the watch of a key has.
@@ -78,7 +78,7 @@ export class LocalView {
    * The keys that are being read from the disk. A read that an answer of owners has overtaken is
    * made again.
    */
-  readonly #finding = new Map<string, { readers: number; answers: number }>()
+  readonly #diskReads = new Map<string, { readers: number; answers: number }>()
 
   constructor(
     parts: Pick<Run, 'protocol' | 'storage' | 'clock'>,
@@ -87,9 +87,9 @@ export class LocalView {
   ) {
     const { storage, clock, protocol } = parts
     const damaged = (row: Uint8Array): void => {
-      if (row[0] === prefixes.kept[0]) kept.lose(keyOfRow(row))
+      if (row[0] === prefixes.kept[0]) kept.forgetDamaged(keyOfRow(row))
       else protocol.damaged(row)
-      if (row[0] === prefixes.row[0]) kept.distrust(keyOfRow(row))
+      if (row[0] === prefixes.row[0]) kept.invalidateListOf(keyOfRow(row))
     }
     this.#parts = parts
     this.kept = kept
@@ -105,12 +105,12 @@ export class LocalView {
   }
 
   /** What is known of a key, without the network. `undefined` if that is nothing. */
-  async find(key: Uint8Array): Promise<Found | undefined> {
-    const stored = this.#held(key) === undefined ? await this.#fromDisk(key) : undefined
+  async find(key: Uint8Array): Promise<KnownKey | undefined> {
+    const stored = this.#inMemory(key) === undefined ? await this.#fromDisk(key) : undefined
     const confirmed =
-      this.#held(key) ??
+      this.#inMemory(key) ??
       stored ??
-      (this.overlay.has(key) || this.#wasListed(key) ? emptyRecord : undefined)
+      (this.overlay.has(key) || this.#isInCompleteSpan(key) ? emptyRecord : undefined)
     return (
       confirmed && {
         record: this.stored.shown(key, confirmed),
@@ -124,14 +124,14 @@ export class LocalView {
    * True for an item in a stretch of its list that was read whole. If no copy of it is kept, it was
    * absent then.
    */
-  #wasListed(key: Uint8Array): boolean {
+  #isInCompleteSpan(key: Uint8Array): boolean {
     const [list] = partsOf(key) ?? []
     return list !== undefined && this.kept.spans(list).some(span => isIn(span, toMapKey(key)))
   }
 
   /** True while a watch keeps the key up to date, also if it is absent. */
   isCurrent(key: Uint8Array): boolean {
-    return this.holdersOf(key).some(holder => holder.isCurrent(key))
+    return this.watchesOf(key).some(watch => watch.isCurrent(key))
   }
 
   /** What is known of a range, without the network. `undefined` if that is nothing. */
@@ -146,7 +146,8 @@ export class LocalView {
       found && {
         ...found,
         isWhole:
-          this.holdsList(range.list) || (found.isWhole && this.kept.spans(range.list).length > 0)
+          this.replicaHasList(range.list) ||
+          (found.isWhole && this.kept.spans(range.list).length > 0)
       }
     )
   }
@@ -166,7 +167,7 @@ export class LocalView {
   }
 
   /** True if the replica here has the whole list. */
-  holdsList(list: Uint8Array): boolean {
+  replicaHasList(list: Uint8Array): boolean {
     return this.#parts.protocol.holds(itemKey(list, Uint8Array.of(0)))
   }
 
@@ -174,15 +175,15 @@ export class LocalView {
    * Takes the owners' answer to a read. Returns the confirmed state, which is newer than the answer
    * if a watch knows more.
    */
-  told(key: Uint8Array, { record, owed, isHere }: Answer): WholeRecord {
-    const told = owed === undefined ? record : mergeRecords(record, owed)
-    let held: WholeRecord | undefined
-    for (const holder of this.holdersOf(key)) {
-      const own = holder.told(key, told)
-      held ??= own
+  applyAnswer(key: Uint8Array, { record, owed, isHere }: Answer): WholeRecord {
+    const answer = owed === undefined ? record : mergeRecords(record, owed)
+    let inMemory: WholeRecord | undefined
+    for (const watch of this.watchesOf(key)) {
+      const result = watch.applyAnswer(key, answer)
+      inMemory ??= result
     }
-    const confirmed = held ?? told
-    this.keep(key, confirmed, isHere === true && hasAll(told, confirmed))
+    const confirmed = inMemory ?? answer
+    this.keep(key, confirmed, isHere === true && hasAll(answer, confirmed))
     this.overlay.confirmed(key, record)
     return confirmed
   }
@@ -192,7 +193,7 @@ export class LocalView {
    * absent key.
    */
   keep(key: Uint8Array, record: WholeRecord, isInReplica: boolean): void {
-    this.#overtake(key)
+    this.#outdateDiskReads(key)
     if (isInReplica && record.siblings.length > 0 && this.#parts.protocol.holds(key))
       this.kept.forget(key)
     else this.kept.keep(key, record)
@@ -200,18 +201,18 @@ export class LocalView {
 
   /** Adds a write that owners have acknowledged. Resolves when {@link find} has it. */
   confirm(key: Uint8Array, written: WholeRecord): Promise<void> | undefined {
-    const record = hiding(written, this.#held(key))
-    this.#overtake(key)
-    for (const holder of this.holdersOf(key)) holder.acknowledged(key, record)
+    const record = withHiddenWritesNamed(written, this.#inMemory(key))
+    this.#outdateDiskReads(key)
+    for (const watch of this.watchesOf(key)) watch.mergeWrites(key, record)
     // The replica here gets the write from its coordinator.
     return this.#parts.protocol.holds(key) ? undefined : this.kept.add(key, record)
   }
 
   /** Adds what too few owners have said. It is shown, so it must not be missing after a reload. */
-  async heard(key: Uint8Array, record: WholeRecord): Promise<void> {
+  async applyPartialAnswer(key: Uint8Array, record: WholeRecord): Promise<void> {
     if (record.siblings.length === 0 || hasAll((await this.find(key))?.confirmed, record)) return
-    this.#overtake(key)
-    for (const holder of this.holdersOf(key)) holder.acknowledged(key, record)
+    this.#outdateDiskReads(key)
+    for (const watch of this.watchesOf(key)) watch.mergeWrites(key, record)
     await this.kept.add(key, record)
   }
 
@@ -228,7 +229,7 @@ export class LocalView {
 
   /** The own writes of a key have changed. */
   changed(key: Uint8Array): void {
-    for (const holder of this.holdersOf(key)) holder.changed(key)
+    for (const watch of this.watchesOf(key)) watch.ownWritesChanged(key)
   }
 
   /** The replica has stored a change of the key. */
@@ -238,7 +239,7 @@ export class LocalView {
       void this.kept.forgetIf(key, async copy => hasAll(await this.stored.replica(key), copy))
     // That a key was absent outranks only what the replica had by then.
     else if (this.kept.isAbsent(key)) this.kept.forget(key)
-    for (const holder of this.holdersOf(key)) holder.stored(key)
+    for (const watch of this.watchesOf(key)) watch.replicaStored(key)
   }
 
   /** For each of these items of one list, whether the replica here has all of its record. */
@@ -246,7 +247,7 @@ export class LocalView {
     items: readonly { readonly key: Uint8Array; readonly record: StoredRecord }[]
   ): Promise<readonly boolean[]> {
     const list = items[0] && partsOf(items[0].key)?.[0]
-    if (list === undefined || !this.holdsList(list)) return []
+    if (list === undefined || !this.replicaHasList(list)) return []
     try {
       const rows = await this.#parts.storage.read(items.map(({ key }) => rowKey(key)))
       return items.map(({ record }, index) =>
@@ -258,9 +259,9 @@ export class LocalView {
     }
   }
 
-  #held(key: Uint8Array): WholeRecord | undefined {
-    for (const holder of this.holdersOf(key)) {
-      const record = holder.confirmed(key)
+  #inMemory(key: Uint8Array): WholeRecord | undefined {
+    for (const watch of this.watchesOf(key)) {
+      const record = watch.confirmed(key)
       if (record !== undefined) return record
     }
     return undefined
@@ -268,23 +269,23 @@ export class LocalView {
 
   async #fromDisk(key: Uint8Array): Promise<WholeRecord | undefined> {
     const name = toMapKey(key)
-    const finding = this.#finding.get(name) ?? { readers: 0, answers: 0 }
-    this.#finding.set(name, finding)
-    finding.readers += 1
+    const diskRead = this.#diskReads.get(name) ?? { readers: 0, answers: 0 }
+    this.#diskReads.set(name, diskRead)
+    diskRead.readers += 1
     try {
       for (let tries = 1; ; tries++) {
-        const { answers } = finding
+        const { answers } = diskRead
         const found = await this.stored.confirmed(key)
-        if (answers === finding.answers || tries === findTriesMax) return found?.record
+        if (answers === diskRead.answers || tries === diskReadTriesMax) return found?.record
       }
     } finally {
-      if (--finding.readers === 0) this.#finding.delete(name)
+      if (--diskRead.readers === 0) this.#diskReads.delete(name)
     }
   }
 
-  #overtake(key: Uint8Array): void {
-    const finding = this.#finding.size === 0 ? undefined : this.#finding.get(toMapKey(key))
-    if (finding !== undefined) finding.answers += 1
+  #outdateDiskReads(key: Uint8Array): void {
+    const diskRead = this.#diskReads.size === 0 ? undefined : this.#diskReads.get(toMapKey(key))
+    if (diskRead !== undefined) diskRead.answers += 1
   }
 }
 
@@ -292,4 +293,4 @@ export class LocalView {
  * A key that is answered without a pause must still be found. The last try is at most one answer
  * behind.
  */
-const findTriesMax = 3
+const diskReadTriesMax = 3

@@ -68,18 +68,18 @@ export function splitAtHole(
   known: readonly Span[],
   wanted: Span,
   reverse: boolean
-): { readonly reached: Span; readonly rest?: Span } {
+): { readonly covered: Span; readonly rest?: Span } {
   const { from, before } = wanted
   const first = known.find(span =>
     reverse ? span.from < before && before <= span.before : isIn(span, from)
   )
   const hole = reverse ? (first?.from ?? before) : (first?.before ?? from)
-  if (reverse ? hole <= from : hole >= before) return { reached: wanted }
+  if (reverse ? hole <= from : hole >= before) return { covered: wanted }
   const [low, high] = [
     { from, before: hole },
     { from: hole, before }
   ]
-  return reverse ? { reached: high, rest: low } : { reached: low, rest: high }
+  return reverse ? { covered: high, rest: low } : { covered: low, rest: high }
 }
 
 export function isCovered(known: readonly Span[], wanted: Span): boolean {
@@ -103,7 +103,7 @@ export function itemNamed(list: Uint8Array, name: string): Uint8Array {
 }
 
 /** What `spans` have in common with `others`. */
-export function clipped(spans: readonly Span[], others: readonly Span[]): readonly Span[] {
+export function intersection(spans: readonly Span[], others: readonly Span[]): readonly Span[] {
   let common: readonly Span[] = []
   for (const a of spans)
     for (const b of others)

@@ -32,7 +32,7 @@ import { valueRowsOf, withStoredValues } from '../../protocol/replica/stored-val
 import { intactRows, intactValues } from '../disk/intact-rows.ts'
 import type { CheckedRange } from '../input/options.ts'
 import { TimeSlice } from '../runtime/time-slice.ts'
-import { decodeKept, isOutdated, type KeptRow } from './kept-rows.ts'
+import { decodeKept, wasDeletedBy, type KeptRow } from './kept-rows.ts'
 import type { OwnWrites } from './overlay.ts'
 import { isCovered, isIn, nextAfter, pageSpan, spanOf, type Span } from './spans.ts'
 
@@ -71,7 +71,7 @@ export interface RangeParts {
   /** The stretches of the list that were once read from the owners. */
   readonly spans: readonly Span[]
   /** What some owners have said, though too few for a quorum. */
-  readonly heard?: readonly Pick<Confirmed, 'key' | 'record'>[]
+  readonly partialAnswers?: readonly Pick<Confirmed, 'key' | 'record'>[]
   /** From this monotonic time on, the items found so far are enough. */
   readonly untilMs?: number
 }
@@ -99,11 +99,11 @@ export class StoredView {
   /** `undefined` for a key that is not known, also because the storage fails. */
   async confirmed(key: Uint8Array): Promise<Confirmed | undefined> {
     const { rows, unwritten, damaged } = this.#layers
-    const waiting = unwritten.get(toMapKey(key))
+    const unwrittenRow = unwritten.get(toMapKey(key))
     const [replica, kept] = await intactValues(rows, [rowKey(key), keptKey(key)], damaged).catch(
       () => []
     )
-    return this.#merged(key, replica, waiting === undefined ? kept : waiting.value)
+    return this.#merged(key, replica, unwrittenRow === undefined ? kept : unwrittenRow.value)
   }
 
   /** The replica's copy alone. */
@@ -124,11 +124,11 @@ export class StoredView {
   ): AsyncGenerator<Confirmed, void, undefined> {
     const { unwritten, own, clock } = this.#layers
     const span = spanOf(range)
-    const waiting = new Map([...unwritten].filter(([name]) => isIn(span, name)))
+    const unwrittenRows = new Map([...unwritten].filter(([name]) => isIn(span, name)))
     const keys = [
       ...own.keys(range.list),
       ...others,
-      ...[...waiting.values()].map(({ key }) => key)
+      ...[...unwrittenRows.values()].map(({ key }) => key)
     ]
     const sources = [
       this.#scan(prefixes.row, range),
@@ -140,7 +140,7 @@ export class StoredView {
       const found = await this.#merged(
         key,
         values[0],
-        waiting.has(name) ? waiting.get(name)?.value : values[1]
+        unwrittenRows.has(name) ? unwrittenRows.get(name)?.value : values[1]
       )
       yield found ?? { key, record: emptyRecord, learnedMs: 0 }
       await slice.pauseIfOver()
@@ -153,21 +153,21 @@ export class StoredView {
    */
   async range(
     range: CheckedRange,
-    { spans, heard = [], untilMs = Infinity }: RangeParts
+    { spans, partialAnswers = [], untilMs = Infinity }: RangeParts
   ): Promise<StoredRange | undefined> {
     const { own, clock } = this.#layers
-    const said = new Map(heard.map(({ key, record }) => [toMapKey(key), record]))
+    const partialRecords = new Map(partialAnswers.map(({ key, record }) => [toMapKey(key), record]))
     const items: StoredRange['items'][number][] = []
     let hasWritten = false
     let bytes = 0
     let next: Uint8Array | undefined
     for await (const { key, record: confirmed } of this.items(
       range,
-      heard.map(({ key }) => key)
+      partialAnswers.map(({ key }) => key)
     )) {
       const record = this.shown(
         key,
-        mergeRecords(confirmed, said.get(toMapKey(key)) ?? emptyRecord)
+        mergeRecords(confirmed, partialRecords.get(toMapKey(key)) ?? emptyRecord)
       )
       hasWritten ||= own.has(key)
       if (!hasValue(record)) continue
@@ -212,7 +212,7 @@ export class StoredView {
     const replica = copy === undefined || isWhole(copy) ? copy : await this.#withValues(key, copy)
     if (
       replica === undefined ||
-      (kept?.record.siblings.length === 0 && isOutdated(replica, kept.usedMs))
+      (kept?.record.siblings.length === 0 && wasDeletedBy(replica, kept.usedMs))
     )
       return kept && { key, record: kept.record, learnedMs: kept.usedMs }
     // A replica gets a write about when it is made.

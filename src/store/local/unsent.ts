@@ -25,7 +25,11 @@ export function whereCopiesAre(run: Run, scope: (name: string) => boolean): Sync
   const { ringPeer, options, connectivity } = run
   if (options.durable) return 'on the server'
   // A peer that has just met the cluster may not have made its hints yet.
-  if (serversOf(ringPeer).length === 0 || ringPeer.status === 'joining' || holdsUnhinted(ringPeer))
+  if (
+    serversOf(ringPeer).length === 0 ||
+    ringPeer.status === 'joining' ||
+    mayHaveUnhintedWrites(ringPeer)
+  )
     return peerState(ringPeer, connectivity) === 'isolated'
       ? 'waiting for the network'
       : 'saved here'
@@ -65,7 +69,7 @@ function serversOf(ringPeer: RingPeer): readonly PeerId[] {
 /**
  * True while a settling device may hold writes from before it met the cluster, which have no hints.
  */
-function holdsUnhinted({ settling, transfer }: RingPeer): boolean {
+function mayHaveUnhintedWrites({ settling, transfer }: RingPeer): boolean {
   return (
     settling.isUnderWay && [...transfer.pass.owed.values()].some(({ sums }) => sums.length === 0)
   )
@@ -92,16 +96,18 @@ export function unsentKeys(
 ): number {
   const { index, hints, coordinator } = ringPeer
   const ring = ringPeer.ring()
-  const holders = Array.from({ length: ring.partitions }, (_, partition) =>
-    holdersOf(ringPeer, partition).filter(peer => !doomed.includes(peer))
+  const otherOwners = Array.from({ length: ring.partitions }, (_, partition) =>
+    ownersWithCopies(ringPeer, partition).filter(peer => !doomed.includes(peer))
   )
   const isOnlyHere = (key: Uint8Array): boolean => {
     const partition = partitionOfKey(ring, key)
-    const others = holders[partition] ?? []
-    const isOwed = (peer: PeerId): boolean => hints.find(peer, key) !== undefined
+    const others = otherOwners[partition] ?? []
+    const hasHintFor = (peer: PeerId): boolean => hints.find(peer, key) !== undefined
     // A hint for a former owner has not been readdressed yet, and says nothing about the current
     // ones.
-    return others.length > 0 && (others.every(isOwed) || !ring.owners(partition).some(isOwed))
+    return (
+      others.length > 0 && (others.every(hasHintFor) || !ring.owners(partition).some(hasHintFor))
+    )
   }
   const hinted = new Map([...hints.targets.values()].flatMap(target => [...target.hints]))
   let count =
@@ -109,7 +115,7 @@ export function unsentKeys(
     [...hinted].filter(
       ([name, { key }]) => !isRoomKey(key) && !counted.has(name) && isOnlyHere(key)
     ).length
-  for (const [partition, others] of holders.entries())
+  for (const [partition, others] of otherOwners.entries())
     if (others.length === 0 && !index.isSurelyEmpty(partition))
       count += Math.max(index.sizeOf(partition), 1)
   return count
@@ -119,7 +125,7 @@ export function unsentKeys(
  * Other owners that have all of this peer's copies of a partition, except those with a hint. Beside
  * a durable owner no tab counts.
  */
-function holdersOf(ringPeer: RingPeer, partition: number): readonly PeerId[] {
+function ownersWithCopies(ringPeer: RingPeer, partition: number): readonly PeerId[] {
   const { self, transfer, absence } = ringPeer
   const owners = ringPeer.ring().owners(partition)
   const others = owners.filter(owner => owner !== self)

@@ -21,10 +21,10 @@ import { nameIn } from './subjects.ts'
 type Siblings = readonly SiblingInfo[]
 
 /** What a live value shows of an entry. */
-export interface Shown {
+export interface ShownEntry {
   readonly siblings: Siblings
   /** The edit that they come from, unless they are the mirror's. */
-  readonly edit: Edit | undefined
+  readonly edit: PendingEdit | undefined
   /** False if the entry is not known, or an earlier edit of it has not been made yet. */
   readonly isKnown: boolean
   /** False if the owners may be about to say something else. */
@@ -36,14 +36,14 @@ export interface Shown {
 /** The context of an edit that the running peer has not got yet. */
 export const noContext: Context = new Uint8Array(0)
 
-export class Edit {
+export class PendingEdit {
   readonly key: Uint8Array
   /** The entry as it is shown after this edit; `undefined` while that is not known. */
   item: ViewItem | undefined
   /** False until `item` is what the edit writes. No later edit may build on it before. */
-  isMade = false
+  isFinal = false
   /** The edit whose result this one was made to, until the running peer has this one. */
-  previous: Edit | undefined
+  previous: PendingEdit | undefined
   /** Why it must not be written any more. */
   failure: StoreError | undefined
   /**
@@ -52,20 +52,20 @@ export class Edit {
    */
   onFailure: (() => void) | undefined
   /** The mirrors that have it. */
-  readonly mirrors = new WeakSet<Mirror>()
+  readonly arrivedIn = new WeakSet<Mirror>()
   #request: string | undefined
 
   constructor(key: Uint8Array) {
     this.key = key
   }
 
-  leadsTo(siblings: Siblings, isMade: boolean): void {
+  setResult(siblings: Siblings, isFinal: boolean): void {
     this.item = { item: partsOf(this.key)?.[1] ?? new Uint8Array(0), siblings, context: noContext }
-    this.isMade = isMade
+    this.isFinal = isFinal
   }
 
   /** The running peer is about to get it under this request id. */
-  isWrittenAs(request: RequestId): void {
+  setRequest(request: RequestId): void {
     this.previous = undefined
     this.#request = withoutValue(folded(request))
   }
@@ -75,9 +75,9 @@ export class Edit {
   }
 }
 
-export class Edits {
+export class PendingEdits {
   /** The edits of each key, in the order of their calls. */
-  readonly #queues = new Map<string, Edit[]>()
+  readonly #queues = new Map<string, PendingEdit[]>()
   readonly #mirrorsOf: (key: Uint8Array) => readonly (readonly [Mirror, name: string])[]
 
   constructor(mirrorsOf: (key: Uint8Array) => readonly (readonly [Mirror, name: string])[]) {
@@ -85,24 +85,24 @@ export class Edits {
   }
 
   /** What this tab's live values show of a key; `undefined` if none of them would show it. */
-  shown(key: Uint8Array): Shown | undefined {
+  shown(key: Uint8Array): ShownEntry | undefined {
     const queue = this.#queues.get(toMapKey(key)) ?? []
-    const isAnyWaiting = queue.some(({ isMade }) => !isMade)
-    const all = this.#mirrorsOf(key).flatMap(([mirror, name]): Shown[] => {
+    const isAnyUnfinished = queue.some(({ isFinal }) => !isFinal)
+    const all = this.#mirrorsOf(key).flatMap(([mirror, name]): ShownEntry[] => {
       if (![...mirror.readers].some(reader => reader.showsEdits)) return []
       const { state, items, subject } = mirror
       const edit = onTopOf(mirror, queue)
       const siblings = (edit?.item ?? items.get(name))?.siblings
-      const isReached = subject.order.isBefore(name, mirror.reach(Infinity))
-      const isAbsent = isReached && state?.isWhole === true
+      const isLoaded = subject.order.isBefore(name, mirror.endCursor(Infinity))
+      const isAbsent = isLoaded && state?.isWhole === true
       const isKnown =
         edit !== undefined || (state?.isKnown === true && (siblings !== undefined || isAbsent))
-      const isEditable = isReached && state?.isEditable === true
+      const isEditable = isLoaded && state?.isEditable === true
       return [
         {
           siblings: siblings ?? [],
           edit,
-          isKnown: isKnown && !isAnyWaiting,
+          isKnown: isKnown && !isAnyUnfinished,
           isEditable,
           isKept: state?.from !== 'owners'
         }
@@ -110,7 +110,7 @@ export class Edits {
     })
     // A mirror that has the last edit may also have what others wrote since. Among equals, the
     // first one wins.
-    const rank = ({ isKnown, isEditable, edit }: Shown): number =>
+    const rank = ({ isKnown, isEditable, edit }: ShownEntry): number =>
       Number(isKnown) * 4 + Number(isEditable) * 2 + Number(edit === undefined)
     return all.toSorted((a, b) => rank(b) - rank(a))[0]
   }
@@ -128,12 +128,12 @@ export class Edits {
   }
 
   /** Makes the call that writes an edit, and shows the edit meanwhile. */
-  during<Result>(edit: Edit, write: () => Promise<Result>): Promise<Result> {
+  during<Result>(edit: PendingEdit, write: () => Promise<Result>): Promise<Result> {
     const key = toMapKey(edit.key)
     const writing = write()
     this.#queues.set(key, [...(this.#queues.get(key) ?? []), edit])
     writing.then(
-      () => this.#answered(edit),
+      () => this.#succeeded(edit),
       (error: unknown) => this.#failed(edit, error)
     )
     // Only now, because a listener may make the next edit, whose call must come after this one.
@@ -141,32 +141,32 @@ export class Edits {
     return writing
   }
 
-  show({ key }: Edit): void {
+  show({ key }: PendingEdit): void {
     for (const [mirror, name] of this.#mirrorsOf(key))
       for (const reader of mirror.readers) if (reader.showsEdits) reader.showEdit(name)
   }
 
   /** A mirror has got these siblings. If they have an edit, they also have those before it. */
-  told(mirror: Mirror, key: string, siblings: Siblings): void {
+  noteArrival(mirror: Mirror, key: string, siblings: Siblings): void {
     const queue = this.#queues.get(key)
     if (queue === undefined) return
     const last = queue.findLastIndex(edit => edit.isAmong(siblings))
-    for (const edit of queue.slice(0, last + 1)) edit.mirrors.add(mirror)
+    for (const edit of queue.slice(0, last + 1)) edit.arrivedIn.add(mirror)
   }
 
-  async #answered(edit: Edit): Promise<void> {
-    const behind = this.#mirrorsOf(edit.key).filter(([mirror]) => !edit.mirrors.has(mirror))
+  async #succeeded(edit: PendingEdit): Promise<void> {
+    const behind = this.#mirrorsOf(edit.key).filter(([mirror]) => !edit.arrivedIn.has(mirror))
     if (behind.length > 0) await Promise.all(behind.map(([mirror]) => mirror.caughtUp()))
     // An earlier edit may still wait for its quorum. It must not come back on top.
-    this.#remove(edit, (each, isEarlier) => isEarlier && each.isMade)
+    this.#remove(edit, (each, isEarlier) => isEarlier && each.isFinal)
   }
 
   /**
    * A value contains the edits that it was made to. So those that build on a failed edit, and are
    * not written yet, fail with it.
    */
-  #failed(edit: Edit, error: unknown): void {
-    const failed = new Set<Edit | undefined>([edit])
+  #failed(edit: PendingEdit, error: unknown): void {
+    const failed = new Set<PendingEdit | undefined>([edit])
     this.#remove(edit, each => {
       if (!failed.has(each.previous)) return false
       failed.add(each)
@@ -176,7 +176,10 @@ export class Edits {
     })
   }
 
-  #remove(edit: Edit, goesWithIt: (other: Edit, isEarlier: boolean) => boolean): void {
+  #remove(
+    edit: PendingEdit,
+    goesWithIt: (other: PendingEdit, isEarlier: boolean) => boolean
+  ): void {
     const key = toMapKey(edit.key)
     const queue = this.#queues.get(key) ?? []
     const at = queue.indexOf(edit)
@@ -187,9 +190,9 @@ export class Edits {
   }
 }
 
-function onTopOf(mirror: Mirror, queue: readonly Edit[]): Edit | undefined {
+function onTopOf(mirror: Mirror, queue: readonly PendingEdit[]): PendingEdit | undefined {
   const last = queue.findLast(({ item }) => item !== undefined)
-  return last?.mirrors.has(mirror) === true ? undefined : last
+  return last?.arrivedIn.has(mirror) === true ? undefined : last
 }
 
 function followsFailure(cause: unknown): StoreError {

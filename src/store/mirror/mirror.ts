@@ -12,7 +12,7 @@ import { TimeSlice } from '../runtime/time-slice.ts'
 import { SortedRows } from '../runtime/sorted-rows.ts'
 import type { Subject } from './subjects.ts'
 
-export interface Reader {
+export interface MirrorReader {
   readonly limit: number
   /** True for a live value, which shows this tab's edits before the running peer has them. */
   readonly showsEdits: boolean
@@ -27,7 +27,7 @@ export interface Reader {
 
 export interface MirrorEvents {
   /** The running peer's view has these siblings for a key. */
-  told(key: string, siblings: readonly SiblingInfo[]): void
+  itemReceived(key: string, siblings: readonly SiblingInfo[]): void
   ended(): void
 }
 
@@ -39,24 +39,24 @@ class MirroredItem implements ViewItem {
   readonly item: Uint8Array
   readonly siblings: readonly SiblingInfo[]
   /** The latest telling, and the number of the listing that it belongs to. */
-  told: ViewItem
+  received: ViewItem
   listing = 0
 
-  constructor(told: ViewItem) {
-    this.item = told.item
-    this.siblings = told.siblings
-    this.told = told
+  constructor(received: ViewItem) {
+    this.item = received.item
+    this.siblings = received.siblings
+    this.received = received
   }
 
   get context(): Context {
-    return this.told.context
+    return this.received.context
   }
 }
 
 export class Mirror {
   readonly subject: Subject
   readonly items: SortedRows<MirroredItem>
-  readonly readers = new Set<Reader>()
+  readonly readers = new Set<MirrorReader>()
   /** `undefined` until the running peer has said something. */
   state: RangeState | undefined
   readonly #link: Link
@@ -78,7 +78,7 @@ export class Mirror {
     this.#id = toHex(link.random.bytes(8))
   }
 
-  add(reader: Reader): void {
+  add(reader: MirrorReader): void {
     this.readers.add(reader)
     if (this.#limit > 0) return this.#resize(Math.max(this.#limit, reader.limit))
     this.#limit = reader.limit
@@ -88,7 +88,7 @@ export class Mirror {
     )
   }
 
-  remove(reader: Reader): void {
+  remove(reader: MirrorReader): void {
     if (!this.readers.delete(reader)) return
     const shrink = (): void => {
       if (this.readers.size === 0) this.#end(undefined)
@@ -102,7 +102,7 @@ export class Mirror {
   }
 
   /** The cursor up to which a reader with this limit sees the range. */
-  reach(limit: number): string {
+  endCursor(limit: number): string {
     const { order } = this.subject
     const { names } = this.items
     if (this.state === undefined) return order.end
@@ -136,8 +136,8 @@ export class Mirror {
       // A view that knows nothing has no items either, whatever an earlier leader has told.
       if (patch.isFirst || patch.view?.isKnown === false) this.#beginListing()
       let isOver = false
-      for (const told of patch.changed)
-        isOver = slice.isOverAfterRow(this.#put(told).siblings) || isOver
+      for (const received of patch.changed)
+        isOver = slice.isOverAfterRow(this.#put(received).siblings) || isOver
       for (const item of patch.removed) {
         this.#set(toMapKey(item), undefined)
         isOver = slice.isOverAfterRow() || isOver
@@ -154,17 +154,17 @@ export class Mirror {
     this.#isListing = true
   }
 
-  #put(told: ViewItem): MirroredItem {
-    const name = toMapKey(told.item)
-    const held = this.items.get(name)
+  #put(received: ViewItem): MirroredItem {
+    const name = toMapKey(received.item)
+    const known = this.items.get(name)
     const item =
-      held !== undefined && isSameVersion(held.siblings, told.siblings)
-        ? held
-        : new MirroredItem(told)
-    item.told = told
+      known !== undefined && isSameVersion(known.siblings, received.siblings)
+        ? known
+        : new MirroredItem(received)
+    item.received = received
     item.listing = this.#listing
-    if (item !== held) this.#set(name, item)
-    this.#events.told(this.subject.prefix + name, item.siblings)
+    if (item !== known) this.#set(name, item)
+    this.#events.itemReceived(this.subject.prefix + name, item.siblings)
     return item
   }
 

@@ -7,9 +7,9 @@ import { isStoreError, type StoreError } from '../../core/errors.ts'
 import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
 import { abortable } from '../runtime/iterators.ts'
 import type { Link } from '../service/link.ts'
-import { Edits } from './edits.ts'
+import { PendingEdits } from './edits.ts'
 import { Mirror } from './mirror.ts'
-import { Projection, type Projected, type ProjectionEvents, type Reading } from './projection.ts'
+import { Projection, type Projected, type ProjectionEvents, type RowDecoder } from './projection.ts'
 import { isSameSubject, nameIn, type Subject } from './subjects.ts'
 
 /**
@@ -18,13 +18,13 @@ import { isSameSubject, nameIn, type Subject } from './subjects.ts'
  */
 const retryMs = 1000
 
-export interface Follower<Row, Fault> {
+export interface LiveListener<Row, Fault> {
   show(projected: Projected<Row, Fault>): void
   fail(error: StoreError): void
 }
 
 export class Mirrors {
-  readonly edits = new Edits(key => this.#of(key))
+  readonly edits = new PendingEdits(key => this.#of(key))
   readonly #link: Link
   /** By the prefix of their subjects. */
   readonly #mirrors = new Map<string, readonly Mirror[]>()
@@ -36,32 +36,32 @@ export class Mirrors {
   /**
    * Yields the latest state whenever it differs from the one before. It begins at the first `next`.
    */
-  watch<Row, Fault, Change>(
+  watch<Row, Fault, Result>(
     subject: Subject,
-    reading: Omit<Reading<Row, Fault>, 'showsEdits'>,
+    decoder: Omit<RowDecoder<Row, Fault>, 'showsEdits'>,
     signal: AbortSignal | undefined,
-    changeOf: (projected: Projected<Row, Fault>) => Change
-  ): AsyncIterableIterator<Change> {
-    return abortable(signal, over =>
-      this.#changes(subject, { ...reading, showsEdits: false }, over, changeOf)
+    resultOf: (projected: Projected<Row, Fault>) => Result
+  ): AsyncIterableIterator<Result> {
+    return abortable(signal, aborted =>
+      this.#changes(subject, { ...decoder, showsEdits: false }, aborted, resultOf)
     )
   }
 
   /** Shows the state with this tab's edits on top until the signal aborts, also after errors. */
   follow<Row, Fault>(
     subject: Subject,
-    reading: Omit<Reading<Row, Fault>, 'showsEdits'>,
+    decoder: Omit<RowDecoder<Row, Fault>, 'showsEdits'>,
     signal: AbortSignal,
-    follower: Follower<Row, Fault>
+    listener: LiveListener<Row, Fault>
   ): void {
     let stop: () => void
     const begin = (): void => {
-      const changed = (): void => follower.show(projection.snapshot())
+      const changed = (): void => listener.show(projection.snapshot())
       const ended = (error: unknown): void => {
         stop = this.#link.clock.schedule(retryMs, begin)
-        if (error !== undefined) follower.fail(error as StoreError)
+        if (error !== undefined) listener.fail(error as StoreError)
       }
-      const projection = this.#open(subject, { ...reading, showsEdits: true }, { changed, ended })
+      const projection = this.#open(subject, { ...decoder, showsEdits: true }, { changed, ended })
       stop = () => projection.close()
       projection.refresh()
     }
@@ -69,13 +69,13 @@ export class Mirrors {
     begin()
   }
 
-  async *#changes<Row, Fault, Change>(
+  async *#changes<Row, Fault, Result>(
     subject: Subject,
-    reading: Reading<Row, Fault>,
-    over: AbortSignal,
-    changeOf: (projected: Projected<Row, Fault>) => Change
-  ): AsyncGenerator<Change, undefined, undefined> {
-    if (over.aborted) return
+    decoder: RowDecoder<Row, Fault>,
+    aborted: AbortSignal,
+    resultOf: (projected: Projected<Row, Fault>) => Result
+  ): AsyncGenerator<Result, undefined, undefined> {
+    if (aborted.aborted) return
     let wake = (): void => undefined
     const end: { isReached: boolean; error?: unknown } = { isReached: false }
     let shown: Projected<Row, Fault> | undefined
@@ -89,9 +89,9 @@ export class Mirrors {
       projection.close()
       wake()
     }
-    const projection = this.#open(subject, reading, { changed: () => wake(), ended })
-    const aborted = (): void => ended()
-    over.addEventListener('abort', aborted)
+    const projection = this.#open(subject, decoder, { changed: () => wake(), ended })
+    const onAbort = (): void => ended()
+    aborted.addEventListener('abort', onAbort)
     projection.refresh()
     const catchUp = (): void => {
       isBehind = true
@@ -107,27 +107,27 @@ export class Mirrors {
       while (!end.isReached) {
         if (isReady() && projection.snapshot() !== shown) {
           shown = projection.snapshot()
-          yield changeOf(shown)
+          yield resultOf(shown)
           // A slow reader gets the latest state, and not one that is about to be replaced.
-          if (!over.aborted && projection.snapshot() !== shown) catchUp()
+          if (!aborted.aborted && projection.snapshot() !== shown) catchUp()
         } else await new Promise<void>(resolve => (wake = resolve))
       }
       if (end.error !== undefined && !isClosed(end.error)) throw end.error as Error
     } finally {
-      over.removeEventListener('abort', aborted)
+      aborted.removeEventListener('abort', onAbort)
       projection.close()
     }
   }
 
   #open<Row, Fault>(
     subject: Subject,
-    reading: Reading<Row, Fault>,
+    decoder: RowDecoder<Row, Fault>,
     events: ProjectionEvents
   ): Projection<Row, Fault> {
     const mirror = this.#find(subject) ?? this.#begin(subject)
     const projection = new Projection(
       { mirror, edits: this.edits, clock: this.#link.clock },
-      reading,
+      decoder,
       events
     )
     mirror.add(projection)
@@ -143,7 +143,7 @@ export class Mirrors {
     const others = (): readonly Mirror[] =>
       this.#mirrors.get(prefix)?.filter(each => each !== mirror) ?? []
     const mirror: Mirror = new Mirror(this.#link, subject, {
-      told: (key, siblings) => this.edits.told(mirror, key, siblings),
+      itemReceived: (key, siblings) => this.edits.noteArrival(mirror, key, siblings),
       ended: () =>
         void (others().length > 0
           ? this.#mirrors.set(prefix, others())

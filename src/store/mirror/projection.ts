@@ -6,20 +6,20 @@
 import type { Clock } from '../../ports/clock.ts'
 import type { RangeChange } from '../api/requests.ts'
 import type { RangeState, ViewItem } from '../watch/patches.ts'
-import type { Edits } from './edits.ts'
-import type { Mirror, Reader } from './mirror.ts'
+import type { PendingEdits } from './edits.ts'
+import type { Mirror, MirrorReader } from './mirror.ts'
 import { TimeSlice } from '../runtime/time-slice.ts'
 import { SortedRows } from '../runtime/sorted-rows.ts'
 
 /** An item may give a row, a fault that says why it cannot be read, both or neither. */
-export interface Turned<Row, Fault> {
+export interface Decoded<Row, Fault> {
   readonly row?: Row | undefined
   readonly fault?: Fault | undefined
 }
 
-export interface Reading<Row, Fault> extends Pick<Reader, 'limit' | 'showsEdits'> {
+export interface RowDecoder<Row, Fault> extends Pick<MirrorReader, 'limit' | 'showsEdits'> {
   /** Must not throw. `before` is the row that the item had so far. */
-  turn(item: ViewItem, before: Row | undefined): Turned<Row, Fault>
+  decode(item: ViewItem, before: Row | undefined): Decoded<Row, Fault>
 }
 
 export interface Projected<Row, Fault> extends Omit<RangeChange, 'entries'> {
@@ -37,19 +37,19 @@ export interface ProjectionEvents {
   ended(error: unknown): void
 }
 
-export class Projection<Row, Fault> implements Reader {
+export class Projection<Row, Fault> implements MirrorReader {
   readonly limit: number
   readonly showsEdits: boolean
-  readonly #parts: { readonly mirror: Mirror; readonly edits: Edits; readonly clock: Clock }
-  readonly #reading: Reading<Row, Fault>
+  readonly #parts: { readonly mirror: Mirror; readonly edits: PendingEdits; readonly clock: Clock }
+  readonly #decoder: RowDecoder<Row, Fault>
   readonly #events: ProjectionEvents
   readonly #rows: SortedRows<Row>
   readonly #faults: SortedRows<Fault>
   /** Items that have changed since they were turned. */
   readonly #touched = new Set<string>()
   /** The cursors up to which it is to have rows, and up to which it has them. */
-  #reach: string
-  #filled: string
+  #endCursor: string
+  #decodedCursor: string
   #state: RangeState | undefined
   #last:
     | {
@@ -61,19 +61,19 @@ export class Projection<Row, Fault> implements Reader {
   #cancelSlice: (() => void) | undefined
 
   constructor(
-    parts: { mirror: Mirror; edits: Edits; clock: Clock },
-    reading: Reading<Row, Fault>,
+    parts: { mirror: Mirror; edits: PendingEdits; clock: Clock },
+    decoder: RowDecoder<Row, Fault>,
     events: ProjectionEvents
   ) {
     const { order } = parts.mirror.subject
-    this.limit = reading.limit
-    this.showsEdits = reading.showsEdits
+    this.limit = decoder.limit
+    this.showsEdits = decoder.showsEdits
     this.#parts = parts
-    this.#reading = reading
+    this.#decoder = decoder
     this.#events = events
     this.#rows = new SortedRows(order)
     this.#faults = new SortedRows(order)
-    this.#reach = this.#filled = order.start
+    this.#endCursor = this.#decodedCursor = order.start
   }
 
   /** The same object until something changes. */
@@ -86,7 +86,7 @@ export class Projection<Row, Fault> implements Reader {
     const next = isCut
       ? order.after(names[this.limit - 1] as string)
       : isKnown
-        ? this.#reach
+        ? this.#endCursor
         : order.end
     const last = this.#last?.projected
     const projected: Projected<Row, Fault> = {
@@ -142,9 +142,9 @@ export class Projection<Row, Fault> implements Reader {
     const { mirror, clock } = this.#parts
     this.#cancelSlice?.()
     this.#cancelSlice = undefined
-    this.#moveReach()
+    this.#moveEndCursor()
     const slice = new TimeSlice(clock)
-    if (this.#turnTouched(slice) && this.#fill(slice)) {
+    if (this.#decodeTouched(slice) && this.#decodeNewItems(slice)) {
       // A part must not pass for the whole range, or an app would show a wrong total.
       this.#state =
         mirror.state && this.isGrowing
@@ -155,7 +155,7 @@ export class Projection<Row, Fault> implements Reader {
   }
 
   showEdit(name: string): void {
-    this.#turn(name)
+    this.#decode(name)
     this.#events.changed()
   }
 
@@ -173,48 +173,50 @@ export class Projection<Row, Fault> implements Reader {
     this.#parts.mirror.remove(this)
   }
 
-  #moveReach(): void {
+  #moveEndCursor(): void {
     const { mirror, edits } = this.#parts
-    const reach = mirror.reach(this.limit)
-    if (reach === this.#reach) return
-    this.#reach = reach
-    if (mirror.subject.order.precedes(reach, this.#filled)) this.#filled = reach
-    this.#rows.cutAt(reach)
-    this.#faults.cutAt(reach)
+    const endCursor = mirror.endCursor(this.limit)
+    if (endCursor === this.#endCursor) return
+    this.#endCursor = endCursor
+    if (mirror.subject.order.precedes(endCursor, this.#decodedCursor))
+      this.#decodedCursor = endCursor
+    this.#rows.cutAt(endCursor)
+    this.#faults.cutAt(endCursor)
     if (this.showsEdits) for (const name of edits.namesIn(mirror)) this.touch(name)
   }
 
   /** False if the slice ended first. */
-  #turnTouched(slice: TimeSlice): boolean {
+  #decodeTouched(slice: TimeSlice): boolean {
     for (const name of this.#touched) {
       this.#touched.delete(name)
-      if (slice.isOverAfterRow(this.#turn(name)?.siblings)) return false
+      if (slice.isOverAfterRow(this.#decode(name)?.siblings)) return false
     }
     return true
   }
 
   /** Turns the items that have come within reach. False if the slice ended first. */
-  #fill(slice: TimeSlice): boolean {
+  #decodeNewItems(slice: TimeSlice): boolean {
     const { items, state, subject } = this.#parts.mirror
     if (state === undefined) return true
-    const end = items.countBefore(this.#reach)
-    for (let index = items.countBefore(this.#filled); index < end; index++) {
+    const end = items.countBefore(this.#endCursor)
+    for (let index = items.countBefore(this.#decodedCursor); index < end; index++) {
       const name = items.names[index] as string
-      if (!slice.isOverAfterRow(this.#turn(name)?.siblings)) continue
-      this.#filled = subject.order.after(name)
+      if (!slice.isOverAfterRow(this.#decode(name)?.siblings)) continue
+      this.#decodedCursor = subject.order.after(name)
       return false
     }
-    this.#filled = this.#reach
+    this.#decodedCursor = this.#endCursor
     return true
   }
 
-  #turn(name: string): ViewItem | undefined {
+  #decode(name: string): ViewItem | undefined {
     const { mirror, edits } = this.#parts
-    if (!mirror.subject.order.isBefore(name, this.#reach)) return undefined
+    if (!mirror.subject.order.isBefore(name, this.#endCursor)) return undefined
     const item =
       (this.showsEdits ? edits.onTop(mirror, name) : undefined) ??
       (mirror.state && mirror.items.get(name))
-    const { row, fault } = item === undefined ? {} : this.#reading.turn(item, this.#rows.get(name))
+    const { row, fault } =
+      item === undefined ? {} : this.#decoder.decode(item, this.#rows.get(name))
     this.#rows.set(name, row)
     this.#faults.set(name, fault)
     return item

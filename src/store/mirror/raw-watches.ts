@@ -17,7 +17,7 @@ export function watchKey(
 ): AsyncIterable<WatchChange> {
   return mirrors.watch(
     keySubject(key),
-    { limit: 1, turn: row => ({ row }) },
+    { limit: 1, decode: row => ({ row }) },
     signal,
     ({ rows: [only], from }) =>
       Object.assign(contentsOf(only as ViewItem), { key: key.slice(), from })
@@ -29,29 +29,31 @@ export function watchRange(
   range: CheckedRange,
   signal: AbortSignal | undefined
 ): AsyncIterable<RangeChange> {
-  const entryOf = (told: ViewItem): RangeEntry =>
-    Object.assign(contentsOf(told), {
-      key: itemKey(range.list, told.item),
-      item: told.item.slice(),
-      itemText: textOf(told.item)
+  const entryOf = (viewItem: ViewItem): RangeEntry =>
+    Object.assign(contentsOf(viewItem), {
+      key: itemKey(range.list, viewItem.item),
+      item: viewItem.item.slice(),
+      itemText: textOf(viewItem.item)
     })
   return mirrors.watch(
     rangeSubject(range),
-    { limit: range.limit, turn: told => ({ row: entryOf(told) }) },
+    { limit: range.limit, decode: viewItem => ({ row: entryOf(viewItem) }) },
     signal,
     ({ rows, next, from, isWhole }) => ({ entries: rows, next, from, isWhole })
   )
 }
 
-function contentsOf(told: ViewItem): Pick<RangeEntry, 'values' | 'texts' | 'siblings' | 'context'> {
-  const siblings = told.siblings.map(sibling => ({ ...sibling, value: sibling.value?.slice() }))
+function contentsOf(
+  viewItem: ViewItem
+): Pick<RangeEntry, 'values' | 'texts' | 'siblings' | 'context'> {
+  const siblings = viewItem.siblings.map(sibling => ({ ...sibling, value: sibling.value?.slice() }))
   return {
     values: siblings.flatMap(({ value }) => (value === undefined ? [] : [value])),
     texts: siblings.filter(({ value }) => value !== undefined).map(({ text }) => text),
     siblings,
     // A context is sealed only when somebody asks for it.
     get context() {
-      return told.context
+      return viewItem.context
     }
   }
 }

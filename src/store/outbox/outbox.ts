@@ -54,7 +54,7 @@ export interface OutboxView {
   /** The owners have acknowledged the write in this record. */
   confirm(key: Uint8Array, record: WholeRecord): unknown
   /** The owners have answered a read of the outbox. */
-  told(key: Uint8Array, answer: Answer): unknown
+  applyAnswer(key: Uint8Array, answer: Answer): unknown
 }
 
 /** How a write was made. */
@@ -640,7 +640,7 @@ export class Outbox implements Overlay, Dispatch {
   }
 
   read(key: Uint8Array, { record, isHere }: GetOutcome): void {
-    this.view?.told(key, { record, isHere, owed: undefined })
+    this.view?.applyAnswer(key, { record, isHere, owed: undefined })
   }
 
   found(entry: Entry, record: WholeRecord): void {

@@ -56,7 +56,7 @@ export class Ranges {
     const isIntact = kept.guard(range.list)
     const reading = await this.#read(range, asked)
     if (reading.status === 'ok' && reading.from === 'owners' && isIntact())
-      kept.mark(range.list, pageSpan(range, reading.next))
+      kept.markComplete(range.list, pageSpan(range, reading.next))
     return reading
   }
 
@@ -97,8 +97,13 @@ export class Ranges {
       const heard = (quorum.entries ?? []).flatMap(({ key, record }) =>
         isWhole(record) ? [{ key, record }] : []
       )
-      if (!isFirm) await Promise.all(heard.map(({ key, record }) => this.#view.heard(key, record)))
-      const kept = isFirm ? undefined : await this.#view.range(range, { heard, untilMs })
+      if (!isFirm)
+        await Promise.all(
+          heard.map(({ key, record }) => this.#view.applyPartialAnswer(key, record))
+        )
+      const kept = isFirm
+        ? undefined
+        : await this.#view.range(range, { partialAnswers: heard, untilMs })
       const { replied, r, n } = quorum
       return {
         status: kept === undefined ? 'quorum' : 'ok',

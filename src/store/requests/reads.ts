@@ -99,7 +99,7 @@ export class Reads {
     const confirmed =
       answer.owed === undefined ? answer.record : mergeRecords(answer.record, answer.owed)
     const held =
-      outcome.status === 'ok' && from === 'owners' ? this.#view.told(key, answer) : confirmed
+      outcome.status === 'ok' && from === 'owners' ? this.#view.applyAnswer(key, answer) : confirmed
     return {
       from,
       ...outcome,
@@ -152,7 +152,7 @@ export class Reads {
    * unknown.
    */
   async #kept(key: Uint8Array, outcome: GetOutcome): Promise<Reading | undefined> {
-    await this.#view.heard(key, outcome.record)
+    await this.#view.applyPartialAnswer(key, outcome.record)
     const found = await this.#view.find(key)
     if (found === undefined && outcome.record.siblings.length === 0) return undefined
     this.#parts.metrics.count('get.kept')

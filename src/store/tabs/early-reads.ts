@@ -19,7 +19,7 @@ import { clockLeadKey, storedLeadMs } from '../../protocol/membership/clock-lead
 import type { GetResult, RangeEntry, RangeResult } from '../api/requests.ts'
 import { firstIntact, intactRows } from '../disk/intact-rows.ts'
 import type { CheckedRange } from '../input/options.ts'
-import { markedSpans, marksOf } from '../local/kept-rows.ts'
+import { markedSpans, spanMarksOf } from '../local/kept-rows.ts'
 import type { OwnWrites } from '../local/overlay.ts'
 import { itemOf, StoredView, type StoredRange, type StoredRows } from '../local/stored-view.ts'
 import type * as Outbox from '../outbox/stored-overlay.ts'
@@ -120,7 +120,7 @@ export class EarlyReads {
     const marks: Uint8Array[] = []
     for await (const { key } of intactRows(
       this.#rows,
-      { prefix: keptKey(listPrefix(marksOf(range.list))) },
+      { prefix: keptKey(listPrefix(spanMarksOf(range.list))) },
       () => undefined
     ))
       marks.push(keyOfRow(key).slice())

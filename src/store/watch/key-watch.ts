@@ -10,13 +10,13 @@ import { emptyRecord, type WholeRecord } from '../../core/versions/record.ts'
 import { hasAll } from '../../protocol/requests/quorum-read.ts'
 import { watchName, type Watched } from '../../protocol/requests/watch-server.ts'
 import type { Source } from '../api/requests.ts'
-import type { Holder } from '../local/local-view.ts'
+import type { ViewWatch } from '../local/local-view.ts'
 import { keyChange } from '../requests/sealed-results.ts'
 import { pause } from '../runtime/wait.ts'
-import { Doubts } from './doubts.ts'
-import { HeldItems, type Held } from './held-items.ts'
+import { Mismatches } from './mismatches.ts'
+import { WatchedItems, type WatchedItem } from './watched-items.ts'
 import type { ListWatch } from './list-watch.ts'
-import { News } from './news.ts'
+import { ChangeFlag } from './change-flag.ts'
 import type { KeyPatch } from './patches.ts'
 import { including, WatchReads } from './watch-reads.ts'
 import { firstWaitOf, isCutOff, type WatchedPeer } from './watched-peer.ts'
@@ -25,11 +25,11 @@ import { firstWaitOf, isCutOff, type WatchedPeer } from './watched-peer.ts'
 const readEveryMs = { unleased: 1000, leased: 60_000, least: 100 } as const
 
 /** A key that is known to have changed counts as current for this long, while it is read. */
-const lapseMs = 2000
+const staysCurrentMs = 2000
 
 /** One reader of the key. */
 export interface KeyReader {
-  readonly news: News
+  readonly changeFlag: ChangeFlag
   mark: number
   /** The latest state, unless the reader has it. */
   take(): KeyPatch | undefined
@@ -46,19 +46,19 @@ export interface KeyWatchParts {
   readonly failed: (error: unknown) => void
 }
 
-export class KeyWatch implements Holder {
+export class KeyWatch implements ViewWatch {
   readonly #parts: KeyWatchParts
   readonly #name: string
-  readonly #watched: Watched
-  readonly #items: HeldItems
+  readonly #leaseSubject: Watched
+  readonly #items: WatchedItems
   readonly #reads: WatchReads
   readonly #readers = new Set<KeyReader>()
   /** The key may have changed at its owners. */
-  readonly #notices = new News()
+  readonly #notices = new ChangeFlag()
   #from: Source = 'kept'
   #isReading = false
   #isLoaded = false
-  #ride: ListWatch | undefined
+  #sourceList: ListWatch | undefined
   /** Is set while the first read is waited for. */
   #cancelWait: (() => void) | undefined
   #endLease: (() => void) | undefined
@@ -67,15 +67,15 @@ export class KeyWatch implements Holder {
     const { peer, key, signal, failed } = parts
     this.#parts = parts
     this.#name = toMapKey(key)
-    this.#watched = { key, isList: false }
+    this.#leaseSubject = { key, isList: false }
     this.#reads = new WatchReads(peer, signal)
-    const isCurrent = (): boolean => this.#ride === undefined && this.#from === 'owners'
-    const doubts = new Doubts({ peer, signal, failed, items: () => this.#items, isCurrent })
-    this.#items = new HeldItems({
+    const isCurrent = (): boolean => this.#sourceList === undefined && this.#from === 'owners'
+    const mismatches = new Mismatches({ peer, signal, failed, items: () => this.#items, isCurrent })
+    this.#items = new WatchedItems({
       peer,
-      forgets: false,
-      doubted: doubts.note,
-      changed: () => this.#tell()
+      dropsAbsentKeys: false,
+      mismatchChanged: mismatches.note,
+      changed: () => this.#wakeReaders()
     })
     if (firstWaitOf(peer) > 0)
       this.#cancelWait = peer.run.clock.schedule(firstWaitOf(peer), () => this.#endWait())
@@ -84,22 +84,22 @@ export class KeyWatch implements Holder {
   }
 
   open(): KeyReader {
-    let told: { readonly shown: WholeRecord; readonly standing: string } | undefined
+    let sent: { readonly shown: WholeRecord; readonly status: string } | undefined
     const reader: KeyReader = {
-      news: new News(),
+      changeFlag: new ChangeFlag(),
       mark: 0,
       take: () => {
         const { peer, key } = this.#parts
         const [from, isKnown, { isOffline }] = [this.#from, this.#isKnown, peer.run.connectivity]
-        const isEarly =
+        const isTooEarly =
           from === 'kept' && (!this.#isLoaded || (this.#cancelWait !== undefined && !isOffline))
-        if (told === undefined && (isEarly || !(isKnown || isOffline))) return undefined
-        const shown = this.#held?.shown ?? emptyRecord
-        const standing = { isKnown, isEditable: from === 'owners' || isOffline, mark: reader.mark }
-        const before = told
-        told = { shown, standing: JSON.stringify([from, standing]) }
-        if (before?.shown === shown && before.standing === told.standing) return undefined
-        return Object.assign(keyChange(peer.run, key, { record: shown, from }), standing)
+        if (sent === undefined && (isTooEarly || !(isKnown || isOffline))) return undefined
+        const shown = this.#item?.shown ?? emptyRecord
+        const status = { isKnown, isEditable: from === 'owners' || isOffline, mark: reader.mark }
+        const before = sent
+        sent = { shown, status: JSON.stringify([from, status]) }
+        if (before?.shown === shown && before.status === sent.status) return undefined
+        return Object.assign(keyChange(peer.run, key, { record: shown, from }), status)
       }
     }
     this.#readers.add(reader)
@@ -111,59 +111,59 @@ export class KeyWatch implements Holder {
   }
 
   connectionChanged(): void {
-    if (this.#from === 'kept' && this.#parts.peer.run.connectivity.isOnline) this.#notices.tell()
-    this.#tell()
+    if (this.#from === 'kept' && this.#parts.peer.run.connectivity.isOnline) this.#notices.set()
+    this.#wakeReaders()
   }
 
   async reopened(): Promise<void> {
-    this.#notices.tell()
+    this.#notices.set()
     this.#items.refresh(this.#parts.key)
   }
 
   confirmed(): WholeRecord | undefined {
-    return this.#held?.said === undefined ? undefined : this.#held.record
+    return this.#item?.sourceRecord === undefined ? undefined : this.#item.record
   }
 
   isCurrent(): boolean {
     const { protocol, connectivity } = this.#parts.peer.run
-    const isQuiet = this.#from === 'owners' && !this.#isReading && !this.#notices.isThere
+    const isQuiet = this.#from === 'owners' && !this.#isReading && !this.#notices.isSet
     return (
-      this.#ride === undefined &&
+      this.#sourceList === undefined &&
       isQuiet &&
       connectivity.isReaching &&
-      protocol.isFollowed(this.#watched)
+      protocol.isFollowed(this.#leaseSubject)
     )
   }
 
-  told(key: Uint8Array, record: WholeRecord): WholeRecord | undefined {
-    if (this.#ride !== undefined) return undefined
-    const confirmed = this.#items.told(key, record, true)
+  applyAnswer(key: Uint8Array, record: WholeRecord): WholeRecord | undefined {
+    if (this.#sourceList !== undefined) return undefined
+    const confirmed = this.#items.applyAnswer(key, record, true)
     this.#setFrom('owners')
     return confirmed
   }
 
-  acknowledged(key: Uint8Array, record: WholeRecord): void {
-    this.#items.add(key, record)
+  mergeWrites(key: Uint8Array, record: WholeRecord): void {
+    this.#items.mergeWrites(key, record)
   }
 
-  changed(key: Uint8Array): void {
-    if (this.#ride !== undefined) this.#copyFrom(this.#ride)
+  ownWritesChanged(key: Uint8Array): void {
+    if (this.#sourceList !== undefined) this.#copyFrom(this.#sourceList)
     this.#items.refresh(key)
-    this.#tell()
+    this.#wakeReaders()
   }
 
-  stored(): void {
+  replicaStored(): void {
     // The lease reports this too.
   }
 
-  get #held(): Held | undefined {
+  get #item(): WatchedItem | undefined {
     return this.#items.all.get(this.#name)
   }
 
   get #isKnown(): boolean {
     return (
-      this.#held !== undefined &&
-      (this.#held.said !== undefined || this.#held.shown.siblings.length > 0)
+      this.#item !== undefined &&
+      (this.#item.sourceRecord !== undefined || this.#item.shown.siblings.length > 0)
     )
   }
 
@@ -173,15 +173,15 @@ export class KeyWatch implements Holder {
     if (stored === undefined) this.#items.refresh(key)
     else this.#items.load(stored)
     this.#isLoaded = true
-    this.#tell()
+    this.#wakeReaders()
   }
 
   async #run(): Promise<void> {
     const { signal } = this.#parts
     while (!signal.aborted) {
-      const isNotified = this.#notices.isThere
-      this.#notices.forget()
-      if (this.#rideOnList()) await this.#notices.next()
+      const isNotified = this.#notices.isSet
+      this.#notices.clear()
+      if (this.#switchToList()) await this.#notices.wait()
       else await this.#readAndWait(isNotified)
     }
   }
@@ -189,29 +189,29 @@ export class KeyWatch implements Holder {
   async #readAndWait(isNotified: boolean): Promise<void> {
     const { peer, signal } = this.#parts
     const { clock } = peer.run
-    this.#listen()
+    this.#listenForNotices()
     const { absences } = peer.run.protocol
     const startMs = clock.monotonicMs()
-    await this.#read(isNotified ? peer.run.protocol.leaseOwner(this.#watched) : undefined)
+    await this.#read(isNotified ? peer.run.protocol.leaseOwner(this.#leaseSubject) : undefined)
     if (signal.aborted) return
-    peer.run.protocol.follow(this.#watched)
+    peer.run.protocol.follow(this.#leaseSubject)
     // While this peer is cut off, its kept copy changes only here, and needs no reading.
     const isDue = (): boolean => {
       const { protocol } = peer.run
-      if (this.#listToRide() !== undefined) return true
+      if (this.#usableList() !== undefined) return true
       if (isCutOff(peer, this.#parts.key)) return this.#from !== 'kept'
       if (
         absences !== protocol.absences ||
         this.#from === 'kept' ||
-        !protocol.isFollowed(this.#watched)
+        !protocol.isFollowed(this.#leaseSubject)
       )
         return true
       return (
         clock.monotonicMs() - startMs >= Math.min(readEveryMs.leased, protocol.tombstoneGraceMs / 4)
       )
     }
-    do await this.#notices.within(clock, readEveryMs.unleased)
-    while (!this.#notices.isThere && !isDue())
+    do await this.#notices.waitAtMost(clock, readEveryMs.unleased)
+    while (!this.#notices.isSet && !isDue())
     const earlyMs = startMs + readEveryMs.least - clock.monotonicMs()
     if (earlyMs > 0 && !signal.aborted) await pause(clock, earlyMs)
   }
@@ -222,37 +222,38 @@ export class KeyWatch implements Holder {
     const cancel =
       notifier === undefined
         ? undefined
-        : peer.run.clock.schedule(lapseMs, () => this.#setFrom('kept'))
+        : peer.run.clock.schedule(staysCurrentMs, () => this.#setFrom('kept'))
     this.#isReading = true
     const found = await this.#reads
-      .key(key, () => this.#held?.record, including(notifier))
+      .key(key, () => this.#item?.record, including(notifier))
       .finally(cancel)
     this.#isReading = false
     if (found?.from === 'kept' || found?.status === 'too-large') {
       this.#items.load({ key, record: found.confirmed, learnedMs: 0 })
-      this.#items.add(key, found.confirmed)
+      this.#items.mergeWrites(key, found.confirmed)
     }
     this.#setFrom(found?.from ?? 'kept')
     this.#endWait()
   }
 
   /** A list that lags behind what is shown here is not ridden yet. */
-  #listToRide(): ListWatch | undefined {
+  #usableList(): ListWatch | undefined {
     const { key } = this.#parts
     const list = this.#parts.list()
     if (list === undefined) return undefined
-    if (list === this.#ride) return list.isWhole || list.isCurrent(key) ? list : undefined
-    return list.isCurrent(key) && hasAll(list.confirmed(key), this.#held?.record ?? emptyRecord)
+    if (list === this.#sourceList)
+      return list.followsWholeList || list.isCurrent(key) ? list : undefined
+    return list.isCurrent(key) && hasAll(list.confirmed(key), this.#item?.record ?? emptyRecord)
       ? list
       : undefined
   }
 
-  #rideOnList(): boolean {
-    const list = this.#listToRide()
-    if (list !== this.#ride) this.#ride?.riders.delete(this.#name)
-    this.#ride = list
+  #switchToList(): boolean {
+    const list = this.#usableList()
+    if (list !== this.#sourceList) this.#sourceList?.itemListeners.delete(this.#name)
+    this.#sourceList = list
     if (list === undefined) return false
-    list.riders.set(this.#name, () => this.#copyFrom(list))
+    list.itemListeners.set(this.#name, () => this.#copyFrom(list))
     this.#endLease?.()
     this.#copyFrom(list)
     return true
@@ -264,19 +265,19 @@ export class KeyWatch implements Holder {
    */
   #copyFrom(list: ListWatch): void {
     const { key } = this.#parts
-    if (list !== this.#listToRide()) return this.#notices.tell()
-    this.#items.replace(key, list.held.items.all.get(this.#name)?.record ?? emptyRecord)
+    if (list !== this.#usableList()) return this.#notices.set()
+    this.#items.replace(key, list.watched.items.all.get(this.#name)?.record ?? emptyRecord)
     this.#setFrom(list.isCurrent(key) ? 'owners' : 'kept')
   }
 
-  #listen(): void {
+  #listenForNotices(): void {
     const { peer } = this.#parts
-    const name = watchName(this.#watched)
-    peer.watchers.set(name, new Set([this.#notices.tell]))
+    const name = watchName(this.#leaseSubject)
+    peer.watchers.set(name, new Set([this.#notices.set]))
     this.#endLease = () => {
       this.#endLease = undefined
       peer.watchers.delete(name)
-      peer.run.protocol.unfollow(this.#watched)
+      peer.run.protocol.unfollow(this.#leaseSubject)
     }
   }
 
@@ -284,25 +285,25 @@ export class KeyWatch implements Holder {
     const { peer, key } = this.#parts
     const hasCaughtUp = from === 'owners' && this.#from === 'kept'
     this.#from = from
-    this.#tell()
-    if (hasCaughtUp) for (const tell of peer.view.onCurrent) tell(key)
+    this.#wakeReaders()
+    if (hasCaughtUp) for (const listener of peer.view.onCurrent) listener(key)
   }
 
   #endWait(): void {
     this.#cancelWait?.()
     this.#cancelWait = undefined
-    this.#tell()
+    this.#wakeReaders()
   }
 
-  #tell(): void {
-    for (const { news } of this.#readers) news.tell()
+  #wakeReaders(): void {
+    for (const { changeFlag } of this.#readers) changeFlag.set()
   }
 
   #close(): void {
     this.#items.close()
-    this.#ride?.riders.delete(this.#name)
+    this.#sourceList?.itemListeners.delete(this.#name)
     this.#endLease?.()
     this.#endWait()
-    this.#notices.tell()
+    this.#notices.set()
   }
 }

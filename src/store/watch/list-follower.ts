@@ -19,7 +19,7 @@ import type { FeedPage, ListFeed } from '../feed/feed-page.ts'
 import { followList } from '../feed/list-feed.ts'
 import {
   boundsOf,
-  clipped,
+  intersection,
   isCovered,
   isIn,
   pageSpan,
@@ -30,10 +30,10 @@ import {
 } from '../local/spans.ts'
 import { hasValue } from '../local/stored-view.ts'
 import { inSlices } from '../runtime/time-slice.ts'
-import type { Doubts } from './doubts.ts'
-import type { HeldList, Lack } from './held-list.ts'
-import { News } from './news.ts'
-import type { Source } from './range-window.ts'
+import type { Mismatches } from './mismatches.ts'
+import type { WatchedList, MissingSpan } from './watched-list.ts'
+import { ChangeFlag } from './change-flag.ts'
+import type { WindowFeed } from './range-window.ts'
 import { including, WatchReads } from './watch-reads.ts'
 import { isCutOff, type WatchedPeer } from './watched-peer.ts'
 
@@ -55,47 +55,47 @@ const retryMs = 1000
  * How often the outbox hears what a current list has of its keys. It waits for some of them to be
  * safe.
  */
-const remindEveryMs = 60_000
+const reportEveryMs = 60_000
 
 export interface FollowerParts {
   readonly peer: WatchedPeer
-  readonly held: HeldList
-  readonly doubts: Doubts
+  readonly watched: WatchedList
+  readonly mismatches: Mismatches
   readonly signal: AbortSignal
   readonly failed: (error: unknown) => void
   /** Resolves when the windows have all that the disk can give them. */
   readonly loaded: () => Promise<void>
   readonly wantsAll: () => boolean
   /** What some window lacks beyond the followed stretches. */
-  readonly lack: () => Lack | undefined
-  readonly isHeld: (name: string) => boolean
+  readonly missingSpan: () => MissingSpan | undefined
+  readonly belongsInMemory: (name: string) => boolean
   /** A page has brought this record. */
-  readonly paged: (key: Uint8Array, record: WholeRecord) => void
+  readonly itemReceived: (key: Uint8Array, record: WholeRecord) => void
   /** What is current has changed. */
   readonly changed: () => void
 }
 
 /** One feed, from its start until it is given up. */
-interface Attempt {
+interface FeedSession {
   readonly ended: AbortController
   readonly feed: ListFeed
   /** The owner of the last page; `undefined` until one has answered. */
   source: { readonly owner: PeerId | undefined } | undefined
   /** The items that the reset under way has named. */
-  named: Set<string> | undefined
+  resetNames: Set<string> | undefined
 }
 
-export class ListFollower implements Source {
-  readonly held: HeldList
+export class ListFollower implements WindowFeed {
+  readonly watched: WatchedList
   isLive = false
-  isWhole = false
+  followsWholeList = false
   readonly #parts: FollowerParts
   readonly #all: Span
-  readonly #news = new News()
-  #attempt: Attempt | undefined
+  readonly #changeFlag = new ChangeFlag()
+  #session: FeedSession | undefined
   #cursor: Uint8Array | undefined
   /** True while the disk has every item that was kept, so that it may get the cursor too. */
-  #isKept: () => boolean
+  #isDiskIntact: () => boolean
   /**
    * During a read that fills a window: the items that it has named, and those that pages have named
    * meanwhile.
@@ -112,14 +112,14 @@ export class ListFollower implements Source {
   #ownersCheck: number | undefined
   #checkMs: number = checkMs.first
   #cancelReset: (() => void) | undefined
-  #cancelReminder: (() => void) | undefined
+  #cancelReport: (() => void) | undefined
 
   constructor(parts: FollowerParts) {
     this.#parts = parts
-    this.held = parts.held
-    this.#all = spanOf({ list: parts.held.list })
-    this.#isKept = this.#guard()
-    parts.signal.addEventListener('abort', () => this.#giveUp())
+    this.watched = parts.watched
+    this.#all = spanOf({ list: parts.watched.list })
+    this.#isDiskIntact = this.#guardDisk()
+    parts.signal.addEventListener('abort', () => this.#endSession())
     this.#run().catch(parts.failed)
   }
 
@@ -128,7 +128,7 @@ export class ListFollower implements Source {
   }
 
   get isDownloading(): boolean {
-    return this.isFilling || this.#attempt?.named !== undefined
+    return this.isFilling || this.#session?.resetNames !== undefined
   }
 
   isCurrent(name: string): boolean {
@@ -142,183 +142,189 @@ export class ListFollower implements Source {
   }
 
   /** The windows or their items have changed. */
-  supply(): void {
-    if (this.isWhole || this.#attempt === undefined) return
-    if (this.#parts.wantsAll()) this.#giveUp()
+  fillWindows(): void {
+    if (this.followsWholeList || this.#session === undefined) return
+    if (this.#parts.wantsAll()) this.#endSession()
     else if (!this.#isFilling) this.#fillAll().catch(this.#parts.failed)
   }
 
   /** Items outside the windows were let go. */
   trimmed(): void {
-    const wasWhole = this.isWhole
-    this.isWhole = false
+    const wasWhole = this.followsWholeList
+    this.followsWholeList = false
     this.#ownersCheck = undefined
-    this.#judge()
-    if (wasWhole && !this.isLive) this.#giveUp()
+    this.#compareChecks()
+    if (wasWhole && !this.isLive) this.#endSession()
     this.#parts.changed()
   }
 
   connectionChanged(): void {
-    if (this.#isCutOff()) this.#giveUp()
-    else if (this.#attempt === undefined) this.#news.tell()
+    if (this.#isCutOff()) this.#endSession()
+    else if (this.#session === undefined) this.#changeFlag.set()
   }
 
   /** The disk may have lost what it had, so all is read again. What is shown stays meanwhile. */
   beginAgain(): void {
     this.#cursor = undefined
-    this.#giveUp()
-    this.#isKept = this.#guard()
+    this.#endSession()
+    this.#isDiskIntact = this.#guardDisk()
   }
 
   async #run(): Promise<void> {
-    const { peer, held, signal, loaded, wantsAll } = this.#parts
+    const { peer, watched, signal, loaded, wantsAll } = this.#parts
     await peer.view.kept.load()
     if (
-      peer.view.kept.cursor(held.list) !== undefined &&
-      peer.view.kept.items(held.list).size <= smallListMax
+      peer.view.kept.cursor(watched.list) !== undefined &&
+      peer.view.kept.items(watched.list).size <= smallListMax
     )
-      await this.#takeWhole()
+      await this.#loadWholeList()
     while (!signal.aborted) {
-      this.#news.forget()
+      this.#changeFlag.clear()
       await loaded()
-      if (!this.isWhole && wantsAll()) await this.#takeWhole()
+      if (!this.followsWholeList && wantsAll()) await this.#loadWholeList()
       if (!this.#isCutOff()) await this.#follow()
       else {
-        await this.#news.within(peer.run.clock, retryMs)
-        if (held.hasFailedToLoad) await held.loadAgain(signal).then(this.#parts.changed)
+        await this.#changeFlag.waitAtMost(peer.run.clock, retryMs)
+        if (watched.hasFailedToLoad) await watched.loadAgain(signal).then(this.#parts.changed)
       }
     }
   }
 
-  async #takeWhole(): Promise<void> {
-    const { peer, held, signal, loaded, changed } = this.#parts
-    this.#isKept = this.#guard()
+  async #loadWholeList(): Promise<void> {
+    const { peer, watched, signal, loaded, changed } = this.#parts
+    this.#isDiskIntact = this.#guardDisk()
     await loaded()
-    if (!isCovered(held.loaded, this.#all))
-      await held.load({ span: this.#all, count: Infinity, reverse: false }, signal)
+    if (!isCovered(watched.loaded, this.#all))
+      await watched.load({ span: this.#all, count: Infinity, reverse: false }, signal)
     // A damaged row has taken the cursor with it by now.
-    this.#cursor = held.hasFailedToLoad ? undefined : peer.view.kept.cursor(held.list)
-    this.isWhole = true
+    this.#cursor = watched.hasFailedToLoad ? undefined : peer.view.kept.cursor(watched.list)
+    this.followsWholeList = true
     changed()
   }
 
   async #follow(): Promise<void> {
-    const { peer, held, signal } = this.#parts
+    const { peer, watched, signal } = this.#parts
     if (signal.aborted) return
     const ended = new AbortController()
-    const feed = followList(peer, held.list, {
-      cursor: this.isWhole ? this.#cursor : 'now',
-      readsRanges: !this.isWhole,
+    const feed = followList(peer, watched.list, {
+      cursor: this.followsWholeList ? this.#cursor : 'now',
+      readsRanges: !this.followsWholeList,
       signal: ended.signal
     })
-    const attempt: Attempt = { ended, feed, source: undefined, named: undefined }
-    this.#attempt = attempt
+    const session: FeedSession = { ended, feed, source: undefined, resetNames: undefined }
+    this.#session = session
     for await (const page of feed) {
       const hasLostOwner =
-        attempt.source !== undefined && (page.owner !== attempt.source.owner || !hasSource(page))
+        session.source !== undefined && (page.owner !== session.source.owner || !hasSource(page))
       // A list that has become whole since its feed began reads no ranges, so it needs a feed that
       // has the items.
-      if (this.isWhole ? page.isNotice === true : page.reset || hasLostOwner) break
-      await this.#apply(attempt, page)
+      if (this.followsWholeList ? page.isNotice === true : page.reset || hasLostOwner) break
+      await this.#apply(session, page)
     }
-    if (!ended.signal.aborted) this.#giveUp()
+    if (!ended.signal.aborted) this.#endSession()
   }
 
   /** Ends the present feed. The next one begins by itself. */
-  #giveUp(): void {
-    this.#attempt?.ended.abort()
-    this.#attempt = undefined
+  #endSession(): void {
+    this.#session?.ended.abort()
+    this.#session = undefined
     this.#fill = undefined
     this.#ownersCheck = undefined
-    this.held.followed = []
+    this.watched.followed = []
     this.#outdated = []
-    this.#judge()
+    this.#compareChecks()
     this.#setLive(false)
-    this.#news.tell()
+    this.#changeFlag.set()
   }
 
-  async #apply(attempt: Attempt, page: FeedPage): Promise<void> {
-    const { peer, doubts, changed } = this.#parts
+  async #apply(session: FeedSession, page: FeedPage): Promise<void> {
+    const { peer, mismatches, changed } = this.#parts
     if (page.reset) {
-      attempt.named = new Set()
-      this.#isKept = this.#guard()
+      session.resetNames = new Set()
+      this.#isDiskIntact = this.#guardDisk()
     }
-    const endsReset = attempt.named !== undefined && !page.isPartial && hasSource(page)
-    const isOwn = page.owner === peer.run.protocol.peerId
-    const areInReplica = isOwn
+    const endsReset = session.resetNames !== undefined && !page.isPartial && hasSource(page)
+    const isFromOwnReplica = page.owner === peer.run.protocol.peerId
+    const areInReplica = isFromOwnReplica
       ? page.items.map(() => true)
       : await peer.view.areInReplica(page.items)
     await inSlices(
       peer.run.clock,
-      this.#take(attempt, page, areInReplica, endsReset),
-      attempt.ended.signal
+      this.#applyItems(session, page, areInReplica, endsReset),
+      session.ended.signal
     )
-    if (endsReset && attempt === this.#attempt) await doubts.askQuorum()
-    if (attempt !== this.#attempt) return
-    if (this.isWhole && (endsReset || page.isCurrent)) this.held.follow(this.#all)
-    const agrees = this.#judge()
+    if (endsReset && session === this.#session) await mismatches.readFromQuorum()
+    if (session !== this.#session) return
+    if (this.followsWholeList && (endsReset || page.isCurrent)) this.watched.follow(this.#all)
+    const agrees = this.#compareChecks()
     this.#setLive(page.isCurrent && (this.isLive || agrees || endsReset) && !this.#isCutOff())
     if (endsReset) changed()
-    this.supply()
+    this.fillWindows()
   }
 
   /**
    * The items of a page and its cursor are kept in one go, and so in one commit. Only after a large
    * page does the cursor come later.
    */
-  *#take(
-    attempt: Attempt,
+  *#applyItems(
+    session: FeedSession,
     page: FeedPage,
     areInReplica: readonly boolean[],
     endsReset: boolean
   ): Generator<undefined> {
-    const { peer, held, isHeld } = this.#parts
+    const { peer, watched, belongsInMemory } = this.#parts
     const { view } = peer
-    const { named } = attempt
+    const { resetNames } = session
     for (const [index, { key, record }] of page.items.entries()) {
       if (index > 0) yield
       const name = toMapKey(key)
-      if (!this.isWhole && !isHeld(name) && !view.overlay.has(key)) continue
-      named?.add(name)
+      if (!this.followsWholeList && !belongsInMemory(name) && !view.overlay.has(key)) continue
+      resetNames?.add(name)
       this.#fill?.paged.add(name)
-      const confirmed = held.items.told(key, record, true)
+      const confirmed = watched.items.applyAnswer(key, record, true)
       if (confirmed.siblings.length > 0 || view.kept.has(key))
         view.keep(key, confirmed, areInReplica[index] === true && hasAll(record, confirmed))
-      this.#parts.paged(key, record)
+      this.#parts.itemReceived(key, record)
       if (page.isCurrent) view.overlay.confirmed(key, record)
     }
     if (endsReset) {
-      yield* this.#sweep(this.#all, name => named?.has(name) === true)
-      attempt.named = undefined
+      yield* this.#removeUnlisted(this.#all, name => resetNames?.has(name) === true)
+      session.resetNames = undefined
     }
-    if (hasSource(page)) attempt.source = { owner: page.owner }
+    if (hasSource(page)) session.source = { owner: page.owner }
     this.#cursor = page.cursor
     this.#ownersCheck = page.check
     if (page.isNotice === true) this.#outdated = [this.#all]
-    if (this.isWhole) this.#keepCursor(attempt)
+    if (this.followsWholeList) this.#keepCursor(session)
   }
 
   /** The owners have listed a stretch. What they did not name there is absent. */
-  *#sweep(span: Span, isNamed: (name: string) => boolean): Generator<undefined> {
-    const { peer, held } = this.#parts
-    for (const [name, { key, said }] of held.items.all) {
-      if (said === undefined || isNamed(name) || !isIn(span, name) || !hasValue(said)) continue
-      peer.view.keep(key, held.items.told(key, emptyRecord, true), false)
+  *#removeUnlisted(span: Span, isListed: (name: string) => boolean): Generator<undefined> {
+    const { peer, watched } = this.#parts
+    for (const [name, { key, sourceRecord }] of watched.items.all) {
+      if (
+        sourceRecord === undefined ||
+        isListed(name) ||
+        !isIn(span, name) ||
+        !hasValue(sourceRecord)
+      )
+        continue
+      peer.view.keep(key, watched.items.applyAnswer(key, emptyRecord, true), false)
       yield
     }
   }
 
-  #keepCursor({ named, source }: Attempt): void {
+  #keepCursor({ resetNames, source }: FeedSession): void {
     const { kept } = this.#parts.peer.view
-    const { list } = this.held
-    const cursor = this.#isKept() && this.#cursor?.length !== 0 ? this.#cursor : undefined
+    const { list } = this.watched
+    const cursor = this.#isDiskIntact() && this.#cursor?.length !== 0 ? this.#cursor : undefined
     if (
-      this.#isKept() &&
-      named === undefined &&
+      this.#isDiskIntact() &&
+      resetNames === undefined &&
       source !== undefined &&
       (cursor !== undefined || source.owner === undefined)
     )
-      kept.mark(list, this.#all)
+      kept.markComplete(list, this.#all)
     kept.keepCursor(list, cursor)
   }
 
@@ -326,11 +332,11 @@ export class ListFollower implements Source {
    * False while the owner's check differs from that of the copy here. If it keeps differing, the
    * list is read again.
    */
-  #judge(): boolean {
+  #compareChecks(): boolean {
     const agrees =
-      !this.isWhole ||
+      !this.followsWholeList ||
       this.#ownersCheck === undefined ||
-      this.#ownersCheck === this.held.items.check
+      this.#ownersCheck === this.watched.items.check
     if (agrees) {
       this.#cancelReset?.()
       this.#cancelReset = undefined
@@ -340,7 +346,7 @@ export class ListFollower implements Source {
         this.#cancelReset = undefined
         this.#checkMs = Math.min(2 * this.#checkMs, checkMs.longest)
         this.#parts.peer.run.metrics.count('watch.check-failed')
-        this.#attempt?.feed.reset()
+        this.#session?.feed.reset()
       })
     return agrees
   }
@@ -349,41 +355,44 @@ export class ListFollower implements Source {
     if (isLive === this.isLive) return
     this.isLive = isLive
     this.#parts.changed()
-    this.#remind()
+    this.#reportToOutbox()
   }
 
   /** Tells the outbox what the owners have of each of its keys, also if that is nothing. */
-  #remind(): void {
+  #reportToOutbox(): void {
     const { view, run } = this.#parts.peer
-    this.#cancelReminder?.()
+    this.#cancelReport?.()
     if (!this.isLive) return
-    this.#cancelReminder = run.clock.schedule(remindEveryMs, () => this.#remind())
-    for (const key of [...view.overlay.keys(this.held.list)])
+    this.#cancelReport = run.clock.schedule(reportEveryMs, () => this.#reportToOutbox())
+    for (const key of [...view.overlay.keys(this.watched.list)])
       if (this.#isFollowed(toMapKey(key)))
-        view.overlay.confirmed(key, this.held.items.all.get(toMapKey(key))?.said ?? emptyRecord)
+        view.overlay.confirmed(
+          key,
+          this.watched.items.all.get(toMapKey(key))?.sourceRecord ?? emptyRecord
+        )
   }
 
   async #fillAll(): Promise<void> {
     const { peer, signal } = this.#parts
     const reads = new WatchReads(peer, signal)
-    const ended = new News()
+    const ended = new ChangeFlag()
     this.#isFilling = true
-    signal.addEventListener('abort', ended.tell)
-    while (this.#attempt?.source !== undefined && !this.isWhole) {
-      const [outdated, ...others] = clipped(this.#outdated, this.held.followed)
+    signal.addEventListener('abort', ended.set)
+    while (this.#session?.source !== undefined && !this.followsWholeList) {
+      const [outdated, ...others] = intersection(this.#outdated, this.watched.followed)
       const next =
         outdated === undefined
-          ? this.#parts.lack()
+          ? this.#parts.missingSpan()
           : { span: outdated, count: Infinity, reverse: false }
       this.#outdated = others
       if (next === undefined) break
-      const rest = await this.#fillOnce(this.#attempt, reads, next)
+      const rest = await this.#fillOnce(this.#session, reads, next)
       if (outdated !== undefined && rest !== undefined)
         this.#outdated = withSpan(this.#outdated, rest)
       this.#parts.changed()
-      if (rest === next.span) await ended.within(peer.run.clock, retryMs)
+      if (rest === next.span) await ended.waitAtMost(peer.run.clock, retryMs)
     }
-    signal.removeEventListener('abort', ended.tell)
+    signal.removeEventListener('abort', ended.set)
     this.#isFilling = false
   }
 
@@ -392,44 +401,45 @@ export class ListFollower implements Source {
    * answered.
    */
   async #fillOnce(
-    attempt: Attempt,
+    session: FeedSession,
     reads: WatchReads,
-    { span, count, reverse }: Lack
+    { span, count, reverse }: MissingSpan
   ): Promise<Span | undefined> {
-    const { peer, held } = this.#parts
+    const { peer, watched } = this.#parts
     const range = {
-      ...boundsOf(held.list, span),
+      ...boundsOf(watched.list, span),
       limit: Math.min(count, rangeRowsMax - 1),
       reverse
     }
     const fill = (this.#fill = { span, read: new Set<string>(), paged: new Set<string>() })
-    const isEnough = including(attempt.source?.owner)
+    const isEnough = including(session.source?.owner)
     // An owner that is cut off from the others still has something to show.
     const found = await reads.range(range, this.isLive ? peer.run.options.r : 1, isEnough)
     const isRead = found?.from === 'owners' && isEnough(found.replied)
     const read = pageSpan(range, found?.next)
-    const isNamed = (name: string): boolean => fill.read.has(name) || fill.paged.has(name)
-    if (isRead) await inSlices(peer.run.clock, this.#sweep(read, isNamed), attempt.ended.signal)
+    const isListed = (name: string): boolean => fill.read.has(name) || fill.paged.has(name)
+    if (isRead)
+      await inSlices(peer.run.clock, this.#removeUnlisted(read, isListed), session.ended.signal)
     if (fill !== this.#fill) return undefined
     this.#fill = undefined
     if (!isRead) return span
-    held.follow(read)
-    if (attempt.source?.owner !== undefined && isCovered(held.followed, this.#all)) {
-      this.isWhole = true
-      this.#keepCursor(attempt)
-      this.#judge()
+    watched.follow(read)
+    if (session.source?.owner !== undefined && isCovered(watched.followed, this.#all)) {
+      this.followsWholeList = true
+      this.#keepCursor(session)
+      this.#compareChecks()
     }
     return splitAtHole([read], span, reverse).rest
   }
 
-  #guard(): () => boolean {
+  #guardDisk(): () => boolean {
     const { view } = this.#parts.peer
-    const isIntact = view.kept.guard(this.held.list)
+    const isIntact = view.kept.guard(this.watched.list)
     return () => view === this.#parts.peer.view && isIntact()
   }
 
   #isFollowed(name: string): boolean {
-    return this.held.followed.some(span => isIn(span, name))
+    return this.watched.followed.some(span => isIn(span, name))
   }
 
   #isCutOff(): boolean {
@@ -437,7 +447,7 @@ export class ListFollower implements Source {
   }
 
   #anyItem(): Uint8Array {
-    return itemKey(this.held.list, Uint8Array.of(0))
+    return itemKey(this.watched.list, Uint8Array.of(0))
   }
 }
 

@@ -6,26 +6,26 @@
 import { toMapKey } from '../../core/bytes.ts'
 import { emptyRecord, type WholeRecord } from '../../core/versions/record.ts'
 import type { CheckedRange } from '../input/options.ts'
-import type { Holder } from '../local/local-view.ts'
+import type { ViewWatch } from '../local/local-view.ts'
 import { isIn, spanOf } from '../local/spans.ts'
 import { inSlices } from '../runtime/time-slice.ts'
-import { Doubts } from './doubts.ts'
-import { HeldList, type Lack } from './held-list.ts'
+import { Mismatches } from './mismatches.ts'
+import { WatchedList, type MissingSpan } from './watched-list.ts'
 import { ListFollower, smallListMax } from './list-follower.ts'
 import { RangeWindow } from './range-window.ts'
 import type { WatchedPeer } from './watched-peer.ts'
 
-export class ListWatch implements Holder {
-  readonly held: HeldList
+export class ListWatch implements ViewWatch {
+  readonly watched: WatchedList
   /** Watches of single items that live on this feed, by name. */
-  readonly riders = new Map<string, () => void>()
+  readonly itemListeners = new Map<string, () => void>()
   readonly #peer: WatchedPeer
   readonly #follower: ListFollower
   readonly #windows = new Set<RangeWindow>()
   readonly #signal: AbortSignal
   readonly #failed: (error: unknown) => void
   #loading: Promise<void> | undefined
-  #isSupplyDue = false
+  #isFillDue = false
 
   /** It runs until the signal aborts. `failed` is called with an error that ends it. */
   constructor(
@@ -37,73 +37,74 @@ export class ListWatch implements Holder {
     this.#peer = peer
     this.#signal = signal
     this.#failed = failed
-    const doubts = new Doubts({
+    const mismatches = new Mismatches({
       peer,
       signal,
       failed,
-      items: () => this.held.items,
+      items: () => this.watched.items,
       isCurrent: name => this.#follower.isCurrent(name)
     })
-    this.held = new HeldList(list, {
+    this.watched = new WatchedList(list, {
       peer,
-      doubted: doubts.note,
+      mismatchChanged: mismatches.note,
       changed: (name, shown) => this.#changed(name, shown)
     })
     this.#follower = new ListFollower({
       peer,
-      held: this.held,
-      doubts,
+      watched: this.watched,
+      mismatches,
       signal,
       failed,
       loaded: () => this.#load(),
       wantsAll: () => this.#wantsAll(),
-      lack: () => this.#lack('followed'),
-      isHeld: name => this.#isHeld(name),
+      missingSpan: () => this.#missingSpan('followed'),
+      belongsInMemory: name => this.#belongsInMemory(name),
       // The item's own watch may not ride on this feed yet. It must not lag behind, or an edit
       // would show and take back what it lacks.
-      paged: (key, record) => {
-        for (const holder of peer.view.holdersOf(key)) if (holder !== this) holder.told(key, record)
+      itemReceived: (key, record) => {
+        for (const watch of peer.view.watchesOf(key))
+          if (watch !== this) watch.applyAnswer(key, record)
       },
       changed: () => {
         this.#review()
-        for (const tell of peer.view.onCurrent) tell()
+        for (const listener of peer.view.onCurrent) listener()
       }
     })
     signal.addEventListener('abort', () => {
-      this.held.items.close()
+      this.watched.items.close()
       this.#review()
     })
   }
 
   /** True while items of the whole list are followed, or will be again once an owner answers. */
-  get isWhole(): boolean {
-    return this.#follower.isWhole
+  get followsWholeList(): boolean {
+    return this.#follower.followsWholeList
   }
 
   open(range: CheckedRange): RangeWindow {
     const window = new RangeWindow(this.#peer, this.#follower, range)
     this.#windows.add(window)
     window.review()
-    this.supply()
+    this.fillWindows()
     return window
   }
 
   close(window: RangeWindow): void {
     window.close()
     this.#windows.delete(window)
-    this.supply()
+    this.fillWindows()
   }
 
   /** Looks soon whether the windows have what they need, and no more is held than that. */
-  supply(): void {
-    if (this.#isSupplyDue) return
-    this.#isSupplyDue = true
+  fillWindows(): void {
+    if (this.#isFillDue) return
+    this.#isFillDue = true
     void Promise.resolve().then(() => {
-      this.#isSupplyDue = false
+      this.#isFillDue = false
       if (this.#signal.aborted) return
       this.#trim()
       void this.#load()
-      this.#follower.supply()
+      this.#follower.fillWindows()
     })
   }
 
@@ -121,9 +122,9 @@ export class ListWatch implements Holder {
 
   confirmed(key: Uint8Array): WholeRecord | undefined {
     const name = toMapKey(key)
-    const held = this.held.items.all.get(name)
-    return held?.said !== undefined || this.#follower.isCurrent(name)
-      ? (held?.record ?? emptyRecord)
+    const item = this.watched.items.all.get(name)
+    return item?.sourceRecord !== undefined || this.#follower.isCurrent(name)
+      ? (item?.record ?? emptyRecord)
       : undefined
   }
 
@@ -131,37 +132,37 @@ export class ListWatch implements Holder {
     return this.#follower.isCurrent(toMapKey(key))
   }
 
-  told(key: Uint8Array, record: WholeRecord): WholeRecord | undefined {
+  applyAnswer(key: Uint8Array, record: WholeRecord): WholeRecord | undefined {
     const name = toMapKey(key)
-    return this.#isHeld(name)
-      ? this.held.items.told(key, record, this.#follower.isFilledBy(name))
+    return this.#belongsInMemory(name)
+      ? this.watched.items.applyAnswer(key, record, this.#follower.isFilledBy(name))
       : undefined
   }
 
-  acknowledged(key: Uint8Array, record: WholeRecord): void {
-    if (this.#isHeld(toMapKey(key))) this.held.items.add(key, record)
+  mergeWrites(key: Uint8Array, record: WholeRecord): void {
+    if (this.#belongsInMemory(toMapKey(key))) this.watched.items.mergeWrites(key, record)
   }
 
-  changed(key: Uint8Array): void {
-    if (this.#isHeld(toMapKey(key))) this.held.items.refresh(key)
+  ownWritesChanged(key: Uint8Array): void {
+    if (this.#belongsInMemory(toMapKey(key))) this.watched.items.refresh(key)
   }
 
   /** Without a feed, the replica is the only source of other writers' changes. */
-  stored(key: Uint8Array): void {
-    if (this.#follower.isLive || !this.#isHeld(toMapKey(key))) return
+  replicaStored(key: Uint8Array): void {
+    if (this.#follower.isLive || !this.#belongsInMemory(toMapKey(key))) return
     const { view } = this.#peer
     // The item's own watch must not lag behind here either.
     const add = (record: WholeRecord | undefined): void => {
       if (record !== undefined)
-        for (const holder of view.holdersOf(key)) holder.acknowledged(key, record)
+        for (const watch of view.watchesOf(key)) watch.mergeWrites(key, record)
     }
     view.stored.replica(key).then(add).catch(this.#failed)
   }
 
   *#refreshAll(): Generator<undefined> {
-    for (const key of this.#peer.view.overlay.keys(this.held.list)) this.changed(key)
-    for (const { key } of this.held.items.all.values()) {
-      this.held.items.refresh(key)
+    for (const key of this.#peer.view.overlay.keys(this.watched.list)) this.ownWritesChanged(key)
+    for (const { key } of this.watched.items.all.values()) {
+      this.watched.items.refresh(key)
       yield
     }
   }
@@ -170,8 +171,8 @@ export class ListWatch implements Holder {
    * While a stretch is being read, it is not known yet where it ends, so no change of any item may
    * be missed.
    */
-  #isHeld(name: string): boolean {
-    const { items, loaded } = this.held
+  #belongsInMemory(name: string): boolean {
+    const { items, loaded } = this.watched
     return (
       this.#loading !== undefined ||
       this.#follower.isDownloading ||
@@ -182,44 +183,45 @@ export class ListWatch implements Holder {
 
   #changed(name: string, shown: WholeRecord): void {
     for (const window of this.#windows) window.changed(name, shown)
-    this.riders.get(name)?.()
-    this.supply()
+    this.itemListeners.get(name)?.()
+    this.fillWindows()
   }
 
   #review(): void {
     for (const window of this.#windows) window.review()
-    for (const tell of this.riders.values()) tell()
+    for (const listener of this.itemListeners.values()) listener()
   }
 
   #wantsAll(): boolean {
-    const all = spanOf({ list: this.held.list })
+    const all = spanOf({ list: this.watched.list })
     return [...this.#windows].some(
       ({ limit, span }) =>
         limit === Infinity && span.from === all.from && span.before === all.before
     )
   }
 
-  #lack(spans: 'loaded' | 'followed'): Lack | undefined {
+  #missingSpan(spans: 'loaded' | 'followed'): MissingSpan | undefined {
     for (const window of this.#windows) {
-      const lack = window.lack(this.held[spans])
-      if (lack !== undefined) return lack
+      const missing = window.missingSpan(this.watched[spans])
+      if (missing !== undefined) return missing
     }
     return undefined
   }
 
   /** Resolves when the windows have all that the disk can give them. */
   #load(): Promise<void> {
-    if (this.#loading === undefined && this.#lack('loaded') === undefined) return Promise.resolve()
+    if (this.#loading === undefined && this.#missingSpan('loaded') === undefined)
+      return Promise.resolve()
     return (this.#loading ??= this.#loadAll().catch(this.#failed))
   }
 
   async #loadAll(): Promise<void> {
     for (
-      let lack = this.#lack('loaded');
-      lack !== undefined && !this.#signal.aborted;
-      lack = this.#lack('loaded')
+      let missing = this.#missingSpan('loaded');
+      missing !== undefined && !this.#signal.aborted;
+      missing = this.#missingSpan('loaded')
     ) {
-      await this.held.load(lack, this.#signal)
+      await this.watched.load(missing, this.#signal)
       this.#review()
     }
     this.#loading = undefined
@@ -230,7 +232,7 @@ export class ListWatch implements Holder {
    * little.
    */
   #trim(): void {
-    const { visibleCount } = this.held
+    const { visibleCount } = this.watched
     if (
       visibleCount <= smallListMax ||
       this.#loading !== undefined ||
@@ -241,11 +243,11 @@ export class ListWatch implements Holder {
     const needed = [...this.#windows].map(window => window.needed)
     if (
       visibleCount <=
-      smallListMax + 2 * needed.reduce((count, span) => count + this.held.countIn(span), 0)
+      smallListMax + 2 * needed.reduce((count, span) => count + this.watched.countIn(span), 0)
     )
       return
-    for (const window of this.#windows) window.letGoBeyondLimit()
-    this.held.keepOnly(needed)
+    for (const window of this.#windows) window.dropBeyondLimit()
+    this.watched.dropOutside(needed)
     this.#follower.trimmed()
   }
 }

@@ -11,7 +11,7 @@ export const pieceMax = { items: 256, bytes: 256 * 1024 } as const
 export type ViewItem = Pick<RangeEntry, 'item' | 'siblings' | 'context'>
 
 /** What a tab needs to know of a view beside what applications see. */
-interface Standing {
+interface ViewStatus {
   /** False on a device that knows that it is offline, and has nothing of the key or the range. */
   readonly isKnown: boolean
   /**
@@ -26,10 +26,10 @@ interface Standing {
   readonly mark: number
 }
 
-export type KeyPatch = WatchChange & Standing
+export type KeyPatch = WatchChange & ViewStatus
 
 /** What a view is: current or kept, whole or a part, and where the items beyond its limit begin. */
-export type RangeState = Omit<RangeChange, 'entries'> & Standing
+export type RangeState = Omit<RangeChange, 'entries'> & ViewStatus
 
 export interface RangePatch {
   /**

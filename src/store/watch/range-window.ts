@@ -10,8 +10,8 @@ import type { CheckedRange } from '../input/options.ts'
 import { isCovered, isIn, itemNamed, spanOf, splitAtHole, type Span } from '../local/spans.ts'
 import { hasValue } from '../local/stored-view.ts'
 import { viewItem } from '../requests/sealed-results.ts'
-import type { HeldList, Lack } from './held-list.ts'
-import { News } from './news.ts'
+import type { WatchedList, MissingSpan } from './watched-list.ts'
+import { ChangeFlag } from './change-flag.ts'
 import { pieceMax, type RangePatch, type RangeState, type ViewItem } from './patches.ts'
 import { firstWaitOf, type WatchedPeer } from './watched-peer.ts'
 
@@ -20,11 +20,11 @@ import { firstWaitOf, type WatchedPeer } from './watched-peer.ts'
  */
 const spareItems = 8
 /** A change of owner takes less than this, and is not worth showing as "kept". */
-const lapseMs = 1000
+const staysCurrentMs = 1000
 
 /** What a window needs to know of the feed that it lives on. */
-export interface Source {
-  readonly held: HeldList
+export interface WindowFeed {
+  readonly watched: WatchedList
   /** True while the feed has caught up. */
   readonly isLive: boolean
   /** True while items are arriving that do not make a whole range yet. */
@@ -32,18 +32,18 @@ export interface Source {
 }
 
 export class RangeWindow {
-  readonly news = new News()
+  readonly changeFlag = new ChangeFlag()
   readonly span: Span
   limit: number
   mark = 0
   readonly #peer: WatchedPeer
-  readonly #source: Source
+  readonly #feed: WindowFeed
   readonly #range: CheckedRange
   /** What the reader has of each item. */
   readonly #sent = new Map<string, WholeRecord>()
   readonly #dirty = new Set<string>()
   /** The stretch that the reader sees; `undefined` before its first listing. */
-  #stretch: Span | undefined
+  #visibleSpan: Span | undefined
   /** What the reader was told last; `undefined` also between two pieces. */
   #state: RangeState | undefined
   #isCurrent = false
@@ -53,9 +53,9 @@ export class RangeWindow {
    */
   #cancelWait: (() => void) | undefined
 
-  constructor(peer: WatchedPeer, source: Source, range: CheckedRange) {
+  constructor(peer: WatchedPeer, feed: WindowFeed, range: CheckedRange) {
     this.#peer = peer
-    this.#source = source
+    this.#feed = feed
     this.#range = range
     this.span = spanOf(range)
     this.limit = range.limit
@@ -66,10 +66,10 @@ export class RangeWindow {
    * What the window lacks beyond these stretches, if anything. One more item than its limit shows
    * that there is a `next`.
    */
-  lack(spans: readonly Span[]): Lack | undefined {
+  missingSpan(spans: readonly Span[]): MissingSpan | undefined {
     const { reverse } = this.#range
-    const { reached, rest } = splitAtHole(spans, this.span, reverse)
-    const count = rest === undefined ? Infinity : this.#source.held.countIn(reached)
+    const { covered, rest } = splitAtHole(spans, this.span, reverse)
+    const count = rest === undefined ? Infinity : this.#feed.watched.countIn(covered)
     return rest === undefined || count > this.limit
       ? undefined
       : { span: rest, count: this.limit + spareItems - count, reverse }
@@ -77,23 +77,25 @@ export class RangeWindow {
 
   /** The stretch that must stay in memory for this window. */
   get needed(): Span {
-    return this.#first(this.#source.held.loaded, this.limit + spareItems)
+    return this.#firstItems(this.#feed.watched.loaded, this.limit + spareItems)
   }
 
   /**
    * Items beyond the limit are about to leave the memory. Those that the reader still has must be
    * removed there.
    */
-  letGoBeyondLimit(): void {
-    if (this.#stretch !== undefined) this.#moveTo(this.#first([this.#stretch], this.limit))
+  dropBeyondLimit(): void {
+    if (this.#visibleSpan !== undefined)
+      this.#moveTo(this.#firstItems([this.#visibleSpan], this.limit))
   }
 
   changed(name: string, shown: WholeRecord): void {
     if (!isIn(this.span, name)) return
-    const isSeen = this.#stretch !== undefined && isIn(this.#stretch, name) && hasValue(shown)
+    const isSeen =
+      this.#visibleSpan !== undefined && isIn(this.#visibleSpan, name) && hasValue(shown)
     if (isSeen || this.#sent.has(name)) this.#dirty.add(name)
     else this.#dirty.delete(name)
-    this.news.tell()
+    this.changeFlag.set()
   }
 
   /**
@@ -101,25 +103,32 @@ export class RangeWindow {
    * stays current while it is filled.
    */
   review(): void {
-    const { held, isLive } = this.#source
+    const { watched, isLive } = this.#feed
     const wasCurrent = this.#isCurrent
-    this.#isCurrent = isLive && (wasCurrent || this.lack(held.followed) === undefined)
-    if (wasCurrent && !this.#isCurrent) this.#wait(lapseMs)
-    this.news.tell()
+    this.#isCurrent = isLive && (wasCurrent || this.missingSpan(watched.followed) === undefined)
+    if (wasCurrent && !this.#isCurrent) this.#wait(staysCurrentMs)
+    this.changeFlag.set()
   }
 
   /** The next patch, if there is anything to tell. */
   take(): RangePatch | undefined {
-    const { held } = this.#source
-    const stretch = this.#first(this.#isCurrent ? held.followed : held.loaded, this.limit)
-    const isFirst = this.#stretch === undefined
-    if (isFirst && !this.#isCurrent && (this.#isWaiting || this.lack(held.loaded) !== undefined))
+    const { watched } = this.#feed
+    const visibleSpan = this.#firstItems(
+      this.#isCurrent ? watched.followed : watched.loaded,
+      this.limit
+    )
+    const isFirst = this.#visibleSpan === undefined
+    if (
+      isFirst &&
+      !this.#isCurrent &&
+      (this.#isWaiting || this.missingSpan(watched.loaded) !== undefined)
+    )
       return undefined
-    if (isFirst && !this.#isKnown(stretch)) return this.#unknown()
-    if (this.#isDrained(stretch)) return undefined
-    this.#moveTo(stretch)
-    const { changed, removed } = this.#piece(stretch)
-    const state = this.#dirty.size > 0 ? undefined : this.#stateOf(stretch)
+    if (isFirst && !this.#isKnown(visibleSpan)) return this.#unknownPatch()
+    if (this.#awaitsReplacements(visibleSpan)) return undefined
+    this.#moveTo(visibleSpan)
+    const { changed, removed } = this.#piece(visibleSpan)
+    const state = this.#dirty.size > 0 ? undefined : this.#stateOf(visibleSpan)
     if (
       changed.length + removed.length === 0 &&
       state !== undefined &&
@@ -142,12 +151,12 @@ export class RangeWindow {
    * True while items have left, and those that take their place are on their way. The reader gets
    * both in one change.
    */
-  #isDrained(stretch: Span): boolean {
-    const { held, isDownloading } = this.#source
+  #awaitsReplacements(visibleSpan: Span): boolean {
+    const { watched, isDownloading } = this.#feed
     return (
       isDownloading &&
-      held.countIn(stretch) < Math.min(this.limit, this.#sent.size) &&
-      this.lack(held.followed) !== undefined
+      watched.countIn(visibleSpan) < Math.min(this.limit, this.#sent.size) &&
+      this.missingSpan(watched.followed) !== undefined
     )
   }
 
@@ -155,15 +164,15 @@ export class RangeWindow {
     this.#cancelWait?.()
     this.#cancelWait = this.#peer.run.clock.schedule(ms, () => {
       this.#cancelWait = undefined
-      this.news.tell()
+      this.changeFlag.set()
     })
   }
 
   /** The stretch of the first `count` items, as far as `spans` have no hole. */
-  #first(spans: readonly Span[], count: number): Span {
+  #firstItems(spans: readonly Span[], count: number): Span {
     const { reverse } = this.#range
-    return this.#source.held.shortened(
-      splitAtHole(spans, this.span, reverse).reached,
+    return this.#feed.watched.shortened(
+      splitAtHole(spans, this.span, reverse).covered,
       count,
       reverse
     )
@@ -173,17 +182,17 @@ export class RangeWindow {
    * An empty list is shown only if it is known to be empty, and a first download only when it is
    * complete.
    */
-  #isKnown(stretch: Span): boolean {
-    const { held, isDownloading } = this.#source
-    if (isCovered(held.known, stretch)) return true
-    if (held.countIn(stretch) > 0 && (held.hasStoredItems || !isDownloading)) return true
-    for (const key of this.#peer.view.overlay.keys(held.list))
+  #isKnown(visibleSpan: Span): boolean {
+    const { watched, isDownloading } = this.#feed
+    if (isCovered(watched.complete, visibleSpan)) return true
+    if (watched.countIn(visibleSpan) > 0 && (watched.hasStoredItems || !isDownloading)) return true
+    for (const key of this.#peer.view.overlay.keys(watched.list))
       if (isIn(this.span, toMapKey(key))) return true
     return false
   }
 
   /** Offline, the reader is told that no answer is on its way. */
-  #unknown(): RangePatch | undefined {
+  #unknownPatch(): RangePatch | undefined {
     const isEditable = this.#peer.run.connectivity.isOffline
     const state = {
       from: 'kept',
@@ -199,27 +208,27 @@ export class RangeWindow {
   }
 
   /** Only the far edge of a window moves. The items that it passes have entered or left. */
-  #moveTo(stretch: Span): void {
+  #moveTo(visibleSpan: Span): void {
     const { reverse } = this.#range
     const edgeOf = (span: Span): string => (reverse ? span.from : span.before)
     const start = reverse ? this.span.before : this.span.from
     const [from, before] = [
-      this.#stretch === undefined ? start : edgeOf(this.#stretch),
-      edgeOf(stretch)
+      this.#visibleSpan === undefined ? start : edgeOf(this.#visibleSpan),
+      edgeOf(visibleSpan)
     ].sort() as [string, string]
-    for (const name of this.#source.held.namesIn({ from, before }, reverse)) this.#dirty.add(name)
-    this.#stretch = stretch
+    for (const name of this.#feed.watched.namesIn({ from, before }, reverse)) this.#dirty.add(name)
+    this.#visibleSpan = visibleSpan
   }
 
-  #piece(stretch: Span): Pick<RangePatch, 'changed' | 'removed'> {
-    const { list, items } = this.#source.held
+  #piece(visibleSpan: Span): Pick<RangePatch, 'changed' | 'removed'> {
+    const { list, items } = this.#feed.watched
     const changed: ViewItem[] = []
     const removed: Uint8Array[] = []
     let bytes = 0
     for (const name of this.#dirty) {
       if (changed.length + removed.length === pieceMax.items || bytes >= pieceMax.bytes) break
       this.#dirty.delete(name)
-      const item = isIn(stretch, name) ? items.all.get(name) : undefined
+      const item = isIn(visibleSpan, name) ? items.all.get(name) : undefined
       const shown = item?.shown ?? emptyRecord
       if (item === undefined || !hasValue(shown)) {
         if (this.#sent.delete(name)) removed.push(itemNamed(list, name))
@@ -232,17 +241,18 @@ export class RangeWindow {
     return { changed, removed }
   }
 
-  #stateOf(stretch: Span): RangeState {
-    const { held } = this.#source
+  #stateOf(visibleSpan: Span): RangeState {
+    const { watched } = this.#feed
     const { reverse } = this.#range
     const isCurrent = this.#isCurrent || (this.#state?.from === 'owners' && this.#isWaiting)
     const [edge, end] = reverse
-      ? [stretch.from, this.span.from]
-      : [stretch.before, this.span.before]
+      ? [visibleSpan.from, this.span.from]
+      : [visibleSpan.before, this.span.before]
     return {
       from: isCurrent ? 'owners' : 'kept',
-      isWhole: isCovered(held.known, stretch) || this.#peer.view.holdsList(held.list),
-      next: edge === end ? undefined : itemNamed(held.list, edge),
+      isWhole:
+        isCovered(watched.complete, visibleSpan) || this.#peer.view.replicaHasList(watched.list),
+      next: edge === end ? undefined : itemNamed(watched.list, edge),
       isKnown: true,
       isEditable: isCurrent || this.#peer.run.connectivity.isOffline,
       mark: this.mark

@@ -5,23 +5,23 @@
 import { toMapKey } from '../../core/bytes.ts'
 import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
 import type { CheckedRange } from '../input/options.ts'
-import type { Holder } from '../local/local-view.ts'
+import type { ViewWatch } from '../local/local-view.ts'
 import { abortable } from '../runtime/iterators.ts'
 import { KeyWatch } from './key-watch.ts'
 import { ListWatch } from './list-watch.ts'
-import type { News } from './news.ts'
+import type { ChangeFlag } from './change-flag.ts'
 import type { KeyPatch, RangePatch } from './patches.ts'
 import type { WatchedPeer } from './watched-peer.ts'
 
 /** One stream's place in a watch. */
-interface Reader<Patch> {
-  readonly news: News
+interface PatchReader<Patch> {
+  readonly changeFlag: ChangeFlag
   mark: number
   take(): Patch | undefined
 }
 
 /** A watch with its readers. It ends with the last of them, or with an error that cannot pass. */
-interface Shared<Watch> {
+interface SharedWatch<Watch> {
   readonly watch: Watch
   readonly ended: AbortController
   readonly failure: { error?: unknown }
@@ -29,19 +29,19 @@ interface Shared<Watch> {
   readers: number
 }
 
-interface Joined<Patch> {
-  readonly reader: Reader<Patch>
-  readonly shared: Shared<unknown>
+interface Subscription<Patch> {
+  readonly reader: PatchReader<Patch>
+  readonly shared: SharedWatch<unknown>
   readonly resize?: (limit: number) => void
   readonly leave: () => void
 }
 
 export class Watches {
   readonly #peer: WatchedPeer
-  readonly #keys = new Map<string, Shared<KeyWatch>>()
-  readonly #lists = new Map<string, Shared<ListWatch>>()
+  readonly #keys = new Map<string, SharedWatch<KeyWatch>>()
+  readonly #lists = new Map<string, SharedWatch<ListWatch>>()
   /** By the ids that their callers gave them. */
-  readonly #streams = new Map<string, Joined<unknown>>()
+  readonly #streams = new Map<string, Subscription<unknown>>()
 
   constructor(peer: WatchedPeer) {
     this.#peer = peer
@@ -91,7 +91,7 @@ export class Watches {
       const reader = shared.watch.open(range)
       const resize = (limit: number): void => {
         reader.limit = limit
-        shared.watch.supply()
+        shared.watch.fillWindows()
       }
       return { reader, shared, resize, leave: () => shared.watch.close(reader) }
     })
@@ -101,7 +101,7 @@ export class Watches {
   resize(id: string, limit: number): void {
     const stream = this.#streams.get(id)
     stream?.resize?.(limit)
-    stream?.reader.news.tell()
+    stream?.reader.changeFlag.set()
   }
 
   /**
@@ -112,23 +112,23 @@ export class Watches {
     const { reader } = this.#streams.get(id) ?? {}
     if (reader === undefined) return
     reader.mark = mark
-    reader.news.tell()
+    reader.changeFlag.set()
   }
 
   /** Connects the watches to the current run. */
   #attach(): void {
-    this.#peer.view.holdersOf = key => this.#holdersOf(key)
+    this.#peer.view.watchesOf = key => this.#watchesOf(key)
     this.#peer.run.connectivity.onChange(() => {
       for (const { watch } of this.#all()) watch.connectionChanged()
     })
   }
 
-  #all(): readonly Shared<KeyWatch | ListWatch>[] {
+  #all(): readonly SharedWatch<KeyWatch | ListWatch>[] {
     return [...this.#lists.values(), ...this.#keys.values()]
   }
 
-  #holdersOf(key: Uint8Array): readonly Holder[] {
-    if (this.#lists.size + this.#keys.size === 0) return nobody
+  #watchesOf(key: Uint8Array): readonly ViewWatch[] {
+    if (this.#lists.size + this.#keys.size === 0) return noWatches
     return [this.#listOf(key), this.#keys.get(toMapKey(key))?.watch].filter(
       watch => watch !== undefined
     )
@@ -146,7 +146,7 @@ export class Watches {
   #stream<Patch>(
     id: string,
     signal: AbortSignal | undefined,
-    join: () => Joined<Patch>
+    join: () => Subscription<Patch>
   ): AsyncIterableIterator<Patch> {
     return abortable(signal, ended => this.#patches(id, ended, join))
   }
@@ -154,28 +154,28 @@ export class Watches {
   async *#patches<Patch>(
     id: string,
     signal: AbortSignal,
-    join: () => Joined<Patch>
+    join: () => Subscription<Patch>
   ): AsyncGenerator<Patch, undefined> {
     if (this.#peer.isStopped || signal.aborted) return undefined
-    const joined = join()
-    const { reader, shared } = joined
+    const subscription = join()
+    const { reader, shared } = subscription
     const state = { hasLeft: false }
     const leave = (): void => {
       if (state.hasLeft) return
       state.hasLeft = true
       signal.removeEventListener('abort', leave)
-      if (this.#streams.get(id) === joined) this.#streams.delete(id)
-      joined.leave()
+      if (this.#streams.get(id) === subscription) this.#streams.delete(id)
+      subscription.leave()
       if (--shared.readers === 0) shared.ended.abort()
-      reader.news.tell()
+      reader.changeFlag.set()
     }
     signal.addEventListener('abort', leave)
-    this.#streams.set(id, joined)
+    this.#streams.set(id, subscription)
     try {
       while (!state.hasLeft && !shared.ended.signal.aborted) {
-        reader.news.forget()
+        reader.changeFlag.clear()
         const patch = reader.take()
-        if (patch === undefined) await reader.news.next()
+        if (patch === undefined) await reader.changeFlag.wait()
         else yield patch
       }
       if ('error' in shared.failure) throw shared.failure.error
@@ -186,14 +186,14 @@ export class Watches {
   }
 }
 
-const nobody: readonly Holder[] = []
+const noWatches: readonly ViewWatch[] = []
 
 /** Joins the watch of this name, and begins it if there is none. */
 function share<Watch>(
-  watches: Map<string, Shared<Watch>>,
+  watches: Map<string, SharedWatch<Watch>>,
   name: string,
   begin: (signal: AbortSignal, failed: (error: unknown) => void) => Watch
-): Shared<Watch> {
+): SharedWatch<Watch> {
   let shared = watches.get(name)
   if (shared === undefined) {
     const [ended, failure] = [new AbortController(), {}]

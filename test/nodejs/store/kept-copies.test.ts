@@ -13,7 +13,7 @@ import { putSibling } from '../../../src/core/versions/puts.ts'
 import { memoryStorage, type Storage } from '../../../src/entry/nodejs.ts'
 import { keptKey } from '../../../src/protocol/machine/storage-layout.ts'
 import { KeptCopies } from '../../../src/store/local/kept-copies.ts'
-import { cursorKey, markOf } from '../../../src/store/local/kept-rows.ts'
+import { cursorKey, spanMarkKey } from '../../../src/store/local/kept-rows.ts'
 import { spanOf } from '../../../src/store/local/spans.ts'
 import { virtualClock } from '../../setup/virtual-clock.ts'
 import { bytes } from '../../setup/peers.ts'
@@ -71,7 +71,7 @@ describe('kept copies', () => {
     )
     await kept.load()
     kept.keep(bytes('a'), emptyRecord)
-    for (const key of ['a', 'b']) await kept.dropped(bytes(key), written(1))
+    for (const key of ['a', 'b']) await kept.keepDropped(bytes(key), written(1))
     await expect.poll(() => kept.has(bytes('b'))).toBe(true)
     await kept.find(bytes('a'))
     await kept.written()
@@ -141,14 +141,14 @@ describe('kept copies', () => {
     const kept = new KeptCopies(storage, virtualClock(), 5500)
     await kept.load()
     kept.keep(bytes('b'), written(2))
-    await kept.dropped(bytes('a'), written(1))
-    await kept.dropped(bytes('b'), deleted(2))
-    await kept.dropped(bytes('c'), deleted(4))
+    await kept.keepDropped(bytes('a'), written(1))
+    await kept.keepDropped(bytes('b'), deleted(2))
+    await kept.keepDropped(bytes('c'), deleted(4))
     await kept.written()
     expect(await known(kept, five)).toEqual(['a', 'b'])
     expect(isDeleted((await kept.find(bytes('b'))) ?? emptyRecord)).toBe(true)
     kept.keep(bytes('d'), written(5))
-    await kept.dropped(bytes('e'), written(6))
+    await kept.keepDropped(bytes('e'), written(6))
     await kept.written()
     expect(await known(kept, five)).toEqual(['a', 'b', 'd'])
   })
@@ -200,10 +200,10 @@ test.each([
   await kept.load()
   const list = bytes('list')
   kept.keep(itemKey(list, bytes('a')), written(1))
-  kept.keep(markOf({ list }), emptyRecord)
-  expect(kept.has(markOf({ list }))).toBe(true)
+  kept.keep(spanMarkKey({ list }), emptyRecord)
+  expect(kept.has(spanMarkKey({ list }))).toBe(true)
   kept.keep(itemKey(list, bytes('b')), written(2))
-  expect(kept.has(markOf({ list }))).toBe(false)
+  expect(kept.has(spanMarkKey({ list }))).toBe(false)
 })
 
 describe('a list with a cursor', () => {
@@ -217,7 +217,7 @@ describe('a list with a cursor', () => {
     const kept = new KeptCopies(storage, virtualClock(), bytesMax)
     await kept.load()
     for (const [index, key] of items.entries()) kept.keep(key, written(index + 1))
-    kept.mark(list, spanOf({ list }))
+    kept.markComplete(list, spanOf({ list }))
     kept.keepCursor(list, bytes('cursor'))
     await kept.written()
     return { storage, kept }
@@ -226,7 +226,7 @@ describe('a list with a cursor', () => {
   test('is evicted whole with its cursor, and not while its reader uses it', async () => {
     const { storage, kept } = await keeping(12_000)
     for (const key of five) {
-      kept.mark(list, spanOf({ list }))
+      kept.markComplete(list, spanOf({ list }))
       kept.keep(bytes(key), written(9))
     }
     expect([kept.items(list).size, kept.cursor(list)]).toEqual([3, bytes('cursor')])
@@ -250,7 +250,7 @@ describe('a list with a cursor', () => {
       return kept.cursor(list)
     }
     expect(await cursorAtStart()).toEqual(bytes('cursor'))
-    await storage.write([{ type: 'delete', key: keptKey(markOf({ list })) }])
+    await storage.write([{ type: 'delete', key: keptKey(spanMarkKey({ list })) }])
     expect([await cursorAtStart(), await storage.read([cursorKey(list)])]).toEqual([
       undefined,
       [undefined]

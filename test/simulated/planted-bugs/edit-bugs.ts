@@ -105,24 +105,24 @@ export const editBugs: readonly PlantedBug[] = [
     name: 'first-attempt-without-request',
     breaks: 'an update counts twice if its id comes from the error of its first attempt',
     file: 'store/collections/data-types/attempts.ts',
-    find: "request === '' || !notes.some(isOwn)",
-    replace: "request !== '' || !notes.some(isOwn)",
+    find: "request === '' || !notes.some(lacksRequest)",
+    replace: "request !== '' || !notes.some(lacksRequest)",
     foundBy: requestIds
   },
   {
     name: 'attempt-in-doubt-forgotten',
     breaks: 'the next edit drops the note of one that may yet be repeated',
     file: 'store/collections/data-types/actors.ts',
-    find: 'this.#answered.get(actor + counter) === true',
-    replace: 'this.#answered.get(actor + counter) !== undefined || counter > 0',
+    find: 'this.#succeeded.get(actor + counter) === true',
+    replace: 'this.#succeeded.get(actor + counter) !== undefined || counter > 0',
     foundBy: requestIds
   },
   {
     name: 'removed-attempt-stands',
     breaks: 'an attempt is undone for one that has gone with its key',
     file: 'store/collections/data-types/attempts.ts',
-    find: 'isHeld(step) || isSummed(undoing(step))',
-    replace: 'isHeld(step) || !isSummed(undoing(step))',
+    find: 'isCounted(addition) || isSummed(undoing(addition))',
+    replace: 'isCounted(addition) || !isSummed(undoing(addition))',
     foundBy: attempts
   },
   {

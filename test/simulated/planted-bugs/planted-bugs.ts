@@ -64,8 +64,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'recounted-key-replaces-count',
     breaks: 'a key that is added again replaces the count that a concurrent editor saw',
     file: 'store/collections/data-types/actors.ts',
-    find: 'traceOf(step.actor) === step.trace',
-    replace: 'traceOf(step.actor) <= step.trace',
+    find: 'traceOf(state.actor) === state.trace',
+    replace: 'traceOf(state.actor) <= state.trace',
     foundBy: 'unit/store/data-types/histories.test.ts'
   },
   {
@@ -104,7 +104,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'summed-counts-stay',
     breaks: 'a retired actor counts twice beside a stale sibling',
     file: 'store/collections/data-types/retirement.ts',
-    find: '!isSummed(spans[index] as Span)',
+    find: '!isSummed(periods[index] as StartTimes)',
     replace: 'index >= 0 || !isSummed',
     foundBy: 'unit/store/data-types/histories.test.ts'
   },
@@ -1041,7 +1041,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'watch-takes-back',
     breaks: 'a watch shows the latest reply even if it is from a stale replica',
-    file: 'store/watch/held-items.ts',
+    file: 'store/watch/watched-items.ts',
     find: "const isEarlier = order === 'equal' || (order === 'newer' && record.siblings.length > 0)",
     replace:
       "if (order === 'newer' && record.siblings.length > 0) item.record = record; const isEarlier = order === 'equal'",
@@ -1052,7 +1052,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'watched-range-takes-back',
     breaks: 'a stale replica reverts a watched range',
-    file: 'store/watch/held-items.ts',
+    file: 'store/watch/watched-items.ts',
     find: 'return isRecent || protocol.hasHint(key)',
     replace: 'return isRecent && protocol.hasHint(key)',
     foundBy: 'simulated/scenarios/watching.test.ts'

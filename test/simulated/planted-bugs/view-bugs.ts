@@ -8,15 +8,15 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'page-is-merged',
     breaks: 'after a reap, a page brings the old value back as a sibling',
-    file: 'store/watch/held-items.ts',
-    find: 'else if (!isEarlier) this.#learn(item, record)',
-    replace: 'else if (!isEarlier) this.#learn(item, mergeRecords(item.record, record))',
+    file: 'store/watch/watched-items.ts',
+    find: 'else if (!isEarlier) this.#setConfirmed(item, record)',
+    replace: 'else if (!isEarlier) this.#setConfirmed(item, mergeRecords(item.record, record))',
     foundBy
   },
   {
     name: 'absence-corrects-nothing',
     breaks: 'a watch keeps a value whose delete the owners have forgotten',
-    file: 'store/watch/held-items.ts',
+    file: 'store/watch/watched-items.ts',
     find: "(order === 'newer' && record.siblings.length > 0)\n",
     replace: "order === 'newer'\n",
     foundBy
@@ -25,7 +25,7 @@ export const viewBugs: readonly PlantedBug[] = [
     name: 'check-is-ignored',
     breaks: 'a kept list that differs from its cursor stays wrong',
     file: 'store/watch/list-follower.ts',
-    find: 'this.#ownersCheck === this.held.items.check',
+    find: 'this.#ownersCheck === this.watched.items.check',
     replace: 'this.#ownersCheck >= 0',
     foundBy
   },
@@ -33,22 +33,22 @@ export const viewBugs: readonly PlantedBug[] = [
     name: 'reset-removes-nothing',
     breaks: 'an item that a reset does not name stays',
     file: 'store/watch/list-follower.ts',
-    find: 'name => named?.has(name) === true',
-    replace: 'name => named?.has(name) !== undefined',
+    find: 'name => resetNames?.has(name) === true',
+    replace: 'name => resetNames?.has(name) !== undefined',
     foundBy
   },
   {
     name: 'lost-write-stays-shown',
     breaks: 'a write that all owners have lost is shown for ever',
-    file: 'store/watch/doubts.ts',
+    file: 'store/watch/mismatches.ts',
     find: 'items().replace(key, found.confirmed)',
-    replace: 'items().add(key, found.confirmed)',
+    replace: 'items().mergeWrites(key, found.confirmed)',
     foundBy
   },
   {
     name: 'absent-owner-is-overruled',
     breaks: 'a write leaves the screen while the only server that has it is away',
-    file: 'store/watch/doubts.ts',
+    file: 'store/watch/mismatches.ts',
     find: 'protocol.owners(key)',
     replace: 'protocol.countedOwners(key)',
     foundBy
@@ -73,14 +73,14 @@ export const viewBugs: readonly PlantedBug[] = [
     name: 'damaged-list-is-whole',
     breaks: 'a list with a damaged row keeps its mark and its cursor',
     file: 'store/local/local-view.ts',
-    find: 'kept.lose(keyOfRow(row))',
+    find: 'kept.forgetDamaged(keyOfRow(row))',
     replace: 'kept.forget(keyOfRow(row))',
     foundBy
   },
   {
     name: 'overdue-stays-live',
     breaks: 'offline, a live view keeps a value after its time',
-    file: 'store/watch/held-items.ts',
+    file: 'store/watch/watched-items.ts',
     find: 'isGone ? forgetAtMs : this.#expiryMs(record, shown)',
     replace: 'isGone ? forgetAtMs : Infinity',
     foundBy
@@ -107,7 +107,7 @@ export const viewBugs: readonly PlantedBug[] = [
     breaks: 'the items of a list stay behind when its cursor is evicted',
     file: 'store/local/kept-copies.ts',
     find: 'for (const key of items.values()) this.forget(key)',
-    replace: 'for (const key of items.values()) this.distrust(key)',
+    replace: 'for (const key of items.values()) this.invalidateListOf(key)',
     foundBy: onDisk
   },
   {
@@ -122,16 +122,16 @@ export const viewBugs: readonly PlantedBug[] = [
     name: 'read-passes-the-list-by',
     breaks: 'an edit is made to less than a kept list shows',
     file: 'store/local/local-view.ts',
-    find: 'const confirmed = held ?? told',
-    replace: 'const confirmed = this.#held(key) ?? (held && told) ?? told',
+    find: 'const confirmed = inMemory ?? answer',
+    replace: 'const confirmed = this.#inMemory(key) ?? (inMemory && answer) ?? answer',
     foundBy: 'simulated/scenarios/edits-at-once.test.ts'
   },
   {
     name: 'hidden-value-shows-again',
     breaks: 'a value comes back beside its successor when a page no longer names it',
-    file: 'store/watch/held-items.ts',
-    find: 'hiding(record, item.record)',
-    replace: 'hiding(record)',
+    file: 'store/watch/watched-items.ts',
+    find: 'withHiddenWritesNamed(record, item.record)',
+    replace: 'withHiddenWritesNamed(record)',
     foundBy
   },
   {
@@ -146,8 +146,8 @@ export const viewBugs: readonly PlantedBug[] = [
     name: 'replica-outranks-absence',
     breaks: 'a deleted item is back after a reload',
     file: 'store/local/stored-view.ts',
-    find: 'isOutdated(replica, kept.usedMs)',
-    replace: 'isOutdated(replica, 0)',
+    find: 'wasDeletedBy(replica, kept.usedMs)',
+    replace: 'wasDeletedBy(replica, 0)',
     foundBy
   },
   {
@@ -162,8 +162,8 @@ export const viewBugs: readonly PlantedBug[] = [
     name: 'dropped-copy-outranks-absence',
     breaks: 'a deleted item is back when the replica gives up its copy',
     file: 'store/local/kept-copies.ts',
-    find: 'isOutdated(record, known.usedMs)',
-    replace: 'isOutdated(record, 0)',
+    find: 'wasDeletedBy(record, known.usedMs)',
+    replace: 'wasDeletedBy(record, 0)',
     foundBy: onDisk
   }
 ]

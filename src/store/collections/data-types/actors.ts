@@ -45,18 +45,18 @@ export interface Writer {
    */
   nextDot(seen: ReadonlyMap<string, number>, traceOf: (actor: string) => number): EditDot
   /** Says which trace the actor must find, if it is to go on after this edit. */
-  leaves(trace: number): void
+  expectTrace(trace: number): void
   /** True for an edit whose call is known to have succeeded, so that nobody will repeat it. */
-  isAnswered(dot: EditDot): boolean
+  hasSucceeded(dot: EditDot): boolean
   /** Says that the call of this edit has succeeded. */
-  answered(): void
+  noteSuccess(): void
 }
 
 /** What the edit of a store needs of its writer. */
-export type EditWriter = Omit<Writer, 'device' | 'actorsMax' | 'answered'>
+export type EditWriter = Omit<Writer, 'device' | 'actorsMax' | 'noteSuccess'>
 
 /** An actor after one of its edits. */
-interface Step extends EditDot {
+interface ActorState extends EditDot {
   readonly atMs: number
   readonly trace: number
 }
@@ -71,7 +71,7 @@ export interface Origin {
  * An actor ends long before it can be retired. It also ends after a pause, because a page that has
  * slept may not know of newer actors.
  */
-const inUse = { pauseMs: 3_600_000, newestActors: (deviceActorsMax * 2) / 3 } as const
+const usable = { pauseMs: 3_600_000, newestActors: (deviceActorsMax * 2) / 3 } as const
 
 /** The device, a full stop, the time in base 36, and four random characters. */
 const actorName = /^([\w-]{6})\.([\da-z]{1,10})[\w-]{4}$/
@@ -89,8 +89,8 @@ interface ActingPeer {
 export class Actors {
   readonly #peer: ActingPeer
   readonly #random: Random
-  readonly #lastSteps = new RecentMap<string, Step>(editedEntriesMax)
-  readonly #answered = new RecentMap<string, true>(editedEntriesMax)
+  readonly #lastStates = new RecentMap<string, ActorState>(editedEntriesMax)
+  readonly #succeeded = new RecentMap<string, true>(editedEntriesMax)
 
   constructor(peer: ActingPeer, random: Random) {
     this.#peer = peer
@@ -108,20 +108,22 @@ export class Actors {
     const nowMs = Math.floor(wallMs)
     const device = toBase64Url(sha256(utf8(this.#peer.peerId))).slice(0, 6)
     /** Where the actor of this edit stood before it. */
-    let from: Step | undefined
+    let from: ActorState | undefined
     const nextDot: Writer['nextDot'] = (seen, traceOf) => {
-      const mayGoOn = (step: Step | undefined, known = seen): step is Step =>
-        step !== undefined && isInUse(step, known, nowMs) && traceOf(step.actor) === step.trace
+      const mayContinue = (state: ActorState | undefined, known = seen): state is ActorState =>
+        state !== undefined &&
+        isStillUsable(state, known, nowMs) &&
+        traceOf(state.actor) === state.trace
       // An edit that is made again keeps its dot, if that is still its actor's next. So it counts
       // once, should both forms ever meet.
-      if (from === undefined || !mayGoOn(from, new Map([[from.actor, 0], ...seen]))) {
-        const last = this.#lastSteps.get(entry)
+      if (from === undefined || !mayContinue(from, new Map([[from.actor, 0], ...seen]))) {
+        const last = this.#lastStates.get(entry)
         const beganMs = Math.max(
           nowMs,
-          (beginningsOf(device, seen)[0] ?? 0) + 1,
+          (startTimesOf(device, seen)[0] ?? 0) + 1,
           (seen.get(device) ?? 0) + 1
         )
-        from = mayGoOn(last)
+        from = mayContinue(last)
           ? last
           : {
               actor: `${device}.${beganMs.toString(36)}${toBase64Url(this.#random.bytes(3))}`,
@@ -132,19 +134,19 @@ export class Actors {
       }
       return { actor: from.actor, counter: from.counter + 1 }
     }
-    const leaves = (trace: number): void => {
+    const expectTrace = (trace: number): void => {
       if (from !== undefined)
-        this.#lastSteps.set(entry, {
+        this.#lastStates.set(entry, {
           actor: from.actor,
           counter: from.counter + 1,
           atMs: nowMs,
           trace
         })
     }
-    const isAnswered = ({ actor, counter }: EditDot): boolean =>
-      this.#answered.get(actor + counter) === true
-    const answered = (): void => {
-      if (from !== undefined) this.#answered.set(from.actor + (from.counter + 1), true)
+    const hasSucceeded = ({ actor, counter }: EditDot): boolean =>
+      this.#succeeded.get(actor + counter) === true
+    const noteSuccess = (): void => {
+      if (from !== undefined) this.#succeeded.set(from.actor + (from.counter + 1), true)
     }
     const actorsMax = this.#peer.hasRefused ? deviceActorsBesideRefusedMax : deviceActorsMax
     return {
@@ -154,15 +156,15 @@ export class Actors {
       isPut,
       request,
       nextDot,
-      leaves,
-      isAnswered,
-      answered
+      expectTrace,
+      hasSucceeded,
+      noteSuccess
     }
   }
 }
 
-function isInUse(
-  { actor, counter, atMs }: Step,
+function isStillUsable(
+  { actor, counter, atMs }: ActorState,
   seen: ReadonlyMap<string, number>,
   nowMs: number
 ): boolean {
@@ -170,11 +172,11 @@ function isInUse(
   if (
     origin === undefined ||
     seen.get(actor) !== counter ||
-    Math.abs(nowMs - atMs) >= inUse.pauseMs
+    Math.abs(nowMs - atMs) >= usable.pauseMs
   )
     return false
-  const rank = beginningsOf(origin.device, seen).indexOf(origin.beganMs)
-  return rank >= 0 && rank < inUse.newestActors
+  const rank = startTimesOf(origin.device, seen).indexOf(origin.beganMs)
+  return rank >= 0 && rank < usable.newestActors
 }
 
 /** `undefined` for the actors of upgrades and of commit 817c4ac, which have plain random names. */
@@ -186,7 +188,7 @@ export function originOf(actor: string): Origin | undefined {
 }
 
 /** When the actors of a device began that are not retired, the newest first. */
-export function beginningsOf(device: string, seen: ReadonlyMap<string, number>): readonly number[] {
+export function startTimesOf(device: string, seen: ReadonlyMap<string, number>): readonly number[] {
   const retiredMs = seen.get(device) ?? 0
   return [...seen.keys()]
     .flatMap(actor => (actor.startsWith(device) ? (originOf(actor)?.beganMs ?? []) : []))

@@ -32,53 +32,61 @@ export function aligned(
 ): DotStore {
   const upgraders = upgradersOf(store)
 
-  const counts = (held: DotNode, own: DotNode, sides: readonly DotNode[]): DotNode => {
-    const asHeld = (count: Dotted): readonly Dotted[] => {
+  const counts = (
+    current: DotNode,
+    original: DotNode,
+    siblingNodes: readonly DotNode[]
+  ): DotNode => {
+    const asInValue = (count: Dotted): readonly Dotted[] => {
       const [actor, counter] = count
-      if (upgraders.has(actor)) return own.values.includes(count) ? [count] : []
+      if (upgraders.has(actor)) return original.values.includes(count) ? [count] : []
       // The sum of retired actors has the name of their device, with which their own names begin.
-      const same = held.values.find(
+      const same = current.values.find(
         ([each]) => each === actor || (isRetired(actor, store.seen) && actor.startsWith(each))
       )
       return same === undefined ? [] : [same[1] < counter ? same : count]
     }
-    return leafOf(...lastCounts([...sides, own].flatMap(({ values }) => values)).flatMap(asHeld))
+    return leafOf(
+      ...lastCounts([...siblingNodes, original].flatMap(({ values }) => values)).flatMap(asInValue)
+    )
   }
 
   const below = (
-    held: DotNode,
+    current: DotNode,
     node: DotNode,
-    sides: readonly DotNode[],
-    follows: boolean
+    siblingNodes: readonly DotNode[],
+    isAligned: boolean
   ): DotNode => {
     const next = (name: string): DotNode => {
-      const [child, own, others] = [
-        childOf(held, name),
+      const [child, original, others] = [
+        childOf(current, name),
         childOf(node, name),
-        sides.map(side => childOf(side, name))
+        siblingNodes.map(side => childOf(side, name))
       ]
-      if (follows && name === '#') return counts(child, own, others)
-      if (follows && name === '=')
-        return leafOf(...own.values.filter(value => child.values.some(each => each[2] >= value[2])))
-      if (!isEntry(name)) return below(child, own, others, follows)
-      if (child === emptyNode) return own
+      if (isAligned && name === '#') return counts(child, original, others)
+      if (isAligned && name === '=')
+        return leafOf(
+          ...original.values.filter(value => child.values.some(each => each[2] >= value[2]))
+        )
+      if (!isEntry(name)) return below(child, original, others, isAligned)
+      if (child === emptyNode) return original
       // Any other key may be one that the upgrade has renamed, so that the value lacks what the
       // original must keep.
       const isUpgraded = [...actorsIn(child)].some(actor => upgraders.has(actor))
       const entry =
-        own === emptyNode && isUpgraded
-          ? (others.find(side => side.values.some(([actor]) => !upgraders.has(actor))) ?? own)
-          : own
+        original === emptyNode && isUpgraded
+          ? (others.find(side => side.values.some(([actor]) => !upgraders.has(actor))) ?? original)
+          : original
       return below(
         child,
         entry,
         others,
-        follows || isUpgraded || removedAtVersion(held, name) === store.version
+        isAligned || isUpgraded || removedAtVersion(current, name) === store.version
       )
     }
     return withChildren(
       node,
-      [...new Set([...held.children.keys(), ...node.children.keys()])].map(name => [
+      [...new Set([...current.children.keys(), ...node.children.keys()])].map(name => [
         name,
         next(name)
       ])

@@ -39,10 +39,10 @@ import { snapshotsOf, withoutSnapshots, withSnapshots } from './snapshots.ts'
  * What an attempt added to a counter, and the names of the nodes that lead to it. A note's value is
  * the actor and all its additions.
  */
-type Addition = readonly [amount: number, ...path: string[]]
+type StoredAddition = readonly [amount: number, ...path: string[]]
 
 /** What one attempt added to one counter. */
-interface Step extends EditDot {
+interface AttemptAddition extends EditDot {
   readonly amount: number
   readonly path: readonly string[]
 }
@@ -61,17 +61,19 @@ export function hasAttempt({ root }: DotStore, request: string): boolean {
 /** The store of a sibling that this request has written. A tab's own edit has none yet. */
 export function writtenBy(request: string, store: DotStore): DotStore {
   const notes = notesOf(store.root)
-  if (request === '' || !notes.some(isOwn)) return store
+  if (request === '' || !notes.some(lacksRequest)) return store
   // A page of commit 817c4ac passes on the note of the write before its own, also when it repeats a
   // request.
   if (hasAttempt(store, request))
     return withNotes(
       store,
-      notes.filter(note => !isOwn(note))
+      notes.filter(note => !lacksRequest(note))
     )
   return withNotes(
     store,
-    notes.map((note): Dotted => (isOwn(note) ? [`@${request}`, note[1], note[2], note[3]] : note))
+    notes.map((note): Dotted =>
+      lacksRequest(note) ? [`@${request}`, note[1], note[2], note[3]] : note
+    )
   )
 }
 
@@ -83,13 +85,14 @@ export function withAttempt(
   before: DotStore,
   after: DotStore,
   dot: EditDot,
-  { request, wallMs, isAnswered }: EditWriter
+  { request, wallMs, hasSucceeded }: EditWriter
 ): DotStore {
   const additions = additionsOf(dot.actor, before.root, after.root, [])
-  const isNamed = (note: Dotted): boolean => note[0].length > requestEnd
+  const hasCallersId = (note: Dotted): boolean => note[0].length > requestEnd
   const notes = notesOf(before.root).filter(
     note =>
-      isNamed(note) || !(isOwn(note) || isAnswered({ actor: actorOf(note), counter: note[1] }))
+      hasCallersId(note) ||
+      !(lacksRequest(note) || hasSucceeded({ actor: actorOf(note), counter: note[1] }))
   )
   // A put finds its request in its own draft. Both are one attempt.
   if (request === undefined ? additions.length > 0 : !hasAttempt(before, request)) {
@@ -101,26 +104,26 @@ export function withAttempt(
     notes.push([name, Math.max(dot.counter, 1), timeMs, JSON.stringify([dot.actor, additions])])
   }
   // Each kind has room of its own, so that the frequent ones do not push out the rare ones.
-  const repeated = new Set(groupsOf(notes, requestOf).flatMap(([, attempts]) => attempts))
+  const repeated = new Set(duplicatesBy(notes, requestOf).flatMap(([, attempts]) => attempts))
   const single = notes.filter(note => !repeated.has(note))
-  const kept = [
+  const remaining = [
     ...newest([...repeated], 2 * namedAttemptsMax),
-    ...newest(single.filter(isNamed), namedAttemptsMax),
+    ...newest(single.filter(hasCallersId), namedAttemptsMax),
     ...newest(
-      single.filter(note => !isNamed(note)),
+      single.filter(note => !hasCallersId(note)),
       unnamedAttemptsMax
     )
   ]
-  const dropped = new Map(notes.filter(isNamed).map(note => [requestOf(note), note[2]]))
-  for (const note of kept.filter(isNamed)) dropped.delete(requestOf(note))
-  return withNotes({ ...after, root: withFingerprints(after.root, dropped) }, kept)
+  const dropped = new Map(notes.filter(hasCallersId).map(note => [requestOf(note), note[2]]))
+  for (const note of remaining.filter(hasCallersId)) dropped.delete(requestOf(note))
+  return withNotes({ ...after, root: withFingerprints(after.root, dropped) }, remaining)
 }
 
 /** The store in which no counter counts a request more than once. */
 export function withRepeatsUndone(store: DotStore): DotStore {
   const inOrder = notesOf(store.root).toSorted((a, b) => compare(a[0], b[0]))
-  const root = groupsOf(inOrder, requestOf).reduce(
-    (node, [, notes]) => undoneBelow(node, notes.flatMap(stepsOf), 0),
+  const root = duplicatesBy(inOrder, requestOf).reduce(
+    (node, [, notes]) => undoneBelow(node, notes.flatMap(additionsInNote), 0),
     store.root
   )
   return root === store.root ? store : { ...store, root }
@@ -130,37 +133,39 @@ export function withRepeatsUndone(store: DotStore): DotStore {
  * What undoes an attempt belongs to the merge, and to no snapshot. So it goes when a removal takes
  * the other attempt away.
  */
-function undoneBelow(node: DotNode, steps: readonly Step[], depth: number): DotNode {
-  const changed = groupsOf(steps, ({ path }) => path[depth] ?? '#').flatMap(([name, below]) => {
-    const child = childOf(node, name)
-    const next =
-      name === '#'
-        ? undoneIn(child, below)
-        : child === emptyNode
-          ? child
-          : undoneBelow(child, below, depth + 1)
-    if (next === child) return []
-    return [
-      [
-        name,
-        child.children.has('?') ? withSnapshots(withoutSnapshots(next), snapshotsOf(child)) : next
-      ] as const
-    ]
-  })
+function undoneBelow(node: DotNode, additions: readonly AttemptAddition[], depth: number): DotNode {
+  const changed = duplicatesBy(additions, ({ path }) => path[depth] ?? '#').flatMap(
+    ([name, below]) => {
+      const child = childOf(node, name)
+      const next =
+        name === '#'
+          ? undoneIn(child, below)
+          : child === emptyNode
+            ? child
+            : undoneBelow(child, below, depth + 1)
+      if (next === child) return []
+      return [
+        [
+          name,
+          child.children.has('?') ? withSnapshots(withoutSnapshots(next), snapshotsOf(child)) : next
+        ] as const
+      ]
+    }
+  )
   return changed.length === 0 ? node : withChildren(node, changed)
 }
 
-function undoneIn(counter: DotNode, steps: readonly Step[]): DotNode {
+function undoneIn(counter: DotNode, additions: readonly AttemptAddition[]): DotNode {
   const { values } = counter
-  const isHeld = (step: Step): boolean =>
-    values.some(([actor, last]) => actor === step.actor && last >= step.counter)
+  const isCounted = (addition: AttemptAddition): boolean =>
+    values.some(([actor, last]) => actor === addition.actor && last >= addition.counter)
   // The sum of retired actors has the name of their device, with which their own names begin.
   const isSummed = (count: Dotted): boolean =>
     !withoutSummed([...values.filter(([actor]) => count[0].startsWith(actor)), count]).includes(
       count
     )
-  const missing = steps
-    .filter(step => isHeld(step) || isSummed(undoing(step)))
+  const missing = additions
+    .filter(addition => isCounted(addition) || isSummed(undoing(addition)))
     .slice(1)
     .map(undoing)
     .filter(count => !isSummed(count) && !values.some(([actor]) => actor === count[0]))
@@ -172,7 +177,7 @@ function undoneIn(counter: DotNode, steps: readonly Step[]): DotNode {
  * together. With the counter 0, a page of commit 817c4ac rather drops it than keeps it without the
  * step, and the next newer page makes it again.
  */
-function undoing({ actor, counter, amount }: Step): Dotted {
+function undoing({ actor, counter, amount }: AttemptAddition): Dotted {
   // Three bytes take the place of the actor's random ones, and differ for each of its steps.
   const word = crc32(utf8(actor)) + counter
   return [
@@ -188,10 +193,10 @@ function additionsOf(
   before: DotNode,
   after: DotNode,
   path: readonly string[]
-): readonly Addition[] {
+): readonly StoredAddition[] {
   const countIn = ({ values }: DotNode): number =>
     Number(values.find(value => value[0] === actor)?.[3] ?? 0)
-  return [...after.children].flatMap(([name, child]): readonly Addition[] => {
+  return [...after.children].flatMap(([name, child]): readonly StoredAddition[] => {
     const old = childOf(before, name)
     if (child === old) return []
     if (name !== '#') return additionsOf(actor, old, child, [...path, name])
@@ -199,7 +204,7 @@ function additionsOf(
   })
 }
 
-function stepsOf(note: Dotted): readonly Step[] {
+function additionsInNote(note: Dotted): readonly AttemptAddition[] {
   const [actor, additions] = list(parsed(note[3]), 2)
   return list(additions).map(addition => {
     const [amount, ...path] = list(addition)
@@ -213,7 +218,7 @@ function stepsOf(note: Dotted): readonly Step[] {
 }
 
 /** The items that share their key with others, in their order. */
-function groupsOf<Item>(
+function duplicatesBy<Item>(
   items: readonly Item[],
   keyOf: (item: Item) => string
 ): readonly (readonly [string, readonly Item[]])[] {
@@ -248,7 +253,7 @@ function withNotes(store: DotStore, notes: readonly Dotted[]): DotStore {
 }
 
 /** True for the note of the write that has stored this value, while it lacks its request. */
-function isOwn([name]: Dotted): boolean {
+function lacksRequest([name]: Dotted): boolean {
   return name === '@'
 }
 

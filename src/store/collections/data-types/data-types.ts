@@ -78,15 +78,15 @@ function registerOf<Value>(
   fits: (value: unknown) => boolean
 ): DataType<Value> {
   const read = (node: DotNode): Value => {
-    const held = latest(childOf(node, '=').values)
-    const value = held && parsed(held[3])
+    const stored = latest(childOf(node, '=').values)
+    const value = stored && parsed(stored[3])
     return fits(value) ? (value as Value) : structuredClone(fallback)
   }
   return {
     needsDots: false,
     read,
     write: (node, value, edit) => {
-      need(fits(value), expected, value, edit)
+      mustFit(fits(value), expected, value, edit)
       const isChanged = !isSameJson(value, read(node))
       if (!isChanged && !edit.isNew && edit.kind !== 'put') return node
       const dot =
@@ -115,7 +115,7 @@ export function counter(): DataType<number> {
     needsDots: true,
     read: node => sumOf(childOf(node, '#').values),
     write: (node, value, edit) => {
-      need(
+      mustFit(
         Number.isSafeInteger(value),
         'an integer',
         value,
@@ -177,7 +177,7 @@ export function set<Element extends string | number = string>(): DataType<
         .filter(isElement)
         .sort((a, b) => compare(typeof a, typeof b) || compare(a, b)),
     write: (node, elements, edit) => {
-      need(
+      mustFit(
         Array.isArray(elements) && elements.every(isElement),
         'an array of strings or numbers',
         elements,
@@ -220,9 +220,9 @@ export function record<Fields extends Readonly<Record<string, DataType<unknown>>
       },
     write: (node, value, edit) => {
       const expected = `an object with only the fields ${Object.keys(fields).join(', ')}`
-      need(kindOf(value) === 'an object', expected, value, edit)
+      mustFit(kindOf(value) === 'an object', expected, value, edit)
       const unknown = Object.keys(value).find(name => !Object.hasOwn(fields, name))
-      need(
+      mustFit(
         unknown === undefined,
         expected,
         value,
@@ -257,19 +257,19 @@ export function map<Value>(type: DataType<Value>): DataType<Readonly<Record<stri
           .map(name => [name, type.read(childOf(node, `/${name}`))])
       ),
     write: (node, entries, edit) => {
-      need(kindOf(entries) === 'an object', 'an object', entries, edit)
+      mustFit(kindOf(entries) === 'an object', 'an object', entries, edit)
       const written = Object.entries(entries).map(([name, value]): [string, DotNode] => {
-        const held = entryOf(node, name)
-        const isNew = held === emptyNode
+        const stored = entryOf(node, name)
+        const isNew = stored === emptyNode
         const inner = { ...edit, isNew, registerActor: undefined }
-        if (!isNew && edit.kind !== 'put' && isSameJson(type.read(held), value))
-          return [`/${name}`, held]
-        if (!isNew && edit.kind === 'upgrade') return [`/${name}`, type.write(held, value, inner)]
+        if (!isNew && edit.kind !== 'put' && isSameJson(type.read(stored), value))
+          return [`/${name}`, stored]
+        if (!isNew && edit.kind === 'upgrade') return [`/${name}`, type.write(stored, value, inner)]
         return [
           `/${name}`,
           {
-            ...type.write(renewed(withoutSnapshots(held), edit), value, inner),
-            values: [editOfEntry(held, edit)]
+            ...type.write(renewed(withoutSnapshots(stored), edit), value, inner),
+            values: [editOfEntry(stored, edit)]
           }
         ]
       })
@@ -292,14 +292,14 @@ function renewed(node: DotNode, edit: Edit): DotNode {
     name => [`.${name}`, renewed(childOf(node, `.${name}`), edit)] as const
   )
   const { values } = childOf(node, '=')
-  const held = latest(values)
-  if (held === undefined) return withChildren(node, fields)
+  const stored = latest(values)
+  if (stored === undefined) return withChildren(node, fields)
   const upgraded = values.filter(
-    ([actor, , timeMs]) => edit.upgraders.has(actor) && timeMs === held[2]
+    ([actor, , timeMs]) => edit.upgraders.has(actor) && timeMs === stored[2]
   )
   return withChildren(node, [
     ...fields,
-    ['=', leafOf(...upgraded, [edit.actor, edit.counter, held[2], held[3]])]
+    ['=', leafOf(...upgraded, [edit.actor, edit.counter, stored[2], stored[3]])]
   ])
 }
 
@@ -320,7 +320,7 @@ function namesIn(node: DotNode, kind: string): readonly string[] {
   return [...node.children.keys()].filter(name => name.startsWith(kind)).map(name => name.slice(1))
 }
 
-function need(
+function mustFit(
   fits: boolean,
   expected: string,
   value: unknown,

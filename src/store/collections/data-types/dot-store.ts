@@ -44,7 +44,7 @@ export interface DotStore {
  * The store that was last read or written. One edit needs its value several times, and decoding a
  * large one takes most of its time.
  */
-let last: { readonly text: string; readonly store: DotStore } | undefined
+let lastCoded: { readonly text: string; readonly store: DotStore } | undefined
 
 export const emptyNode: DotNode = { values: [], children: new Map() }
 
@@ -103,12 +103,12 @@ export function actorsIn(node: DotNode, actors: Set<string> = new Set()): Readon
   return actors
 }
 
-export function holds({ values }: DotNode, [actor, counter]: Dotted): boolean {
+export function hasDot({ values }: DotNode, [actor, counter]: Dotted): boolean {
   return values.some(value => value[0] === actor && value[1] === counter)
 }
 
 /** True for the name of a set's element or a map's entry. Only these can be removed. */
-export function isMember(name: string): boolean {
+export function isRemovable(name: string): boolean {
   return name.startsWith('+') || isEntry(name)
 }
 
@@ -133,8 +133,8 @@ export function compare<Value extends string | number>(a: Value, b: Value): numb
  * stores are equal bytes.
  */
 export function encodeStore(store: DotStore): Uint8Array {
-  last = { text: textOfStore(store), store }
-  return utf8(last.text)
+  lastCoded = { text: textOfStore(store), store }
+  return utf8(lastCoded.text)
 }
 
 export function textOfStore({ version, seen, root }: DotStore): string {
@@ -148,8 +148,8 @@ export function plainOf({ values, children }: DotNode): unknown {
 /** @throws `ERR_VALUE_MALFORMED` */
 export function decodeStore(bytes: Uint8Array): DotStore {
   const text = textOf(bytes) ?? ''
-  if (last?.text !== text) last = { text, store: storeOf(text) }
-  return last.store
+  if (lastCoded?.text !== text) lastCoded = { text, store: storeOf(text) }
+  return lastCoded.store
 }
 
 export function storeOf(text: string): DotStore {

@@ -12,12 +12,12 @@ import { upgradersOf } from './upgrades.ts'
 /** The store after the write. If none is `held`, the new one has this `version`. */
 export function edited<Value>(
   type: DataType<Value>,
-  held: DotStore | undefined,
+  stored: DotStore | undefined,
   version: number,
   value: Value,
   writer: EditWriter
 ): DotStore {
-  const before = held ?? { version, seen: new Map<string, number>(), root: emptyNode }
+  const before = stored ?? { version, seen: new Map<string, number>(), root: emptyNode }
   const dot = type.needsDots
     ? writer.nextDot(before.seen, actor => traceOf(actor, before.root))
     : { actor: '', counter: 0 }
@@ -27,13 +27,13 @@ export function edited<Value>(
     ...dot,
     kind,
     wallMs: writer.wallMs,
-    isNew: held === undefined,
+    isNew: stored === undefined,
     registerActor: '',
     upgraders
   })
   const root = withRemovalsNoted(before, written, upgraders)
   // With the keys that this edit has removed, so that the next edit misses them.
-  if (type.needsDots) writer.leaves(traceOf(dot.actor, before.root, root))
+  if (type.needsDots) writer.expectTrace(traceOf(dot.actor, before.root, root))
   const seen = type.needsDots ? new Map(before.seen).set(dot.actor, dot.counter) : before.seen
   return withAttempt(before, { version: before.version, seen, root }, dot, writer)
 }

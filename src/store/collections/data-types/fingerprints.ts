@@ -38,14 +38,14 @@ export function withFingerprints(root: DotNode, timesMs: ReadonlyMap<string, num
     ...[...timesMs].map(([request, timeMs]) => blockOf(fingerprintOf(request), timeMs, timeMs))
   ]
   if (blocks.length === 0) return root
-  const kept: Dotted[] = []
+  const remaining: Dotted[] = []
   let room = requestFingerprintsMax * printLength
   for (const block of blocks.sort(byTime).reverse()) {
-    const rest = without(kept, block)
-    if (room > 0 && printsOf(rest) !== '') kept.unshift(rest)
+    const rest = without(remaining, block)
+    if (room > 0 && printsOf(rest) !== '') remaining.unshift(rest)
     room -= printsOf(rest).length
   }
-  return withChildren(root, [['~', leafOf(...joined(kept))]])
+  return withChildren(root, [['~', leafOf(...joined(remaining))]])
 }
 
 /**

@@ -16,14 +16,14 @@ import {
   byTime,
   childOf,
   emptyNode,
-  holds,
+  hasDot,
   isEntry,
-  isMember,
+  isRemovable,
   withChildren,
   withEachChild,
   type DotStore
 } from './dot-store.ts'
-import { hasAllNotes, removedAtVersion, removedInside } from './removals.ts'
+import { hasAllRemovalNotes, removedAtVersion, removedInside } from './removals.ts'
 import { withoutSummed } from './retirement.ts'
 import { plus, snapshotsOf, withSnapshots } from './snapshots.ts'
 import { upgradersOf, withOneUpgrade, withUpgradesRecognised } from './upgrades.ts'
@@ -49,7 +49,7 @@ export function mergeStores(given: readonly DotStore[]): DotStore {
   const mayConflict = given.length > 1 || given.some(({ root }) => root.children.has('^'))
   const stores = mayConflict ? given.map(withUpgradesRecognised) : given
   const [first] = stores
-  if (stores.length === 1 && first !== undefined && isSettled(first))
+  if (stores.length === 1 && first !== undefined && needsNoCleanup(first))
     return withRepeatsUndone(first)
   const seen = new Map<string, number>()
   for (const store of stores)
@@ -62,7 +62,7 @@ export function mergeStores(given: readonly DotStore[]): DotStore {
   )
 }
 
-function isSettled({ root, seen }: DotStore): boolean {
+function needsNoCleanup({ root, seen }: DotStore): boolean {
   return (
     childOf(root, '^').values.length < 2 && ![...seen.keys()].some(actor => isRetired(actor, seen))
   )
@@ -73,7 +73,7 @@ function mergedChildren(sides: readonly Side[], upgraders: Upgraders): DotNode {
   const names = new Set(sides.flatMap(({ node }) => [...node.children.keys()]))
   const merged = (name: string): DotNode => {
     const below = sides.map(side => ({ ...side, node: childOf(side.node, name) }))
-    if (!isMember(name))
+    if (!isRemovable(name))
       return { ...mergedChildren(below, upgraders), values: mergedValues(name, below, upgraders) }
     const removedAt = Math.max(...sides.map(({ node }) => removedAtVersion(node, name)))
     const isUndone = (actor: string): boolean => (upgraders.get(actor) ?? Infinity) < removedAt
@@ -99,7 +99,7 @@ function mergedEntry(
   upgraders: Upgraders,
   isUndone: (actor: string) => boolean
 ): DotNode {
-  const isEditor = ({ node }: Side): boolean => edits.some(edit => holds(node, edit))
+  const isEditor = ({ node }: Side): boolean => edits.some(edit => hasDot(node, edit))
   const editors = sides.filter(isEditor)
   // An entry that holds an upgrade needs the one that wins. One that was made anew after a removal
   // must not get it.
@@ -117,7 +117,7 @@ function mergedEntry(
   // Where all have just these edits, they also have the same snapshots, and their note on them
   // stays as it is.
   const isSame = editors.every(
-    ({ node }) => node.values.length === edits.length && edits.every(edit => holds(node, edit))
+    ({ node }) => node.values.length === edits.length && edits.every(edit => hasDot(node, edit))
   )
   const snapshots = editors
     .flatMap(({ node: entry, seen }) =>
@@ -129,12 +129,12 @@ function mergedEntry(
     )
     .filter(isEditor)
   const merged = { ...mergedChildren([...snapshots, ...upgrades], upgraders), values: edits }
-  if (isSame || edits.length < 2 || !hasAllNotes(merged, upgraders)) return merged
+  if (isSame || edits.length < 2 || !hasAllRemovalNotes(merged, upgraders)) return merged
   // The upgrade that wins belongs to every snapshot, because it takes the place of the one that the
   // writer had.
   const upgraded = { ...onlyBy(actor => upgraders.has(actor), merged), values: [] }
   const snapshotOf = (edit: Dotted): DotNode => {
-    const own = snapshots.filter(({ node }) => holds(node, edit))
+    const own = snapshots.filter(({ node }) => hasDot(node, edit))
     return plus({ ...mergedChildren(own, upgraders), values: [edit] }, upgraded)
   }
   return withSnapshots(merged, edits.map(snapshotOf))
@@ -168,10 +168,10 @@ function staying(
   drops: (side: Side, value: Dotted) => boolean
 ): readonly Dotted[] {
   const all = new Set(sides.flatMap(({ node }) => node.values))
-  const kept = [...all].filter(
-    value => !sides.some(side => !holds(side.node, value) && drops(side, value))
+  const remaining = [...all].filter(
+    value => !sides.some(side => !hasDot(side.node, value) && drops(side, value))
   )
-  return [...new Map(kept.sort(byTime).map(value => [value[0], value])).values()]
+  return [...new Map(remaining.sort(byTime).map(value => [value[0], value])).values()]
 }
 
 /** The last state of each count, less those that are in a sum of retired actors. */

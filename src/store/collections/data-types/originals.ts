@@ -20,7 +20,14 @@ import {
   type DotStore
 } from './dot-store.ts'
 import { mergeStores } from './merge.ts'
-import { hashOf, isOutdated, isUpToDate, upgraded, winnerOf, withOneUpgrade } from './upgrades.ts'
+import {
+  hashOf,
+  hasOutdatedUpgrade,
+  hasUpToDateUpgrade,
+  upgraded,
+  winnerOf,
+  withOneUpgrade
+} from './upgrades.ts'
 
 /** A larger original is not kept, so that its entry does not outgrow the limit on values. */
 const originalLengthMax = 65_536
@@ -47,9 +54,9 @@ export function upgradeOf<Value>(
 export function mergeWithOriginals(stores: readonly DotStore[]): DotStore {
   const store = mergeStores(stores)
   const notes = childOf(store.root, '<').values
-  const isSettled = (each: DotStore): boolean =>
-    each.version === store.version && each.root.children.has('<') && !isOutdated(each)
-  if (notes.length === 0 || (notes.length === 1 && stores.every(isSettled))) return store
+  const hasCurrentUpgrade = (each: DotStore): boolean =>
+    each.version === store.version && each.root.children.has('<') && !hasOutdatedUpgrade(each)
+  if (notes.length === 0 || (notes.length === 1 && stores.every(hasCurrentUpgrade))) return store
   const ofEach = stores.map(each => (each.version < store.version ? [each] : originalsIn(each)))
   const originals = ofEach.flat().filter(({ version }) => version > 0)
   // Originals of two versions have different units, and `upgrade` cannot lead from one to the
@@ -61,7 +68,7 @@ export function mergeWithOriginals(stores: readonly DotStore[]): DotStore {
     return withOriginal(store)
   const original = aligned(store, mergeStores([noOriginal, ...originals]), originals)
   const noted = withOriginal(store, original)
-  return isOutdated(noted) ? noted : withOneUpgrade(noted, original)
+  return hasOutdatedUpgrade(noted) ? noted : withOneUpgrade(noted, original)
 }
 
 /**
@@ -78,11 +85,12 @@ export function mergeUpgraded(
   upgrade: (original: DotStore, rival?: DotStore) => DotStore
 ): DotStore {
   const store = mergeWithOriginals(stores)
-  const [original] = store.version === version && isOutdated(store) ? originalsIn(store) : []
+  const [original] =
+    store.version === version && hasOutdatedUpgrade(store) ? originalsIn(store) : []
   if (original === undefined) return store
   try {
     const again = upgrade(original, store)
-    const known = stores.find(each => each.version === version && isUpToDate(each)) ?? again
+    const known = stores.find(each => each.version === version && hasUpToDateUpgrade(each)) ?? again
     const isRepeatable = originalsIn(known).every(
       each => winnerOf(upgrade(each)) === winnerOf(known)
     )

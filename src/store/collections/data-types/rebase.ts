@@ -14,18 +14,18 @@ export function rebased<Value>(
   { before, after, now }: Readonly<Record<'before' | 'after' | 'now', Value>>
 ): Value {
   const write = (
-    held: DotStore | undefined,
+    stored: DotStore | undefined,
     value: Value,
     actor: string,
     wallMs: number
   ): DotStore =>
-    edited(type, held, 1, value, {
+    edited(type, stored, 1, value, {
       wallMs,
       isPut: false,
       request: undefined,
       nextDot: () => ({ actor, counter: 1 }),
-      leaves: () => undefined,
-      isAnswered: () => true
+      expectTrace: () => undefined,
+      hasSucceeded: () => true
     })
   const common = write(undefined, before, 'before', 1)
   return type.read(

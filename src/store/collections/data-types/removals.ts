@@ -13,9 +13,9 @@ import { originOf } from './actors.ts'
 import {
   actorsIn,
   childOf,
-  holds,
+  hasDot,
   isEntry,
-  isMember,
+  isRemovable,
   leafOf,
   withChildren,
   type DotStore
@@ -28,10 +28,10 @@ type Upgraders = Edit['upgraders']
  * notes nothing, has ever edited it.
  */
 export function editOfEntry(entry: DotNode, { actor, counter, upgraders }: Edit): Dotted {
-  return [actor, counter, hasAllNotes(entry, upgraders) ? 0 : 1, '0']
+  return [actor, counter, hasAllRemovalNotes(entry, upgraders) ? 0 : 1, '0']
 }
 
-export function hasAllNotes({ values }: DotNode, upgraders: Upgraders): boolean {
+export function hasAllRemovalNotes({ values }: DotNode, upgraders: Upgraders): boolean {
   return values.every(
     ([actor, , time]) => time === 0 && (originOf(actor) !== undefined || upgraders.has(actor))
   )
@@ -45,7 +45,7 @@ export function removedInside(
   entry: DotNode,
   upgraders: Upgraders
 ): ReadonlyMap<string, number> | undefined {
-  return hasAllNotes(entry, upgraders) ? removalsOf(childOf(entry, '-')) : undefined
+  return hasAllRemovalNotes(entry, upgraders) ? removalsOf(childOf(entry, '-')) : undefined
 }
 
 export function removalsOf({ values }: DotNode): Map<string, number> {
@@ -95,22 +95,22 @@ export function removedAtVersion(node: DotNode, name: string): number {
 }
 
 /** The root that a write has made of `held`, with the notes on what it removed. */
-export function withRemovalsNoted(held: DotStore, root: DotNode, upgraders: Upgraders): DotNode {
+export function withRemovalsNoted(stored: DotStore, root: DotNode, upgraders: Upgraders): DotNode {
   const noted = (before: DotNode, after: DotNode, removals: Map<string, number>): DotNode => {
     const changed: [string, DotNode][] = []
     for (const [name, old] of before.children) {
       const next = childOf(after, name)
       if (next === old) continue
-      if (!isMember(name)) {
+      if (!isRemovable(name)) {
         changed.push([name, noted(old, next, removals)])
         continue
       }
-      const gone = old.values.filter(value => !holds(next, value))
+      const gone = old.values.filter(value => !hasDot(next, value))
       for (const [actor, counter] of gone)
         if (!upgraders.has(actor)) removals.set(actor, Math.max(counter, removals.get(actor) ?? 0))
       const authors = next.values.length === 0 ? [...actorsIn(old)] : gone.map(([actor]) => actor)
       if (authors.some(actor => upgraders.has(actor)))
-        changed.push([`!${name}`, leafOf(['', 0, held.version, '0'])])
+        changed.push([`!${name}`, leafOf(['', 0, stored.version, '0'])])
       if (!isEntry(name) || old.values.length === 0 || next.values.length === 0) continue
       const inside = removalsOf(childOf(next, '-'))
       const entry = noted(old, next, inside)
@@ -118,5 +118,5 @@ export function withRemovalsNoted(held: DotStore, root: DotNode, upgraders: Upgr
     }
     return changed.length === 0 ? after : withChildren(after, changed)
   }
-  return noted(held.root, root, new Map())
+  return noted(stored.root, root, new Map())
 }

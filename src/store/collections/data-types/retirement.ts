@@ -11,7 +11,7 @@
  * waiting, so meanwhile many more actors stay apart.
  */
 import type { DotNode, Dotted } from '../../api/data-types.ts'
-import { beginningsOf, isRetired, originOf, type Writer } from './actors.ts'
+import { startTimesOf, isRetired, originOf, type Writer } from './actors.ts'
 import { actorsIn, compare, leafOf, sumOf, withEachChild, type DotStore } from './dot-store.ts'
 import { noteOfRemovals, removalsOf } from './removals.ts'
 
@@ -23,7 +23,7 @@ const idle = { namesMax: 8, namesBesideEarlierMax: 64, sinceMin: 1_000_000_000 }
 
 const earlierActorName = /^[\da-f]{16}$/
 
-interface Span {
+interface StartTimes {
   readonly device: string
   readonly isSum: boolean
   readonly fromMs: number
@@ -32,7 +32,7 @@ interface Span {
 
 /** The store with the old actors of this device retired. */
 export function retired(store: DotStore, { device, actorsMax, wallMs }: Writer): DotStore {
-  const untilMs = beginningsOf(device, store.seen)[actorsMax]
+  const untilMs = startTimesOf(device, store.seen)[actorsMax]
   return withFewIdleNames(
     untilMs === undefined ? store : retiredUntil(store, device, untilMs),
     device,
@@ -42,23 +42,24 @@ export function retired(store: DotStore, { device, actorsMax, wallMs }: Writer):
 
 /** The counts that no sum among them contains. */
 export function withoutSummed(counts: readonly Dotted[]): readonly Dotted[] {
-  const spans = counts.map(spanOf)
-  const sums = new Map<string, readonly Span[]>()
-  for (const span of spans)
-    if (span.isSum) sums.set(span.device, [...(sums.get(span.device) ?? []), span])
-  const isSummed = (span: Span): boolean =>
+  const periods = counts.map(startTimesOfCount)
+  const sums = new Map<string, readonly StartTimes[]>()
+  for (const period of periods)
+    if (period.isSum) sums.set(period.device, [...(sums.get(period.device) ?? []), period])
+  const isSummed = (period: StartTimes): boolean =>
     sums
-      .get(span.device)
-      ?.some(sum => sum !== span && sum.fromMs <= span.fromMs && span.untilMs <= sum.untilMs) ===
-    true
-  return counts.filter((_count, index) => !isSummed(spans[index] as Span))
+      .get(period.device)
+      ?.some(
+        sum => sum !== period && sum.fromMs <= period.fromMs && period.untilMs <= sum.untilMs
+      ) === true
+  return counts.filter((_count, index) => !isSummed(periods[index] as StartTimes))
 }
 
 /**
  * When the actors of a count began. A sum says that by its time and its counter. It needs both,
  * because a count that was removed with a map's key is in no later sum, and may come back.
  */
-function spanOf([actor, counter, time]: Dotted): Span {
+function startTimesOfCount([actor, counter, time]: Dotted): StartTimes {
   const origin = originOf(actor)
   if (origin === undefined) return { device: actor, isSum: true, fromMs: time, untilMs: counter }
   return { device: origin.device, isSum: false, fromMs: origin.beganMs, untilMs: origin.beganMs }
@@ -72,7 +73,7 @@ function retiredUntil(store: DotStore, device: string, untilMs: number): DotStor
     return leafOf(...counter.values.filter(value => !old.includes(value)), [
       device,
       untilMs,
-      Math.min(...old.map(count => spanOf(count).fromMs)),
+      Math.min(...old.map(count => startTimesOfCount(count).fromMs)),
       JSON.stringify(sumOf(old))
     ])
   }

@@ -18,7 +18,7 @@ import {
   count,
   emptyNode,
   isEntry,
-  isMember,
+  isRemovable,
   leafOf,
   list,
   pairs,
@@ -49,7 +49,7 @@ interface Upgrade {
 }
 
 /** The recency of an upgrade by commit 817c4ac. */
-const recognised = Number.MAX_SAFE_INTEGER
+const recognisedRecency = Number.MAX_SAFE_INTEGER
 
 /** How many versions back an upgrade by commit 817c4ac is looked for. */
 const recognisedVersionsMax = 16
@@ -60,13 +60,13 @@ const recognisedVersionsMax = 16
  */
 export function upgraded<Value>(
   type: DataType<Value>,
-  held: DotStore,
+  stored: DotStore,
   value: Value,
   version: number,
   rival: DotStore
 ): DotStore {
-  const [earlier] = upgradesIn(held)
-  const upgraders = upgradersOf(held)
+  const [earlier] = upgradesIn(stored)
+  const upgraders = upgradersOf(stored)
   // What a losing upgrade has left in an edited entry is written again, so that it belongs to this
   // upgrade from now on.
   const isLeftOver = (actor: string): boolean =>
@@ -75,7 +75,7 @@ export function upgraded<Value>(
     withEachChild(node, (child, name) =>
       name === '^' ? child : without(isLeftOver, cleared(child))
     )
-  const base = cleared(held.root)
+  const base = cleared(stored.root)
   const writtenBy = (actor: string, registerActor: string): DotNode =>
     type.write(base, value, {
       kind: 'upgrade',
@@ -87,27 +87,27 @@ export function upgraded<Value>(
       upgraders
     })
   const additions = additionsIn(writtenBy('upgrade', '')).get('upgrade')
-  const actor = actorOf(held.version, additions ?? [])
+  const actor = actorOf(stored.version, additions ?? [])
   const name =
-    (originalOf(held) ?? '^') +
+    (originalOf(stored) ?? '^') +
     hashOf(sortedJson([version, actor, earlier?.name, value])).slice(0, 10)
   const actors = [...(earlier?.actors ?? []), ...(additions === undefined ? [] : [actor]), name]
-  const root = withRemovalsNoted({ ...held, root: base }, writtenBy(actor, name), upgraders)
-  const seen = additions === undefined ? held.seen : new Map(held.seen).set(actor, 1)
+  const root = withRemovalsNoted({ ...stored, root: base }, writtenBy(actor, name), upgraders)
+  const seen = additions === undefined ? stored.seen : new Map(stored.seen).set(actor, 1)
   const needsSource =
-    losesMembers(base, root) || upgradesIn(held).some(({ source }) => source.size > 0)
+    losesRemovables(base, root) || upgradesIn(stored).some(({ source }) => source.size > 0)
   const source = new Map(
-    [...held.seen].filter(
-      ([each]) => needsSource && !upgraders.has(each) && !isRetired(each, held.seen)
+    [...stored.seen].filter(
+      ([each]) => needsSource && !upgraders.has(each) && !isRetired(each, stored.seen)
     )
   )
   const recency = Math.min(
-    Math.max(recencyOf(held), (upgradesIn(rival)[0]?.recency ?? 0) + 1),
-    recognised - 1
+    Math.max(recencyOf(stored), (upgradesIn(rival)[0]?.recency ?? 0) + 1),
+    recognisedRecency - 1
   )
   return withNote(
     { version, seen, root },
-    { name, from: held.version, to: version, recency, actors, source }
+    { name, from: stored.version, to: version, recency, actors, source }
   )
 }
 
@@ -115,16 +115,16 @@ export function upgraded<Value>(
  * True if the store has an original, and the upgrade that counts was made of another. One by commit
  * 817c4ac counts in any case.
  */
-export function isOutdated(store: DotStore): boolean {
+export function hasOutdatedUpgrade(store: DotStore): boolean {
   return (
     originalOf(store) !== undefined &&
-    upgradesIn(store)[0]?.recency !== recognised &&
-    !isUpToDate(store)
+    upgradesIn(store)[0]?.recency !== recognisedRecency &&
+    !hasUpToDateUpgrade(store)
   )
 }
 
 /** True if the store has an original, and the upgrade that counts was made of it. */
-export function isUpToDate(store: DotStore): boolean {
+export function hasUpToDateUpgrade(store: DotStore): boolean {
   const original = originalOf(store)
   return original !== undefined && winnerOf(store)?.startsWith(original) === true
 }
@@ -142,10 +142,11 @@ function originalOf({ root }: DotStore): string | undefined {
   return childOf(root, '<').values.find(([, , version]) => version > 0)?.[0]
 }
 
-function losesMembers(before: DotNode, after: DotNode): boolean {
+function losesRemovables(before: DotNode, after: DotNode): boolean {
   return [...before.children].some(
     ([name, child]) =>
-      (isMember(name) && !after.children.has(name)) || losesMembers(child, childOf(after, name))
+      (isRemovable(name) && !after.children.has(name)) ||
+      losesRemovables(child, childOf(after, name))
   )
 }
 
@@ -176,8 +177,8 @@ export function withOneUpgrade(store: DotStore, original?: DotStore): DotStore {
   const knewMore = upgrades.filter(({ source }) =>
     [...source].some(([actor, counter]) => !hasSeen(winnerSaw, [actor, counter, 0, '']))
   )
-  const keepsMembers = new Set(knewMore.flatMap(({ actors }) => actors))
-  const kept = (node: DotNode, winner: Upgrade | undefined, madeOf: DotNode): DotNode =>
+  const keepsRemovables = new Set(knewMore.flatMap(({ actors }) => actors))
+  const withoutLosers = (node: DotNode, winner: Upgrade | undefined, madeOf: DotNode): DotNode =>
     withEachChild(node, (child, name) => {
       if (name === '^') return child
       const hasLost = losesTo(winner)
@@ -188,15 +189,15 @@ export function withOneUpgrade(store: DotStore, original?: DotStore): DotStore {
           (value, rest) => madeOf === emptyNode && convertsUnseenEdit(upgrades, winner, value, rest)
         )
       const rest = without(
-        actor => hasLost(actor) && !(isMember(name) && keepsMembers.has(actor)),
+        actor => hasLost(actor) && !(isRemovable(name) && keepsRemovables.has(actor)),
         child
       )
-      if (name === '#') return withBaseKept(upgrades, winner, rest, child, childOf(node, '%'))
+      if (name === '#') return withoutOverdraft(upgrades, winner, rest, child, childOf(node, '%'))
       const below = childOf(madeOf, name)
       if (isEntry(name) && rest.values.length === 0) return emptyNode
-      if (!isEntry(name) || below !== emptyNode) return kept(rest, winner, below)
+      if (!isEntry(name) || below !== emptyNode) return withoutLosers(rest, winner, below)
       const authors = actorsIn(rest)
-      return kept(
+      return withoutLosers(
         rest,
         upgrades.find(({ actors }) => actors.some(actor => authors.has(actor))),
         below
@@ -207,7 +208,7 @@ export function withOneUpgrade(store: DotStore, original?: DotStore): DotStore {
   return {
     version: store.version,
     seen: new Map([...store.seen].filter(([actor]) => !hasLost(actor))),
-    root: kept(store.root, upgrades[0], original?.root ?? emptyNode)
+    root: withoutLosers(store.root, upgrades[0], original?.root ?? emptyNode)
   }
 }
 
@@ -216,7 +217,7 @@ export function withOneUpgrade(store: DotStore, original?: DotStore): DotStore {
  * count that this writer saw. Otherwise it would fall below zero, which nobody meant. The `note` is
  * made in `data-types.ts`.
  */
-function withBaseKept(
+function withoutOverdraft(
   upgrades: readonly Upgrade[],
   winner: Upgrade | undefined,
   rest: DotNode,
@@ -307,7 +308,7 @@ export function withUpgradesRecognised(store: DotStore): DotStore {
     name,
     from,
     to: store.version,
-    recency: recognised,
+    recency: recognisedRecency,
     actors,
     source: new Map()
   })

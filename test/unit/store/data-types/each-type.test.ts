@@ -92,10 +92,10 @@ function holds<Value>(
       wallMs,
       isPut: false,
       nextDot: seen => ({ actor, counter: (seen.get(actor) ?? 0) + 1 }),
-      leaves: () => undefined,
+      expectTrace: () => undefined,
       request: undefined,
-      isAnswered: () => true,
-      answered: () => undefined
+      hasSucceeded: () => true,
+      noteSuccess: () => undefined
     })
   const run = (all: readonly Step[]): void => {
     const start = { bytes: write([], first, 'first', 0), edits: [] as readonly Edit[] }

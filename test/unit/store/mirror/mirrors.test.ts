@@ -12,7 +12,7 @@ import { collectionReads } from '../../../../src/store/collections/collection-re
 import { codecFormat } from '../../../../src/store/collections/formats.ts'
 import { json } from '../../../../src/store/collections/json-codec.ts'
 import { checkRangeWatch } from '../../../../src/store/input/call-input.ts'
-import { Edit } from '../../../../src/store/mirror/edits.ts'
+import { PendingEdit } from '../../../../src/store/mirror/edits.ts'
 import { Mirrors } from '../../../../src/store/mirror/mirrors.ts'
 import { watchRange } from '../../../../src/store/mirror/raw-watches.ts'
 import { stoppedError, StopReason } from '../../../../src/store/runtime/stop-reason.ts'
@@ -178,8 +178,8 @@ test('a delete that was answered stays on top of a mirror that lags, until the m
   const shown: string[] = []
   numbers.live().subscribe(({ entries }) => shown.push(entries.map(({ value }) => value).join()))
   await send({ isFirst: true, changed: [itemOf('a', 1)] })
-  const edit = new Edit(itemKey(utf8('numbers'), utf8('a')))
-  edit.leadsTo([], true)
+  const edit = new PendingEdit(itemKey(utf8('numbers'), utf8('a')))
+  edit.setResult([], true)
   await mirrors.edits.during(edit, () => Promise.resolve())
   await send({ changed: [itemOf('a', 2)] })
   expect(shown).toEqual(['', '1', ''])

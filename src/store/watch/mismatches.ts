@@ -6,7 +6,7 @@
  */
 import { emptyRecord } from '../../core/versions/record.ts'
 import { compareRecords } from '../../core/versions/order.ts'
-import type { HeldItems } from './held-items.ts'
+import type { WatchedItems } from './watched-items.ts'
 import { WatchReads } from './watch-reads.ts'
 import type { WatchedPeer } from './watched-peer.ts'
 
@@ -17,9 +17,9 @@ import type { WatchedPeer } from './watched-peer.ts'
 const waitMs = { first: 5000, longest: 60_000 } as const
 const readsAtOnce = 32
 
-export interface DoubtsParts {
+export interface MismatchesParts {
   readonly peer: WatchedPeer
-  readonly items: () => HeldItems
+  readonly items: () => WatchedItems
   /** False while the source has not caught up, so that it may still settle the key. */
   readonly isCurrent: (name: string) => boolean
   readonly failed: (error: unknown) => void
@@ -27,24 +27,24 @@ export interface DoubtsParts {
   readonly signal: AbortSignal
 }
 
-export class Doubts {
-  readonly #parts: DoubtsParts
+export class Mismatches {
+  readonly #parts: MismatchesParts
   readonly #reads: WatchReads
-  readonly #doubts = new Map<string, { readonly sinceMs: number; askAtMs: number }>()
+  readonly #mismatches = new Map<string, { readonly sinceMs: number; readAtMs: number }>()
   /** Is set from when a round is scheduled until it has ended. */
   #cancel: (() => void) | undefined
 
-  constructor(parts: DoubtsParts) {
+  constructor(parts: MismatchesParts) {
     this.#parts = parts
     this.#reads = new WatchReads(parts.peer, parts.signal)
     parts.signal.addEventListener('abort', () => this.#cancel?.())
   }
 
-  readonly note = (name: string, isInDoubt: boolean): void => {
-    if (!isInDoubt) return void this.#doubts.delete(name)
-    if (this.#doubts.has(name)) return
+  readonly note = (name: string, isMismatched: boolean): void => {
+    if (!isMismatched) return void this.#mismatches.delete(name)
+    if (this.#mismatches.has(name)) return
     const sinceMs = this.#parts.peer.run.clock.monotonicMs()
-    this.#doubts.set(name, { sinceMs, askAtMs: sinceMs + waitMs.first })
+    this.#mismatches.set(name, { sinceMs, readAtMs: sinceMs + waitMs.first })
     this.#schedule()
   }
 
@@ -52,24 +52,24 @@ export class Doubts {
    * Reads each key in doubt now. A reset names no deleted items, so this is how a watch learns of
    * their tombstones.
    */
-  askQuorum(): Promise<void> {
-    return this.#ask([...this.#doubts.keys()], false)
+  readFromQuorum(): Promise<void> {
+    return this.#readAll([...this.#mismatches.keys()], false)
   }
 
   #schedule(): void {
     const { peer, signal, failed } = this.#parts
-    if (this.#doubts.size === 0 || signal.aborted) return
+    if (this.#mismatches.size === 0 || signal.aborted) return
     this.#cancel ??= peer.run.clock.schedule(waitMs.first, () => void this.#round().catch(failed))
   }
 
   async #round(): Promise<void> {
     const nowMs = this.#parts.peer.run.clock.monotonicMs()
-    const due = [...this.#doubts].filter(
-      ([name, { askAtMs }]) => askAtMs <= nowMs && this.#parts.isCurrent(name)
+    const due = [...this.#mismatches].filter(
+      ([name, { readAtMs }]) => readAtMs <= nowMs && this.#parts.isCurrent(name)
     )
-    for (const [, doubt] of due)
-      doubt.askAtMs = nowMs + Math.min(nowMs - doubt.sinceMs, waitMs.longest)
-    await this.#ask(
+    for (const [, mismatch] of due)
+      mismatch.readAtMs = nowMs + Math.min(nowMs - mismatch.sinceMs, waitMs.longest)
+    await this.#readAll(
       due.map(([name]) => name),
       true
     )
@@ -77,10 +77,10 @@ export class Doubts {
     this.#schedule()
   }
 
-  async #ask(names: readonly string[], isOfAll: boolean): Promise<void> {
+  async #readAll(names: readonly string[], needsAllOwners: boolean): Promise<void> {
     for (let start = 0; start < names.length && !this.#parts.signal.aborted; start += readsAtOnce)
       await Promise.all(
-        names.slice(start, start + readsAtOnce).map(name => this.#read(name, isOfAll))
+        names.slice(start, start + readsAtOnce).map(name => this.#read(name, needsAllOwners))
       )
   }
 
@@ -88,28 +88,30 @@ export class Doubts {
    * The answer reaches the watch through the local view, as that of any read does. Only the word of
    * all owners is taken here.
    */
-  async #read(name: string, isOfAll: boolean): Promise<void> {
+  async #read(name: string, needsAllOwners: boolean): Promise<void> {
     const { peer, items } = this.#parts
-    const held = items().all.get(name)
-    if (held === undefined || !this.#doubts.has(name)) return
-    const { key, record, said, learnedMs } = held
-    const areAll = (replied: readonly string[]): boolean =>
+    const item = items().all.get(name)
+    if (item === undefined || !this.#mismatches.has(name)) return
+    const { key, record, sourceRecord, learnedMs } = item
+    const areAllOwners = (replied: readonly string[]): boolean =>
       peer.run.protocol.owners(key).every(owner => replied.includes(owner))
     const found = await this.#reads.key(
       key,
       () => record,
-      replied => !isOfAll || !this.#doubts.has(name) || areAll(replied)
+      replied => !needsAllOwners || !this.#mismatches.has(name) || areAllOwners(replied)
     )
     // What has come in during the read may be newer than the answer. For the watch of a key, the
     // answer itself comes in as said.
-    const isSaidSame = compareRecords(held.said ?? emptyRecord, said ?? emptyRecord) === 'equal'
-    const isUnchanged = items().all.get(name) === held && held.learnedMs === learnedMs && isSaidSame
+    const isSourceUnchanged =
+      compareRecords(item.sourceRecord ?? emptyRecord, sourceRecord ?? emptyRecord) === 'equal'
+    const isUnchanged =
+      items().all.get(name) === item && item.learnedMs === learnedMs && isSourceUnchanged
     if (
-      !isOfAll ||
+      !needsAllOwners ||
       found?.from !== 'owners' ||
-      !areAll(found.replied) ||
+      !areAllOwners(found.replied) ||
       !isUnchanged ||
-      !this.#doubts.has(name)
+      !this.#mismatches.has(name)
     )
       return
     peer.view.keep(key, found.confirmed, false)

@@ -4,27 +4,27 @@
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
-import { boundsOf, clipped, isIn, withSpan, type Span } from '../local/spans.ts'
+import { boundsOf, intersection, isIn, withSpan, type Span } from '../local/spans.ts'
 import { hasValue } from '../local/stored-view.ts'
-import { HeldItems, type HeldItemsParts } from './held-items.ts'
+import { WatchedItems, type WatchedItemsParts } from './watched-items.ts'
 import { forwards, SortedRows } from '../runtime/sorted-rows.ts'
 import type { WatchedPeer } from './watched-peer.ts'
 
 /** A stretch that a window lacks, and how many items it wants of it. */
-export interface Lack {
+export interface MissingSpan {
   readonly span: Span
   readonly count: number
   readonly reverse: boolean
 }
 
-export class HeldList {
+export class WatchedList {
   readonly list: Uint8Array
-  readonly items: HeldItems
+  readonly items: WatchedItems
 
   /** Where all that this device has is in memory. */
   loaded: readonly Span[] = []
   /** Where no item was missing when the owners were last heard. */
-  known: readonly Span[] = []
+  complete: readonly Span[] = []
   /** Where the feed keeps the items up to date. */
   followed: readonly Span[] = []
   /** True once the disk has given an item that shows a value. */
@@ -38,13 +38,16 @@ export class HeldList {
    */
   #unread: readonly Span[] = []
 
-  constructor(list: Uint8Array, { peer, changed, doubted }: Omit<HeldItemsParts, 'forgets'>) {
+  constructor(
+    list: Uint8Array,
+    { peer, changed, mismatchChanged }: Omit<WatchedItemsParts, 'dropsAbsentKeys'>
+  ) {
     this.list = list
     this.#peer = peer
-    this.items = new HeldItems({
+    this.items = new WatchedItems({
       peer,
-      forgets: true,
-      doubted,
+      dropsAbsentKeys: true,
+      mismatchChanged,
       changed: (name, shown) => {
         this.#visible.set(name, hasValue(shown) || undefined)
         changed(name, shown)
@@ -84,7 +87,7 @@ export class HeldList {
   }
 
   /** Reads from the disk. */
-  async load({ span, count, reverse }: Lack, signal: AbortSignal): Promise<void> {
+  async load({ span, count, reverse }: MissingSpan, signal: AbortSignal): Promise<void> {
     const { view } = this.#peer
     let read = span
     try {
@@ -100,8 +103,8 @@ export class HeldList {
         read = reverse ? { ...span, from: name } : { ...span, before: forwards.after(name) }
         break
       }
-      for (const marked of clipped(view.kept.spans(this.list), [read]))
-        this.known = withSpan(this.known, marked)
+      for (const marked of intersection(view.kept.spans(this.list), [read]))
+        this.complete = withSpan(this.complete, marked)
     } catch (error) {
       if (!isStoreError(error)) throw error
       this.#unread = withSpan(this.#unread, span)
@@ -119,7 +122,7 @@ export class HeldList {
   /** The owners have told all items of this stretch, and the feed tells their changes. */
   follow(span: Span): void {
     this.loaded = withSpan(this.loaded, span)
-    this.known = withSpan(this.known, span)
+    this.complete = withSpan(this.complete, span)
     this.followed = withSpan(this.followed, span)
     if (this.hasFailedToLoad)
       this.#unread = this.#unread.filter(
@@ -128,13 +131,13 @@ export class HeldList {
   }
 
   /** Lets go of all items outside these stretches. */
-  keepOnly(spans: readonly Span[]): void {
+  dropOutside(spans: readonly Span[]): void {
     const stays = (name: string): boolean => spans.some(span => isIn(span, name))
     for (const name of this.items.all.keys()) if (!stays(name)) this.items.drop(name)
     this.#visible.removeAll((_, name) => !stays(name))
-    this.loaded = clipped(this.loaded, spans)
-    this.known = clipped(this.known, spans)
-    this.followed = clipped(this.followed, spans)
-    this.#unread = clipped(this.#unread, spans)
+    this.loaded = intersection(this.loaded, spans)
+    this.complete = intersection(this.complete, spans)
+    this.followed = intersection(this.followed, spans)
+    this.#unread = intersection(this.#unread, spans)
   }
 }

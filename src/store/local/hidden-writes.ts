@@ -15,10 +15,13 @@ import {
  * The record to merge into `held` for one that may have come without its names, from an
  * acknowledgement or a feed.
  */
-export function hiding(written: WholeRecord, held: WholeRecord = emptyRecord): WholeRecord {
-  if (held.siblings.length < 2) return written
-  const shown = new Set(maximalSiblings(held).map(({ request }) => request))
-  const hidden = held.siblings.flatMap(({ request, dot }) =>
+export function withHiddenWritesNamed(
+  written: WholeRecord,
+  known: WholeRecord = emptyRecord
+): WholeRecord {
+  if (known.siblings.length < 2) return written
+  const shown = new Set(maximalSiblings(known).map(({ request }) => request))
+  const hidden = known.siblings.flatMap(({ request, dot }) =>
     shown.has(request) ? [] : [{ request, dot }]
   )
   const named = (sibling: Sibling<Uint8Array>): Sibling<Uint8Array> => ({

@@ -17,23 +17,23 @@ import {
 } from '../../core/versions/record.ts'
 import { compareRecords } from '../../core/versions/order.ts'
 import { checkOf, minus, plus } from '../../protocol/feed/list-sums.ts'
-import { hiding } from '../local/hiding.ts'
+import { withHiddenWritesNamed } from '../local/hidden-writes.ts'
 import { hasValue, type Confirmed } from '../local/stored-view.ts'
 import type { WatchedPeer } from './watched-peer.ts'
 
 /** Expiries are in wall time, which may jump, so no timer is trusted for longer. */
 const reviewEveryMs = 30_000
 
-export interface Held extends Confirmed {
+export interface WatchedItem extends Confirmed {
   /**
    * What the source of the watch said last; `undefined` if only this device has spoken of the key.
    */
-  readonly said: WholeRecord | undefined
+  readonly sourceRecord: WholeRecord | undefined
   /** What callers see. It stays the same object until they could tell the difference. */
   readonly shown: WholeRecord
 }
 
-type Item = { -readonly [Field in keyof Held]: Held[Field] } & {
+type MutableItem = { -readonly [Field in keyof WatchedItem]: WatchedItem[Field] } & {
   readonly name: string
   /** What `said` adds to the check. */
   check: number
@@ -41,47 +41,47 @@ type Item = { -readonly [Field in keyof Held]: Held[Field] } & {
   reviewAtMs: number
 }
 
-export interface HeldItemsParts {
+export interface WatchedItemsParts {
   readonly peer: WatchedPeer
   /**
    * True lets go of keys that are absent, or were deleted so long ago that no owner can have their
    * values.
    */
-  readonly forgets: boolean
+  readonly dropsAbsentKeys: boolean
   /** What is shown of a key has changed. */
   readonly changed: (name: string, shown: WholeRecord) => void
   /** A key has come into doubt, or out of it. */
-  readonly doubted: (name: string, isInDoubt: boolean) => void
+  readonly mismatchChanged: (name: string, isMismatched: boolean) => void
 }
 
-export class HeldItems {
+export class WatchedItems {
   /** The sum over the visible values that the source has said, to compare with an owner's. */
   check = 0
-  readonly #parts: HeldItemsParts
-  readonly #items = new Map<string, Item>()
-  readonly #reviews = new DeadlineQueue<Item>()
+  readonly #parts: WatchedItemsParts
+  readonly #items = new Map<string, MutableItem>()
+  readonly #reviews = new DeadlineQueue<MutableItem>()
   #cancelReview: (() => void) | undefined
   #isClosed = false
   #absences: number
   /** The wall time at which this peer was last found to be back from a long absence. */
   #returnedMs = -Infinity
 
-  constructor(parts: HeldItemsParts) {
+  constructor(parts: WatchedItemsParts) {
     this.#parts = parts
     this.#absences = parts.peer.run.protocol.absences
   }
 
-  get all(): ReadonlyMap<string, Held> {
+  get all(): ReadonlyMap<string, WatchedItem> {
     return this.#items
   }
 
   /** Takes what is on the disk, unless an owner has spoken meanwhile. */
   load({ key, record, learnedMs }: Confirmed): void {
     const item = this.#itemOf(key)
-    if (item.said !== undefined) return
+    if (item.sourceRecord !== undefined) return
     item.record = mergeRecords(item.record, record)
     item.learnedMs = Math.max(item.learnedMs, learnedMs)
-    this.#say(item, record)
+    this.#setSourceRecord(item, record)
     this.#show(item)
   }
 
@@ -89,19 +89,19 @@ export class HeldItems {
    * Takes the word of owners, and returns the confirmed state. `isSource` is false for a read
    * beside the feed that is followed.
    */
-  told(key: Uint8Array, record: WholeRecord, isSource: boolean): WholeRecord {
+  applyAnswer(key: Uint8Array, record: WholeRecord, isFromSource: boolean): WholeRecord {
     const item = this.#itemOf(key)
     const order = compareRecords(item.record, record)
     // A key begins with a fresh history after a reap, so an earlier state of the same history is no
     // news at any age.
     const isEarlier = order === 'equal' || (order === 'newer' && record.siblings.length > 0)
     if (order !== 'older' && !isEarlier && this.#cannotBeReaped(item))
-      item.record = mergeRecords(item.record, hiding(record, item.record))
-    else if (!isEarlier) this.#learn(item, record)
+      item.record = mergeRecords(item.record, withHiddenWritesNamed(record, item.record))
+    else if (!isEarlier) this.#setConfirmed(item, record)
     // A feed tells a lone sibling without the writes that it has superseded. Beside a second dot of
     // one of those, that list hides it.
     else if (order === 'equal' && record.siblings.length > 1) item.record = record
-    if (isSource) this.#say(item, record)
+    if (isFromSource) this.#setSourceRecord(item, record)
     this.#show(item)
     return item.record
   }
@@ -110,18 +110,18 @@ export class HeldItems {
    * Adds writes that are known to be stored: one that was acknowledged, or what the replica here
    * has got.
    */
-  add(key: Uint8Array, record: WholeRecord): void {
+  mergeWrites(key: Uint8Array, record: WholeRecord): void {
     const item = this.#itemOf(key)
     const merged = mergeRecords(item.record, record)
-    if (merged !== item.record) this.#learn(item, merged)
+    if (merged !== item.record) this.#setConfirmed(item, merged)
     this.#show(item)
   }
 
   /** Takes a record that is beyond doubt, whatever is here. */
   replace(key: Uint8Array, record: WholeRecord): void {
     const item = this.#itemOf(key)
-    if (!isSameState(item.record, record)) this.#learn(item, record)
-    this.#say(item, record)
+    if (!isSameState(item.record, record)) this.#setConfirmed(item, record)
+    this.#setSourceRecord(item, record)
     this.#show(item)
   }
 
@@ -134,7 +134,7 @@ export class HeldItems {
   drop(name: string): void {
     this.check = minus(this.check, this.#items.get(name)?.check ?? 0)
     this.#items.delete(name)
-    this.#parts.doubted(name, false)
+    this.#parts.mismatchChanged(name, false)
   }
 
   close(): void {
@@ -142,7 +142,7 @@ export class HeldItems {
     this.#cancelReview?.()
   }
 
-  #itemOf(key: Uint8Array): Item {
+  #itemOf(key: Uint8Array): MutableItem {
     const name = toMapKey(key)
     const known = this.#items.get(name)
     if (known !== undefined) return known
@@ -152,23 +152,23 @@ export class HeldItems {
     return item
   }
 
-  #learn(item: Item, record: WholeRecord): void {
+  #setConfirmed(item: MutableItem, record: WholeRecord): void {
     item.record = record
     item.learnedMs = this.#parts.peer.run.clock.wallMs()
   }
 
-  #say(item: Item, record: WholeRecord): void {
+  #setSourceRecord(item: MutableItem, record: WholeRecord): void {
     const check = checkOf(item.key, record)
     this.check = plus(minus(this.check, item.check), check)
     item.check = check
-    item.said = record
+    item.sourceRecord = record
   }
 
   /**
    * True if no delete of what is here can have been reaped yet. Then an owner that does not know of
    * it lags, or has lost it.
    */
-  #cannotBeReaped({ key, learnedMs }: Item): boolean {
+  #cannotBeReaped({ key, learnedMs }: MutableItem): boolean {
     const { protocol, clock } = this.#parts.peer.run
     if (protocol.absences !== this.#absences) this.#returnedMs = clock.wallMs()
     this.#absences = protocol.absences
@@ -178,13 +178,15 @@ export class HeldItems {
     return isRecent || protocol.hasHint(key)
   }
 
-  #show(item: Item): void {
-    const { peer, forgets, changed, doubted } = this.#parts
-    const { name, key, record, said = emptyRecord } = item
+  #show(item: MutableItem): void {
+    const { peer, dropsAbsentKeys, changed, mismatchChanged } = this.#parts
+    const { name, key, record, sourceRecord = emptyRecord } = item
     const shown = peer.view.stored.shown(key, record)
-    const isInDoubt = (hasValue(record) || hasValue(said)) && !isSameState(record, said)
-    doubted(name, isInDoubt)
-    const isGone = forgets && !isInDoubt && !hasValue(record) && !peer.view.overlay.has(key)
+    const isMismatched =
+      (hasValue(record) || hasValue(sourceRecord)) && !isSameState(record, sourceRecord)
+    mismatchChanged(name, isMismatched)
+    const isGone =
+      dropsAbsentKeys && !isMismatched && !hasValue(record) && !peer.view.overlay.has(key)
     const forgetAtMs =
       record.siblings.length === 0 ? 0 : item.learnedMs + peer.run.protocol.tombstoneGraceMs
     if (isGone && forgetAtMs <= peer.run.clock.wallMs()) {
@@ -215,7 +217,7 @@ export class HeldItems {
     return nextMs
   }
 
-  #reviewAt(item: Item, atMs: number): void {
+  #reviewAt(item: MutableItem, atMs: number): void {
     if (atMs >= item.reviewAtMs) return
     const isFirst = atMs < this.#reviews.next()
     item.reviewAtMs = atMs
@@ -245,10 +247,10 @@ export class HeldItems {
 /** Many items may expire together. */
 const reviewsAtOnce = 512
 
-const unknownItem: Omit<Item, 'name' | 'key'> = {
+const unknownItem: Omit<MutableItem, 'name' | 'key'> = {
   record: emptyRecord,
   learnedMs: 0,
-  said: undefined,
+  sourceRecord: undefined,
   shown: emptyRecord,
   check: 0,
   reviewAtMs: Infinity
