@@ -1,6 +1,8 @@
 /**
- * Turns the copies that the replica is about to drop into kept copies. The replica waits for that,
- * so no crash falls between the two.
+ * Turns the copies that the replica is about to drop into kept copies. Say that a device owns a
+ * list until a server joins and takes it over. The device must still show that list when it is
+ * offline later. The replica waits until the kept copy is on the disk, so a crash between the two
+ * loses nothing.
  */
 import type { StoredRecord } from '../../core/versions/record.ts'
 import { valueBytes } from '../../core/versions/record-size.ts'
@@ -18,8 +20,8 @@ export class DroppedCopies {
   }
 
   /**
-   * Resolves when the disk has the kept copy, or no longer claims that the list is whole, or has
-   * failed to.
+   * Resolves when the disk has the kept copy, or when the key's list is no longer marked as
+   * complete there. It also resolves if that commit fails.
    */
   async keep({ key, record, cause }: Drop): Promise<void> {
     const { kept } = this.#view
@@ -35,7 +37,7 @@ export class DroppedCopies {
     await kept.committed(key)
   }
 
-  /** Large values have rows of their own. */
+  /** Large values have rows of their own, so `record` lacks them, and they must be read first. */
   async #keepLarge(key: Uint8Array, record: StoredRecord): Promise<void> {
     const { kept, stored } = this.#view
     const whole = kept.hasRoom(valueBytes(record)) ? await stored.replica(key) : undefined

@@ -6,8 +6,10 @@
  * handoff, so it cannot resurrect deleted values. The absence of a key is cached too. The least
  * recently used copies are evicted at the byte limit and when the storage is full.
  *
- * A list can have *marks*, which say that no item of a stretch is missing, and a cursor of its
- * feed. It loses both with any of its items.
+ * A list can have *span marks*, each of which says that no item of one span of the list is missing
+ * here, and a cursor of its feed. When any item of the list is lost, the span marks and the cursor
+ * are deleted. Otherwise an offline user would see a list with a hole as `isWhole`, and the feed
+ * would never send the lost item again.
  */
 import { equalBytes, toMapKey } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
@@ -45,25 +47,26 @@ import { boundsOf, withSpan, type Span } from './spans.ts'
  * A use rewrites the row only if it is older than this: the LRU order on disk need not be exact.
  */
 const usedEveryMs = 24 * 3_600_000
-/** Separate stretches of one list that are marked; past it the oldest is forgotten. */
+/** How many separate spans of one list are marked. Beyond that, the oldest is forgotten. */
 const spanMarksMax = 32
 /** Lists whose latest loss is remembered; past it all count as having just lost an item. */
 const lossesMax = 1024
 
+/** What is in memory of one kept copy. Its record is only on the disk. */
 interface IndexedCopy {
   readonly key: Uint8Array
   readonly bytes: number
   readonly usedMs: number
   /** Hash of the record, to detect changes. */
   readonly hash: string
-  /** The name of the list that it is found under, as an item or a mark. */
+  /** The name of the list that it is found under, as an item or as a span mark. */
   readonly list: string | undefined
 }
 
 export class KeptCopies {
   /**
-   * Told of a failed write. A device that owns nothing writes little else, so this is how it learns
-   * that its storage is gone.
+   * Is called when a write fails. A device that owns nothing writes little else, so this is how it
+   * learns that its storage is gone.
    */
   onFailure: ((error: unknown) => void) | undefined
   readonly #storage: Storage
@@ -71,18 +74,20 @@ export class KeptCopies {
   readonly #bytesMax: number
   /** Least recently used first. */
   #index = new Map<string, IndexedCopy>()
-  /** For each list, the keys of its items (except those cached as absent) and of its marks. */
+  /**
+   * For each list, the keys of its items, except those cached as absent. The span marks of a list
+   * count as a list of their own.
+   */
   readonly #lists = new Map<string, Map<string, Uint8Array>>()
   #bytes = 0
-  /**
-   * The cursors of the lists that are kept whole. Each has the mark of its whole list beside it.
-   */
+  /** The cursors of the lists that are kept whole. Each of these has a span mark over all of it. */
   readonly #cursors = new Map<string, Uint8Array>()
   readonly #writes: KeptWrites
   /** The latest change of each row among the batches that may be retried once there is room. */
   readonly #latestOperations = new InFlightMap<string, StorageOperation>()
   #loading: Promise<void> | undefined
   #isLoaded = false
+  /** How often any list has lost an item. See {@link guard}. */
   #losses = 0
   /** For each list, the count of losses after its latest one. */
   readonly #lastLosses = new Map<string, { readonly list: Uint8Array; readonly losses: number }>()
@@ -135,7 +140,7 @@ export class KeptCopies {
     return this.#lists.get(toMapKey(list)) ?? noItems
   }
 
-  /** The stretches of a list of which no item is missing. */
+  /** The spans of a list in which no item is missing. */
   spans(list: Uint8Array): readonly Span[] {
     return markedSpans(list, this.items(spanMarksOf(list)).values())
   }
@@ -146,15 +151,16 @@ export class KeptCopies {
   }
 
   /**
-   * Returns a check that is true for as long as the list loses no item, from now on. Only then may
-   * its reader make a claim.
+   * Returns a function that says whether the list has lost no item since this call. A reader takes
+   * one before it reads a range, and marks the range as complete only if it is still true
+   * afterwards. The first items of a large page may be evicted to make room for the last ones.
    */
   guard(list: Uint8Array): () => boolean {
     const [name, before] = [toMapKey(list), this.#losses]
     return () => (this.#lastLosses.get(name)?.losses ?? this.#forgottenLosses) <= before
   }
 
-  /** Records that no item of a stretch is missing. */
+  /** Records that no item of a span is missing. */
   markComplete(list: Uint8Array, span: Span): void {
     const spanMarks = withSpan(this.spans(list), span)
       .slice(-spanMarksMax)
@@ -188,7 +194,7 @@ export class KeptCopies {
     this.forget(key)
   }
 
-  /** The list of this key may lack an item, so its claims are removed. */
+  /** The list of this key may lack an item, so its span marks and its cursor are deleted. */
   invalidateListOf(key: Uint8Array): void {
     const list = partsOf(key)?.[0]
     if (list === undefined || isSpanMark(key)) return
@@ -252,8 +258,8 @@ export class KeptCopies {
   }
 
   /**
-   * Keeps a copy that the replica drops, unless it is outdated or the cache is full. A tombstone
-   * only updates a key that is already kept.
+   * Keeps a copy that the replica drops, unless the cache is full or the owners have since answered
+   * that the key is absent. A tombstone only updates a key that is already kept.
    */
   async keepDropped(key: Uint8Array, record: WholeRecord): Promise<void> {
     const known = this.#index.get(toMapKey(key))
@@ -276,7 +282,7 @@ export class KeptCopies {
     this.#write(mapKey, { key, value: undefined })
   }
 
-  /** Removes a copy that `isSpare`, unless it changes meanwhile. */
+  /** Removes a copy that `isRedundant`, unless it changes during that check. */
   async forgetIf(
     key: Uint8Array,
     isRedundant: (copy: WholeRecord) => Promise<boolean>
@@ -312,8 +318,8 @@ export class KeptCopies {
   }
 
   /**
-   * Resolves when the disk has the latest change of this key, and has lost the claims that were
-   * removed, or a commit has failed to.
+   * Resolves when the latest change of this key, and all deletions of span marks and cursors so
+   * far, are on the disk. It also resolves if their commit fails.
    */
   committed(key: Uint8Array): Promise<void> | undefined {
     return this.#writes.committed(toMapKey(key))
@@ -341,8 +347,9 @@ export class KeptCopies {
   }
 
   /**
-   * Rows must change in the order of their batches, so a batch that `isOvertaken` by a later one is
-   * not retried.
+   * Writes a batch, and evicts copies if the storage is full. While it evicts, a later batch may
+   * change one of the same rows. A retry would then overwrite the newer row with the older one, so
+   * a batch that `isOvertaken` fails instead.
    */
   async #writeEvicting(
     batch: readonly StorageOperation[],
@@ -405,7 +412,8 @@ export class KeptCopies {
     for (const [mapKey, copy] of newer) this.#add(mapKey, copy)
     for (const [list, cursor] of cursors) {
       this.#cursors.set(toMapKey(list), cursor)
-      // A release without cursors may have evicted items, and the mark with them.
+      // The user may have gone back to a release that knows no cursors. If that evicted items, it
+      // deleted the span mark but left the cursor, from which the feed would never send them.
       if (!this.has(spanMarkKey({ list }))) this.keepCursor(list, undefined)
     }
     for (const key of damaged) if (!this.has(key)) this.forgetDamaged(key)
@@ -455,9 +463,11 @@ export class KeptCopies {
   }
 
   /**
-   * Evicts at least `bytes` bytes, or everything if there is less. A list with a cursor goes as a
-   * whole, when its mark is the oldest: its reader uses the mark with every page, and an unchanged
-   * item never.
+   * Evicts at least `bytes` bytes, or everything if there is less.
+   *
+   * A list with a cursor is evicted as a whole, when its span mark is the oldest copy. Its watch
+   * renews the span mark with every page, but never touches an item that does not change. By their
+   * own age, the items of a list that is on the screen would be the first to go.
    */
   #evict(bytes: number): void {
     const bytesLeft = this.#bytes - bytes
@@ -527,7 +537,7 @@ function listOfItem({ key, hash }: Pick<IndexedCopy, 'key' | 'hash'>): Uint8Arra
   return list !== undefined && hash !== absentHash ? list : undefined
 }
 
-/** Name of the list that an item or a mark is found under. */
+/** The name of the list that an item or a span mark is found under. */
 function listOf(copy: Pick<IndexedCopy, 'key' | 'hash'>): string | undefined {
   const list = partsOf(copy.key)?.[0]
   if (list === undefined) return undefined

@@ -1,4 +1,4 @@
-/** The rows of kept copies (`kept-copies.ts`). */
+/** The rows of kept copies, span marks and cursors (`kept-copies.ts`). */
 import { concatBytes } from '../../core/bytes.ts'
 import { encodeUtf8, Reader } from '../../core/codec.ts'
 import { isStoreError } from '../../core/errors.ts'
@@ -19,16 +19,17 @@ export interface KeptRow {
 }
 
 /**
- * True if the replica's copy was deleted, given that the owners said at `absentMs` that its key is
- * absent. A replica may hear of a delete long after a reader has. A write that was young then may
- * only have been on its way.
+ * True if this copy in the replica must have been deleted, given that the owners answered at
+ * `absentMs` that its key is absent. A read may learn of a delete long before the replica here
+ * does, and after a reload the user would see the deleted item again. A write from shortly before
+ * `absentMs` is not taken for deleted: it may just not have reached the owners yet.
  */
 export function wasDeletedBy({ siblings }: WholeRecord, absentMs: number): boolean {
   return siblings.every(({ wallTime }) => wallTimeMs(wallTime) < absentMs - tombstoneGraceMsMin / 2)
 }
 
 /**
- * The stretch that a mark of `list` stands for. Each of its two bounds follows three bytes, of
+ * The span that a span mark of `list` stands for. Each of its two bounds follows three bytes, of
  * which the last two are its length.
  */
 export function spanOfMark(list: Uint8Array, mark: Uint8Array): Span {
@@ -38,14 +39,14 @@ export function spanOfMark(list: Uint8Array, mark: Uint8Array): Span {
   return spanOf({ list, from: bounds.subarray(3, fromEnd), to: to.length === 0 ? undefined : to })
 }
 
-/** The stretches that these marks of a list cover together. */
+/** The spans that these span marks of a list cover together. */
 export function markedSpans(list: Uint8Array, marks: Iterable<Uint8Array>): readonly Span[] {
   let spans: readonly Span[] = []
   for (const mark of marks) spans = withSpan(spans, spanOfMark(list, mark))
   return spans
 }
 
-/** The marks of a list are a list of their own. No text begins with 0xff. */
+/** The name of the list that has the span marks of `list`. No text begins with 0xff. */
 export function spanMarksOf(list: Uint8Array): Uint8Array {
   return concatBytes(SPAN_MARKS, list)
 }
@@ -85,7 +86,9 @@ export function encodeKept(usedMs: number, record: WholeRecord): Uint8Array | un
   }
 }
 
-/** Key of a mark: an empty copy that records that no item of a stretch of a list is missing. */
+/**
+ * The key of a span mark: an empty copy which records that no item between these bounds is missing.
+ */
 export function spanMarkKey({ list, from, to }: Bounds): Uint8Array {
   return itemKey(
     spanMarksOf(list),

@@ -2,9 +2,10 @@
  * Brings changes of kept copies to the disk, one commit at a time. Repeated changes of a key are
  * written once.
  *
- * Two kinds of rows make a *claim* about the others. A mark says that no item of a stretch of a
- * list is missing, and a cursor says which state of the whole list they have reached. So a claim is
- * stored with the last of its rows, and deleted with the first.
+ * Two kinds of rows make a *claim* about the others. A span mark says that no item of a span of a
+ * list is missing, and a cursor says which state of the whole list the items have reached. A page
+ * may be closed between any two commits, and no claim may then be on the disk without its items. So
+ * a claim is stored with the last of its items, and deleted with the first.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { commitBytesMax } from '../../core/limits.ts'
@@ -18,8 +19,8 @@ const commitRowsMax = 1024
 type NamedRow = readonly [name: string, row: KeptRow]
 
 /**
- * Is told of a failed commit, with those of its rows that have not changed again since, and its
- * size.
+ * Is called after a failed commit, with those of its rows that have not changed again since, and
+ * with its size.
  */
 type CommitFailed = (error: unknown, rows: readonly NamedRow[], bytes: number) => void
 
@@ -55,8 +56,8 @@ export class KeptWrites {
   }
 
   /**
-   * Resolves when the present change of this row, if any, and the present deletions of claims have
-   * had their commit.
+   * Resolves when the pending change of this row, if any, and the pending deletions of claims have
+   * been committed, or have failed to be.
    */
   committed(name: string): Promise<void> | undefined {
     if (this.writing === undefined) return undefined
@@ -98,8 +99,8 @@ export class KeptWrites {
     try {
       await this.#storage.write(batch)
     } catch (error) {
-      // A claim must not outlive its rows, and its deletion may have failed only because the others
-      // found no room.
+      // The batch may have failed only because its puts found no room. Its deletions of claims are
+      // tried again, or a list that has lost an item would still count as complete after a reload.
       const again = batch.some(({ type }) => type === 'put') ? claims : []
       for (const [name, claim] of again)
         if (claim.type === 'delete' && !this.#claims.has(name)) this.writeClaim(claim)

@@ -1,10 +1,10 @@
 /**
  * The one answer to "what does this device know of this key or range": the confirmed state, with
- * its own writes on top.
+ * the device's own writes on top. `README.md` has the design.
  *
- * The confirmed state is what owners have said. It is on the disk, as kept copies or in the
- * replica, and for what is watched also in memory. Every answer of owners passes through here, so
- * reads, watches and the outbox all see the same.
+ * The confirmed state is what owners have answered or acknowledged. It is on the disk, as kept
+ * copies or in the replica, and for what is watched also in memory. Every answer of owners passes
+ * through here, so reads, watches and the outbox all see the same.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
@@ -25,20 +25,20 @@ import type { Overlay } from './overlay.ts'
 import { isIn, spanOf } from './spans.ts'
 import { hasValue, StoredView, type RangeParts, type StoredRange } from './stored-view.ts'
 
-/** A watch, which holds the confirmed state of its subject in memory. */
+/** A watch as the view sees it. It has the confirmed state of its key or list in memory. */
 export interface ViewWatch {
   /** `undefined` if it does not know the key. */
   confirmed(key: Uint8Array): WholeRecord | undefined
   /** True while it would hear of a change of the key, and has missed none. */
   isCurrent(key: Uint8Array): boolean
   /**
-   * The owners have answered a read of the key. Returns what it makes of that, unless it does not
-   * hold the key.
+   * The owners have answered a read of the key. Returns the confirmed state after that, or
+   * `undefined` if the watch does not have the key in memory.
    */
   applyAnswer(key: Uint8Array, record: WholeRecord): WholeRecord | undefined
-  /** Some owner has these writes. */
+  /** Some owner has stored these writes. That says nothing about the key's other writes. */
   mergeWrites(key: Uint8Array, record: WholeRecord): void
-  /** The own writes of the key have changed. */
+  /** This device's own writes of the key have changed. */
   ownWritesChanged(key: Uint8Array): void
   /** The replica has stored a change of the key. */
   replicaStored(key: Uint8Array): void
@@ -75,8 +75,8 @@ export class LocalView {
   readonly onCurrent = new Set<(key?: Uint8Array) => void>()
   readonly #parts: Pick<Run, 'protocol' | 'storage'>
   /**
-   * The keys that are being read from the disk. A read that an answer of owners has overtaken is
-   * made again.
+   * The keys that are being read from the disk. If owners answer for such a key meanwhile, the disk
+   * is read again. Otherwise the caller could get an older value than another caller has just got.
    */
   readonly #diskReads = new Map<string, { readers: number; answers: number }>()
 
@@ -121,8 +121,8 @@ export class LocalView {
   }
 
   /**
-   * True for an item in a stretch of its list that was read whole. If no copy of it is kept, it was
-   * absent then.
+   * True for an item in a span of its list that was read completely. If no copy of the item is
+   * kept, it was absent then.
    */
   #isInCompleteSpan(key: Uint8Array): boolean {
     const [list] = partsOf(key) ?? []
@@ -189,8 +189,8 @@ export class LocalView {
   }
 
   /**
-   * Stores the confirmed state of a key, unless the replica has it. The replica has no row for an
-   * absent key.
+   * Stores the confirmed state of a key as a kept copy, unless the replica has it. That a key is
+   * absent is always stored, because the replica has no row to say so.
    */
   keep(key: Uint8Array, record: WholeRecord, isInReplica: boolean): void {
     this.#outdateDiskReads(key)
@@ -208,7 +208,10 @@ export class LocalView {
     return this.#parts.protocol.holds(key) ? undefined : this.kept.add(key, record)
   }
 
-  /** Adds what too few owners have said. It is shown, so it must not be missing after a reload. */
+  /**
+   * Adds the writes from a read that too few owners have answered. Its caller is about to show
+   * them, so they must not be missing after a reload.
+   */
   async applyPartialAnswer(key: Uint8Array, record: WholeRecord): Promise<void> {
     if (record.siblings.length === 0 || hasAll((await this.find(key))?.confirmed, record)) return
     this.#outdateDiskReads(key)
@@ -217,8 +220,9 @@ export class LocalView {
   }
 
   /**
-   * Gives up the kept copy of a delete that the owners have reaped. It stays while it hides a value
-   * that the replica here still has.
+   * Removes the kept copy of a delete that the owners have reaped. If the replica here has missed
+   * the delete and still has the value, the kept copy stays. Without it, the user would see the
+   * deleted item again.
    */
   forgetDelete(key: Uint8Array): void {
     void this.kept.forgetIf(
@@ -234,10 +238,12 @@ export class LocalView {
 
   /** The replica has stored a change of the key. */
   replicaStored(key: Uint8Array): void {
-    // A replica that lags may get one write and still lack others, which only the kept copy has.
+    // The replica takes the place of the kept copy only once it has all of its writes. One that
+    // lags may get one write and still lack another, which the user has seen and would then lose.
     if (this.kept.mayHave(key) && this.#parts.protocol.holds(key))
       void this.kept.forgetIf(key, async copy => hasAll(await this.stored.replica(key), copy))
-    // That a key was absent outranks only what the replica had by then.
+    // The kept copy says that the key was absent, but this write has arrived since. Left there, the
+    // copy could hide the write (`wasDeletedBy`).
     else if (this.kept.isAbsent(key)) this.kept.forget(key)
     for (const watch of this.watchesOf(key)) watch.replicaStored(key)
   }
@@ -290,7 +296,7 @@ export class LocalView {
 }
 
 /**
- * A key that is answered without a pause must still be found. The last try is at most one answer
- * behind.
+ * If answers for a key never pause, a read of the disk must still end. The last try is at most one
+ * answer behind.
  */
 const diskReadTriesMax = 3

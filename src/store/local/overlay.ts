@@ -14,8 +14,8 @@ export interface OwnWrites {
 
 export interface Overlay extends OwnWrites {
   /**
-   * The owners have told this record, or with an empty one that the key is absent. The confirmed
-   * state has it already.
+   * The owners have answered with this record, or with an empty one that the key is absent. The
+   * confirmed state has it already.
    */
   confirmed(key: Uint8Array, record: WholeRecord): void
 }

@@ -1,6 +1,6 @@
 /**
- * Stretches of a list, to say which of its items are known. Keys appear here as their names
- * ({@link toMapKey}), which compare as the bytes do.
+ * A *span* is the part of a list between two keys. Spans say which items are loaded, complete or
+ * followed. Keys appear here as their names ({@link toMapKey}), which compare as the bytes do.
  */
 import { concatBytes, toMapKey } from '../../core/bytes.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
@@ -31,7 +31,7 @@ export function nextAfter(item: Uint8Array, reverse: boolean): Uint8Array {
   return reverse ? item.slice() : concatBytes(item, Uint8Array.of(0))
 }
 
-/** The stretch that a page of a range has covered, given its `next`. */
+/** The span that a page of a range has covered, given its `next`. */
 export function pageSpan(range: CheckedRange, next: Uint8Array | undefined): Span {
   if (next === undefined) return spanOf(range)
   return spanOf(range.reverse ? { ...range, from: next } : { ...range, to: next })
@@ -61,8 +61,9 @@ export function withSpan(spans: readonly Span[], added: Span): readonly Span[] {
 }
 
 /**
- * Splits `wanted` where `known` first has a hole, seen from its start, or in reverse from its end.
- * `rest` begins with that hole.
+ * Splits `wanted` at the first place that `known` does not cover, seen from its start, or in
+ * reverse from its end. If a to m is wanted, and a to f and h to z are known, then a to f is
+ * `covered` and f to m is the `rest`.
  */
 export function splitAtHole(
   known: readonly Span[],
@@ -86,6 +87,7 @@ export function isCovered(known: readonly Span[], wanted: Span): boolean {
   return splitAtHole(known, wanted, false).rest === undefined
 }
 
+/** The inverse of {@link spanOf}. */
 export function boundsOf(
   list: Uint8Array,
   { from, before }: Span

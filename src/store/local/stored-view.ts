@@ -68,9 +68,9 @@ export interface StoredRange {
 }
 
 export interface RangeParts {
-  /** The stretches of the list that were once read from the owners. */
+  /** The spans of the list that were once read from the owners. */
   readonly spans: readonly Span[]
-  /** What some owners have said, though too few for a quorum. */
+  /** The items from a read that too few owners have answered. */
   readonly partialAnswers?: readonly Pick<Confirmed, 'key' | 'record'>[]
   /** From this monotonic time on, the items found so far are enough. */
   readonly untilMs?: number
@@ -148,8 +148,9 @@ export class StoredView {
   }
 
   /**
-   * `undefined` if nothing is known of the range. It is empty only if the owners once said so, or
-   * this device has deleted what it had.
+   * `undefined` if nothing is known of the range. The result is empty only if the owners once
+   * answered so, or this device has deleted what it had. So an offline user is never shown "no
+   * items" for a list that the device has simply not read yet.
    */
   async range(
     range: CheckedRange,

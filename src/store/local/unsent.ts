@@ -85,9 +85,9 @@ export function mayBeUnsent(
 }
 
 /**
- * Keys with writes that no other owner is known to have. In doubt a key counts. Those that are
- * named in `counted` do not. The copies of `doomed` peers are about to be deleted, and make nothing
- * safe.
+ * Counts the keys with writes that no other owner is known to have. A key counts unless it is
+ * certainly safe, or is named in `counted`. The copies of `doomed` peers are about to be deleted,
+ * and make nothing safe.
  */
 export function unsentKeys(
   { ringPeer }: Pick<Run, 'ringPeer'>,

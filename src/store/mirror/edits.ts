@@ -1,11 +1,12 @@
 /**
- * The edits that this tab has made and its mirrors may not have yet. There is one rule: a live
- * value shows the last edit of an entry in place of the mirror's item, until the mirror has that
- * edit or the edit has failed.
+ * The edits that this tab has made and its mirrors may not have yet. They let the screen change in
+ * the same frame as the user's click. There is one rule: a live value shows the last edit of an
+ * entry in place of the mirror's item, until the mirror has that edit or the edit has failed.
  *
  * A mirror has an edit when it gets a sibling with the edit's request id. A delete leaves no such
- * sibling, and neither does a write that is superseded at once. So after the call has been
- * answered, the mirrors are asked to catch up.
+ * sibling, and neither does a write that is superseded at once. So after the call has succeeded,
+ * the mirrors are asked to catch up, and only then is the edit removed. Otherwise a deleted entry
+ * would come back for a moment.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
@@ -25,9 +26,9 @@ export interface ShownEntry {
   readonly siblings: Siblings
   /** The edit that they come from, unless they are the mirror's. */
   readonly edit: PendingEdit | undefined
-  /** False if the entry is not known, or an earlier edit of it has not been made yet. */
+  /** False if the entry is not known, or the result of an earlier edit of it is not final yet. */
   readonly isKnown: boolean
-  /** False if the owners may be about to say something else. */
+  /** False if a newer value may be about to arrive from the owners. */
   readonly isEditable: boolean
   /** True if the owners have not confirmed it just now. */
   readonly isKept: boolean
@@ -136,7 +137,8 @@ export class PendingEdits {
       () => this.#succeeded(edit),
       (error: unknown) => this.#failed(edit, error)
     )
-    // Only now, because a listener may make the next edit, whose call must come after this one.
+    // The edit is shown only after its call has begun. A listener may react with the next edit,
+    // whose call must come after this one.
     this.show(edit)
     return writing
   }
@@ -157,13 +159,15 @@ export class PendingEdits {
   async #succeeded(edit: PendingEdit): Promise<void> {
     const behind = this.#mirrorsOf(edit.key).filter(([mirror]) => !edit.arrivedIn.has(mirror))
     if (behind.length > 0) await Promise.all(behind.map(([mirror]) => mirror.caughtUp()))
-    // An earlier edit may still wait for its quorum. It must not come back on top.
+    // An earlier edit of the entry may still wait for its quorum. It is removed too, or the screen
+    // would go back to its value.
     this.#remove(edit, (each, isEarlier) => isEarlier && each.isFinal)
   }
 
   /**
-   * A value contains the edits that it was made to. So those that build on a failed edit, and are
-   * not written yet, fail with it.
+   * Say that a user adds A to a list and then B, and the first edit fails. The value of the second
+   * still contains A, although the app was told that A was not written. So the edits that build on
+   * a failed one, and are not written yet, fail with it.
    */
   #failed(edit: PendingEdit, error: unknown): void {
     const failed = new Set<PendingEdit | undefined>([edit])

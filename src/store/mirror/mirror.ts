@@ -32,13 +32,13 @@ export interface MirrorEvents {
 }
 
 /**
- * One version of an item. It stays the same object when the running peer tells it again, as a new
- * leader does.
+ * One version of an item. It stays the same object when the running peer sends it again, as a new
+ * leader does. So a change of the leading tab redraws no row.
  */
 class MirroredItem implements ViewItem {
   readonly item: Uint8Array
   readonly siblings: readonly SiblingInfo[]
-  /** The latest telling, and the number of the listing that it belongs to. */
+  /** The item as it was last received, and the number of the listing that it belongs to. */
   received: ViewItem
   listing = 0
 
@@ -57,7 +57,7 @@ export class Mirror {
   readonly subject: Subject
   readonly items: SortedRows<MirroredItem>
   readonly readers = new Set<MirrorReader>()
-  /** `undefined` until the running peer has said something. */
+  /** `undefined` until the running peer has sent a first complete change. */
   state: RangeState | undefined
   readonly #link: Link
   readonly #events: MirrorEvents
@@ -95,8 +95,9 @@ export class Mirror {
       else if (reader.limit === this.#limit)
         this.#resize([...this.readers].reduce((most, { limit }) => Math.max(most, limit), 1))
     }
-    // A UI framework ends the subscription to one live value just before it begins the next, which
-    // is to find the mirror as it is.
+    // When a limit changes, a UI framework unsubscribes from the old live value just before it
+    // subscribes to the new one. The mirror waits a microtask for that, or the list would be
+    // emptied and loaded again.
     if (reader.showsEdits) void Promise.resolve().then(shrink)
     else shrink()
   }
@@ -133,7 +134,7 @@ export class Mirror {
     for await (const patch of this.subject.patches(this.#link, this.#id, this.#limit, signal)) {
       if (signal.aborted) return
       slice ??= new TimeSlice(clock)
-      // A view that knows nothing has no items either, whatever an earlier leader has told.
+      // If the running peer knows nothing of the range, the items from an earlier leader go too.
       if (patch.isFirst || patch.view?.isKnown === false) this.#beginListing()
       let isOver = false
       for (const received of patch.changed)

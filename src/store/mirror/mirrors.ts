@@ -1,6 +1,6 @@
 /**
- * The mirrors of one tab, and the two ways to read them: a watch, which is pulled, and a live
- * value, which tells its listeners.
+ * The mirrors of one tab, and the two ways to read them: a watch, which its reader pulls, and a
+ * live value, which calls its listeners.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { isStoreError, type StoreError } from '../../core/errors.ts'
@@ -79,8 +79,9 @@ export class Mirrors {
     let wake = (): void => undefined
     const end: { isReached: boolean; error?: unknown } = { isReached: false }
     let shown: Projected<Row, Fault> | undefined
-    // A mirror that is there already may lack a write whose answer the caller has seen, or the rest
-    // of a larger limit.
+    // A caller may await a put and then begin a watch, which must show that put. A mirror that
+    // other readers have begun may not have it yet, or may have a smaller limit. So it catches up
+    // first.
     const isShared = this.#find(subject) !== undefined
     let isBehind = false
     const ended = (error?: unknown): void => {

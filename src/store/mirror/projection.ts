@@ -1,7 +1,7 @@
 /**
- * What one watch or live value sees of a mirror: the items within its limit, each turned into a
- * row. Only items that have changed are turned again, so a change costs one copy of an array beside
- * that. Many items are turned in slices.
+ * What one watch or live value sees of a mirror: the items within its limit, each decoded into a
+ * row. Only items that have changed are decoded again, so beside that a change costs one copy of an
+ * array. Many items are decoded in slices of time.
  */
 import type { Clock } from '../../ports/clock.ts'
 import type { RangeChange } from '../api/requests.ts'
@@ -45,9 +45,9 @@ export class Projection<Row, Fault> implements MirrorReader {
   readonly #events: ProjectionEvents
   readonly #rows: SortedRows<Row>
   readonly #faults: SortedRows<Fault>
-  /** Items that have changed since they were turned. */
+  /** Items that have changed since they were decoded. */
   readonly #touched = new Set<string>()
-  /** The cursors up to which it is to have rows, and up to which it has them. */
+  /** The cursor up to which it is to have rows, and the one up to which it has decoded them. */
   #endCursor: string
   #decodedCursor: string
   #state: RangeState | undefined
@@ -117,10 +117,7 @@ export class Projection<Row, Fault> implements MirrorReader {
     return projected
   }
 
-  /**
-   * True while the owners have told a shorter range than this one, and the mirror is loading the
-   * rest.
-   */
+  /** True while the mirror has a shorter range than this reader wants, and is loading the rest. */
   get isGrowing(): boolean {
     const { state, items } = this.#parts.mirror
     return (
@@ -145,7 +142,8 @@ export class Projection<Row, Fault> implements MirrorReader {
     this.#moveEndCursor()
     const slice = new TimeSlice(clock)
     if (this.#decodeTouched(slice) && this.#decodeNewItems(slice)) {
-      // A part must not pass for the whole range, or an app would show a wrong total.
+      // While the mirror grows, its rows must not count as whole, or an app that sums them would
+      // show a wrong total.
       this.#state =
         mirror.state && this.isGrowing
           ? { ...mirror.state, from: 'kept', isWhole: false }
@@ -194,7 +192,7 @@ export class Projection<Row, Fault> implements MirrorReader {
     return true
   }
 
-  /** Turns the items that have come within reach. False if the slice ended first. */
+  /** Decodes the items that have come within the limit. False if the slice ended first. */
   #decodeNewItems(slice: TimeSlice): boolean {
     const { items, state, subject } = this.#parts.mirror
     if (state === undefined) return true

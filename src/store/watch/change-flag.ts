@@ -1,4 +1,7 @@
-/** A flag that one task sets and another waits for. Any number of changes are one piece of news. */
+/**
+ * A flag that one task sets and another waits for. Many changes in a row set it once, so nothing
+ * queues up for a slow reader.
+ */
 import type { Clock } from '../../ports/clock.ts'
 import { within } from '../runtime/wait.ts'
 
@@ -15,12 +18,12 @@ export class ChangeFlag {
     this.isSet = false
   }
 
-  /** Resolves when there is news. */
+  /** Resolves when the flag is set. */
   async wait(): Promise<void> {
     if (!this.isSet) await new Promise<void>(resolve => (this.#wake = resolve))
   }
 
-  /** Resolves when there is news, after `timeoutMs` at the latest. */
+  /** Resolves when the flag is set, or after `timeoutMs`. */
   async waitAtMost(clock: Clock, timeoutMs: number): Promise<void> {
     if (!this.isSet) await within(clock, timeoutMs, done => (this.#wake = done))
   }

@@ -1,9 +1,9 @@
 /**
  * The one watch of a key at a running peer, for all its readers in all tabs.
  *
- * It holds a lease at an owner, and reads the key when that owner says that it has changed. Without
- * a lease it reads once a second. An item of a list that is followed anyway needs neither: it rides
- * on the list's feed.
+ * It holds a lease at an owner, and reads the key when that owner sends a notice that it has
+ * changed. Without a lease it reads once a second. An item of a list that is followed anyway needs
+ * neither: its watch copies the item from the watch of that list.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { emptyRecord, type WholeRecord } from '../../core/versions/record.ts'
@@ -58,6 +58,7 @@ export class KeyWatch implements ViewWatch {
   #from: Source = 'kept'
   #isReading = false
   #isLoaded = false
+  /** The watch of the key's list, while the key is copied from there. */
   #sourceList: ListWatch | undefined
   /** Is set while the first read is waited for. */
   #cancelWait: (() => void) | undefined
@@ -195,7 +196,8 @@ export class KeyWatch implements ViewWatch {
     await this.#read(isNotified ? peer.run.protocol.leaseOwner(this.#leaseSubject) : undefined)
     if (signal.aborted) return
     peer.run.protocol.follow(this.#leaseSubject)
-    // While this peer is cut off, its kept copy changes only here, and needs no reading.
+    // While this peer is cut off, only its own writes change the key, and those reach the watch
+    // without a read.
     const isDue = (): boolean => {
       const { protocol } = peer.run
       if (this.#usableList() !== undefined) return true
@@ -236,7 +238,10 @@ export class KeyWatch implements ViewWatch {
     this.#endWait()
   }
 
-  /** A list that lags behind what is shown here is not ridden yet. */
+  /**
+   * The watch of the key's list, if the key can be copied from it. A list that lacks a write which
+   * this watch has shown is not used yet, or the user would see the value go back.
+   */
   #usableList(): ListWatch | undefined {
     const { key } = this.#parts
     const list = this.#parts.list()
@@ -260,8 +265,8 @@ export class KeyWatch implements ViewWatch {
   }
 
   /**
-   * Runs in the step in which the list changes, so that a write leaves the outbox only after its
-   * echo has arrived here too.
+   * Runs synchronously when the list changes. The outbox lets an own write go as soon as the feed
+   * has brought it. If the copy came later, this watch would show the old value in between.
    */
   #copyFrom(list: ListWatch): void {
     const { key } = this.#parts

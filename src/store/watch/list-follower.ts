@@ -1,13 +1,13 @@
 /**
  * Keeps a watched list up to date with its feed, in one of two ways.
  *
- * A list that is wanted whole, or is small, is followed from its cursor. Its pages and the cursor
- * are kept, so after a reload only the changes travel. The owner's check shows whether the copy
+ * A list that is wanted whole, or is small, is followed from its cursor. Its items and the cursor
+ * are stored, so after a reload only the changes travel. The owner's check shows whether the copy
  * here is right.
  *
- * Of any other list only the windows are held. The feed then begins now, ranges are read to fill
- * the windows, and changes of other items are passed over. Nothing proves such a part right, so it
- * is read again whenever the feed has lost its owner.
+ * Of any other list only the windows are in memory. The feed then begins now, ranges are read to
+ * fill the windows, and changes of other items are passed over. No check covers a part of a list,
+ * so the windows are read again whenever the feed has lost its owner.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -38,8 +38,8 @@ import { including, WatchReads } from './watch-reads.ts'
 import { isCutOff, type WatchedPeer } from './watched-peer.ts'
 
 /**
- * A list with up to so many items is held whole once it is known whole, even if only windows of it
- * are watched.
+ * A list with up to so many items stays in memory whole once all of it has been read, even if only
+ * windows of it are watched.
  */
 export const smallListMax = 1024
 /**
@@ -52,8 +52,8 @@ const checkMs = { first: 3000, longest: 600_000 } as const
  */
 const retryMs = 1000
 /**
- * How often the outbox hears what a current list has of its keys. It waits for some of them to be
- * safe.
+ * How often the outbox is given the owners' records of its keys. It keeps some writes until it has
+ * seen them there, and a quiet list sends no page that would show them.
  */
 const reportEveryMs = 60_000
 
@@ -66,7 +66,7 @@ export interface FollowerParts {
   /** Resolves when the windows have all that the disk can give them. */
   readonly loaded: () => Promise<void>
   readonly wantsAll: () => boolean
-  /** What some window lacks beyond the followed stretches. */
+  /** What some window lacks beyond the followed spans. */
   readonly missingSpan: () => MissingSpan | undefined
   readonly belongsInMemory: (name: string) => boolean
   /** A page has brought this record. */
@@ -81,7 +81,7 @@ interface FeedSession {
   readonly feed: ListFeed
   /** The owner of the last page; `undefined` until one has answered. */
   source: { readonly owner: PeerId | undefined } | undefined
-  /** The items that the reset under way has named. */
+  /** The items that the running reset has listed so far; `undefined` outside a reset. */
   resetNames: Set<string> | undefined
 }
 
@@ -94,11 +94,11 @@ export class ListFollower implements WindowFeed {
   readonly #changeFlag = new ChangeFlag()
   #session: FeedSession | undefined
   #cursor: Uint8Array | undefined
-  /** True while the disk has every item that was kept, so that it may get the cursor too. */
+  /** True while no item of the list has been evicted or damaged. Only then is the cursor stored. */
   #isDiskIntact: () => boolean
   /**
-   * During a read that fills a window: the items that it has named, and those that pages have named
-   * meanwhile.
+   * During a read that fills a window: the items that it has brought, and those that pages have
+   * brought meanwhile.
    */
   #fill:
     | { readonly span: Span; readonly read: Set<string>; readonly paged: Set<string> }
@@ -135,7 +135,10 @@ export class ListFollower implements WindowFeed {
     return this.isLive && this.#isFollowed(name)
   }
 
-  /** Notes the answer to a read. True if it fills a window, and so stands for the feed. */
+  /**
+   * Notes that a read has brought this item. True if the read fills a window, so that its record
+   * counts as the source's. If a page has brought the item meanwhile, the page counts instead.
+   */
   isFilledBy(name: string): boolean {
     this.#fill?.read.add(name)
     return this.#fill !== undefined && isIn(this.#fill.span, name) && !this.#fill.paged.has(name)
@@ -148,7 +151,7 @@ export class ListFollower implements WindowFeed {
     else if (!this.#isFilling) this.#fillAll().catch(this.#parts.failed)
   }
 
-  /** Items outside the windows were let go. */
+  /** Items outside the windows were dropped from memory. */
   trimmed(): void {
     const wasWhole = this.followsWholeList
     this.followsWholeList = false
@@ -263,8 +266,8 @@ export class ListFollower implements WindowFeed {
   }
 
   /**
-   * The items of a page and its cursor are kept in one go, and so in one commit. Only after a large
-   * page does the cursor come later.
+   * The items of a page and its cursor are stored in one step, and so in one commit. Only after a
+   * large page does the cursor come later.
    */
   *#applyItems(
     session: FeedSession,
@@ -298,7 +301,7 @@ export class ListFollower implements WindowFeed {
     if (this.followsWholeList) this.#keepCursor(session)
   }
 
-  /** The owners have listed a stretch. What they did not name there is absent. */
+  /** The owners have listed a span. An item there that they did not list was deleted. */
   *#removeUnlisted(span: Span, isListed: (name: string) => boolean): Generator<undefined> {
     const { peer, watched } = this.#parts
     for (const [name, { key, sourceRecord }] of watched.items.all) {
@@ -358,7 +361,7 @@ export class ListFollower implements WindowFeed {
     this.#reportToOutbox()
   }
 
-  /** Tells the outbox what the owners have of each of its keys, also if that is nothing. */
+  /** Gives the outbox the owners' record of each of its keys, also if the key is absent. */
   #reportToOutbox(): void {
     const { view, run } = this.#parts.peer
     this.#cancelReport?.()
@@ -397,8 +400,7 @@ export class ListFollower implements WindowFeed {
   }
 
   /**
-   * Returns what is left of the stretch. That is the very same span if the owners have not
-   * answered.
+   * Returns what is left of the span. That is the very same object if the owners have not answered.
    */
   async #fillOnce(
     session: FeedSession,
@@ -413,7 +415,8 @@ export class ListFollower implements WindowFeed {
     }
     const fill = (this.#fill = { span, read: new Set<string>(), paged: new Set<string>() })
     const isEnough = including(session.source?.owner)
-    // An owner that is cut off from the others still has something to show.
+    // If the feed is not live, its owner may be cut off from the others. That owner's reply alone
+    // is then enough, or the user would see nothing.
     const found = await reads.range(range, this.isLive ? peer.run.options.r : 1, isEnough)
     const isRead = found?.from === 'owners' && isEnough(found.replied)
     const read = pageSpan(range, found?.next)

@@ -1,6 +1,6 @@
 /**
- * The one watch of a list at a running peer, for all its ranges in all tabs. It holds what their
- * windows need: first from the disk, and then from the owners, whose changes come by the feed
+ * The one watch of a list at a running peer, for all its ranges in all tabs. It has in memory what
+ * their windows need: first from the disk, and then from the owners, whose changes come by the feed
  * (`list-follower.ts`).
  */
 import { toMapKey } from '../../core/bytes.ts'
@@ -17,7 +17,7 @@ import type { WatchedPeer } from './watched-peer.ts'
 
 export class ListWatch implements ViewWatch {
   readonly watched: WatchedList
-  /** Watches of single items that live on this feed, by name. */
+  /** The watches of single keys that copy their item from this list, by the item's name. */
   readonly itemListeners = new Map<string, () => void>()
   readonly #peer: WatchedPeer
   readonly #follower: ListFollower
@@ -59,8 +59,9 @@ export class ListWatch implements ViewWatch {
       wantsAll: () => this.#wantsAll(),
       missingSpan: () => this.#missingSpan('followed'),
       belongsInMemory: name => this.#belongsInMemory(name),
-      // The item's own watch may not ride on this feed yet. It must not lag behind, or an edit
-      // would show and take back what it lacks.
+      // An app may show an item both in the list and by itself, and the watch of the key may not
+      // copy from this list yet. It gets the record too. If it lagged, an edit that is made to its
+      // value would briefly take the newer write off the list.
       itemReceived: (key, record) => {
         for (const watch of peer.view.watchesOf(key))
           if (watch !== this) watch.applyAnswer(key, record)
@@ -95,7 +96,7 @@ export class ListWatch implements ViewWatch {
     this.fillWindows()
   }
 
-  /** Looks soon whether the windows have what they need, and no more is held than that. */
+  /** Soon loads what the windows lack, and drops what they no longer need. */
   fillWindows(): void {
     if (this.#isFillDue) return
     this.#isFillDue = true
@@ -151,7 +152,7 @@ export class ListWatch implements ViewWatch {
   replicaStored(key: Uint8Array): void {
     if (this.#follower.isLive || !this.#belongsInMemory(toMapKey(key))) return
     const { view } = this.#peer
-    // The item's own watch must not lag behind here either.
+    // The watch of the item's key gets the record too, as with `itemReceived` above.
     const add = (record: WholeRecord | undefined): void => {
       if (record !== undefined)
         for (const watch of view.watchesOf(key)) watch.mergeWrites(key, record)
@@ -168,8 +169,8 @@ export class ListWatch implements ViewWatch {
   }
 
   /**
-   * While a stretch is being read, it is not known yet where it ends, so no change of any item may
-   * be missed.
+   * True if changes of this item are applied in memory. While a span is being read, it is not known
+   * yet where it ends, so that holds for every item.
    */
   #belongsInMemory(name: string): boolean {
     const { items, loaded } = this.watched
@@ -228,8 +229,8 @@ export class ListWatch implements ViewWatch {
   }
 
   /**
-   * Items pass through a window, as in a chat. They are let go in batches, so that each costs
-   * little.
+   * Drops the items that no window needs. In a chat, each new message pushes an old one out of the
+   * window. They are dropped in batches, so that each costs little.
    */
   #trim(): void {
     const { visibleCount } = this.watched

@@ -1,8 +1,11 @@
 /**
- * Settles keys of which a watch holds another state than its source has said. Most doubts pass by
- * themselves, with the source's next word. For the others the owners are asked: a quorum shows a
- * delete that the source did not mention, and if all owners agree that they do not have a write, it
- * is gone.
+ * Resolves *mismatches*: keys whose confirmed state in a watch differs from the record that the
+ * watch's source sent last (`watched-items.ts`).
+ *
+ * Most mismatches end by themselves. Say that one owner acknowledges a write, while the watch
+ * follows another: that one sends the write a moment later. If a mismatch lasts, the owners are
+ * asked. A quorum shows a delete that the source did not mention. And if all owners answer without
+ * the write, it was lost, and must leave the screen.
  */
 import { emptyRecord } from '../../core/versions/record.ts'
 import { compareRecords } from '../../core/versions/order.ts'
@@ -20,7 +23,7 @@ const readsAtOnce = 32
 export interface MismatchesParts {
   readonly peer: WatchedPeer
   readonly items: () => WatchedItems
-  /** False while the source has not caught up, so that it may still settle the key. */
+  /** False while the source has not caught up, so that its next page may still end the mismatch. */
   readonly isCurrent: (name: string) => boolean
   readonly failed: (error: unknown) => void
   /** Ends all waits and reads. */
@@ -49,8 +52,8 @@ export class Mismatches {
   }
 
   /**
-   * Reads each key in doubt now. A reset names no deleted items, so this is how a watch learns of
-   * their tombstones.
+   * Reads each mismatched key now. A reset lists no deleted items, so after a reset this is how a
+   * watch gets the tombstones of items that were deleted meanwhile.
    */
   readFromQuorum(): Promise<void> {
     return this.#readAll([...this.#mismatches.keys()], false)
@@ -85,8 +88,10 @@ export class Mismatches {
   }
 
   /**
-   * The answer reaches the watch through the local view, as that of any read does. Only the word of
-   * all owners is taken here.
+   * The answer reaches the watch through the local view, as that of any read does, and cannot
+   * remove a recent write there. Only an answer of all owners is applied here, and replaces the
+   * item. If one owner is away, it may be the only one that has the write, so the write stays on
+   * the screen.
    */
   async #read(name: string, needsAllOwners: boolean): Promise<void> {
     const { peer, items } = this.#parts
@@ -100,8 +105,9 @@ export class Mismatches {
       () => record,
       replied => !needsAllOwners || !this.#mismatches.has(name) || areAllOwners(replied)
     )
-    // What has come in during the read may be newer than the answer. For the watch of a key, the
-    // answer itself comes in as said.
+    // A page that has arrived during the read may be newer than the answer, which must then not
+    // replace it. Records are compared by content: in the watch of a key, the answer itself has
+    // just become the source's record.
     const isSourceUnchanged =
       compareRecords(item.sourceRecord ?? emptyRecord, sourceRecord ?? emptyRecord) === 'equal'
     const isUnchanged =

@@ -16,10 +16,14 @@ import { pieceMax, type RangePatch, type RangeState, type ViewItem } from './pat
 import { firstWaitOf, type WatchedPeer } from './watched-peer.ts'
 
 /**
- * Items that are held beyond the limit, so that most deletes need no read to fill the window again.
+ * Items that are in memory beyond the limit, so that most deletes need no read to fill the window
+ * again.
  */
 const spareItems = 8
-/** A change of owner takes less than this, and is not worth showing as "kept". */
+/**
+ * How long a window still counts as current after its feed has ceased to be. A change of owner
+ * takes less, and the app's "offline" badge would flicker for it.
+ */
 const staysCurrentMs = 1000
 
 /** What a window needs to know of the feed that it lives on. */
@@ -42,9 +46,9 @@ export class RangeWindow {
   /** What the reader has of each item. */
   readonly #sent = new Map<string, WholeRecord>()
   readonly #dirty = new Set<string>()
-  /** The stretch that the reader sees; `undefined` before its first listing. */
+  /** The span that the reader sees; `undefined` before its first listing. */
   #visibleSpan: Span | undefined
-  /** What the reader was told last; `undefined` also between two pieces. */
+  /** The state in the last patch; `undefined` also between two pieces. */
   #state: RangeState | undefined
   #isCurrent = false
   /**
@@ -63,8 +67,8 @@ export class RangeWindow {
   }
 
   /**
-   * What the window lacks beyond these stretches, if anything. One more item than its limit shows
-   * that there is a `next`.
+   * What the window lacks beyond these spans, if anything. It needs one more item than its limit,
+   * to know whether there is a `next`.
    */
   missingSpan(spans: readonly Span[]): MissingSpan | undefined {
     const { reverse } = this.#range
@@ -75,7 +79,7 @@ export class RangeWindow {
       : { span: rest, count: this.limit + spareItems - count, reverse }
   }
 
-  /** The stretch that must stay in memory for this window. */
+  /** The span that must stay in memory for this window. */
   get needed(): Span {
     return this.#firstItems(this.#feed.watched.loaded, this.limit + spareItems)
   }
@@ -99,8 +103,8 @@ export class RangeWindow {
   }
 
   /**
-   * The feed has caught up or fallen behind, or a stretch has been filled. A window that grows
-   * stays current while it is filled.
+   * The feed has caught up or fallen behind, or a span has been filled. A window that grows stays
+   * current while it is filled.
    */
   review(): void {
     const { watched, isLive } = this.#feed
@@ -110,7 +114,7 @@ export class RangeWindow {
     this.changeFlag.set()
   }
 
-  /** The next patch, if there is anything to tell. */
+  /** The next patch, if anything has changed. */
   take(): RangePatch | undefined {
     const { watched } = this.#feed
     const visibleSpan = this.#firstItems(
@@ -148,8 +152,9 @@ export class RangeWindow {
   }
 
   /**
-   * True while items have left, and those that take their place are on their way. The reader gets
-   * both in one change.
+   * True while items have left, and those that take their place are on their way. Say that somebody
+   * deletes all 20 items of a window on a long list. The reader gets the next 20 in the same
+   * change, so the user never sees an empty list.
    */
   #awaitsReplacements(visibleSpan: Span): boolean {
     const { watched, isDownloading } = this.#feed
@@ -168,7 +173,7 @@ export class RangeWindow {
     })
   }
 
-  /** The stretch of the first `count` items, as far as `spans` have no hole. */
+  /** The span of the first `count` items, as far as `spans` have no hole. */
   #firstItems(spans: readonly Span[], count: number): Span {
     const { reverse } = this.#range
     return this.#feed.watched.shortened(
@@ -179,8 +184,8 @@ export class RangeWindow {
   }
 
   /**
-   * An empty list is shown only if it is known to be empty, and a first download only when it is
-   * complete.
+   * True if there is something to show. Otherwise the user would see "no items" for a list that has
+   * not been read yet, or would watch a first download arrive page by page.
    */
   #isKnown(visibleSpan: Span): boolean {
     const { watched, isDownloading } = this.#feed
@@ -191,7 +196,10 @@ export class RangeWindow {
     return false
   }
 
-  /** Offline, the reader is told that no answer is on its way. */
+  /**
+   * Nothing is known of the range. Offline, the reader gets a patch that says so, and need not
+   * wait.
+   */
   #unknownPatch(): RangePatch | undefined {
     const isEditable = this.#peer.run.connectivity.isOffline
     const state = {

@@ -2,9 +2,9 @@
  * The reads that a watch makes by itself. A read that fails gives `undefined` and is made again
  * later: only a missing grant ends a watch.
  *
- * A watch hears of changes from one owner. A quorum without that owner may lack a write that it has
- * announced already, and nobody would announce it again. So a read can ask for ever more replies,
- * until those that it needs are among them.
+ * A watch hears of changes from one owner. Say that owner A announces a write, and the watch's read
+ * is answered by B and C, which do not have it yet. Nobody would announce the write again, and the
+ * user would not see it. So a read can ask for ever more replies, until A's is among them.
  */
 import { isStoreError } from '../../core/errors.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'

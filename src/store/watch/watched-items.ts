@@ -1,9 +1,11 @@
 /**
  * The confirmed state of watched keys in memory, and what is shown of each.
  *
- * What an owner says replaces what is here, unless that would take something back. The owner may
- * lag, or it may know better: a write can be lost, and a delete leaves no trace once its tombstone
- * is reaped. Such a key is *in doubt* until `doubts.ts` has asked the others.
+ * A watch has one *source*: the feed of its list, or the reads of its key. A record from the source
+ * replaces the one here, unless the user would then lose a write that was on the screen. The owner
+ * that sent the record may just lag. But it may also be right: a write can be lost, and a delete
+ * leaves no trace once its tombstone is reaped. So the write stays for now, and the key is a
+ * *mismatch* until `mismatches.ts` has asked the other owners.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { DeadlineQueue } from '../../core/deadline-queue.ts'
@@ -26,7 +28,8 @@ const reviewEveryMs = 30_000
 
 export interface WatchedItem extends Confirmed {
   /**
-   * What the source of the watch said last; `undefined` if only this device has spoken of the key.
+   * The record that the source sent last, or that the disk had. It is `undefined` if all that is
+   * known of the key are single writes, such as this device's own.
    */
   readonly sourceRecord: WholeRecord | undefined
   /** What callers see. It stays the same object until they could tell the difference. */
@@ -35,7 +38,7 @@ export interface WatchedItem extends Confirmed {
 
 type MutableItem = { -readonly [Field in keyof WatchedItem]: WatchedItem[Field] } & {
   readonly name: string
-  /** What `said` adds to the check. */
+  /** What `sourceRecord` adds to the check. */
   check: number
   /** When it is queued to be looked at again. */
   reviewAtMs: number
@@ -44,18 +47,18 @@ type MutableItem = { -readonly [Field in keyof WatchedItem]: WatchedItem[Field] 
 export interface WatchedItemsParts {
   readonly peer: WatchedPeer
   /**
-   * True lets go of keys that are absent, or were deleted so long ago that no owner can have their
-   * values.
+   * True drops keys that are absent, or were deleted so long ago that no owner can have their
+   * values. A list does that, or it would keep every item that it ever had.
    */
   readonly dropsAbsentKeys: boolean
   /** What is shown of a key has changed. */
   readonly changed: (name: string, shown: WholeRecord) => void
-  /** A key has come into doubt, or out of it. */
+  /** A key has become a mismatch, or has ceased to be one. */
   readonly mismatchChanged: (name: string, isMismatched: boolean) => void
 }
 
 export class WatchedItems {
-  /** The sum over the visible values that the source has said, to compare with an owner's. */
+  /** The sum over the visible values in the source's records, to compare with an owner's. */
   check = 0
   readonly #parts: WatchedItemsParts
   readonly #items = new Map<string, MutableItem>()
@@ -75,7 +78,7 @@ export class WatchedItems {
     return this.#items
   }
 
-  /** Takes what is on the disk, unless an owner has spoken meanwhile. */
+  /** Takes what is on the disk, unless an owner has answered meanwhile. */
   load({ key, record, learnedMs }: Confirmed): void {
     const item = this.#itemOf(key)
     if (item.sourceRecord !== undefined) return
@@ -86,20 +89,27 @@ export class WatchedItems {
   }
 
   /**
-   * Takes the word of owners, and returns the confirmed state. `isSource` is false for a read
-   * beside the feed that is followed.
+   * Applies a record from owners, and returns the confirmed state. `isFromSource` is false for a
+   * read beside the feed that is followed, such as a `get` of an item of a watched list.
+   *
+   * - A newer record replaces the one here.
+   * - An earlier state of the same history is ignored: that owner lags.
+   * - A concurrent or empty record is merged if the one here is recent. Otherwise it replaces it.
+   *   The key may have been deleted and reaped since, and a merge would bring the deleted value
+   *   back.
    */
   applyAnswer(key: Uint8Array, record: WholeRecord, isFromSource: boolean): WholeRecord {
     const item = this.#itemOf(key)
     const order = compareRecords(item.record, record)
-    // A key begins with a fresh history after a reap, so an earlier state of the same history is no
-    // news at any age.
+    // After a reap, a key begins a fresh history. So an earlier state of the same history cannot
+    // come from a reap, and is ignored however old the record here is.
     const isEarlier = order === 'equal' || (order === 'newer' && record.siblings.length > 0)
     if (order !== 'older' && !isEarlier && this.#cannotBeReaped(item))
       item.record = mergeRecords(item.record, withHiddenWritesNamed(record, item.record))
     else if (!isEarlier) this.#setConfirmed(item, record)
-    // A feed tells a lone sibling without the writes that it has superseded. Beside a second dot of
-    // one of those, that list hides it.
+    // A feed sends a lone sibling without the list of writes that it has superseded. This record
+    // has the same writes with their lists, which hide a retried write's second copy
+    // (`local/hidden-writes.ts`).
     else if (order === 'equal' && record.siblings.length > 1) item.record = record
     if (isFromSource) this.#setSourceRecord(item, record)
     this.#show(item)
@@ -117,7 +127,9 @@ export class WatchedItems {
     this.#show(item)
   }
 
-  /** Takes a record that is beyond doubt, whatever is here. */
+  /**
+   * Replaces whatever is here. The record is from all owners, or from the watch of the key's list.
+   */
   replace(key: Uint8Array, record: WholeRecord): void {
     const item = this.#itemOf(key)
     if (!isSameState(item.record, record)) this.#setConfirmed(item, record)
@@ -130,7 +142,7 @@ export class WatchedItems {
     this.#show(this.#itemOf(key))
   }
 
-  /** Lets go of a key without telling anybody. */
+  /** Removes a key from memory, without reporting a change. */
   drop(name: string): void {
     this.check = minus(this.check, this.#items.get(name)?.check ?? 0)
     this.#items.delete(name)
@@ -146,7 +158,7 @@ export class WatchedItems {
     const name = toMapKey(key)
     const known = this.#items.get(name)
     if (known !== undefined) return known
-    // The key may be a view of a whole message, which must not stay in memory for it.
+    // The key may be a slice of a whole message's buffer, which must not stay in memory for it.
     const item = { ...unknownItem, name, key: key.slice() }
     this.#items.set(name, item)
     return item
@@ -165,8 +177,9 @@ export class WatchedItems {
   }
 
   /**
-   * True if no delete of what is here can have been reaped yet. Then an owner that does not know of
-   * it lags, or has lost it.
+   * True if no delete of this record can have been reaped yet: the device learned it recently, and
+   * has not been away since, or still has to hand it to an owner. An owner that answers without the
+   * record then lags, or has lost it.
    */
   #cannotBeReaped({ key, learnedMs }: MutableItem): boolean {
     const { protocol, clock } = this.#parts.peer.run

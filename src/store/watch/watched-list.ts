@@ -1,6 +1,6 @@
 /**
- * The part of a watched list that is in memory: its items in order, and which stretches of it are
- * complete.
+ * The part of a watched list that is in memory: its items in order, and which spans of it are
+ * loaded, complete and followed.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
@@ -10,7 +10,7 @@ import { WatchedItems, type WatchedItemsParts } from './watched-items.ts'
 import { forwards, SortedRows } from '../runtime/sorted-rows.ts'
 import type { WatchedPeer } from './watched-peer.ts'
 
-/** A stretch that a window lacks, and how many items it wants of it. */
+/** A span that a window lacks, and how many items it wants of it. */
 export interface MissingSpan {
   readonly span: Span
   readonly count: number
@@ -21,11 +21,11 @@ export class WatchedList {
   readonly list: Uint8Array
   readonly items: WatchedItems
 
-  /** Where all that this device has is in memory. */
+  /** The spans in which all that this device has is in memory. */
   loaded: readonly Span[] = []
-  /** Where no item was missing when the owners were last heard. */
+  /** The spans in which no item was missing when the owners last answered. */
   complete: readonly Span[] = []
-  /** Where the feed keeps the items up to date. */
+  /** The spans that the feed keeps up to date. */
   followed: readonly Span[] = []
   /** True once the disk has given an item that shows a value. */
   hasStoredItems = false
@@ -33,8 +33,8 @@ export class WatchedList {
   /** The items that show a value, in order, so that a window finds its edge without a scan. */
   readonly #visible = new SortedRows<true>(forwards)
   /**
-   * Stretches that count as loaded although the disk failed, so that the owners can fill them
-   * meanwhile.
+   * Spans that the disk has failed to give. They count as loaded, so that the windows do not wait
+   * for the disk, and the owners can fill them.
    */
   #unread: readonly Span[] = []
 
@@ -119,7 +119,7 @@ export class WatchedList {
     for (const span of unread) await this.load({ span, count: Infinity, reverse: false }, signal)
   }
 
-  /** The owners have told all items of this stretch, and the feed tells their changes. */
+  /** The owners have sent all items of this span, and the feed brings their changes. */
   follow(span: Span): void {
     this.loaded = withSpan(this.loaded, span)
     this.complete = withSpan(this.complete, span)
@@ -130,7 +130,7 @@ export class WatchedList {
       )
   }
 
-  /** Lets go of all items outside these stretches. */
+  /** Removes all items outside these spans from memory. */
   dropOutside(spans: readonly Span[]): void {
     const stays = (name: string): boolean => spans.some(span => isIn(span, name))
     for (const name of this.items.all.keys()) if (!stays(name)) this.items.drop(name)

@@ -1,12 +1,16 @@
 /**
- * Who makes an edit of a counter, a set or a map. An actor may go on only from its own last edit,
- * or it would overwrite that edit's count.
+ * An *actor* is the author of edits of a counter, a set or a map. A counter stores one count for
+ * each actor, and an actor's next edit replaces its count. So an actor may continue only from its
+ * own last edit. If it counted 5, then read a value that still has its 3 and added 1, it would
+ * store 4.
  *
  * A disk cannot tell what the last edit was, because it may have been restored or copied. So an
- * actor lives in memory, and ends with its page or process. It also ends when the value read lacks
- * its last edit, as after a stale read, a refused write or a delete. And it ends when something
- * that it wrote has gone with a map's key, because that may come back, and later edits would then
- * pass for its successors.
+ * actor lives in memory, and ends with its page or process. It also ends in two more cases, and the
+ * next edit begins a new actor:
+ *
+ * - The value read lacks its last edit, as after a stale read, a refused write or a delete.
+ * - Something that it wrote has been removed with a map's key. A concurrent edit may bring that key
+ *   back with the actor's old count, which a later count of the same actor would replace.
  *
  * An actor's name says on which device it began, and when. That lets a device retire its old actors
  * (`retirement.ts`).
@@ -40,11 +44,11 @@ export interface Writer {
   /** The name of the request, if the caller has given an id. */
   readonly request: string | undefined
   /**
-   * The dot for a value that has `seen` these actors, and in whose maps they have left these traces
-   * (`removals.ts`).
+   * The dot for an edit of a value that has `seen` these actors. `traceOf` tells how much of an
+   * actor's work is in the value's maps (`removals.ts`).
    */
   nextDot(seen: ReadonlyMap<string, number>, traceOf: (actor: string) => number): EditDot
-  /** Says which trace the actor must find, if it is to go on after this edit. */
+  /** Says which trace the actor must find at its next edit, if it is to continue. */
   expectTrace(trace: number): void
   /** True for an edit whose call is known to have succeeded, so that nobody will repeat it. */
   hasSucceeded(dot: EditDot): boolean
@@ -114,8 +118,8 @@ export class Actors {
         state !== undefined &&
         isStillUsable(state, known, nowMs) &&
         traceOf(state.actor) === state.trace
-      // An edit that is made again keeps its dot, if that is still its actor's next. So it counts
-      // once, should both forms ever meet.
+      // An edit is made again when the value has changed under it. It keeps its dot, if that is
+      // still its actor's next. So it counts once, even if both of its forms were stored.
       if (from === undefined || !mayContinue(from, new Map([[from.actor, 0], ...seen]))) {
         const last = this.#lastStates.get(entry)
         const beganMs = Math.max(

@@ -1,10 +1,12 @@
 /**
- * An upgrade converts a counter by adding to its old counts, so its original must have just the old
- * counts that the value has.
+ * Makes the original of an upgraded entry (`originals.ts`) agree with the entry's maps.
  *
- * In a map, the merge of the originals may have others, because it knows nothing of later edits:
- * one can save a key that the old app has removed, and a removal can take away one of two
- * concurrent edits. So there the original is made to follow the value.
+ * An upgrade converts a counter by adding to its old counts: it turns 3 kg into 3,000 g by adding
+ * 2,997. That is right only if the original has exactly the old counts that the value has.
+ *
+ * In a map, the merge of the originals may have other counts, because it knows nothing of edits
+ * after the upgrade. Such an edit can save a key that the old app has removed, and a removal can
+ * take away one of two concurrent edits. So in maps the original is made to follow the value.
  */
 import type { DotNode, Dotted } from '../../api/data-types.ts'
 import { isRetired } from './actors.ts'
@@ -22,8 +24,8 @@ import { removedAtVersion } from './removals.ts'
 import { upgradersOf } from './upgrades.ts'
 
 /**
- * The `merged` originals, with those parts of each of them on which the entries of maps in `store`
- * rest.
+ * The `merged` originals, changed so that the entries of their maps have the old counts that
+ * `store` has.
  */
 export function aligned(
   store: DotStore,

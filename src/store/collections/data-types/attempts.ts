@@ -1,13 +1,14 @@
 /**
- * An edit that is repeated under its request id counts once, also where the repetition could not
- * see the first attempt.
+ * Makes an edit that is repeated under its request id count once. Say that a worker adds 1, gets a
+ * timeout, and repeats the request at owners that have not seen the first *attempt*. Both attempts
+ * are stored, under two dots, and a plain merge would show 2.
  *
- * For that, a value has a note on each of its latest *attempts*: the request, the dot, and what it
- * added to each counter. An edit that finds its request there does nothing. Where a counter holds
- * several attempts of one request, the one whose note has the lowest name stands, and each of the
- * others gets a count that undoes it. Both the notes and these counts follow from the attempts
- * alone, so every merge agrees. A note that is pushed out by later ones leaves a fingerprint of its
- * request, if the caller had named that (`fingerprints.ts`).
+ * So a value has a note on each of its latest attempts: the request, the dot, and what it added to
+ * each counter. An edit that finds its request there does nothing. Where a counter has several
+ * attempts of one request, the one whose note has the lowest name counts, and each of the others
+ * gets a count that undoes it. Both the notes and these counts follow from the attempts alone, so
+ * every merge agrees. A note that is pushed out by later ones leaves a fingerprint of its request,
+ * if the caller had named that (`fingerprints.ts`).
  *
  * A caller may learn the request id only from the error of its first attempt. That attempt is made
  * before it has an id, so its note has no request in its name, and readers put in that of the
@@ -58,7 +59,10 @@ export function hasAttempt({ root }: DotStore, request: string): boolean {
   return notesOf(root).some(note => requestOf(note) === request) || hasFingerprint(root, request)
 }
 
-/** The store of a sibling that this request has written. A tab's own edit has none yet. */
+/**
+ * Puts the request of a sibling into the note that still lacks it. The request is empty for a tab's
+ * own edit, which has none yet.
+ */
 export function writtenBy(request: string, store: DotStore): DotStore {
   const notes = notesOf(store.root)
   if (request === '' || !notes.some(lacksRequest)) return store
@@ -78,8 +82,8 @@ export function writtenBy(request: string, store: DotStore): DotStore {
 }
 
 /**
- * The store that the edit with this dot has made of `before`, with a note on that edit and without
- * those that are no longer kept.
+ * The store that the edit with this dot has made of `before`, with a note on that edit, and without
+ * the oldest notes.
  */
 export function withAttempt(
   before: DotStore,
@@ -94,7 +98,7 @@ export function withAttempt(
       hasCallersId(note) ||
       !(lacksRequest(note) || hasSucceeded({ actor: actorOf(note), counter: note[1] }))
   )
-  // A put finds its request in its own draft. Both are one attempt.
+  // A put is made on top of its own draft, and finds its request there. Both are one attempt.
   if (request === undefined ? additions.length > 0 : !hasAttempt(before, request)) {
     const timeMs = Math.min(
       Math.max(wallMs, ...notes.map(note => note[2] + 1)),
@@ -130,8 +134,9 @@ export function withRepeatsUndone(store: DotStore): DotStore {
 }
 
 /**
- * What undoes an attempt belongs to the merge, and to no snapshot. So it goes when a removal takes
- * the other attempt away.
+ * Adds the counts that undo repeats to the counters below `node`. They go into the merged entry of
+ * a map, and into none of its snapshots. If a removal later takes one attempt away, the undoing
+ * count goes too, and the other attempt counts.
  */
 function undoneBelow(node: DotNode, additions: readonly AttemptAddition[], depth: number): DotNode {
   const changed = duplicatesBy(additions, ({ path }) => path[depth] ?? '#').flatMap(
@@ -173,12 +178,12 @@ function undoneIn(counter: DotNode, additions: readonly AttemptAddition[]): DotN
 }
 
 /**
- * The count that undoes a step. Its actor began with that of the step, so the two are retired
- * together. With the counter 0, a page of commit 817c4ac rather drops it than keeps it without the
- * step, and the next newer page makes it again.
+ * The count that undoes an addition. Its actor has the start time of the addition's actor, so the
+ * two are retired together. Its counter is 0: a page of commit 817c4ac then rather drops it than
+ * keeps it without the addition, and the next newer page makes it again.
  */
 function undoing({ actor, counter, amount }: AttemptAddition): Dotted {
-  // Three bytes take the place of the actor's random ones, and differ for each of its steps.
+  // Three bytes take the place of the actor's random ones, and differ for each of its edits.
   const word = crc32(utf8(actor)) + counter
   return [
     actor.slice(0, -4) + toBase64Url(Uint8Array.of(word >> 16, word >> 8, word)),

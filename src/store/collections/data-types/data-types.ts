@@ -97,7 +97,8 @@ function registerOf<Value>(
         (latest(childOf(node, '=').values)?.[2] ?? 0) + 1,
         Number.MAX_SAFE_INTEGER
       )
-      // A default that an update only fills in loses to whatever anybody has stated.
+      // Two devices may create the same entry, and only one of them sets this field. The other
+      // fills in the default, which gets the time 0 so that it loses.
       const timeMs = isChanged || edit.kind !== 'update' ? Math.max(edit.wallMs, afterMs) : 0
       return withChildren(node, [['=', leaf(dot, JSON.stringify(value), timeMs)]])
     }
@@ -138,8 +139,8 @@ export function counter(): DataType<number> {
 
 /**
  * For a counter that an upgrade has filled, notes the most that a writer has taken from that count,
- * and the count itself (`upgrades.ts`). Every merge keeps the note with the highest time, so the
- * amount stands in that place.
+ * and the count itself (`withoutOverdraft` in `upgrades.ts`). The amount is stored in the place of
+ * the note's time, because every merge keeps the note with the highest time.
  */
 function noteOfTaken(node: DotNode, value: number, { kind, upgraders }: Edit): DotNode {
   const [{ values }, note] = [childOf(node, '#'), childOf(node, '%')]

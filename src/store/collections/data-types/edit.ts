@@ -9,7 +9,7 @@ import { emptyNode, type DotStore } from './dot-store.ts'
 import { traceOf, withRemovalsNoted } from './removals.ts'
 import { upgradersOf } from './upgrades.ts'
 
-/** The store after the write. If none is `held`, the new one has this `version`. */
+/** The store after the write. If nothing is `stored` yet, the new store has this `version`. */
 export function edited<Value>(
   type: DataType<Value>,
   stored: DotStore | undefined,
@@ -32,7 +32,8 @@ export function edited<Value>(
     upgraders
   })
   const root = withRemovalsNoted(before, written, upgraders)
-  // With the keys that this edit has removed, so that the next edit misses them.
+  // The trace includes the keys that this edit has removed. The next edit then finds a smaller
+  // trace, and begins a new actor.
   if (type.needsDots) writer.expectTrace(traceOf(dot.actor, before.root, root))
   const seen = type.needsDots ? new Map(before.seen).set(dot.actor, dot.counter) : before.seen
   return withAttempt(before, { version: before.version, seen, root }, dot, writer)

@@ -29,8 +29,8 @@ export function hasFingerprint(root: DotNode, request: string): boolean {
 }
 
 /**
- * The root with the fingerprints of the requests that were made at these times, and without those
- * that are no longer kept.
+ * The root with the fingerprints of the requests that were made at these times, and without the
+ * oldest ones.
  */
 export function withFingerprints(root: DotNode, timesMs: ReadonlyMap<string, number>): DotNode {
   const blocks = [

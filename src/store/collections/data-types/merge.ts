@@ -2,11 +2,12 @@
  * Merges the stores of concurrent writes. Neither their order nor their grouping matters, and
  * neither does merging a store twice.
  *
- * - An element of a set, or an edit of a map's entry, stays unless a side has removed it.
- * - An entry of a map is the merge of what the writers of its staying edits left in it
+ * - An element of a set, or an edit of a map's entry, stays unless one of the stores has removed
+ *   it.
+ * - An entry of a map is the merge of what the writers of its remaining edits left in it
  *   (`snapshots.ts`). So an edit that wins over a removal keeps the value that its writer saw.
  * - Counts and the values of registers are never removed, only replaced by later ones.
- * - A counter counts a request once, however many attempts it holds (`attempts.ts`).
+ * - A counter counts a request once, however many of its attempts it has (`attempts.ts`).
  */
 import type { DotNode, Dotted } from '../../api/data-types.ts'
 import { hasSeen, isRetired } from './actors.ts'
@@ -28,7 +29,7 @@ import { withoutSummed } from './retirement.ts'
 import { plus, snapshotsOf, withSnapshots } from './snapshots.ts'
 import { upgradersOf, withOneUpgrade, withUpgradesRecognised } from './upgrades.ts'
 
-/** One store at one node. */
+/** One of the stores that are merged, at the node that is being merged. */
 interface Side {
   readonly node: DotNode
   readonly seen: ReadonlyMap<string, number>
@@ -42,8 +43,8 @@ type Upgraders = ReadonlyMap<string, number>
 const nothing: ReadonlyMap<string, number> = new Map()
 
 /**
- * Also one store may need this, because a page of commit 817c4ac merges without regard to upgrades,
- * retired actors and repeats.
+ * Even a single store may need a merge. A page of commit 817c4ac may have written it, which merges
+ * without regard to upgrades, retired actors and repeats.
  */
 export function mergeStores(given: readonly DotStore[]): DotStore {
   const mayConflict = given.length > 1 || given.some(({ root }) => root.children.has('^'))
@@ -90,8 +91,8 @@ function mergedChildren(sides: readonly Side[], upgraders: Upgraders): DotNode {
 }
 
 /**
- * The entry that has these `edits`. An upgrade is no edit, so of the sides without one of them only
- * the upgrades count.
+ * Merges an entry of a map, in which these `edits` remain. Of a side that has none of them, only
+ * what upgrades wrote counts: an upgrade is no edit, so it keeps no entry alive.
  */
 function mergedEntry(
   sides: readonly Side[],
@@ -101,8 +102,8 @@ function mergedEntry(
 ): DotNode {
   const isEditor = ({ node }: Side): boolean => edits.some(edit => hasDot(node, edit))
   const editors = sides.filter(isEditor)
-  // An entry that holds an upgrade needs the one that wins. One that was made anew after a removal
-  // must not get it.
+  // An entry that was upgraded needs the values of the upgrade that wins. But if a user has removed
+  // the key and added it again, the new entry must not get the old one's upgraded values.
   const isUpgraded =
     upgraders.size > 0 &&
     editors.some(({ node }) => [...actorsIn(node)].some(actor => upgraders.has(actor)))

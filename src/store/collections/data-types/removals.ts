@@ -1,12 +1,14 @@
 /**
- * Most removals leave no trace: a dot that a store has seen and does not hold was removed. This
+ * Most removals need no note: if a store has seen a dot and does not have it, it was removed. This
  * file has the notes for the two cases in which that is not enough.
  *
- * - Inside a map's entry, a missing dot may have gone with the whole entry. An edit that wins over
- *   that removal must keep the dot. So each entry notes the last edit of each actor that was
- *   removed *inside* it, and there the merge goes by this note.
- * - Each upgrade has dots of its own, so removing one upgrade's element would not remove the same
- *   element of another. The note is by name.
+ * - Ann removes a key of a map, while Bob adds a tag to the set under that key. Bob's edit wins,
+ *   and the set must keep the tags that he saw, although Ann's store has seen them and lacks them.
+ *   So each entry notes the last edit of each actor that was removed *inside* it, and inside an
+ *   entry the merge goes by this note.
+ * - Ann and Bob both upgrade a value, and both upgrades add the same tag, each under its own dot.
+ *   When Ann removes the tag, Bob's dot would bring it back. So that removal is noted by the tag's
+ *   name.
  */
 import type { DotNode, Dotted, Edit } from '../../api/data-types.ts'
 import { originOf } from './actors.ts'
@@ -53,17 +55,18 @@ export function removalsOf({ values }: DotNode): Map<string, number> {
 }
 
 /**
- * Every merge keeps the value with the highest time for each actor, so the counter stands in that
- * place.
+ * The counter is stored in the place of the time, because every merge keeps the value with the
+ * highest time for each actor.
  */
 export function noteOfRemovals(removals: ReadonlyMap<string, number>): DotNode {
   return leafOf(...[...removals].map(([actor, counter]): Dotted => [`-${actor}`, 1, counter, '0']))
 }
 
 /**
- * How much of an actor's work the entries of maps hold: the sum, over all entries in these trees,
- * of its last edit that is counted, held or noted as removed inside. Nothing but the removal of a
- * key makes it smaller.
+ * The *trace* of an actor tells how much of its work is in the entries of maps. It is the sum, over
+ * all entries in these trees, of the counter of the actor's last edit there, also if that edit is
+ * only noted as removed inside the entry. Only the removal of a key makes the trace smaller, which
+ * is how an actor notices such a removal (`actors.ts`).
  */
 export function traceOf(actor: string, ...roots: readonly DotNode[]): number {
   const lastEdits = new Map<string, number>()
@@ -94,7 +97,7 @@ export function removedAtVersion(node: DotNode, name: string): number {
   return childOf(node, `!${name}`).values[0]?.[2] ?? 0
 }
 
-/** The root that a write has made of `held`, with the notes on what it removed. */
+/** The root that a write has made of `stored`, with the notes on what it removed. */
 export function withRemovalsNoted(stored: DotStore, root: DotNode, upgraders: Upgraders): DotNode {
   const noted = (before: DotNode, after: DotNode, removals: Map<string, number>): DotNode => {
     const changed: [string, DotNode][] = []

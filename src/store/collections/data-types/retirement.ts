@@ -1,14 +1,16 @@
 /**
- * Keeps the number of actors in a value bounded. Each start of a device begins a new one
- * (`actors.ts`), so the device retires its old ones.
+ * Keeps the number of actors in a value bounded. Each start of a device begins a new actor
+ * (`actors.ts`), so a script that counts once a minute would fill its value in days. A device
+ * therefore *retires* its old actors.
  *
  * Their counts become one sum under the device's own name. In `seen`, that name has the time at
  * which the last of them began, and it stands for all actors of the device that began until then.
  *
- * That is true only if the device has seen them all, which a restored device has not. So it retires
- * actors only in a value that owners have, and only behind its newest ones. By then the edits of
- * its other life have arrived. A refused write is missing for as long as the application leaves it
- * waiting, so meanwhile many more actors stay apart.
+ * That is true only if the device has seen them all. A device that was restored from a backup has
+ * not seen the actors that it had after that backup, and would drop their counts. So a device
+ * retires actors only in a value that owners have, and never its newest ones. By then the missing
+ * edits have arrived. A refused write is missing for as long as the application leaves it waiting,
+ * so meanwhile many more actors stay unretired.
  */
 import type { DotNode, Dotted } from '../../api/data-types.ts'
 import { startTimesOf, isRetired, originOf, type Writer } from './actors.ts'

@@ -1,8 +1,11 @@
 /**
  * The *snapshot* of an edit is a map's entry as the writer of that edit left it. An entry with
- * concurrent edits holds the merge of their snapshots. A removal that arrives later may have seen
- * only some of these edits, and must then take away just what those brought. So such an entry has a
- * note from which the snapshot of each edit can be made again, until its next edit.
+ * concurrent edits is the merge of their snapshots.
+ *
+ * Say that Ann and Bob both edit an entry, and a reader stores the merge. Then a removal by Cem
+ * arrives, who had seen only Ann's edit. It must take away what Ann's edit brought, and leave the
+ * entry as Bob left it. So until its next edit, the entry has a note from which each snapshot can
+ * be made again.
  *
  * The note says how each snapshot differs from the one before it, and the first from the merge.
  * Concurrent edits mostly differ from each other in little, so that keeps the note small however

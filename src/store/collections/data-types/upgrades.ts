@@ -1,6 +1,7 @@
 /**
- * An upgrade is no edit. Several devices may upgrade an entry, each from the value that it has, and
- * only one of these upgrades counts.
+ * An upgrade is no edit. Say that two offline devices both upgrade an entry from kilograms to
+ * grams, each from the value that it has. If both upgrades counted, a counter would be converted
+ * twice.
  *
  * So an upgrade writes under actors of its own, and leaves a note at the root. The upgrade to the
  * highest version wins, and among those the one from the latest value. A merge drops all that the
@@ -213,9 +214,9 @@ export function withOneUpgrade(store: DotStore, original?: DotStore): DotStore {
 }
 
 /**
- * A counter that the winner has filled with less than somebody has since taken from it keeps the
- * count that this writer saw. Otherwise it would fall below zero, which nobody meant. The `note` is
- * made in `data-types.ts`.
+ * Say that Ann's upgrade fills a stock counter with 10, and she takes 8. Then Bob's upgrade wins,
+ * which fills it with 5. The counter would show -3, which nobody meant. So in that case the count
+ * that Ann saw stays in place of the winner's. The `note` is made in `data-types.ts`.
  */
 function withoutOverdraft(
   upgrades: readonly Upgrade[],
@@ -243,8 +244,9 @@ function without(isDropped: (actor: string) => boolean, node: DotNode): DotNode 
 }
 
 /**
- * An edit of a map's entry copies its registers, and the copies go too. A value that has replaced
- * an earlier one leaves no gap.
+ * A register without the values of upgrades that have lost. An edit of a map's entry copies its
+ * registers, so those copies go too. But if nothing would be left, a value that has replaced an
+ * earlier one stays, or the user would see the default.
  */
 function registerWithout(
   hasLost: (actor: string) => boolean,
