@@ -209,7 +209,8 @@ export class TicketHolder {
     const what = right === 'list' ? 'read this list' : `${right} this key`
     throw new StoreError(
       'ERR_FORBIDDEN',
-      `The ticket of this peer has no grant to ${what}. If the grants have changed, call renewTicket().`
+      `The ticket of this peer has no grant to ${what}. ` +
+        'If the grants have changed, call renewTicket().'
     )
   }
 

@@ -35,7 +35,8 @@ export function parseTicketText(text: unknown): TicketParts {
   if (ticket === undefined || role === undefined || !isWhole)
     throw new StoreError(
       'ERR_NOT_ADMITTED',
-      `This is not a ticket: ${flawOf(bare, ticket)}. Pass the text that issueTicket or "dynamesh ticket" made.`
+      `This is not a ticket: ${flawOf(bare, ticket)}. ` +
+        'Pass the text that issueTicket or "dynamesh ticket" made.'
     )
   return { ticket, contextKey }
 }

@@ -159,7 +159,8 @@ function warningsOf({ before, after, orphans }: RingChange): readonly string[] {
   const worse = after.warnings.filter(warning => !before.warnings.includes(warning))
   if (orphans === 0) return worse
   return [
-    `All owners of ${counted(orphans, 'partition')} would be evicted: what only they have is lost, unless they come back.`,
+    `All owners of ${counted(orphans, 'partition')} would be evicted: ` +
+      'what only they have is lost, unless they come back.',
     ...worse
   ]
 }

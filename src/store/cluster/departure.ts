@@ -38,7 +38,8 @@ export function depart(
   // A client has nothing to hand over.
   if (peers.length > 0 && options.weight > 0)
     options.logger.warn(
-      'leaving waits for members that do not answer: start them, or evict those that are gone for good',
+      'leaving waits for members that do not answer: ' +
+        'start them, or evict those that are gone for good',
       { peers }
     )
   const { promise, resolve, reject } = Promise.withResolvers<void>()

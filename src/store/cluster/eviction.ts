@@ -54,7 +54,8 @@ function evictable(ringPeer: RingPeer, name: string, isForced: boolean): MemberR
   if (!isForced && !isGone(member.status) && ringPeer.isReachable(peerId))
     throw new StoreError(
       'ERR_MEMBER_REACHABLE',
-      `${peerId} answers, so it is not gone: let it leave by itself. Evicted by force it would come back at once.`,
+      `${peerId} answers, so it is not gone: let it leave by itself. ` +
+        'Evicted by force it would come back at once.',
       { details: { peerId } }
     )
   return member

@@ -72,7 +72,8 @@ export function usableContext(context: ContextInput): ContextInput {
   if (context !== withheldContext) return context
   throw new StoreError(
     'ERR_DECRYPTION',
-    "This write would replace a value that did not open: see the read's error. Or put without a context."
+    "This write would replace a value that did not open: see the read's error. " +
+      'Or put without a context.'
   )
 }
 

@@ -310,7 +310,8 @@ function checkOptions<Options extends object>(name: unknown, options: Options): 
     names.every(each => reader.get(each) === undefined)
   need(
     typeof name === 'string' && name !== '' && !name.includes(':'),
-    'the name of a collection must be a text of at least one character and without colons, so that no two collections share a key'
+    'the name of a collection must be a text of at least one character and without colons, ' +
+      'so that no two collections share a key'
   )
   need(
     lacks('schema') ||
@@ -321,7 +322,9 @@ function checkOptions<Options extends object>(name: unknown, options: Options): 
     const merge = reader.get('merge')
     need(
       typeof merge === 'function' || merge === 'last-write-wins',
-      "give a data type as of, or a merge: a function that makes one value of several, or 'last-write-wins', which loses concurrent writes"
+      'give a data type as of, or a merge: ' +
+        "a function that makes one value of several, or 'last-write-wins', " +
+        'which loses concurrent writes'
     )
     need(has('codec', 'encode', 'decode'), 'codec must have encode and decode, e.g. json()')
     need(lacks('version', 'upgrade'), 'version and upgrade need a data type (of)')

@@ -274,7 +274,8 @@ function checkOrders(
   if (new Set(orders.map(order => canonical(merge(order)))).size > 1)
     throw new StoreError(
       'ERR_OPTIONS',
-      'merge depends on the order of its values, so peers can disagree. Sort its result, and break ties by writer or time.'
+      'merge depends on the order of its values, so peers can disagree. ' +
+        'Sort its result, and break ties by writer or time.'
     )
 }
 

@@ -57,6 +57,7 @@ export function following<State extends Known, Row, Fault>(
 function unavailable(): StoreError {
   return new StoreError(
     'ERR_NOT_KNOWN_YET',
-    'This device is offline, and has never read this list or entry. It is shown once the device is online. You can put entries meanwhile.'
+    'This device is offline, and has never read this list or entry. ' +
+      'It is shown once the device is online. You can put entries meanwhile.'
   )
 }

@@ -66,7 +66,8 @@ export function presenceOf<State>(parts: VisitParts, room: string): Presence<Sta
       if (utf8Bytes(JSON.stringify([name, state])) > presenceBytesMax)
         throw new StoreError(
           'ERR_VALUE_TOO_LARGE',
-          `A visitor's name and state may have ${presenceBytesMax} bytes. Put the rest into a collection.`
+          `A visitor's name and state may have ${presenceBytesMax} bytes. ` +
+            'Put the rest into a collection.'
         )
       own = given === undefined ? undefined : { name, state }
       visit?.set(own)

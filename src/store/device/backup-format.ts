@@ -140,7 +140,8 @@ export async function* readBackup(
 const FOREIGN_STARTS: readonly (readonly [RegExp, string])[] = [
   [
     /^\x1f\x8b/,
-    'The backup is compressed with gzip. Unpack it first: with gunzip, or through a DecompressionStream.'
+    'The backup is compressed with gzip. Unpack it first: ' +
+      'with gunzip, or through a DecompressionStream.'
   ],
   [
     /^(PK\x03\x04|\x28\xb5\x2f\xfd|\xfd7zXZ|BZh|7z\xbc\xaf)/,
@@ -148,11 +149,14 @@ const FOREIGN_STARTS: readonly (readonly [RegExp, string])[] = [
   ],
   [
     /^dynamesh backup \d\r/,
-    'The backup was copied as text, which changed its line ends to CRLF and damaged it. Copy the original again in binary mode; in git, mark it as binary.'
+    'The backup was copied as text, which changed its line ends to CRLF and damaged it. ' +
+      'Copy the original again in binary mode; in git, mark it as binary.'
   ],
   [
     /^(\xff\xfe|\xfe\xff|\xef\xbb\xbf|\0?d\0y\0)/,
-    'The backup was saved as text (UTF-16, or with a byte order mark), which damaged it. An editor does that, and so does ">" in PowerShell. Use the original, or take a new one straight into a file.'
+    'The backup was saved as text (UTF-16, or with a byte order mark), which damaged it. ' +
+      'An editor does that, and so does ">" in PowerShell. ' +
+      'Use the original, or take a new one straight into a file.'
   ]
 ]
 
@@ -161,10 +165,14 @@ function foreignStart(start: Uint8Array): string {
   const found = FOREIGN_STARTS.find(([pattern]) => pattern.test(text))
   const format = /^dynamesh backup (\d+)/.exec(text)?.[1]
   if (found === undefined && format !== undefined)
-    return `The backup has format ${format}, which this version does not read. Restore it with the version that wrote it.`
+    return (
+      `The backup has format ${format}, which this version does not read. ` +
+      'Restore it with the version that wrote it.'
+    )
   return (
     found?.[1] ??
-    'This is not a backup, or its start is damaged: it does not begin with "dynamesh backup". Use another copy.'
+    'This is not a backup, or its start is damaged: ' +
+      'it does not begin with "dynamesh backup". Use another copy.'
   )
 }
 

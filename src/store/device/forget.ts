@@ -141,11 +141,14 @@ function unsentWrites(
     (sum, peer) => sum + new Set(refusedOf(peer).map(({ name }) => name)).size,
     0
   )
-  const ofRefused = `The owners have refused ${counted(ownRefused, 'write')}, and waiting does not help: retry or discard those (peer.refused()).`
+  const ofRefused =
+    `The owners have refused ${counted(ownRefused, 'write')}, and waiting does not help: ` +
+    'retry or discard those (peer.refused()).'
   const ofClosed =
     'A closed tab has left writes that were refused or cannot be sent, and waiting does not help.'
   const ofOthers = own.run.connectivity.isReaching
-    ? 'No server has taken the unsent ones yet, although this device is connected: try again with a longer timeoutMs.'
+    ? 'No server has taken the unsent ones yet, although this device is connected: ' +
+      'try again with a longer timeoutMs.'
     : 'No server can be reached: try again when this device is online.'
   const reasons = [
     ...(ownRefused > 0 ? [ofRefused] : []),
@@ -158,7 +161,9 @@ function unsentWrites(
     keys > ownKeys
       ? 'Some are of closed tabs, which export() leaves out. You can'
       : 'You can also save them with export(), or'
-  const message = `Nothing was deleted: this device may have the only copy of some keys (${keys}). ${reasons.join(' ')} ${saving} give them up with force: true.`
+  const message =
+    `Nothing was deleted: this device may have the only copy of some keys (${keys}). ` +
+    `${reasons.join(' ')} ${saving} give them up with force: true.`
   return new StoreError('ERR_UNSENT_WRITES', message, { details: { keys, refused } })
 }
 

@@ -85,7 +85,9 @@ export interface StorageState {
 /** Meta row naming the cluster keys that issued the tickets in the stored member records. */
 const keysKey = metaKey('ticket-keys')
 const secretMissing =
-  'This storage belongs to a cluster that has a secret: pass the same one (option secret), or its authority and a ticket. To give the secret up for good, say open: true.'
+  'This storage belongs to a cluster that has a secret: ' +
+  'pass the same one (option secret), or its authority and a ticket. ' +
+  'To give the secret up for good, say open: true.'
 
 /** Irreplaceable values are stored in two rows each. A damaged row is restored from the other. */
 const seedKeys = twoKeys('seed')
@@ -266,7 +268,10 @@ async function loadTwice(
 }
 
 function unknownPeerError(location: string): StoreError {
-  const message = `The storage ${location} is damaged: the rows that say which peer it belongs to cannot be read. Move it away and start again: a new peer is filled from the other replicas.`
+  const message =
+    `The storage ${location} is damaged: ` +
+    'the rows that say which peer it belongs to cannot be read. Move it away and start again: ' +
+    'a new peer is filled from the other replicas.'
   return new StoreError('ERR_RECORD_CORRUPT', message, { details: { location } })
 }
 
@@ -370,8 +375,10 @@ function checkCluster(stored: Uint8Array, configuration: ClusterConfiguration): 
     return
   throw new StoreError(
     'ERR_STORE_CLUSTER',
-    `This storage belongs to cluster ${JSON.stringify(cluster)} with ${String(partitions)} partitions and ${String(replicas)} replicas, ` +
-      `not to ${JSON.stringify(configuration.cluster)} with ${configuration.partitions} and ${configuration.replicas}. Use another folder or database name.`
+    `This storage belongs to cluster ${JSON.stringify(cluster)} with ${String(partitions)} ` +
+      `partitions and ${String(replicas)} replicas, ` +
+      `not to ${JSON.stringify(configuration.cluster)} with ${configuration.partitions} and ` +
+      `${configuration.replicas}. Use another folder or database name.`
   )
 }
 

@@ -39,7 +39,8 @@ export function partBytes(key: unknown): Uint8Array {
   if (typeof key === 'string' && !key.isWellFormed()) {
     throw new StoreError(
       'ERR_KEY_NOT_UTF8',
-      'key contains a lone surrogate, which no UTF-8 text can hold; give the key as a Uint8Array instead.'
+      'key contains a lone surrogate, which no UTF-8 text can hold; ' +
+        'give the key as a Uint8Array instead.'
     )
   }
   const size = byteLength(key)
@@ -67,7 +68,8 @@ export function valueBytes(value: unknown): Uint8Array {
   if (typeof value === 'string' && !value.isWellFormed()) {
     throw new StoreError(
       'ERR_VALUE_TYPE',
-      'value contains a lone surrogate, which no UTF-8 text can hold; give the value as a Uint8Array instead.'
+      'value contains a lone surrogate, which no UTF-8 text can hold; ' +
+        'give the value as a Uint8Array instead.'
     )
   }
   const size = byteLength(value)
@@ -104,13 +106,15 @@ export function contextInput(context: unknown): Uint8Array | string | undefined 
   if (size === undefined) {
     throw new StoreError(
       'ERR_CONTEXT_MALFORMED',
-      `context must be what a get or put returned (a Uint8Array or its base64url text), got ${kindOf(context)}.`
+      'context must be what a get or put returned (a Uint8Array or its base64url text), ' +
+        `got ${kindOf(context)}.`
     )
   }
   if (size > contextTokenBytesMax)
     throw new StoreError(
       'ERR_CONTEXT_TOO_LARGE',
-      `context has ${size} bytes; at most ${contextTokenBytesMax} are allowed. Read again to get a fresh one.`
+      `context has ${size} bytes; at most ${contextTokenBytesMax} are allowed. ` +
+        'Read again to get a fresh one.'
     )
   return copied(context as Uint8Array)
 }

@@ -38,7 +38,8 @@ export class OptionReader {
       if (!isPlain(options))
         throw new StoreError(
           'ERR_OPTIONS',
-          `${what} must be a plain object, got ${Array.isArray(options) ? 'an array' : 'an instance of a class'}.`
+          `${what} must be a plain object, ` +
+            `got ${Array.isArray(options) ? 'an array' : 'an instance of a class'}.`
         )
       for (const name of Reflect.ownKeys(options)) this.#read(options, name, known)
     } catch (error) {

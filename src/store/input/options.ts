@@ -433,7 +433,8 @@ function storageBytesOption(
   if (reader.get('storageBytesMax') !== undefined && typeof reader.get('storage') === 'object') {
     reader.problem(
       'ERR_OPTIONS',
-      'storageBytesMax applies only to a storage given by name; set the limit on your own Storage directly'
+      'storageBytesMax applies only to a storage given by name; ' +
+        'set the limit on your own Storage directly'
     )
   }
   return bytesMax
@@ -539,7 +540,11 @@ export function checkJoin(
 }
 
 function beyond(address: string): string {
-  return `${JSON.stringify(shownAddress(address))} reaches beyond this machine, and this cluster has no secret: give all its peers the same one (option secret; "npx dynamesh secret" makes one), or say open: true to let in everybody`
+  return (
+    `${JSON.stringify(shownAddress(address))} reaches beyond this machine, ` +
+    'and this cluster has no secret: give all its peers the same one (option secret; ' +
+    '"npx dynamesh secret" makes one), or say open: true to let in everybody'
+  )
 }
 
 function noneUsable(problems: readonly string[]): string {

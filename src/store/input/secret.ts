@@ -16,7 +16,8 @@ const bitsMin = 90
 const wordsMin = 6
 /** Rows and columns of the usual keyboards. */
 const KEYS =
-  '1234567890qwertyuiopasdfghjklzxcvbnm qwertzuiop yxcv azertyuiopqsdfghjklmwxcv !@#$%^&*() 1qaz2wsx3edc4rfv5tgb6yhn7ujm qazwsxedcrfvtgbyhnujm'
+  '1234567890qwertyuiopasdfghjklzxcvbnm qwertzuiop yxcv azertyuiopqsdfghjklmwxcv !@#$%^&*() ' +
+  '1qaz2wsx3edc4rfv5tgb6yhn7ujm qazwsxedcrfvtgbyhnujm'
 const WALKS = `${KEYS} ${KEYS.split('').reverse().join('')}`
 /** Matches {@link newSecret} output and padded base64. Any words in these are coincidence. */
 const MADE = new RegExp(`^([${LETTERS}]{${groupLetters}}(-|$)){${groups}}$|^[\\w+/]+=+$`)
@@ -47,7 +48,10 @@ export function secretRefusal(given: unknown): string | undefined {
   // A new secret would be the wrong advice: this is most likely the whole of a file with comments,
   // or with an old secret.
   if (typeof given === 'string' && /[\r\n]/.test(given.trim()))
-    return 'the secret has more than one line. Leave out lines of comment, and give several secrets as a list'
+    return (
+      'the secret has more than one line. ' +
+      'Leave out lines of comment, and give several secrets as a list'
+    )
   const problem = secretProblem(typeof given === 'string' ? meantSecret(given) : given)
   return problem === undefined
     ? undefined

@@ -201,6 +201,7 @@ function onTopOf(mirror: Mirror, queue: readonly PendingEdit[]): PendingEdit | u
 
 function followsFailure(cause: unknown): StoreError {
   const message =
-    'This edit was made to the result of an earlier one, which has failed: see the cause. Nothing was written; make it again.'
+    'This edit was made to the result of an earlier one, which has failed: see the cause. ' +
+    'Nothing was written; make it again.'
   return new StoreError(isStoreError(cause) ? cause.code : 'ERR_ABORTED', message, { cause })
 }

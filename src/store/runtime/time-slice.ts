@@ -31,7 +31,7 @@ export class TimeSlice {
 
   /**
    * Counts the work on one row with these siblings, and says whether the slice is over. It is never
-   * over within the first 64 KiB, so a short list is drawn in one piece however busy the machine is.
+   * over within the first 64 KiB, so a short list is drawn in one piece even on a busy machine.
    */
   isOverAfterRow(siblings: readonly { readonly value: Uint8Array | undefined }[] = []): boolean {
     this.#uncheckedBytes += rowBytes

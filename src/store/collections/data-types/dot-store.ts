@@ -5,21 +5,21 @@
  * The first character of a node's name says what the node is. So the merge needs no types, and a
  * client also merges and keeps the fields that only a newer client understands.
  *
- * | name    | the node is                                | its values are                                         |
- * | ------- | ------------------------------------------ | ------------------------------------------------------ |
- * | `.name` | a field of a record                        |                                                        |
- * | `=`     | a register                                 | concurrent values, of which the latest wins            |
- * | `#`     | a counter                                  | the count of each actor                                |
- * | `+json` | an element of a set                        | the edits that added it                                |
- * | `/key`  | an entry of a map                          | its last edits                                         |
- * | `-`     | a note in an entry of a map                | what was removed inside the entry (`removals.ts`)      |
- * | `?`     | a note in an entry of a map                | what each concurrent edit left (`snapshots.ts`)        |
- * | `!name` | a note beside an element or entry          | that it was removed after an upgrade (`removals.ts`)   |
- * | `%`     | a note beside a counter                    | the most that was taken from an upgrade's count        |
- * | `^`     | a note at the root                         | the upgrades that were made (`upgrades.ts`)            |
- * | `<`     | a note at the root                         | the entry as it was before them (`originals.ts`)       |
- * | `@`     | a note at the root                         | the latest edits, which may be repeated (`attempts.ts`) |
- * | `~`     | a note at the root                         | the requests of earlier edits (`fingerprints.ts`)      |
+ * | name    | the node is              | its values are                                       |
+ * | ------- | ------------------------ | ---------------------------------------------------- |
+ * | `.name` | a field of a record      |                                                      |
+ * | `=`     | a register               | concurrent values, of which the latest wins          |
+ * | `#`     | a counter                | the count of each actor                              |
+ * | `+json` | an element of a set      | the edits that added it                              |
+ * | `/key`  | an entry of a map        | its last edits                                       |
+ * | `-`     | a note in a map's entry  | what was removed inside the entry (`removals.ts`)    |
+ * | `?`     | a note in a map's entry  | what each concurrent edit left (`snapshots.ts`)      |
+ * | `!name` | a note beside `+` or `/` | that it was removed after an upgrade (`removals.ts`) |
+ * | `%`     | a note beside a counter  | the most that was taken from an upgrade's count      |
+ * | `^`     | a note at the root       | the upgrades that were made (`upgrades.ts`)          |
+ * | `<`     | a note at the root       | the entry as it was before them (`originals.ts`)     |
+ * | `@`     | a note at the root       | the latest edits, to find repeats (`attempts.ts`)    |
+ * | `~`     | a note at the root       | the requests of earlier edits (`fingerprints.ts`)    |
  *
  * Commit 817c4ac knows no notes. It keeps them all the same, because it takes their values for
  * edits that it has not seen.
@@ -228,6 +228,7 @@ export function string(plain: unknown): string {
 function malformed(): never {
   throw new StoreError(
     'ERR_VALUE_MALFORMED',
-    'The stored value is not of a data type: something else wrote this key. Read it as bytes, or delete it.'
+    'The stored value is not of a data type: something else wrote this key. ' +
+      'Read it as bytes, or delete it.'
   )
 }

@@ -17,7 +17,8 @@ export function issuesOf(
   result.then(undefined, () => undefined)
   throw new StoreError(
     'ERR_OPTIONS',
-    'The schema is asynchronous, and values are checked without waiting. Use one without asynchronous refinements. With Yup, wrap its validateSync.'
+    'The schema is asynchronous, and values are checked without waiting. ' +
+      'Use one without asynchronous refinements. With Yup, wrap its validateSync.'
   )
 }
 

@@ -221,7 +221,9 @@ function deletion(key: Uint8Array): StorageOperation {
 function noRoomError(location: string, bytes: number, cause: StoreError): StoreError {
   const neededBytes = 2 * bytes
   const message =
-    `The storage ${location} has an earlier format, and there is no room to migrate it: that takes up to ${Math.ceil(neededBytes / 1e6)} MB more, besides any reserve of the disk. ` +
+    `The storage ${location} has an earlier format, and there is no room to migrate it: ` +
+    `that takes up to ${Math.ceil(neededBytes / 1e6)} MB more, ` +
+    'besides any reserve of the disk. ' +
     'Free some space and start again. Nothing is lost.'
   return new StoreError('ERR_QUOTA', message, { cause, details: { location, neededBytes } })
 }
