@@ -1,6 +1,6 @@
 /**
- * What a reader of a list's feed gets inside the running peer. `docs/design/feed.md` says why it
- * can be trusted.
+ * What a reader of a list's feed gets inside the running peer. `README.md` says why it can be
+ * trusted.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
