@@ -91,8 +91,8 @@ function checkHead(
   const ageMs = Math.max(parts.clock.wallMs() - wallMs, parts.protocol.clusterMs - clusterMs)
   if (stale !== undefined || !isStale(parts, ageMs)) return isStale(parts, ageMs)
   const message =
-    'The backup is so old that values which were deleted since could come back. Say stale: ' +
-    "'restore' to accept that, or stale: 'skip' to take only its unsent writes."
+    'The backup is so old that values which were deleted since could come back. ' +
+    "Say stale: 'restore' to accept that, or stale: 'skip' to take only its unsent writes."
   throw new StoreError('ERR_BACKUP_STALE', message, { details: { ageMs } })
 }
 

@@ -44,8 +44,8 @@ export function grantOf(given: unknown): Grant {
   if (texts.length < parts.length || parts.length > 2 || grant.prefix.length > keyBytesMax)
     reader.problem(
       'ERR_OPTIONS',
-      `prefix must be a text of 1..${keyBytesMax} bytes that does not end in a colon, [list, ` +
-        'item], or [] for every key'
+      `prefix must be a text of 1..${keyBytesMax} bytes that does not end in a colon, ` +
+        '[list, item], or [] for every key'
     )
   if (exact && parts.length === 0)
     reader.problem('ERR_OPTIONS', 'exact needs a prefix that names one key')

@@ -155,7 +155,7 @@ export class Watches {
     id: string,
     signal: AbortSignal,
     join: () => Subscription<Patch>
-  ): AsyncGenerator<Patch, undefined> {
+  ): AsyncGenerator<Patch, undefined, undefined> {
     if (this.#peer.isStopped || signal.aborted) return undefined
     const subscription = join()
     const { reader, shared } = subscription
