@@ -55,7 +55,7 @@ export interface KnownKey {
 export interface Answer {
   readonly record: WholeRecord
   /** A copy in the replica here that some owner has not received yet. */
-  readonly owed: WholeRecord | undefined
+  readonly hintedCopy: WholeRecord | undefined
   /** True if the replica here has all of the answer. */
   readonly isHere: boolean | undefined
 }
@@ -175,8 +175,8 @@ export class LocalView {
    * Takes the owners' answer to a read. Returns the confirmed state, which is newer than the answer
    * if a watch knows more.
    */
-  applyAnswer(key: Uint8Array, { record, owed, isHere }: Answer): WholeRecord {
-    const answer = owed === undefined ? record : mergeRecords(record, owed)
+  applyAnswer(key: Uint8Array, { record, hintedCopy, isHere }: Answer): WholeRecord {
+    const answer = hintedCopy === undefined ? record : mergeRecords(record, hintedCopy)
     let inMemory: WholeRecord | undefined
     for (const watch of this.watchesOf(key)) {
       const result = watch.applyAnswer(key, answer)

@@ -640,7 +640,7 @@ export class Outbox implements Overlay, Dispatch {
   }
 
   read(key: Uint8Array, { record, isHere }: GetOutcome): void {
-    this.view?.applyAnswer(key, { record, isHere, owed: undefined })
+    this.view?.applyAnswer(key, { record, isHere, hintedCopy: undefined })
   }
 
   found(entry: Entry, record: WholeRecord): void {

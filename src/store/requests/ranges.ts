@@ -202,7 +202,7 @@ export class Ranges {
     return this.#reads.answered(
       key,
       { kind: 'get', status: 'ok', record, replied, r, n },
-      { record, owed, isHere },
+      { record, hintedCopy: owed, isHere },
       mustBeMet(request, 'r')
     )
   }

@@ -61,7 +61,7 @@ export class Reads {
     const reading = this.answered(
       key,
       outcome,
-      { record: outcome.record, owed, isHere: outcome.isHere },
+      { record: outcome.record, hintedCopy: owed, isHere: outcome.isHere },
       isFirm
     )
     if (outcome.status === 'ok' || outcome.status === 'too-large' || isFirm) return reading
@@ -92,12 +92,14 @@ export class Reads {
   answered(key: Uint8Array, outcome: GetOutcome, given: Answer, isFirm: boolean): Reading {
     // The peer may have learned of its absence during the read.
     const answer =
-      given.owed !== undefined && this.#parts.protocol.isClosed
-        ? { ...given, owed: undefined }
+      given.hintedCopy !== undefined && this.#parts.protocol.isClosed
+        ? { ...given, hintedCopy: undefined }
         : given
     const from = this.sourceOf(key)
     const confirmed =
-      answer.owed === undefined ? answer.record : mergeRecords(answer.record, answer.owed)
+      answer.hintedCopy === undefined
+        ? answer.record
+        : mergeRecords(answer.record, answer.hintedCopy)
     const held =
       outcome.status === 'ok' && from === 'owners' ? this.#view.applyAnswer(key, answer) : confirmed
     return {

@@ -75,12 +75,12 @@ export interface FollowerParts {
   readonly changed: () => void
 }
 
-/** One feed, from its start until it is given up. */
+/** One feed, from its start until it is ended. */
 interface FeedSession {
   readonly ended: AbortController
   readonly feed: ListFeed
   /** The owner of the last page; `undefined` until one has answered. */
-  source: { readonly owner: PeerId | undefined } | undefined
+  lastAnswer: { readonly owner: PeerId | undefined } | undefined
   /** The items that the running reset has listed so far; `undefined` outside a reset. */
   resetNames: Set<string> | undefined
 }
@@ -214,11 +214,12 @@ export class ListFollower implements WindowFeed {
       readsRanges: !this.followsWholeList,
       signal: ended.signal
     })
-    const session: FeedSession = { ended, feed, source: undefined, resetNames: undefined }
+    const session: FeedSession = { ended, feed, lastAnswer: undefined, resetNames: undefined }
     this.#session = session
     for await (const page of feed) {
       const hasLostOwner =
-        session.source !== undefined && (page.owner !== session.source.owner || !hasSource(page))
+        session.lastAnswer !== undefined &&
+        (page.owner !== session.lastAnswer.owner || !isFromOwner(page))
       // A list that has become whole since its feed began reads no ranges, so it needs a feed that
       // has the items.
       if (this.followsWholeList ? page.isNotice === true : page.reset || hasLostOwner) break
@@ -246,7 +247,7 @@ export class ListFollower implements WindowFeed {
       session.resetNames = new Set()
       this.#isDiskIntact = this.#guardDisk()
     }
-    const endsReset = session.resetNames !== undefined && !page.isPartial && hasSource(page)
+    const endsReset = session.resetNames !== undefined && !page.isPartial && isFromOwner(page)
     const isFromOwnReplica = page.owner === peer.run.protocol.peerId
     const areInReplica = isFromOwnReplica
       ? page.items.map(() => true)
@@ -294,7 +295,7 @@ export class ListFollower implements WindowFeed {
       yield* this.#removeUnlisted(this.#all, name => resetNames?.has(name) === true)
       session.resetNames = undefined
     }
-    if (hasSource(page)) session.source = { owner: page.owner }
+    if (isFromOwner(page)) session.lastAnswer = { owner: page.owner }
     this.#cursor = page.cursor
     this.#ownersCheck = page.check
     if (page.isNotice === true) this.#outdated = [this.#all]
@@ -317,15 +318,15 @@ export class ListFollower implements WindowFeed {
     }
   }
 
-  #keepCursor({ resetNames, source }: FeedSession): void {
+  #keepCursor({ resetNames, lastAnswer }: FeedSession): void {
     const { kept } = this.#parts.peer.view
     const { list } = this.watched
     const cursor = this.#isDiskIntact() && this.#cursor?.length !== 0 ? this.#cursor : undefined
     if (
       this.#isDiskIntact() &&
       resetNames === undefined &&
-      source !== undefined &&
-      (cursor !== undefined || source.owner === undefined)
+      lastAnswer !== undefined &&
+      (cursor !== undefined || lastAnswer.owner === undefined)
     )
       kept.markComplete(list, this.#all)
     kept.keepCursor(list, cursor)
@@ -381,7 +382,7 @@ export class ListFollower implements WindowFeed {
     const ended = new ChangeFlag()
     this.#isFilling = true
     signal.addEventListener('abort', ended.set)
-    while (this.#session?.source !== undefined && !this.followsWholeList) {
+    while (this.#session?.lastAnswer !== undefined && !this.followsWholeList) {
       const [outdated, ...others] = intersection(this.#outdated, this.watched.followed)
       const next =
         outdated === undefined
@@ -414,7 +415,7 @@ export class ListFollower implements WindowFeed {
       reverse
     }
     const fill = (this.#fill = { span, read: new Set<string>(), paged: new Set<string>() })
-    const isEnough = including(session.source?.owner)
+    const isEnough = including(session.lastAnswer?.owner)
     // If the feed is not live, its owner may be cut off from the others. That owner's reply alone
     // is then enough, or the user would see nothing.
     const found = await reads.range(range, this.isLive ? peer.run.options.r : 1, isEnough)
@@ -427,7 +428,7 @@ export class ListFollower implements WindowFeed {
     this.#fill = undefined
     if (!isRead) return span
     watched.follow(read)
-    if (session.source?.owner !== undefined && isCovered(watched.followed, this.#all)) {
+    if (session.lastAnswer?.owner !== undefined && isCovered(watched.followed, this.#all)) {
       this.followsWholeList = true
       this.#keepCursor(session)
       this.#compareChecks()
@@ -455,6 +456,6 @@ export class ListFollower implements WindowFeed {
 }
 
 /** False for a page that only says that no owner answers. */
-function hasSource({ owner, isCurrent, items, reset }: FeedPage): boolean {
+function isFromOwner({ owner, isCurrent, items, reset }: FeedPage): boolean {
   return owner !== undefined || isCurrent || reset || items.length > 0
 }
