@@ -24,10 +24,8 @@ import type { Platform } from '../runtime/platform.ts'
 import { reasonOf, textOf, utf8 } from '../runtime/text.ts'
 import type { TicketInfo } from '../api/access.ts'
 import { lastRunKey } from '../disk/last-run-key.ts'
-import { askInTime, startWaitMs } from './ask-in-time.ts'
-import { askTabs } from './ask-tabs.ts'
+import { askInTime, askTabs, startWaitMs, type TicketSources } from './ticket-sources.ts'
 import { nextBest, rightsLost, type Candidate } from './ticket-choice.ts'
-import type { TicketSources } from './ticket-sources.ts'
 import { parseTicketText, ticketText, type TicketParts } from './ticket-text.ts'
 import { atMost } from '../runtime/wait.ts'
 
@@ -212,7 +210,8 @@ export class TicketHolder {
     const what = right === 'list' ? 'read this list' : `${right} this key`
     throw new StoreError(
       'ERR_FORBIDDEN',
-      `The ticket of this peer has no grant to ${what}. If the grants have changed, call renewTicket().`
+      `The ticket of this peer has no grant to ${what}. ` +
+        'If the grants have changed, call renewTicket().'
     )
   }
 

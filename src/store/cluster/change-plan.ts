@@ -32,7 +32,7 @@ export interface PlanParts {
 }
 
 /** The validated joins and departures. */
-interface Change {
+interface CheckedRingChange {
   readonly join: readonly RingMember[]
   readonly leave: readonly PeerId[]
   readonly evict: readonly PeerId[]
@@ -66,7 +66,7 @@ export function planChange(parts: PlanParts, change: unknown): ChangePlan {
   }
 }
 
-function checkChange(ringPeer: Planner, change: unknown): Change {
+function checkChange(ringPeer: Planner, change: unknown): CheckedRingChange {
   const reader = new OptionReader('a change', change ?? {}, ['join', 'leave', 'evict'])
   const leave = namedMembers(ringPeer, reader, 'leave')
   const evict = namedMembers(ringPeer, reader, 'evict')
@@ -159,7 +159,8 @@ function warningsOf({ before, after, orphans }: RingChange): readonly string[] {
   const worse = after.warnings.filter(warning => !before.warnings.includes(warning))
   if (orphans === 0) return worse
   return [
-    `All owners of ${counted(orphans, 'partition')} would be evicted: what only they have is lost, unless they come back.`,
+    `All owners of ${counted(orphans, 'partition')} would be evicted: ` +
+      'what only they have is lost, unless they come back.',
     ...worse
   ]
 }

@@ -23,20 +23,20 @@ import type {
   WatchOptions,
   WatchRangeOptions
 } from '../api/requests.ts'
-import { checkSignal } from '../input/call-input.ts'
+import { checkRangeWatch, checkSignal } from '../input/call-input.ts'
 import { keyBytes } from '../input/key-input.ts'
-import { checkRangeWatch } from '../input/watch-input.ts'
 import { noContext } from '../mirror/edits.ts'
 import type { Mirrors } from '../mirror/mirrors.ts'
-import type { Projected, Reading, Turned } from '../mirror/projection.ts'
+import type { Projected, RowDecoder, Decoded } from '../mirror/projection.ts'
 import { keySubject, rangeSubject } from '../mirror/subjects.ts'
 import { kindOf, textOf, utf8Bytes } from '../runtime/text.ts'
 import type { ViewItem } from '../watch/patches.ts'
-import { collectionChanges } from './collection-changes.ts'
 import type { Formats } from './formats.ts'
 import { following } from './live-reads.ts'
 import { isSameData } from './same-data.ts'
 import { unknownEntries, unknownEntry } from './unknown.ts'
+import type { CollectionChanges, ListChanges } from '../api/changes.ts'
+import { mapped } from '../runtime/iterators.ts'
 
 /**
  * The key of an entry. An item of a list cannot be empty, and takes two bytes more than `list:id`,
@@ -72,7 +72,8 @@ export function usableContext(context: ContextInput): ContextInput {
   if (context !== withheldContext) return context
   throw new StoreError(
     'ERR_DECRYPTION',
-    "This write would replace a value that did not open: see the read's error. Or put without a context."
+    "This write would replace a value that did not open: see the read's error. " +
+      'Or put without a context.'
   )
 }
 
@@ -101,7 +102,7 @@ export function collectionReads<Value>(
     const subject = keySubject(keyBytes(entryKey(list, id)))
     return mirrors.watch(
       subject,
-      { limit: 1, turn: row => ({ row }) },
+      { limit: 1, decode: row => ({ row }) },
       checkSignal('watch', options),
       ({ rows: [only], from }) => ({
         ...itemOf(id, only as ViewItem),
@@ -114,13 +115,13 @@ export function collectionReads<Value>(
     const { range, signal } = checkRangeWatch(list, options, Infinity)
     return mirrors.watch(
       rangeSubject(range),
-      { limit: range.limit, turn: entryOf },
+      { limit: range.limit, decode: entryOf },
       signal,
       entriesOf
     )
   }
   const entries = async (options?: EntriesOptions): Promise<Entries<Value>> => {
-    const read: Turned<Entry<Value>, Unreadable>[] = []
+    const read: Decoded<Entry<Value>, Unreadable>[] = []
     let [next, from, isWhole]: [Uint8Array | undefined, Source, boolean] = [
       undefined,
       'owners',
@@ -172,7 +173,7 @@ export function collectionReads<Value>(
           const { range } = checkRangeWatch(list, options, Infinity)
           mirrors.follow(
             rangeSubject(range),
-            { limit: range.limit, turn: entryOf },
+            { limit: range.limit, decode: entryOf },
             signal,
             follower
           )
@@ -184,7 +185,7 @@ export function collectionReads<Value>(
         follow: (signal, follower) =>
           mirrors.follow(
             keySubject(keyBytes(entryKey(list, id))),
-            { limit: 1, turn: (item, before) => ({ row: continued(before, itemOf(id, item)) }) },
+            { limit: 1, decode: (item, before) => ({ row: continued(before, itemOf(id, item)) }) },
             signal,
             follower
           ),
@@ -203,8 +204,10 @@ type Unreadable = Entries<unknown>['unreadable'][number]
  * Decodes each version of an item once for all readers of a collection. An entry whose value is as
  * before stays the same object.
  */
-function entryDecoder<Value>(formats: Formats<Value>): Reading<Entry<Value>, Unreadable>['turn'] {
-  const decoded = new WeakMap<ViewItem, Turned<Entry<Value>, Unreadable>>()
+function entryDecoder<Value>(
+  formats: Formats<Value>
+): RowDecoder<Entry<Value>, Unreadable>['decode'] {
+  const decoded = new WeakMap<ViewItem, Decoded<Entry<Value>, Unreadable>>()
   return (item, before) => {
     const known = decoded.get(item)
     if (known !== undefined) return known
@@ -243,4 +246,26 @@ function continued<State extends Omit<Item<unknown>, 'from'>>(
 ): State {
   const value = isSameData(before?.value, now.value) ? before?.value : now.value
   return { ...now, value, context: now.context === noContext ? before?.context : now.context }
+}
+
+/**
+ * Decodes the pages of a collection's feed. An entry that cannot be read stops no other, and is not
+ * taken for a deleted one.
+ */
+function collectionChanges<Value>(
+  pages: AsyncIterable<ListChanges>,
+  formats: Formats<Value>
+): AsyncIterable<CollectionChanges<Value>> {
+  return mapped(pages, page => {
+    const read = page.changes.flatMap(({ itemText: id, siblings }) =>
+      id === undefined ? [] : [{ id, ...formats(id).read(siblings) }]
+    )
+    return {
+      ...page,
+      changes: read.flatMap(({ id, value, error }) =>
+        value === undefined && error !== undefined ? [] : [{ id, value }]
+      ),
+      unreadable: read.flatMap(({ id, error }) => (error === undefined ? [] : [{ id, error }]))
+    }
+  })
 }

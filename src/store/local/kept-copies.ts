@@ -6,8 +6,10 @@
  * handoff, so it cannot resurrect deleted values. The absence of a key is cached too. The least
  * recently used copies are evicted at the byte limit and when the storage is full.
  *
- * A list can have *marks*, which say that no item of a stretch is missing, and a cursor of its
- * feed. It loses both with any of its items.
+ * A list can have *span marks*, each of which says that no item of one span of the list is missing
+ * here, and a cursor of its feed. When any item of the list is lost, the span marks and the cursor
+ * are deleted. Otherwise an offline user would see a list with a hole as `isWhole`, and the feed
+ * would never send the lost item again.
  */
 import { equalBytes, toMapKey } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
@@ -26,55 +28,66 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { keptKey, keyOfRow, prefixes } from '../../protocol/machine/storage-layout.ts'
 import { intactRows } from '../disk/intact-rows.ts'
-import { breather } from '../runtime/breather.ts'
-import { decodeKept, isOutdated, markedSpans, MARKS, marksOf, type KeptRow } from './kept-rows.ts'
-import { cursorKey, encodeKept, markOf } from './kept-row-writing.ts'
+import { TimeSlice } from '../runtime/time-slice.ts'
+import {
+  cursorKey,
+  decodeKept,
+  encodeKept,
+  wasDeletedBy,
+  markedSpans,
+  spanMarkKey,
+  SPAN_MARKS,
+  spanMarksOf,
+  type KeptRow
+} from './kept-rows.ts'
 import { bytesOf, KeptWrites, operationOf } from './kept-writes.ts'
-import { withSpan, type Span } from './spans.ts'
-import { boundsOf } from './span-bounds.ts'
+import { boundsOf, withSpan, type Span } from './spans.ts'
 
 /**
  * A use rewrites the row only if it is older than this: the LRU order on disk need not be exact.
  */
 const usedEveryMs = 24 * 3_600_000
-/** Separate stretches of one list that are marked; past it the oldest is forgotten. */
-const marksMax = 32
+/** How many separate spans of one list are marked. Beyond that, the oldest is forgotten. */
+const spanMarksMax = 32
 /** Lists whose latest loss is remembered; past it all count as having just lost an item. */
 const lossesMax = 1024
 
-interface Entry {
+/** What is in memory of one kept copy. Its record is only on the disk. */
+interface IndexedCopy {
   readonly key: Uint8Array
   readonly bytes: number
   readonly usedMs: number
   /** Hash of the record, to detect changes. */
   readonly hash: string
-  /** The name of the list that it is found under, as an item or a mark. */
+  /** The name of the list that it is found under, as an item or as a span mark. */
   readonly list: string | undefined
 }
 
 export class KeptCopies {
   /**
-   * Told of a failed write. A device that owns nothing writes little else, so this is how it learns
-   * that its storage is gone.
+   * Is called when a write fails. A device that owns nothing writes little else, so this is how it
+   * learns that its storage is gone.
    */
   onFailure: ((error: unknown) => void) | undefined
   readonly #storage: Storage
   readonly #clock: Clock
   readonly #bytesMax: number
   /** Least recently used first. */
-  #entries = new Map<string, Entry>()
-  /** For each list, the keys of its items (except those cached as absent) and of its marks. */
+  #index = new Map<string, IndexedCopy>()
+  /**
+   * For each list, the keys of its items, except those cached as absent. The span marks of a list
+   * count as a list of their own.
+   */
   readonly #lists = new Map<string, Map<string, Uint8Array>>()
   #bytes = 0
-  /**
-   * The cursors of the lists that are kept whole. Each has the mark of its whole list beside it.
-   */
+  /** The cursors of the lists that are kept whole. Each of these has a span mark over all of it. */
   readonly #cursors = new Map<string, Uint8Array>()
   readonly #writes: KeptWrites
   /** The latest change of each row among the batches that may be retried once there is room. */
-  readonly #latest = new InFlightMap<string, StorageOperation>()
+  readonly #latestOperations = new InFlightMap<string, StorageOperation>()
   #loading: Promise<void> | undefined
   #isLoaded = false
+  /** How often any list has lost an item. See {@link guard}. */
   #losses = 0
   /** For each list, the count of losses after its latest one. */
   readonly #lastLosses = new Map<string, { readonly list: Uint8Array; readonly losses: number }>()
@@ -85,11 +98,13 @@ export class KeptCopies {
     this.#storage = storage
     this.#clock = clock
     this.#bytesMax = bytesMax
-    this.#writes = new KeptWrites(storage, (error, rows, bytes) => this.#failed(error, rows, bytes))
+    this.#writes = new KeptWrites(storage, (error, rows, bytes) =>
+      this.#commitFailed(error, rows, bytes)
+    )
   }
 
   get size(): number {
-    return this.#entries.size
+    return this.#index.size
   }
 
   /** Changes of copies that are on their way to the disk, by the name of their key. */
@@ -125,9 +140,9 @@ export class KeptCopies {
     return this.#lists.get(toMapKey(list)) ?? noItems
   }
 
-  /** The stretches of a list of which no item is missing. */
+  /** The spans of a list in which no item is missing. */
   spans(list: Uint8Array): readonly Span[] {
-    return markedSpans(list, this.items(marksOf(list)).values())
+    return markedSpans(list, this.items(spanMarksOf(list)).values())
   }
 
   /** Where the feed of a list that is kept whole goes on. */
@@ -136,23 +151,24 @@ export class KeptCopies {
   }
 
   /**
-   * Returns a check that is true for as long as the list loses no item, from now on. Only then may
-   * its reader make a claim.
+   * Returns a function that says whether the list has lost no item since this call. A reader takes
+   * one before it reads a range, and marks the range as complete only if it is still true
+   * afterwards. The first items of a large page may be evicted to make room for the last ones.
    */
   guard(list: Uint8Array): () => boolean {
     const [name, before] = [toMapKey(list), this.#losses]
     return () => (this.#lastLosses.get(name)?.losses ?? this.#forgottenLosses) <= before
   }
 
-  /** Records that no item of a stretch is missing. */
-  mark(list: Uint8Array, span: Span): void {
-    const marks = withSpan(this.spans(list), span)
-      .slice(-marksMax)
-      .map(each => markOf(boundsOf(list, each)))
-    for (const mark of [...this.items(marksOf(list)).values()])
-      if (!marks.some(other => equalBytes(other, mark))) this.forget(mark)
+  /** Records that no item of a span is missing. */
+  markComplete(list: Uint8Array, span: Span): void {
+    const spanMarks = withSpan(this.spans(list), span)
+      .slice(-spanMarksMax)
+      .map(each => spanMarkKey(boundsOf(list, each)))
+    for (const spanMark of [...this.items(spanMarksOf(list)).values()])
+      if (!spanMarks.some(other => equalBytes(other, spanMark))) this.forget(spanMark)
     const isIntact = this.guard(list)
-    for (const mark of marks) if (isIntact()) this.keep(mark, emptyRecord)
+    for (const spanMark of spanMarks) if (isIntact()) this.keep(spanMark, emptyRecord)
   }
 
   /**
@@ -161,11 +177,11 @@ export class KeptCopies {
    */
   keepCursor(list: Uint8Array, cursor: Uint8Array | undefined): void {
     const [name, key] = [toMapKey(list), cursorKey(list)]
-    if (cursor === undefined || !this.has(markOf({ list }))) {
-      if (this.#cursors.delete(name)) this.#writes.claim({ type: 'delete', key })
+    if (cursor === undefined || !this.has(spanMarkKey({ list }))) {
+      if (this.#cursors.delete(name)) this.#writes.writeClaim({ type: 'delete', key })
     } else if (!equalBytes(cursor, this.#cursors.get(name) ?? new Uint8Array(0))) {
       this.#cursors.set(name, cursor)
-      this.#writes.claim({ type: 'put', key, value: cursor })
+      this.#writes.writeClaim({ type: 'put', key, value: cursor })
     }
   }
 
@@ -173,15 +189,15 @@ export class KeptCopies {
    * Removes a copy that is damaged. Its list is then no longer whole, so the next reader fetches it
    * again.
    */
-  lose(key: Uint8Array): void {
-    this.distrust(key)
+  forgetDamaged(key: Uint8Array): void {
+    this.invalidateListOf(key)
     this.forget(key)
   }
 
-  /** The list of this key may lack an item, so its claims are removed. */
-  distrust(key: Uint8Array): void {
+  /** The list of this key may lack an item, so its span marks and its cursor are deleted. */
+  invalidateListOf(key: Uint8Array): void {
     const list = partsOf(key)?.[0]
-    if (list === undefined || isMark(key)) return
+    if (list === undefined || isSpanMark(key)) return
     if (this.#lastLosses.size >= lossesMax) {
       this.#lastLosses.clear()
       this.#forgottenLosses = this.#losses
@@ -193,23 +209,23 @@ export class KeptCopies {
   /** Replaces the key's kept copy with `record`. */
   keep(key: Uint8Array, record: WholeRecord): void {
     const mapKey = toMapKey(key)
-    const known = this.#entries.get(mapKey)
+    const known = this.#index.get(mapKey)
     const usedMs = this.#clock.wallMs()
     const hash = hashOf(record)
     if (known?.hash === hash && Math.abs(usedMs - known.usedMs) < usedEveryMs) {
-      this.#entries.delete(mapKey)
-      this.#entries.set(mapKey, known)
+      this.#index.delete(mapKey)
+      this.#index.set(mapKey, known)
       return
     }
     const value = encodeKept(usedMs, record)
-    if (value === undefined || accounted(key, value) > this.#bytesMax) {
-      this.#lost({ key, hash })
+    if (value === undefined || chargedBytes(key, value) > this.#bytesMax) {
+      this.#noteLoss({ key, hash })
       return this.forget(key)
     }
     this.#remove(mapKey)
     this.#add(mapKey, {
       key,
-      bytes: accounted(key, value),
+      bytes: chargedBytes(key, value),
       usedMs,
       hash,
       list: listOf({ key, hash })
@@ -220,37 +236,37 @@ export class KeptCopies {
 
   /** True when there is a copy of the key, as far as {@link load} has found out. */
   has(key: Uint8Array): boolean {
-    return this.#entries.size > 0 && this.#entries.has(toMapKey(key))
+    return this.#index.size > 0 && this.#index.has(toMapKey(key))
   }
 
   /** True if the copy of the key says that it was absent. */
   isAbsent(key: Uint8Array): boolean {
-    return this.#entries.size > 0 && this.#entries.get(toMapKey(key))?.hash === absentHash
+    return this.#index.size > 0 && this.#index.get(toMapKey(key))?.hash === absentHash
   }
 
   /** Merges `record` into the key's kept copy. */
   async add(key: Uint8Array, record: WholeRecord): Promise<void> {
     const mapKey = toMapKey(key)
-    let entry: Entry | undefined
+    let indexed: IndexedCopy | undefined
     let before: WholeRecord | undefined
     do {
-      entry = this.#entries.get(mapKey)
+      indexed = this.#index.get(mapKey)
       before = this.mayHave(key) ? await this.find(key) : undefined
       // Retry if the copy changed during the read.
-    } while (this.#entries.get(mapKey) !== entry)
+    } while (this.#index.get(mapKey) !== indexed)
     this.keep(key, before === undefined ? record : mergeRecords(before, record))
   }
 
   /**
-   * Keeps a copy that the replica drops, unless it is outdated or the cache is full. A tombstone
-   * only updates a key that is already kept.
+   * Keeps a copy that the replica drops, unless the cache is full or the owners have since answered
+   * that the key is absent. A tombstone only updates a key that is already kept.
    */
-  async dropped(key: Uint8Array, record: WholeRecord): Promise<void> {
-    const known = this.#entries.get(toMapKey(key))
-    if (known?.hash === absentHash && isOutdated(record, known.usedMs)) return
-    const isNews = !isDeleted(record) && this.hasRoom(keptRowBytesMin)
-    if (isNews || this.has(key)) await this.add(key, record)
-    else if (!isDeleted(record)) this.distrust(key)
+  async keepDropped(key: Uint8Array, record: WholeRecord): Promise<void> {
+    const known = this.#index.get(toMapKey(key))
+    if (known?.hash === absentHash && wasDeletedBy(record, known.usedMs)) return
+    const isWorthKeeping = !isDeleted(record) && this.hasRoom(keptRowBytesMin)
+    if (isWorthKeeping || this.has(key)) await this.add(key, record)
+    else if (!isDeleted(record)) this.invalidateListOf(key)
   }
 
   /** True if `bytes` fit without evicting a copy. */
@@ -266,11 +282,18 @@ export class KeptCopies {
     this.#write(mapKey, { key, value: undefined })
   }
 
-  /** Removes a copy that `isSpare`, unless it changes meanwhile. */
-  async forgetIf(key: Uint8Array, isSpare: (copy: WholeRecord) => Promise<boolean>): Promise<void> {
-    const entry = this.#entries.get(toMapKey(key))
+  /** Removes a copy that `isRedundant`, unless it changes during that check. */
+  async forgetIf(
+    key: Uint8Array,
+    isRedundant: (copy: WholeRecord) => Promise<boolean>
+  ): Promise<void> {
+    const indexed = this.#index.get(toMapKey(key))
     const copy = await this.find(key)
-    if (copy !== undefined && (await isSpare(copy)) && this.#entries.get(toMapKey(key)) === entry)
+    if (
+      copy !== undefined &&
+      (await isRedundant(copy)) &&
+      this.#index.get(toMapKey(key)) === indexed
+    )
       this.forget(key)
   }
 
@@ -287,7 +310,7 @@ export class KeptCopies {
       status: () => storage.status(),
       write: batch =>
         this.#isLoaded &&
-        this.#entries.size + this.#latest.size === 0 &&
+        this.#index.size + this.#latestOperations.size === 0 &&
         this.#writes.writing === undefined
           ? storage.write(batch)
           : this.#writeWithRoom(batch)
@@ -295,10 +318,10 @@ export class KeptCopies {
   }
 
   /**
-   * Resolves when the disk has the latest change of this key, and has lost the claims that were
-   * removed, or a commit has failed to.
+   * Resolves when the latest change of this key, and all deletions of span marks and cursors so
+   * far, are on the disk. It also resolves if their commit fails.
    */
-  stored(key: Uint8Array): Promise<void> | undefined {
+  committed(key: Uint8Array): Promise<void> | undefined {
     return this.#writes.committed(toMapKey(key))
   }
 
@@ -310,20 +333,23 @@ export class KeptCopies {
 
   async #writeWithRoom(batch: readonly StorageOperation[]): Promise<void> {
     const changes = new Map(batch.map(operation => [toMapKey(operation.key), operation]))
-    for (const [name, operation] of changes) this.#latest.set(name, operation)
+    for (const [name, operation] of changes) this.#latestOperations.set(name, operation)
     try {
       await this.#writeEvicting(batch, () =>
-        [...changes].some(([name, operation]) => !isSameChange(operation, this.#latest.get(name)))
+        [...changes].some(
+          ([name, operation]) => !isSameChange(operation, this.#latestOperations.get(name))
+        )
       )
     } finally {
       for (const [name, operation] of changes)
-        if (this.#latest.get(name) === operation) this.#latest.delete(name)
+        if (this.#latestOperations.get(name) === operation) this.#latestOperations.delete(name)
     }
   }
 
   /**
-   * Rows must change in the order of their batches, so a batch that `isOvertaken` by a later one is
-   * not retried.
+   * Writes a batch, and evicts copies if the storage is full. While it evicts, a later batch may
+   * change one of the same rows. A retry would then overwrite the newer row with the older one, so
+   * a batch that `isOvertaken` fails instead.
    */
   async #writeEvicting(
     batch: readonly StorageOperation[],
@@ -337,7 +363,7 @@ export class KeptCopies {
         if (!isFull(error)) throw error
         await this.#loading
         // Another write may have made room already.
-        if (this.#entries.size === 0 && this.#writes.writing === undefined) throw error
+        if (this.#index.size === 0 && this.#writes.writing === undefined) throw error
         this.#evict(bytes)
         await this.#writes.writing
         if (isOvertaken()) throw error
@@ -347,9 +373,9 @@ export class KeptCopies {
   }
 
   async #load(): Promise<void> {
-    const found: (readonly [mapKey: string, entry: Entry])[] = []
+    const found: (readonly [mapKey: string, entry: IndexedCopy])[] = []
     const damaged: Uint8Array[] = []
-    const breathe = breather(this.#clock)
+    const slice = new TimeSlice(this.#clock)
     for await (const row of intactRows(this.#storage, { prefix: prefixes.kept }, row =>
       damaged.push(keyOfRow(row))
     )) {
@@ -362,34 +388,35 @@ export class KeptCopies {
           toMapKey(key),
           {
             key,
-            bytes: accounted(key, row.value),
+            bytes: chargedBytes(key, row.value),
             usedMs: kept.usedMs,
             hash,
             list: listOf({ key, hash })
           }
         ])
       }
-      await breathe()
+      await slice.pauseIfOver()
     }
     const cursors: (readonly [list: Uint8Array, cursor: Uint8Array])[] = []
     for await (const { key, value } of intactRows(this.#storage, { prefix: prefixes.cursor }, key =>
-      this.#writes.claim({ type: 'delete', key })
+      this.#writes.writeClaim({ type: 'delete', key })
     ))
       cursors.push([keyOfRow(key).slice(), value.slice()])
-    const newer = this.#entries
-    this.#entries = new Map()
+    const newer = this.#index
+    this.#index = new Map()
     this.#bytes = 0
     // Changes made since the scan began take precedence.
     const older = found.filter(([mapKey]) => !newer.has(mapKey) && !this.#writes.rows.has(mapKey))
-    for (const [mapKey, entry] of older.sort(([, a], [, b]) => a.usedMs - b.usedMs))
-      this.#add(mapKey, entry)
-    for (const [mapKey, entry] of newer) this.#add(mapKey, entry)
+    for (const [mapKey, copy] of older.sort(([, a], [, b]) => a.usedMs - b.usedMs))
+      this.#add(mapKey, copy)
+    for (const [mapKey, copy] of newer) this.#add(mapKey, copy)
     for (const [list, cursor] of cursors) {
       this.#cursors.set(toMapKey(list), cursor)
-      // A release without cursors may have evicted items, and the mark with them.
-      if (!this.has(markOf({ list }))) this.keepCursor(list, undefined)
+      // The user may have gone back to a release that knows no cursors. If that evicted items, it
+      // deleted the span mark but left the cursor, from which the feed would never send them.
+      if (!this.has(spanMarkKey({ list }))) this.keepCursor(list, undefined)
     }
-    for (const key of damaged) if (!this.has(key)) this.lose(key)
+    for (const key of damaged) if (!this.has(key)) this.forgetDamaged(key)
     for (const { list } of this.#lastLosses.values()) this.#dropClaims(list)
     this.#isLoaded = true
     this.#evict(this.#bytes - this.#bytesMax)
@@ -400,23 +427,23 @@ export class KeptCopies {
     return this.#bytesMax > 0 && (!this.#isLoaded || this.has(key))
   }
 
-  #add(mapKey: string, entry: Entry): void {
-    this.#entries.set(mapKey, entry)
-    this.#bytes += entry.bytes
-    const { list } = entry
+  #add(mapKey: string, copy: IndexedCopy): void {
+    this.#index.set(mapKey, copy)
+    this.#bytes += copy.bytes
+    const { list } = copy
     if (list !== undefined)
       this.#lists.set(
         list,
-        (this.#lists.get(list) ?? new Map<string, Uint8Array>()).set(mapKey, entry.key)
+        (this.#lists.get(list) ?? new Map<string, Uint8Array>()).set(mapKey, copy.key)
       )
   }
 
   #remove(mapKey: string): void {
-    const entry = this.#entries.get(mapKey)
-    if (entry === undefined) return
-    this.#bytes -= entry.bytes
-    this.#entries.delete(mapKey)
-    const list = entry.list ?? ''
+    const copy = this.#index.get(mapKey)
+    if (copy === undefined) return
+    this.#bytes -= copy.bytes
+    this.#index.delete(mapKey)
+    const list = copy.list ?? ''
     const items = this.#lists.get(list)
     items?.delete(mapKey)
     if (items?.size === 0) this.#lists.delete(list)
@@ -426,46 +453,50 @@ export class KeptCopies {
    * A list that has lost an item may wrongly look complete. The loss of a key that was absent does
    * no harm.
    */
-  #lost(entry: Pick<Entry, 'key' | 'hash'>): void {
-    if (listOfItem(entry) !== undefined) this.distrust(entry.key)
+  #noteLoss(copy: Pick<IndexedCopy, 'key' | 'hash'>): void {
+    if (listOfItem(copy) !== undefined) this.invalidateListOf(copy.key)
   }
 
   #dropClaims(list: Uint8Array): void {
     this.keepCursor(list, undefined)
-    for (const mark of this.items(marksOf(list)).values()) this.forget(mark)
+    for (const mark of this.items(spanMarksOf(list)).values()) this.forget(mark)
   }
 
   /**
-   * Evicts at least `bytes` bytes, or everything if there is less. A list with a cursor goes as a
-   * whole, when its mark is the oldest: its reader uses the mark with every page, and an unchanged
-   * item never.
+   * Evicts at least `bytes` bytes, or everything if there is less.
+   *
+   * A list with a cursor is evicted as a whole, when its span mark is the oldest copy. Its watch
+   * renews the span mark with every page, but never touches an item that does not change. By their
+   * own age, the items of a list that is on the screen would be the first to go.
    */
   #evict(bytes: number): void {
     const bytesLeft = this.#bytes - bytes
-    for (const [mapKey, entry] of this.#entries) {
+    for (const [mapKey, copy] of this.#index) {
       if (this.#bytes <= bytesLeft) return
-      const list = listOfItem(entry)
+      const list = listOfItem(copy)
       if (list !== undefined && this.cursor(list) !== undefined) {
-        this.#entries.delete(mapKey)
-        this.#entries.set(mapKey, entry)
-      } else this.#evictOne(entry)
+        this.#index.delete(mapKey)
+        this.#index.set(mapKey, copy)
+      } else this.#evictOne(copy)
     }
   }
 
-  #evictOne(entry: Entry): void {
-    const list = isMark(entry.key) ? partsOf(entry.key)?.[0].subarray(MARKS.length) : undefined
+  #evictOne(copy: IndexedCopy): void {
+    const list = isSpanMark(copy.key)
+      ? partsOf(copy.key)?.[0].subarray(SPAN_MARKS.length)
+      : undefined
     const items = list === undefined || this.cursor(list) === undefined ? noItems : this.items(list)
     const [anyItem] = items.values()
-    if (anyItem !== undefined) this.distrust(anyItem)
+    if (anyItem !== undefined) this.invalidateListOf(anyItem)
     for (const key of items.values()) this.forget(key)
     if (list !== undefined) this.keepCursor(list, undefined)
-    this.#lost(entry)
-    this.#remove(toMapKey(entry.key))
-    this.#write(toMapKey(entry.key), { key: entry.key, value: undefined })
+    this.#noteLoss(copy)
+    this.#remove(toMapKey(copy.key))
+    this.#write(toMapKey(copy.key), { key: copy.key, value: undefined })
   }
 
   #write(mapKey: string, row: KeptRow): void {
-    if (isMark(row.key)) this.#writes.claim(operationOf(row))
+    if (isSpanMark(row.key)) this.#writes.writeClaim(operationOf(row))
     else this.#writes.write(mapKey, row)
   }
 
@@ -473,14 +504,14 @@ export class KeptCopies {
    * Forgets the copies that were not written. If the storage is full, older ones are evicted to
    * make room for the next write.
    */
-  #failed(
+  #commitFailed(
     error: unknown,
     rows: readonly (readonly [mapKey: string, row: KeptRow])[],
     bytes: number
   ): void {
     this.onFailure?.(error)
     for (const [mapKey, { key, value }] of rows) {
-      if (value !== undefined) this.distrust(key)
+      if (value !== undefined) this.invalidateListOf(key)
       this.#remove(mapKey)
     }
     if (isFull(error)) this.#evict(bytes)
@@ -495,22 +526,22 @@ function hashOf(record: WholeRecord): string {
   return `${recordHash(record)} ${maximalSiblings(record).length}`
 }
 
-function isMark(key: Uint8Array): boolean {
+function isSpanMark(key: Uint8Array): boolean {
   const list = partsOf(key)?.[0]
-  return list !== undefined && equalBytes(list.subarray(0, MARKS.length), MARKS)
+  return list !== undefined && equalBytes(list.subarray(0, SPAN_MARKS.length), SPAN_MARKS)
 }
 
 /** The list of an item that exists or was recently deleted. */
-function listOfItem({ key, hash }: Pick<Entry, 'key' | 'hash'>): Uint8Array | undefined {
+function listOfItem({ key, hash }: Pick<IndexedCopy, 'key' | 'hash'>): Uint8Array | undefined {
   const list = partsOf(key)?.[0]
   return list !== undefined && hash !== absentHash ? list : undefined
 }
 
-/** Name of the list that an item or a mark is found under. */
-function listOf(entry: Pick<Entry, 'key' | 'hash'>): string | undefined {
-  const list = partsOf(entry.key)?.[0]
+/** The name of the list that an item or a span mark is found under. */
+function listOf(copy: Pick<IndexedCopy, 'key' | 'hash'>): string | undefined {
+  const list = partsOf(copy.key)?.[0]
   if (list === undefined) return undefined
-  return listOfItem(entry) !== undefined || isMark(entry.key) ? toMapKey(list) : undefined
+  return listOfItem(copy) !== undefined || isSpanMark(copy.key) ? toMapKey(list) : undefined
 }
 
 function isSameChange(a: StorageOperation, b: StorageOperation | undefined): boolean {
@@ -518,7 +549,7 @@ function isSameChange(a: StorageOperation, b: StorageOperation | undefined): boo
 }
 
 /** The size charged against the limit. Small copies are charged extra for their in-memory entry. */
-function accounted(key: Uint8Array, value: Uint8Array): number {
+function chargedBytes(key: Uint8Array, value: Uint8Array): number {
   return Math.max(key.length + value.length, keptRowBytesMin)
 }
 

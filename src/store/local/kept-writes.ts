@@ -2,9 +2,10 @@
  * Brings changes of kept copies to the disk, one commit at a time. Repeated changes of a key are
  * written once.
  *
- * Two kinds of rows make a *claim* about the others. A mark says that no item of a stretch of a
- * list is missing, and a cursor says which state of the whole list they have reached. So a claim is
- * stored with the last of its rows, and deleted with the first.
+ * Two kinds of rows make a *claim* about the others. A span mark says that no item of a span of a
+ * list is missing, and a cursor says which state of the whole list the items have reached. A page
+ * may be closed between any two commits, and no claim may then be on the disk without its items. So
+ * a claim is stored with the last of its items, and deleted with the first.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { commitBytesMax } from '../../core/limits.ts'
@@ -18,23 +19,23 @@ const commitRowsMax = 1024
 type NamedRow = readonly [name: string, row: KeptRow]
 
 /**
- * Is told of a failed commit, with those of its rows that have not changed again since, and its
- * size.
+ * Is called after a failed commit, with those of its rows that have not changed again since, and
+ * with its size.
  */
-type Failed = (error: unknown, rows: readonly NamedRow[], bytes: number) => void
+type CommitFailed = (error: unknown, rows: readonly NamedRow[], bytes: number) => void
 
 export class KeptWrites {
   /** Is set while anything is unwritten, and resolves when nothing is. */
   writing: Promise<void> | undefined
   readonly #storage: Storage
-  readonly #failed: Failed
+  readonly #failed: CommitFailed
   readonly #rows = new Map<string, KeptRow>()
   /** By the name of their row. */
   readonly #claims = new Map<string, StorageOperation>()
   /** Those who wait for the commit of a row, by its name. */
   readonly #awaited = new Map<string, PromiseWithResolvers<void>>()
 
-  constructor(storage: Storage, failed: Failed) {
+  constructor(storage: Storage, failed: CommitFailed) {
     this.#storage = storage
     this.#failed = failed
   }
@@ -49,14 +50,14 @@ export class KeptWrites {
     this.writing ??= this.#writeAll()
   }
 
-  claim(operation: StorageOperation): void {
+  writeClaim(operation: StorageOperation): void {
     this.#claims.set(toMapKey(operation.key), operation)
     this.writing ??= this.#writeAll()
   }
 
   /**
-   * Resolves when the present change of this row, if any, and the present deletions of claims have
-   * had their commit.
+   * Resolves when the pending change of this row, if any, and the pending deletions of claims have
+   * been committed, or have failed to be.
    */
   committed(name: string): Promise<void> | undefined {
     if (this.writing === undefined) return undefined
@@ -70,9 +71,9 @@ export class KeptWrites {
     await Promise.resolve()
     while (this.#rows.size + this.#claims.size + this.#awaited.size > 0) {
       const rows = this.#nextRows()
-      const served = this.#takeAwaited(rows)
+      const ready = this.#takeAwaited(rows)
       if (rows.length + this.#claims.size > 0) await this.#commit(rows)
-      for (const resolve of served) resolve()
+      for (const resolve of ready) resolve()
     }
     this.writing = undefined
   }
@@ -81,9 +82,9 @@ export class KeptWrites {
   #takeAwaited(rows: readonly NamedRow[]): readonly (() => void)[] {
     if (this.#awaited.size === 0) return []
     const names = new Set(rows.map(([name]) => name))
-    const served = [...this.#awaited].filter(([name]) => names.has(name) || !this.#rows.has(name))
-    for (const [name] of served) this.#awaited.delete(name)
-    return served.map(([, { resolve }]) => resolve)
+    const ready = [...this.#awaited].filter(([name]) => names.has(name) || !this.#rows.has(name))
+    for (const [name] of ready) this.#awaited.delete(name)
+    return ready.map(([, { resolve }]) => resolve)
   }
 
   async #commit(rows: readonly NamedRow[]): Promise<void> {
@@ -98,11 +99,11 @@ export class KeptWrites {
     try {
       await this.#storage.write(batch)
     } catch (error) {
-      // A claim must not outlive its rows, and its deletion may have failed only because the others
-      // found no room.
+      // The batch may have failed only because its puts found no room. Its deletions of claims are
+      // tried again, or a list that has lost an item would still count as complete after a reload.
       const again = batch.some(({ type }) => type === 'put') ? claims : []
       for (const [name, claim] of again)
-        if (claim.type === 'delete' && !this.#claims.has(name)) this.claim(claim)
+        if (claim.type === 'delete' && !this.#claims.has(name)) this.writeClaim(claim)
       this.#failed(error, rows.filter(isCurrent), bytesOf(batch))
     }
     for (const row of rows) if (isCurrent(row)) this.#rows.delete(row[0])

@@ -8,11 +8,11 @@ import type { SiblingInfo } from '../api/requests.ts'
 import { pause } from '../runtime/wait.ts'
 import type { Link } from '../service/link.ts'
 import type { RangeState, ViewItem } from '../watch/patches.ts'
-import { Slice } from './slice.ts'
-import { SortedRows } from './sorted-rows.ts'
+import { TimeSlice } from '../runtime/time-slice.ts'
+import { SortedRows } from '../runtime/sorted-rows.ts'
 import type { Subject } from './subjects.ts'
 
-export interface Reader {
+export interface MirrorReader {
   readonly limit: number
   /** True for a live value, which shows this tab's edits before the running peer has them. */
   readonly showsEdits: boolean
@@ -27,37 +27,37 @@ export interface Reader {
 
 export interface MirrorEvents {
   /** The running peer's view has these siblings for a key. */
-  told(key: string, siblings: readonly SiblingInfo[]): void
+  itemReceived(key: string, siblings: readonly SiblingInfo[]): void
   ended(): void
 }
 
 /**
- * One version of an item. It stays the same object when the running peer tells it again, as a new
- * leader does.
+ * One version of an item. It stays the same object when the running peer sends it again, as a new
+ * leader does. So a change of the leading tab redraws no row.
  */
 class MirroredItem implements ViewItem {
   readonly item: Uint8Array
   readonly siblings: readonly SiblingInfo[]
-  /** The latest telling, and the number of the listing that it belongs to. */
-  told: ViewItem
+  /** The item as it was last received, and the number of the listing that it belongs to. */
+  received: ViewItem
   listing = 0
 
-  constructor(told: ViewItem) {
-    this.item = told.item
-    this.siblings = told.siblings
-    this.told = told
+  constructor(received: ViewItem) {
+    this.item = received.item
+    this.siblings = received.siblings
+    this.received = received
   }
 
   get context(): Context {
-    return this.told.context
+    return this.received.context
   }
 }
 
 export class Mirror {
   readonly subject: Subject
   readonly items: SortedRows<MirroredItem>
-  readonly readers = new Set<Reader>()
-  /** `undefined` until the running peer has said something. */
+  readonly readers = new Set<MirrorReader>()
+  /** `undefined` until the running peer has sent a first complete change. */
   state: RangeState | undefined
   readonly #link: Link
   readonly #events: MirrorEvents
@@ -78,7 +78,7 @@ export class Mirror {
     this.#id = toHex(link.random.bytes(8))
   }
 
-  add(reader: Reader): void {
+  add(reader: MirrorReader): void {
     this.readers.add(reader)
     if (this.#limit > 0) return this.#resize(Math.max(this.#limit, reader.limit))
     this.#limit = reader.limit
@@ -88,21 +88,22 @@ export class Mirror {
     )
   }
 
-  remove(reader: Reader): void {
+  remove(reader: MirrorReader): void {
     if (!this.readers.delete(reader)) return
     const shrink = (): void => {
       if (this.readers.size === 0) this.#end(undefined)
       else if (reader.limit === this.#limit)
         this.#resize([...this.readers].reduce((most, { limit }) => Math.max(most, limit), 1))
     }
-    // A UI framework ends the subscription to one live value just before it begins the next, which
-    // is to find the mirror as it is.
+    // When a limit changes, a UI framework unsubscribes from the old live value just before it
+    // subscribes to the new one. The mirror waits a microtask for that, or the list would be
+    // emptied and loaded again.
     if (reader.showsEdits) void Promise.resolve().then(shrink)
     else shrink()
   }
 
   /** The cursor up to which a reader with this limit sees the range. */
-  reach(limit: number): string {
+  endCursor(limit: number): string {
     const { order } = this.subject
     const { names } = this.items
     if (this.state === undefined) return order.end
@@ -129,18 +130,18 @@ export class Mirror {
   async #follow(): Promise<void> {
     const { clock } = this.#link
     const { signal } = this.#ended
-    let slice: Slice | undefined
+    let slice: TimeSlice | undefined
     for await (const patch of this.subject.patches(this.#link, this.#id, this.#limit, signal)) {
       if (signal.aborted) return
-      slice ??= new Slice(clock)
-      // A view that knows nothing has no items either, whatever an earlier leader has told.
+      slice ??= new TimeSlice(clock)
+      // If the running peer knows nothing of the range, the items from an earlier leader go too.
       if (patch.isFirst || patch.view?.isKnown === false) this.#beginListing()
       let isOver = false
-      for (const told of patch.changed)
-        isOver = slice.isOverAfter(this.#put(told).siblings) || isOver
+      for (const received of patch.changed)
+        isOver = slice.isOverAfterRow(this.#put(received).siblings) || isOver
       for (const item of patch.removed) {
         this.#set(toMapKey(item), undefined)
-        isOver = slice.isOverAfter() || isOver
+        isOver = slice.isOverAfterRow() || isOver
       }
       if (patch.view !== undefined) this.#show(patch.view)
       // In the leading tab, nothing else lets the page draw between the pieces of a long list.
@@ -154,17 +155,17 @@ export class Mirror {
     this.#isListing = true
   }
 
-  #put(told: ViewItem): MirroredItem {
-    const name = toMapKey(told.item)
-    const held = this.items.get(name)
+  #put(received: ViewItem): MirroredItem {
+    const name = toMapKey(received.item)
+    const known = this.items.get(name)
     const item =
-      held !== undefined && isSameVersion(held.siblings, told.siblings)
-        ? held
-        : new MirroredItem(told)
-    item.told = told
+      known !== undefined && isSameVersion(known.siblings, received.siblings)
+        ? known
+        : new MirroredItem(received)
+    item.received = received
     item.listing = this.#listing
-    if (item !== held) this.#set(name, item)
-    this.#events.told(this.subject.prefix + name, item.siblings)
+    if (item !== known) this.#set(name, item)
+    this.#events.itemReceived(this.subject.prefix + name, item.siblings)
     return item
   }
 

@@ -62,7 +62,7 @@ export interface OutboxView {
   /** The owners have acknowledged the write in this record. */
   confirm(key: Uint8Array, record: WholeRecord): unknown
   /** The owners have answered a read of the outbox. */
-  told(key: Uint8Array, answer: Answer): unknown
+  applyAnswer(key: Uint8Array, answer: Answer): unknown
 }
 
 /** How a write was made. */
@@ -616,7 +616,7 @@ export class Outbox implements Overlay, SendingOutbox {
   }
 
   ownersAnswered(key: Uint8Array, { record, isHere }: GetOutcome): void {
-    this.view?.told(key, { record, isHere, owed: undefined })
+    this.view?.applyAnswer(key, { record, isHere, hintedCopy: undefined })
   }
 
   /** The owners' record has the entry's write, or a write that has superseded it. */

@@ -12,7 +12,7 @@ import type { RangeCall } from '../../protocol/requests/range-coordinator.ts'
 import { mustBeMet, type CheckedRange, type CheckedRequestOptions } from '../input/options.ts'
 import type { Reading, Reads } from './reads.ts'
 import type { Run } from '../engine/run.ts'
-import { breather } from '../runtime/breather.ts'
+import { TimeSlice } from '../runtime/time-slice.ts'
 import type { LocalView } from '../local/local-view.ts'
 import { nextAfter, pageSpan } from '../local/spans.ts'
 import { hasValue, itemOf, type StoredRange } from '../local/stored-view.ts'
@@ -27,7 +27,7 @@ type Bounds = Pick<RangeCall, 'from' | 'before'>
 
 interface OwnItem {
   readonly key: Uint8Array
-  readonly owed: WholeRecord | undefined
+  readonly hintedCopy: WholeRecord | undefined
 }
 
 type Item = RangeOutcome['entries'][number] & Partial<OwnItem>
@@ -56,7 +56,7 @@ export class Ranges {
     const isIntact = kept.guard(range.list)
     const reading = await this.#read(range, asked)
     if (reading.status === 'ok' && reading.from === 'owners' && isIntact())
-      kept.mark(range.list, pageSpan(range, reading.next))
+      kept.markComplete(range.list, pageSpan(range, reading.next))
     return reading
   }
 
@@ -98,8 +98,12 @@ export class Ranges {
         isWhole(record) ? [{ key, record }] : []
       )
       if (!isQuorumExplicit)
-        await Promise.all(heard.map(({ key, record }) => this.#view.heard(key, record)))
-      const kept = isQuorumExplicit ? undefined : await this.#view.range(range, { heard, untilMs })
+        await Promise.all(
+          heard.map(({ key, record }) => this.#view.applyPartialAnswer(key, record))
+        )
+      const kept = isQuorumExplicit
+        ? undefined
+        : await this.#view.range(range, { partialAnswers: heard, untilMs })
       const { replied, r, n } = quorum
       return {
         status: kept === undefined ? 'quorum' : 'ok',
@@ -132,9 +136,9 @@ export class Ranges {
       })
       replied = inBoth(replied, outcome.replied)
       if (this.#reads.sourceOf(anyItem) === 'kept') from = 'kept'
-      const breathe = breather(this.#parts.clock)
+      const slice = new TimeSlice(this.#parts.clock)
       for (const [index, entry] of entries.entries()) {
-        await breathe()
+        await slice.pauseIfOver()
         const { key } = entry
         const reading = await this.#reading(entry, outcome, inTime())
         if (isUnknown(reading)) return withoutQuorum(reading)
@@ -158,11 +162,13 @@ export class Ranges {
   }
 
   async #withHintedCopy(key: Uint8Array): Promise<OwnItem> {
-    return { key, owed: await this.#reads.hintedCopy(key) }
+    return { key, hintedCopy: await this.#reads.hintedCopy(key) }
   }
 
-  #mayHaveValue({ key, record, owed = emptyRecord }: Item): boolean {
-    return !isWhole(record) || hasValue(this.#view.stored.shown(key, mergeRecords(record, owed)))
+  #mayHaveValue({ key, record, hintedCopy = emptyRecord }: Item): boolean {
+    return (
+      !isWhole(record) || hasValue(this.#view.stored.shown(key, mergeRecords(record, hintedCopy)))
+    )
   }
 
   async #page(
@@ -189,7 +195,7 @@ export class Ranges {
 
   /** Values that did not fit into the page are read by themselves, unless this device has them. */
   async #reading(
-    { key, record, owed, isHere }: Item,
+    { key, record, hintedCopy, isHere }: Item,
     { replied, r, n }: RangeOutcome,
     request: CheckedRequestOptions
   ): Promise<Reading> {
@@ -198,7 +204,7 @@ export class Ranges {
     return this.#reads.answered(
       key,
       { kind: 'get', status: 'ok', record, replied, r, n },
-      { record, owed, isHere },
+      { record, hintedCopy, isHere },
       mustBeMet(request, 'r')
     )
   }

@@ -62,7 +62,7 @@ export class Reads {
     const reading = this.answered(
       key,
       outcome,
-      { record: outcome.record, owed: hinted, isHere: outcome.isHere },
+      { record: outcome.record, hintedCopy: hinted, isHere: outcome.isHere },
       isQuorumExplicit
     )
     if (outcome.status === 'ok' || outcome.status === 'too-large' || isQuorumExplicit)
@@ -99,14 +99,16 @@ export class Reads {
   ): Reading {
     // The peer may have learned of its absence during the read.
     const answer =
-      given.owed !== undefined && this.#parts.protocol.isClosed
-        ? { ...given, owed: undefined }
+      given.hintedCopy !== undefined && this.#parts.protocol.isClosed
+        ? { ...given, hintedCopy: undefined }
         : given
     const from = this.sourceOf(key)
     const confirmed =
-      answer.owed === undefined ? answer.record : mergeRecords(answer.record, answer.owed)
+      answer.hintedCopy === undefined
+        ? answer.record
+        : mergeRecords(answer.record, answer.hintedCopy)
     const withWatched =
-      outcome.status === 'ok' && from === 'owners' ? this.#view.told(key, answer) : confirmed
+      outcome.status === 'ok' && from === 'owners' ? this.#view.applyAnswer(key, answer) : confirmed
     return {
       from,
       ...outcome,
@@ -159,7 +161,7 @@ export class Reads {
    * unknown.
    */
   async #fromLocalView(key: Uint8Array, outcome: GetOutcome): Promise<Reading | undefined> {
-    await this.#view.heard(key, outcome.record)
+    await this.#view.applyPartialAnswer(key, outcome.record)
     const found = await this.#view.find(key)
     if (found === undefined && outcome.record.siblings.length === 0) return undefined
     this.#parts.metrics.count('get.kept')

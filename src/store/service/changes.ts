@@ -8,10 +8,10 @@ import type { RangeEntry } from '../api/requests.ts'
 import type { Run } from '../engine/run.ts'
 import type { FeedItem } from '../feed/feed-page.ts'
 import { followList, type FollowingPeer } from '../feed/list-feed.ts'
-import type { CheckedChanges } from '../input/changes-input.ts'
+import type { CheckedChanges } from '../input/call-input.ts'
 import { withLargeTexts } from '../requests/read-results.ts'
 import { withSmallTexts } from '../requests/sealed-results.ts'
-import { mapped } from '../runtime/mapped.ts'
+import { mapped } from '../runtime/iterators.ts'
 import { textOf } from '../runtime/text.ts'
 
 /** Names the form of a cursor, and keeps its text from being empty. */

@@ -1,12 +1,16 @@
 /**
- * Who makes an edit of a counter, a set or a map. An actor may go on only from its own last edit,
- * or it would overwrite that edit's count.
+ * An *actor* is the author of edits of a counter, a set or a map. A counter stores one count for
+ * each actor, and an actor's next edit replaces its count. So an actor may continue only from its
+ * own last edit. If it counted 5, then read a value that still has its 3 and added 1, it would
+ * store 4.
  *
  * A disk cannot tell what the last edit was, because it may have been restored or copied. So an
- * actor lives in memory, and ends with its page or process. It also ends when the value read lacks
- * its last edit, as after a stale read, a refused write or a delete. And it ends when something
- * that it wrote has gone with a map's key, because that may come back, and later edits would then
- * pass for its successors.
+ * actor lives in memory, and ends with its page or process. It also ends in two more cases, and the
+ * next edit begins a new actor:
+ *
+ * - The value read lacks its last edit, as after a stale read, a refused write or a delete.
+ * - Something that it wrote has been removed with a map's key. A concurrent edit may bring that key
+ *   back with the actor's old count, which a later count of the same actor would replace.
  *
  * An actor's name says on which device it began, and when. That lets a device retire its old actors
  * (`retirement.ts`).
@@ -40,23 +44,23 @@ export interface Writer {
   /** The name of the request, if the caller has given an id. */
   readonly request: string | undefined
   /**
-   * The dot for a value that has `seen` these actors, and in whose maps they have left these traces
-   * (`removals.ts`).
+   * The dot for an edit of a value that has `seen` these actors. `traceOf` tells how much of an
+   * actor's work is in the value's maps (`removals.ts`).
    */
   nextDot(seen: ReadonlyMap<string, number>, traceOf: (actor: string) => number): EditDot
-  /** Says which trace the actor must find, if it is to go on after this edit. */
-  leaves(trace: number): void
+  /** Says which trace the actor must find at its next edit, if it is to continue. */
+  expectTrace(trace: number): void
   /** True for an edit whose call is known to have succeeded, so that nobody will repeat it. */
-  isAnswered(dot: EditDot): boolean
+  hasSucceeded(dot: EditDot): boolean
   /** Says that the call of this edit has succeeded. */
-  answered(): void
+  noteSuccess(): void
 }
 
 /** What the edit of a store needs of its writer. */
-export type EditWriter = Omit<Writer, 'device' | 'actorsMax' | 'answered'>
+export type EditWriter = Omit<Writer, 'device' | 'actorsMax' | 'noteSuccess'>
 
 /** An actor after one of its edits. */
-interface Step extends EditDot {
+interface ActorState extends EditDot {
   readonly atMs: number
   readonly trace: number
 }
@@ -71,7 +75,7 @@ export interface Origin {
  * An actor ends long before it can be retired. It also ends after a pause, because a page that has
  * slept may not know of newer actors.
  */
-const inUse = { pauseMs: 3_600_000, newestActors: (deviceActorsMax * 2) / 3 } as const
+const usable = { pauseMs: 3_600_000, newestActors: (deviceActorsMax * 2) / 3 } as const
 
 /** The device, a full stop, the time in base 36, and four random characters. */
 const actorName = /^([\w-]{6})\.([\da-z]{1,10})[\w-]{4}$/
@@ -89,8 +93,8 @@ interface ActingPeer {
 export class Actors {
   readonly #peer: ActingPeer
   readonly #random: Random
-  readonly #lastSteps = new RecentMap<string, Step>(editedEntriesMax)
-  readonly #answered = new RecentMap<string, true>(editedEntriesMax)
+  readonly #lastStates = new RecentMap<string, ActorState>(editedEntriesMax)
+  readonly #succeeded = new RecentMap<string, true>(editedEntriesMax)
 
   constructor(peer: ActingPeer, random: Random) {
     this.#peer = peer
@@ -108,20 +112,22 @@ export class Actors {
     const nowMs = Math.floor(wallMs)
     const device = toBase64Url(sha256(utf8(this.#peer.peerId))).slice(0, 6)
     /** Where the actor of this edit stood before it. */
-    let from: Step | undefined
+    let from: ActorState | undefined
     const nextDot: Writer['nextDot'] = (seen, traceOf) => {
-      const mayGoOn = (step: Step | undefined, known = seen): step is Step =>
-        step !== undefined && isInUse(step, known, nowMs) && traceOf(step.actor) === step.trace
-      // An edit that is made again keeps its dot, if that is still its actor's next. So it counts
-      // once, should both forms ever meet.
-      if (from === undefined || !mayGoOn(from, new Map([[from.actor, 0], ...seen]))) {
-        const last = this.#lastSteps.get(entry)
+      const mayContinue = (state: ActorState | undefined, known = seen): state is ActorState =>
+        state !== undefined &&
+        isStillUsable(state, known, nowMs) &&
+        traceOf(state.actor) === state.trace
+      // An edit is made again when the value has changed under it. It keeps its dot, if that is
+      // still its actor's next. So it counts once, even if both of its forms were stored.
+      if (from === undefined || !mayContinue(from, new Map([[from.actor, 0], ...seen]))) {
+        const last = this.#lastStates.get(entry)
         const beganMs = Math.max(
           nowMs,
-          (beginningsOf(device, seen)[0] ?? 0) + 1,
+          (startTimesOf(device, seen)[0] ?? 0) + 1,
           (seen.get(device) ?? 0) + 1
         )
-        from = mayGoOn(last)
+        from = mayContinue(last)
           ? last
           : {
               actor: `${device}.${beganMs.toString(36)}${toBase64Url(this.#random.bytes(3))}`,
@@ -132,19 +138,19 @@ export class Actors {
       }
       return { actor: from.actor, counter: from.counter + 1 }
     }
-    const leaves = (trace: number): void => {
+    const expectTrace = (trace: number): void => {
       if (from !== undefined)
-        this.#lastSteps.set(entry, {
+        this.#lastStates.set(entry, {
           actor: from.actor,
           counter: from.counter + 1,
           atMs: nowMs,
           trace
         })
     }
-    const isAnswered = ({ actor, counter }: EditDot): boolean =>
-      this.#answered.get(actor + counter) === true
-    const answered = (): void => {
-      if (from !== undefined) this.#answered.set(from.actor + (from.counter + 1), true)
+    const hasSucceeded = ({ actor, counter }: EditDot): boolean =>
+      this.#succeeded.get(actor + counter) === true
+    const noteSuccess = (): void => {
+      if (from !== undefined) this.#succeeded.set(from.actor + (from.counter + 1), true)
     }
     const actorsMax = this.#peer.hasRefused ? deviceActorsBesideRefusedMax : deviceActorsMax
     return {
@@ -154,15 +160,15 @@ export class Actors {
       isPut,
       request,
       nextDot,
-      leaves,
-      isAnswered,
-      answered
+      expectTrace,
+      hasSucceeded,
+      noteSuccess
     }
   }
 }
 
-function isInUse(
-  { actor, counter, atMs }: Step,
+function isStillUsable(
+  { actor, counter, atMs }: ActorState,
   seen: ReadonlyMap<string, number>,
   nowMs: number
 ): boolean {
@@ -170,11 +176,11 @@ function isInUse(
   if (
     origin === undefined ||
     seen.get(actor) !== counter ||
-    Math.abs(nowMs - atMs) >= inUse.pauseMs
+    Math.abs(nowMs - atMs) >= usable.pauseMs
   )
     return false
-  const rank = beginningsOf(origin.device, seen).indexOf(origin.beganMs)
-  return rank >= 0 && rank < inUse.newestActors
+  const rank = startTimesOf(origin.device, seen).indexOf(origin.beganMs)
+  return rank >= 0 && rank < usable.newestActors
 }
 
 /** `undefined` for the actors of upgrades and of commit 817c4ac, which have plain random names. */
@@ -186,7 +192,7 @@ export function originOf(actor: string): Origin | undefined {
 }
 
 /** When the actors of a device began that are not retired, the newest first. */
-export function beginningsOf(device: string, seen: ReadonlyMap<string, number>): readonly number[] {
+export function startTimesOf(device: string, seen: ReadonlyMap<string, number>): readonly number[] {
   const retiredMs = seen.get(device) ?? 0
   return [...seen.keys()]
     .flatMap(actor => (actor.startsWith(device) ? (originOf(actor)?.beganMs ?? []) : []))

@@ -5,21 +5,21 @@
  * The first character of a node's name says what the node is. So the merge needs no types, and a
  * client also merges and keeps the fields that only a newer client understands.
  *
- * | name    | the node is                                | its values are                                         |
- * | ------- | ------------------------------------------ | ------------------------------------------------------ |
- * | `.name` | a field of a record                        |                                                        |
- * | `=`     | a register                                 | concurrent values, of which the latest wins            |
- * | `#`     | a counter                                  | the count of each actor                                |
- * | `+json` | an element of a set                        | the edits that added it                                |
- * | `/key`  | an entry of a map                          | its last edits                                         |
- * | `-`     | a note in an entry of a map                | what was removed inside the entry (`removals.ts`)      |
- * | `?`     | a note in an entry of a map                | what each concurrent edit left (`snapshots.ts`)        |
- * | `!name` | a note beside an element or entry          | that it was removed after an upgrade (`removals.ts`)   |
- * | `%`     | a note beside a counter                    | the most that was taken from an upgrade's count        |
- * | `^`     | a note at the root                         | the upgrades that were made (`upgrades.ts`)            |
- * | `<`     | a note at the root                         | the entry as it was before them (`originals.ts`)       |
- * | `@`     | a note at the root                         | the latest edits, which may be repeated (`attempts.ts`) |
- * | `~`     | a note at the root                         | the requests of earlier edits (`fingerprints.ts`)      |
+ * | name    | the node is              | its values are                                       |
+ * | ------- | ------------------------ | ---------------------------------------------------- |
+ * | `.name` | a field of a record      |                                                      |
+ * | `=`     | a register               | concurrent values, of which the latest wins          |
+ * | `#`     | a counter                | the count of each actor                              |
+ * | `+json` | an element of a set      | the edits that added it                              |
+ * | `/key`  | an entry of a map        | its last edits                                       |
+ * | `-`     | a note in a map's entry  | what was removed inside the entry (`removals.ts`)    |
+ * | `?`     | a note in a map's entry  | what each concurrent edit left (`snapshots.ts`)      |
+ * | `!name` | a note beside `+` or `/` | that it was removed after an upgrade (`removals.ts`) |
+ * | `%`     | a note beside a counter  | the most that was taken from an upgrade's count      |
+ * | `^`     | a note at the root       | the upgrades that were made (`upgrades.ts`)          |
+ * | `<`     | a note at the root       | the entry as it was before them (`originals.ts`)     |
+ * | `@`     | a note at the root       | the latest edits, to find repeats (`attempts.ts`)    |
+ * | `~`     | a note at the root       | the requests of earlier edits (`fingerprints.ts`)    |
  *
  * Commit 817c4ac knows no notes. It keeps them all the same, because it takes their values for
  * edits that it has not seen.
@@ -44,7 +44,7 @@ export interface DotStore {
  * The store that was last read or written. One edit needs its value several times, and decoding a
  * large one takes most of its time.
  */
-let last: { readonly text: string; readonly store: DotStore } | undefined
+let lastCoded: { readonly text: string; readonly store: DotStore } | undefined
 
 export const emptyNode: DotNode = { values: [], children: new Map() }
 
@@ -103,12 +103,12 @@ export function actorsIn(node: DotNode, actors: Set<string> = new Set()): Readon
   return actors
 }
 
-export function holds({ values }: DotNode, [actor, counter]: Dotted): boolean {
+export function hasDot({ values }: DotNode, [actor, counter]: Dotted): boolean {
   return values.some(value => value[0] === actor && value[1] === counter)
 }
 
 /** True for the name of a set's element or a map's entry. Only these can be removed. */
-export function isMember(name: string): boolean {
+export function isRemovable(name: string): boolean {
   return name.startsWith('+') || isEntry(name)
 }
 
@@ -133,8 +133,8 @@ export function compare<Value extends string | number>(a: Value, b: Value): numb
  * stores are equal bytes.
  */
 export function encodeStore(store: DotStore): Uint8Array {
-  last = { text: textOfStore(store), store }
-  return utf8(last.text)
+  lastCoded = { text: textOfStore(store), store }
+  return utf8(lastCoded.text)
 }
 
 export function textOfStore({ version, seen, root }: DotStore): string {
@@ -148,8 +148,8 @@ export function plainOf({ values, children }: DotNode): unknown {
 /** @throws `ERR_VALUE_MALFORMED` */
 export function decodeStore(bytes: Uint8Array): DotStore {
   const text = textOf(bytes) ?? ''
-  if (last?.text !== text) last = { text, store: storeOf(text) }
-  return last.store
+  if (lastCoded?.text !== text) lastCoded = { text, store: storeOf(text) }
+  return lastCoded.store
 }
 
 export function storeOf(text: string): DotStore {
@@ -228,6 +228,7 @@ export function string(plain: unknown): string {
 function malformed(): never {
   throw new StoreError(
     'ERR_VALUE_MALFORMED',
-    'The stored value is not of a data type: something else wrote this key. Read it as bytes, or delete it.'
+    'The stored value is not of a data type: something else wrote this key. ' +
+      'Read it as bytes, or delete it.'
   )
 }

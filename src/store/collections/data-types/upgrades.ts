@@ -1,6 +1,7 @@
 /**
- * An upgrade is no edit. Several devices may upgrade an entry, each from the value that it has, and
- * only one of these upgrades counts.
+ * An upgrade is no edit. Say that two offline devices both upgrade an entry from kilograms to
+ * grams, each from the value that it has. If both upgrades counted, a counter would be converted
+ * twice.
  *
  * So an upgrade writes under actors of its own, and leaves a note at the root. The upgrade to the
  * highest version wins, and among those the one from the latest value. A merge drops all that the
@@ -18,7 +19,7 @@ import {
   count,
   emptyNode,
   isEntry,
-  isMember,
+  isRemovable,
   leafOf,
   list,
   pairs,
@@ -49,7 +50,7 @@ interface Upgrade {
 }
 
 /** The recency of an upgrade by commit 817c4ac. */
-const recognised = Number.MAX_SAFE_INTEGER
+const recognisedRecency = Number.MAX_SAFE_INTEGER
 
 /** How many versions back an upgrade by commit 817c4ac is looked for. */
 const recognisedVersionsMax = 16
@@ -60,13 +61,13 @@ const recognisedVersionsMax = 16
  */
 export function upgraded<Value>(
   type: DataType<Value>,
-  held: DotStore,
+  stored: DotStore,
   value: Value,
   version: number,
   rival: DotStore
 ): DotStore {
-  const [earlier] = upgradesIn(held)
-  const upgraders = upgradersOf(held)
+  const [earlier] = upgradesIn(stored)
+  const upgraders = upgradersOf(stored)
   // What a losing upgrade has left in an edited entry is written again, so that it belongs to this
   // upgrade from now on.
   const isLeftOver = (actor: string): boolean =>
@@ -75,7 +76,7 @@ export function upgraded<Value>(
     withEachChild(node, (child, name) =>
       name === '^' ? child : without(isLeftOver, cleared(child))
     )
-  const base = cleared(held.root)
+  const base = cleared(stored.root)
   const writtenBy = (actor: string, registerActor: string): DotNode =>
     type.write(base, value, {
       kind: 'upgrade',
@@ -87,27 +88,27 @@ export function upgraded<Value>(
       upgraders
     })
   const additions = additionsIn(writtenBy('upgrade', '')).get('upgrade')
-  const actor = actorOf(held.version, additions ?? [])
+  const actor = actorOf(stored.version, additions ?? [])
   const name =
-    (originalOf(held) ?? '^') +
+    (originalOf(stored) ?? '^') +
     hashOf(sortedJson([version, actor, earlier?.name, value])).slice(0, 10)
   const actors = [...(earlier?.actors ?? []), ...(additions === undefined ? [] : [actor]), name]
-  const root = withRemovalsNoted({ ...held, root: base }, writtenBy(actor, name), upgraders)
-  const seen = additions === undefined ? held.seen : new Map(held.seen).set(actor, 1)
+  const root = withRemovalsNoted({ ...stored, root: base }, writtenBy(actor, name), upgraders)
+  const seen = additions === undefined ? stored.seen : new Map(stored.seen).set(actor, 1)
   const needsSource =
-    losesMembers(base, root) || upgradesIn(held).some(({ source }) => source.size > 0)
+    losesRemovables(base, root) || upgradesIn(stored).some(({ source }) => source.size > 0)
   const source = new Map(
-    [...held.seen].filter(
-      ([each]) => needsSource && !upgraders.has(each) && !isRetired(each, held.seen)
+    [...stored.seen].filter(
+      ([each]) => needsSource && !upgraders.has(each) && !isRetired(each, stored.seen)
     )
   )
   const recency = Math.min(
-    Math.max(recencyOf(held), (upgradesIn(rival)[0]?.recency ?? 0) + 1),
-    recognised - 1
+    Math.max(recencyOf(stored), (upgradesIn(rival)[0]?.recency ?? 0) + 1),
+    recognisedRecency - 1
   )
   return withNote(
     { version, seen, root },
-    { name, from: held.version, to: version, recency, actors, source }
+    { name, from: stored.version, to: version, recency, actors, source }
   )
 }
 
@@ -115,16 +116,16 @@ export function upgraded<Value>(
  * True if the store has an original, and the upgrade that counts was made of another. One by commit
  * 817c4ac counts in any case.
  */
-export function isOutdated(store: DotStore): boolean {
+export function hasOutdatedUpgrade(store: DotStore): boolean {
   return (
     originalOf(store) !== undefined &&
-    upgradesIn(store)[0]?.recency !== recognised &&
-    !isUpToDate(store)
+    upgradesIn(store)[0]?.recency !== recognisedRecency &&
+    !hasUpToDateUpgrade(store)
   )
 }
 
 /** True if the store has an original, and the upgrade that counts was made of it. */
-export function isUpToDate(store: DotStore): boolean {
+export function hasUpToDateUpgrade(store: DotStore): boolean {
   const original = originalOf(store)
   return original !== undefined && winnerOf(store)?.startsWith(original) === true
 }
@@ -142,10 +143,11 @@ function originalOf({ root }: DotStore): string | undefined {
   return childOf(root, '<').values.find(([, , version]) => version > 0)?.[0]
 }
 
-function losesMembers(before: DotNode, after: DotNode): boolean {
+function losesRemovables(before: DotNode, after: DotNode): boolean {
   return [...before.children].some(
     ([name, child]) =>
-      (isMember(name) && !after.children.has(name)) || losesMembers(child, childOf(after, name))
+      (isRemovable(name) && !after.children.has(name)) ||
+      losesRemovables(child, childOf(after, name))
   )
 }
 
@@ -176,8 +178,8 @@ export function withOneUpgrade(store: DotStore, original?: DotStore): DotStore {
   const knewMore = upgrades.filter(({ source }) =>
     [...source].some(([actor, counter]) => !hasSeen(winnerSaw, [actor, counter, 0, '']))
   )
-  const keepsMembers = new Set(knewMore.flatMap(({ actors }) => actors))
-  const kept = (node: DotNode, winner: Upgrade | undefined, madeOf: DotNode): DotNode =>
+  const keepsRemovables = new Set(knewMore.flatMap(({ actors }) => actors))
+  const withoutLosers = (node: DotNode, winner: Upgrade | undefined, madeOf: DotNode): DotNode =>
     withEachChild(node, (child, name) => {
       if (name === '^') return child
       const hasLost = losesTo(winner)
@@ -188,15 +190,15 @@ export function withOneUpgrade(store: DotStore, original?: DotStore): DotStore {
           (value, rest) => madeOf === emptyNode && convertsUnseenEdit(upgrades, winner, value, rest)
         )
       const rest = without(
-        actor => hasLost(actor) && !(isMember(name) && keepsMembers.has(actor)),
+        actor => hasLost(actor) && !(isRemovable(name) && keepsRemovables.has(actor)),
         child
       )
-      if (name === '#') return withBaseKept(upgrades, winner, rest, child, childOf(node, '%'))
+      if (name === '#') return withoutOverdraft(upgrades, winner, rest, child, childOf(node, '%'))
       const below = childOf(madeOf, name)
       if (isEntry(name) && rest.values.length === 0) return emptyNode
-      if (!isEntry(name) || below !== emptyNode) return kept(rest, winner, below)
+      if (!isEntry(name) || below !== emptyNode) return withoutLosers(rest, winner, below)
       const authors = actorsIn(rest)
-      return kept(
+      return withoutLosers(
         rest,
         upgrades.find(({ actors }) => actors.some(actor => authors.has(actor))),
         below
@@ -207,16 +209,16 @@ export function withOneUpgrade(store: DotStore, original?: DotStore): DotStore {
   return {
     version: store.version,
     seen: new Map([...store.seen].filter(([actor]) => !hasLost(actor))),
-    root: kept(store.root, upgrades[0], original?.root ?? emptyNode)
+    root: withoutLosers(store.root, upgrades[0], original?.root ?? emptyNode)
   }
 }
 
 /**
- * A counter that the winner has filled with less than somebody has since taken from it keeps the
- * count that this writer saw. Otherwise it would fall below zero, which nobody meant. The `note` is
- * made in `data-types.ts`.
+ * Say that Ann's upgrade fills a stock counter with 10, and she takes 8. Then Bob's upgrade wins,
+ * which fills it with 5. The counter would show -3, which nobody meant. So in that case the count
+ * that Ann saw stays in place of the winner's. The `note` is made in `data-types.ts`.
  */
-function withBaseKept(
+function withoutOverdraft(
   upgrades: readonly Upgrade[],
   winner: Upgrade | undefined,
   rest: DotNode,
@@ -242,8 +244,9 @@ function without(isDropped: (actor: string) => boolean, node: DotNode): DotNode 
 }
 
 /**
- * An edit of a map's entry copies its registers, and the copies go too. A value that has replaced
- * an earlier one leaves no gap.
+ * A register without the values of upgrades that have lost. An edit of a map's entry copies its
+ * registers, so those copies go too. But if nothing would be left, a value that has replaced an
+ * earlier one stays, or the user would see the default.
  */
 function registerWithout(
   hasLost: (actor: string) => boolean,
@@ -307,7 +310,7 @@ export function withUpgradesRecognised(store: DotStore): DotStore {
     name,
     from,
     to: store.version,
-    recency: recognised,
+    recency: recognisedRecency,
     actors,
     source: new Map()
   })
