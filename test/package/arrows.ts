@@ -110,7 +110,6 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'store/api/',
     'store/operations/',
     'store/device/backup-format.ts',
-    'store/input/doubts.ts',
     'store/input/secret.ts',
     'adapters/filesystem/disk-space.ts',
     'adapters/filesystem/make-folder.ts',
@@ -174,7 +173,8 @@ function keepsOrder(folders: readonly string[] | undefined, file: string, target
 }
 
 /** The parts of the store that may read the fields of a `RingPeer`. */
-const protocolReaders = /^src\/store\/(engine\/|cluster\/|operations\/|local\/unsent\.ts$)/
+const protocolReaders =
+  /^src\/store\/(engine\/|cluster\/|operations\/|local\/unsent\.ts$|disk\/earlier-releases\/client-hints\.ts$)/
 
 /**
  * A sentence for each line by which another part of the store reaches into the protocol, past

@@ -47,8 +47,7 @@ export function grantsRoom(grants: readonly Grant[], right: Right, room: Uint8Ar
  * `hall`, `:presence:hall/` the rooms whose names begin with `hall/`, and `:presence` all. The
  * cursors of the Yjs document `hall` count as the room `hall`.
  */
-export function grantsRoomKey(grants: readonly Grant[], right: Right, key: Uint8Array): boolean {
-  if (!isRoomKey(key)) return false
+function grantsRoomKey(grants: readonly Grant[], right: Right, key: Uint8Array): boolean {
   const opens = ({ prefix }: Grant): boolean =>
     [key.length, allRooms.length].includes(prefix.length) ||
     prefix.at(-1) === SLASH ||

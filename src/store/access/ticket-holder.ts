@@ -9,20 +9,23 @@
  */
 import { StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { grantsList, keepsReading, type Grant, type Right } from '../../core/members/grants.ts'
+import {
+  grantsKey,
+  grantsList,
+  keepsReading,
+  type Grant,
+  type Right
+} from '../../core/members/grants.ts'
 import { checkTicket, type TicketTerms } from '../../core/members/ticket.ts'
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
-import { allowsKey } from '../../protocol/access/client-requests.ts'
 import { metaKey } from '../../protocol/machine/storage-layout.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 import type { Platform } from '../runtime/platform.ts'
 import { reasonOf, textOf, utf8 } from '../runtime/text.ts'
 import type { TicketInfo } from '../api/access.ts'
 import { lastRunKey } from '../disk/last-run-key.ts'
-import { askInTime, startWaitMs } from './ask-in-time.ts'
-import { askTabs } from './ask-tabs.ts'
+import { askInTime, askTabs, startWaitMs, type TicketSources } from './ticket-sources.ts'
 import { nextBest, rightsLost, type Candidate } from './ticket-choice.ts'
-import type { TicketSources } from './ticket-sources.ts'
 import { parseTicketText, ticketText, type TicketParts } from './ticket-text.ts'
 import { atMost } from '../runtime/wait.ts'
 
@@ -46,7 +49,6 @@ interface Listener {
   /** `readsLess` is true if the ticket lacks a right to read that the one before had. */
   renewed(ticket: Uint8Array, readsLess: boolean): void
   failed(error: StoreError): void
-  hasMemberOfFirstVersion(): boolean
 }
 
 export class TicketHolder {
@@ -199,10 +201,7 @@ export class TicketHolder {
   grants(right: Right | 'list', key: Uint8Array): boolean {
     const terms = this.held?.terms
     if (terms?.role !== 'client') return true
-    const isBesideFirstVersion = (): boolean => this.#listener?.hasMemberOfFirstVersion() === true
-    return right === 'list'
-      ? grantsList(terms.grants, key)
-      : allowsKey({ grants: terms.grants, isBesideFirstVersion }, right, key)
+    return right === 'list' ? grantsList(terms.grants, key) : grantsKey(terms.grants, right, key)
   }
 
   /** Refuses what the owners would refuse, also offline. */
@@ -211,7 +210,8 @@ export class TicketHolder {
     const what = right === 'list' ? 'read this list' : `${right} this key`
     throw new StoreError(
       'ERR_FORBIDDEN',
-      `The ticket of this peer has no grant to ${what}. If the grants have changed, call renewTicket().`
+      `The ticket of this peer has no grant to ${what}. ` +
+        'If the grants have changed, call renewTicket().'
     )
   }
 

@@ -19,10 +19,8 @@ import type { Run } from '../engine/run.ts'
 import { textOf } from '../runtime/text.ts'
 import type { PlanParts } from './change-plan.ts'
 import { joinFailures, links } from './links.ts'
-import { misconductOf } from './misconduct.ts'
-import { memberInfo, memberOf, peerState } from './peer-view.ts'
-import { ringInfo } from './ring-view.ts'
-import { listedRows } from '../disk/listed-rows.ts'
+import { memberInfo, memberOf, misconductOf, peerState, ringInfo } from './peer-view.ts'
+import { listedRows } from '../disk/earlier-releases/listed-rows.ts'
 import type { CheckedListing } from '../input/call-input.ts'
 
 /** The writes in a device's outbox that it has accepted, and that no owner has yet. */

@@ -49,7 +49,7 @@ import type { ContextInput } from '../api/keys.ts'
 import type { Random } from '../../ports/random.ts'
 
 type Key = ReturnType<typeof entryKey>
-type Change<Value> = (value: Value | undefined) => Value | undefined
+type Updater<Value> = (value: Value | undefined) => Value | undefined
 
 interface CollectionParts extends ReadParts {
   readonly random: Random
@@ -183,7 +183,7 @@ export class Collections {
   #updateOf<Value>(list: string, formats: Formats<Value>): Collection<Value>['update'] {
     const update = async (
       id: string,
-      change: Change<Value>,
+      change: Updater<Value>,
       options?: UpdateOptions
     ): Promise<PutResult | undefined> =>
       this.#update(this.#keyToWrite(list, id), formats(id), change, options)
@@ -194,7 +194,7 @@ export class Collections {
   async #update<Value>(
     key: Key,
     format: Format<Value>,
-    change: Change<Value>,
+    change: Updater<Value>,
     options: UpdateOptions | undefined
   ): Promise<PutResult | undefined> {
     this.#parts.editor.preparing(key, () => {
@@ -318,7 +318,8 @@ function checkOptions<Options extends object>(name: unknown, options: Options): 
     names.every(each => reader.get(each) === undefined)
   need(
     typeof name === 'string' && name !== '' && !name.includes(':'),
-    'the name of a collection must be a text of at least one character and without colons, so that no two collections share a key'
+    'the name of a collection must be a text of at least one character and without colons, ' +
+      'so that no two collections share a key'
   )
   need(
     lacks('schema') ||
@@ -329,7 +330,9 @@ function checkOptions<Options extends object>(name: unknown, options: Options): 
     const merge = reader.get('merge')
     need(
       typeof merge === 'function' || merge === 'last-write-wins',
-      "give a data type as of, or a merge: a function that makes one value of several, or 'last-write-wins', which loses concurrent writes"
+      'give a data type as of, or a merge: ' +
+        "a function that makes one value of several, or 'last-write-wins', " +
+        'which loses concurrent writes'
     )
     need(has('codec', 'encode', 'decode'), 'codec must have encode and decode, e.g. json()')
     need(lacks('version', 'upgrade'), 'version and upgrade need a data type (of)')

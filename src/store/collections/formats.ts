@@ -29,7 +29,7 @@ import {
   withOriginal
 } from './data-types/originals.ts'
 import { retired } from './data-types/retirement.ts'
-import { isProvisional } from '../outbox/nobody.ts'
+import { isProvisional } from '../outbox/provisional.ts'
 import { validated } from './data-types/schema.ts'
 import type { Writer } from './data-types/actors.ts'
 import { json } from './json-codec.ts'
@@ -274,7 +274,8 @@ function checkOrders(
   if (new Set(orders.map(order => canonical(merge(order)))).size > 1)
     throw new StoreError(
       'ERR_OPTIONS',
-      'merge depends on the order of its values, so peers can disagree. Sort its result, and break ties by writer or time.'
+      'merge depends on the order of its values, so peers can disagree. ' +
+        'Sort its result, and break ties by writer or time.'
     )
 }
 

@@ -1,14 +1,14 @@
 /** What a collection's live values show before the first read, in an error, and after a stop. */
 import { StoreError } from '../../core/errors.ts'
 import type { Known } from '../api/collections.ts'
-import type { Follower } from '../mirror/mirrors.ts'
+import type { LiveListener } from '../mirror/mirrors.ts'
 import type { Projected } from '../mirror/projection.ts'
 import { live, type Live } from '../runtime/live.ts'
 import { isForgotten, untilStopped, type Stopped } from '../runtime/stop-reason.ts'
 
 interface Followed<State, Row, Fault> {
   /** Throws for bad arguments. */
-  follow(signal: AbortSignal, follower: Follower<Row, Fault>): void
+  follow(signal: AbortSignal, follower: LiveListener<Row, Fault>): void
   stateOf(projected: Projected<Row, Fault>): Omit<State, 'isKnown'>
 }
 
@@ -57,6 +57,7 @@ export function following<State extends Known, Row, Fault>(
 function unavailable(): StoreError {
   return new StoreError(
     'ERR_NOT_KNOWN_YET',
-    'This device is offline, and has never read this list or entry. It is shown once the device is online. You can put entries meanwhile.'
+    'This device is offline, and has never read this list or entry. ' +
+      'It is shown once the device is online. You can put entries meanwhile.'
   )
 }

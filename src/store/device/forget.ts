@@ -18,7 +18,7 @@ import { ringOf } from '../cluster/status.ts'
 import type { Run } from '../engine/run.ts'
 import { pause } from '../runtime/wait.ts'
 import { unsentKeys } from '../local/unsent.ts'
-import type { Entry } from '../outbox/entry.ts'
+import type { OutboxEntry } from '../outbox/entry.ts'
 import type { Outbox } from '../outbox/outbox.ts'
 import type { CheckedForgetting } from '../input/call-input.ts'
 
@@ -150,7 +150,7 @@ function unsentWrites(
   ownKeys: number
 ): StoreError {
   const peers = [own, ...left.peers]
-  const refusedOf = ({ outbox }: Forgetting): readonly Entry[] => [
+  const refusedOf = ({ outbox }: Forgetting): readonly OutboxEntry[] => [
     ...outbox.entries.at.refused.entries.values()
   ]
   const [refused, ownRefused] = [peers.flatMap(refusedOf).length, refusedOf(own).length]
@@ -158,13 +158,16 @@ function unsentWrites(
     (sum, peer) => sum + new Set(refusedOf(peer).map(({ name }) => name)).size,
     0
   )
-  const ofRefused = `The owners have refused ${counted(ownRefused, 'write')}, and waiting does not help: retry or discard those (peer.refused()).`
+  const ofRefused =
+    `The owners have refused ${counted(ownRefused, 'write')}, and waiting does not help: ` +
+    'retry or discard those (peer.refused()).'
   const ofClosed =
     'A closed tab has left writes that were refused or cannot be sent, and waiting does not help.'
   const documents = documentsAtRisk(own)
   const ofDocuments = `Edits of ${counted(documents, 'Yjs document')} could not be saved, and export() leaves them out: copy them from the Doc.`
   const ofOthers = own.run.connectivity.isReaching
-    ? 'No server has taken the unsent ones yet, although this device is connected: try again with a longer timeoutMs.'
+    ? 'No server has taken the unsent ones yet, although this device is connected: ' +
+      'try again with a longer timeoutMs.'
     : 'No server can be reached: try again when this device is online.'
   const reasons = [
     ...(ownRefused > 0 ? [ofRefused] : []),
@@ -181,7 +184,9 @@ function unsentWrites(
       : keys === documents
         ? 'You can'
         : 'You can also save them with export(), or'
-  const message = `Nothing was deleted: this device may have the only copy of some keys (${keys}). ${reasons.join(' ')} ${saving} give them up with force: true.`
+  const message =
+    `Nothing was deleted: this device may have the only copy of some keys (${keys}). ` +
+    `${reasons.join(' ')} ${saving} give them up with force: true.`
   return new StoreError('ERR_UNSENT_WRITES', message, { details: { keys, refused } })
 }
 
@@ -192,7 +197,7 @@ function unsentWrites(
 function deliver(peer: Forgetting, isLate: () => boolean): () => boolean {
   const { run, outbox } = peer
   const { connectivity } = run
-  const isAnswered = outbox.askAfterDelivered()
+  const isAnswered = outbox.verifyDelivered()
   // A peer that has just started is on its own long before its first dial can have failed. One that
   // expects nobody reaches itself.
   const staysAlone = (): boolean =>

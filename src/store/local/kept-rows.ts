@@ -1,13 +1,16 @@
-/** The rows of kept copies (`kept-copies.ts`). */
+/** The rows of kept copies, span marks and cursors (`kept-copies.ts`). */
 import { concatBytes } from '../../core/bytes.ts'
 import { encodeUtf8, Reader } from '../../core/codec.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { tombstoneGraceMsMin } from '../../core/limits.ts'
-import { listPrefix } from '../../core/ring/two-part-key.ts'
+import { itemKey, listPrefix } from '../../core/ring/two-part-key.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
 import { readWholeRecord } from '../../core/versions/record-codec.ts'
-import { spanOf, withSpan, type Span } from './spans.ts'
+import { spanOf, withSpan, type Bounds, type Span } from './spans.ts'
+import { borrowWriter, finishBorrowed } from '../../core/scratch.ts'
+import { writeRecord } from '../../core/versions/record-writing.ts'
+import { prefixes } from '../../protocol/machine/storage-layout.ts'
 
 /** A change of the kept copy of a key; a deletion if it has no value. */
 export interface KeptRow {
@@ -16,38 +19,39 @@ export interface KeptRow {
 }
 
 /**
- * True if the replica's copy was deleted, given that the owners said at `absentMs` that its key is
- * absent. A replica may hear of a delete long after a reader has. A write that was young then may
- * only have been on its way.
+ * True if this copy in the replica must have been deleted, given that the owners answered at
+ * `absentMs` that its key is absent. A read may learn of a delete long before the replica here
+ * does, and after a reload the user would see the deleted item again. A write from shortly before
+ * `absentMs` is not taken for deleted: it may just not have reached the owners yet.
  */
-export function isOutdated({ siblings }: WholeRecord, absentMs: number): boolean {
+export function wasDeletedBy({ siblings }: WholeRecord, absentMs: number): boolean {
   return siblings.every(({ wallTime }) => wallTimeMs(wallTime) < absentMs - tombstoneGraceMsMin / 2)
 }
 
 /**
- * The stretch that a mark of `list` stands for. Each of its two bounds follows three bytes, of
+ * The span that a span mark of `list` stands for. Each of its two bounds follows three bytes, of
  * which the last two are its length.
  */
 export function spanOfMark(list: Uint8Array, mark: Uint8Array): Span {
-  const bounds = mark.subarray(listPrefix(marksOf(list)).length)
+  const bounds = mark.subarray(listPrefix(spanMarksOf(list)).length)
   const fromEnd = 3 + ((bounds[1] ?? 0) << 8) + (bounds[2] ?? 0)
   const to = bounds.subarray(fromEnd + 3)
   return spanOf({ list, from: bounds.subarray(3, fromEnd), to: to.length === 0 ? undefined : to })
 }
 
-/** The stretches that these marks of a list cover together. */
+/** The spans that these span marks of a list cover together. */
 export function markedSpans(list: Uint8Array, marks: Iterable<Uint8Array>): readonly Span[] {
   let spans: readonly Span[] = []
   for (const mark of marks) spans = withSpan(spans, spanOfMark(list, mark))
   return spans
 }
 
-/** The marks of a list are a list of their own. No text begins with 0xff. */
-export function marksOf(list: Uint8Array): Uint8Array {
-  return concatBytes(MARKS, list)
+/** The name of the list that has the span marks of `list`. No text begins with 0xff. */
+export function spanMarksOf(list: Uint8Array): Uint8Array {
+  return concatBytes(SPAN_MARKS, list)
 }
 
-export const MARKS = Uint8Array.of(0xff, ...encodeUtf8('marks'))
+export const SPAN_MARKS = Uint8Array.of(0xff, ...encodeUtf8('marks'))
 
 /** `undefined` for malformed bytes: the copy counts as lost. */
 export function decodeKept(
@@ -67,4 +71,32 @@ export function decodeKept(
     if (!isStoreError(error)) throw error
     return undefined
   }
+}
+
+/** `undefined` if the record exceeds the storage limits. */
+export function encodeKept(usedMs: number, record: WholeRecord): Uint8Array | undefined {
+  const out = borrowWriter()
+  try {
+    out.uint(1, Math.max(Math.floor(usedMs), 0))
+    out.message(2, body => writeRecord(body, record))
+    return finishBorrowed(out)
+  } catch (error) {
+    if (!isStoreError(error)) throw error
+    return undefined
+  }
+}
+
+/**
+ * The key of a span mark: an empty copy which records that no item between these bounds is missing.
+ */
+export function spanMarkKey({ list, from, to }: Bounds): Uint8Array {
+  return itemKey(
+    spanMarksOf(list),
+    concatBytes(...[from, to].map(bound => listPrefix(bound ?? new Uint8Array(0))))
+  )
+}
+
+/** The row with the cursor of a list that is kept whole. */
+export function cursorKey(list: Uint8Array): Uint8Array {
+  return concatBytes(prefixes.cursor, list)
 }

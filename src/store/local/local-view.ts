@@ -1,10 +1,10 @@
 /**
  * The one answer to "what does this device know of this key or range": the confirmed state, with
- * its own writes on top.
+ * the device's own writes on top. `README.md` has the design.
  *
- * The confirmed state is what owners have said. It is on the disk, as kept copies or in the
- * replica, and for what is watched also in memory. Every answer of owners passes through here, so
- * reads, watches and the outbox all see the same.
+ * The confirmed state is what owners have answered or acknowledged. It is on the disk, as kept
+ * copies or in the replica, and for what is watched also in memory. Every answer of owners passes
+ * through here, so reads, watches and the outbox all see the same.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
@@ -19,32 +19,32 @@ import { decodeRow, keyOfRow, prefixes, rowKey } from '../../protocol/machine/st
 import { hasAll } from '../../protocol/requests/quorum-read.ts'
 import type { Run } from '../engine/run.ts'
 import type { CheckedRange } from '../input/options.ts'
-import { hiding } from './hiding.ts'
+import { withHiddenWritesNamed } from './hidden-writes.ts'
 import type { KeptCopies } from './kept-copies.ts'
 import type { Overlay } from './overlay.ts'
 import { isIn, spanOf } from './spans.ts'
 import { hasValue, StoredView, type RangeParts, type StoredRange } from './stored-view.ts'
 
-/** A watch, which holds the confirmed state of its subject in memory. */
-export interface Holder {
+/** A watch as the view sees it. It has the confirmed state of its key or list in memory. */
+export interface ViewWatch {
   /** `undefined` if it does not know the key. */
   confirmed(key: Uint8Array): WholeRecord | undefined
   /** True while it would hear of a change of the key, and has missed none. */
   isCurrent(key: Uint8Array): boolean
   /**
-   * The owners have answered a read of the key. Returns what it makes of that, unless it does not
-   * hold the key.
+   * The owners have answered a read of the key. Returns the confirmed state after that, or
+   * `undefined` if the watch does not have the key in memory.
    */
-  told(key: Uint8Array, record: WholeRecord): WholeRecord | undefined
-  /** Some owner has these writes. */
-  acknowledged(key: Uint8Array, record: WholeRecord): void
-  /** The own writes of the key have changed. */
-  changed(key: Uint8Array): void
+  applyAnswer(key: Uint8Array, record: WholeRecord): WholeRecord | undefined
+  /** Some owner has stored these writes. That says nothing about the key's other writes. */
+  mergeWrites(key: Uint8Array, record: WholeRecord): void
+  /** This device's own writes of the key have changed. */
+  ownWritesChanged(key: Uint8Array): void
   /** The replica has stored a change of the key. */
-  stored(key: Uint8Array): void
+  replicaStored(key: Uint8Array): void
 }
 
-export interface Found {
+export interface KnownKey {
   /** As callers see it. */
   readonly record: WholeRecord
   readonly confirmed: WholeRecord
@@ -55,19 +55,19 @@ export interface Found {
 export interface Answer {
   readonly record: WholeRecord
   /** A copy in the replica here that some owner has not received yet. */
-  readonly owed: WholeRecord | undefined
+  readonly hintedCopy: WholeRecord | undefined
   /** True if the replica here has all of the answer. */
   readonly isHere: boolean | undefined
 }
 
-const nobody: readonly Holder[] = []
+const noWatches: readonly ViewWatch[] = []
 
 export class LocalView {
   readonly kept: KeptCopies
   readonly stored: StoredView
   readonly overlay: Overlay
   /** The watches that a key concerns. They outlive this run, and so they set it themselves. */
-  holdersOf: (key: Uint8Array) => readonly Holder[] = () => nobody
+  watchesOf: (key: Uint8Array) => readonly ViewWatch[] = () => noWatches
   /**
    * These are called whenever more of a watched list may have become current, and with its key when
    * the watch of a key has.
@@ -75,10 +75,10 @@ export class LocalView {
   readonly onCurrent = new Set<(key?: Uint8Array) => void>()
   readonly #parts: Pick<Run, 'protocol' | 'storage'>
   /**
-   * The keys that are being read from the disk. A read that an answer of owners has overtaken is
-   * made again.
+   * The keys that are being read from the disk. If owners answer for such a key meanwhile, the disk
+   * is read again. Otherwise the caller could get an older value than another caller has just got.
    */
-  readonly #finding = new Map<string, { readers: number; answers: number }>()
+  readonly #diskReads = new Map<string, { readers: number; answers: number }>()
 
   constructor(
     parts: Pick<Run, 'protocol' | 'storage' | 'clock'>,
@@ -87,9 +87,9 @@ export class LocalView {
   ) {
     const { storage, clock, protocol } = parts
     const damaged = (row: Uint8Array): void => {
-      if (row[0] === prefixes.kept[0]) kept.lose(keyOfRow(row))
+      if (row[0] === prefixes.kept[0]) kept.forgetDamaged(keyOfRow(row))
       else protocol.damaged(row)
-      if (row[0] === prefixes.row[0]) kept.distrust(keyOfRow(row))
+      if (row[0] === prefixes.row[0]) kept.invalidateListOf(keyOfRow(row))
     }
     this.#parts = parts
     this.kept = kept
@@ -105,12 +105,12 @@ export class LocalView {
   }
 
   /** What is known of a key, without the network. `undefined` if that is nothing. */
-  async find(key: Uint8Array): Promise<Found | undefined> {
-    const stored = this.#held(key) === undefined ? await this.#fromDisk(key) : undefined
+  async find(key: Uint8Array): Promise<KnownKey | undefined> {
+    const stored = this.#inMemory(key) === undefined ? await this.#fromDisk(key) : undefined
     const confirmed =
-      this.#held(key) ??
+      this.#inMemory(key) ??
       stored ??
-      (this.overlay.has(key) || this.#wasListed(key) ? emptyRecord : undefined)
+      (this.overlay.has(key) || this.#isInCompleteSpan(key) ? emptyRecord : undefined)
     return (
       confirmed && {
         record: this.stored.shown(key, confirmed),
@@ -121,17 +121,17 @@ export class LocalView {
   }
 
   /**
-   * True for an item in a stretch of its list that was read whole. If no copy of it is kept, it was
-   * absent then.
+   * True for an item in a span of its list that was read completely. If no copy of the item is
+   * kept, it was absent then.
    */
-  #wasListed(key: Uint8Array): boolean {
+  #isInCompleteSpan(key: Uint8Array): boolean {
     const [list] = partsOf(key) ?? []
     return list !== undefined && this.kept.spans(list).some(span => isIn(span, toMapKey(key)))
   }
 
   /** True while a watch keeps the key up to date, also if it is absent. */
   isCurrent(key: Uint8Array): boolean {
-    return this.holdersOf(key).some(holder => holder.isCurrent(key))
+    return this.watchesOf(key).some(watch => watch.isCurrent(key))
   }
 
   /** What is known of a range, without the network. `undefined` if that is nothing. */
@@ -146,7 +146,8 @@ export class LocalView {
       found && {
         ...found,
         isWhole:
-          this.holdsList(range.list) || (found.isWhole && this.kept.spans(range.list).length > 0)
+          this.replicaHasList(range.list) ||
+          (found.isWhole && this.kept.spans(range.list).length > 0)
       }
     )
   }
@@ -166,7 +167,7 @@ export class LocalView {
   }
 
   /** True if the replica here has the whole list. */
-  holdsList(list: Uint8Array): boolean {
+  replicaHasList(list: Uint8Array): boolean {
     return this.#parts.protocol.holds(itemKey(list, Uint8Array.of(0)))
   }
 
@@ -174,25 +175,25 @@ export class LocalView {
    * Takes the owners' answer to a read. Returns the confirmed state, which is newer than the answer
    * if a watch knows more.
    */
-  told(key: Uint8Array, { record, owed, isHere }: Answer): WholeRecord {
-    const told = owed === undefined ? record : mergeRecords(record, owed)
-    let held: WholeRecord | undefined
-    for (const holder of this.holdersOf(key)) {
-      const own = holder.told(key, told)
-      held ??= own
+  applyAnswer(key: Uint8Array, { record, hintedCopy, isHere }: Answer): WholeRecord {
+    const answer = hintedCopy === undefined ? record : mergeRecords(record, hintedCopy)
+    let inMemory: WholeRecord | undefined
+    for (const watch of this.watchesOf(key)) {
+      const result = watch.applyAnswer(key, answer)
+      inMemory ??= result
     }
-    const confirmed = held ?? told
-    this.keep(key, confirmed, isHere === true && hasAll(told, confirmed))
+    const confirmed = inMemory ?? answer
+    this.keep(key, confirmed, isHere === true && hasAll(answer, confirmed))
     this.overlay.confirmed(key, record)
     return confirmed
   }
 
   /**
-   * Stores the confirmed state of a key, unless the replica has it. The replica has no row for an
-   * absent key.
+   * Stores the confirmed state of a key as a kept copy, unless the replica has it. That a key is
+   * absent is always stored, because the replica has no row to say so.
    */
   keep(key: Uint8Array, record: WholeRecord, isInReplica: boolean): void {
-    this.#overtake(key)
+    this.#outdateDiskReads(key)
     if (isInReplica && record.siblings.length > 0 && this.#parts.protocol.holds(key))
       this.kept.forget(key)
     else this.kept.keep(key, record)
@@ -200,24 +201,28 @@ export class LocalView {
 
   /** Adds a write that owners have acknowledged. Resolves when {@link find} has it. */
   confirm(key: Uint8Array, written: WholeRecord): Promise<void> | undefined {
-    const record = hiding(written, this.#held(key))
-    this.#overtake(key)
-    for (const holder of this.holdersOf(key)) holder.acknowledged(key, record)
+    const record = withHiddenWritesNamed(written, this.#inMemory(key))
+    this.#outdateDiskReads(key)
+    for (const watch of this.watchesOf(key)) watch.mergeWrites(key, record)
     // The replica here gets the write from its coordinator.
     return this.#parts.protocol.holds(key) ? undefined : this.kept.add(key, record)
   }
 
-  /** Adds what too few owners have said. It is shown, so it must not be missing after a reload. */
-  async heard(key: Uint8Array, record: WholeRecord): Promise<void> {
+  /**
+   * Adds the writes from a read that too few owners have answered. Its caller is about to show
+   * them, so they must not be missing after a reload.
+   */
+  async applyPartialAnswer(key: Uint8Array, record: WholeRecord): Promise<void> {
     if (record.siblings.length === 0 || hasAll((await this.find(key))?.confirmed, record)) return
-    this.#overtake(key)
-    for (const holder of this.holdersOf(key)) holder.acknowledged(key, record)
+    this.#outdateDiskReads(key)
+    for (const watch of this.watchesOf(key)) watch.mergeWrites(key, record)
     await this.kept.add(key, record)
   }
 
   /**
-   * Gives up the kept copy of a delete that the owners have reaped. It stays while it hides a value
-   * that the replica here still has.
+   * Removes the kept copy of a delete that the owners have reaped. If the replica here has missed
+   * the delete and still has the value, the kept copy stays. Without it, the user would see the
+   * deleted item again.
    */
   forgetDelete(key: Uint8Array): void {
     void this.kept.forgetIf(
@@ -228,17 +233,19 @@ export class LocalView {
 
   /** The own writes of a key have changed. */
   changed(key: Uint8Array): void {
-    for (const holder of this.holdersOf(key)) holder.changed(key)
+    for (const watch of this.watchesOf(key)) watch.ownWritesChanged(key)
   }
 
   /** The replica has stored a change of the key. */
   replicaStored(key: Uint8Array): void {
-    // A replica that lags may get one write and still lack others, which only the kept copy has.
+    // The replica takes the place of the kept copy only once it has all of its writes. One that
+    // lags may get one write and still lack another, which the user has seen and would then lose.
     if (this.kept.mayHave(key) && this.#parts.protocol.holds(key))
       void this.kept.forgetIf(key, async copy => hasAll(await this.stored.replica(key), copy))
-    // That a key was absent outranks only what the replica had by then.
+    // The kept copy says that the key was absent, but this write has arrived since. Left there, the
+    // copy could hide the write (`wasDeletedBy`).
     else if (this.kept.isAbsent(key)) this.kept.forget(key)
-    for (const holder of this.holdersOf(key)) holder.stored(key)
+    for (const watch of this.watchesOf(key)) watch.replicaStored(key)
   }
 
   /** For each of these items of one list, whether the replica here has all of its record. */
@@ -246,7 +253,7 @@ export class LocalView {
     items: readonly { readonly key: Uint8Array; readonly record: StoredRecord }[]
   ): Promise<readonly boolean[]> {
     const list = items[0] && partsOf(items[0].key)?.[0]
-    if (list === undefined || !this.holdsList(list)) return []
+    if (list === undefined || !this.replicaHasList(list)) return []
     try {
       const rows = await this.#parts.storage.read(items.map(({ key }) => rowKey(key)))
       return items.map(({ record }, index) =>
@@ -258,9 +265,9 @@ export class LocalView {
     }
   }
 
-  #held(key: Uint8Array): WholeRecord | undefined {
-    for (const holder of this.holdersOf(key)) {
-      const record = holder.confirmed(key)
+  #inMemory(key: Uint8Array): WholeRecord | undefined {
+    for (const watch of this.watchesOf(key)) {
+      const record = watch.confirmed(key)
       if (record !== undefined) return record
     }
     return undefined
@@ -268,28 +275,28 @@ export class LocalView {
 
   async #fromDisk(key: Uint8Array): Promise<WholeRecord | undefined> {
     const name = toMapKey(key)
-    const finding = this.#finding.get(name) ?? { readers: 0, answers: 0 }
-    this.#finding.set(name, finding)
-    finding.readers += 1
+    const diskRead = this.#diskReads.get(name) ?? { readers: 0, answers: 0 }
+    this.#diskReads.set(name, diskRead)
+    diskRead.readers += 1
     try {
       for (let tries = 1; ; tries++) {
-        const { answers } = finding
+        const { answers } = diskRead
         const found = await this.stored.confirmed(key)
-        if (answers === finding.answers || tries === findTriesMax) return found?.record
+        if (answers === diskRead.answers || tries === diskReadTriesMax) return found?.record
       }
     } finally {
-      if (--finding.readers === 0) this.#finding.delete(name)
+      if (--diskRead.readers === 0) this.#diskReads.delete(name)
     }
   }
 
-  #overtake(key: Uint8Array): void {
-    const finding = this.#finding.size === 0 ? undefined : this.#finding.get(toMapKey(key))
-    if (finding !== undefined) finding.answers += 1
+  #outdateDiskReads(key: Uint8Array): void {
+    const diskRead = this.#diskReads.size === 0 ? undefined : this.#diskReads.get(toMapKey(key))
+    if (diskRead !== undefined) diskRead.answers += 1
   }
 }
 
 /**
- * A key that is answered without a pause must still be found. The last try is at most one answer
- * behind.
+ * If answers for a key never pause, a read of the disk must still end. The last try is at most one
+ * answer behind.
  */
-const findTriesMax = 3
+const diskReadTriesMax = 3

@@ -1,10 +1,11 @@
 /**
- * Stretches of a list, to say which of its items are known. Keys appear here as their names
- * ({@link toMapKey}), which compare as the bytes do.
+ * A *span* is the part of a list between two keys. Spans say which items are loaded, complete or
+ * followed. Keys appear here as their names ({@link toMapKey}), which compare as the bytes do.
  */
 import { concatBytes, toMapKey } from '../../core/bytes.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
 import type { CheckedRange } from '../input/options.ts'
+import { forwards } from '../runtime/sorted-rows.ts'
 
 /** The names from `from` on, and before `before`. */
 export interface Span {
@@ -15,7 +16,7 @@ export interface Span {
 export type Bounds = Pick<CheckedRange, 'list'> & Partial<Pick<CheckedRange, 'from' | 'to'>>
 
 /** Sorts after every byte. */
-export const END = '\u0100'
+const END = forwards.end
 
 export function spanOf({ list, from, to }: Bounds): Span {
   const prefix = toMapKey(listPrefix(list))
@@ -30,7 +31,7 @@ export function nextAfter(item: Uint8Array, reverse: boolean): Uint8Array {
   return reverse ? item.slice() : concatBytes(item, Uint8Array.of(0))
 }
 
-/** The stretch that a page of a range has covered, given its `next`. */
+/** The span that a page of a range has covered, given its `next`. */
 export function pageSpan(range: CheckedRange, next: Uint8Array | undefined): Span {
   if (next === undefined) return spanOf(range)
   return spanOf(range.reverse ? { ...range, from: next } : { ...range, to: next })
@@ -60,27 +61,57 @@ export function withSpan(spans: readonly Span[], added: Span): readonly Span[] {
 }
 
 /**
- * Splits `wanted` where `known` first has a hole, seen from its start, or in reverse from its end.
- * `rest` begins with that hole.
+ * Splits `wanted` at the first place that `known` does not cover, seen from its start, or in
+ * reverse from its end. If a to m is wanted, and a to f and h to z are known, then a to f is
+ * `covered` and f to m is the `rest`.
  */
 export function splitAtHole(
   known: readonly Span[],
   wanted: Span,
   reverse: boolean
-): { readonly reached: Span; readonly rest?: Span } {
+): { readonly covered: Span; readonly rest?: Span } {
   const { from, before } = wanted
   const first = known.find(span =>
     reverse ? span.from < before && before <= span.before : isIn(span, from)
   )
   const hole = reverse ? (first?.from ?? before) : (first?.before ?? from)
-  if (reverse ? hole <= from : hole >= before) return { reached: wanted }
+  if (reverse ? hole <= from : hole >= before) return { covered: wanted }
   const [low, high] = [
     { from, before: hole },
     { from: hole, before }
   ]
-  return reverse ? { reached: high, rest: low } : { reached: low, rest: high }
+  return reverse ? { covered: high, rest: low } : { covered: low, rest: high }
 }
 
 export function isCovered(known: readonly Span[], wanted: Span): boolean {
   return splitAtHole(known, wanted, false).rest === undefined
+}
+
+/** The inverse of {@link spanOf}. */
+export function boundsOf(
+  list: Uint8Array,
+  { from, before }: Span
+): Pick<CheckedRange, 'list' | 'from' | 'to'> {
+  const bound = (name: string): Uint8Array | undefined => {
+    const item = itemNamed(list, name)
+    return item.length === 0 || name.endsWith(END) ? undefined : item
+  }
+  return { list, from: bound(from), to: bound(before) }
+}
+
+/** The second part of the key that has this name. */
+export function itemNamed(list: Uint8Array, name: string): Uint8Array {
+  return Uint8Array.from(name.slice(listPrefix(list).length), letter => letter.charCodeAt(0))
+}
+
+/** What `spans` have in common with `others`. */
+export function intersection(spans: readonly Span[], others: readonly Span[]): readonly Span[] {
+  let common: readonly Span[] = []
+  for (const a of spans)
+    for (const b of others)
+      common = withSpan(common, {
+        from: a.from > b.from ? a.from : b.from,
+        before: a.before < b.before ? a.before : b.before
+      })
+  return common
 }

@@ -6,20 +6,22 @@ import { counted } from '../../core/counted.ts'
 import { StoreError, type ErrorCode, type WriteOutcome } from '../../core/errors.ts'
 import { outboxBytesMax, outboxWritesMax } from '../../core/limits.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
-import type { OutboxWrite, UnsentWrite } from '../api/sync.ts'
+import type { OutboxWrite, RefusedWrite, UnsentWrite } from '../api/sync.ts'
+import { live, type Live } from '../runtime/live.ts'
 import { textOf } from '../runtime/text.ts'
 import type { Entries } from './entries.ts'
-import type { Entry, RefusalReason } from './entry.ts'
+import type { OutboxEntry } from './entry.ts'
+import type { RefusalReason } from './entry-state.ts'
 
 /** A `StoreError` as plain data. */
-interface Reason {
+interface PlainError {
   readonly code: ErrorCode
   readonly message: string
   readonly outcome: WriteOutcome
 }
 
-export interface Refusal extends OutboxWrite {
-  readonly error: Reason
+interface Refusal extends OutboxWrite {
+  readonly error: PlainError
   readonly requestId: string
 }
 
@@ -34,34 +36,42 @@ export interface RefusalNews {
 const reasons: { readonly [Each in RefusalReason]: readonly [code: ErrorCode, message: string] } = {
   forbidden: [
     'ERR_FORBIDDEN',
-    'The ticket of this device has no grant to write this key. The write is kept, and is sent when a ticket has the grant. Call discard() to give it up.'
+    'The ticket of this device has no grant to write this key. ' +
+      'The write is kept, and is sent when a ticket has the grant. ' +
+      'Call discard() to give it up.'
   ],
   'max-keys': [
     'ERR_MAX_KEYS',
-    'The servers hold as many keys as they may (keysMax). The write is kept: call retry() when they have room, or discard() to give it up.'
+    'The servers hold as many keys as they may (keysMax). The write is kept: ' +
+      'call retry() when they have room, or discard() to give it up.'
   ],
   'list-full': [
     'ERR_LIST_FULL',
-    'The list has as many items as the ticket allows (itemsMax). The write is kept: call retry() when the list has room, or discard() to give it up.'
+    'The list has as many items as the ticket allows (itemsMax). The write is kept: ' +
+      'call retry() when the list has room, or discard() to give it up.'
   ],
   'too-many-siblings': [
     'ERR_TOO_MANY_SIBLINGS',
-    'The key has as many concurrent values as it may. The write is kept: merge them with an update and call retry(), or call discard() to give it up.'
+    'The key has as many concurrent values as it may. The write is kept: ' +
+      'merge them with an update and call retry(), or call discard() to give it up.'
   ]
 }
 
 /** The number alone would not do, because a later run may give it to another entry. */
-export function idOf({ request, number }: Entry): string {
+export function idOf({ request, number }: OutboxEntry): string {
   return `${request}-${number}`
 }
 
-export function reasonOf({ reason = 'forbidden', mayBeStored }: Entry): Reason {
+export function refusalError(
+  { mayBeStoredElsewhere }: OutboxEntry,
+  reason: RefusalReason
+): PlainError {
   const [code, message] = reasons[reason]
-  return { code, message, outcome: mayBeStored ? 'indeterminate' : 'none' }
+  return { code, message, outcome: mayBeStoredElsewhere ? 'indeterminate' : 'none' }
 }
 
 /** The refused entry with this id. Another tab may have retried or discarded it already. */
-export function refusedEntry({ at }: Entries, id: string): Entry | undefined {
+export function refusedEntry({ at }: Entries, id: string): OutboxEntry | undefined {
   const entry = at.refused.entries.get(Number(id.slice(id.indexOf('-') + 1)))
   return entry !== undefined && idOf(entry) === id ? entry : undefined
 }
@@ -74,20 +84,15 @@ export function unsentWrites(entries: Entries): readonly UnsentWrite[] {
 
 /** Returns a function that tells what has changed since it was last called. */
 export function refusalNews(entries: () => Entries, tell: (news: RefusalNews) => void): () => void {
-  let told: ReadonlySet<string> | undefined
+  let reportedIds: ReadonlySet<string> | undefined
   return () => {
-    const before = told
+    const before = reportedIds
     const refused = [...entries().at.refused.entries.values()].sort((a, b) => a.number - b.number)
-    const now = (told = new Set(refused.map(idOf)))
+    const now = (reportedIds = new Set(refused.map(idOf)))
     const added = refused.filter(entry => before?.has(idOf(entry)) !== true)
     const removed = [...(before ?? [])].filter(id => !now.has(id))
     if (before !== undefined && added.length + removed.length === 0) return
-    const refusalOf = (entry: Entry): Refusal => ({
-      ...described(entry),
-      error: reasonOf(entry),
-      requestId: entry.request
-    })
-    tell({ isFirst: before === undefined, added: added.map(refusalOf), removed })
+    tell({ isFirst: before === undefined, added: added.flatMap(refusalOf), removed })
   }
 }
 
@@ -95,12 +100,23 @@ export function outboxFull(writes: number, bytes: number, refused: number): Stor
   const advice =
     refused > 0
       ? `The owners have refused ${refused} of them: retry or discard those (peer.refused()).`
-      : 'They are sent when a server can be reached, which makes room. Until then, ask the user to go online.'
-  const message = `This write was not saved, because the outbox of this device is full: it has ${counted(writes, 'unsent write')} of ${bytes} bytes, and holds ${outboxWritesMax} writes or ${outboxBytesMax} bytes. ${advice} peer.outbox() lists them.`
+      : 'They are sent when a server can be reached, which makes room. ' +
+        'Until then, ask the user to go online.'
+  const message =
+    'This write was not saved, because the outbox of this device is full: ' +
+    `it has ${counted(writes, 'unsent write')} of ${bytes} bytes, and holds ` +
+    `${outboxWritesMax} writes or ${outboxBytesMax} bytes. ` +
+    `${advice} peer.outbox() lists them.`
   return new StoreError('ERR_HINTS_FULL', message, { details: { writes, bytes, refused } })
 }
 
-function described(entry: Entry): OutboxWrite {
+function refusalOf(entry: OutboxEntry): readonly Refusal[] {
+  const { state, request } = entry
+  if (state.stage !== 'refused') return []
+  return [{ ...described(entry), error: refusalError(entry, state.reason), requestId: request }]
+}
+
+function described(entry: OutboxEntry): OutboxWrite {
   const { key, value, madeAtMs } = entry
   const [list, item = key] = partsOf(key) ?? []
   return {
@@ -111,4 +127,48 @@ function described(entry: Entry): OutboxWrite {
     item: textOf(item),
     madeAt: madeAtMs
   }
+}
+
+interface RefusalCalls {
+  /** Calls `tell` with all refused writes, and then with each change, until the peer stops. */
+  follow(tell: (news: RefusalNews) => Promise<void>): Promise<unknown>
+  decide(id: string, decision: 'retry' | 'discard'): Promise<void>
+}
+
+/**
+ * The live value of `peer.refused()`, in the calling tab. It follows the outbox from now on, so
+ * that `snapshot()` is right without a subscriber.
+ */
+export function refusedWrites({ follow, decide }: RefusalCalls): Live<readonly RefusedWrite[]> {
+  let byId = new Map<string, RefusedWrite>()
+  let writes: readonly RefusedWrite[] = []
+  let show: ((writes: readonly RefusedWrite[]) => void) | undefined
+  const writeOf = ({
+    error: { code, message, outcome },
+    requestId,
+    ...write
+  }: Refusal): RefusedWrite => ({
+    ...write,
+    error: new StoreError(code, message, { outcome, details: { requestId } }),
+    retry: () => decide(write.id, 'retry'),
+    discard: () => decide(write.id, 'discard')
+  })
+  const tell = async ({ isFirst, added, removed }: RefusalNews): Promise<void> => {
+    const before = byId
+    if (isFirst) byId = new Map()
+    for (const id of removed) byId.delete(id)
+    for (const refusal of added) byId.set(refusal.id, before.get(refusal.id) ?? writeOf(refusal))
+    const now = [...byId.values()].sort((a, b) => a.madeAt - b.madeAt)
+    if (now.length === writes.length && now.every((write, index) => write === writes[index])) return
+    writes = now
+    show?.(now)
+  }
+  // It ends only with the peer, and then the last list stays.
+  follow(tell).catch(() => undefined)
+  const { subscribe } = live(writes, (set, signal) => {
+    show = set
+    signal.addEventListener('abort', () => (show = undefined))
+    set(writes)
+  })
+  return { subscribe, snapshot: () => writes }
 }

@@ -13,14 +13,18 @@ import { importBackup } from '../device/import.ts'
 import { rememberedJoin, remembersJoin } from '../disk/remembered-join.ts'
 import type { Run } from '../engine/run.ts'
 import type {
+  CheckedChanges,
   CheckedForgetting,
   CheckedListing,
   CheckedScope,
   ContextToken
 } from '../input/call-input.ts'
-import type { CheckedChanges } from '../input/changes-input.ts'
-import { checkJoin, sortAddresses } from '../input/address-checks.ts'
-import type { CheckedRange, CheckedRequestOptions as Request } from '../input/options.ts'
+import {
+  checkJoin,
+  sortAddresses,
+  type CheckedRange,
+  type CheckedRequestOptions as Request
+} from '../input/options.ts'
 import { refusalNews, refusedEntry, unsentWrites, type RefusalNews } from '../outbox/refusals.ts'
 import type { SyncNews } from '../outbox/sync-scopes.ts'
 import type { Patience } from '../requests/edit-basis.ts'
@@ -31,7 +35,6 @@ import { Watches } from '../watch/watches.ts'
 import { listChanges } from './changes.ts'
 import { clearLists } from './clear.ts'
 import type { Lifecycle } from './lifecycle.ts'
-import { roomKeyCalls } from './room-key-calls.ts'
 import { serveVisit, type VisitAnswer, type VisitQuestion } from './visit.ts'
 
 /** Whoever makes a call. */
@@ -109,7 +112,7 @@ export function serviceOf(peer: Lifecycle) {
       return listChanges(peer, asked, signal)
     },
     visit: ({ signal, back }: AskedCaller<VisitQuestion, VisitAnswer>, room: Uint8Array) =>
-      serveVisit(peer, room, roomKeyCalls(peer, watches, room), back, signal),
+      serveVisit(peer, room, back, signal),
     async *keys(_caller: Caller, listing: CheckedListing) {
       yield* keysOf(running(), peer.outbox.offlineKeys, listing)
     },

@@ -21,12 +21,16 @@ import { handlers } from '../engine/network-handlers.ts'
 import { DroppedCopies } from '../local/dropped-copies.ts'
 import { KeptCopies } from '../local/kept-copies.ts'
 import { LocalView } from '../local/local-view.ts'
-import { adoptEarlierWrites } from '../outbox/earlier-writes.ts'
+import { adoptEarlierWrites } from '../disk/earlier-releases/earlier-writes.ts'
 import { Outbox } from '../outbox/outbox.ts'
 import { Lifecycle, type Started } from './lifecycle.ts'
-import { addressCheck, sortAddresses } from '../input/address-checks.ts'
-import { doubtsOf } from '../input/doubts.ts'
-import { checkPeerOptions, type CheckedPeerOptions } from '../input/options.ts'
+import {
+  addressCheck,
+  checkPeerOptions,
+  optionWarnings,
+  sortAddresses,
+  type CheckedPeerOptions
+} from '../input/options.ts'
 import { PeerEventEmitter } from '../engine/peer-events.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
 import type { Platform } from '../runtime/platform.ts'
@@ -85,7 +89,7 @@ async function startLifecycle(
   shared?: TicketSources
 ): Promise<Lifecycle> {
   const given = checkPeerOptions(platform, options, addressCheck(platform))
-  for (const doubt of doubtsOf(given))
+  for (const doubt of optionWarnings(given))
     given.logger.warn('an option may not be what was meant', { doubt })
   const checked = { ...given, logger: sparingLogger(given.logger, platform.clock) }
   const storage =
@@ -275,6 +279,7 @@ async function startOn(
     events.emit('error', { code: error.code, message: error.message, outcome: error.outcome })
   }
   const gone = Promise.withResolvers<StoreError>()
+  const broken = Promise.withResolvers<StoreError>()
   const driver = new Driver({
     peer: ringPeer,
     storage: kept.makingRoom(),
@@ -284,6 +289,10 @@ async function startOn(
     report,
     keep: drop => dropped.keep(drop),
     threw,
+    broke: error => {
+      outbox.invariants.halt(error)
+      broken.resolve(error)
+    },
     storageGone: gone.resolve,
     settle: (call, outcome) => calls.settle(call, outcome),
     inspection
@@ -307,7 +316,7 @@ async function startOn(
     connectivity,
     tickets
   }
-  const outbox = new Outbox(parts, kept.makingRoom())
+  const outbox: Outbox = new Outbox(parts, kept.makingRoom())
   const view = new LocalView(parts, kept, outbox)
   outbox.view = view
   const dropped: DroppedCopies = new DroppedCopies(view)
@@ -335,8 +344,7 @@ async function startOn(
     failed: ({ message }) => {
       logger.warn('the ticket could not be renewed', { message })
       events.emit('ticket:failed', { message })
-    },
-    hasMemberOfFirstVersion: () => protocol.hasMemberOfFirstVersion()
+    }
   })
   try {
     await network.start(handlers(parts, configuration, helloSeal(issuers, random)))
@@ -374,6 +382,7 @@ async function startOn(
       expiry.stop()
     },
     storageGone: gone.promise,
+    broken: broken.promise,
     indexed,
     startedEmpty: emptinessOf(state, remembered),
     hasMetOthers: state.view.size > 1

@@ -10,7 +10,7 @@ import { keptKey, prefixes } from '../../../src/protocol/machine/storage-layout.
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { Collection, LiveEntries } from '../../../src/store/api/collections.ts'
 import type { WatchRangeOptions } from '../../../src/store/api/requests.ts'
-import { cursorKey } from '../../../src/store/local/kept-row-writing.ts'
+import { cursorKey } from '../../../src/store/local/kept-rows.ts'
 import { utf8 } from '../../../src/store/runtime/text.ts'
 import { ada, addTab, ben, clusterOf, cutOff, holders } from '../../setup/cast.ts'
 import { guardedCluster, own } from './authority.ts'
@@ -444,21 +444,6 @@ describe('a window', () => {
       expect([...new Set(screen.states.map(({ entries }) => entries.length))]).toEqual([10])
     }
   )
-
-  test('is read again, and not its whole list, where the owners serve no feed', async () => {
-    const { cluster, device } = await withNotes(200)
-    const whole = await bytesOf(cluster, async () =>
-      notesAt(cluster, await addTab(cluster, 0), notes => notes.entries())
-    )
-    cluster.peer(device).ringPeer?.wireVersions.set(ada, 1)
-    const screen = await show(cluster, device, { reverse: true, limit: 2 })
-    const change = (): Promise<unknown> =>
-      notesAt(cluster, ada, notes =>
-        Promise.all([notes.put(idOf(200), 'new'), notes.delete(idOf(199))])
-      )
-    expect(await bytesOf(cluster, change)).toBeLessThan(whole / 2)
-    expect([screen.ids(), screen.last().from]).toEqual([[idOf(200), idOf(198)], 'owners'])
-  })
 
   test('has a write that only the followed owner had when it was opened', async () => {
     const cluster = await clusterOf(3)

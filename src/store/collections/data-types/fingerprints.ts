@@ -29,8 +29,8 @@ export function hasFingerprint(root: DotNode, request: string): boolean {
 }
 
 /**
- * The root with the fingerprints of the requests that were made at these times, and without those
- * that are no longer kept.
+ * The root with the fingerprints of the requests that were made at these times, and without the
+ * oldest ones.
  */
 export function withFingerprints(root: DotNode, timesMs: ReadonlyMap<string, number>): DotNode {
   const blocks = [
@@ -38,14 +38,14 @@ export function withFingerprints(root: DotNode, timesMs: ReadonlyMap<string, num
     ...[...timesMs].map(([request, timeMs]) => blockOf(fingerprintOf(request), timeMs, timeMs))
   ]
   if (blocks.length === 0) return root
-  const kept: Dotted[] = []
+  const remaining: Dotted[] = []
   let room = requestFingerprintsMax * printLength
   for (const block of blocks.sort(byTime).reverse()) {
-    const rest = without(kept, block)
-    if (room > 0 && printsOf(rest) !== '') kept.unshift(rest)
+    const rest = without(remaining, block)
+    if (room > 0 && printsOf(rest) !== '') remaining.unshift(rest)
     room -= printsOf(rest).length
   }
-  return withChildren(root, [['~', leafOf(...joined(kept))]])
+  return withChildren(root, [['~', leafOf(...joined(remaining))]])
 }
 
 /**

@@ -1,0 +1,143 @@
+/**
+ * The part of a watched list that is in memory: its items in order, and which spans of it are
+ * loaded, complete and followed.
+ */
+import { toMapKey } from '../../core/bytes.ts'
+import { isStoreError } from '../../core/errors.ts'
+import { boundsOf, intersection, isIn, withSpan, type Span } from '../local/spans.ts'
+import { hasValue } from '../local/stored-view.ts'
+import { WatchedItems, type WatchedItemsParts } from './watched-items.ts'
+import { forwards, SortedRows } from '../runtime/sorted-rows.ts'
+import type { WatchedPeer } from './watched-peer.ts'
+
+/** A span that a window lacks, and how many items it wants of it. */
+export interface MissingSpan {
+  readonly span: Span
+  readonly count: number
+  readonly reverse: boolean
+}
+
+export class WatchedList {
+  readonly list: Uint8Array
+  readonly items: WatchedItems
+
+  /** The spans in which all that this device has is in memory. */
+  loaded: readonly Span[] = []
+  /** The spans in which no item was missing when the owners last answered. */
+  complete: readonly Span[] = []
+  /** The spans that the feed keeps up to date. */
+  followed: readonly Span[] = []
+  /** True once the disk has given an item that shows a value. */
+  hasStoredItems = false
+  readonly #peer: WatchedPeer
+  /** The items that show a value, in order, so that a window finds its edge without a scan. */
+  readonly #visible = new SortedRows<true>(forwards)
+  /**
+   * Spans that the disk has failed to give. They count as loaded, so that the windows do not wait
+   * for the disk, and the owners can fill them.
+   */
+  #unread: readonly Span[] = []
+
+  constructor(
+    list: Uint8Array,
+    { peer, changed, mismatchChanged }: Omit<WatchedItemsParts, 'dropsAbsentKeys'>
+  ) {
+    this.list = list
+    this.#peer = peer
+    this.items = new WatchedItems({
+      peer,
+      dropsAbsentKeys: true,
+      mismatchChanged,
+      changed: (name, shown) => {
+        this.#visible.set(name, hasValue(shown) || undefined)
+        changed(name, shown)
+      }
+    })
+  }
+
+  get hasFailedToLoad(): boolean {
+    return this.#unread.length > 0
+  }
+
+  /** How many items show a value. */
+  get visibleCount(): number {
+    return this.#visible.names.length
+  }
+
+  /** How many items of a span show a value. */
+  countIn({ from, before }: Span): number {
+    return Math.max(this.#visible.countBefore(before) - this.#visible.countBefore(from), 0)
+  }
+
+  /** The names of the items of a span that show a value. */
+  namesIn({ from, before }: Span, reverse: boolean): readonly string[] {
+    const visible = this.#visible
+    const names = visible.names.slice(visible.countBefore(from), visible.countBefore(before))
+    return reverse ? names.reverse() : names
+  }
+
+  /** Cuts a span down to its first `count` items that show a value, or in reverse to its last. */
+  shortened(span: Span, count: number, reverse: boolean): Span {
+    if (this.countIn(span) <= count) return span
+    const visible = this.#visible
+    if (reverse)
+      return { ...span, from: visible.names[visible.countBefore(span.before) - count] as string }
+    const last = visible.names[visible.countBefore(span.from) + count - 1] as string
+    return { ...span, before: forwards.after(last) }
+  }
+
+  /** Reads from the disk. */
+  async load({ span, count, reverse }: MissingSpan, signal: AbortSignal): Promise<void> {
+    const { view } = this.#peer
+    let read = span
+    try {
+      await view.kept.load()
+      let left = count
+      for await (const item of view.stored.items({ ...boundsOf(this.list, span), reverse })) {
+        if (signal.aborted) return
+        const name = toMapKey(item.key)
+        this.items.load(item)
+        if (!hasValue(this.items.all.get(name)?.shown ?? item.record)) continue
+        this.hasStoredItems = true
+        if (--left > 0) continue
+        read = reverse ? { ...span, from: name } : { ...span, before: forwards.after(name) }
+        break
+      }
+      for (const marked of intersection(view.kept.spans(this.list), [read]))
+        this.complete = withSpan(this.complete, marked)
+    } catch (error) {
+      if (!isStoreError(error)) throw error
+      this.#unread = withSpan(this.#unread, span)
+    }
+    this.loaded = withSpan(this.loaded, read)
+  }
+
+  /** Tries again what the disk has failed to give. */
+  async loadAgain(signal: AbortSignal): Promise<void> {
+    const unread = this.#unread
+    this.#unread = []
+    for (const span of unread) await this.load({ span, count: Infinity, reverse: false }, signal)
+  }
+
+  /** The owners have sent all items of this span, and the feed brings their changes. */
+  follow(span: Span): void {
+    this.loaded = withSpan(this.loaded, span)
+    this.complete = withSpan(this.complete, span)
+    this.followed = withSpan(this.followed, span)
+    if (this.hasFailedToLoad)
+      this.#unread = this.#unread.filter(
+        ({ from, before }) => from < span.from || before > span.before
+      )
+  }
+
+  /** Removes all items outside these spans from memory. */
+  dropOutside(spans: readonly Span[]): void {
+    const stays = (name: string): boolean => spans.some(span => isIn(span, name))
+    for (const name of this.items.all.keys()) if (!stays(name)) this.items.drop(name)
+    this.#visible.removeAll((_, name) => !stays(name))
+    this.loaded = intersection(this.loaded, spans)
+    this.complete = intersection(this.complete, spans)
+    this.followed = intersection(this.followed, spans)
+    this.#unread = intersection(this.#unread, spans)
+  }
+}
