@@ -6,6 +6,10 @@
  */
 'use client'
 
+import type { CreatePeer, NamedPeerOptions } from '../bindings/react/page-peers.ts'
+import { usePeerFrom } from '../bindings/react/use-peer.ts'
+import type { Peer } from '../store/api/peer.ts'
+
 export {
   type ReadOptions,
   type Synced,
@@ -16,4 +20,25 @@ export {
   useStopped,
   useSyncState
 } from '../bindings/react/live-hooks.ts'
-export { PeerProvider, usePeer } from '../bindings/react/use-peer.ts'
+export { PeerProvider } from '../bindings/react/use-peer.ts'
+
+/** It is imported only when a peer starts, so that the hooks load no network code on a server. */
+const createPeer: CreatePeer = async options =>
+  (await import('./browser-split.ts')).createPeer(options)
+
+/**
+ * The page's peer for this cluster and storage; `undefined` until it has started, and on a server.
+ * A failed start goes to the error boundary.
+ *
+ * The options of the first call count, but tickets are fetched with the `ticket` function of the
+ * latest render. A peer that no component uses any more fetches no ticket, and stops once it has
+ * sent its writes.
+ *
+ * When the peer stops, the component renders again with the stopped peer. After `forget`, no new
+ * peer starts until all components that use this one have gone.
+ *
+ * @example const peer = usePeer({ cluster: 'family', storage: 'lists', join, secret })
+ */
+export function usePeer(options: NamedPeerOptions | undefined): Peer | undefined {
+  return usePeerFrom(createPeer, options)
+}

@@ -3,7 +3,7 @@
  * those that it concerns.
  *
  * It is synchronous, and has no clock, randomness or I/O of its own. Every call belongs to a step
- * that `store/driver.ts` began with `io.begin`, in production and in the simulator alike.
+ * that `store/engine/driver.ts` began with `io.begin`, in production and in the simulator alike.
  */
 import { isStoreError } from '../core/errors.ts'
 import type { PeerId, ReplicaId } from '../core/identifiers.ts'

@@ -101,8 +101,7 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'store/input/grant-input.ts',
     'store/input/option-reader.ts',
     'store/collections/unknown.ts',
-    'store/collections/last-write-wins.ts',
-    'entry/browser-split.ts'
+    'store/collections/last-write-wins.ts'
   ],
   // The command line prints the public types, operates a peer of its own process, and works on
   // folders and backups without a peer.

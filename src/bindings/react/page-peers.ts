@@ -10,6 +10,7 @@ import type { PeerOptions } from '../../store/api/options.ts'
 import type { Peer } from '../../store/api/peer.ts'
 
 export type NamedPeerOptions = PeerOptions & { readonly storage: string }
+export type CreatePeer = (options: PeerOptions) => Promise<Peer>
 type TicketSource = Exclude<PeerOptions['ticket'], string | undefined>
 
 /** An unused peer runs for at least this long, because the next route may need it. */
@@ -28,19 +29,24 @@ const unwrittenKey = Uint8Array.of(0xff, 0xff, 0xff)
 
 const peers = new Map<string, PagePeer>()
 
-export function pagePeer(name: string): PagePeer {
-  const peer = peers.get(name) ?? new PagePeer()
+export function pagePeer(name: string, createPeer: CreatePeer): PagePeer {
+  const peer = peers.get(name) ?? new PagePeer(createPeer)
   peers.set(name, peer)
   return peer
 }
 
 class PagePeer {
+  readonly #createPeer: CreatePeer
   /** The options of each mounted component. The one that rendered last is at the end. */
   readonly #components = new Map<symbol, NamedPeerOptions>()
   #starting: Promise<Peer> | undefined
   /** Counts the times that the last component has gone. */
   #releases = 0
   #cancelStop: () => void = () => undefined
+
+  constructor(createPeer: CreatePeer) {
+    this.#createPeer = createPeer
+  }
 
   use(component: symbol, options: NamedPeerOptions): Promise<Peer> {
     this.#cancelStop()
@@ -79,10 +85,8 @@ class PagePeer {
     )
       return peer
     await peer?.stop()
-    // Imported here, so that the hooks load no network code on a server.
-    const { createPeer } = await import('../../entry/browser-split.ts')
     const ticket: PeerOptions['ticket'] = request => this.#ticket(request)
-    return createPeer(typeof options.ticket === 'function' ? { ...options, ticket } : options)
+    return this.#createPeer(typeof options.ticket === 'function' ? { ...options, ticket } : options)
   }
 
   async #ticket(request: Parameters<TicketSource>[0]): Promise<string> {

@@ -9,7 +9,7 @@ import {
 } from 'react'
 import type { Peer } from '../../store/api/peer.ts'
 import { useStopped } from './live-hooks.ts'
-import { pagePeer, type NamedPeerOptions } from './page-peers.ts'
+import { pagePeer, type CreatePeer, type NamedPeerOptions } from './page-peers.ts'
 
 const ProvidedPeer = /* @__PURE__ */ createContext<Peer | undefined>(undefined)
 
@@ -30,28 +30,26 @@ export function PeerProvider({
 }
 
 /**
- * The page's peer for this cluster and storage; `undefined` until it has started, and on a server.
- * A failed start goes to the error boundary.
+ * The work of `usePeer`. `entry/react.ts` describes that hook, and says how a peer is started.
  *
- * The options of the first call count, but tickets are fetched with the `ticket` function of the
- * latest render. A peer that no component uses any more fetches no ticket, and stops once it has
- * sent its writes.
- *
- * When the peer stops, the component renders again with the stopped peer. After `forget`, no new
- * peer starts until all components that use this one have gone.
- *
- * @example const peer = usePeer({ cluster: 'family', storage: 'lists', join, secret })
+ * @example const peer = usePeerFrom(createPeer, { cluster: 'family', storage: 'lists' })
  */
-export function usePeer(options: NamedPeerOptions | undefined): Peer | undefined {
+export function usePeerFrom(
+  createPeer: CreatePeer,
+  options: NamedPeerOptions | undefined
+): Peer | undefined {
   const provided = useContext(ProvidedPeer)
-  const own = usePagePeer(provided === undefined ? options : undefined)
+  const own = usePagePeer(createPeer, provided === undefined ? options : undefined)
   const peer = options && (provided ?? own)
   // The component may show `peer.status()`.
   useStopped(peer)
   return peer
 }
 
-function usePagePeer(options: NamedPeerOptions | undefined): Peer | undefined {
+function usePagePeer(
+  createPeer: CreatePeer,
+  options: NamedPeerOptions | undefined
+): Peer | undefined {
   const name = JSON.stringify([options?.cluster, options?.storage])
   const [component] = useState(Symbol)
   const [started, setStarted] = useState<{
@@ -62,7 +60,7 @@ function usePagePeer(options: NamedPeerOptions | undefined): Peer | undefined {
   useEffect(() => {
     if (options === undefined) return undefined
     let isMounted = true
-    const shared = pagePeer(name)
+    const shared = pagePeer(name, createPeer)
     shared.use(component, options).then(
       peer => isMounted && setStarted({ name, peer }),
       (error: unknown) => isMounted && setStarted({ name, error: error as Error })
@@ -74,7 +72,9 @@ function usePagePeer(options: NamedPeerOptions | undefined): Peer | undefined {
       setStarted(undefined)
     }
   }, [name])
-  useEffect(() => (options === undefined ? undefined : pagePeer(name).rendered(component, options)))
+  useEffect(() =>
+    options === undefined ? undefined : pagePeer(name, createPeer).rendered(component, options)
+  )
   if (started?.name !== name) return undefined
   if (started.error !== undefined) throw started.error
   return started.peer

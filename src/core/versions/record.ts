@@ -52,7 +52,10 @@ export interface Sibling<Value extends ValueSize = ValueSize> {
    * delete is. 0 where its peer was cut off.
    */
   readonly clusterMs: number
-  /** Wall time at which an owner deletes the value (`store/expiry.ts`). That delete has it too. */
+  /**
+   * Wall time at which an owner deletes the value (`store/engine/expiry.ts`). That delete has it
+   * too.
+   */
   readonly expiresAtMs?: number
   /** The value, or `undefined` for a tombstone: a delete. */
   readonly value: Value | undefined

@@ -8,7 +8,7 @@
  *
  * Rows that are found damaged at the start are not in memory. Members are then learnt from other
  * peers again, and the peer takes a new replica id if it may have forgotten what it minted
- * (`store/storage-state.ts`).
+ * (`store/disk/storage-state.ts`).
  */
 import { equalBytes, toMapKey } from '../../core/bytes.ts'
 import { mendsMax } from '../../core/limits.ts'

@@ -18,7 +18,7 @@ const HEADER_BYTES = 1 + TIME_BYTES
 const MARK = encodeNumber(0)
 /**
  * Tells a start that there may be expiring values. They have the same kind of row, for
- * `store/expiry.ts`.
+ * `store/engine/expiry.ts`.
  */
 export const expiryMark: BatchOperation = { type: 'put', key: metaKey('expiry'), value: MARK }
 

@@ -55,6 +55,7 @@ test('every public call has an example', () => {
     'bindings/yjs/use-doc',
     'platforms/secret',
     'entry/browser',
+    'entry/react',
     'entry/nodejs'
   ]
   const calls = files.flatMap(file =>
