@@ -296,7 +296,7 @@ export interface Peer extends EventTarget, DeviceCalls, OutboxCalls {
   /**
    * Why the peer has stopped, or `undefined` while it runs. The error is `ERR_CLOSED` after `stop`,
    * `leave` and `forget`. After a `forget` in any tab, its `details.isForgotten` is true. It
-   * is `ERR_INTERNAL` if the peer has found an invariant of its own broken.
+   * is `ERR_INTERNAL` if a peer that no tabs share has found an invariant of its own broken.
    *
    * @example peer.stopped().subscribe(reason => reason && console.log(reason.message))
    */

@@ -74,7 +74,12 @@ export async function startPeer(
   options: unknown,
   occasion: Occasion = {}
 ): Promise<DirectLink> {
-  return new DirectLink(await startLifecycle(platform, options, occasion))
+  const peer = await startLifecycle(platform, options, occasion)
+  // Nobody has the peer yet, so only a broken invariant can have stopped it.
+  const broken = peer.stopReason.live.snapshot()
+  if (broken === undefined) return new DirectLink(peer)
+  await peer.stop()
+  throw broken
 }
 
 /** The peer of a closed tab gets its tickets from the `shared` sources of the open tabs. */

@@ -1,6 +1,6 @@
 /**
- * A release talks only to the one before it. Here today's code meets release 0.1.0 (817c4ac), whose
- * own sources run in this process.
+ * A release talks only to the one before it. Here today's code meets 0.1.0 (817c4ac) and 0.2.0
+ * (71fb5254), whose own sources run in this process.
  */
 import { execFileSync } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
@@ -28,10 +28,10 @@ const named = expect.stringMatching(/release 0\.1\.0.*Upgrade it.*docs\/upgradin
 const namedRefusal = { code: 'ERR_WIRE_UNSUPPORTED', message: named }
 
 /** The sources lie inside the project, so that they find its packages. */
-async function startOldPeer(options: Partial<PeerOptions>): Promise<Peer> {
-  const folder = join(projectFolder, '.cache', 'sources', '817c4ac-whole')
+async function startRelease(commit: string, options: Partial<PeerOptions>): Promise<Peer> {
+  const folder = join(projectFolder, '.cache', 'sources', `${commit}-whole`)
   mkdirSync(folder, { recursive: true })
-  const input = execFileSync('git', ['archive', '817c4ac', 'src', 'package.json'], {
+  const input = execFileSync('git', ['archive', commit, 'src', 'package.json'], {
     cwd: projectFolder,
     maxBuffer: 2 ** 26
   })
@@ -47,8 +47,12 @@ async function startOldPeer(options: Partial<PeerOptions>): Promise<Peer> {
 test('a client of 0.1.0 is told to upgrade, and its unsent write arrives once it has', async () => {
   const [serverFolder, storage] = [await temporaryFolder(), await temporaryFolder()]
   const listen = ['/ip4/127.0.0.1/tcp/0']
-  const oldServer = await startOldPeer({ ...asServer, storage: serverFolder, listen })
-  const offline = await startOldPeer({ ...asClient, storage, join: [addressOf(oldServer)] })
+  const oldServer = await startRelease('817c4ac', { ...asServer, storage: serverFolder, listen })
+  const offline = await startRelease('817c4ac', {
+    ...asClient,
+    storage,
+    join: [addressOf(oldServer)]
+  })
   await offline.put('cart/sent', null, 'bread')
   await oldServer.stop()
   await offline.put('cart/unsent', null, 'milk', { w: 1 })
@@ -57,7 +61,7 @@ test('a client of 0.1.0 is told to upgrade, and its unsent write arrives once it
   const server = await startPeer({ ...asServer, storage: serverFolder })
   const options = { ...asClient, storage, join: [addressOf(server)] }
   const refused = nextEvent(server, 'peer:refused')
-  const old = await startOldPeer(options)
+  const old = await startRelease('817c4ac', options)
   expect(await refused).toEqual({ ...namedRefusal, peer: old.peerId })
   await until(() => old.status().refusal !== undefined)
   expect(old.status()).toMatchObject({ refusal: namedRefusal, connections: [] })
@@ -70,7 +74,27 @@ test('a client of 0.1.0 is told to upgrade, and its unsent write arrives once it
 })
 
 test('a new peer that joins a server of 0.1.0 fails with the name of that release', async () => {
-  const old = await startOldPeer({ ...asServer, listen: ['/ip4/127.0.0.1/tcp/0'] })
+  const old = await startRelease('817c4ac', { ...asServer, listen: ['/ip4/127.0.0.1/tcp/0'] })
   const error = await errorOf(() => startPeer({ ...asServer, join: [addressOf(old)] }))
   expect(error).toMatchObject(namedRefusal)
+})
+
+test('a server and a client of 0.2.0 work beside a new server and a new client', async () => {
+  const old = await startRelease('71fb5254', {
+    ...asServer,
+    weight: 4,
+    durable: true,
+    listen: ['/ip4/127.0.0.1/tcp/0']
+  })
+  const server = await startPeer({ ...asServer, join: [addressOf(old)] })
+  await until(() => server.status().state === 'up')
+  const oldClient = await startRelease('71fb5254', { ...asClient, join: [addressOf(server)] })
+  const client = await startPeer({ ...asClient, join: [addressOf(old)] })
+  await oldClient.put(['cart', 'a'], null, 'bread', { w: 2 })
+  await client.put(['cart', 'b'], null, 'milk', { w: 2 })
+  for (const peer of [old, server, oldClient, client]) {
+    const { entries } = await peer.range('cart', { r: 2 })
+    expect(entries.flatMap(({ texts }) => texts)).toEqual(['bread', 'milk'])
+    expect(peer.metrics()['wire.malformed']).toBeUndefined()
+  }
 })
