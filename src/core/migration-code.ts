@@ -23,6 +23,8 @@ export class MigrationCode<Module> {
 
 /** A page fetches the code of a migration only when it needs it, and may be offline then. */
 function scriptNotLoadedError(location: string, cause: unknown): StoreError {
-  const message = `The script that migrates the storage ${location} could not be loaded; nothing is lost. Check the connection, and start again.`
+  const message =
+    `The script that migrates the storage ${location} could not be loaded; nothing is lost. ` +
+    'Check the connection, and start again.'
   return new StoreError('ERR_NETWORK', message, { cause, details: { location } })
 }

@@ -39,7 +39,9 @@ export function unknownFormatError(
 ): StoreError {
   const format = found === undefined ? 'a later format' : `format ${found}`
   const release = needs === undefined ? 'a newer dynamesh' : `dynamesh ${needs} or newer`
-  const message = `The storage ${location} has ${format}, which this dynamesh does not know. Install ${release}; nothing was changed.`
+  const message =
+    `The storage ${location} has ${format}, which this dynamesh does not know. ` +
+    `Install ${release}; nothing was changed.`
   return new StoreError('ERR_STORE_VERSION', message, {
     details: { ...details, location, found, supported: storedLabel, needs }
   })

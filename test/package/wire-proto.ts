@@ -66,7 +66,7 @@ function commentLines(text: string, indent: string): string {
   const lines: string[] = []
   for (const word of text.split(' ').filter(word => word !== '')) {
     const last = lines.at(-1)
-    if (last !== undefined && last.length + word.length < 150)
+    if (last !== undefined && last.length + word.length < 100)
       lines[lines.length - 1] = `${last} ${word}`
     else lines.push(`${indent}// ${word}`)
   }

@@ -111,7 +111,8 @@ export class Accounts {
     return this.#isFull(user)
       ? overloaded(
           429,
-          `This login has ${heldBytesMax.ofUser} bytes of bodies and answers on their way, and may have no more.`
+          `This login has ${heldBytesMax.ofUser} bytes of bodies and answers on their way, ` +
+            'and may have no more.'
         )
       : overloaded(
           503,

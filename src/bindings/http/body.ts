@@ -50,7 +50,9 @@ function refusalOf(fault: JsonFault, place: string): StoreError {
       `The body is nested deeper than ${jsonDepthMax} levels at ${place}.`
     )
   const shown = fault.digits.length > 64 ? `${fault.digits.slice(0, 64)}…` : fault.digits
-  const why = `The number ${shown} at ${place} would become ${Number(fault.digits)}, so nothing was written.`
+  const why =
+    `The number ${shown} at ${place} would become ${Number(fault.digits)}, ` +
+    'so nothing was written.'
   return new StoreError('ERR_VALUE_NOT_SERIALIZABLE', `${why} Send it as a text, in double quotes.`)
 }
 
@@ -65,7 +67,8 @@ function placeOfBadByte(body: Uint8Array): string {
 export function readBefore(): StoreError {
   return new StoreError(
     'ERR_INTERNAL',
-    'Something has read the body of the request before dynamesh/http. Mount it before any body parser.'
+    'Something has read the body of the request before dynamesh/http. ' +
+      'Mount it before any body parser.'
   )
 }
 

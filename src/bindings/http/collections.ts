@@ -154,7 +154,8 @@ function writableOf(
   mustGrantKey(call.login, entry.key, 'write')
   if (entry.kind === 'untyped') {
     const message =
-      'The server does not know the type of this collection, so it can only be read. Name it in the option collections.'
+      'The server does not know the type of this collection, so it can only be read. ' +
+      'Name it in the option collections.'
     throw new Refusal(
       405,
       'ERR_USAGE',

@@ -74,9 +74,11 @@ const BY_CLASS: { readonly [Class in ErrorClass]?: number } = {
 /** The peer's own messages for these codes name parts of its JavaScript interface. */
 const MESSAGES: { readonly [Code in ErrorCode]?: string } = {
   ERR_CONTEXT_REQUIRED:
-    'A delete needs the header Dynamesh-Context of a read. Or add ?force=true to delete whatever is there now.',
+    'A delete needs the header Dynamesh-Context of a read. ' +
+    'Or add ?force=true to delete whatever is there now.',
   ERR_TOO_MANY_SIBLINGS:
-    'The key has as many concurrent values as it may. Read it, merge them, and write with its Dynamesh-Context.',
+    'The key has as many concurrent values as it may. ' +
+    'Read it, merge them, and write with its Dynamesh-Context.',
   ERR_READ_QUORUM:
     'Too few owners replied in time. Try again, with a smaller r or a longer timeoutMs.'
 }

@@ -32,7 +32,9 @@ export class HiddenValues {
     const shownKey = JSON.stringify(
       (partsOf(key) ?? [key]).map(part => textOf(part) ?? encoded(part))
     )
-    const message = `A value of the key ${shownKey} cannot be shown over HTTP, and is left out. Replace it or delete it.`
+    const message =
+      `A value of the key ${shownKey} cannot be shown over HTTP, and is left out. ` +
+      'Replace it or delete it.'
     this.#tell(new HiddenValueError(code, message, { details: { key } }))
   }
 }

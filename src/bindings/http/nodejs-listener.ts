@@ -67,7 +67,9 @@ function requestOf(incoming: IncomingMessage, signal: AbortSignal): Request | un
 
 function malformed(): Response {
   const advice =
-    'Percent-encode every name. If it is "." or "..", or has such a part, put it into the query, with a dash in its place.'
+    'Percent-encode every name. ' +
+    'If it is "." or "..", or has such a part, put it into the query, ' +
+    'with a dash in its place.'
   const { status, error } = failureOf(
     new StoreError('ERR_USAGE', `The method, the host or the URL is not acceptable. ${advice}`),
     false

@@ -41,6 +41,7 @@ export function mustBeOwnSite({ headers, url }: Request, origins: readonly strin
     return
   throw new StoreError(
     'ERR_FORBIDDEN',
-    'The request comes from a page of another site. To allow that site, name it in the option origins.'
+    'The request comes from a page of another site. ' +
+      'To allow that site, name it in the option origins.'
   )
 }

@@ -78,6 +78,7 @@ export function routeOf(path: string, mountedAt: string): Route {
   throw new Refusal(
     404,
     'ERR_USAGE',
-    `There is no such route. In the name of a list, write a slash as %2F. The routes: ${all.join(', ')}.`
+    'There is no such route. In the name of a list, write a slash as %2F. The routes: ' +
+      `${all.join(', ')}.`
   )
 }

@@ -139,7 +139,8 @@ function option(name: string, bytes: Uint8Array): ValueOf<Option> {
   // Python writes its booleans with a capital letter.
   if (type === 'boolean' && /^(true|false)$/i.test(text)) return text.toLowerCase() === 'true'
   throw wrong(
-    `The parameter ${name} must be ${type === 'integer' ? 'a whole number below 2^53' : 'true or false'}.`
+    `The parameter ${name} must be ` +
+      `${type === 'integer' ? 'a whole number below 2^53' : 'true or false'}.`
   )
 }
 

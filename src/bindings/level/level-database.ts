@@ -205,6 +205,8 @@ class LevelIterator<Database> extends AbstractIterator<Database, Uint8Array, Uin
 /** The outcome of the one request that failed says nothing about the others. */
 function partlyWritten(cause: unknown): never {
   if (!isStoreError(cause)) throw cause
-  const message = `Some keys of this call may have been written; repeat the whole call. One request failed: ${cause.message}`
+  const message =
+    'Some keys of this call may have been written; repeat the whole call. One request failed: ' +
+    `${cause.message}`
   throw new StoreError(cause.code, message, { outcome: 'indeterminate', cause })
 }

@@ -271,7 +271,8 @@ function checkedItems<Item extends Placed>(items: readonly Item[]): readonly Ite
     return items
   throw new StoreError(
     'ERR_OPTIONS',
-    'The items must be an array of entries or rows, each with its id. Pass the entries of a collection.'
+    'The items must be an array of entries or rows, each with its id. ' +
+      'Pass the entries of a collection.'
   )
 }
 

@@ -54,7 +54,8 @@ export class RowShape {
     const flaw = taken === undefined ? `is ${kindOf(value)}` : `has a field ${taken} of its own`
     return new StoreError(
       'ERR_VALUE_TYPE',
-      `The value ${flaw}, so it cannot be a row. Give dynameshOptions the option { field: 'value' }.`
+      `The value ${flaw}, so it cannot be a row. ` +
+        `Give dynameshOptions the option { field: 'value' }.`
     )
   }
 

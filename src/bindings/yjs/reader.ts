@@ -221,6 +221,7 @@ function isOver(signal: AbortSignal): boolean {
 
 function unreadable(key: Uint8Array | undefined, cause: unknown): StoreError {
   const message =
-    'A value of this document is no Yjs update. It stays stored under details.key, and the rest of the document works.'
+    'A value of this document is no Yjs update. ' +
+    'It stays stored under details.key, and the rest of the document works.'
   return new StoreError('ERR_VALUE_MALFORMED', message, { cause, details: { key } })
 }

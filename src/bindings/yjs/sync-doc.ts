@@ -62,6 +62,7 @@ async function fromOwners<Result extends { readonly from: Source }>(
   })
   if (result?.from === 'owners') return result
   const message =
-    'Only the servers know all edits of a document, and they do not answer. Call deleteDoc again when this device is online.'
+    'Only the servers know all edits of a document, and they do not answer. ' +
+    'Call deleteDoc again when this device is online.'
   throw new StoreError('ERR_NOT_KNOWN_YET', message, { outcome })
 }

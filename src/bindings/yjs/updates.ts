@@ -27,7 +27,8 @@ export function mustBeUpdate(value: Uint8Array): void {
     return
   }
   throw new RangeError(
-    "The value goes on after the end of an update. If it is in Yjs's second format, use convertUpdateFormatV2ToV1."
+    'The value goes on after the end of an update. ' +
+      "If it is in Yjs's second format, use convertUpdateFormatV2ToV1."
   )
 }
 

@@ -46,7 +46,8 @@ function unknown(name: string): StoreError {
       : 'See the list of members.'
   return new StoreError(
     'ERR_MEMBER_UNKNOWN',
-    `No member has the peer id ${JSON.stringify(name)}, nor one that begins or ends like this. ${hint}`,
+    `No member has the peer id ${JSON.stringify(name)}, ` +
+      `nor one that begins or ends like this. ${hint}`,
     {
       details: { name }
     }
@@ -58,7 +59,8 @@ function ambiguous(name: string, meant: readonly Named[]): StoreError {
   const rest = meant.length > candidatesMax ? ` and ${meant.length - candidatesMax} more` : ''
   return new StoreError(
     'ERR_MEMBER_AMBIGUOUS',
-    `${JSON.stringify(name)} may mean ${meant.length} members: ${candidates.join(', ')}${rest}. Give more of the peer id.`,
+    `${JSON.stringify(name)} may mean ${meant.length} members: ` +
+      `${candidates.join(', ')}${rest}. Give more of the peer id.`,
     { details: { name, candidates } }
   )
 }

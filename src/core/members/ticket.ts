@@ -138,7 +138,8 @@ export function checkTicket(
   if (keys.length === 0) return memberTerms
   if (ticket === undefined)
     throw refused(
-      `the peer shows no ticket${hasAuthority ? '' : ': this cluster has a secret, and that peer was given none'}`
+      'the peer shows no ' +
+        `ticket${hasAuthority ? '' : ': this cluster has a secret, and that peer was given none'}`
     )
   const { terms, signatures } = readTicket(ticket)
   const signed = signingBytes(cluster, peer, terms)
@@ -151,7 +152,8 @@ export function checkTicket(
   if (hasExpired(terms, nowMs)) throw refused('the ticket of the peer has expired')
   if (nowMs > 0 && terms.issuedMs > nowMs + clockSkewMsMax)
     throw refused(
-      'the ticket of the peer is dated in the future: the clock of its issuer is ahead, or that of the refusing peer is behind'
+      'the ticket of the peer is dated in the future: ' +
+        'the clock of its issuer is ahead, or that of the refusing peer is behind'
     )
   return terms
 }

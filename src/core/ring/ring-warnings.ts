@@ -25,11 +25,14 @@ export function ringWarnings(
 function memberWarnings(members: readonly RingMember[], options: Required<RingOptions>): string[] {
   if (members.length === 0)
     return [
-      'No member stores data (all weights are 0 or there are no members), so no partition has an owner.'
+      'No member stores data (all weights are 0 or there are no members), ' +
+        'so no partition has an owner.'
     ]
   if (members.length >= options.replicas) return []
   return [
-    `Only ${counted(members.length, 'member stores', 'members store')} data, so partitions have ${counted(members.length, 'owner', 'owners')} instead of ${options.replicas}.`
+    `Only ${counted(members.length, 'member stores', 'members store')} data, ` +
+      `so partitions have ${counted(members.length, 'owner', 'owners')} instead of ` +
+      `${options.replicas}.`
   ]
 }
 
@@ -39,7 +42,9 @@ function durableWarnings(members: readonly RingMember[], options: Required<RingO
   if (durable === 0)
     return ['No member is durable: when all tabs are closed, nobody keeps the data.']
   return [
-    `Only ${counted(durable, 'member is', 'members are')} durable, so partitions have ${counted(durable, 'durable owner', 'durable owners')} instead of ${options.durableOwners}.`
+    `Only ${counted(durable, 'member is', 'members are')} durable, ` +
+      `so partitions have ${counted(durable, 'durable owner', 'durable owners')} instead of ` +
+      `${options.durableOwners}.`
   ]
 }
 
@@ -47,7 +52,9 @@ function zoneWarnings(members: readonly RingMember[], placement: Placement): str
   const { owners, zones, partitions } = placement.peers
   if (members.every(member => member.zone === undefined)) return []
   const [count, perZone] = [zones.complete.size, Math.ceil(owners / zones.complete.size)]
-  const few = `Only ${counted(count, 'zone', 'zones')} for ${owners} owners, so a partition may have ${perZone} owners in one zone.`
+  const few =
+    `Only ${counted(count, 'zone', 'zones')} for ${owners} owners, ` +
+    `so a partition may have ${perZone} owners in one zone.`
   const warnings = [
     ...(count > 0 && count < owners ? [few] : []),
     ...lackingWarnings(members, placement)

@@ -132,7 +132,8 @@ function uint32At(bytes: Uint8Array, offset: number): number {
 function malformed(cause?: unknown): StoreError {
   return new StoreError(
     'ERR_CONTEXT_MALFORMED',
-    `The context is not what a get or put returned: it was cut short, altered or made up. ${READ_AGAIN}`,
+    'The context is not what a get or put returned: it was cut short, altered or made up. ' +
+      `${READ_AGAIN}`,
     { cause }
   )
 }

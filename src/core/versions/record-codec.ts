@@ -3,9 +3,11 @@
  * alike. Equal records are equal bytes.
  *
  *     message Dot     { bytes actor = 1; uint64 counter = 2; }
- *     message Context { bytes actors = 1; repeated uint64 counters = 2; repeated uint64 stamps = 3; repeated Dot loose = 4; }
- *     message Sibling { Dot dot = 1; bytes request = 2; uint64 wall_time = 3; optional bytes value = 4; uint64 value_bytes = 5;
- *                       uint64 cluster_time = 6; repeated SupersededWrite superseded = 7; uint64 expires_at = 8; }
+ *     message Context { bytes actors = 1; repeated uint64 counters = 2;
+ *                       repeated uint64 stamps = 3; repeated Dot loose = 4; }
+ *     message Sibling { Dot dot = 1; bytes request = 2; uint64 wall_time = 3;
+ *                       optional bytes value = 4; uint64 value_bytes = 5; uint64 cluster_time = 6;
+ *                       repeated SupersededWrite superseded = 7; uint64 expires_at = 8; }
  *     message SupersededWrite { bytes request = 1; Dot dot = 2; }
  *     message Record  { Context context = 1 (always there); repeated Sibling siblings = 2; }
  *

@@ -31,7 +31,9 @@ export class GossipBudget extends Machine<{ readonly witness: Witness }> {
   outdated(from: PeerId, { peerId, incarnation, sequence }: MemberRecord): void {
     this.#outdated.add(from, 1)
     if (this.#outdated.get(from) !== outdatedPerSecondMax) return
-    const evidence = `${outdatedPerSecondMax} outdated member records came in one second, last version ${incarnation}.${sequence} of ${peerId}.`
+    const evidence =
+      `${outdatedPerSecondMax} outdated member records came in one second, ` +
+      `last version ${incarnation}.${sequence} of ${peerId}.`
     this.parts.witness.notice('replayed-gossip', from, evidence)
   }
 }

@@ -154,6 +154,8 @@ function configurationRefusal(
   if (differences.length === 0) return undefined
   return {
     code: 'ERR_CLUSTER_CONFIG_MISMATCH',
-    message: `The peers have different cluster configurations (the refusing peer's first): ${differences.join('; ')}.`
+    message:
+      `The peers have different cluster configurations (the refusing peer's first): ` +
+      `${differences.join('; ')}.`
   }
 }

@@ -31,7 +31,9 @@ export class Equivocations extends Machine<{ readonly witness: Witness }> {
       ({ dot, request }) => request === held.request && compareDots(dot, held.dot) === 0
     )?.peer
     const claimed = first === undefined ? '' : `, which ${first} sent as its own write`
-    const evidence = `The dot ${formatDot(held.dot)} has two values: that of request ${held.request}${claimed}, and that of request ${told.request}.`
+    const evidence =
+      `The dot ${formatDot(held.dot)} has two values: ` +
+      `that of request ${held.request}${claimed}, and that of request ${told.request}.`
     if (as === 'own' && first === peer && held.request !== told.request)
       witness.accuse('equivocation', peer, evidence, key)
     else

@@ -88,7 +88,9 @@ export class Reserves extends Machine<{ readonly self: PeerId; readonly witness:
       this.#taken.set(user, taken + more)
       return true
     }
-    const refused = `${used} of ${max} ${units[kind]} are in use, and ${more} more ${origins[as]} found no room.`
+    const refused =
+      `${used} of ${max} ${units[kind]} are in use, ` +
+      `and ${more} more ${origins[as]} found no room.`
     // No accusation: a busy application or a long outage looks the same.
     this.parts.witness.notice(
       kind,

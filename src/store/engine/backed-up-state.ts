@@ -20,7 +20,8 @@ export async function restoreRevocations(
   if (revocations.length === 0) return
   const refused = await finished(run, run.ringPeer.revocations.restore(revocations), signal)
   const message =
-    'The backup has revocations that were signed under another key or secret. They are left out: repeat those that still matter.'
+    'The backup has revocations that were signed under another key or secret. ' +
+    'They are left out: repeat those that still matter.'
   if (refused > 0) run.options.logger.warn(message, { revocations: refused })
 }
 

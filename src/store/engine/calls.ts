@@ -229,11 +229,17 @@ export class Calls {
 const sharedMs = 10
 
 function tooMany(inFlightMax: number): string {
-  return `This peer has as many requests in flight as it may: ${inFlightMax}, or ${requestBytesInFlightMax} bytes of writes.`
+  return (
+    'This peer has as many requests in flight as it may: ' +
+    `${inFlightMax}, or ${requestBytesInFlightMax} bytes of writes.`
+  )
 }
 
 function tooLate(timeoutMs: number): string {
-  return `This request waited ${timeoutMs} ms for its turn: this peer has more in flight than the cluster answers in that time.`
+  return (
+    `This request waited ${timeoutMs} ms for its turn: ` +
+    'this peer has more in flight than the cluster answers in that time.'
+  )
 }
 
 /** The write that may have happened. */

@@ -95,6 +95,9 @@ function refused(why: string): StoreError {
 function firstRelease(): StoreError {
   return new StoreError(
     'ERR_WIRE_UNSUPPORTED',
-    'One of the two peers runs release ab2b810 of dynamesh, which cannot talk to later releases. Stop that peer, upgrade it, and start it again on the same storage: its data is kept. See docs/upgrading.md.'
+    'One of the two peers runs release ab2b810 of dynamesh, ' +
+      'which cannot talk to later releases. ' +
+      'Stop that peer, upgrade it, and start it again on the same storage: its data is kept. ' +
+      'See docs/upgrading.md.'
   )
 }

@@ -37,10 +37,16 @@ function wordsOf(
   if (authorities.length > 0 || /revoked|no ticket\.$/.test(message))
     return `${name} ${by === 'self' ? 'was refused here' : 'refused this one'}. ${message}`
   if (by === 'self')
-    return `${name} does not show that it knows the secret that was given here: it has none, or another one. Give both the same secret, or neither one.`
+    return (
+      `${name} does not show that it knows the secret that was given here: ` +
+      'it has none, or another one. Give both the same secret, or neither one.'
+    )
   return secrets.length === 0
-    ? `${name} refused this one: its cluster has a secret, and none was given here. Give this peer the same secret.`
-    : `${name} does not know the secret that was given here: it has none, or another one, or its cluster is not called ${JSON.stringify(cluster)}. Give both the same secret and the same name.`
+    ? `${name} refused this one: its cluster has a secret, and none was given here. ` +
+        'Give this peer the same secret.'
+    : `${name} does not know the secret that was given here: ` +
+        `it has none, or another one, or its cluster is not called ${JSON.stringify(cluster)}. ` +
+        'Give both the same secret and the same name.'
 }
 
 /**

@@ -37,9 +37,11 @@ interface Audience {
 }
 
 const hintsRefused =
-  'An owner refuses copies that this peer holds for it. They are kept and offered again. Its disk may be full, or it may have reached keysMax.'
+  'An owner refuses copies that this peer holds for it. They are kept and offered again. ' +
+  'Its disk may be full, or it may have reached keysMax.'
 const unheard =
-  'No member confirmed that this peer left: members that wait for it are blocked until it is evicted (dynamesh evict).'
+  'No member confirmed that this peer left: ' +
+  'members that wait for it are blocked until it is evicted (dynamesh evict).'
 
 export function reporter(
   { ringPeer, events, metrics, options, connectivity, tickets }: Omit<Run, 'seal'>,
@@ -72,7 +74,8 @@ export function reporter(
   }
   const rolledBack = (): void => {
     const message =
-      'This storage is older than what others know of this peer (restored from a backup, or copied): it goes on under a new replica id.'
+      'This storage is older than what others know of this peer (restored from a backup, ' +
+      'or copied): it goes on under a new replica id.'
     options.logger.warn(message)
     events.emit('error', { code: 'ERR_STORE_ROLLED_BACK', message, outcome: 'none' })
   }
@@ -102,7 +105,8 @@ export function reporter(
         return events.emit('members:known', { members: ringPeer.view.size })
       case 'cluster-rebuilt':
         return options.logger.warn(
-          'The servers that this device knew are gone, and it has joined the new cluster of that name.',
+          'The servers that this device knew are gone, ' +
+            'and it has joined the new cluster of that name.',
           {
             forgottenMembers: event.forgotten
           }

@@ -45,6 +45,6 @@ test.each([
     ],
     { encoding: 'utf8', timeout: 60_000 }
   )
-  expect(status).toBe(exitCode.software)
+  expect(status).toBe(exitCode.internal)
   expect(stdout + stderr).toContain('An invariant of dynamesh is broken: planted')
 })
