@@ -207,6 +207,6 @@ function partlyWritten(cause: unknown): never {
   if (!isStoreError(cause)) throw cause
   const message =
     'Some keys of this call may have been written; repeat the whole call. One request failed: ' +
-    `${cause.message}`
+    cause.message
   throw new StoreError(cause.code, message, { outcome: 'indeterminate', cause })
 }

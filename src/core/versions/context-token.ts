@@ -133,7 +133,7 @@ function malformed(cause?: unknown): StoreError {
   return new StoreError(
     'ERR_CONTEXT_MALFORMED',
     'The context is not what a get or put returned: it was cut short, altered or made up. ' +
-      `${READ_AGAIN}`,
+      READ_AGAIN,
     { cause }
   )
 }
