@@ -2,6 +2,7 @@
 import { canAskToPersist } from '../../adapters/indexeddb/persisting.ts'
 import { readOnlyRows } from '../../adapters/indexeddb/read-only-rows.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
+import { webOrigin } from '../../adapters/system/web-origin.ts'
 import { workerClock } from '../../adapters/system/worker-clock.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -47,6 +48,7 @@ export async function startInBrowser(
   const platform: TabPlatform = {
     name,
     version: libraryVersion,
+    origin: webOrigin,
     clock,
     random: systemRandom(),
     rows: readOnlyRows(name),

@@ -3,6 +3,7 @@
  * they are trusted. None has the cluster's secret. Some have a ticket, as the database has.
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
+import type { Channel } from '../../ports/origin.ts'
 import type { Mirror } from './route.ts'
 import type { CallName } from '../service/call-table.ts'
 
@@ -57,28 +58,9 @@ type Settled =
 /** Structured cloning would drop these fields. */
 type PlainError = Pick<StoreError, 'code' | 'message' | 'outcome' | 'details'>
 
-export class Channel<Out, In> {
-  #channel: BroadcastChannel | undefined
-
-  constructor(name: string, receive: (message: In) => void) {
-    this.#channel = new BroadcastChannel(name)
-    this.#channel.onmessage = ({ data }: MessageEvent<In>) => receive(data)
-  }
-
-  /** Does nothing once the channel is closed. */
-  post(message: Out): void {
-    this.#channel?.postMessage(message)
-  }
-
-  close(): void {
-    this.#channel?.close()
-    this.#channel = undefined
-  }
-}
-
 /** Sends the result or the error of `work`. */
 export async function reply(
-  channel: { post(message: Settled): void },
+  channel: Channel<Settled>,
   id: number,
   work: () => Promise<unknown>
 ): Promise<void> {

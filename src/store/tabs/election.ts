@@ -10,8 +10,10 @@
 import { toHex } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { Clock } from '../../ports/clock.ts'
+import type { Channel, Origin } from '../../ports/origin.ts'
 import type { Random } from '../../ports/random.ts'
-import { Channel, compareVersions, type Announcement } from './channel.ts'
+import { within } from '../runtime/wait.ts'
+import { compareVersions, type Announcement } from './channel.ts'
 import { FollowerSession } from './follower-session.ts'
 import type { Leader, Term } from './leader.ts'
 import { tickMs, type Route } from './route.ts'
@@ -23,6 +25,7 @@ export interface Candidate {
   /** Of the lock and of the channel. */
   readonly name: string
   readonly version: string
+  readonly origin: Origin
   readonly clock: Clock
   readonly random: Random
   /** Tabs share a peer only if they have one of these in common. */
@@ -48,7 +51,7 @@ type Versioned = Announcement & { readonly version: string }
 export class Election {
   leader: Leader | undefined
   readonly #tab: Candidate
-  #channel: Channel<Versioned, Versioned> | undefined
+  #channel: Channel<Versioned> | undefined
   /** Aborting it withdraws the request for the lock, or releases the lock. */
   #claim: AbortController | undefined
   /** Aborting it ends this tab's term. */
@@ -62,6 +65,7 @@ export class Election {
   #pauseTicks = 0
   #isStopping = false
   #cancelTick: () => void = () => undefined
+  #releaseStealLock: () => void = () => undefined
 
   constructor(tab: Candidate) {
     this.#tab = tab
@@ -69,16 +73,18 @@ export class Election {
 
   enter(): void {
     if (this.#channel !== undefined || this.#isStopping) return
-    this.#channel = new Channel(this.#tab.name, message => this.#receive(message))
+    const { origin, name } = this.#tab
+    this.#channel = origin.openChannel(name, (message: Versioned) => this.#receive(message))
     this.#silentTicks = 0
     this.#announce({ type: 'hello' })
-    this.#request(false)
+    this.#request('wait')
     this.#cancelTick = this.#tab.clock.schedule(tickMs, () => this.#tick())
   }
 
   /** Gives up everything at once, before the page is frozen or left. It may `enter` again. */
   withdraw(): void {
     this.#cancelTick()
+    this.#releaseStealLock()
     this.#resign()
     this.#disconnect()
     this.#channel?.close()
@@ -138,7 +144,7 @@ export class Election {
 
   #connect(term: string): void {
     const session = `${this.#tab.name} ${toHex(this.#tab.random.bytes(8))}`
-    this.#session = new FollowerSession(session, term, {
+    this.#session = new FollowerSession(this.#tab.origin, session, term, {
       opened: route => this.#tab.linked(route),
       heard: () => (this.#silentTicks = 0),
       closed: () => {
@@ -169,25 +175,26 @@ export class Election {
     if (this.#isStandingBy) {
       if (this.#silentTicks > (this.#session === undefined ? 1 : silentTicksMax)) void this.#lead()
     } else if (this.#claim === undefined) {
-      if (--this.#pauseTicks <= 0) this.#request(false)
+      if (--this.#pauseTicks <= 0) this.#request('wait')
     } else if (this.#silentTicks > silentTicksMax) void this.#steal()
   }
 
   /** All followers lose patience together. A second lock picks one, unless its holder hangs too. */
   async #steal(): Promise<void> {
-    const how = this.#silentTicks > 2 * silentTicksMax ? { steal: true } : { ifAvailable: true }
-    const steal = async (lock: Lock | null): Promise<void> => {
-      if (lock === null || this.#term !== undefined || this.#silentTicks <= silentTicksMax) return
-      this.#request(true)
-      await new Promise(resolve =>
-        AbortSignal.timeout(2 * tickMs).addEventListener('abort', resolve)
-      )
+    const { origin, name, clock } = this.#tab
+    const ifHeld = this.#silentTicks > 2 * silentTicksMax ? 'steal' : 'give up'
+    const steal = async (isGranted: boolean): Promise<void> => {
+      if (!isGranted || this.#term !== undefined || this.#silentTicks <= silentTicksMax) return
+      // The clock of a tab that has withdrawn may stand still, and it would keep this lock.
+      if (this.#channel === undefined) return
+      this.#request('steal')
+      await within(clock, 2 * tickMs, done => (this.#releaseStealLock = done))
     }
-    await navigator.locks.request(`steal ${this.#tab.name}`, how, steal).catch(() => undefined)
+    await origin.requestLock(`steal ${name}`, ifHeld, steal).ended.catch(() => undefined)
   }
 
-  #request(steal: boolean): void {
-    const { lead, name } = this.#tab
+  #request(ifHeld: 'wait' | 'steal'): void {
+    const { lead, origin, name } = this.#tab
     if (lead === undefined || this.#isStopping || this.#channel === undefined) return
     this.#claim?.abort()
     this.#silentTicks = 0
@@ -199,7 +206,9 @@ export class Election {
       void this.#lead()
       await released
     }
-    navigator.locks.request(name, steal ? { steal } : { signal }, hold).catch((cause: unknown) => {
+    const request = origin.requestLock(name, ifHeld, hold)
+    signal.addEventListener('abort', () => request.withdraw())
+    request.ended.catch((cause: unknown) => {
       if (signal.aborted) return
       if (this.#term === undefined && !this.#isStandingBy) return this.#tab.refused(denied(cause))
       // The lock was stolen.

@@ -1,6 +1,7 @@
 /** A follower's end of its channel to the leader. */
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import { Channel, reply, settle, type FollowerMessage, type LeaderMessage } from './channel.ts'
+import type { Channel, Origin } from '../../ports/origin.ts'
+import { reply, settle, type FollowerMessage, type LeaderMessage } from './channel.ts'
 import type { Route, Mirror } from './route.ts'
 import type { CallName } from '../service/call-table.ts'
 import type { AskedCaller } from '../service/service.ts'
@@ -20,16 +21,16 @@ export interface SessionEvents {
 
 export class FollowerSession {
   readonly term: string
-  readonly #channel: Channel<FollowerMessage, LeaderMessage>
+  readonly #channel: Channel<FollowerMessage>
   readonly #events: SessionEvents
   readonly #calls = new Map<number, OpenCall>()
   #route: { mirror: Mirror; call: Route['call'] } | undefined
   #lastId = 0
 
-  constructor(name: string, term: string, events: SessionEvents) {
+  constructor(origin: Origin, name: string, term: string, events: SessionEvents) {
     this.term = term
     this.#events = events
-    this.#channel = new Channel(name, message => this.#receive(message))
+    this.#channel = origin.openChannel(name, (message: LeaderMessage) => this.#receive(message))
   }
 
   ping(): void {

@@ -5,9 +5,10 @@
  */
 import type { Grant } from '../../core/members/grants.ts'
 import { sealWithKey, type ContextSeal } from '../../core/versions/context-seal.ts'
-import type { Storage } from '../../ports/storage.ts'
+import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { lastRunKey } from '../disk/last-run-key.ts'
-import { textOf } from '../runtime/text.ts'
+import type { Run } from '../engine/run.ts'
+import { textOf, utf8 } from '../runtime/text.ts'
 import type { Mirror } from './route.ts'
 
 export interface LastRun {
@@ -16,12 +17,47 @@ export interface LastRun {
   readonly grants: readonly Grant[]
 }
 
-export interface LastRunRow {
+interface LastRunRow {
   readonly runName: string
   readonly mirror: Mirror
   readonly seal: readonly [tag: number, key: readonly number[]]
   /** The prefixes that the peer may read. @default all keys */
   readonly readable?: readonly (readonly number[])[]
+}
+
+export function lastRunRow(
+  runName: string,
+  running: Mirror,
+  { seal, tickets }: Run
+): StorageOperation {
+  const mirror: Mirror = {
+    ...running,
+    status: {
+      ...running.status,
+      state: 'isolated',
+      addresses: [],
+      connections: [],
+      links: [],
+      joinFailures: [],
+      networkCut: false
+    },
+    members: running.members.map(member =>
+      member.self ? member : { ...member, reachability: 'unknown', connection: undefined }
+    ),
+    metrics: {},
+    sync: 'waiting for the network'
+  }
+  // The row has only prefixes, so a key under an exact grant is read once the engine has loaded.
+  const readable = tickets?.readGrants
+    .filter(({ exact }) => !exact)
+    .map(({ prefix }) => [...prefix])
+  const row: LastRunRow = {
+    runName,
+    mirror,
+    seal: [seal.tag, [...seal.key]],
+    ...(readable && { readable })
+  }
+  return { type: 'put', key: lastRunKey, value: utf8(JSON.stringify(row)) }
 }
 
 export async function readLastRun(

@@ -2,8 +2,9 @@
  * The leader's end of its channel to one follower. A follower whose session was closed connects
  * again and repeats its calls.
  */
+import type { Channel, Origin } from '../../ports/origin.ts'
 import { CallerGone } from '../runtime/caller-gone.ts'
-import { Channel, reply, settle, type FollowerMessage, type LeaderMessage } from './channel.ts'
+import { reply, settle, type FollowerMessage, type LeaderMessage } from './channel.ts'
 import type { Route } from './route.ts'
 import { callTable, frequentEvents, type CallName, type InputOf } from '../service/call-table.ts'
 
@@ -14,7 +15,7 @@ import { callTable, frequentEvents, type CallName, type InputOf } from '../servi
 const silentTicksMax = { idle: 10, updating: 2 } as const
 
 export class LeaderSession {
-  readonly #channel: Channel<LeaderMessage, FollowerMessage>
+  readonly #channel: Channel<LeaderMessage>
   readonly #route: Route
   readonly #closed: () => void
   readonly #calls = new Map<
@@ -27,10 +28,10 @@ export class LeaderSession {
   #silentTicks = 0
   #isClosed = false
 
-  constructor(name: string, route: Route, closed: () => void) {
+  constructor(origin: Origin, name: string, route: Route, closed: () => void) {
     this.#route = route
     this.#closed = closed
-    this.#channel = new Channel(name, message => this.#receive(message))
+    this.#channel = origin.openChannel(name, (message: FollowerMessage) => this.#receive(message))
     void this.#sendMirror()
   }
 

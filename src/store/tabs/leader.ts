@@ -1,9 +1,10 @@
 /** The tab that runs the peer, for one term: from getting the lock to losing it. */
 import { isStoreError } from '../../core/errors.ts'
+import type { Origin } from '../../ports/origin.ts'
 import { startPeer } from '../service/start.ts'
 import type { Platform } from '../runtime/platform.ts'
 import { isForgotten } from '../runtime/stop-reason.ts'
-import { lastRunRow } from './last-run-row.ts'
+import { lastRunRow } from './last-run.ts'
 import { LeaderSession } from './leader-session.ts'
 import type { Mirror, Route } from './route.ts'
 import type { DirectLink } from '../service/direct-link.ts'
@@ -11,6 +12,7 @@ import { callTable } from '../service/call-table.ts'
 import { servingRingOf } from '../cluster/status.ts'
 
 export interface Term {
+  readonly origin: Origin
   /** Aborts when the term is over. The storage must refuse everything from then on. */
   readonly lease: AbortSignal
   /** Calls are waiting, so the start does not wait for other peers. */
@@ -62,7 +64,7 @@ export class Leader {
 
   accept(name: string): void {
     if (this.#isResigning) return
-    const session: LeaderSession = new LeaderSession(name, this.route, () => {
+    const session: LeaderSession = new LeaderSession(this.#term.origin, name, this.route, () => {
       this.#sessions.delete(session)
       if (this.#sessions.size === 0) this.#lastFollower?.resolve()
     })

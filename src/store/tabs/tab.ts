@@ -6,6 +6,7 @@ import { toHex } from '../../core/bytes.ts'
 import { isStoreError, type StoreError } from '../../core/errors.ts'
 import { sha256 } from '../../core/hash.ts'
 import type { Clock } from '../../ports/clock.ts'
+import type { Origin } from '../../ports/origin.ts'
 import type { Random } from '../../ports/random.ts'
 import { metaKey } from '../../protocol/machine/storage-layout.ts'
 import { startWaitMs } from '../access/ask-in-time.ts'
@@ -40,6 +41,7 @@ export interface TabPlatform {
   /** Name of the database and of its lock. */
   readonly name: string
   readonly version: string
+  readonly origin: Origin
   readonly clock: Clock
   readonly random: Random
   readonly rows: StoredRows
@@ -106,6 +108,7 @@ export class Tab {
           if (this.#source !== undefined) await this.#mustBeStored()
           return lead({
             ...term,
+            origin: platform.origin,
             isTakeover: this.#wasLinked,
             tabId: this.id,
             runName: this.#runName
@@ -318,13 +321,10 @@ export class Tab {
     this.calls.waited()
     if (this.platform.load !== undefined || this.#source !== undefined) return
     // A service worker would wait for ever.
-    const check = (lock: Lock | null): void =>
-      lock === null && ++this.#lonelyTicks * tickMs < leaderWaitMs
-        ? undefined
-        : this.#refused(noTab())
-    navigator.locks
-      .request(this.platform.name, { ifAvailable: true }, check)
-      .catch(() => this.#refused(noTab()))
+    const check = (isFree: boolean): void =>
+      !isFree && ++this.#lonelyTicks * tickMs < leaderWaitMs ? undefined : this.#refused(noTab())
+    const { origin, name } = this.platform
+    origin.requestLock(name, 'give up', check).ended.catch(() => this.#refused(noTab()))
   }
 
   async #failed(error: StoreError): Promise<void> {

@@ -1,5 +1,6 @@
 /** Tabs that share a peer, in one process: Node.js has Web Locks and BroadcastChannel too. */
 import { afterEach } from 'vitest'
+import { webOrigin } from '../../../src/adapters/system/web-origin.ts'
 import {
   memoryStorage,
   nodejsPlatform,
@@ -68,6 +69,7 @@ export function origin(
         clock,
         name,
         version,
+        origin: webOrigin,
         rows: storage,
         load,
         loadOutbox: () => import('../../../src/store/outbox/stored-overlay.ts'),
