@@ -36,7 +36,8 @@ export {
   faultKinds,
   lieKinds,
   type MessageFault,
-  messageFaults
+  messageFaults,
+  tabFaultKinds
 } from '../simulation/faults/fault-kinds.ts'
 export type { FiredFault } from '../simulation/faults/fault-schedule.ts'
 export { replayFlags } from '../simulation/run/replay.ts'

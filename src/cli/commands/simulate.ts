@@ -5,7 +5,7 @@
 import { availableParallelism } from 'node:os'
 import process from 'node:process'
 import { StoreError } from '../../core/errors.ts'
-import { deviceFaultKinds, faultKinds, lieKinds } from '../../entry/simulation.ts'
+import { deviceFaultKinds, tabFaultKinds, faultKinds, lieKinds } from '../../entry/simulation.ts'
 import type { Command, Invocation } from '../invocation/command.ts'
 import { printableJson } from '../terminal/escape.ts'
 import { exitCode, interruptedCode } from '../outcome/exit-code.ts'
@@ -46,6 +46,10 @@ export const simulateCommand: Command = {
     devices: {
       kind: 'switch',
       help: `Run an app on users' devices, and check what their screens show. These runs have further faults: ${deviceFaultKinds.join(', ')}.`
+    },
+    tabs: {
+      kind: 'switch',
+      help: `Like --devices, with several tabs on each device. Further faults: ${tabFaultKinds.join(', ')}.`
     },
     peers: {
       kind: 'integer',

@@ -1,6 +1,7 @@
 /** What `dynamesh simulate` is asked to run, from its flags. */
 import {
   deviceFaultKinds,
+  tabFaultKinds,
   faultKinds,
   lieKinds,
   type FaultKind,
@@ -52,6 +53,7 @@ function commonOf(invocation: Invocation): Omit<SimulationOptions, 'seed'> {
   return {
     operations: invocation.number('ops') ?? operationsDefault,
     ...(invocation.switch('devices') ? { devices: true } : {}),
+    ...(invocation.switch('tabs') ? { tabs: true } : {}),
     ...(peers === undefined ? {} : { peers }),
     ...(faults === undefined ? {} : { faults: parseFaults(faults) }),
     ...(only === undefined ? {} : { only: parseOnly(only) }),
@@ -76,7 +78,7 @@ function parseHours(text: string): number {
 }
 
 function parseFaults(text: string): readonly FaultKind[] {
-  const kinds = [...faultKinds, ...lieKinds, ...deviceFaultKinds]
+  const kinds = [...faultKinds, ...lieKinds, ...deviceFaultKinds, ...tabFaultKinds]
   return items(text).flatMap<FaultKind>(name => {
     if (name === 'lies') return lieKinds
     const kind = kinds.find(each => each === name)

@@ -27,6 +27,8 @@ export interface PeerProfile {
   readonly entry?: Pick<PeerOptions, 'secret' | 'authority' | 'ticket'>
   /** False for a peer that no other joins by, as for a browser. @default true */
   readonly isEntrance?: boolean
+  /** True for a browser. It starts no peer by itself: one of its tabs does. @default false */
+  readonly hasTabs?: boolean
   /** Bytes of kept copies. @default `keptBytesMaxDefault` */
   readonly keptBytesMax?: number
   /** Time in contact before it owns anything. @default 0 */

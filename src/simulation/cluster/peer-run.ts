@@ -16,6 +16,7 @@ import type { Effect, PutOutcome } from '../../protocol/machine/effect.ts'
 import type { Message } from '../../protocol/wire/messages.ts'
 import { Inspector } from '../../protocol/inspection/inspector.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
+import type { PeerOptions } from '../../store/api/options.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { PublicPeer } from '../../store/peer.ts'
 import { startPeer } from '../../store/service/start.ts'
@@ -59,8 +60,8 @@ export class PeerRun {
   handlers: NetworkHandlers | undefined
   isStarting = true
   isOver = false
-  /** The peer as its users have it. Rejects when it could not start. */
-  readonly created: Promise<Peer>
+  /** The peer as its users have it. Rejects when it could not start. In a browser, only the tabs have one. */
+  readonly created: Promise<Peer | undefined>
 
   constructor(host: RunHost, random: Prng) {
     this.#host = host
@@ -97,8 +98,9 @@ export class PeerRun {
       this.#waiting.add(ended)
       const answered = this.created.then(
         peer =>
-          new Promise<Answer>((answer, failed) => {
-            this.input(() => void ask(peer).then(answer, failed))
+          new Promise<Answer | undefined>((answer, failed) => {
+            if (peer === undefined) answer(undefined)
+            else this.input(() => void ask(peer).then(answer, failed))
           }),
         // The start failed. The peer will restart, and the caller must retry.
         () => undefined
@@ -115,10 +117,16 @@ export class PeerRun {
     return outcome
   }
 
-  async #create(): Promise<Peer> {
+  async #create(): Promise<Peer | undefined> {
+    if (this.#host.parts.profile.hasTabs === true) return undefined
+    return new PublicPeer(await startPeer(this.platform(), this.options()))
+  }
+
+  /** What the peer is started with. */
+  options(): PeerOptions {
     const { profile, configuration, evictAfterMs, tombstoneGraceMs } = this.#host.parts
-    const { weight = 1, durable = true, zone, keysMax } = profile
-    const link = await startPeer(this.#platform(), {
+    const { weight = 1, durable = true, zone, keysMax, settleMs, keptBytesMax } = profile
+    return {
       ...configuration,
       ...profile.entry,
       storage: this.#storage(),
@@ -126,16 +134,15 @@ export class PeerRun {
       weight,
       durable,
       evictAfterMs,
-      settleMs: profile.settleMs,
-      keptBytesMax: profile.keptBytesMax,
       tombstoneGraceMs,
+      ...(settleMs === undefined ? {} : { settleMs }),
+      ...(keptBytesMax === undefined ? {} : { keptBytesMax }),
       ...(zone === undefined ? {} : { zone }),
       ...(keysMax === undefined ? {} : { keysMax })
-    })
-    return new PublicPeer(link)
+    }
   }
 
-  #platform(): Platform {
+  platform(): Platform {
     const { peer, neighboursMax, partBytesMax, shared } = this.#host.parts
     const { clock } = this.#host
     return {

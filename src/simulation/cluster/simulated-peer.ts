@@ -66,6 +66,11 @@ export class SimulatedPeer implements RunHost {
     return this.#run !== undefined
   }
 
+  /** From a start to the next stop or crash. */
+  get run(): PeerRun | undefined {
+    return this.#run
+  }
+
   /** True until its users can call it. */
   get isStarting(): boolean {
     return this.#run?.isStarting === true

@@ -28,7 +28,7 @@ export function deviceActions(stage: DeviceStage): Readonly<Record<DeviceFaultKi
   const onDevice = (act: DeviceAction): FaultAction => {
     return fault => {
       const device = stage.devices[fault.random.below(stage.devices.length)]
-      const what = device?.page === undefined ? undefined : act(fault, device)
+      const what = device?.isOpen !== true ? undefined : act(fault, device)
       return what === undefined ? undefined : `${device?.name} ${what}`
     }
   }
@@ -59,7 +59,7 @@ const reloadMidCall: DeviceAction = ({ cluster, random, isOver }, device) => {
   const afterMs = random.below(2 ** random.below(9))
   device.onNextEdit = () =>
     cluster.time.after(afterMs, () => {
-      if (isOver() || device.page === undefined) return
+      if (isOver() || !device.isOpen) return
       device.close('crash', () => cluster.time.after(random.below(500), () => device.start()))
     })
   return `${afterMs} ms into its next edit`
@@ -73,7 +73,7 @@ function release(fault: FaultScene, devices: readonly Device[]): string | undefi
   const upgraded = devices.filter(({ version }) => version === 1 && fault.random.below(4) > 0)
   for (const device of upgraded) {
     device.version = 2
-    if (device.page !== undefined) reload(fault, device)
+    if (device.isOpen) reload(fault, device)
   }
   return upgraded.length === 0 ? undefined : upgraded.map(({ name }) => name).join()
 }
@@ -121,7 +121,7 @@ function night(fault: FaultScene, stage: DeviceStage): string | undefined {
   const { cluster, random, profile, isOver } = fault
   const first = stage.devices[random.below(stage.devices.length)]
   if (
-    first?.page === undefined ||
+    first?.isOpen !== true ||
     stage.scene.faults.events.some(({ kind }) => kind === 'night') ||
     random.below(3) > 0
   )
@@ -134,7 +134,7 @@ function night(fault: FaultScene, stage: DeviceStage): string | undefined {
     if (isOver()) return
     stage.rest(nightMs)
     for (const device of stage.devices)
-      if (device.page !== undefined) close(fault, device, nightMs - random.below(10_000))
+      if (device.isOpen) close(fault, device, nightMs - random.below(10_000))
   })
   return `${first.name} ${close(fault, first, eveningMs + nightMs)}, and the others ${eveningMs} ms later`
 }
@@ -165,11 +165,11 @@ function restore(fault: FaultScene, device: Device, scene: Scene): string {
   const putBack = (): void => {
     if (device.host.isRunning) return
     device.host.storage.restore(backup)
-    device.onRestore?.(savedAtMs)
+    for (const listener of device.onRestore) listener(savedAtMs)
     scene.note(device.name, () => 'is restored from its backup')
     if (device.outage === undefined && fault.random.below(2) === 0)
       cut(fault, device, 'offline', drawDuration(fault))
-    for (const screen of device.screens) screen.forget(0)
+    for (const screen of device.tabs.flatMap(({ screens }) => screens)) screen.forget(0)
     for (const edit of scene.edits.by(device.name)) {
       const savedMs = edit.kind === 'delete' ? edit.calledAtMs : edit.storedAtMs
       if (savedMs < savedAtMs && !unconfirmed.includes(edit)) continue
@@ -178,9 +178,7 @@ function restore(fault: FaultScene, device: Device, scene: Scene): string {
     }
   }
   return undoLater(fault, () =>
-    fault.isOver() || device.page === undefined
-      ? undefined
-      : void close(fault, device, 100, putBack)
+    fault.isOver() || !device.isOpen ? undefined : void close(fault, device, 100, putBack)
   )
 }
 

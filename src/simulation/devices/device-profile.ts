@@ -10,13 +10,15 @@ import {
   deviceFaultKinds,
   faultKinds,
   isLie,
+  isOfTabs,
   messageFaults,
+  tabFaultKinds,
   type FaultKind
 } from '../faults/fault-kinds.ts'
 import { isBearable } from '../run/forgetting.ts'
 import { withOnly, type RunInput } from '../run/run-profile.ts'
 import type { AppVersion } from './app.ts'
-import { drawHabits, type Habits } from './habits.ts'
+import { drawHabits, oneOf, type Habits } from './habits.ts'
 
 export interface DeviceProfile {
   /**
@@ -29,6 +31,8 @@ export interface DeviceProfile {
   /** The time that a message takes between the device and its provider. */
   readonly distanceMs: number
   readonly version: AppVersion
+  /** The tabs that share its peer. Without any, the app has one page with a peer of its own. */
+  readonly tabs?: number
 }
 
 export interface DeviceRunProfile {
@@ -70,9 +74,11 @@ export function drawDeviceRun(random: Prng, input: RunInput): DeviceRunProfile {
   const peers = Math.max(input.peers ?? drawnServers + drawnDevices, 2)
   const servers = Math.max(Math.min(drawnServers, peers - drawnDevices), 1)
   const roles = (['client', 'member', undefined] as const)[shape.below(3)]
-  const devices = Array.from({ length: peers - servers }, (_, index) =>
-    drawDevice(random.fork(`device ${index}`), roles)
-  )
+  const hasTabs = input.tabs === true || input.faults?.some(isOfTabs) === true
+  const devices = Array.from({ length: peers - servers }, (_, index) => ({
+    ...drawDevice(random.fork(`device ${index}`), roles),
+    ...(hasTabs ? { tabs: 2 + random.fork(`tabs ${index}`).below(2) } : {})
+  }))
   const habits = drawHabits(random.fork('habits'))
   const forgets = habits.forgets || input.faults?.includes('device-away') === true
   const hasServerFaults = shape.below(2) === 0
@@ -85,9 +91,9 @@ export function drawDeviceRun(random: Prng, input: RunInput): DeviceRunProfile {
       return !habits.lists.includes('offers') && devices.every(({ role }) => role === 'member')
     return servers > 1 || kind === 'disk-rollback' || !damagingKinds.includes(kind)
   }
-  const kinds = (input.faults ?? drawKinds(random.fork('kinds'), habits, hasServerFaults)).filter(
-    isAllowed
-  )
+  const drawnKinds = drawKinds(random.fork('kinds'), habits, hasServerFaults)
+  const ofTabs = hasTabs ? drawTabKinds(random.fork('kinds of tabs'), drawnKinds.length) : []
+  const kinds = (input.faults ?? [...drawnKinds, ...ofTabs]).filter(isAllowed)
   const network = withOnly(drawNetwork(random.fork('network'), hasServerFaults), input.only)
   const operations = input.operations ?? 200
   const lastsMs = forgets
@@ -134,6 +140,12 @@ function drawKinds(random: Prng, habits: Habits, hasServerFaults: boolean): read
     kind => hasServerFaults && random.fork(kind).below(kind === 'disk-rollback' ? 2 : 4) === 0
   )
   return [...habits.faults, ...habits.faults, ...ofDevices, ...ofServers]
+}
+
+/** Between a third and two thirds of all faults hit a tab. */
+function drawTabKinds(random: Prng, otherKinds: number): readonly FaultKind[] {
+  const length = 1 + Math.floor(otherKinds * (0.5 + 1.5 * random.fraction()))
+  return Array.from({ length }, () => oneOf(random, tabFaultKinds))
 }
 
 function drawNetwork(random: Prng, hasFaults: boolean): Partial<NetworkQuality> {

@@ -22,6 +22,7 @@ import { checkEnding } from './ending.ts'
 import type { Edit } from './edits.ts'
 import { entryBy, grantsOf } from './login.ts'
 import { Scene } from './scene.ts'
+import { tabActions } from './tab-faults.ts'
 import { User } from './user.ts'
 import { ValueChecks } from './value-checks.ts'
 
@@ -87,16 +88,16 @@ class DeviceRun {
     const scene = this.#scene
     const editsLeft = (): number => edits - scene.edits.all.length
     const act = (user: User): void => {
-      const { device } = user
-      const page = device.usablePage
+      const { device, tab } = user
+      const page = tab.usablePage
       if (page === undefined || editsLeft() <= 0) return
       user.act(page, editsLeft())
-      device.onNextEdit?.()
+      device.onNextEdit?.(tab)
       device.onNextEdit = undefined
     }
     // Users often edit something as soon as the app is open.
     for (const user of this.#users)
-      user.device.onOpen.push(() =>
+      user.tab.onOpen.push(() =>
         random.below(2) === 0
           ? this.#cluster.time.after(random.below(100), () => act(user))
           : undefined
@@ -106,10 +107,10 @@ class DeviceRun {
         Math.max(random.below(Math.ceil(3 * editEveryMs)), this.#restsUntilMs - scene.nowMs)
       )
       const user = this.#users[random.below(this.#users.length)] as User
-      const page = user.device.usablePage
+      const page = user.tab.usablePage
       if (page === undefined) continue
-      this.#checks.noneOverdue(user.device)
-      if (random.below(8) === 0) user.device.navigate()
+      this.#checks.noneOverdue(user.device, user.tab)
+      if (random.below(8) === 0) user.tab.navigate()
       if (random.below(4) === 0) user.status.decide(page)
       act(user)
     }
@@ -126,6 +127,7 @@ class DeviceRun {
     const name: PeerId = this.#cluster.add({
       weight: 1,
       durable: false,
+      hasTabs: profile.tabs !== undefined,
       settleMs,
       isEntrance: false,
       ...this.#entry(terms)
@@ -135,7 +137,10 @@ class DeviceRun {
     this.#cluster.network.lines.set(name, { bytesPerMs: Infinity, distanceMs })
     scene.note(name, () => `runs on ${JSON.stringify(profile)}`)
     this.#devices.push(device)
-    this.#users.push(new User(scene, this.#checks, device, random.fork('user')))
+    for (const [index, tab] of device.tabs.entries()) {
+      const habits = random.fork(index === 0 ? 'user' : `user of ${tab.name}`)
+      this.#users.push(new User(scene, this.#checks, device, tab, habits))
+    }
   }
 
   /** A cluster without clients is an open one. */
@@ -217,7 +222,10 @@ class DeviceRun {
         membersMin: Math.min(servers, 2),
         membersMax: servers + devices.length + 1,
         longAbsenceMs: graceMs,
-        ofDevices: deviceActions({ scene: this.#scene, devices: this.#devices, rest }),
+        ofDevices: {
+          ...deviceActions({ scene: this.#scene, devices: this.#devices, rest }),
+          ...tabActions(this.#devices)
+        },
         isDevice: peer => this.#deviceOf(peer) !== undefined,
         isSuspended: () => this.#scene.nowMs < this.#restsUntilMs
       }

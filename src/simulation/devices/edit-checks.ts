@@ -3,8 +3,10 @@
  * and what its device says about it.
  */
 import type { StoreError } from '../../core/errors.ts'
+import { leaderWaitMs } from '../../store/tabs/open-calls.ts'
+import type { AppTab, Page } from './app-tab.ts'
 import type { Value } from './app.ts'
-import type { Device, Page } from './device.ts'
+import type { Device } from './device.ts'
 import { namesOf, receivedAtMs, seconds, type Edit } from './edits.ts'
 import type { Scene } from './scene.ts'
 import { isOverdue, type ValueChecks } from './value-checks.ts'
@@ -35,9 +37,9 @@ export class EditChecks {
    * A call begins. If the device has no reason to wait for the owners, the edit must be made at
    * once.
    */
-  called(device: Device, page: Page, edit: Edit): void {
+  called(device: Device, tab: AppTab, page: Page, edit: Edit): void {
     const scene = this.#scene
-    const screens = device.screensOf(edit)
+    const screens = tab.screensOf(edit)
     const isOffline =
       device.outage === 'offline' &&
       scene.nowMs - Math.max(device.linkChangedAtMs, page.openedAtMs) > knowsOfflineMs
@@ -51,23 +53,23 @@ export class EditChecks {
       if (edit.kind === 'update' && edit.madeAtMs === Infinity)
         scene.found(
           'UNSHOWN',
-          `${device.name} has not made #${edit.number} after ${atOnceMs} ms, though it shows the entry`,
+          `${tab.name} has not made #${edit.number} after ${atOnceMs} ms, though it shows the entry`,
           edit,
           [edit]
         )
-      else if (edit.kind !== 'update') this.#expectShownAndStored(device, edit)
+      else if (edit.kind !== 'update') this.#expectShownAndStored(tab, edit)
     })
   }
 
   /** The function of an update has made its edit. From here on nothing needs the network. */
-  made(device: Device, page: Page, edit: Edit): void {
-    this.#soon(device, page, edit, () => this.#expectShownAndStored(device, edit))
+  made(device: Device, tab: AppTab, page: Page, edit: Edit): void {
+    this.#soon(device, page, edit, () => this.#expectShownAndStored(tab, edit))
   }
 
   /** The function of an update is called with `value`. Returns the edits in it. */
   madeTo(device: Device, page: Page, edit: Edit, value: Value | undefined): readonly Edit[] {
     const scene = this.#scene
-    const saw = this.#values.editsIn(edit, value, `in ${device.name}'s update #${edit.number}`)
+    const saw = this.#values.editsIn(edit, value, `in ${edit.tab}'s update #${edit.number}`)
     if (!page.isAlive) return saw
     if (isOverdue(saw, edit.calledAtMs - 1))
       scene.found('OVERDUE', `#${edit.number} is made to ${namesOf(saw)}`, edit, saw)
@@ -83,7 +85,14 @@ export class EditChecks {
       ...[edit, ...scene.edits.at(edit).filter(isAhead)].map(({ calledAtMs }) => calledAtMs)
     )
     const isOwed = (other: Edit): boolean => {
-      if (other.device === device.name) return other.number < edit.number && !other.wasWithdrawn
+      if (other.tab === edit.tab) return other.number < edit.number && !other.wasWithdrawn
+      if (device.haveTabsChangedSince(askedAtMs)) return false
+      if (other.device === device.name)
+        return (
+          other.storedAtMs < askedAtMs - atOnceMs &&
+          !other.wasWithdrawn &&
+          !scene.isHampered(device.name)
+        )
       return scene.profile.isCalm && isLinkWell && receivedAtMs(other) < askedAtMs - spreadMs
     }
     const missed = scene.edits
@@ -92,7 +101,7 @@ export class EditChecks {
     if (missed.length > 0 && !scene.hadFailingDisk(device.name))
       scene.found(
         'OLD-BASE',
-        `${device.name} makes #${edit.number} to ${namesOf(saw)}, without ${namesOf(missed)}`,
+        `${edit.tab} makes #${edit.number} to ${namesOf(saw)}, without ${namesOf(missed)}`,
         edit,
         missed
       )
@@ -124,6 +133,10 @@ export class EditChecks {
         : device.hadLoginTrouble
     )
       return
+    // A tab that was halted for long gives its calls up.
+    const isGivenUp = error.code === 'ERR_NO_TAB' || error.code === 'ERR_ABORTED'
+    if (isGivenUp && device.sharing !== undefined && scene.nowMs - edit.calledAtMs >= leaderWaitMs)
+      return
     if (scene.profile.isCalm || error.code === 'ERR_NOT_KNOWN_YET' || error.code === 'ERR_INTERNAL')
       scene.found('REFUSED', `#${edit.number} fails with ${error.code}: ${error.message}`, edit, [
         edit
@@ -131,11 +144,11 @@ export class EditChecks {
   }
 
   /** No open screen shows a value whose time is over. */
-  noneOverdue(device: Device): void {
+  noneOverdue(device: Device, tab: AppTab): void {
     const scene = this.#scene
-    if (scene.isHampered(device.name)) return
+    if (scene.isHampered(device.name) || device.haveTabsChangedSince(scene.nowMs)) return
     for (const place of scene.edits.placesIn('offers')) {
-      for (const screen of device.screensOf(place)) {
+      for (const screen of tab.screensOf(place)) {
         const edits = screen.editsAt(place)
         if (isOverdue(edits, scene.nowMs - expiryLagMs))
           scene.found('OVERDUE', `${screen.name} shows ${namesOf(edits)}`, place, edits)
@@ -148,19 +161,20 @@ export class EditChecks {
     scene.cluster.time.after(atOnceMs, () => {
       // An edit whose call has failed leaves the view, even if it may yet count.
       const hasFailed = edit.fate === 'void' || edit.fate === 'in doubt'
-      if (page.isAlive && !edit.wasWithdrawn && !hasFailed && !scene.isHampered(device.name))
-        check()
+      const isDelayed =
+        scene.isHampered(device.name) || device.haveTabsChangedSince(edit.calledAtMs)
+      if (page.isAlive && !edit.wasWithdrawn && !hasFailed && !isDelayed) check()
     })
   }
 
-  #expectShownAndStored(device: Device, edit: Edit): void {
+  #expectShownAndStored(tab: AppTab, edit: Edit): void {
     const scene = this.#scene
     if (edit.kind !== 'delete' && this.#values.mayBeGone(edit)) return
     scene.count('checked: at once')
     const after = `${seconds(scene.nowMs - edit.calledAtMs)} after the call`
     if (edit.kind !== 'delete' && edit.storedAtMs === Infinity)
-      scene.found('UNSAVED', `${device.name} has not stored #${edit.number} ${after}`, edit, [edit])
-    for (const screen of device.screensOf(edit)) {
+      scene.found('UNSAVED', `${tab.name} has not stored #${edit.number} ${after}`, edit, [edit])
+    for (const screen of tab.screensOf(edit)) {
       const shown = screen.editsAt(edit)
       const isShown =
         edit.kind === 'delete'

@@ -17,10 +17,16 @@ export interface Place {
   readonly id: string
 }
 
-export interface Edit extends Place {
+/** Where an edit is made. */
+export interface Author {
+  readonly device: PeerId
+  /** The name of the tab, as `p3.1`. In a run without `tabs` it is the name of the device. */
+  readonly tab: string
+}
+
+export interface Edit extends Place, Author {
   readonly number: number
   readonly mark: string
-  readonly device: PeerId
   /** A `create` is a put of an id that nobody has used. */
   readonly kind: 'create' | 'put' | 'update' | 'delete'
   readonly calledAtMs: number
@@ -102,7 +108,7 @@ export class Edits {
   /** The times in which a device could exchange nothing. */
   readonly #cuts = new Map<PeerId, Span[]>()
 
-  add(device: PeerId, { list, id }: Place, kind: Edit['kind'], nowMs: number): Edit {
+  add({ device, tab }: Author, { list, id }: Place, kind: Edit['kind'], nowMs: number): Edit {
     const number = this.#byMark.size + 1
     const edit: Edit = {
       list,
@@ -110,6 +116,7 @@ export class Edits {
       number,
       mark: markOf(number),
       device,
+      tab,
       kind,
       calledAtMs: nowMs,
       change: {},
@@ -185,7 +192,8 @@ export class Edits {
   }
 
   #mayHaveSeen(later: Edit, edit: Edit): boolean {
-    if (later.device === edit.device) return edit.number < later.number
+    if (later.tab === edit.tab) return edit.number < later.number
+    if (later.device === edit.device) return edit.calledAtMs <= later.madeAtMs
     const leftAtMs = this.#cutAt(edit.device, edit.calledAtMs)?.untilMs ?? edit.calledAtMs
     const heardUntilMs = this.#cutAt(later.device, later.madeAtMs)?.fromMs ?? later.madeAtMs
     return leftAtMs <= heardUntilMs
@@ -201,7 +209,7 @@ export function seconds(ms: number): string {
 }
 
 export function describeEdit(edit: Edit): string {
-  const { number, device, kind, change, saw, fate } = edit
+  const { number, tab, kind, change, saw, fate } = edit
   const times = [
     ['stored', edit.storedAtMs],
     ['at a server', receivedAtMs(edit)],
@@ -212,5 +220,5 @@ export function describeEdit(edit: Edit): string {
   const known = times
     .filter(([, atMs]) => atMs < Infinity)
     .map(([name, atMs]) => `, ${name} ${seconds(atMs)}`)
-  return `#${number} ${seconds(edit.calledAtMs)} ${device} ${kind}${what} on top of ${namesOf(newestOf([...saw]))}: ${fate}${known.join('')}`
+  return `#${number} ${seconds(edit.calledAtMs)} ${tab} ${kind}${what} on top of ${namesOf(newestOf([...saw]))}: ${fate}${known.join('')}`
 }

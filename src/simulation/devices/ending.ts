@@ -39,7 +39,7 @@ export async function checkEnding(
   values: ValueChecks,
   users: readonly User[]
 ): Promise<void> {
-  const devices = users.map(({ device }) => device)
+  const devices = [...new Set(users.map(({ device }) => device))]
   const untilMs = scene.nowMs + restWithinMs
   let owned: Owned | undefined
   let unrest: readonly Unrest[] = []
@@ -75,8 +75,9 @@ function noteRecoverable(scene: Scene, device: Device): void {
   if (scene.hadFailingDisk(device.name)) return
   for (const edit of scene.edits.by(device.name)) {
     const isRecent = scene.nowMs - edit.calledAtMs < scene.profile.graceMs / 2
+    const screens = device.tabs.flatMap(tab => tab.screensOf(edit))
     edit.isRecoverable =
-      isRecent && !edit.wasWithdrawn && device.screensOf(edit).some(({ isCurrent }) => isCurrent)
+      isRecent && !edit.wasWithdrawn && screens.some(({ isCurrent }) => isCurrent)
   }
 }
 
@@ -100,10 +101,10 @@ function evictForgotten({ cluster }: Scene): void {
 }
 
 function tidy(scene: Scene, user: User): void {
-  const { device, status } = user
-  const page = device.usablePage
+  const { device, tab, status } = user
+  const page = tab.usablePage
   if (page === undefined) return device.start()
-  for (const screen of device.screens) device.show(screen)
+  for (const screen of tab.screens) tab.show(screen)
   const hasFailed =
     user.hasFailedToRepeat || scene.edits.by(device.name).some(({ fate }) => fate !== 'accepted')
   if (status.hasRefused) status.decide(page)
@@ -111,7 +112,7 @@ function tidy(scene: Scene, user: User): void {
   else if (status.state === 'refused' && hasFailed) user.create(page, 'notes')
 }
 
-function unrestOf(scene: Scene, { device, status }: User): readonly Unrest[] {
+function unrestOf(scene: Scene, { device, tab, status }: User): readonly Unrest[] {
   const open = device.unconfirmed().filter(({ fate }) => fate === 'under way')
   // An offer that expires while the owners are read would look like a difference.
   const isExpiring = scene.edits.all.some(
@@ -123,9 +124,9 @@ function unrestOf(scene: Scene, { device, status }: User): readonly Unrest[] {
     ...(status.state === 'on the server'
       ? []
       : [
-          `${device.name} still says "${status.state}", with ${namesOf(device.unconfirmed())} unconfirmed`
+          `${tab.name} still says "${status.state}", with ${namesOf(device.unconfirmed())} unconfirmed`
         ]),
-    ...device.screens
+    ...tab.screens
       .filter(({ isCurrent }) => !isCurrent)
       .map(({ name }) => `${name} is not whole and current`)
   ].map(what => ({ checker: 'STUCK', what }))
@@ -167,10 +168,10 @@ function differences(
     ({ life, profile }) => life === 'lost' && profile.role === 'member'
   )
   for (const place of lists.flatMap(list => scene.edits.placesIn(list))) {
-    for (const device of devices) {
-      const wanted = asText(owned.get(keyOf(place)), device.page?.version)
-      for (const screen of device.screensOf(place)) {
-        const shown = asText(screen.valueAt(place), device.page?.version)
+    for (const tab of devices.flatMap(({ tabs }) => tabs)) {
+      const wanted = asText(owned.get(keyOf(place)), tab.page?.version)
+      for (const screen of tab.screensOf(place)) {
+        const shown = asText(screen.valueAt(place), tab.page?.version)
         if (!screen.isCurrent || shown === wanted) continue
         const deletes = scene.edits.at(place).filter(({ kind }) => kind === 'delete')
         const shownEdits = screen.valueAt(place) === undefined ? deletes : screen.editsAt(place)

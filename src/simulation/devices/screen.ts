@@ -5,7 +5,7 @@
 import type { PeerId } from '../../core/identifiers.ts'
 import type { DataTypeCollection, LiveEntries, LiveEntry } from '../../store/api/collections.ts'
 import type { List, Value } from './app.ts'
-import { namesOf, newestOf, replaces, type Edit, type Place } from './edits.ts'
+import { namesOf, newestOf, replaces, type Author, type Edit, type Place } from './edits.ts'
 import type { Scene } from './scene.ts'
 import { isOverdue, type ValueChecks } from './value-checks.ts'
 
@@ -47,17 +47,21 @@ export class Screen {
   readonly #scene: Scene
   readonly #checks: ValueChecks
   readonly #device: PeerId
+  readonly #tab: string
+  /** The times in which it was told things by a leader that may not have stored them. */
+  readonly #unstored: { readonly fromMs: number; readonly untilMs: number }[] = []
   readonly #memories = new Map<string, Memory>()
   #picture: Picture | undefined
   #unsubscribe: (() => void) | undefined
 
-  constructor(scene: Scene, checks: ValueChecks, device: PeerId, subject: Subject) {
+  constructor(scene: Scene, checks: ValueChecks, { device, tab }: Author, subject: Subject) {
     const { list, id, limit } = subject
     this.#scene = scene
     this.#checks = checks
     this.#device = device
+    this.#tab = tab
     this.subject = subject
-    this.name = `${device}'s screen of ${id === undefined ? (limit === undefined ? 'all' : `the first ${limit}`) : `${id} in`} ${list}`
+    this.name = `${tab}'s screen of ${id === undefined ? (limit === undefined ? 'all' : `the first ${limit}`) : `${id} in`} ${list}`
   }
 
   get isOpen(): boolean {
@@ -96,6 +100,11 @@ export class Screen {
     for (const { shown, gone } of this.#memories.values())
       for (const times of [shown, gone])
         for (const [edit, atMs] of times) if (atMs >= sinceMs) times.delete(edit)
+  }
+
+  /** The screen may undo what it shows, or takes away, in this time, except its own tab's edits. */
+  mayTakeBack(fromMs: number, untilMs: number): void {
+    this.#unstored.push({ fromMs, untilMs })
   }
 
   /** True if the screen now says whether this entry exists, and what it is. */
@@ -144,7 +153,7 @@ export class Screen {
     // A disk that is full makes room by dropping what the device has kept.
     if (before === undefined && this.#scene.hadFailingDisk(this.#device)) this.forget(0)
     const { list } = this.subject
-    this.#scene.note(this.#device, () => `${this.name} shows ${describePicture(picture)}`)
+    this.#scene.note(this.#tab, () => `${this.name} shows ${describePicture(picture)}`)
     for (const id of new Set([...picture.values.keys(), ...this.#memories.keys()])) {
       const value = picture.values.get(id)
       if (value !== undefined && value === before?.values.get(id)) continue
@@ -170,18 +179,22 @@ export class Screen {
     // Concurrent values expire together, so one that arrives late brings an overdue one back.
     const isRevived = (edit: Edit): boolean =>
       isOverdue([edit], scene.nowMs + 1) && !isOverdue(edits, scene.nowMs)
-    // An edit that wins over a delete brings all that it contains. One of this device must have
+    // An edit that wins over a delete brings all that it contains. One of this tab must have
     // begun before the delete was shown.
     const isCarried = (edit: Edit): boolean =>
       edits.some(
         other =>
           other.mayCarry.has(edit) &&
-          (other.device !== this.#device || other.calledAtMs <= (gone.get(edit) ?? 0))
+          (other.tab !== this.#tab || other.calledAtMs <= (gone.get(edit) ?? 0))
       )
     const back = newestOf(edits).filter(
       edit => gone.has(edit) && !isRevived(edit) && !isCarried(edit)
     )
-    if (missing.length + back.length > 0) this.#judgeSoon(place, edits, missing, back)
+    const lost = missing.filter(
+      edit => edit.tab === this.#tab || !this.#isUnstored(shown.get(edit))
+    )
+    const undeleted = back.filter(edit => !this.#isUnstored(gone.get(edit)))
+    if (lost.length + undeleted.length > 0) this.#judgeSoon(place, edits, lost, undeleted)
     for (const edit of missing) {
       shown.delete(edit)
       if (this.#checks.mayBeGone(edit) && !this.#isShaky(edit)) gone.set(edit, scene.nowMs)
@@ -226,6 +239,10 @@ export class Screen {
         scene.found('UNDELETED', `${shows} ${namesOf(undeleted)} again`, place, undeleted)
     }
     scene.cluster.time.after(newsWithinMs, judge)
+  }
+
+  #isUnstored(atMs = -1): boolean {
+    return this.#unstored.some(({ fromMs, untilMs }) => fromMs <= atMs && atMs <= untilMs)
   }
 
   #hasSlowDisk(): boolean {

@@ -4,26 +4,32 @@
  */
 import type { Prng } from '../../core/prng.ts'
 import type { RefusedWrite, SyncState } from '../../store/api/sync.ts'
+import type { AppTab, Page } from './app-tab.ts'
 import { marksIn } from './app.ts'
-import type { Device, Page } from './device.ts'
+import type { Device } from './device.ts'
 import type { EditChecks } from './edit-checks.ts'
 import { namesOf, type Edit } from './edits.ts'
 import type { Scene } from './scene.ts'
+
+/** By then all tabs that run have heard what one of them has done. */
+const allTabsKnowMs = 1000
 
 export class SyncStatus {
   readonly #scene: Scene
   readonly #checks: EditChecks
   readonly #device: Device
+  readonly #tab: AppTab
   readonly #random: Prng
   #state: SyncState = 'saving'
   #refused: readonly RefusedWrite[] = []
 
-  constructor(scene: Scene, checks: EditChecks, device: Device, random: Prng) {
+  constructor(scene: Scene, checks: EditChecks, device: Device, tab: AppTab, random: Prng) {
     this.#scene = scene
     this.#checks = checks
     this.#device = device
+    this.#tab = tab
     this.#random = random
-    device.onOpen.push(page => {
+    tab.onOpen.push(page => {
       this.#refused = []
       page.peer.refused().subscribe(writes => (page.isAlive ? this.#list(writes) : undefined))
       page.peer.sync().subscribe(state => (page.isAlive ? this.#say(state) : undefined))
@@ -31,7 +37,7 @@ export class SyncStatus {
   }
 
   get state(): SyncState {
-    return this.#device.page === undefined ? 'saving' : this.#state
+    return this.#tab.page === undefined ? 'saving' : this.#state
   }
 
   get hasRefused(): boolean {
@@ -41,10 +47,11 @@ export class SyncStatus {
   /** Retries all refused edits, or discards them all. */
   decide(page: Page): void {
     const writes = this.#refused
-    if (writes.length === 0) return
+    if (writes.length === 0 || !this.#knowsOfOtherTabs(this.#device.decidedAtMs)) return
+    this.#device.decidedAtMs = this.#scene.nowMs
     const how = this.#random.below(2) === 0 ? 'discard' : 'retry'
     const listed = writes.flatMap(write => this.#editsIn(write))
-    this.#scene.note(this.#device.name, () => `will ${how} ${namesOf(listed)}`)
+    this.#scene.note(this.#tab.name, () => `will ${how} ${namesOf(listed)}`)
     this.#scene.count(`refusal ${how}`)
     if (how === 'discard') for (const edit of listed) edit.fate = 'in doubt'
     // A confirmed write is refused if the owners have lost it and the grant has gone. Discarding it
@@ -64,24 +71,36 @@ export class SyncStatus {
     const scene = this.#scene
     const device = this.#device
     this.#state = state
-    scene.note(device.name, () => `says "${state}"`)
+    scene.note(this.#tab.name, () => `says "${state}"`)
     if (state !== 'on the server') return
     // An earlier page may have got an edit acknowledged that its failing disk did not take. This
     // page cannot know of it.
     const isForgotten = ({ calledAtMs, storedAtMs }: Edit): boolean =>
       storedAtMs === Infinity &&
-      calledAtMs < (device.page?.openedAtMs ?? 0) &&
+      calledAtMs < (this.#tab.page?.openedAtMs ?? 0) &&
       scene.hadFailingDisk(device.name)
+    const isKnown = (edit: Edit): boolean =>
+      edit.tab === this.#tab.name || this.#knowsOfOtherTabs(edit.storedAtMs)
     const accepted = device
       .unconfirmed()
-      .filter(edit => edit.fate === 'accepted' && !isForgotten(edit))
+      .filter(edit => edit.fate === 'accepted' && isKnown(edit) && !isForgotten(edit))
     this.#checks.confirmed(accepted, 'its device says "on the server"')
     if (device.life === 'to be lost') scene.cluster.time.after(0, () => this.#lose())
+  }
+
+  /** True if this tab must have heard of what another tab did at `atMs`. */
+  #knowsOfOtherTabs(atMs: number): boolean {
+    const { nowMs } = this.#scene
+    const device = this.#device
+    if (device.sharing === undefined) return true
+    const isDelayed = device.haveTabsChangedSince(nowMs) || this.#scene.isHampered(device.name)
+    return atMs < nowMs - allTabsKnowMs && !isDelayed
   }
 
   #lose(): void {
     const device = this.#device
     if (device.life !== 'to be lost' || this.state !== 'on the server') return
+    if (device.unconfirmed().some(({ tab }) => tab !== this.#tab.name)) return
     device.life = 'lost'
     this.#scene.note(device.name, () => 'is lost for good')
     this.#scene.cluster.departed.add(device.name)
@@ -99,7 +118,7 @@ export class SyncStatus {
       if (edit.fate === 'refused' && !listed.includes(edit)) edit.fate = 'accepted'
     for (const write of added) {
       scene.note(
-        device.name,
+        this.#tab.name,
         () => `lists ${write.list}/${write.item} as refused, with ${namesOf(this.#editsIn(write))}`
       )
       if (!device.hadLoginTrouble)

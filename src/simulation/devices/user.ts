@@ -1,12 +1,13 @@
 /**
- * The user of a device, who edits its entries. Each edit is written into the model as it is made,
+ * The user of a device, in one of its tabs, who edits its entries. Each edit is written into the model as it is made,
  * and as its call ends.
  */
 import { toHex } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import type { Prng } from '../../core/prng.ts'
+import { sharedId, type AppTab, type Page } from './app-tab.ts'
 import { blankValue, changed, hasStock, type Change, type List, type Value } from './app.ts'
-import { sharedId, type Device, type Page } from './device.ts'
+import type { Device } from './device.ts'
 import type { EditChecks } from './edit-checks.ts'
 import { describeEdit, keyOf, type Edit, type Place } from './edits.ts'
 import { amountOf, drawChange, oneOf } from './habits.ts'
@@ -23,6 +24,7 @@ const liftsWithinMs = 6000
 
 export class User {
   readonly device: Device
+  readonly tab: AppTab
   readonly status: SyncStatus
   /**
    * True if the repetition of a call has failed on the open page. The edit itself may have been
@@ -40,19 +42,20 @@ export class User {
    */
   readonly #jobs = new Map<Edit, Call>()
 
-  constructor(scene: Scene, checks: EditChecks, device: Device, random: Prng) {
+  constructor(scene: Scene, checks: EditChecks, device: Device, tab: AppTab, random: Prng) {
     this.#scene = scene
     this.#checks = checks
     this.device = device
+    this.tab = tab
     this.#random = random
-    this.status = new SyncStatus(scene, checks, device, random.fork('refusals'))
-    device.onOpen.push(page => this.#repeatNoted(page))
+    this.status = new SyncStatus(scene, checks, device, tab, random.fork('refusals'))
+    tab.onOpen.push(page => this.#repeatNoted(page))
     // The app's notes are on the same disk.
-    device.onRestore = savedAtMs => {
+    device.onRestore.push(savedAtMs => {
       for (const edit of this.#noted.keys()) if (edit.calledAtMs > savedAtMs) this.#forget(edit)
       for (const [edit, call] of this.#jobs)
         if (edit.calledAtMs > savedAtMs && edit.fate !== 'void') this.#noted.set(edit, call)
-    }
+    })
   }
 
   /**
@@ -169,7 +172,7 @@ export class User {
             value === undefined
               ? this.#firstChange(edit)
               : drawChange(random, field, edit.number, value)
-        this.#checks.made(this.device, calling, edit)
+        this.#checks.made(this.device, this.tab, calling, edit)
         return changed(value ?? blankValue(place.list, calling.version), edit.change, edit.mark)
       }
       return calling.lists[place.list].update(place.id, change, options)
@@ -204,16 +207,16 @@ export class User {
   }
 
   #begin(place: Place, kind: Edit['kind']): Edit {
-    const { device } = this
-    const edit = this.#scene.edits.add(device.name, place, kind, this.#scene.nowMs)
+    const { tab } = this
+    const edit = this.#scene.edits.add(tab.author, place, kind, this.#scene.nowMs)
     if (kind !== 'update')
-      edit.saw = new Set(device.screensOf(place).flatMap(screen => screen.editsAt(place)))
+      edit.saw = new Set(tab.screensOf(place).flatMap(screen => screen.editsAt(place)))
     return edit
   }
 
   #call(page: Page, edit: Edit, call: Call, isPlain = true): void {
     const scene = this.#scene
-    const { name } = this.device
+    const { name } = this.tab
     scene.note(name, () => `calls ${edit.kind} #${edit.number} of ${keyOf(edit)}`)
     const ended = (outcome: string, fate: Edit['fate']): void => {
       if (edit.kind !== 'update') edit.madeAtMs = scene.nowMs
@@ -238,7 +241,7 @@ export class User {
       ended(error.code, error.outcome === 'none' ? 'void' : 'in doubt')
       if (page.isAlive) this.#checks.failed(this.device, edit, error)
     }
-    if (isPlain) this.#checks.called(this.device, page, edit)
+    if (isPlain) this.#checks.called(this.device, this.tab, page, edit)
     scene.cluster.time.watch(call(page).then(answered, failed))
   }
 

@@ -76,14 +76,23 @@ export const deviceFaultKinds = [
   'app-upgrade'
 ] as const
 
+/** Faults of one tab of a device. They happen only in runs with tabs. */
+export const tabFaultKinds = ['tab-closed', 'tab-frozen', 'tab-hangs'] as const
+
+export type TabFaultKind = (typeof tabFaultKinds)[number]
+
 export type DeviceFaultKind = (typeof deviceFaultKinds)[number]
 
 export type LieKind = (typeof lieKinds)[number]
 
-export type FaultKind = (typeof faultKinds)[number] | LieKind | DeviceFaultKind
+export type FaultKind = (typeof faultKinds)[number] | LieKind | DeviceFaultKind | TabFaultKind
 
 export function isOfDevices(kind: FaultKind): kind is DeviceFaultKind {
   return deviceFaultKinds.some(each => each === kind)
+}
+
+export function isOfTabs(kind: FaultKind): kind is TabFaultKind {
+  return tabFaultKinds.some(each => each === kind)
 }
 
 export function isLie(kind: FaultKind): kind is LieKind {
@@ -141,7 +150,7 @@ export interface FaultProfile {
   /** Minimum length of a long absence: the tombstone grace period. */
   readonly longAbsenceMs: number
   /** The faults of users' devices, in a run that has such. */
-  readonly ofDevices?: Readonly<Record<DeviceFaultKind, FaultAction>>
+  readonly ofDevices?: Readonly<Record<DeviceFaultKind | TabFaultKind, FaultAction>>
   /** True for a user's device. It does not leave the ring, and its disk takes no damage. */
   isDevice?(peer: PeerId): boolean
   /** True while the faults of the schedule are passed over. */

@@ -25,7 +25,8 @@ import {
   type faultKinds,
   type FaultProfile,
   isLie,
-  isOfDevices
+  isOfDevices,
+  isOfTabs
 } from './fault-kinds.ts'
 import type { FaultSchedule, FiredFault, ScheduledFault } from './fault-schedule.ts'
 import {
@@ -195,7 +196,8 @@ export class Faults {
   #fire({ number, kind, random }: ScheduledFault): void {
     const cluster = this.#cluster
     if (isLie(kind)) return
-    const action = isOfDevices(kind) ? this.#profile.ofDevices?.[kind] : actions[kind]
+    const action =
+      isOfDevices(kind) || isOfTabs(kind) ? this.#profile.ofDevices?.[kind] : actions[kind]
     const what = action?.({
       cluster,
       random,

@@ -43,6 +43,11 @@ export interface RunInput {
    * @default false
    */
   readonly devices?: boolean
+  /**
+   * True runs that app in several tabs of each device, which share one peer. It implies `devices`.
+   * @default false
+   */
+  readonly tabs?: boolean
   /** Peers at the start. @default drawn from the seed, 1..7 */
   readonly peers?: number
   /** Calls of clients. @default 200 */

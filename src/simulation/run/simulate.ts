@@ -34,7 +34,7 @@ import { ShownChecks } from '../checks/shown-checks.ts'
 import { SharedSet } from './shared-sets.ts'
 import { list, Workload } from './workload.ts'
 import { simulateDevices } from '../devices/device-run.ts'
-import { isLie, isOfDevices } from '../faults/fault-kinds.ts'
+import { isLie, isOfDevices, isOfTabs } from '../faults/fault-kinds.ts'
 import { simulateLies } from '../lies/lying-run.ts'
 import type { SimulationOptions, SimulationResult } from './simulation-api.ts'
 
@@ -52,11 +52,10 @@ const problemsMax = 20
 
 /** Runs one simulation. Never throws: failures are listed in the result. */
 export function simulate(options: SimulationOptions): Promise<SimulationResult> {
-  if (options.devices === true || options.faults?.some(isOfDevices) === true)
+  const { devices = false, tabs = false, faults = [] } = options
+  if (devices || tabs || faults.some(isOfDevices) || faults.some(isOfTabs))
     return simulateDevices(options)
-  return options.faults?.some(isLie) === true
-    ? simulateLies(options)
-    : new Simulation(options).run()
+  return faults.some(isLie) ? simulateLies(options) : new Simulation(options).run()
 }
 
 class Simulation {

@@ -10,11 +10,12 @@ import {
   type Change,
   type Value
 } from '../../../src/simulation/devices/app.ts'
-import { Edits, type Edit } from '../../../src/simulation/devices/edits.ts'
+import { Edits, type Author, type Edit } from '../../../src/simulation/devices/edits.ts'
 import { unexplained } from '../../../src/simulation/devices/merged-value.ts'
 
 const place = { list: 'carts', id: 'ours' } as const
-const [laptop, phone] = ['laptop', 'phone'] as unknown as readonly [PeerId, PeerId]
+const onlyTabOf = (device: string): Author => ({ device: device as PeerId, tab: device })
+const [laptop, phone] = [onlyTabOf('laptop'), onlyTabOf('phone')]
 
 class Story {
   readonly edits = new Edits()
@@ -93,7 +94,7 @@ test('an upgrade is that of one amount that somebody wrote', () => {
 test('a delete cannot have seen what another device wrote while either was cut off', () => {
   const edits = new Edits()
   const before = edits.add(laptop, place, 'update', 1000)
-  edits.cutOff(phone, 2000)(5000)
+  edits.cutOff(phone.device, 2000)(5000)
   const meanwhile = edits.add(laptop, place, 'update', 3000)
   const deletion = Object.assign(edits.add(phone, place, 'delete', 4000), { madeAtMs: 4010 })
   const after = edits.add(phone, place, 'update', 4005)

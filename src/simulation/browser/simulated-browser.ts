@@ -1,0 +1,161 @@
+/**
+ * What the tabs of one device share, from a start of the device to its end: the origin, the
+ * database and the peer's place in the network.
+ *
+ * A leader that hangs still has its peer when another tab starts the next one. So, as in IndexedDB,
+ * only the tab that has opened the database last can write to it. And only the peer that has
+ * started last is on the network.
+ */
+import { StoreError } from '../../core/errors.ts'
+import type { Prng } from '../../core/prng.ts'
+import type { NetworkHandlers } from '../../ports/network.ts'
+import type { Storage } from '../../ports/storage.ts'
+import type { StoredRows } from '../../store/local/stored-view.ts'
+import type { JoiningNetwork } from '../../store/runtime/platform.ts'
+import type { PeerRun } from '../cluster/peer-run.ts'
+import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
+import { SimulatedOrigin, type Recipient } from './simulated-origin.ts'
+
+/** A write is lost if its tab ends this soon after it. Later the browser commits it anyway. */
+const handOverMs = 2
+
+export class SimulatedBrowser {
+  readonly host: SimulatedPeer
+  readonly run: PeerRun
+  readonly origin: SimulatedOrigin
+  /** Counts the openings of the database. */
+  #epoch = 0
+  #online: { readonly tab: Recipient } | undefined
+
+  constructor(host: SimulatedPeer, run: PeerRun, random: Prng) {
+    this.host = host
+    this.run = run
+    this.origin = new SimulatedOrigin(host.parts.time, random)
+  }
+
+  /** The tab is gone, and its connections with it. */
+  remove(tab: Recipient): void {
+    this.origin.remove(tab)
+    if (this.#online?.tab === tab) this.#goOffline(false)
+  }
+
+  /** The database as a tab reads it without the lock. */
+  rowsFor(tab: Recipient): StoredRows {
+    const { storage } = this.host
+    return {
+      read: keys => answerIn(tab, () => storage.read(keys)),
+      scan: range => ({
+        [Symbol.asyncIterator]: () => {
+          const rows = storage.scan(range)
+          return { next: () => answerIn(tab, () => rows.next()) }
+        }
+      })
+    }
+  }
+
+  /** The database for one term of a leader. */
+  storageFor(tab: Recipient, lease: AbortSignal): Storage {
+    const { storage, parts } = this.host
+    const rows = this.rowsFor(tab)
+    let epoch = 0
+    const mustHoldLease = (): void => {
+      if (lease.aborted) throw takenOver()
+    }
+    const handOver = (): Promise<void> =>
+      new Promise(resolve =>
+        parts.time.after(handOverMs, () => (tab.isOver ? undefined : resolve()))
+      )
+    return {
+      open: async () => {
+        mustHoldLease()
+        await answerIn(tab, async () => {
+          await handOver()
+          epoch = ++this.#epoch
+          await storage.open()
+          // The last leader's writes come first.
+          await storage.write([])
+        })
+      },
+      close: () => storage.close(),
+      read: async keys => {
+        mustHoldLease()
+        return rows.read(keys)
+      },
+      async *scan(range) {
+        mustHoldLease()
+        yield* rows.scan(range)
+      },
+      write: async batch => {
+        mustHoldLease()
+        await answerIn(tab, async () => {
+          await handOver()
+          if (epoch !== this.#epoch) throw takenOver()
+          await storage.write(batch)
+        })
+      },
+      mayBeCopy: () => storage.mayBeCopy(),
+      status: () => storage.status()
+    }
+  }
+
+  /** The device's `network` for one term of a leader. */
+  networkFor(tab: Recipient, network: JoiningNetwork): JoiningNetwork {
+    const term = { tab }
+    const isOnline = (): boolean => this.#online === term
+    const leave = (): void => (isOnline() ? this.#goOffline(true) : undefined)
+    return {
+      ...network,
+      start: async handlers => {
+        if (tab.isOver) return
+        if (this.#online !== undefined) this.#goOffline(false)
+        this.#online = term
+        await network.start(handledIn(tab, handlers))
+      },
+      stop: async () => leave(),
+      // Only a leader that abandons its peer cuts the network here.
+      cut: leave,
+      send: (to, lane, encode) => isOnline() && network.send(to, lane, encode),
+      publish: bytes => (isOnline() ? network.publish(bytes) : undefined),
+      want: peers => (isOnline() || this.#online === undefined ? network.want(peers) : undefined),
+      disconnect: peer => (isOnline() ? network.disconnect(peer) : undefined),
+      connections: () => (isOnline() ? network.connections() : [])
+    }
+  }
+
+  #goOffline(saysGoodbye: boolean): void {
+    this.#online = undefined
+    if (this.run.isOver) return
+    this.run.handlers = undefined
+    this.host.parts.network.detach(this.host.peer, saysGoodbye)
+  }
+}
+
+/** Gives a tab the outcome of `ask` when that tab runs, and never if it has gone. */
+function answerIn<Answer>(tab: Recipient, ask: () => Promise<Answer>): Promise<Answer> {
+  return new Promise(resolve => {
+    if (tab.isOver) return
+    const answer = ask()
+    const deliver = (): void => tab.input(() => resolve(answer))
+    answer.then(deliver, deliver)
+  })
+}
+
+function handledIn(tab: Recipient, handlers: NetworkHandlers): NetworkHandlers {
+  return {
+    ...handlers,
+    frame: (peer, lane, frame) => tab.input(() => handlers.frame(peer, lane, frame)),
+    partMoved: peer => tab.input(() => handlers.partMoved(peer)),
+    connected: peer => tab.input(() => handlers.connected(peer)),
+    disconnected: peer => tab.input(() => handlers.disconnected(peer)),
+    unreachable: peer => tab.input(() => handlers.unreachable(peer)),
+    gossip: (peer, bytes) => {
+      tab.input(() => void handlers.gossip(peer, bytes))
+      // The verdict comes too late for passing the message on.
+      return 'ignore'
+    }
+  }
+}
+
+function takenOver(): StoreError {
+  return new StoreError('ERR_STORE_LOCKED', 'Another tab has taken the simulated disk over.')
+}

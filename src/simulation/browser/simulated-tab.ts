@@ -1,0 +1,171 @@
+/**
+ * One tab of a simulated browser, from loading its page to closing it. It runs the code that real
+ * tabs run (`store/tabs`), on a platform like that of `platforms/browser`.
+ *
+ * Everything reaches it through {@link SimulatedTab.input}, one task at a time. The tasks wait
+ * while it is frozen or hangs, and are dropped once it has ended.
+ */
+import type { Prng } from '../../core/prng.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { checkPeerOptions } from '../../store/input/options.ts'
+import * as outbox from '../../store/outbox/stored-overlay.ts'
+import { PublicPeer } from '../../store/peer.ts'
+import type { Platform } from '../../store/runtime/platform.ts'
+import { pause } from '../../store/runtime/wait.ts'
+import { libraryVersion } from '../../store/tabs/channel.ts'
+import { lead, type Term } from '../../store/tabs/leader.ts'
+import { TabLink } from '../../store/tabs/tab-link.ts'
+import { Tab } from '../../store/tabs/tab.ts'
+import type { SimulatedBrowser } from './simulated-browser.ts'
+import type { Recipient } from './simulated-origin.ts'
+
+/** The browser tells a tab that it will be `frozen`. A tab that `hangs` gets no warning. */
+export type Halt = 'frozen' | 'hangs'
+
+export class SimulatedTab implements Recipient {
+  /** Resolves like `createPeer`. */
+  readonly created: Promise<Peer>
+  /** Called when the tab begins to start the peer, and when it has given the peer up. */
+  onTerm: (event: 'begins' | 'ends') => void = () => undefined
+  readonly #browser: SimulatedBrowser
+  readonly #tasks: (() => void)[] = []
+  readonly #leaving = new Set<() => void>()
+  #lifecycle: { away(): void; back(): void } | undefined
+  #lease: AbortSignal | undefined
+  #halt: Halt | undefined
+  #isClosed = false
+  #isNextTaskDue = false
+
+  constructor(browser: SimulatedBrowser, random: Prng) {
+    this.#browser = browser
+    // Most pages have the peer's code at once. The others read from the database meanwhile.
+    this.created = this.#create(random.below(3) === 0 ? random.below(800) : random.below(20))
+  }
+
+  get isOver(): boolean {
+    return this.#isClosed || this.#browser.run.isOver
+  }
+
+  get halt(): Halt | undefined {
+    return this.#halt
+  }
+
+  /** True if it runs or starts the peer, as far as it knows. */
+  get isLeading(): boolean {
+    return this.#lease?.aborted === false
+  }
+
+  input(act: () => void): void {
+    if (this.isOver) return
+    this.#tasks.push(act)
+    this.#scheduleTask()
+  }
+
+  /** The user hides the page, or begins to leave it. */
+  beginLeaving(): void {
+    this.input(() => {
+      for (const listener of [...this.#leaving]) listener()
+    })
+  }
+
+  /** Runs no more tasks until {@link SimulatedTab.resume}. */
+  suspend(halt: Halt): void {
+    if (halt === 'frozen') this.#lifecycle?.away()
+    this.#halt = halt
+  }
+
+  resume(): void {
+    if (this.#halt === 'frozen') this.#tasks.unshift(() => this.#lifecycle?.back())
+    this.#halt = undefined
+    this.#scheduleTask()
+  }
+
+  /** Closes the tab. Its code hears of that, unless it is halted or the tab crashes. */
+  close(how: 'close' | 'crash'): void {
+    if (how === 'close' && this.#halt === undefined) {
+      this.suspend('frozen')
+      // What follows from `pagehide` without another task still happens.
+      return this.#browser.host.parts.time.after(0, () => this.close('crash'))
+    }
+    this.#isClosed = true
+    this.#browser.remove(this)
+  }
+
+  #scheduleTask(): void {
+    if (this.#isNextTaskDue || this.#tasks.length === 0) return
+    this.#isNextTaskDue = true
+    const { host, run } = this.#browser
+    host.parts.time.after(0, () => run.input(() => this.#runTask()))
+  }
+
+  #runTask(): void {
+    this.#isNextTaskDue = false
+    if (this.#halt !== undefined || this.isOver) return
+    this.#tasks.shift()?.()
+    this.#scheduleTask()
+  }
+
+  async #create(loadMs: number): Promise<Peer> {
+    const browser = this.#browser
+    const device = browser.run.platform()
+    const clock = this.#clockOver(device.clock)
+    const options = { ...browser.run.options(), storage: 'app' }
+    const tab = new Tab(
+      {
+        name: options.storage,
+        version: libraryVersion,
+        origin: browser.origin.of(this),
+        clock,
+        random: device.random,
+        rows: browser.rowsFor(this),
+        loadOutbox: async () => outbox,
+        load: async () => {
+          await pause(clock, loadMs)
+          return term => lead(this.#beginTerm({ ...device, clock }, term), options, term)
+        },
+        onLeaving: listener => {
+          this.#leaving.add(listener)
+          return () => void this.#leaving.delete(listener)
+        },
+        onLifecycle: (away, back) => {
+          this.#lifecycle = { away, back }
+          return () => (this.#lifecycle = undefined)
+        }
+      },
+      checkPeerOptions(device, options)
+    )
+    await tab.start()
+    return new PublicPeer(new TabLink(tab))
+  }
+
+  /** Returns the platform of the peer for this term. */
+  #beginTerm(platform: Platform, { lease }: Term): Platform {
+    if (!lease.aborted) {
+      this.#lease = lease
+      this.onTerm('begins')
+      lease.addEventListener('abort', () => this.onTerm('ends'))
+    }
+    return {
+      ...platform,
+      storage: () => this.#browser.storageFor(this, lease),
+      network: settings => this.#browser.networkFor(this, platform.network(settings))
+    }
+  }
+
+  #clockOver(clock: Clock): Clock {
+    return {
+      ...clock,
+      schedule: (delayMs, wake) => {
+        let isCancelled = false
+        const cancel = clock.schedule(delayMs, () =>
+          this.input(() => (isCancelled ? undefined : wake()))
+        )
+        return () => {
+          isCancelled = true
+          cancel()
+        }
+      }
+    }
+  }
+}

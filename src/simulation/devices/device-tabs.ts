@@ -1,0 +1,170 @@
+/** The tabs of a device in a run with `tabs`: how they open, halt and close, and which one leads. */
+import { isStoreError } from '../../core/errors.ts'
+import type { Prng } from '../../core/prng.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { SimulatedBrowser } from '../browser/simulated-browser.ts'
+import { SimulatedTab, type Halt } from '../browser/simulated-tab.ts'
+import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
+import { storedWithinMs, type AppTab } from './app-tab.ts'
+import type { Scene } from './scene.ts'
+
+/** What the tabs need of their device. */
+export interface TabbedDevice {
+  readonly host: SimulatedPeer
+  readonly tabs: readonly AppTab[]
+  readonly hadLoginTrouble: boolean
+  /** A tab begins to load the app. Returns the function that opens the page. */
+  loading(tab: AppTab): (peer: Peer) => void
+}
+
+/** The page is closed, also after a call of `stop()`, or it crashes. */
+export type Closing = 'close' | 'stop' | 'crash'
+
+/**
+ * A change of tabs delays calls for this long at most. The slowest case is a follower that goes in
+ * the middle of an update, for which the leader waits three ticks.
+ */
+const delaysForMs = 4000
+/** By then a tab that runs has got what the last leader had sent. */
+const inFlightMs = 20
+/** A user whose page shows an error reloads it after this time. */
+const reloadAfterMs = 1000
+
+export class DeviceTabs {
+  readonly #scene: Scene
+  readonly #device: TabbedDevice
+  readonly #random: Prng
+  #browser: SimulatedBrowser | undefined
+  /** The halted tabs in which messages of a former leader may be waiting. */
+  readonly #behind = new Set<SimulatedTab>()
+  #changedAtMs = 0
+
+  constructor(scene: Scene, device: TabbedDevice, random: Prng) {
+    this.#scene = scene
+    this.#device = device
+    this.#random = random
+  }
+
+  /** True if a call may have had to wait for another tab at some time since `sinceMs`. */
+  haveChangedSince(sinceMs: number): boolean {
+    const hangs = this.#device.tabs.some(({ inBrowser }) => inBrowser?.halt === 'hangs')
+    return hangs || sinceMs < this.#changedAtMs + delaysForMs
+  }
+
+  /** The browser has started. It opens some tabs at once, and the others a little later. */
+  started(): void {
+    const { host, tabs } = this.#device
+    if (host.run === undefined) return
+    const random = this.#random
+    this.#browser = new SimulatedBrowser(host, host.run, random.fork(`${random.uint32()}`))
+    for (const tab of tabs) this.openLater(tab, random.below(random.below(2) === 0 ? 10 : 2000))
+  }
+
+  /** The whole browser has gone. */
+  ended(): void {
+    this.#browser = undefined
+    for (const tab of this.#device.tabs) this.close(tab, 'crash')
+  }
+
+  openLater(tab: AppTab, afterMs: number): void {
+    const browser = this.#browser
+    this.#scene.cluster.time.after(afterMs, () => browser?.run.input(() => this.open(tab)))
+  }
+
+  open(tab: AppTab): void {
+    const scene = this.#scene
+    if (this.#browser === undefined || tab.inBrowser !== undefined) return
+    scene.note(tab.name, () => 'is opened')
+    this.#changedAtMs = scene.nowMs
+    const openPage = this.#device.loading(tab)
+    const inBrowser = new SimulatedTab(this.#browser, this.#random)
+    tab.inBrowser = inBrowser
+    inBrowser.onTerm = event => {
+      scene.note(tab.name, () => `${event} its term as the leader`)
+      this.#changedAtMs = scene.nowMs
+      if (event === 'begins') scene.count('tab leads')
+      else this.#leaderLost()
+    }
+    const failed = (error: unknown): void =>
+      tab.inBrowser === inBrowser ? this.#failed(tab, error) : undefined
+    const created = (peer: Peer): void => {
+      if (tab.inBrowser !== inBrowser) return
+      openPage(peer)
+      peer.stopped().subscribe(reason => reason && failed(reason))
+    }
+    scene.cluster.time.watch(
+      inBrowser.created.then(peer => inBrowser.input(() => created(peer)), failed)
+    )
+  }
+
+  close(tab: AppTab, how: Closing): void {
+    const { inBrowser, page } = tab
+    if (inBrowser === undefined) return
+    this.#scene.note(tab.name, () => `ends by a ${how}`)
+    tab.inBrowser = undefined
+    tab.closed(this.#device.hadLoginTrouble)
+    const close = (): void => {
+      this.#changedAtMs = this.#scene.nowMs
+      if (inBrowser.isLeading) this.#leaderLost()
+      inBrowser.close(how === 'crash' ? 'crash' : 'close')
+    }
+    this.#changedAtMs = this.#scene.nowMs
+    if (how !== 'stop' || page === undefined || inBrowser.halt !== undefined) close()
+    else inBrowser.input(() => this.#scene.cluster.time.watch(page.peer.stop().then(close)))
+  }
+
+  /** Returns the function that lets the tab go on. */
+  suspend({ inBrowser, name }: AppTab, halt: Halt): () => void {
+    if (inBrowser === undefined || inBrowser.halt !== undefined) return () => undefined
+    this.#scene.note(name, () => (halt === 'frozen' ? 'is frozen' : 'hangs'))
+    this.#changedAtMs = this.#scene.nowMs
+    if (inBrowser.isLeading) this.#leaderLost()
+    inBrowser.suspend(halt)
+    return () => this.#resume(inBrowser)
+  }
+
+  /** Lets all tabs run, and opens those that are closed. */
+  mend(): void {
+    for (const tab of this.#device.tabs) {
+      if (tab.inBrowser === undefined) this.open(tab)
+      else this.#resume(tab.inBrowser)
+    }
+  }
+
+  #resume(inBrowser: SimulatedTab): void {
+    const tab = this.#device.tabs.find(each => each.inBrowser === inBrowser)
+    if (tab === undefined || inBrowser.halt === undefined) return
+    const { nowMs } = this.#scene
+    this.#scene.note(tab.name, () => 'goes on')
+    this.#changedAtMs = nowMs
+    if (this.#behind.delete(inBrowser))
+      for (const screen of tab.screens) screen.mayTakeBack(nowMs, nowMs + inFlightMs)
+    inBrowser.resume()
+  }
+
+  /**
+   * The next leader knows only what this one has stored. So a screen may take back what it got from
+   * this one in its last moments, as it may after a reload.
+   */
+  #leaderLost(): void {
+    const { nowMs } = this.#scene
+    const sinceMs = this.#scene.isHampered(this.#device.host.peer) ? 0 : nowMs - storedWithinMs
+    for (const { screens, inBrowser } of this.#device.tabs) {
+      if (inBrowser?.halt !== undefined || inBrowser?.isLeading === true)
+        this.#behind.add(inBrowser)
+      for (const screen of screens) screen.mayTakeBack(sinceMs, nowMs + inFlightMs)
+    }
+  }
+
+  /** `createPeer` has failed, or the peer has stopped by itself. */
+  #failed(tab: AppTab, error: unknown): void {
+    if (!isStoreError(error)) throw error
+    const scene = this.#scene
+    const { host, hadLoginTrouble } = this.#device
+    const what = `${tab.name} loses its peer with ${error.code}: ${error.message}`
+    scene.note(tab.name, () => what)
+    if (!scene.hadFailingDisk(host.peer) && !hadLoginTrouble) scene.found('REFUSED', what)
+    this.close(tab, 'close')
+    this.openLater(tab, reloadAfterMs)
+  }
+}
