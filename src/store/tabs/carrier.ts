@@ -113,7 +113,11 @@ function reads(tab: Tab): Careful {
     signal: AbortSignal | undefined,
     read: EarlyRead<Iterable<Item>>,
     id: string,
-    follow: (options: { signal: AbortSignal; attempt: () => Push<Item> }) => Promise<void>,
+    follow: (options: {
+      signal: AbortSignal
+      attempt: () => Push<Item>
+      showsWrites: true
+    }) => Promise<void>,
     window?: { limit: number }
   ): AsyncIterable<Item> =>
     pulled<Item>(signal, async (push, signal) => {
@@ -133,7 +137,7 @@ function reads(tab: Tab): Careful {
           await untilAborted([signal], async () => taken)
           taken = push(piece)
         }
-        await follow({ signal, attempt })
+        await follow({ signal, attempt, showsWrites: true })
       } catch (error) {
         // A watch ends when its peer stops.
         if (!isStoreError(error) || error.code !== 'ERR_CLOSED') throw error

@@ -46,6 +46,8 @@ interface CallOptions<Back> {
    * leader was left alone with the call.
    */
   readonly requestId?: (isLeft: boolean) => string | undefined
+  /** True for a watch. A new leader gets it only when it has answered the repeated writes. */
+  readonly showsWrites?: boolean
 }
 
 interface OpenCall extends PromiseWithResolvers<unknown> {
@@ -119,7 +121,21 @@ export class OpenCalls {
   linked(route: Route | undefined): void {
     this.#route = route
     for (const call of this.#calls) call.isLeft = call.attempts > 0
-    for (const call of [...this.#calls]) this.#send(call)
+    const calls = [...this.#calls]
+    const repeated = calls.filter(
+      call => call.isLeft && call.options.requestId?.(true) !== undefined
+    )
+    // The user edits, and the leader's watch has the edit, but that leader goes before it has stored
+    // it. The first state of the next leader would take the edit off the screen until it is repeated.
+    const watches = calls.filter(
+      call => repeated.length > 0 && call.isLeft && call.options.showsWrites
+    )
+    for (const call of calls) if (!watches.includes(call)) this.#send(call)
+    if (watches.length === 0) return
+    void Promise.allSettled(repeated.map(({ promise }) => promise)).then(() => {
+      for (const call of watches)
+        if (this.#route === route && this.#calls.has(call)) this.#send(call)
+    })
   }
 
   /** A tick passed without a leader that answers. */

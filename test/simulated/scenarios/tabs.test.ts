@@ -1,0 +1,84 @@
+/** Tabs that share a peer, and are frozen at every moment of their edits. */
+import { describe, expect, test } from 'vitest'
+import type { PeerId } from '../../../src/core/identifiers.ts'
+import { prng } from '../../../src/core/prng.ts'
+import { SimulatedBrowser } from '../../../src/simulation/browser/simulated-browser.ts'
+import { SimulatedTab } from '../../../src/simulation/browser/simulated-tab.ts'
+import { simulateCluster } from '../../../src/simulation/cluster/cluster.ts'
+import type { PeerRun } from '../../../src/simulation/cluster/peer-run.ts'
+import type { DataTypeCollection } from '../../../src/store/api/collections.ts'
+import type { Peer } from '../../../src/store/api/peer.ts'
+import { set } from '../../../src/store/collections/data-types/data-types.ts'
+
+type Carts = DataTypeCollection<readonly string[]>
+
+const cartsOf = (peer: Peer): Carts => peer.collection('carts', { of: set() })
+const adding =
+  (good: string) =>
+  (cart: readonly string[] = []) => [...cart, good]
+
+/** A server, and a browser with two tabs that show a cart with milk in it. */
+async function twoTabs() {
+  const cluster = await simulateCluster({ peers: 1, trace: false })
+  const server = cluster.peers[0] as PeerId
+  const host = cluster.peer(cluster.add({ durable: false, settleMs: 600_000, hasTabs: true }))
+  const browser = new SimulatedBrowser(host, host.run as PeerRun, prng('browser'))
+  const open = async (name: string) => {
+    const tab = new SimulatedTab(browser, prng(name))
+    await cluster.run(3000)
+    const carts = cartsOf(await tab.created)
+    const shown: string[] = []
+    carts.liveEntry('ours').subscribe(({ value = [] }) => shown.push(value.join()))
+    return { tab, carts, shown }
+  }
+  const tabs = { leader: await open('leader'), follower: await open('follower') }
+  cluster.time.watch(tabs.leader.carts.put('ours', ['milk']))
+  await cluster.run(3000)
+  return { cluster, server, host, tabs }
+}
+
+const emptyings = {
+  delete: (carts: Carts): Promise<unknown> => carts.delete('ours'),
+  put: (carts: Carts): Promise<unknown> => carts.put('ours', [])
+}
+
+describe.each([
+  { frozen: 'leader', other: 'follower' },
+  { frozen: 'follower', other: 'leader' }
+] as const)('a $frozen that is frozen', ({ frozen, other }) => {
+  describe.each(['delete', 'put'] as const)('does not repeat a %s over its next edit', how => {
+    test.each([
+      { afterMs: 0, isSentAlone: false },
+      { afterMs: 20, isSentAlone: false },
+      { afterMs: 0, isSentAlone: true },
+      { afterMs: 20, isSentAlone: true }
+    ])('$afterMs ms after both, sent alone: $isSentAlone', async ({ afterMs, isSentAlone }) => {
+      const { cluster, server, host, tabs } = await twoTabs()
+      const { tab, carts } = tabs[frozen]
+      cluster.network.clog(host.peer, server, 300)
+      const calls = Promise.all([
+        // While this edit waits for the server, the outbox makes one write of the next two.
+        isSentAlone ? undefined : carts.update('ours', adding('tea')),
+        emptyings[how](carts),
+        carts.update('ours', adding('eggs'))
+      ])
+      await cluster.run(afterMs)
+      tab.suspend('frozen')
+      await cluster.run(10_000)
+      await cluster.ask(server, peer => cartsOf(peer).update('ours', adding('jam')))
+      await cluster.run(10_000)
+      const screens = [frozen, other].map(role => tabs[role].shown)
+      for (const shown of screens) shown.splice(0, shown.length - 1)
+      tab.resume()
+      await cluster.run(10_000)
+      await calls
+      const stored = await cluster.ask(server, peer => cartsOf(peer).get('ours'))
+      expect(stored.value).toEqual(['eggs', 'jam'])
+      for (const shown of screens) {
+        const sinceEggs = shown.slice(shown.findIndex(cart => cart.includes('eggs')))
+        expect(sinceEggs.filter(cart => !cart.includes('eggs'))).toEqual([])
+        expect(shown.at(-1)).toBe('eggs,jam')
+      }
+    })
+  })
+})
