@@ -75,13 +75,13 @@ export class DeviceTabs {
     const scene = this.#scene
     if (this.#browser === undefined || tab.inBrowser !== undefined) return
     scene.note(tab.name, () => 'is opened')
-    this.#changedAtMs = scene.nowMs
+    this.#changed()
     const openPage = this.#device.loading(tab)
     const inBrowser = new SimulatedTab(this.#browser, this.#random)
     tab.inBrowser = inBrowser
     inBrowser.onTerm = event => {
       scene.note(tab.name, () => `${event} its term as the leader`)
-      this.#changedAtMs = scene.nowMs
+      this.#changed()
       if (event === 'begins') scene.count('tab leads')
       else this.#leaderLost()
     }
@@ -104,11 +104,11 @@ export class DeviceTabs {
     tab.inBrowser = undefined
     tab.closed(this.#device.hadLoginTrouble)
     const close = (): void => {
-      this.#changedAtMs = this.#scene.nowMs
+      this.#changed()
       if (inBrowser.isLeading) this.#leaderLost()
       inBrowser.close(how === 'crash' ? 'crash' : 'close')
     }
-    this.#changedAtMs = this.#scene.nowMs
+    this.#changed()
     if (how !== 'stop' || page === undefined || inBrowser.halt !== undefined) close()
     else inBrowser.input(() => this.#scene.cluster.time.watch(page.peer.stop().then(close)))
   }
@@ -117,7 +117,7 @@ export class DeviceTabs {
   suspend({ inBrowser, name }: AppTab, halt: Halt): () => void {
     if (inBrowser === undefined || inBrowser.halt !== undefined) return () => undefined
     this.#scene.note(name, () => (halt === 'frozen' ? 'is frozen' : 'hangs'))
-    this.#changedAtMs = this.#scene.nowMs
+    this.#changed()
     if (inBrowser.isLeading) this.#leaderLost()
     inBrowser.suspend(halt)
     return () => this.#resume(inBrowser)
@@ -136,7 +136,7 @@ export class DeviceTabs {
     if (tab === undefined || inBrowser.halt === undefined) return
     const { nowMs } = this.#scene
     this.#scene.note(tab.name, () => 'goes on')
-    this.#changedAtMs = nowMs
+    this.#changed()
     if (this.#behind.delete(inBrowser))
       for (const screen of tab.screens) screen.mayTakeBack(nowMs, nowMs + inFlightMs)
     inBrowser.resume()
@@ -153,6 +153,22 @@ export class DeviceTabs {
       if (inBrowser?.halt !== undefined || inBrowser?.isLeading === true)
         this.#behind.add(inBrowser)
       for (const screen of screens) screen.mayTakeBack(sinceMs, nowMs + inFlightMs)
+    }
+  }
+
+  #changed(): void {
+    this.#changedAtMs = this.#scene.nowMs
+    this.#scene.cluster.time.after(delaysForMs + 1, () => this.#checkSettled())
+  }
+
+  /** A tab that has got the present leader's state has nothing more to take back. */
+  #checkSettled(): void {
+    const { tabs, host } = this.#device
+    if (this.haveChangedSince(this.#scene.nowMs) || this.#scene.isHampered(host.peer)) return
+    for (const { usablePage, edits, screens } of tabs) {
+      // The watches of a tab wait for the writes that it repeats.
+      if (usablePage === undefined || edits.some(({ fate }) => fate === 'under way')) continue
+      for (const screen of screens) screen.takesNothingBack()
     }
   }
 

@@ -137,6 +137,13 @@ export class EditChecks {
     const isGivenUp = error.code === 'ERR_NO_TAB' || error.code === 'ERR_ABORTED'
     if (isGivenUp && device.sharing !== undefined && scene.nowMs - edit.calledAtMs >= leaderWaitMs)
       return
+    // To a leader that hung in the middle of a write, its disk seems to hang.
+    if (
+      error.code === 'ERR_IO' &&
+      error.outcome !== 'none' &&
+      device.haveTabsChangedSince(scene.nowMs)
+    )
+      return
     if (scene.profile.isCalm || error.code === 'ERR_NOT_KNOWN_YET' || error.code === 'ERR_INTERNAL')
       scene.found('REFUSED', `#${edit.number} fails with ${error.code}: ${error.message}`, edit, [
         edit

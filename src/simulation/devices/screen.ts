@@ -107,6 +107,10 @@ export class Screen {
     this.#unstored.push({ fromMs, untilMs })
   }
 
+  takesNothingBack(): void {
+    this.#unstored.length = 0
+  }
+
   /** True if the screen now says whether this entry exists, and what it is. */
   covers({ list, id }: Place): boolean {
     const picture = this.#picture
@@ -191,13 +195,14 @@ export class Screen {
       edit => gone.has(edit) && !isRevived(edit) && !isCarried(edit)
     )
     const lost = missing.filter(
-      edit => edit.tab === this.#tab || !this.#isUnstored(shown.get(edit))
+      edit => this.#outlastsLeader(edit) || !this.#isUnstored(shown.get(edit))
     )
     const undeleted = back.filter(edit => !this.#isUnstored(gone.get(edit)))
     if (lost.length + undeleted.length > 0) this.#judgeSoon(place, edits, lost, undeleted)
     for (const edit of missing) {
       shown.delete(edit)
-      if (this.#checks.mayBeGone(edit) && !this.#isShaky(edit)) gone.set(edit, scene.nowMs)
+      if (lost.includes(edit) && this.#checks.mayBeGone(edit) && !this.#isShaky(edit))
+        gone.set(edit, scene.nowMs)
     }
     for (const edit of edits) {
       gone.delete(edit)
@@ -239,6 +244,12 @@ export class Screen {
         scene.found('UNDELETED', `${shows} ${namesOf(undeleted)} again`, place, undeleted)
     }
     scene.cluster.time.after(newsWithinMs, judge)
+  }
+
+  /** True for an edit of this tab that the next leader has, or will get from this tab again. */
+  #outlastsLeader({ tab, fate, storedAtMs }: Edit): boolean {
+    const isStored = storedAtMs < Infinity && !this.#scene.hadFailingDisk(this.#device)
+    return tab === this.#tab && (fate === 'under way' || isStored)
   }
 
   #isUnstored(atMs = -1): boolean {
