@@ -60,7 +60,10 @@ export class PeerRun {
   handlers: NetworkHandlers | undefined
   isStarting = true
   isOver = false
-  /** The peer as its users have it. Rejects when it could not start. In a browser, only the tabs have one. */
+  /**
+   * The peer as its users have it. Rejects when it could not start. In a browser, only the tabs
+   * have one.
+   */
   readonly created: Promise<Peer | undefined>
 
   constructor(host: RunHost, random: Prng) {

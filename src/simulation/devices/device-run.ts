@@ -1,7 +1,8 @@
 /**
  * A run with users' devices. An app on each of them edits shared lists and shows them on screens,
  * while devices and servers fail. The checks are those of a user, against a model of what each user
- * did (`edits.ts`). Then the faults stop, and all must come to rest.
+ * did (`edits.ts`). Then the faults stop, and all must come to rest. With `tabs`, each device shows
+ * the app in several tabs (`device-tabs.ts`).
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { prng, type Prng } from '../../core/prng.ts'

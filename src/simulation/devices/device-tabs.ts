@@ -1,4 +1,6 @@
-/** The tabs of a device in a run with `tabs`: how they open, halt and close, and which one leads. */
+/**
+ * The tabs of a device in a run with `tabs`: how they open, halt and close, and which one leads.
+ */
 import { isStoreError } from '../../core/errors.ts'
 import type { Prng } from '../../core/prng.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -25,6 +27,8 @@ export type Closing = 'close' | 'stop' | 'crash'
  * the middle of an update, for which the leader waits three ticks.
  */
 const delaysForMs = 4000
+/** A follower steals the lock after six ticks of silence. */
+const takeoverWithinMs = 9000
 /** By then a tab that runs has got what the last leader had sent. */
 const inFlightMs = 20
 /** A user whose page shows an error reloads it after this time. */
@@ -119,6 +123,7 @@ export class DeviceTabs {
     this.#scene.note(name, () => (halt === 'frozen' ? 'is frozen' : 'hangs'))
     this.#changed()
     if (inBrowser.isLeading) this.#leaderLost()
+    if (inBrowser.isLeading && halt === 'hangs') this.#expectTakeover(name)
     inBrowser.suspend(halt)
     return () => this.#resume(inBrowser)
   }
@@ -161,10 +166,28 @@ export class DeviceTabs {
     this.#scene.cluster.time.after(delaysForMs + 1, () => this.#checkSettled())
   }
 
-  /** A tab that has got the present leader's state has nothing more to take back. */
+  #expectTakeover(leader: string): void {
+    const scene = this.#scene
+    const { tabs, host } = this.#device
+    const sinceMs = scene.nowMs
+    scene.cluster.time.after(takeoverWithinMs, () => {
+      if (this.#changedAtMs > sinceMs || scene.isHampered(host.peer)) return
+      const hanging = tabs.filter(({ inBrowser }) => inBrowser?.halt === 'hangs')
+      if (hanging.length === 1 && tabs.some(({ usablePage }) => usablePage !== undefined))
+        scene.found('STUCK', `no tab takes over from ${leader}, which hangs`)
+    })
+  }
+
+  /** Once the tabs have settled, one of them leads, and they have nothing more to take back. */
   #checkSettled(): void {
     const { tabs, host } = this.#device
     if (this.haveChangedSince(this.#scene.nowMs) || this.#scene.isHampered(host.peer)) return
+    const running = tabs.filter(
+      ({ inBrowser }) => inBrowser !== undefined && inBrowser.halt === undefined
+    )
+    const leaders = running.filter(({ inBrowser }) => inBrowser?.isLeading === true)
+    if (running.length > 0 && leaders.length !== 1)
+      this.#scene.found('STUCK', `${leaders.length} tabs of ${host.peer} lead`)
     for (const { usablePage, edits, screens } of tabs) {
       // The watches of a tab wait for the writes that it repeats.
       if (usablePage === undefined || edits.some(({ fate }) => fate === 'under way')) continue

@@ -1,6 +1,6 @@
 /**
- * The user of a device, in one of its tabs, who edits its entries. Each edit is written into the model as it is made,
- * and as its call ends.
+ * The user of a device, in one of its tabs, who edits its entries. Each edit is written into the
+ * model as it is made, and as its call ends.
  */
 import { toHex } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'

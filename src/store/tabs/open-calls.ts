@@ -125,8 +125,9 @@ export class OpenCalls {
     const repeated = calls.filter(
       call => call.isLeft && call.options.requestId?.(true) !== undefined
     )
-    // The user edits, and the leader's watch has the edit, but that leader goes before it has stored
-    // it. The first state of the next leader would take the edit off the screen until it is repeated.
+    // The user edits, and the leader's watch has the edit, but that leader goes before it has
+    // stored it. The first state of the next leader would take the edit off the screen until it is
+    // repeated.
     const watches = calls.filter(
       call => repeated.length > 0 && call.isLeft && call.options.showsWrites
     )
