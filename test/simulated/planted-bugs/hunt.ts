@@ -3,7 +3,7 @@
  * a separate process, because each copy has its own modules, and a planted bug may loop for ever or
  * exhaust the memory.
  *
- *   node hunt.ts FOLDER SEED,SEED,… [devices]
+ *   node hunt.ts FOLDER SEED,SEED,… [keys|devices|tabs]
  *
  * The seeds mean the same runs as in `test/simulated/simulation/run.ts`.
  */
@@ -16,6 +16,9 @@ export interface HuntMessage {
   readonly problems: readonly string[]
 }
 
+/** What is simulated: callers of plain keys, users' devices, or devices with tabs. */
+export type RunKind = 'keys' | 'devices' | 'tabs'
+
 /** Client calls in a run. */
 const operations = 300
 
@@ -23,6 +26,7 @@ type Simulate = (options: {
   readonly seed: number
   readonly operations: number
   readonly devices: boolean
+  readonly tabs: boolean
 }) => Promise<{ readonly problems: readonly string[] }>
 
 const [folder = '', seeds = '', kind] = process.argv.slice(2)
@@ -40,7 +44,9 @@ process.disconnect()
 
 async function problemsOf(seed: number): Promise<readonly string[]> {
   try {
-    return (await simulate({ seed, operations, devices: kind === 'devices' })).problems
+    return (
+      await simulate({ seed, operations, devices: kind === 'devices', tabs: kind === 'tabs' })
+    ).problems
   } catch (error) {
     return [`the run broke: ${error instanceof Error ? error.message : String(error)}`]
   }

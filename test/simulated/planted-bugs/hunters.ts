@@ -4,7 +4,8 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { withoutLongTests } from '../../setup/sample.ts'
-import type { HuntMessage } from './hunt.ts'
+import type { HuntMessage, RunKind } from './hunt.ts'
+import type { PlantedBug } from './planted-bugs.ts'
 import type { Planting } from './planting.ts'
 
 const script = fileURLToPath(new URL('hunt.ts', import.meta.url))
@@ -19,30 +20,94 @@ export interface Catch {
   readonly ms: number
 }
 
-/** True when a test of `npm test` fails with the sources of `planting`. */
-export function isFoundBy({ folder }: Planting, test: string): Promise<boolean> {
+export function runKindOf({ devices = false, tabs = false }: PlantedBug): RunKind {
+  return tabs ? 'tabs' : devices ? 'devices' : 'keys'
+}
+
+/**
+ * The sources without a bug. A test or a seed that fails with them says nothing about any bug. Each
+ * is tried only once.
+ */
+export class Control {
+  readonly #planting: Planting
+  readonly #results = new Map<string, Promise<boolean>>()
+  /** The tests and seeds that have failed without a bug. */
+  readonly failures: string[] = []
+
+  constructor(planting: Planting) {
+    this.#planting = planting
+  }
+
+  passesTest(test: string): Promise<boolean> {
+    return this.#once(test, async () => (await exitCodeOf(this.#planting, test)) === 0)
+  }
+
+  passesSeed(seed: number, kind: RunKind): Promise<boolean> {
+    const passes = async (): Promise<boolean> =>
+      (await hunt(this.#planting, [seed], kind)).seed === undefined
+    return this.#once(`seed ${seed} with ${kind}`, passes)
+  }
+
+  #once(name: string, passes: () => Promise<boolean>): Promise<boolean> {
+    const result =
+      this.#results.get(name) ??
+      passes().then(hasPassed => {
+        if (!hasPassed) this.failures.push(name)
+        return hasPassed
+      })
+    this.#results.set(name, result)
+    return result
+  }
+}
+
+/** True when a test of `npm test` passes without the bug, and fails with it. */
+export async function isFoundBy(
+  planting: Planting,
+  test: string,
+  control: Control
+): Promise<boolean> {
+  return (await control.passesTest(test)) && (await exitCodeOf(planting, test)) === 1
+}
+
+/** A file that is not there fails too, so it never passes the control. */
+async function exitCodeOf({ folder }: Planting, test: string): Promise<unknown> {
   const vitest = join(folder, 'node_modules', 'vitest', 'vitest.mjs')
-  // A file that is not there must not look like a test that failed.
-  const flags = ['--bail', '1', '--passWithNoTests', withoutLongTests]
+  const flags = ['--bail', '1', withoutLongTests]
   const child = spawn(process.execPath, [vitest, 'run', ...flags, join('test', test)], {
     cwd: folder,
     stdio: 'ignore'
   })
-  return once(child, 'exit').then(([code]) => code === 1)
+  return (await once(child, 'exit'))[0]
 }
 
 /**
- * Runs `seeds` with the sources of `planting`, until one fails. With `devices` these are runs with
- * users' devices.
+ * The first of `seeds` that fails with the bug, by its `check` if it has one, and passes without.
  */
-export function hunt(
-  { folder }: Planting,
+export async function seedThatFinds(
+  planting: Planting,
+  bug: PlantedBug,
   seeds: readonly number[],
-  devices = false
+  control: Control
 ): Promise<Catch> {
   const startedAt = performance.now()
+  const kind = runKindOf(bug)
+  const isOfCheck = (problem: string): boolean =>
+    bug.check === undefined || problem.startsWith(`${bug.check}:`)
+  for (let left = seeds; left.length > 0;) {
+    const { seed, problems } = await hunt(planting, left, kind)
+    if (seed === undefined) break
+    if (problems.some(isOfCheck) && (await control.passesSeed(seed, kind)))
+      return { seed, problems, ms: performance.now() - startedAt }
+    left = left.slice(left.indexOf(seed) + 1)
+  }
+  return { seed: undefined, problems: [], ms: performance.now() - startedAt }
+}
+
+/** Runs `seeds` with the sources of `planting`, until one fails. */
+function hunt({ folder }: Planting, seeds: readonly number[], kind: RunKind): Promise<Catch> {
+  const startedAt = performance.now()
   return new Promise(resolve => {
-    const child = fork(script, [folder, seeds.join(), devices ? 'devices' : 'keys'], {
+    const child = fork(script, [folder, seeds.join(), kind], {
       execArgv: [`--max-old-space-size=${heapMebibytesMax}`],
       silent: true
     })

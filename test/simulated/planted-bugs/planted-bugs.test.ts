@@ -2,24 +2,34 @@
  * The list of planted bugs fits the sources, and the simulator finds bugs;
  * `npm run long -- planted-bugs` goes through the whole list.
  */
-import { describe, expect, test } from 'vitest'
-import { sampleOf } from '../../setup/sample.ts'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { checkers } from '../../../src/simulation/devices/scene.ts'
+import { long, sampleOf } from '../../setup/sample.ts'
 import { checkersOf } from './checker-names.ts'
 import findingSeeds from './finding-seeds.json' with { type: 'json' }
-import { hunt } from './hunters.ts'
+import { Control, isFoundBy, runKindOf, seedThatFinds } from './hunters.ts'
 import { plantedBugs, type PlantedBug } from './planted-bugs.ts'
-import { occurrences, plant } from './planting.ts'
+import { occurrences, plant, type Planting } from './planting.ts'
 
 const timeoutMs = 120_000
 const known: Readonly<Record<string, number | undefined>> = findingSeeds
 
-async function problemsAt(seed: number, bug?: PlantedBug): Promise<readonly string[]> {
+function planted(bug: PlantedBug | undefined): Planting {
   const planting = plant(bug)
-  try {
-    return (await hunt(planting, [seed])).problems
-  } finally {
-    planting.remove()
-  }
+  onTestFinished(() => planting.remove())
+  return planting
+}
+
+function bugNamed(name: string): PlantedBug {
+  return plantedBugs.find(bug => bug.name === name) as PlantedBug
+}
+
+/** What the saved seed of a bug finds; nothing if that seed also fails without the bug. */
+async function problemsOf(bug: PlantedBug): Promise<readonly string[]> {
+  const control = new Control(planted(undefined))
+  return (await seedThatFinds(planted(bug), bug, [known[bug.name] ?? 0], control)).problems
 }
 
 describe('the list of planted bugs', () => {
@@ -40,9 +50,18 @@ describe('the list of planted bugs', () => {
     const bySeed = plantedBugs.filter(({ foundBy }) => foundBy === undefined)
     expect(Object.keys(known).sort()).toEqual(bySeed.map(({ name }) => name).sort())
   })
+
+  test.each(Object.keys(checkers))("the devices' check %s has a bug that it must find", check => {
+    const bugs = plantedBugs.filter(bug => bug.check === check)
+    expect(bugs, 'add one to device-bugs.ts').not.toEqual([])
+    for (const bug of bugs)
+      expect([runKindOf(bug), bug.foundBy]).toEqual([
+        expect.stringMatching(/devices|tabs/),
+        undefined
+      ])
+  })
 })
 
-// The step `simulation` shows that these seeds pass without a bug.
 describe('the simulator finds planted bugs', () => {
   test.each(
     sampleOf<[string, string]>([
@@ -51,8 +70,46 @@ describe('the simulator finds planted bugs', () => {
       ['put-ignores-context', 'false sibling']
     ])
   )('%s: %s', { timeout: timeoutMs }, async (name, checker) => {
-    const bug = plantedBugs.find(each => each.name === name)
-    const seed = known[name] ?? 0
-    expect(checkersOf(await problemsAt(seed, bug))).toContain(checker)
+    expect(checkersOf(await problemsOf(bugNamed(name)))).toContain(checker)
+  })
+
+  test.each(plantedBugs.filter(({ check }) => check !== undefined))(
+    '$name: $check',
+    { timeout: timeoutMs, ...long },
+    async bug => {
+      const advice = `npm run long -- planted-bugs --only ${bug.name} --keep`
+      expect(await problemsOf(bug), advice).toContainEqual(expect.stringMatching(`^${bug.check}:`))
+    }
+  )
+})
+
+describe('what counts as a catch', { timeout: timeoutMs }, () => {
+  test('a test counts only if it passes without the bug', long, async () => {
+    const [unplanted, planting] = [planted(undefined), planted(undefined)]
+    const write = ({ folder }: Planting, name: string, passes: boolean): void =>
+      writeFileSync(
+        join(folder, 'test', 'unit', `${name}.test.ts`),
+        `import { expect, test } from 'vitest'\ntest('it', () => expect(${passes}).toBe(true))\n`
+      )
+    write(unplanted, 'finding', true)
+    write(planting, 'finding', false)
+    write(unplanted, 'broken', false)
+    write(planting, 'broken', false)
+    const control = new Control(unplanted)
+    expect(await isFoundBy(planting, 'unit/finding.test.ts', control)).toBe(true)
+    expect(await isFoundBy(planting, 'unit/broken.test.ts', control)).toBe(false)
+    expect(await isFoundBy(planting, 'unit/missing.test.ts', control)).toBe(false)
+    expect(control.failures).toEqual(['unit/broken.test.ts', 'unit/missing.test.ts'])
+  })
+
+  test('a seed counts only if it passes without the bug, and the named check fails', async () => {
+    const bug = bugNamed('counter-adds-its-total')
+    const [planting, seeds] = [planted(bug), [known[bug.name] ?? 0]]
+    const failing = new Control(planting)
+    expect((await seedThatFinds(planting, bug, seeds, failing)).seed).toBeUndefined()
+    expect(failing.failures).toHaveLength(1)
+    const passing = new Control(planted(undefined))
+    const ofOtherCheck = await seedThatFinds(planting, { ...bug, check: 'UNSAVED' }, seeds, passing)
+    expect(ofOtherCheck.seed).toBeUndefined()
   })
 })

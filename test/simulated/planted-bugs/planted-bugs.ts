@@ -7,8 +7,10 @@
  * although its write failed; one damaged row causes the loss of others; a copy whose actor was
  * truncated restarts its counter; epochs are leased twice.
  */
+import type { Checker } from '../../../src/simulation/devices/scene.ts'
 import { absenceBugs } from './absence-bugs.ts'
 import { accessBugs } from './access-bugs.ts'
+import { deviceBugs } from './device-bugs.ts'
 import { editBugs } from './edit-bugs.ts'
 import { outboxBugs } from './outbox-bugs.ts'
 import { presenceBugs } from './presence-bugs.ts'
@@ -26,11 +28,16 @@ export interface PlantedBug {
   readonly foundBy?: string
   /** True for a bug that the runs with users' devices find. */
   readonly devices?: boolean
+  /** True for a bug that the runs with tabs find. */
+  readonly tabs?: boolean
+  /** The check of those runs that must find it. Without one, any failure counts. */
+  readonly check?: Checker
 }
 
 export const plantedBugs: readonly PlantedBug[] = [
   ...absenceBugs,
   ...accessBugs,
+  ...deviceBugs,
   ...editBugs,
   ...presenceBugs,
   ...viewBugs,

@@ -2,25 +2,24 @@
  * `npm run long -- planted-bugs`: plants each bug in a copy of the sources, and searches for a seed
  * that finds it.
  *
- *   npm run long -- planted-bugs                        all bugs, on both cores
- *   npm run long -- planted-bugs --only NAME         one bug; may be given several times
- *   npm run long -- planted-bugs --seeds 500         the seeds 1 to 500 for each bug (default 2,000)
- *   npm run long -- planted-bugs --at 26,28          these seeds
- *   npm run long -- planted-bugs --workers 1         processes at a time (default: one for each core)
- *   npm run long -- planted-bugs --devices --only NAME   searches with the runs on devices, also for a bug that has a test
- *   npm run long -- planted-bugs --keep              writes down which seed found which bug
+ *   --only NAME    one bug; may be given several times (default: all)
+ *   --seeds 500    the seeds 1 to 500 for each bug (default: 2,000)
+ *   --at 26,28     these seeds
+ *   --workers 1    processes at a time (default: one for each core)
+ *   --devices      searches with the runs on devices, also for a bug that has a test
+ *   --keep         writes down which seed found which bug
  *
  * A bug that seeds rarely reach is found by a test (`foundBy`). Seeds that found bugs before
- * (`finding-seeds.json`) are tried first; `npm test` runs them all. The unchanged sources must pass
- * those seeds, or their failure proves nothing. Exits with 1 when one of them fails, or when a bug
- * was not found.
+ * (`finding-seeds.json`) are tried first; `npm test` runs them all. A test or a seed finds a bug
+ * only if it passes without the bug. Exits with 1 when one of them does not, or when a bug was not
+ * found.
  */
 import { writeFile } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { checkersOf } from './checker-names.ts'
 import findingSeeds from './finding-seeds.json' with { type: 'json' }
-import { hunt, isFoundBy, type Catch } from './hunters.ts'
+import { Control, isFoundBy, runKindOf, seedThatFinds, type Catch } from './hunters.ts'
 import { plantedBugs, type PlantedBug } from './planted-bugs.ts'
 import { compilerErrors, plant } from './planting.ts'
 
@@ -54,9 +53,10 @@ const isUsable =
 
 if (isUsable) {
   const startedAt = performance.now()
-  const found = await huntAll()
-  const clean = await control(false)
-  const cleanWithDevices = await control(true)
+  const unplanted = plant(undefined)
+  const control = new Control(unplanted)
+  const found = await huntAll(control).finally(() => unplanted.remove())
+  for (const failure of control.failures) console.log(`without any bug, ${failure} fails`)
   const seconds = (performance.now() - startedAt) / 1000
   console.log(
     `\n${found} of ${bugs.length} planted bugs were found within ${range.length} seeds, in ${seconds.toFixed(0)} s`
@@ -66,7 +66,7 @@ if (isUsable) {
       new URL('finding-seeds.json', import.meta.url),
       `${JSON.stringify(sorted(known), undefined, 2)}\n`
     )
-  process.exitCode = clean && cleanWithDevices && found === bugs.length ? 0 : 1
+  process.exitCode = control.failures.length === 0 && found === bugs.length ? 0 : 1
 } else {
   console.error(
     `Usage: npm run long -- planted-bugs [--only NAME] [--seeds N] [--workers N]\n${plantedBugs.map(({ name }) => `  ${name}`).join('\n')}`
@@ -84,55 +84,28 @@ function sorted(seedsByBug: Readonly<Record<string, number>>): Readonly<Record<s
   )
 }
 
-/** The seeds that found these bugs, in runs with devices or in runs without. */
-function seedsOf(some: readonly PlantedBug[], withDevices: boolean): readonly number[] {
-  return some.flatMap(({ name, devices = false }) =>
-    devices === withDevices ? (known[name] ?? []) : []
+/** The seeds that found bugs in the same kind of run as this bug has, its own seed first. */
+function seedsFor(bug: PlantedBug): readonly number[] {
+  return [bug, ...plantedBugs].flatMap(other =>
+    runKindOf(other) === runKindOf(bug) ? (known[other.name] ?? []) : []
   )
 }
 
-/** True when the unchanged sources pass the seeds that found bugs. */
-async function control(devices: boolean): Promise<boolean> {
-  const caughtBy = new Set(seedsOf(bugs, devices))
-  if (caughtBy.size === 0) return true
-  const planting = plant(undefined)
-  try {
-    const waiting = [...caughtBy].sort((a, b) => a - b)
-    let clean = true
-    const work = async (): Promise<void> => {
-      for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
-        const { seed, problems } = await hunt(planting, [next], devices)
-        if (seed !== undefined)
-          console.log(`without any bug seed ${seed} fails: ${problems[0] ?? ''}`)
-        clean &&= seed === undefined
-      }
-    }
-    await Promise.all(Array.from({ length: workers }, work))
-    if (clean)
-      console.log(
-        `\ncontrol: the sources as they are pass the ${caughtBy.size} seeds that found bugs`
-      )
-    return clean
-  } finally {
-    planting.remove()
-  }
-}
-
 /** How many bugs were found. */
-async function huntAll(): Promise<number> {
+async function huntAll(control: Control): Promise<number> {
   console.log(line('bug', 'seed', 'seconds', 'found by'))
   const waiting = [...bugs]
   let found = 0
   const work = async (): Promise<void> => {
     for (let bug = waiting.shift(); bug !== undefined; bug = waiting.shift()) {
-      if (await huntOne(bug)) found += 1
+      if (await huntOne(bug, control)) found += 1
     }
   }
   await Promise.all(Array.from({ length: workers }, work))
   return found
 }
 
-async function huntOne(bug: PlantedBug): Promise<boolean> {
+async function huntOne(bug: PlantedBug, control: Control): Promise<boolean> {
   const planting = plant(bug)
   try {
     const errors = compilerErrors(planting)
@@ -142,7 +115,7 @@ async function huntOne(bug: PlantedBug): Promise<boolean> {
     }
     if (bug.foundBy !== undefined) {
       delete known[bug.name]
-      const isFound = await isFoundBy(planting, bug.foundBy)
+      const isFound = await isFoundBy(planting, bug.foundBy, control)
       console.log(
         line(
           bug.name,
@@ -153,12 +126,8 @@ async function huntOne(bug: PlantedBug): Promise<boolean> {
       )
       return isFound
     }
-    const { devices = false } = bug
-    const caught = await hunt(
-      planting,
-      [...new Set([...seedsOf([bug, ...plantedBugs], devices), ...range])],
-      devices
-    )
+    const tried = [...new Set([...seedsFor(bug), ...range])]
+    const caught = await seedThatFinds(planting, bug, tried, control)
     if (caught.seed === undefined) delete known[bug.name]
     else known[bug.name] = caught.seed
     tell(bug, caught)

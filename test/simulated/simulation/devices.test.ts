@@ -23,11 +23,11 @@ test.each(seeds)(
   }
 )
 
-test(
-  'a run with devices is decided by its seed, with or without a trace',
+test.each(['devices', 'tabs'])(
+  'a run with %s is decided by its seed, with or without a trace',
   { timeout },
-  async () => {
-    const options = { seed: 1, devices: true, operations: 100 }
+  async kind => {
+    const options = { seed: 1, devices: true, tabs: kind === 'tabs', operations: 100 }
     const once = await simulate({ ...options, trace: true })
     expect(once.trace.filter(line => line.includes(' APP ')).length).toBeGreaterThan(20)
     expect((await simulate({ ...options, trace: true })).trace).toEqual(once.trace)

@@ -6,7 +6,8 @@
  *   node test/simulated/simulation/run.ts --seeds 5000..9000     others
  *   node test/simulated/simulation/run.ts --report FILE          also writes { passed, failed, skipped } as JSON
  *
- * Each of these counts as one check: a seed that once failed; the seeds that find planted bugs; a
+ * Each of these counts as one check: a seed that once failed; the seeds that find planted bugs; the
+ * seeds with tabs; a
  * group of 100 seeds; a kind of fault, which must have happened; a way in which a call can end,
  * which must have been seen. A seed that fails is shrunk, and its story is printed.
  */
@@ -25,6 +26,7 @@ import { failedSeeds } from './failed-seeds.ts'
 
 const operations = 300
 const seedsPerCheck = 100
+const seedsWithTabs = sample(24)
 const latestFailedSeeds = 6
 /** The run stops after this many failures. */
 const failuresMax = 5
@@ -66,18 +68,21 @@ function check(name: string, isGood: boolean): void {
 async function runFailedSeeds(
   pool: WorkerPool
 ): Promise<{ totals: SimulationTotals; failures: readonly ReportedRun[] }> {
-  const needsDevices = (name: string): boolean =>
-    plantedBugs.some(bug => bug.name === name && bug.devices === true)
-  const finding = Object.entries(findingSeeds).map(([name, seed]) => ({
-    seed,
+  const finding = Object.entries(findingSeeds).map(([name, seed]) => {
+    const { devices = false, tabs = false } = plantedBugs.find(bug => bug.name === name) ?? {}
+    return { seed, operations, ...(devices && { devices }), ...(tabs && { tabs }) }
+  })
+  const withTabs = Array.from({ length: seedsWithTabs }, (_, index) => ({
+    seed: index + 1,
     operations,
-    ...(needsDevices(name) ? { devices: true } : {})
+    tabs: true
   }))
   // `npm test` takes the latest: a seed repeats its fault only until the protocol's timing changes.
   const kept = report === undefined || isLong ? failedSeeds : failedSeeds.slice(-latestFailedSeeds)
   const all = [
     ...kept.map(({ found: _found, ...options }) => options),
     ...finding,
+    ...withTabs,
     ...rareOutcomeSeeds.map(seed => ({ seed, operations }))
   ]
   const runs = [...new Map(all.map(options => [JSON.stringify(options), options])).values()]
@@ -93,6 +98,7 @@ async function runFailedSeeds(
     'the seeds with rare outcomes',
     !reported.some(({ options }) => rareOutcomeSeeds.includes(Number(options.seed)))
   )
+  check('the seeds with tabs', !reported.some(({ options }) => options.tabs === true))
   const isFinding = ({ options }: ReportedRun): boolean =>
     finding.some(run => JSON.stringify(run) === JSON.stringify(options))
   check('the seeds that find planted bugs', !reported.some(isFinding))

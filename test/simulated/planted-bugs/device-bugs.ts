@@ -1,0 +1,139 @@
+/**
+ * The planted bugs that try the checks of the runs with devices and with tabs. Each check has at
+ * least one, which counts as found only if that very check fails. Most are crude on purpose, so
+ * that many seeds find them.
+ */
+import type { PlantedBug } from './planted-bugs.ts'
+import { viewBugs } from './view-bugs.ts'
+
+const editor = 'store/collections/editor.ts'
+const openCalls = 'store/tabs/open-calls.ts'
+
+/** The change of a bug that has a test of its own, and that users must notice too. */
+function lineOf(name: string): Pick<PlantedBug, 'file' | 'find' | 'replace'> {
+  const { file, find, replace } = viewBugs.find(bug => bug.name === name) as PlantedBug
+  return { file, find, replace }
+}
+
+const ofDevices: readonly PlantedBug[] = [
+  {
+    name: 'counter-adds-its-total',
+    breaks: 'an edit of a counter counts the additions of others again',
+    file: 'store/collections/data-types/data-types.ts',
+    find: 'value - sumOf(others)',
+    replace: 'value',
+    check: 'INVENTED'
+  },
+  {
+    name: 'forced-delete-covers-nothing',
+    breaks: 'a deleted entry is back when its call has ended',
+    file: 'store/requests/write.ts',
+    find: 'covered = request.force && !',
+    replace: 'covered = !request.force && !',
+    check: 'UNDELETED'
+  },
+  {
+    name: 'edit-waits-for-owners',
+    breaks: 'an edit is shown only after a round trip',
+    file: editor,
+    find: "edit, 'update', options,",
+    replace: "edit, 'update', { r: 1, ...(options as object) },",
+    check: 'UNSHOWN'
+  },
+  {
+    name: 'edit-passes-outbox-by',
+    breaks: 'an edit is on the screen, and not on the disk',
+    file: editor,
+    find: "edit, 'update', options,",
+    replace: "edit, 'update', { sloppy: false, ...(options as object) },",
+    check: 'UNSAVED'
+  },
+  {
+    name: 'edit-made-to-nothing',
+    breaks: 'an edit does not see the value on the screen',
+    file: editor,
+    find: 'make(shown.siblings',
+    replace: 'make([]',
+    check: 'OLD-BASE'
+  },
+  {
+    name: 'delete-needs-context',
+    breaks: 'a user cannot delete an entry',
+    file: editor,
+    find: 'options, force: true',
+    replace: 'options, force: false',
+    check: 'REFUSED'
+  },
+  {
+    name: 'overdue-stays-on-screen',
+    breaks: 'offline, a screen keeps a value after its time',
+    ...lineOf('overdue-stays-live'),
+    check: 'OVERDUE'
+  }
+]
+
+const ofTabs: readonly PlantedBug[] = [
+  {
+    name: 'repeated-update-is-denied',
+    breaks: 'an update that the next leader has written fails as if nothing was written',
+    file: openCalls,
+    find: 'call.resolve(result)',
+    replace:
+      "(earlier > 0 && call.name === 'update' ? call.reject(aborted(undefined)) : call.resolve(result))",
+    check: 'UNWANTED'
+  },
+  {
+    name: 'watch-overtakes-repeated-write',
+    breaks: 'an edit leaves the screen for a moment when another tab takes over',
+    file: openCalls,
+    find: 'repeated.length > 0',
+    replace: 'repeated.length < 0',
+    check: 'BACKWARDS'
+  },
+  {
+    name: 'watch-stays-with-old-leader',
+    breaks: 'after a takeover, a screen shows an old state for ever',
+    file: openCalls,
+    find: '!watches.includes(call)',
+    replace: '!(call.isLeft && call.options.showsWrites)',
+    check: 'OUTDATED'
+  },
+  {
+    name: 'write-stays-with-old-leader',
+    breaks: 'a write that is open at a takeover never ends',
+    file: openCalls,
+    find: '!watches.includes(call)',
+    replace: '!repeated.includes(call)',
+    check: 'STUCK'
+  },
+  {
+    name: 'lock-is-never-stolen',
+    breaks: 'all tabs wait while the leader hangs',
+    file: 'store/tabs/election.ts',
+    find: 'void this.#steal()',
+    replace: 'void 0',
+    check: 'STUCK'
+  },
+  {
+    name: 'follower-says-on-the-server',
+    breaks: 'a follower says "on the server" as soon as its own calls have ended',
+    file: 'store/tabs/followed-sync.ts',
+    find: 'told?.states.get(name) ?? told?.rest',
+    replace: "told && 'on the server'",
+    check: 'UNSENT'
+  },
+  {
+    name: 'repeated-update-has-no-value',
+    breaks: 'the next leader gets an update without its value, and the edit is lost',
+    file: 'store/tabs/carried-updates.ts',
+    find: '??= decide(round)',
+    replace:
+      '??= decide(round)).then(write => (attempts > 1 ? { ...write, value: undefined } : write)',
+    check: 'VANISHED'
+  }
+]
+
+export const deviceBugs: readonly PlantedBug[] = [
+  ...ofDevices.map(bug => ({ ...bug, devices: true })),
+  ...ofTabs.map(bug => ({ ...bug, tabs: true }))
+]
