@@ -24,7 +24,8 @@ export async function startInBrowser(
   if ('isSecureContext' in globalThis && !globalThis.isSecureContext) {
     throw new StoreError(
       'ERR_INSECURE_CONTEXT',
-      'dynamesh needs a secure context for WebRTC, locks and lasting storage: serve this page over https, or from localhost.'
+      'dynamesh needs a secure context for WebRTC, locks and lasting storage: serve this page ' +
+        'over https, or from localhost.'
     )
   }
   const checked = checkPeerOptions({ defaults: browserDefaults }, given)

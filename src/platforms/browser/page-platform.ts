@@ -55,6 +55,7 @@ export function platformBefore(
 function notLoadedYet(): never {
   throw new StoreError(
     'ERR_USAGE',
-    "This part of browserPlatform() needs libp2p, which is not loaded yet. Import browserPlatform from 'dynamesh/unsplit' to have it at once."
+    'This part of browserPlatform() needs libp2p, which is not loaded yet. Import ' +
+      "browserPlatform from 'dynamesh/unsplit' to have it at once."
   )
 }

@@ -136,7 +136,10 @@ function night(fault: FaultScene, stage: DeviceStage): string | undefined {
     for (const device of stage.devices)
       if (device.isOpen) close(fault, device, nightMs - random.below(10_000))
   })
-  return `${first.name} ${close(fault, first, eveningMs + nightMs)}, and the others ${eveningMs} ms later`
+  return (
+    `${first.name} ${close(fault, first, eveningMs + nightMs)}, and the others ${eveningMs} ms ` +
+    'later'
+  )
 }
 
 function login(to: Login): DeviceAction {

@@ -53,7 +53,8 @@ export class EditChecks {
       if (edit.kind === 'update' && edit.madeAtMs === Infinity)
         scene.found(
           'UNSHOWN',
-          `${tab.name} has not made #${edit.number} after ${atOnceMs} ms, though it shows the entry`,
+          `${tab.name} has not made #${edit.number} after ${atOnceMs} ms, though it shows the ` +
+            'entry',
           edit,
           [edit]
         )

@@ -220,5 +220,8 @@ export function describeEdit(edit: Edit): string {
   const known = times
     .filter(([, atMs]) => atMs < Infinity)
     .map(([name, atMs]) => `, ${name} ${seconds(atMs)}`)
-  return `#${number} ${seconds(edit.calledAtMs)} ${tab} ${kind}${what} on top of ${namesOf(newestOf([...saw]))}: ${fate}${known.join('')}`
+  return (
+    `#${number} ${seconds(edit.calledAtMs)} ${tab} ${kind}${what} on top of ` +
+    `${namesOf(newestOf([...saw]))}: ${fate}${known.join('')}`
+  )
 }

@@ -124,7 +124,8 @@ function unrestOf(scene: Scene, { device, tab, status }: User): readonly Unrest[
     ...(status.state === 'on the server'
       ? []
       : [
-          `${tab.name} still says "${status.state}", with ${namesOf(device.unconfirmed())} unconfirmed`
+          `${tab.name} still says "${status.state}", with ${namesOf(device.unconfirmed())} ` +
+            'unconfirmed'
         ]),
     ...tab.screens
       .filter(({ isCurrent }) => !isCurrent)

@@ -83,7 +83,9 @@ export class Scene {
     const subject = place === undefined ? what : keyOf(place)
     if (told.has(subject) || told.size === problemsPerCheckerMax) return
     this.#told.set(checker, told.add(subject))
-    const problem = `${checker}: at ${seconds(this.nowMs)}, ${place === undefined ? '' : `${subject}: `}${what}`
+    const problem =
+      `${checker}: at ${seconds(this.nowMs)}, ` +
+      `${place === undefined ? '' : `${subject}: `}${what}`
     this.problems.push(place === undefined ? problem : problem + this.edits.story(place, about))
     this.cluster.trace.add(this.nowMs, '', `PROBLEM ${problem}`)
   }

@@ -61,7 +61,10 @@ export class Screen {
     this.#device = device
     this.#tab = tab
     this.subject = subject
-    this.name = `${tab}'s screen of ${id === undefined ? (limit === undefined ? 'all' : `the first ${limit}`) : `${id} in`} ${list}`
+    this.name =
+      `${tab}'s screen of ` +
+      `${id === undefined ? (limit === undefined ? 'all' : `the first ${limit}`) : `${id} in`} ` +
+      list
   }
 
   get isOpen(): boolean {
@@ -319,5 +322,8 @@ function describePicture({ values, isCurrent, isWhole }: Picture): string {
   const entries = [...values].map(
     ([id, { marks }]) => `${id}=${marks.join('').replaceAll('~~', ',').replaceAll('~', '')}`
   )
-  return `${entries.join(' ') || 'nothing'} (${isCurrent ? 'current' : 'kept'}${isWhole ? '' : ', a part'})`
+  return (
+    `${entries.join(' ') || 'nothing'} ` +
+    `(${isCurrent ? 'current' : 'kept'}${isWhole ? '' : ', a part'})`
+  )
 }

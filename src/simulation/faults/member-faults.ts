@@ -178,5 +178,8 @@ export const mixedConfiguration: FaultAction = scene => {
       ? { partitions: partitions * 2, replicas }
       : { partitions, replicas: replicas + 1 }
   const stranger = cluster.addStranger(other)
-  return `${stranger.peer} with ${other.partitions} partitions, ${other.replicas} owners ${undoLater(scene, () => void stranger.stop())}`
+  return (
+    `${stranger.peer} with ${other.partitions} partitions, ${other.replicas} owners ` +
+    undoLater(scene, () => void stranger.stop())
+  )
 }

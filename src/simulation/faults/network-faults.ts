@@ -75,7 +75,10 @@ export const slowLine: FaultAction = scene => {
   const { lines } = scene.cluster.network
   const line = { bytesPerMs: 1 + scene.random.below(20), distanceMs: scene.random.below(1000) }
   lines.set(peer, line)
-  return `${peer}: ${line.bytesPerMs} bytes per ms, ${line.distanceMs} ms away, ${undoLater(scene, () => lines.set(peer, undefined))}`
+  return (
+    `${peer}: ${line.bytesPerMs} bytes per ms, ${line.distanceMs} ms away, ` +
+    undoLater(scene, () => lines.set(peer, undefined))
+  )
 }
 
 function cut(scene: FaultScene, one: readonly PeerId[], other: readonly PeerId[]): string {

@@ -99,7 +99,8 @@ export class SharedSet {
       const lost = missing.filter(element => this.#rejectedAt.get(element) !== peer)
       if (lost.length > 0)
         this.#found(
-          `who watches ${name}:${id} at ${peer} lost sight of ${lost.join()} at ${Math.floor(atMs)} ms`
+          `who watches ${name}:${id} at ${peer} lost sight of ${lost.join()} at ` +
+            `${Math.floor(atMs)} ms`
         )
     }
     for (const key of this.keys.slice(0, 1)) {

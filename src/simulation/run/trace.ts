@@ -50,18 +50,35 @@ export class Trace {
 export function describeMessage(message: Message): string {
   switch (message.type) {
     case 'forward-put':
-      return `forward-put #${message.id} ${keyText(message.key)} w=${message.w} request ${shortRequest(message.request)}`
+      return (
+        `forward-put #${message.id} ${keyText(message.key)} w=${message.w} request ` +
+        shortRequest(message.request)
+      )
     case 'put-result':
-      return `put-result #${message.id} ${message.status}${message.dot === undefined ? '' : ` ${shortDot(message.dot)}`}`
+      return (
+        `put-result #${message.id} ` +
+        `${message.status}${message.dot === undefined ? '' : ` ${shortDot(message.dot)}`}`
+      )
     case 'replicate':
-      return `replicate #${message.id} ${keyText(message.key)} ${describeRecord(message.record)}${message.hintFor.length === 0 ? '' : ` for ${message.hintFor.join()}`}`
+      return (
+        `replicate #${message.id} ${keyText(message.key)} ` +
+        `${describeRecord(message.record)}${message.hintFor.length === 0 ? '' : ` for ${message.hintFor.join()}`}`
+      )
     case 'replicated':
     case 'fetched':
-      return `${message.type} #${message.id} ${message.status}${'record' in message && message.record !== undefined ? ` ${describeRecord(message.record)}` : ''}`
+      return (
+        `${message.type} #${message.id} ` +
+        `${message.status}${'record' in message && message.record !== undefined ? ` ${describeRecord(message.record)}` : ''}`
+      )
     case 'fetch':
       return `fetch #${message.id} ${keyText(message.key)}`
     case 'handoff':
-      return `handoff #${message.id} ${message.entries.map(({ key, record }) => `${keyText(key)} ${describeRecord(record)}`).join('; ')}`
+      return (
+        `handoff #${message.id} ` +
+        message.entries
+          .map(({ key, record }) => `${keyText(key)} ${describeRecord(record)}`)
+          .join('; ')
+      )
     case 'handed-off':
       return `handed-off #${message.id} ${message.stored.join()}`
     default:
@@ -113,7 +130,10 @@ export function describeRecord(record: StoredRecord): string {
   const vector = [...record.context.vector].map(([actor, { counter }]) =>
     shortDot({ actor, counter })
   )
-  return `{${siblings.join(' ')}} knowing ${[...vector, ...record.context.loose.map(dot => `+${shortDot(dot)}`)].join(' ')}`
+  return (
+    `{${siblings.join(' ')}} knowing ` +
+    [...vector, ...record.context.loose.map(dot => `+${shortDot(dot)}`)].join(' ')
+  )
 }
 
 /** First digits of the replica, epoch, counter. */

@@ -280,19 +280,23 @@ export class Election {
 }
 
 function outdated(version: string, newer: string): StoreError {
-  const message = `Another tab runs a newer version of this site (dynamesh ${newer}, here ${version}). Reload this page.`
+  const message =
+    `Another tab runs a newer version of this site (dynamesh ${newer}, here ${version}). ` +
+    'Reload this page.'
   return new StoreError('ERR_STORE_VERSION', message, { details: { version, newer } })
 }
 
 function otherOptions(): StoreError {
   return new StoreError(
     'ERR_STORE_CLUSTER',
-    'Another tab uses this storage with another cluster, secret or quorum. Close the other tabs of this site and reload, or choose another storage.'
+    'Another tab uses this storage with another cluster, secret or quorum. Close the other ' +
+      'tabs of this site and reload, or choose another storage.'
   )
 }
 
 function denied(cause: unknown): StoreError {
   const message =
-    "The browser denies this page its storage. Allow site data, or run without keeping data: storage: 'memory'."
+    'The browser denies this page its storage. Allow site data, or run without keeping data: ' +
+    "storage: 'memory'."
   return new StoreError('ERR_IDB_UNAVAILABLE', message, { cause })
 }

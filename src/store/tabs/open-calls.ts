@@ -92,7 +92,8 @@ export class OpenCalls {
     )
       throw new StoreError(
         'ERR_OVERLOADED',
-        'This tab has as many requests in flight as it may. Wait for some to finish, then try again.'
+        'This tab has as many requests in flight as it may. Wait for some to finish, then try ' +
+          'again.'
       )
     const call: OpenCall = {
       ...Promise.withResolvers(),
@@ -194,7 +195,9 @@ export class OpenCalls {
     const requestId = unanswered > 0 ? call.options.requestId?.(call.isLeft === true) : undefined
     if (requestId === undefined || !isStoreError(error) || error.outcome !== 'none')
       return call.reject(error)
-    const message = `${error.message} An unanswered attempt may still become visible${requestId && '; a retry with details.requestId cannot count twice'}.`
+    const message =
+      `${error.message} An unanswered attempt may still become ` +
+      `visible${requestId && '; a retry with details.requestId cannot count twice'}.`
     call.reject(
       new StoreError(error.code, message, {
         outcome: 'indeterminate',

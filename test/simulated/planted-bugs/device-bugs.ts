@@ -79,7 +79,8 @@ const ofTabs: readonly PlantedBug[] = [
     file: openCalls,
     find: 'call.resolve(result)',
     replace:
-      "(earlier > 0 && call.name === 'update' ? call.reject(aborted(undefined)) : call.resolve(result))",
+      "(earlier > 0 && call.name === 'update' ? call.reject(aborted(undefined)) : " +
+      'call.resolve(result))',
     check: 'UNWANTED'
   },
   {

@@ -59,7 +59,8 @@ if (isUsable) {
   for (const failure of control.failures) console.log(`without any bug, ${failure} fails`)
   const seconds = (performance.now() - startedAt) / 1000
   console.log(
-    `\n${found} of ${bugs.length} planted bugs were found within ${range.length} seeds, in ${seconds.toFixed(0)} s`
+    `\n${found} of ${bugs.length} planted bugs were found within ${range.length} seeds, in ` +
+      `${seconds.toFixed(0)} s`
   )
   if (values.keep && !values.devices)
     await writeFile(
@@ -69,7 +70,8 @@ if (isUsable) {
   process.exitCode = control.failures.length === 0 && found === bugs.length ? 0 : 1
 } else {
   console.error(
-    `Usage: npm run long -- planted-bugs [--only NAME] [--seeds N] [--workers N]\n${plantedBugs.map(({ name }) => `  ${name}`).join('\n')}`
+    'Usage: npm run long -- planted-bugs [--only NAME] [--seeds N] [--workers ' +
+      `N]\n${plantedBugs.map(({ name }) => `  ${name}`).join('\n')}`
   )
   process.exitCode = 2
 }

@@ -4,7 +4,7 @@
  *
  *   node test/simulated/simulation/run.ts                        10 seeds with 300 calls each
  *   node test/simulated/simulation/run.ts --seeds 5000..9000     others
- *   node test/simulated/simulation/run.ts --report FILE          also writes { passed, failed, skipped } as JSON
+ *   node test/simulated/simulation/run.ts --report FILE          also writes the counts as JSON
  *
  * Each of these counts as one check: a seed that once failed; the seeds that find planted bugs; the
  * seeds with tabs; a
