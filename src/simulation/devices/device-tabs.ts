@@ -144,6 +144,9 @@ export class DeviceTabs {
     this.#changed()
     if (this.#behind.delete(inBrowser))
       for (const screen of tab.screens) screen.mayTakeBack(nowMs, nowMs + inFlightMs)
+    // The tab's watches begin anew, and a full disk may have dropped what the device had kept.
+    if (this.#scene.hadFailingDisk(this.#device.host.peer))
+      for (const screen of tab.screens) screen.mayTakeBack(0, nowMs + inFlightMs)
     inBrowser.resume()
   }
 
