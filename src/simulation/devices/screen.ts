@@ -5,7 +5,7 @@
 import type { PeerId } from '../../core/identifiers.ts'
 import type { DataTypeCollection, LiveEntries, LiveEntry } from '../../store/api/collections.ts'
 import type { List, Value } from './app.ts'
-import { namesOf, newestOf, replaces, type Edit, type Place } from './edits.ts'
+import { namesOf, newestOf, replaces, type Author, type Edit, type Place } from './edits.ts'
 import type { Scene } from './scene.ts'
 import { isOverdue, type ValueChecks } from './value-checks.ts'
 
@@ -47,17 +47,24 @@ export class Screen {
   readonly #scene: Scene
   readonly #checks: ValueChecks
   readonly #device: PeerId
+  readonly #tab: string
+  /** The times in which it was told things by a leader that may not have stored them. */
+  readonly #unstored: { readonly fromMs: number; readonly untilMs: number }[] = []
   readonly #memories = new Map<string, Memory>()
   #picture: Picture | undefined
   #unsubscribe: (() => void) | undefined
 
-  constructor(scene: Scene, checks: ValueChecks, device: PeerId, subject: Subject) {
+  constructor(scene: Scene, checks: ValueChecks, { device, tab }: Author, subject: Subject) {
     const { list, id, limit } = subject
     this.#scene = scene
     this.#checks = checks
     this.#device = device
+    this.#tab = tab
     this.subject = subject
-    this.name = `${device}'s screen of ${id === undefined ? (limit === undefined ? 'all' : `the first ${limit}`) : `${id} in`} ${list}`
+    this.name =
+      `${tab}'s screen of ` +
+      `${id === undefined ? (limit === undefined ? 'all' : `the first ${limit}`) : `${id} in`} ` +
+      list
   }
 
   get isOpen(): boolean {
@@ -96,6 +103,15 @@ export class Screen {
     for (const { shown, gone } of this.#memories.values())
       for (const times of [shown, gone])
         for (const [edit, atMs] of times) if (atMs >= sinceMs) times.delete(edit)
+  }
+
+  /** The screen may undo what it shows, or takes away, in this time, except its own tab's edits. */
+  mayTakeBack(fromMs: number, untilMs: number): void {
+    this.#unstored.push({ fromMs, untilMs })
+  }
+
+  takesNothingBack(): void {
+    this.#unstored.length = 0
   }
 
   /** True if the screen now says whether this entry exists, and what it is. */
@@ -144,7 +160,7 @@ export class Screen {
     // A disk that is full makes room by dropping what the device has kept.
     if (before === undefined && this.#scene.hadFailingDisk(this.#device)) this.forget(0)
     const { list } = this.subject
-    this.#scene.note(this.#device, () => `${this.name} shows ${describePicture(picture)}`)
+    this.#scene.note(this.#tab, () => `${this.name} shows ${describePicture(picture)}`)
     for (const id of new Set([...picture.values.keys(), ...this.#memories.keys()])) {
       const value = picture.values.get(id)
       if (value !== undefined && value === before?.values.get(id)) continue
@@ -170,21 +186,26 @@ export class Screen {
     // Concurrent values expire together, so one that arrives late brings an overdue one back.
     const isRevived = (edit: Edit): boolean =>
       isOverdue([edit], scene.nowMs + 1) && !isOverdue(edits, scene.nowMs)
-    // An edit that wins over a delete brings all that it contains. One of this device must have
+    // An edit that wins over a delete brings all that it contains. One of this tab must have
     // begun before the delete was shown.
     const isCarried = (edit: Edit): boolean =>
       edits.some(
         other =>
           other.mayCarry.has(edit) &&
-          (other.device !== this.#device || other.calledAtMs <= (gone.get(edit) ?? 0))
+          (other.tab !== this.#tab || other.calledAtMs <= (gone.get(edit) ?? 0))
       )
     const back = newestOf(edits).filter(
       edit => gone.has(edit) && !isRevived(edit) && !isCarried(edit)
     )
-    if (missing.length + back.length > 0) this.#judgeSoon(place, edits, missing, back)
+    const lost = missing.filter(
+      edit => this.#outlastsLeader(edit) || !this.#isUnstored(shown.get(edit))
+    )
+    const undeleted = back.filter(edit => !this.#isUnstored(gone.get(edit)))
+    if (lost.length + undeleted.length > 0) this.#judgeSoon(place, edits, lost, undeleted)
     for (const edit of missing) {
       shown.delete(edit)
-      if (this.#checks.mayBeGone(edit) && !this.#isShaky(edit)) gone.set(edit, scene.nowMs)
+      if (lost.includes(edit) && this.#checks.mayBeGone(edit) && !this.#isShaky(edit))
+        gone.set(edit, scene.nowMs)
     }
     for (const edit of edits) {
       gone.delete(edit)
@@ -226,6 +247,16 @@ export class Screen {
         scene.found('UNDELETED', `${shows} ${namesOf(undeleted)} again`, place, undeleted)
     }
     scene.cluster.time.after(newsWithinMs, judge)
+  }
+
+  /** True for an edit of this tab that the next leader has, or will get from this tab again. */
+  #outlastsLeader({ tab, fate, storedAtMs }: Edit): boolean {
+    const isStored = storedAtMs < Infinity && !this.#scene.hadFailingDisk(this.#device)
+    return tab === this.#tab && (fate === 'under way' || isStored)
+  }
+
+  #isUnstored(atMs = -1): boolean {
+    return this.#unstored.some(({ fromMs, untilMs }) => fromMs <= atMs && atMs <= untilMs)
   }
 
   #hasSlowDisk(): boolean {
@@ -291,5 +322,8 @@ function describePicture({ values, isCurrent, isWhole }: Picture): string {
   const entries = [...values].map(
     ([id, { marks }]) => `${id}=${marks.join('').replaceAll('~~', ',').replaceAll('~', '')}`
   )
-  return `${entries.join(' ') || 'nothing'} (${isCurrent ? 'current' : 'kept'}${isWhole ? '' : ', a part'})`
+  return (
+    `${entries.join(' ') || 'nothing'} ` +
+    `(${isCurrent ? 'current' : 'kept'}${isWhole ? '' : ', a part'})`
+  )
 }
