@@ -275,6 +275,8 @@ export interface CheckedRequestOptions {
   readonly force: boolean
   /** True for a delete that the calling tab has made to what it shows. It waits for no owner. */
   readonly isMade?: boolean
+  /** True for a write that its tab has sent before, to this leading tab or to an earlier one. */
+  readonly isResent?: boolean
   readonly signal: AbortSignal | undefined
   readonly requestId: RequestId | undefined
   /** 0 for never; `undefined` if the caller did not say. */

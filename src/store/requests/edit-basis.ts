@@ -121,6 +121,7 @@ export class EditBasis {
     const isOver = (): boolean => true
     const isSlow =
       this.#outbox.takes(key, request) &&
+      !this.#asksOwnersFirst(request) &&
       (await atMost(this.#run.clock, unsavedMs, read.then(isOver, isOver))) !== true
     return isSlow ? this.#readView(key, request) : undefined
   }
@@ -164,6 +165,15 @@ export class EditBasis {
     patience: Patience
   ): Promise<Reading> {
     this.#run.tickets?.mustGrant('read', key)
+    // A tab was frozen just after an edit, which was written and later replaced. It wakes, and
+    // sends the edit again. Only the owners remember that, and until they answered, every tab would
+    // show the old edit again.
+    if (this.#asksOwnersFirst(request))
+      return this.#readOnDevice(
+        key,
+        { ...request, named: [...request.named, 'requestId'] },
+        patience === 'never' ? 'if-online' : patience
+      )
     const name = toMapKey(key)
     // An update of a key that the view does not know would fail, so it waits on.
     const isGoodEnough = ({ status }: Reading): boolean => status === 'ok' || patience !== 'always'
@@ -180,6 +190,10 @@ export class EditBasis {
       )
       this.#readOnDevice(key, request, patience).then(resolve, reject)
     }).finally(() => this.#waits.delete(name))
+  }
+
+  #asksOwnersFirst({ isResent }: CheckedRequestOptions): boolean {
+    return isResent === true && this.#run.connectivity.isReaching
   }
 
   async #readOnDevice(

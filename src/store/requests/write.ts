@@ -162,7 +162,7 @@ export class Writes {
     origin: PutOrigin
   ): Promise<DeleteResult> {
     const found = resultOf(this.#run, key, current)
-    const { record, status, from } = current
+    const { record, confirmed, status, from } = current
     // The values that the caller read existed. They are gone only if the replies cover its whole
     // context and have no value.
     const mayStillExist =
@@ -170,8 +170,12 @@ export class Writes {
       (status !== 'ok' || from !== 'owners' || !descends(record.context, seen.context))
     const requestId =
       request.requestId && deleteRequest(record, request.requestId, this.#run.protocol.members)
+    // The view may have its record from a feed, which leaves out the superseded writes.
     const isRetry =
-      requestId !== undefined && writeOf(record, storedRequest(requestId, undefined)) !== undefined
+      requestId !== undefined &&
+      [record, confirmed].some(
+        each => writeOf(each, storedRequest(requestId, undefined)) !== undefined
+      )
     const existed = found.values.length > 0 || mayStillExist || isRetry
     if (!existed && status !== 'ok') throw getError(current, found, mustBeMet(request, 'r'))
     if (!existed) return { existed: false, durable: true, context: found.context }

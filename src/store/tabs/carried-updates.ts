@@ -68,7 +68,8 @@ export class CarriedUpdates {
     let attempts = 0
     const attempt = (): Decide => {
       // An earlier leader may have written the edit without this tab's word.
-      if (attempts++ > 0) asked.requestId ??= shown?.requestId
+      asked.isResent = attempts++ > 0
+      if (asked.isResent) asked.requestId ??= shown?.requestId
       let rounds = 0
       return async round => {
         if (round.standIn === undefined)

@@ -243,11 +243,13 @@ function writes(tab: Tab): Careful {
     },
     delete: (_, key, context, request) => {
       const requestId = idOf(request)
-      const options = { ...waitOf(request), requestId: () => requestId }
-      return counted(
-        { key },
-        tab.calls.run('delete', [key, context, { ...sent(request), requestId }], options)
-      )
+      const asked = { ...sent(request), requestId }
+      const deleting = tab.calls.run('delete', [key, context, asked], {
+        ...waitOf(request),
+        requestId: () => requestId,
+        beforeResending: () => (asked.isResent = true)
+      })
+      return counted({ key }, deleting)
     },
     update: ({ back }, key, patience, request, shown) =>
       counted(

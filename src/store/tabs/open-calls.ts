@@ -46,6 +46,8 @@ interface CallOptions<Back> {
    * leader was left alone with the call.
    */
   readonly requestId?: (isLeft: boolean) => string | undefined
+  /** Called before the call is sent again. It may change the input. */
+  readonly beforeResending?: () => void
   /** True for a watch. A new leader gets it only when it has answered the repeated writes. */
   readonly showsWrites?: boolean
 }
@@ -175,6 +177,7 @@ export class OpenCalls {
       call.options.requestId?.(true) !== undefined
     )
       return this.#fail(call, aborted(undefined), earlier)
+    if (earlier > 0) call.options.beforeResending?.()
     const isCurrent = (): boolean => this.#route === route && this.#calls.has(call)
     const answer = call.options.attempt?.()
     const back: AskedCaller['back'] = async question => {

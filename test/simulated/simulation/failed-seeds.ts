@@ -677,5 +677,17 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     seed: 4400954,
     operations: 300,
     found: 'a part of a large record took a write that has only a name for an event'
+  },
+  {
+    seed: 11,
+    operations: 300,
+    tabs: true,
+    found: 'a resent delete hid the edits that had followed it'
+  },
+  {
+    seed: 779,
+    operations: 300,
+    tabs: true,
+    found: 'a resent update was shown long after its delete'
   }
 ]
