@@ -17,7 +17,7 @@ const codeLists: readonly number[][] = Array.from({ length: 97 }, (_, length) =>
 )
 /** Number of call arguments that every engine accepts. */
 const charactersAtOnceMax = 4096
-export const BASE64URL = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
+const BASE64URL = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
 
 /** Compares two byte strings lexicographically; negative, zero or positive like a sort callback. */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
@@ -110,4 +110,25 @@ export function toMapKey(bytes: Uint8Array): string {
   return (
     toMapKey(bytes.subarray(0, bytes.length >> 1)) + toMapKey(bytes.subarray(bytes.length >> 1))
   )
+}
+
+/** Bytes of an unpadded base64url text, or `undefined` when it is not canonical base64url. */
+export function fromBase64Url(text: string): Uint8Array | undefined {
+  if (text.length % 4 === 1) return undefined
+  const bytes = new Uint8Array(Math.floor((text.length * 3) / 4))
+  let bits = 0
+  let pending = 0
+  let offset = 0
+  for (const character of text) {
+    const digit = BASE64URL.indexOf(character)
+    if (digit < 0) return undefined
+    pending = ((pending << 6) | digit) & 0xffff
+    bits += 6
+    if (bits >= 8) {
+      bits -= 8
+      bytes[offset++] = (pending >> bits) & 0xff
+    }
+  }
+  const leftover = pending & ((1 << bits) - 1)
+  return leftover === 0 ? bytes : undefined
 }

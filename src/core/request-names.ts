@@ -10,7 +10,7 @@
  * kinds too.
  */
 import { wordAsHex } from './bytes.ts'
-import { withoutValue, type RequestId } from './identifiers.ts'
+import { requestOf, withoutValue, type RequestId } from './identifiers.ts'
 import { mix } from './ring/token.ts'
 
 /**
@@ -46,4 +46,12 @@ export function folded(id: string): RequestId {
     id.slice(0, 16),
     (middle ^ mix(last ^ Number.parseInt(retryMark, 16))) >>> 0
   )
+}
+
+/** The stored id of the write of `value`, or of the delete, for which a caller gave `id`. */
+export function storedRequest(id: RequestId, value: Uint8Array | undefined): RequestId {
+  const unfolded = requestOf(id, value)
+  return (unfolded === id && value !== undefined) || isRetryId(id)
+    ? unfolded
+    : requestOf(folded(id), value)
 }

@@ -4,7 +4,9 @@
  */
 import { concatBytes, equalBytes } from './bytes.ts'
 import { encodeUtf8 } from './codec.ts'
-import { presencePrefix } from './room-prefix.ts'
+
+/** What the keys of rooms begin with. */
+export const presencePrefix = ':presence:'
 
 const prefixBytes = encodeUtf8(presencePrefix)
 

@@ -76,7 +76,7 @@ import {
   checkScope,
   checkSignal
 } from './input/call-input.ts'
-import { contextInput, keyBytes, valueBytes } from './input/key-input.ts'
+import { contextInput, keyBytes, valueBytes } from '../support/key-input.ts'
 import {
   checkJoinList,
   checkRange,
@@ -87,9 +87,9 @@ import {
 import { Mirrors } from './mirror/mirrors.ts'
 import { watchKey, watchRange } from './mirror/raw-watches.ts'
 import type { PlannedWrite, UpdateRound } from './requests/update.ts'
-import type { Live } from './runtime/live.ts'
+import type { Live } from '../support/live.ts'
 import { isForgotten, unlessOrdinary, untilStopped, withReason } from './runtime/stop-reason.ts'
-import { kindOf } from './runtime/text.ts'
+import { kindOf } from '../support/text.ts'
 import { preparing } from './service/failing-early.ts'
 import type { Link } from './service/link.ts'
 

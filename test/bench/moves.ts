@@ -11,7 +11,7 @@
 import { parseArgs } from 'node:util'
 import { Writer } from '../../src/core/codec.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
-import { valueBytes } from '../../src/core/versions/record-size.ts'
+import { valueBytes } from '../../src/core/versions/record.ts'
 import { type Message, writeMessage } from '../../src/protocol/wire/messages.ts'
 import { type Cluster, simulateCluster } from '../../src/simulation/cluster/cluster.ts'
 

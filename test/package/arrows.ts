@@ -8,6 +8,7 @@ const everyLayer = [
   'core',
   'protocol',
   'ports',
+  'support',
   'store',
   'adapters',
   'simulation',
@@ -24,12 +25,22 @@ const arrows: Readonly<Record<Layer, readonly Layer[]>> = {
   core: ['core'],
   protocol: ['core', 'protocol'],
   ports: ['core', 'ports'],
-  store: ['core', 'protocol', 'ports', 'store'],
+  support: ['core', 'support'],
+  store: ['core', 'protocol', 'ports', 'support', 'store'],
   adapters: ['core', 'ports', 'adapters'],
-  simulation: ['core', 'protocol', 'ports', 'store', 'simulation'],
+  simulation: ['core', 'protocol', 'ports', 'support', 'store', 'simulation'],
   conformance: ['core', 'ports', 'conformance'],
-  platforms: ['core', 'protocol', 'ports', 'store', 'adapters', 'simulation', 'platforms'],
-  bindings: ['core', 'bindings'],
+  platforms: [
+    'core',
+    'protocol',
+    'ports',
+    'support',
+    'store',
+    'adapters',
+    'simulation',
+    'platforms'
+  ],
+  bindings: ['core', 'support', 'bindings'],
   entry: everyLayer.filter(layer => layer !== 'cli'),
   cli: ['core', 'entry', 'cli']
 }
@@ -81,27 +92,19 @@ const packages: Readonly<Partial<Record<Layer, RegExp>>> = {
   core: /^@noble\/hashes(\/|$)/,
   protocol: /^$/,
   ports: /^$/,
+  support: /^$/,
   conformance: /^$/,
   simulation: /^$/
 }
 
 /** Files and folders of other layers that a layer may import besides. */
 const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
-  // Bindings use a peer only by its public calls. They share the public types, and a few pure
-  // functions.
+  // Bindings use a peer only by its public calls. `unexportedNames` checks the last three files.
   bindings: [
     'store/api/',
-    'store/runtime/live.ts',
-    'store/runtime/text.ts',
-    'store/collections/same-data.ts',
     'store/operations/readable-values.ts',
     'store/collections/data-types/data-types.ts',
-    'store/collections/data-types/rebase.ts',
-    'store/input/key-input.ts',
-    'store/input/grant-input.ts',
-    'store/input/option-reader.ts',
-    'store/collections/unknown.ts',
-    'store/collections/last-write-wins.ts'
+    'store/collections/data-types/rebase.ts'
   ],
   // The command line prints the public types, operates a peer of its own process, and works on
   // folders and backups without a peer.
@@ -169,6 +172,19 @@ function keepsOrder(folders: readonly string[] | undefined, file: string, target
     return below === undefined ? folders.length : folders.indexOf(folder)
   }
   return rank(target) !== -1 && rank(target) <= rank(file)
+}
+
+/**
+ * The names that a binding imports from the store, outside `store/api/`, and that `dynamesh` does
+ * not export. `exported` is the text of `entry/public.ts`.
+ */
+export function unexportedNames(text: string, exported: string): readonly string[] {
+  const namesIn = (source: string, statement: RegExp): readonly string[] =>
+    [...source.matchAll(statement)].flatMap(([, names = '']) => names.match(/\w+/g) ?? [])
+  const known = namesIn(exported, /export (?:type )?\{([^}]*)\}/g)
+  return namesIn(text, /\{([^{}]*)\} from '[./]*store\/(?!api\/)/g).filter(
+    name => !known.includes(name)
+  )
 }
 
 /** The parts of the store that may read the fields of a `RingPeer`. */

@@ -7,7 +7,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } fr
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
-import { againstArrows, circles, reachesIntoProtocol } from './arrows.ts'
+import { againstArrows, circles, reachesIntoProtocol, unexportedNames } from './arrows.ts'
 import { projectFolder, readText, sourceFiles } from '../setup/project.ts'
 
 describe('the source as it is', () => {
@@ -17,6 +17,23 @@ describe('the source as it is', () => {
 
   test('the page uses the library as any user would', () => {
     expect(sourceFiles('web').flatMap(file => againstArrows(file, readText(file)))).toEqual([])
+  })
+})
+
+describe('the bindings', () => {
+  const exported = readText('src/entry/public.ts')
+
+  test('import from the store only what users can, and one pure function', () => {
+    const names = sourceFiles('src/bindings').flatMap(file =>
+      unexportedNames(readText(file), exported)
+    )
+    expect(names).toEqual(['rebased'])
+  })
+
+  test('a planted import of an inner name is found', () => {
+    const line =
+      "import { register, inner } from '../../store/collections/data-types/data-types.ts'"
+    expect(unexportedNames(line, exported)).toEqual(['inner'])
   })
 })
 
@@ -74,6 +91,10 @@ describe('a planted violation is caught by the arrow test', () => {
     ['src/store/tabs/planted.ts', "import { PublicPeer } from '../peer.ts'"],
     ['src/store/unheard-of/planted.ts', "import { utf8 } from '../runtime/text.ts'"],
     ['src/bindings/planted.ts', "import { get } from '../store/requests/reads.ts'"],
+    ['src/bindings/planted.ts', "import { within } from '../store/runtime/wait.ts'"],
+    ['src/bindings/planted.ts', "const later = import('../entry/browser-split.ts')"],
+    ['src/support/planted.ts', "import type { Peer } from '../store/api/peer.ts'"],
+    ['src/core/planted.ts', "import { utf8 } from '../support/text.ts'"],
     ['src/platforms/browser/planted.ts', "import { createPeer } from '../../entry/browser.ts'"],
     ['src/ports/planted.ts', "import { message } from '../protocol/message.ts'"],
     ['src/adapters/libp2p/planted.ts', "import { message } from '../../protocol/message.ts'"],

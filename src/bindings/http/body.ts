@@ -5,7 +5,7 @@
 import { concatBytes } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { jsonDepthMax, valueBytesMax } from '../../core/limits.ts'
-import { textOf, utf8 } from '../../store/runtime/text.ts'
+import { textOf, utf8 } from '../../support/text.ts'
 import { smallBytesMax, type Admission } from './accounts.ts'
 import { Refusal } from './failures.ts'
 import { faultsIn, placeOf, type JsonFault } from './json-faults.ts'

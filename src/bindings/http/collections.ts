@@ -8,7 +8,7 @@
 import { StoreError } from '../../core/errors.ts'
 import type { Collection } from '../../store/api/collections.ts'
 import type { PutResult } from '../../store/api/requests.ts'
-import { keyBytes, partBytes } from '../../store/input/key-input.ts'
+import { keyBytes, partBytes } from '../../support/key-input.ts'
 import { jsonOf } from './body.ts'
 import { contextOf, type Call } from './call.ts'
 import { entryRow, plainError, shownEntry } from './entries.ts'

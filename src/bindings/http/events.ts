@@ -6,7 +6,7 @@
  * cannot notice a logout in a request that has begun. So a stream also ends after an hour, as a
  * ticket does, and the client comes back with a new request.
  */
-import { utf8 } from '../../store/runtime/text.ts'
+import { utf8 } from '../../support/text.ts'
 import type { Call } from './call.ts'
 import { FeedEvents } from './feed-events.ts'
 import { jsonObject } from './json-bytes.ts'

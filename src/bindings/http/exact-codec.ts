@@ -5,7 +5,7 @@
  */
 import { jsonDepthMax } from '../../core/limits.ts'
 import type { Codec, CollectionOptions } from '../../store/api/collections.ts'
-import { textOf } from '../../store/runtime/text.ts'
+import { textOf } from '../../support/text.ts'
 import { faultsIn } from './json-faults.ts'
 import { notShown } from './rows.ts'
 

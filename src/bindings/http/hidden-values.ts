@@ -4,7 +4,7 @@ import { StoreError } from '../../core/errors.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
-import { textOf } from '../../store/runtime/text.ts'
+import { textOf } from '../../support/text.ts'
 import { encoded } from './target.ts'
 
 /** Keys whose report is remembered. A forgotten one is reported again. */

@@ -1,7 +1,7 @@
 /** The siblings of a key, and the items of a list, as JSON. */
 import { toBase64Url, toMapKey } from '../../core/bytes.ts'
 import type { RangeEntry, SiblingInfo } from '../../store/api/requests.ts'
-import { textOf, utf8 } from '../../store/runtime/text.ts'
+import { textOf, utf8 } from '../../support/text.ts'
 import type { Call } from './call.ts'
 import { bytesIn, jsonObject } from './json-bytes.ts'
 import { rowBytesMax, rowsBytesMax, tooLargeToShow, type Row } from './rows.ts'

@@ -1,7 +1,7 @@
 /**
  * Puts JSON together as bytes, which lie outside the heap, so that no long answer is ever one text.
  */
-import { utf8 } from '../../store/runtime/text.ts'
+import { utf8 } from '../../support/text.ts'
 
 /**
  * A JSON object between two texts. A field that is bytes, or an array of bytes, is JSON already.

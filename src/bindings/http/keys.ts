@@ -6,7 +6,7 @@
 import { toBase64Url } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { PutResult } from '../../store/api/requests.ts'
-import { keyBytes, partBytes } from '../../store/input/key-input.ts'
+import { keyBytes, partBytes } from '../../support/key-input.ts'
 import { contextOf, type Call } from './call.ts'
 import { eventsReply } from './events.ts'
 import { itemRow, siblingsJson } from './items.ts'

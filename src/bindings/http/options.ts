@@ -2,7 +2,7 @@
 import { StoreError } from '../../core/errors.ts'
 import type { TicketGrant, TicketLimits } from '../../store/api/access.ts'
 import type { CollectionOptions } from '../../store/api/collections.ts'
-import { OptionReader } from '../../store/input/option-reader.ts'
+import { OptionReader } from '../../support/option-reader.ts'
 import { HiddenValueError } from './hidden-values.ts'
 
 /**

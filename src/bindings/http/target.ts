@@ -7,7 +7,7 @@
  */
 import { suggestion } from '../../core/did-you-mean.ts'
 import { StoreError } from '../../core/errors.ts'
-import { textOf, utf8 } from '../../store/runtime/text.ts'
+import { textOf, utf8 } from '../../support/text.ts'
 
 const TYPES = {
   r: 'integer',

@@ -5,7 +5,7 @@
 import { compareBytes, concatBytes } from '../../core/bytes.ts'
 import { keyBytesMax } from '../../core/limits.ts'
 import type { RangeEntry, RangeOptions, RangeResult } from '../../store/api/requests.ts'
-import { lastWritten } from '../../store/collections/last-write-wins.ts'
+import { lastWritten } from '../../support/last-write-wins.ts'
 
 /** A range as `abstract-level` passes it. A negative `limit` means none. */
 export interface LevelRange {

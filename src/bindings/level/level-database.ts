@@ -9,8 +9,8 @@ import { callsAtOnceMin } from '../../core/limits.ts'
 import type { KeyPart } from '../../store/api/keys.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { RequestOptions } from '../../store/api/requests.ts'
-import { keyBytes, partBytes, valueBytes } from '../../store/input/key-input.ts'
-import { lastWritten } from '../../store/collections/last-write-wins.ts'
+import { keyBytes, partBytes, valueBytes } from '../../support/key-input.ts'
+import { lastWritten } from '../../support/last-write-wins.ts'
 import { itemOf, LevelCursor, type LevelEntry, type LevelRange } from './level-cursor.ts'
 
 /** Level's own options, such as `valueEncoding`, and those for every request of the database. */

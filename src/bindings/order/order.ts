@@ -8,9 +8,9 @@ import type { Collection, Entry } from '../../store/api/collections.ts'
 import type { DataType } from '../../store/api/data-types.ts'
 import type { PutResult } from '../../store/api/requests.ts'
 import { register } from '../../store/collections/data-types/data-types.ts'
-import { isSameData } from '../../store/collections/same-data.ts'
-import { OptionReader } from '../../store/input/option-reader.ts'
-import { kindOf } from '../../store/runtime/text.ts'
+import { isSameData } from '../../support/same-data.ts'
+import { OptionReader } from '../../support/option-reader.ts'
+import { kindOf } from '../../support/text.ts'
 import { positionBetween, rankOf } from './positions.ts'
 
 /** Where an item stands. {@link placeFor} makes one. */

@@ -6,8 +6,8 @@ import type { Peer } from '../../store/api/peer.ts'
 import type { Presence, Visitors } from '../../store/api/presence.ts'
 import type { RefusedWrites, SyncState } from '../../store/api/sync.ts'
 import type { WatchRangeOptions } from '../../store/api/requests.ts'
-import { unknownEntries, unknownEntry } from '../../store/collections/unknown.ts'
-import type { Live } from '../../store/runtime/live.ts'
+import { unknownEntries, unknownEntry } from '../../store/api/unknown.ts'
+import type { Live } from '../../support/live.ts'
 
 export interface ReadOptions {
   /**

@@ -5,8 +5,8 @@
 import type { ChangeMessageOrDeleteKeyMessage } from '@tanstack/db'
 import type { StoreError } from '../../core/errors.ts'
 import type { Entry, LiveEntries } from '../../store/api/collections.ts'
-import { unknownEntries } from '../../store/collections/unknown.ts'
-import type { Live } from '../../store/runtime/live.ts'
+import { unknownEntries } from '../../store/api/unknown.ts'
+import type { Live } from '../../support/live.ts'
 import type { AnyRow, RowShape } from './rows.ts'
 import type { RowError } from './types.ts'
 

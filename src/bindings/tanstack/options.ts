@@ -4,9 +4,9 @@
  */
 import { StoreError } from '../../core/errors.ts'
 import type { Collection, CollectionReads } from '../../store/api/collections.ts'
-import { OptionReader } from '../../store/input/option-reader.ts'
-import { live } from '../../store/runtime/live.ts'
-import { kindOf } from '../../store/runtime/text.ts'
+import { OptionReader } from '../../support/option-reader.ts'
+import { live } from '../../support/live.ts'
+import { kindOf } from '../../support/text.ts'
 import { RowShape, type AnyRow } from './rows.ts'
 import { SyncRun, type Group, type Groups } from './sync-run.ts'
 import type { Row, RowOptions, RowsConfig, RowsState, RowsUtils } from './types.ts'

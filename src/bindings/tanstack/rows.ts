@@ -2,7 +2,7 @@
 import { StoreError } from '../../core/errors.ts'
 import type { Entry } from '../../store/api/collections.ts'
 import type { DataType } from '../../store/api/data-types.ts'
-import { kindOf } from '../../store/runtime/text.ts'
+import { kindOf } from '../../support/text.ts'
 
 export interface AnyRow {
   readonly id: string

@@ -3,7 +3,7 @@ import type { CollectionConfig, PendingMutation } from '@tanstack/db'
 import type { StoreError } from '../../core/errors.ts'
 import type { CollectionReads } from '../../store/api/collections.ts'
 import type { Source } from '../../store/api/requests.ts'
-import type { Live } from '../../store/runtime/live.ts'
+import type { Live } from '../../support/live.ts'
 
 /** Options of {@link dynameshOptions}. */
 export interface RowOptions {

@@ -5,7 +5,7 @@
 import type { PendingMutation } from '@tanstack/db'
 import type { Collection } from '../../store/api/collections.ts'
 import { rebased } from '../../store/collections/data-types/rebase.ts'
-import { isSameData } from '../../store/collections/same-data.ts'
+import { isSameData } from '../../support/same-data.ts'
 import type { AnyRow, RowShape } from './rows.ts'
 
 export type Mutation = Pick<PendingMutation<AnyRow>, 'type' | 'original' | 'modified'>

@@ -7,7 +7,7 @@
  * edits that the owners have refused.
  */
 import { compareBytes, equalBytes } from '../../core/bytes.ts'
-import { keyBytes } from '../../store/input/key-input.ts'
+import { keyBytes } from '../../support/key-input.ts'
 import type { ContextInput } from '../../store/api/keys.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
 import { hasCode } from './failures.ts'

@@ -1,7 +1,7 @@
 /** The options and the result of `syncDoc`. */
 import type { StoreError } from '../../core/errors.ts'
 import type { SyncState } from '../../store/api/sync.ts'
-import type { Live } from '../../store/runtime/live.ts'
+import type { Live } from '../../support/live.ts'
 import type { DocAwareness } from './awareness.ts'
 
 export interface DocOptions {

@@ -1,6 +1,5 @@
 /** Flags of reads and writes as options of a peer, and the key argument as bytes. */
-import { concatBytes, fromHex } from '../../core/bytes.ts'
-import { fromBase64Url } from '../../core/from-base64.ts'
+import { concatBytes, fromBase64Url, fromHex } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { contextTokenBytesMax } from '../../core/limits.ts'
 import { bareToken } from '../../core/pasted-text.ts'

@@ -6,8 +6,7 @@
  */
 import { StoreError } from '../errors.ts'
 import { bareToken } from '../pasted-text.ts'
-import type { MemberRecord } from './member-record.ts'
-import { isGone } from './member-status.ts'
+import { isGone, type MemberRecord } from './member-record.ts'
 
 export type Named = Pick<MemberRecord, 'status'> & { readonly peerId: string }
 

@@ -18,11 +18,26 @@ import { compareBytes, equalBytes } from '../bytes.ts'
 import { decodeUtf8, encodeUtf8, Reader, Writer } from '../codec.ts'
 import { StoreError } from '../errors.ts'
 import { sha256 } from '../hash.ts'
-import { asPeerId, type PeerId, type ReplicaId } from '../identifiers.ts'
-import { identifierBytes, peerIdBytesMax } from '../identifiers.ts'
+import {
+  asPeerId,
+  identifierBytes,
+  peerIdBytesMax,
+  type PeerId,
+  type ReplicaId
+} from '../identifiers.ts'
 import { addressBytesMax, memberAddressesMax, nameBytesMax, weightMax } from '../limits.ts'
 import { checkTicket, ticketBytesMax, type Admittance } from './ticket.ts'
-import { type MemberStatus, isGone } from './member-status.ts'
+
+/**
+ * `joining`, `up` and `leaving` peers store data; `left` departed voluntarily; `evicted` was
+ * declared gone.
+ */
+export type MemberStatus = 'joining' | 'up' | 'leaving' | 'left' | 'evicted'
+
+/** True if the peer left or was evicted. */
+export function isGone(status: MemberStatus): boolean {
+  return status === 'left' || status === 'evicted'
+}
 
 /** A member record as it is signed. */
 export interface UnsignedMember {

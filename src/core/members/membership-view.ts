@@ -17,10 +17,13 @@
 import { StoreError } from '../errors.ts'
 import type { PeerId, ReplicaId } from '../identifiers.ts'
 import { goneMembersMax, membersMax } from '../limits.ts'
-import type { MemberRecord } from './member-record.ts'
-import type { MemberStatus } from './member-status.ts'
-import { compareMembers, isPassing } from './member-record.ts'
-import { isGone } from './member-status.ts'
+import {
+  compareMembers,
+  isGone,
+  isPassing,
+  type MemberRecord,
+  type MemberStatus
+} from './member-record.ts'
 import type { RingMember } from '../ring/ring-options.ts'
 import { branchOf, isBranchIn, ViewSums } from './view-branches.ts'
 

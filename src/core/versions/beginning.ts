@@ -6,8 +6,6 @@
  * value makes a new one. It travels as a name among the superseded writes, which peers of every
  * release store and pass on. Those lists are cut short, so each writer puts the name first again.
  * Keys that never had an expiry have no such name.
- *
- * A page does not need this before its engine has loaded.
  */
 import type { Actor, RequestId } from '../identifiers.ts'
 import { seenWritesMax } from '../limits.ts'

@@ -13,8 +13,7 @@
  * lost, and a replica that still holds the value may bring it back as a sibling. A dot must never
  * be reused, so no counter is ever taken from a context.
  */
-import type { Dot } from './dot.ts'
-import { compareDots } from './dot.ts'
+import { compareDots, type Dot } from './dot.ts'
 import type { Actor } from '../identifiers.ts'
 import { contextActorsMax, contextDotsMax, counterMax } from '../limits.ts'
 import type { VectorEntry, VersionVector } from './version-vector.ts'

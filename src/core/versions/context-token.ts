@@ -16,8 +16,7 @@
  * (`first-format.ts`). One that was read from a collection's entry is bound to the plain key that
  * the entry had then, and holds for both keys.
  */
-import { equalBytes } from '../bytes.ts'
-import { fromBase64Url } from '../from-base64.ts'
+import { equalBytes, fromBase64Url } from '../bytes.ts'
 import { encodeUtf8, Reader } from '../codec.ts'
 import { crc32 } from '../crc32.ts'
 import { isStoreError, StoreError } from '../errors.ts'
@@ -25,7 +24,7 @@ import { hmacSha256 } from '../hash.ts'
 import { contextTokenBytesMax } from '../limits.ts'
 import { plainKeyOf, readFirstContext } from './first-format.ts'
 import { nothingSeen, nothingSuperseded, type Seen } from './record.ts'
-import { readSeen } from './seen-reading.ts'
+import { readSeen } from './record-codec.ts'
 import { VERSION, MAC_BYTES, type ContextSeal, sealWithKey, macOf } from './context-seal.ts'
 
 const HEAD_BYTES = 9

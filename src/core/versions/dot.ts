@@ -33,3 +33,6 @@ export function parseDot(text: string): Dot {
   const [actor = '', counter] = text.split(':')
   return { actor: actor as Actor, counter: Number(counter) }
 }
+
+/** No replica has the id 0. */
+export const unknownDot: Dot = { actor: '1'.padStart(24, '0') as Actor, counter: 1 }

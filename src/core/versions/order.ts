@@ -1,6 +1,5 @@
 /**
- * Which of two contexts or records has seen more, and whether a record has seen a request. A page
- * does not need this before its engine has loaded.
+ * Which of two contexts or records has seen more, and whether a record has seen a request.
  */
 import type { RequestId } from '../identifiers.ts'
 import { counterOf, covers, type CausalContext } from './causal-context.ts'

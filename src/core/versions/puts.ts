@@ -1,6 +1,5 @@
 /**
- * What a put makes of a record (`record.ts`) and of its caller's context. A page does not need this
- * before its engine has loaded.
+ * What a put makes of a record (`record.ts`) and of its caller's context.
  */
 import { assert } from '../errors.ts'
 import { contextActorsMax, seenWritesMax } from '../limits.ts'
@@ -22,9 +21,14 @@ import {
   mergeRecords,
   namesOf,
   nothingSuperseded,
-  requestsUpTo
+  requestsUpTo,
+  type NewWrite,
+  type Seen,
+  type Sibling,
+  type StoredRecord,
+  type SupersededWrite,
+  type ValueSize
 } from './record.ts'
-import type { NewWrite, Seen, Sibling, StoredRecord, SupersededWrite, ValueSize } from './record.ts'
 import { candidatesMax, remembered } from './remembered-writes.ts'
 
 /**

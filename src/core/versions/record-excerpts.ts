@@ -3,8 +3,7 @@
  * of such a record needs.
  */
 import { compareDots, type Dot } from './dot.ts'
-import { mergeRecords, type Sibling, type StoredRecord } from './record.ts'
-import { valueBytes } from './record-size.ts'
+import { mergeRecords, valueBytes, type Sibling, type StoredRecord } from './record.ts'
 import { siblingsAlone, siblingsFrom, withValues } from './record-values.ts'
 
 /** The sibling without its value. An empty value takes no room. */

@@ -4,7 +4,7 @@
  * small, however large the siblings are.
  */
 import { emptyContext, withDots } from './causal-context.ts'
-import { compareDots, type Dot } from './dot.ts'
+import { compareDots, unknownDot, type Dot } from './dot.ts'
 import {
   type Sibling,
   type StoredRecord,
@@ -12,7 +12,6 @@ import {
   type WholeRecord,
   isSameWrite
 } from './record.ts'
-import { unknownDot } from './unknown-dot.ts'
 
 /** True for a delete, and for a sibling whose value is in memory. */
 export function isAtHand(sibling: Sibling): sibling is Sibling<Uint8Array> {

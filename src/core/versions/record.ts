@@ -24,10 +24,15 @@
  * coordinator may hold neither dot, or only the other one.
  */
 import { compareBytes } from '../bytes.ts'
-import type { CausalContext } from './causal-context.ts'
-import { covers, emptyContext, equalContexts, joinContexts, truncated } from './causal-context.ts'
-import type { Dot } from './dot.ts'
-import { compareDots } from './dot.ts'
+import {
+  covers,
+  emptyContext,
+  equalContexts,
+  joinContexts,
+  truncated,
+  type CausalContext
+} from './causal-context.ts'
+import { compareDots, type Dot } from './dot.ts'
 import type { RequestId } from '../identifiers.ts'
 import { contextActorsMax, seenWritesMax, supersededWritesMax } from '../limits.ts'
 
@@ -301,4 +306,33 @@ export function compareValues(a: Sibling, b: Sibling): number {
   return longer === 0 && a.value instanceof Uint8Array && b.value instanceof Uint8Array
     ? compareBytes(a.value, b.value)
     : longer
+}
+
+/**
+ * When all shown values have expired, if ever. Siblings expire together: readers merge them, and
+ * would see an edit undone.
+ */
+export function recordExpiryMs(record: StoredRecord | undefined): number | undefined {
+  let lastMs: number | undefined
+  for (const { value, expiresAtMs } of maximalSiblings(record ?? emptyRecord)) {
+    if (value === undefined) continue
+    if (expiresAtMs === undefined) return undefined
+    lastMs = Math.max(lastMs ?? 0, expiresAtMs)
+  }
+  return lastMs
+}
+
+/** Bytes of all values of a record. */
+export function valueBytes(record: StoredRecord): number {
+  let bytes = 0
+  for (const { value } of record.siblings) bytes += value?.length ?? 0
+  return bytes
+}
+
+/** Bytes of the values in memory. */
+export function bytesAtHand({ siblings }: StoredRecord): number {
+  return siblings.reduce(
+    (bytes, { value }) => bytes + (value instanceof Uint8Array ? value.length : 0),
+    0
+  )
 }

@@ -13,7 +13,7 @@ import { encodeUtf8 } from '../codec.ts'
 import { sha256 } from '../hash.ts'
 import { writerOf, type RequestId } from '../identifiers.ts'
 import type { Seen, Sibling, StoredRecord, SupersededWrite } from './record.ts'
-import { unknownDot } from './unknown-dot.ts'
+import { unknownDot } from './dot.ts'
 
 /** "seri" in ASCII. */
 const mark = '73657269'

@@ -4,8 +4,7 @@
  */
 import { ed25519Identity } from '../../adapters/identity/ed25519-identity.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
-import { toBase64Url } from '../../core/bytes.ts'
-import { fromBase64Url } from '../../core/from-base64.ts'
+import { fromBase64Url, toBase64Url } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { isKeyId } from '../../core/identifiers.ts'
 import { bareToken } from '../../core/pasted-text.ts'

@@ -18,9 +18,8 @@ import {
   withDots,
   type CausalContext
 } from '../../core/versions/causal-context.ts'
-import { compareDots, type Dot } from '../../core/versions/dot.ts'
+import { compareDots, unknownDot, type Dot } from '../../core/versions/dot.ts'
 import type { Seen, StoredRecord, SupersededWrite } from '../../core/versions/record.ts'
-import { unknownDot } from '../../core/versions/unknown-dot.ts'
 import type { VectorEntry } from '../../core/versions/version-vector.ts'
 import type { Task } from '../machine/task.ts'
 

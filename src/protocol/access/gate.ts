@@ -18,8 +18,7 @@ import {
   type Grant,
   type Right
 } from '../../core/members/grants.ts'
-import type { MemberRecord, MemberVerifier } from '../../core/members/member-record.ts'
-import { isGone } from '../../core/members/member-status.ts'
+import { isGone, type MemberRecord, type MemberVerifier } from '../../core/members/member-record.ts'
 import {
   checkTicket,
   hasExpired,

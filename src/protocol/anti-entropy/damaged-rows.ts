@@ -18,9 +18,16 @@ import type { CompletionParts } from '../handoff/completion.ts'
 import { settledRingKey } from '../handoff/transfer.ts'
 import type { BatchOperation } from '../machine/effect.ts'
 import { Machine } from '../machine/io.ts'
-import { epochLeaseKey, formatKey, keyOfRow, prefixes, rowKey } from '../machine/storage-layout.ts'
-import { encodeNumber, encodeRow } from '../machine/row-encoding.ts'
-import { parseHintKey } from '../machine/hint-keys.ts'
+import {
+  encodeNumber,
+  encodeRow,
+  epochLeaseKey,
+  formatKey,
+  keyOfRow,
+  parseHintKey,
+  prefixes,
+  rowKey
+} from '../machine/storage-layout.ts'
 import { spawn, type Task } from '../machine/task.ts'
 import { contactKey } from '../membership/contact-note.ts'
 import { takeMintingId } from '../membership/minting-id.ts'

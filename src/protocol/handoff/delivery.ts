@@ -15,8 +15,7 @@ import {
   transferSlicesMax
 } from '../../core/limits.ts'
 import { isWhole } from '../../core/versions/record-values.ts'
-import type { StoredRecord } from '../../core/versions/record.ts'
-import { valueBytes } from '../../core/versions/record-size.ts'
+import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
 import { workOf } from '../machine/admission-control.ts'
 import { Machine, storageRetryMs } from '../machine/io.ts'
 import { decodeRow, rowKey } from '../machine/storage-layout.ts'

@@ -8,13 +8,10 @@ import { assert } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { hintBytesPerTargetMax } from '../../core/limits.ts'
 import { mapped } from '../../core/short-list.ts'
-import type { StoredRecord } from '../../core/versions/record.ts'
-import { valueBytes } from '../../core/versions/record-size.ts'
+import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
 import type { BatchOperation, Effect, ScannedRow } from '../machine/effect.ts'
 import { Machine } from '../machine/io.ts'
-import { decodeNumber } from '../machine/storage-layout.ts'
-import { encodeNumber } from '../machine/row-encoding.ts'
-import { hintKey, parseHintKey } from '../machine/hint-keys.ts'
+import { decodeNumber, encodeNumber, hintKey, parseHintKey } from '../machine/storage-layout.ts'
 
 /** Estimated size of a hint's own row. */
 const hintRowBytes = 64

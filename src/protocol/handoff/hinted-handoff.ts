@@ -14,8 +14,13 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { handoffBytesMax, hintBatchMax, transferHintsMax } from '../../core/limits.ts'
 import { missingParts, type RecordPart } from '../../core/versions/record-parts.ts'
 import { sizesOnly } from '../../core/versions/record-excerpts.ts'
-import { emptyRecord, mergeRecords, type StoredRecord } from '../../core/versions/record.ts'
-import { bytesAtHand, valueBytes } from '../../core/versions/record-size.ts'
+import {
+  bytesAtHand,
+  emptyRecord,
+  mergeRecords,
+  valueBytes,
+  type StoredRecord
+} from '../../core/versions/record.ts'
 import { recordHash } from '../../core/versions/record-hash.ts'
 import { workOf, type AdmissionControl } from '../machine/admission-control.ts'
 import type { Io } from '../machine/io.ts'

@@ -10,8 +10,7 @@ import { assert } from '../../core/errors.ts'
 import { epochLeaseSize } from '../../core/limits.ts'
 import type { StorageFailure } from '../machine/effect.ts'
 import { Machine, type Io } from '../machine/io.ts'
-import { epochLeaseKey } from '../machine/storage-layout.ts'
-import { encodeNumber } from '../machine/row-encoding.ts'
+import { encodeNumber, epochLeaseKey } from '../machine/storage-layout.ts'
 import type { Replica } from './replica.ts'
 
 export class EpochLease extends Machine<{ readonly replica: Replica }> {

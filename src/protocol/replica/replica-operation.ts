@@ -10,7 +10,7 @@ import {
   withDots,
   type CausalContext
 } from '../../core/versions/causal-context.ts'
-import type { Dot } from '../../core/versions/dot.ts'
+import { unknownDot, type Dot } from '../../core/versions/dot.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
 import {
   actorOf,
@@ -28,23 +28,23 @@ import {
   tombstoneSiblingsMax
 } from '../../core/limits.ts'
 import {
+  bytesAtHand,
   emptyRecord,
   expiring,
   maximalSiblings,
   mergeRecords,
+  valueBytes,
   type Seen,
   type StoredRecord,
   type SupersededWrite,
   type ValueSize,
   type WholeRecord
 } from '../../core/versions/record.ts'
-import { bytesAtHand, valueBytes } from '../../core/versions/record-size.ts'
 import { writeOf, type EarlierWrite } from '../../core/versions/order.ts'
 import { withDot, deltaOf, mayFollow, withStampsUpTo } from '../../core/versions/puts.ts'
 import { mergeHeld } from '../../core/versions/record-parts.ts'
 import { isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
 import { afterSeries, withSeries } from '../../core/versions/series.ts'
-import { unknownDot } from '../../core/versions/unknown-dot.ts'
 import type { Prng } from '../../core/prng.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import { filtered, mapped } from '../../core/short-list.ts'

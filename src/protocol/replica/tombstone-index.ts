@@ -7,11 +7,16 @@
  * time at which they began to age here.
  */
 import { concatBytes } from '../../core/bytes.ts'
-import { recordExpiryMs } from '../../core/versions/record-expiry.ts'
-import { isDeleted, type StoredRecord } from '../../core/versions/record.ts'
+import { isDeleted, recordExpiryMs, type StoredRecord } from '../../core/versions/record.ts'
 import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
-import { decodeRow, keyOfRow, metaKey, prefixes, type LocalRow } from '../machine/storage-layout.ts'
-import { encodeNumber } from '../machine/row-encoding.ts'
+import {
+  decodeRow,
+  encodeNumber,
+  keyOfRow,
+  metaKey,
+  prefixes,
+  type LocalRow
+} from '../machine/storage-layout.ts'
 
 const TIME_BYTES = 8
 const HEADER_BYTES = 1 + TIME_BYTES

@@ -9,9 +9,13 @@
  */
 import type { Dot } from '../../core/versions/dot.ts'
 import { valueReadsMax } from '../../core/limits.ts'
-import type { Sibling } from '../../core/versions/record.ts'
-import { valueBytes } from '../../core/versions/record-size.ts'
-import { isAtHand, isWhole } from '../../core/versions/record-values.ts'
+import {
+  valueBytes,
+  type Sibling,
+  type StoredRecord,
+  type WholeRecord
+} from '../../core/versions/record.ts'
+import { isAtHand, isWhole, toldWhole, withValues } from '../../core/versions/record-values.ts'
 import { sizeOnly, withoutEvent } from '../../core/versions/record-excerpts.ts'
 import type { BatchOperation } from '../machine/effect.ts'
 import { Machine } from '../machine/io.ts'
@@ -103,4 +107,25 @@ export class ValueReader extends Machine<{
 
 function nameOf({ actor, counter }: Dot): string {
   return `${actor}:${counter}`
+}
+
+/** Keys of a copy's value rows, in order. For code that reads the storage directly. */
+export function valueRowsOf(key: Uint8Array, record: StoredRecord): readonly Uint8Array[] {
+  return record.siblings.flatMap(sibling => (isAtHand(sibling) ? [] : [valueKey(key, sibling.dot)]))
+}
+
+/**
+ * Fills in the values that were read from {@link valueRowsOf}. A write whose value is missing is
+ * left out.
+ */
+export function withStoredValues(
+  record: StoredRecord,
+  values: readonly (Uint8Array | undefined)[]
+): WholeRecord {
+  const elsewhere = record.siblings.filter(sibling => !isAtHand(sibling))
+  const found = elsewhere.flatMap((sibling, index) => {
+    const value = values[index]
+    return value === undefined ? [] : [{ ...sibling, value }]
+  })
+  return toldWhole(withValues(record, found))
 }

@@ -22,10 +22,10 @@ import { mergeWithValues, sizesOnly } from '../../core/versions/record-excerpts.
 import {
   emptyRecord,
   isDeleted,
+  valueBytes,
   type StoredRecord,
   type WholeRecord
 } from '../../core/versions/record.ts'
-import { valueBytes } from '../../core/versions/record-size.ts'
 import type { GetOutcome, QuorumOutcome } from '../machine/effect.ts'
 import { fetchOf, type Message, type MessageOf } from '../wire/messages.ts'
 import { hasAll, QuorumRead, type ReadCall } from './quorum-read.ts'

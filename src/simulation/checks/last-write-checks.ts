@@ -12,7 +12,7 @@ import { replicaOf, type PeerId } from '../../core/identifiers.ts'
 import { formatDot } from '../../core/versions/dot.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
 import type { ProtocolEvent } from '../../protocol/machine/effect.ts'
-import { lastWritten } from '../../store/collections/last-write-wins.ts'
+import { lastWritten } from '../../support/last-write-wins.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { AskedCall, GetAnswer, PutAnswer } from '../run/client-call.ts'
 

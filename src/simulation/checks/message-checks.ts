@@ -1,6 +1,5 @@
 /** Checks that messages stay small, however large their records are. */
-import type { StoredRecord } from '../../core/versions/record.ts'
-import { bytesAtHand } from '../../core/versions/record-size.ts'
+import { bytesAtHand, type StoredRecord } from '../../core/versions/record.ts'
 import type { Message } from '../../protocol/wire/messages.ts'
 
 /** What is wrong with a message that has more values of one record than a part may have. */

@@ -1,6 +1,6 @@
 /** The copy of a key as a simulated disk has it. */
 import type { WholeRecord } from '../../core/versions/record.ts'
-import { valueRowsOf, withStoredValues } from '../../protocol/replica/stored-values.ts'
+import { valueRowsOf, withStoredValues } from '../../protocol/replica/value-rows.ts'
 import { decodeRow, rowKey, type LocalRow } from '../../protocol/machine/storage-layout.ts'
 import type { SimulatedStorage } from './simulated-storage.ts'
 

@@ -5,9 +5,9 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { clientTicketMsMax, grantsMax, nameBytesMax } from '../../core/limits.ts'
 import { issueTicket, roles, ticketBytesMax } from '../../core/members/ticket.ts'
 import type { Identity } from '../../ports/identity.ts'
-import { grantOf, limitsIn } from '../input/grant-input.ts'
-import { OptionReader } from '../input/option-reader.ts'
-import { utf8 } from '../runtime/text.ts'
+import { grantOf, limitsIn } from '../../support/grant-input.ts'
+import { OptionReader } from '../../support/option-reader.ts'
+import { utf8 } from '../../support/text.ts'
 import { ticketText } from './ticket-text.ts'
 
 const clientTicketMsDefault = 3_600_000

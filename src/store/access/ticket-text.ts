@@ -3,8 +3,7 @@
  * a dot and the key that seals contexts. This key never goes on the wire, so clients and visitors
  * cannot forge a context that a replica would believe.
  */
-import { toBase64Url } from '../../core/bytes.ts'
-import { fromBase64Url } from '../../core/from-base64.ts'
+import { fromBase64Url, toBase64Url } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { readTicket, termsOf, ticketBytesMax } from '../../core/members/ticket.ts'
 import { bareToken } from '../../core/pasted-text.ts'

@@ -27,3 +27,13 @@ export type ContextInput =
   | (string & { readonly [contextBrand]?: true })
   | undefined
   | null
+
+/**
+ * Returns `token`. It can show a reader that stored bytes, or their base64url text, are a context.
+ * The call that takes it checks it.
+ *
+ * @example await peer.put('cart:42', asContext(form.context), form.value)
+ */
+export function asContext(token: Uint8Array | string | undefined | null): ContextInput {
+  return token
+}

@@ -12,7 +12,7 @@ import type {
   RevokeResult
 } from './access.ts'
 import type { DeviceCalls } from './device.ts'
-import type { Live } from '../runtime/live.ts'
+import type { Live } from '../../support/live.ts'
 import type {
   ChangePlan,
   EvictOptions,

@@ -3,7 +3,7 @@
  * refuse.
  */
 import type { StoreError } from '../../core/errors.ts'
-import type { Live } from '../runtime/live.ts'
+import type { Live } from '../../support/live.ts'
 import type { KeyPart, KeyInput } from './keys.ts'
 
 /**

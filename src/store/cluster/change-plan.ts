@@ -7,12 +7,12 @@ import { ringChange, type RingChange } from '../../core/ring/change-plan.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { membersMax, nameBytesMax, weightMax } from '../../core/limits.ts'
 import { memberNamed, type Named } from '../../core/members/member-name.ts'
-import { isGone } from '../../core/members/member-status.ts'
+import { isGone } from '../../core/members/member-record.ts'
 import { createRing, type Ring, type RingMember } from '../../core/ring/ring.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { ChangePlan, MoveSize } from '../api/members.ts'
-import { OptionReader } from '../input/option-reader.ts'
-import { kindOf } from '../runtime/text.ts'
+import { OptionReader } from '../../support/option-reader.ts'
+import { kindOf } from '../../support/text.ts'
 
 /** Default weight of a new member: that of an edge peer. */
 const newWeightDefault = 4

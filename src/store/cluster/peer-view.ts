@@ -10,7 +10,7 @@ import { toHex } from '../../core/bytes.ts'
 import { partitionOf, position } from '../../core/ring/position.ts'
 import type { Ring } from '../../core/ring/ring.ts'
 import type { Misconduct } from '../../protocol/machine/misconduct.ts'
-import { textOf } from '../runtime/text.ts'
+import { textOf } from '../../support/text.ts'
 
 /** One member as this peer sees it. */
 export function memberInfo(

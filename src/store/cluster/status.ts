@@ -1,14 +1,14 @@
 /** What a running peer says of itself: its status, members, metrics and keys. Read-only. */
 import { compareBytes } from '../../core/bytes.ts'
-import { isGone } from '../../core/members/member-status.ts'
+import { isGone } from '../../core/members/member-record.ts'
 import type { Ring } from '../../core/ring/ring.ts'
 import {
   emptyRecord,
   isDeleted,
   maximalSiblings,
+  valueBytes,
   type StoredRecord
 } from '../../core/versions/record.ts'
-import { valueBytes } from '../../core/versions/record-size.ts'
 import { recordHash } from '../../core/versions/record-hash.ts'
 import { decodeRow, keyOfRow, rowKey } from '../../protocol/machine/storage-layout.ts'
 import { partitionOfKey } from '../../protocol/partition/routing.ts'
@@ -16,7 +16,7 @@ import type { MemberInfo } from '../api/members.ts'
 import type { HintInfo, KeyInfo, PeerStatus } from '../api/status.ts'
 import type { Describer } from '../engine/reporter.ts'
 import type { Run } from '../engine/run.ts'
-import { textOf } from '../runtime/text.ts'
+import { textOf } from '../../support/text.ts'
 import type { PlanParts } from './change-plan.ts'
 import { joinFailures, links } from './links.ts'
 import { memberInfo, memberOf, misconductOf, peerState, ringInfo } from './peer-view.ts'

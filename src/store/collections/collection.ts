@@ -23,9 +23,9 @@ import type {
   WriteOptions
 } from '../api/requests.ts'
 import { validated } from './data-types/schema.ts'
-import { OptionReader } from '../input/option-reader.ts'
+import { OptionReader } from '../../support/option-reader.ts'
 import { noContext } from '../mirror/edits.ts'
-import { kindOf, utf8 } from '../runtime/text.ts'
+import { kindOf, utf8 } from '../../support/text.ts'
 import type { Clearings } from './clearing.ts'
 import {
   checkedId,

@@ -13,7 +13,7 @@ import { folded } from '../../core/request-names.ts'
 import { hybridTime, wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import { keptExpiryMs } from '../../core/versions/overdue.ts'
 import type { DeleteResult, PutResult, SiblingInfo, WriteOptions } from '../api/requests.ts'
-import { keyBytes } from '../input/key-input.ts'
+import { keyBytes } from '../../support/key-input.ts'
 import {
   checkRequestOptions,
   type CheckedRequestOptions,
@@ -21,7 +21,7 @@ import {
 } from '../input/options.ts'
 import { PendingEdit, type PendingEdits, type ShownEntry } from '../mirror/edits.ts'
 import type { PlannedWrite, ShownEdit, UpdateRound } from '../requests/update.ts'
-import { textOf } from '../runtime/text.ts'
+import { textOf } from '../../support/text.ts'
 import { within } from '../runtime/wait.ts'
 import { preparing } from '../service/failing-early.ts'
 import type { Link } from '../service/link.ts'

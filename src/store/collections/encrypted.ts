@@ -7,14 +7,13 @@
  * cannot be moved. An older value of the same entry can be replayed.
  */
 import { xchacha20poly1305 } from '@noble/ciphers/chacha.js'
-import { concatBytes } from '../../core/bytes.ts'
-import { fromBase64Url } from '../../core/from-base64.ts'
+import { concatBytes, fromBase64Url } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { hmacSha256 } from '../../core/hash.ts'
 import type { Codec, Encrypted } from '../api/collections.ts'
 import type { SiblingInfo } from '../api/requests.ts'
 import type { DataType } from '../api/data-types.ts'
-import { textOf, utf8 } from '../runtime/text.ts'
+import { textOf, utf8 } from '../../support/text.ts'
 import type { Format, Wrapper, Sealer } from './formats.ts'
 
 export interface EncryptionKey {

@@ -3,7 +3,7 @@ import { StoreError } from '../../core/errors.ts'
 import { jsonDepthMax } from '../../core/limits.ts'
 import type { Codec } from '../api/collections.ts'
 import type { Json, OnlyJson } from '../api/json.ts'
-import { kindOf, reasonOf, textOf, utf8 } from '../runtime/text.ts'
+import { kindOf, reasonOf, textOf, utf8 } from '../../support/text.ts'
 
 /**
  * Values as UTF-8 JSON. Anything that would not come back the same is refused: cycles, BigInt, NaN,

@@ -3,7 +3,7 @@ import { StoreError } from '../../core/errors.ts'
 import type { Known } from '../api/collections.ts'
 import type { LiveListener } from '../mirror/mirrors.ts'
 import type { Projected } from '../mirror/projection.ts'
-import { live, type Live } from '../runtime/live.ts'
+import { live, type Live } from '../../support/live.ts'
 import { isForgotten, untilStopped, type Stopped } from '../runtime/stop-reason.ts'
 
 interface Followed<State, Row, Fault> {

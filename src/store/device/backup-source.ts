@@ -1,6 +1,6 @@
 /** Reads what a caller gives as a backup, chunk by chunk. */
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import { kindOf, reasonOf } from '../runtime/text.ts'
+import { kindOf, reasonOf } from '../../support/text.ts'
 
 export async function* chunksOf(source: unknown): AsyncGenerator<Uint8Array, void> {
   try {

@@ -8,13 +8,13 @@ import { storedFormat, unconvertedFormat, unknownFormatError } from '../../core/
 import type { Storage } from '../../ports/storage.ts'
 import {
   decodeNumber,
+  encodeNumber,
   firstFormatSpareKey,
   formatKey,
   metaKey,
   prefixes,
   spareKey
 } from '../../protocol/machine/storage-layout.ts'
-import { encodeNumber } from '../../protocol/machine/row-encoding.ts'
 import { dropEditRows } from './earlier-releases/edit-rows.ts'
 import { intactRows } from './intact-rows.ts'
 import type { MigrationOptions } from './migration/migration.ts'

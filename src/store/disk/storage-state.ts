@@ -25,6 +25,7 @@ import { mintingIdKey } from '../../protocol/membership/minting-id.ts'
 import {
   decodeNumber,
   decodeRow,
+  encodeNumber,
   epochLeaseKey,
   firstFormatSpareKey,
   memberKey,
@@ -32,13 +33,12 @@ import {
   prefixes,
   spareKey
 } from '../../protocol/machine/storage-layout.ts'
-import { encodeNumber } from '../../protocol/machine/row-encoding.ts'
 import { settledRingKey } from '../../protocol/handoff/transfer.ts'
 import { firstIntact, intactRows, intactValues, readOrDamaged } from './intact-rows.ts'
 import { formatKeys, formatOf, markFormat, migrateFrom } from './row-format.ts'
 import { distrustIndex, ensureIndexed, storedSums } from './stored-index.ts'
 import type { StoredSums } from '../../protocol/partition/partition-sums.ts'
-import { utf8 } from '../runtime/text.ts'
+import { utf8 } from '../../support/text.ts'
 
 /** The in-memory state of a peer that lost its storage. */
 export interface RememberedPeer {

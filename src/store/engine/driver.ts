@@ -33,7 +33,7 @@ import { readMessage, writeMessage } from '../../protocol/wire/messages.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import { intactRows, valuesAfter } from '../disk/intact-rows.ts'
 import type { Inspection, JoiningNetwork } from '../runtime/platform.ts'
-import { reasonOf } from '../runtime/text.ts'
+import { reasonOf } from '../../support/text.ts'
 
 export interface DriverParts {
   readonly peer: RingPeer

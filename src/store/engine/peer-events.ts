@@ -4,8 +4,8 @@
  */
 import { StoreError } from '../../core/errors.ts'
 import type { PeerEvents } from '../api/events.ts'
-import { OptionReader } from '../input/option-reader.ts'
-import { kindOf, reasonOf } from '../runtime/text.ts'
+import { OptionReader } from '../../support/option-reader.ts'
+import { kindOf, reasonOf } from '../../support/text.ts'
 
 type Listener<Name extends keyof PeerEvents> = (event: CustomEvent<PeerEvents[Name]>) => void
 type AnyListener = ((event: Event) => unknown) | { handleEvent(event: Event): unknown }

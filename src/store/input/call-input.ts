@@ -5,9 +5,9 @@
 import { StoreError } from '../../core/errors.ts'
 import { clientTicketMsMax, timeoutMsMax } from '../../core/limits.ts'
 import type { ImportOptions } from '../api/device.ts'
-import { kindOf } from '../runtime/text.ts'
-import { keyBytes, partBytes, type contextInput } from './key-input.ts'
-import { OptionReader } from './option-reader.ts'
+import { kindOf } from '../../support/text.ts'
+import { keyBytes, partBytes, type contextInput } from '../../support/key-input.ts'
+import { OptionReader } from '../../support/option-reader.ts'
 import { checkRange, type CheckedRange, type CheckedRequestOptions } from './options.ts'
 import type { KeyPart } from '../api/keys.ts'
 

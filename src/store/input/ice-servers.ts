@@ -4,7 +4,7 @@
  */
 import { iceServersMax } from '../../core/limits.ts'
 import type { IceServer } from '../../ports/network.ts'
-import type { OptionReader } from './option-reader.ts'
+import type { OptionReader } from '../../support/option-reader.ts'
 
 /** A function is checked each time that it is called. */
 export type IceServersOption = readonly IceServer[] | (() => unknown)

@@ -1,6 +1,6 @@
 /** The option `proxies`. */
 import { joinAddressesMax } from '../../core/limits.ts'
-import type { OptionReader } from './option-reader.ts'
+import type { OptionReader } from '../../support/option-reader.ts'
 
 export function proxiesOption(reader: OptionReader): readonly string[] {
   const proxies = reader.texts('proxies', [], joinAddressesMax)

@@ -4,8 +4,7 @@
  * offline later. The replica waits until the kept copy is on the disk, so a crash between the two
  * loses nothing.
  */
-import type { StoredRecord } from '../../core/versions/record.ts'
-import { valueBytes } from '../../core/versions/record-size.ts'
+import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
 import { isWhole } from '../../core/versions/record-values.ts'
 import type { Drop } from '../../protocol/machine/effect.ts'
 import type { LocalView } from './local-view.ts'

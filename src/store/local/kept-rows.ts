@@ -6,10 +6,9 @@ import { tombstoneGraceMsMin } from '../../core/limits.ts'
 import { itemKey, listPrefix } from '../../core/ring/two-part-key.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
-import { readWholeRecord } from '../../core/versions/record-codec.ts'
+import { readWholeRecord, writeRecord } from '../../core/versions/record-codec.ts'
 import { spanOf, withSpan, type Bounds, type Span } from './spans.ts'
 import { borrowWriter, finishBorrowed } from '../../core/scratch.ts'
-import { writeRecord } from '../../core/versions/record-writing.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
 
 /** A change of the kept copy of a key; a deletion if it has no value. */

@@ -14,10 +14,10 @@ import {
   emptyRecord,
   isDeleted,
   mergeRecords,
+  valueBytes,
   type StoredRecord,
   type WholeRecord
 } from '../../core/versions/record.ts'
-import { valueBytes } from '../../core/versions/record-size.ts'
 import { isWhole, siblingsAlone, siblingsFrom } from '../../core/versions/record-values.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Storage } from '../../ports/storage.ts'
@@ -28,7 +28,7 @@ import {
   prefixes,
   rowKey
 } from '../../protocol/machine/storage-layout.ts'
-import { valueRowsOf, withStoredValues } from '../../protocol/replica/stored-values.ts'
+import { valueRowsOf, withStoredValues } from '../../protocol/replica/value-rows.ts'
 import { intactRows, intactValues } from '../disk/intact-rows.ts'
 import type { CheckedRange } from '../input/options.ts'
 import { TimeSlice } from '../runtime/time-slice.ts'

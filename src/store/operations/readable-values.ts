@@ -12,7 +12,7 @@ import { counter, map, record, register, set } from '../collections/data-types/d
 import { decodeStore } from '../collections/data-types/dot-store.ts'
 import { mergeStores } from '../collections/data-types/merge.ts'
 import { json } from '../collections/json-codec.ts'
-import { textOf } from '../runtime/text.ts'
+import { textOf } from '../../support/text.ts'
 
 /** What some stored bytes are, as far as the bytes themselves tell. */
 export type ReadableValue =

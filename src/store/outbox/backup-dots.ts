@@ -14,7 +14,7 @@ import { covers, withDots, type CausalContext } from '../../core/versions/causal
 import type { Dot } from '../../core/versions/dot.ts'
 import { descends } from '../../core/versions/order.ts'
 import { clientMintingId } from '../../protocol/access/client-writes.ts'
-import { utf8 } from '../runtime/text.ts'
+import { utf8 } from '../../support/text.ts'
 import type { OutboxEntry } from './entry.ts'
 
 /**

@@ -4,7 +4,7 @@ import type { RequestId } from '../../core/identifiers.ts'
 import { seenWritesMax, seriesMax } from '../../core/limits.ts'
 import { beginningFirst } from '../../core/versions/beginning.ts'
 import { covers, isTooOldFor, joinContexts } from '../../core/versions/causal-context.ts'
-import type { Dot } from '../../core/versions/dot.ts'
+import { unknownDot, type Dot } from '../../core/versions/dot.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
 import {
   expiring,
@@ -17,7 +17,6 @@ import {
 import { writeOf } from '../../core/versions/order.ts'
 import { deltaOf, afterPut } from '../../core/versions/puts.ts'
 import { nextInSeries, seriesOf } from '../../core/versions/series.ts'
-import { unknownDot } from '../../core/versions/unknown-dot.ts'
 import { asNew, type EntryState, type Receipt, type Stage, type Version } from './entry-state.ts'
 import { isProvisional, provisionalDot } from './provisional.ts'
 

@@ -4,8 +4,12 @@
 import { concatBytes, toMapKey } from '../../core/bytes.ts'
 import { itemKey, listPrefix } from '../../core/ring/two-part-key.ts'
 import { rangeRowsMax } from '../../core/limits.ts'
-import { emptyRecord, mergeRecords, type WholeRecord } from '../../core/versions/record.ts'
-import { valueBytes } from '../../core/versions/record-size.ts'
+import {
+  emptyRecord,
+  mergeRecords,
+  valueBytes,
+  type WholeRecord
+} from '../../core/versions/record.ts'
 import { isWhole } from '../../core/versions/record-values.ts'
 import type { RangeOutcome } from '../../protocol/machine/effect.ts'
 import type { RangeCall } from '../../protocol/requests/range-coordinator.ts'

@@ -6,7 +6,7 @@ import { maximalSiblings, type Sibling, type WholeRecord } from '../../core/vers
 import type { Context } from '../api/keys.ts'
 import type { GetResult, SiblingInfo } from '../api/requests.ts'
 import type { Reading } from './reads.ts'
-import { textOf } from '../runtime/text.ts'
+import { textOf } from '../../support/text.ts'
 
 /** Finds the member that has a replica. */
 interface Writers {

@@ -11,7 +11,7 @@ import type { GetResult, PutResult, RangeChange, RangeEntry, WatchChange } from 
 import type { Run } from '../engine/run.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import { itemOf } from '../local/stored-view.ts'
-import { textOf } from '../runtime/text.ts'
+import { textOf } from '../../support/text.ts'
 import type { RangeReading } from './ranges.ts'
 import type { Reading } from './reads.ts'
 import { getError, putError, putResult } from './results.ts'

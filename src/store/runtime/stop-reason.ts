@@ -1,6 +1,6 @@
 /** Why a peer has stopped, and how its live values come to say so. */
 import { StoreError } from '../../core/errors.ts'
-import { live, mustBeListener, type Live } from './live.ts'
+import { live, mustBeListener, type Live } from '../../support/live.ts'
 
 /** `undefined` while the peer runs. It changes once. */
 export type Stopped = Live<StoreError | undefined>

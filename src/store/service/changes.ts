@@ -1,6 +1,5 @@
 /** The feed of a list as callers get it: items with sealed contexts, and cursors as text. */
-import { toBase64Url } from '../../core/bytes.ts'
-import { fromBase64Url } from '../../core/from-base64.ts'
+import { fromBase64Url, toBase64Url } from '../../core/bytes.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import { withoutOverdue } from '../../core/versions/overdue.ts'
 import type { ListChanges } from '../api/changes.ts'
@@ -12,7 +11,7 @@ import type { CheckedChanges } from '../input/call-input.ts'
 import { withLargeTexts } from '../requests/read-results.ts'
 import { withSmallTexts } from '../requests/sealed-results.ts'
 import { mapped } from '../runtime/iterators.ts'
-import { textOf } from '../runtime/text.ts'
+import { textOf } from '../../support/text.ts'
 
 /** Names the form of a cursor, and keeps its text from being empty. */
 const cursorMark = 'c1.'

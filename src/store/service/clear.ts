@@ -6,7 +6,7 @@ import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { ClearResult } from '../api/clearing.ts'
 import type { RangeResult } from '../api/requests.ts'
 import { checkRequestOptions, type CheckedRequestOptions } from '../input/options.ts'
-import { textOf } from '../runtime/text.ts'
+import { textOf } from '../../support/text.ts'
 import type { Lifecycle } from './lifecycle.ts'
 
 /** Items that are read, and then deleted together. */

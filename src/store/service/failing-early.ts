@@ -4,7 +4,7 @@
  */
 import { isStoreError } from '../../core/errors.ts'
 import type { CheckedScope } from '../input/call-input.ts'
-import { keyBytes, partBytes } from '../input/key-input.ts'
+import { keyBytes, partBytes } from '../../support/key-input.ts'
 import type { Link } from './link.ts'
 
 /**

@@ -13,7 +13,7 @@ import type { PlanParts } from '../cluster/change-plan.ts'
 import type { PeerEventEmitter } from '../engine/peer-events.ts'
 import type { CheckedScope } from '../input/call-input.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
-import type { Live } from '../runtime/live.ts'
+import type { Live } from '../../support/live.ts'
 import type { Stopped } from '../runtime/stop-reason.ts'
 import type { AnswerOf, CallerOf, CallName, InputOf } from './call-table.ts'
 

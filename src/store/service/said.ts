@@ -1,5 +1,5 @@
 /** What a visitor says about itself, and the bytes in which that travels. */
-import { textOf, utf8 } from '../runtime/text.ts'
+import { textOf, utf8 } from '../../support/text.ts'
 
 export interface Own {
   readonly name: string

@@ -13,7 +13,7 @@ import { waitOf } from '../input/call-input.ts'
 import type { CheckedRequestOptions } from '../input/options.ts'
 import type { Patience } from '../requests/edit-basis.ts'
 import type { PlannedWrite, ShownEdit, UpdateRound } from '../requests/update.ts'
-import { textOf } from '../runtime/text.ts'
+import { textOf } from '../../support/text.ts'
 import type { Tab } from './tab.ts'
 
 type Decide = (round: UpdateRound) => Promise<PlannedWrite>

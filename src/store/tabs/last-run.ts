@@ -8,7 +8,7 @@ import { sealWithKey, type ContextSeal } from '../../core/versions/context-seal.
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { lastRunKey } from '../disk/last-run-key.ts'
 import type { Run } from '../engine/run.ts'
-import { textOf, utf8 } from '../runtime/text.ts'
+import { textOf, utf8 } from '../../support/text.ts'
 import type { Mirror } from './route.ts'
 
 export interface LastRun {

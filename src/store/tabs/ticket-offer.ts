@@ -4,7 +4,7 @@ import type { Clock } from '../../ports/clock.ts'
 import { askInTime } from '../access/ticket-sources.ts'
 import type { TicketSource } from '../api/access.ts'
 import type { Stopped } from '../runtime/stop-reason.ts'
-import { reasonOf } from '../runtime/text.ts'
+import { reasonOf } from '../../support/text.ts'
 import type { OpenCalls } from './open-calls.ts'
 
 interface OfferingTab {

@@ -4,8 +4,7 @@
  * costs the same in a list of any length.
  */
 import { equalBytes, toMapKey } from '../../core/bytes.ts'
-import { emptyRecord, type WholeRecord } from '../../core/versions/record.ts'
-import { valueBytes } from '../../core/versions/record-size.ts'
+import { emptyRecord, valueBytes, type WholeRecord } from '../../core/versions/record.ts'
 import type { CheckedRange } from '../input/options.ts'
 import { isCovered, isIn, itemNamed, spanOf, splitAtHole, type Span } from '../local/spans.ts'
 import { hasValue } from '../local/stored-view.ts'

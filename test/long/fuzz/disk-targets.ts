@@ -18,9 +18,14 @@ import { pack } from '../../../src/adapters/indexeddb/row-packing.ts'
 import * as checksummed from '../../../src/adapters/rows/row-checksum.ts'
 import { encodeRow as withChecksum } from '../../../src/adapters/rows/row-writing.ts'
 import type { ReplicaId } from '../../../src/core/identifiers.ts'
-import { decodeNumber, decodeRow } from '../../../src/protocol/machine/storage-layout.ts'
-import { encodeNumber, encodeRow } from '../../../src/protocol/machine/row-encoding.ts'
-import { hintKey, parseHintKey } from '../../../src/protocol/machine/hint-keys.ts'
+import {
+  decodeNumber,
+  decodeRow,
+  encodeNumber,
+  encodeRow,
+  hintKey,
+  parseHintKey
+} from '../../../src/protocol/machine/storage-layout.ts'
 import { noteRow } from '../../../src/protocol/membership/contact-note.ts'
 import { leftRow } from '../../../src/protocol/membership/minting-id.ts'
 import { graveTimesRow } from '../../../src/protocol/replica/grave-rows.ts'

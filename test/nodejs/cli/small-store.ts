@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert'
 import { compareBytes, toHex } from '../../../src/core/bytes.ts'
-import { keyBytes } from '../../../src/store/input/key-input.ts'
+import { keyBytes } from '../../../src/support/key-input.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { StoreError } from '../../../src/core/errors.ts'
 import { decodeUtf8 } from '../../../src/cli/terminal/escape.ts'

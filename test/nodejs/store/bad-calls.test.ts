@@ -4,7 +4,7 @@
  * project keeps with its design.
  */
 import { describe, expect, test } from 'vitest'
-import { asContext } from '../../../src/store/input/key-input.ts'
+import { asContext } from '../../../src/store/api/keys.ts'
 import type { ErrorCode, Peer } from '../../../src/entry/nodejs.ts'
 import { errorOf, keyTexts, startPeer } from '../../setup/peers.ts'
 import { twoTabs } from './origin.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest'
-import { asContext } from '../../../src/store/input/key-input.ts'
+import { asContext } from '../../../src/store/api/keys.ts'
 import type { Logger } from '../../../src/ports/logger.ts'
 import { bytes, errorOf, keyTexts, startCluster, startPeer, until } from '../../setup/peers.ts'
 

@@ -19,7 +19,7 @@ import {
 } from '../../../src/entry/nodejs.ts'
 import { encodeHello, judgeHello } from '../../../src/protocol/membership/hello.ts'
 import { parseTicketText } from '../../../src/store/access/ticket-text.ts'
-import { keyBytes } from '../../../src/store/input/key-input.ts'
+import { keyBytes } from '../../../src/support/key-input.ts'
 import { addressOf, errorOf, nextEvent, startPeer, until } from '../../setup/peers.ts'
 
 const key = createKey()

@@ -22,10 +22,10 @@ import {
 import {
   decodeNumber,
   decodeRow,
+  encodeRow,
   formatKey,
   prefixes
 } from '../../../src/protocol/machine/storage-layout.ts'
-import { encodeRow } from '../../../src/protocol/machine/row-encoding.ts'
 import { gravesIn, rowOfGrave } from '../../../src/protocol/replica/grave-rows.ts'
 import { decodeKept, encodeKept } from '../../../src/store/local/kept-rows.ts'
 import { decodeEntry, encodeEntry } from '../../../src/store/outbox/entry-row.ts'

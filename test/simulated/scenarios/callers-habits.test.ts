@@ -3,7 +3,7 @@
  * at once.
  */
 import { describe, expect, test } from 'vitest'
-import { asContext } from '../../../src/store/input/key-input.ts'
+import { asContext } from '../../../src/store/api/keys.ts'
 import type { StoreError } from '../../../src/core/errors.ts'
 import { siblingsMax, supersededWritesMax, valueBytesMax } from '../../../src/core/limits.ts'
 import type { UpdateChange } from '../../../src/store/api/requests.ts'

@@ -11,13 +11,13 @@ import { indexedKey } from '../../../src/protocol/partition/key-index.ts'
 import { replicaIdKey } from '../../../src/protocol/membership/membership.ts'
 import {
   epochLeaseKey,
+  hintKey,
   memberKey,
   metaKey,
   prefixes,
   rowKey,
   spareKey
 } from '../../../src/protocol/machine/storage-layout.ts'
-import { hintKey } from '../../../src/protocol/machine/hint-keys.ts'
 import { settledRingKey } from '../../../src/protocol/handoff/transfer.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'

@@ -11,7 +11,7 @@ import {
   transferSlicesMax
 } from '../../../src/core/limits.ts'
 import { partitionOf, position } from '../../../src/core/ring/position.ts'
-import { bytesAtHand } from '../../../src/core/versions/record-size.ts'
+import { bytesAtHand } from '../../../src/core/versions/record.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { ada, clusterOf } from '../../setup/cast.ts'
 import { fill } from './movement.ts'

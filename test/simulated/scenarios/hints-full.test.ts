@@ -2,8 +2,7 @@
 import { expect, test } from 'vitest'
 import { encodeUtf8 } from '../../../src/core/codec.ts'
 import { hintBytesPerTargetMax } from '../../../src/core/limits.ts'
-import { encodeNumber } from '../../../src/protocol/machine/row-encoding.ts'
-import { hintKey } from '../../../src/protocol/machine/hint-keys.ts'
+import { encodeNumber, hintKey } from '../../../src/protocol/machine/storage-layout.ts'
 import { ada, ben, clusterOf, cyd, dee } from '../../setup/cast.ts'
 
 test('a hint beyond the byte limit is refused and does not count, and earlier hints are delivered', async () => {

@@ -11,7 +11,7 @@ import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { Collection, LiveEntries } from '../../../src/store/api/collections.ts'
 import type { WatchRangeOptions } from '../../../src/store/api/requests.ts'
 import { cursorKey } from '../../../src/store/local/kept-rows.ts'
-import { utf8 } from '../../../src/store/runtime/text.ts'
+import { utf8 } from '../../../src/support/text.ts'
 import { ada, addTab, ben, clusterOf, cutOff, holders } from '../../setup/cast.ts'
 import { guardedCluster, own } from './authority.ts'
 

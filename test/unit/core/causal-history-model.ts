@@ -12,8 +12,12 @@ import type { ReplicaId, RequestId } from '../../../src/core/identifiers.ts'
 import { actorOf } from '../../../src/core/identifiers.ts'
 import { contextActorsMax } from '../../../src/core/limits.ts'
 import type { Dot } from '../../../src/core/versions/dot.ts'
-import type { StoredRecord } from '../../../src/core/versions/record.ts'
-import { emptyRecord, maximalSiblings, mergeWithin } from '../../../src/core/versions/record.ts'
+import {
+  emptyRecord,
+  maximalSiblings,
+  mergeWithin,
+  type StoredRecord
+} from '../../../src/core/versions/record.ts'
 import { deltaOf, afterPut, mayFollow } from '../../../src/core/versions/puts.ts'
 
 /** A write event: its place in the order in which the test made them. */

@@ -8,12 +8,10 @@ import { equalBytes } from '../../../src/core/bytes.ts'
 import { Reader, Writer } from '../../../src/core/codec.ts'
 import { isStoreError } from '../../../src/core/errors.ts'
 import type { PeerId, ReplicaId } from '../../../src/core/identifiers.ts'
-import type { MemberRecord, UnsignedMember } from '../../../src/core/members/member-record.ts'
-import type { MemberStatus } from '../../../src/core/members/member-status.ts'
 import {
   checkMember,
-  encodeMember,
   compareMembers,
+  encodeMember,
   evictedSequence,
   evictionOf,
   isPassing,
@@ -23,7 +21,10 @@ import {
   publishableAddresses,
   readMember,
   runOf,
-  signMember
+  signMember,
+  type MemberRecord,
+  type MemberStatus,
+  type UnsignedMember
 } from '../../../src/core/members/member-record.ts'
 import { sample } from '../../setup/sample.ts'
 

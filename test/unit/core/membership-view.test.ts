@@ -3,9 +3,12 @@ import { describe, expect, test } from 'vitest'
 import { toHex } from '../../../src/core/bytes.ts'
 import type { PeerId, ReplicaId } from '../../../src/core/identifiers.ts'
 import { goneMembersMax, membersMax } from '../../../src/core/limits.ts'
-import type { MemberRecord } from '../../../src/core/members/member-record.ts'
-import type { MemberStatus } from '../../../src/core/members/member-status.ts'
-import { evictedSequence, evictionOf } from '../../../src/core/members/member-record.ts'
+import {
+  evictedSequence,
+  evictionOf,
+  type MemberRecord,
+  type MemberStatus
+} from '../../../src/core/members/member-record.ts'
 import type { MembershipView } from '../../../src/core/members/membership-view.ts'
 import { emptyView, mergeMember, ringMembers } from '../../../src/core/members/membership-view.ts'
 import { sample } from '../../setup/sample.ts'

@@ -8,11 +8,18 @@ import { isStoreError } from '../../../src/core/errors.ts'
 import type { ReplicaId } from '../../../src/core/identifiers.ts'
 import { actorOf } from '../../../src/core/identifiers.ts'
 import { counterMax, valueBytesMax } from '../../../src/core/limits.ts'
-import type { Sibling, StoredRecord } from '../../../src/core/versions/record.ts'
-import { emptyRecord, nothingSuperseded } from '../../../src/core/versions/record.ts'
+import {
+  emptyRecord,
+  nothingSuperseded,
+  type Sibling,
+  type StoredRecord
+} from '../../../src/core/versions/record.ts'
 import { recordHash } from '../../../src/core/versions/record-hash.ts'
-import { decodeRecord, readWholeRecord } from '../../../src/core/versions/record-codec.ts'
-import { encodeRecord } from '../../../src/core/versions/record-writing.ts'
+import {
+  decodeRecord,
+  encodeRecord,
+  readWholeRecord
+} from '../../../src/core/versions/record-codec.ts'
 import { sizesOnly } from '../../../src/core/versions/record-excerpts.ts'
 import { sample } from '../../setup/sample.ts'
 import { operations, ReplicatedKey, requestId } from './causal-history-model.ts'

@@ -5,19 +5,20 @@ import { covers, emptyContext } from '../../../src/core/versions/causal-context.
 import type { Actor } from '../../../src/core/identifiers.ts'
 import { compareDots } from '../../../src/core/versions/dot.ts'
 import { supersededWritesMax } from '../../../src/core/limits.ts'
-import type { Sibling, StoredRecord } from '../../../src/core/versions/record.ts'
 import {
   emptyRecord,
   isDeleted,
   maximalSiblings,
-  mergeRecords
+  mergeRecords,
+  recordExpiryMs,
+  type Sibling,
+  type StoredRecord
 } from '../../../src/core/versions/record.ts'
-import { recordExpiryMs } from '../../../src/core/versions/record-expiry.ts'
 import { writeOf, compareRecords } from '../../../src/core/versions/order.ts'
 import { deltaOf, putSibling } from '../../../src/core/versions/puts.ts'
 import { recordHash } from '../../../src/core/versions/record-hash.ts'
 import { withValues } from '../../../src/core/versions/record-values.ts'
-import { encodeRecord } from '../../../src/core/versions/record-writing.ts'
+import { encodeRecord } from '../../../src/core/versions/record-codec.ts'
 import { sample } from '../../setup/sample.ts'
 import type { Operation, SystemOptions } from './causal-history-model.ts'
 import { operations, ReplicatedKey, requestId } from './causal-history-model.ts'

@@ -4,7 +4,7 @@ import { latestWritesMin, seriesMax, supersededWritesMax } from '../../../src/co
 import type { SupersededWrite } from '../../../src/core/versions/record.ts'
 import { remembered } from '../../../src/core/versions/remembered-writes.ts'
 import { nextInSeries, seriesOf } from '../../../src/core/versions/series.ts'
-import { unknownDot } from '../../../src/core/versions/unknown-dot.ts'
+import { unknownDot } from '../../../src/core/versions/dot.ts'
 
 const hex = (number: number, digits: number) => number.toString(16).padStart(digits, '0')
 

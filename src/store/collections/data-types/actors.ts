@@ -25,7 +25,7 @@ import {
 import { RecentMap } from '../../../core/recent-map.ts'
 import type { Random } from '../../../ports/random.ts'
 import type { Dotted } from '../../api/data-types.ts'
-import { utf8 } from '../../runtime/text.ts'
+import { utf8 } from '../../../support/text.ts'
 
 export interface EditDot {
   readonly actor: string

@@ -18,7 +18,7 @@ import { toBase64Url } from '../../../core/bytes.ts'
 import { crc32 } from '../../../core/crc32.ts'
 import { attemptNotesBytesMax, namedAttemptsMax, unnamedAttemptsMax } from '../../../core/limits.ts'
 import type { DotNode, Dotted } from '../../api/data-types.ts'
-import { utf8 } from '../../runtime/text.ts'
+import { utf8 } from '../../../support/text.ts'
 import type { EditDot, EditWriter } from './actors.ts'
 import {
   byTime,

@@ -9,7 +9,7 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { StoreError } from '../../../core/errors.ts'
 import type { OnlyJson } from '../../api/json.ts'
-import { kindOf } from '../../runtime/text.ts'
+import { kindOf } from '../../../support/text.ts'
 import {
   childOf,
   compare,

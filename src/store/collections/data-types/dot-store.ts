@@ -26,7 +26,7 @@
  */
 import { StoreError } from '../../../core/errors.ts'
 import { jsonDepthMax } from '../../../core/limits.ts'
-import { kindOf, textOf, utf8 } from '../../runtime/text.ts'
+import { kindOf, textOf, utf8 } from '../../../support/text.ts'
 import type { Dotted, DotNode } from '../../api/data-types.ts'
 
 export interface DotStore {

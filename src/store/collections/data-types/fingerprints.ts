@@ -12,7 +12,7 @@ import { crc32 } from '../../../core/crc32.ts'
 import { sha256 } from '../../../core/hash.ts'
 import { requestFingerprintsMax } from '../../../core/limits.ts'
 import type { DotNode, Dotted } from '../../api/data-types.ts'
-import { utf8 } from '../../runtime/text.ts'
+import { utf8 } from '../../../support/text.ts'
 import { byTime, childOf, leafOf, withChildren } from './dot-store.ts'
 
 /**

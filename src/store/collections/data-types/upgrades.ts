@@ -10,7 +10,7 @@
 import { toHex } from '../../../core/bytes.ts'
 import { sha256 } from '../../../core/hash.ts'
 import type { DataType, DotNode, Dotted } from '../../api/data-types.ts'
-import { utf8 } from '../../runtime/text.ts'
+import { utf8 } from '../../../support/text.ts'
 import { hasSeen, isRetired, originOf } from './actors.ts'
 import {
   actorsIn,

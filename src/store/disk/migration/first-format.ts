@@ -14,7 +14,7 @@ import { Reader } from '../../../core/codec.ts'
 import { isStoreError, StoreError } from '../../../core/errors.ts'
 import { epochMax, identifierBytes, type RequestId } from '../../../core/identifiers.ts'
 import { partBytesMaxDefault, valueBytesMax } from '../../../core/limits.ts'
-import { storedRequest } from '../../../core/stored-request.ts'
+import { storedRequest } from '../../../core/request-names.ts'
 import { dotBytesMax, readDot } from '../../../core/versions/context-codec.ts'
 import { asCopiedEntry, entryKeyOf, readFirstContext } from '../../../core/versions/first-format.ts'
 import {
@@ -28,16 +28,17 @@ import { discardKey } from '../../../protocol/absence/discard.ts'
 import { settledRingKey } from '../../../protocol/handoff/transfer.ts'
 import {
   decodeRow,
+  encodeRow,
   firstFormatSpareKey,
+  hintKey,
   keyOfRow,
   metaKey,
+  parseHintKey,
   prefixes,
   rowKey,
   spareKey,
   type LocalRow
 } from '../../../protocol/machine/storage-layout.ts'
-import { encodeRow } from '../../../protocol/machine/row-encoding.ts'
-import { hintKey, parseHintKey } from '../../../protocol/machine/hint-keys.ts'
 import { contactKey } from '../../../protocol/membership/contact-note.ts'
 import { mintingIdKey } from '../../../protocol/membership/minting-id.ts'
 import { withValueRows } from '../../../protocol/replica/value-rows.ts'

@@ -21,13 +21,13 @@ import type { Logger } from '../../../ports/logger.ts'
 import type { Storage, StorageOperation } from '../../../ports/storage.ts'
 import { replicaIdKey } from '../../../protocol/membership/membership.ts'
 import {
+  encodeNumber,
   firstFormatSpareKey,
   metaKey,
   prefixes,
   spareKey
 } from '../../../protocol/machine/storage-layout.ts'
-import { encodeNumber } from '../../../protocol/machine/row-encoding.ts'
-import { utf8 } from '../../runtime/text.ts'
+import { utf8 } from '../../../support/text.ts'
 import { firstIntact, readOrDamaged } from '../intact-rows.ts'
 import { distrustIndex, ensureIndexed } from '../stored-index.ts'
 import { fromFirstFormat } from './first-format.ts'

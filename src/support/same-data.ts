@@ -2,7 +2,7 @@
  * Compares two decoded values. An own edit is decoded again when it is stored and when it is
  * acknowledged, which must not redraw its row.
  */
-import { jsonDepthMax } from '../../core/limits.ts'
+import { jsonDepthMax } from '../core/limits.ts'
 
 /**
  * True for equal trees of arrays and plain objects. Anything else that a codec may give is equal

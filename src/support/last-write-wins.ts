@@ -7,10 +7,12 @@
  * add to one set, it loses 6 or 7 adds in 10 (`npm run bench -- experiments one-key-set`). So it is
  * opt-in, for data where only the newest value matters.
  */
-import type { SiblingInfo } from '../api/requests.ts'
 
 /** The fields that decide the winner. */
-export type DatedSibling = Pick<SiblingInfo, 'hybridTime' | 'dot'>
+export interface DatedSibling {
+  readonly hybridTime: number
+  readonly dot: string
+}
 
 /** The sibling that wins; `undefined` if there is none. A delete wins like a value. */
 export function lastWritten<Each extends DatedSibling>(

@@ -1,5 +1,5 @@
 /** Values that change, in the form that UI frameworks subscribe to. */
-import { StoreError } from '../../core/errors.ts'
+import { StoreError } from '../core/errors.ts'
 
 /**
  * A Svelte store, a source for `from` of Solid 1, and the two arguments of React's

@@ -5,9 +5,9 @@
  * cannot supply options. A getter that throws is reported as an invalid option, not as an internal
  * error.
  */
-import { didYouMean } from '../../core/did-you-mean.ts'
-import { StoreError, type ErrorCode } from '../../core/errors.ts'
-import { kindOf, reasonOf, utf8Bytes } from '../runtime/text.ts'
+import { didYouMean } from '../core/did-you-mean.ts'
+import { StoreError, type ErrorCode } from '../core/errors.ts'
+import { kindOf, reasonOf, utf8Bytes } from './text.ts'
 
 /** A fault of one option. */
 interface Problem {

@@ -2,11 +2,10 @@
  * Validates and copies the keys, values and contexts that callers pass. A caller that later changes
  * its buffer must not change what is stored.
  */
-import { StoreError } from '../../core/errors.ts'
-import { contextTokenBytesMax, keyBytesMax, valueBytesMax } from '../../core/limits.ts'
-import { itemKey } from '../../core/ring/two-part-key.ts'
-import type { ContextInput } from '../api/keys.ts'
-import { kindOf, utf8, utf8Bytes } from '../runtime/text.ts'
+import { StoreError } from '../core/errors.ts'
+import { contextTokenBytesMax, keyBytesMax, valueBytesMax } from '../core/limits.ts'
+import { itemKey } from '../core/ring/two-part-key.ts'
+import { kindOf, utf8, utf8Bytes } from './text.ts'
 
 /**
  * Bytes of a plain key, or of a two-part key `[list, item]`.
@@ -117,16 +116,6 @@ export function contextInput(context: unknown): Uint8Array | string | undefined 
         'Read again to get a fresh one.'
     )
   return copied(context as Uint8Array)
-}
-
-/**
- * Returns `token`. It can show a reader that stored bytes, or their base64url text, are a context.
- * The call that takes it checks it.
- *
- * @example await peer.put('cart:42', asContext(form.context), form.value)
- */
-export function asContext(token: Uint8Array | string | undefined | null): ContextInput {
-  return token
 }
 
 function valueHint(value: unknown): string {

@@ -1,5 +1,5 @@
 /** What live values show before their first read, and on a server. */
-import type { LiveEntries, LiveEntry } from '../api/collections.ts'
+import type { LiveEntries, LiveEntry } from './collections.ts'
 
 export const unknownEntry: LiveEntry<never> = {
   value: undefined,

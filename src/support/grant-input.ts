@@ -2,11 +2,11 @@
  * Checks the grants and limits that an application names, for a ticket or for a login over HTTP.
  * Both functions throw `ERR_OPTIONS`.
  */
-import { keyBytesMax } from '../../core/limits.ts'
-import type { Grant } from '../../core/members/grants.ts'
-import { limitNames, type Limits } from '../../core/members/ticket.ts'
-import { itemKey } from '../../core/ring/two-part-key.ts'
-import { utf8 } from '../runtime/text.ts'
+import { keyBytesMax } from '../core/limits.ts'
+import type { Grant } from '../core/members/grants.ts'
+import { limitNames, type Limits } from '../core/members/ticket.ts'
+import { itemKey } from '../core/ring/two-part-key.ts'
+import { utf8 } from './text.ts'
 import { OptionReader } from './option-reader.ts'
 
 const limitMax = 2 ** 32
