@@ -5,7 +5,7 @@
  * Messages per peer and concurrent dials are bounded. If a dial fails, its messages are lost, as
  * the port allows, and the sender is notified.
  */
-import { Writer } from '../core/codec.ts'
+import { Writer } from '../core/bytes/codec.ts'
 import type { PeerId } from '../core/identifiers.ts'
 import { dialsMax, parcelsMax } from '../core/limits.ts'
 import type { Lane } from '../ports/network.ts'

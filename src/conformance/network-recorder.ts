@@ -1,5 +1,5 @@
 /** Handlers for the network suite: they record a network's events and can wait for them. */
-import { toHex } from '../core/bytes.ts'
+import { toHex } from '../core/bytes/bytes.ts'
 import type { PeerId } from '../core/identifiers.ts'
 import type { Admission, Lane, NetworkHandlers, Refusal } from '../ports/network.ts'
 

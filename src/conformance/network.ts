@@ -13,7 +13,7 @@
  * lost, or nothing could be checked.
  */
 import { prng } from '../core/prng.ts'
-import { equalBytes } from '../core/bytes.ts'
+import { equalBytes } from '../core/bytes/bytes.ts'
 import { frameBytesMax } from '../core/limits.ts'
 import { isStoreError } from '../core/errors.ts'
 import type { Lane, Network } from '../ports/network.ts'

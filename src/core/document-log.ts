@@ -6,9 +6,9 @@
  * covers the log too. The keys `'a/b'` and `['a', 'b']` have the same path, so the mark of a
  * two-part key ends with the length of its first part: `a/b:@yjs` and `a/b:@yjs.1`.
  */
-import { concatBytes, toHex, toMapKey } from './bytes.ts'
-import { encodeUtf8 } from './codec.ts'
-import { sha256 } from './hash.ts'
+import { concatBytes, toHex, toMapKey } from './bytes/bytes.ts'
+import { encodeUtf8 } from './bytes/codec.ts'
+import { sha256 } from './bytes/hash.ts'
 import { itemKey, partsOf } from './ring/two-part-key.ts'
 
 const mark = ':@yjs'

@@ -3,7 +3,7 @@
  * shared switch buffers, Choudhury and Hahne 1998). A single holder gets half, and a newcomer finds
  * room however much the others ask for.
  */
-import { Counts } from './counts.ts'
+import { Counts } from './containers/counts.ts'
 export class FairShare<Holder> {
   readonly #held = new Counts<Holder>()
   #total = 0

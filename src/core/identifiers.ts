@@ -1,6 +1,6 @@
 /** Identifiers are text in memory (cheap map keys, readable traces) and bytes on the wire. */
-import { wordAsHex } from './bytes.ts'
-import { crc32 } from './crc32.ts'
+import { wordAsHex } from './bytes/bytes.ts'
+import { crc32 } from './bytes/crc32.ts'
 
 declare const brand: unique symbol
 type Branded<Name extends string> = string & { readonly [brand]: Name }

@@ -7,7 +7,7 @@
  */
 import { assert } from './errors.ts'
 import type { PeerId } from './identifiers.ts'
-import { appended, none, without } from './short-list.ts'
+import { appended, none, without } from './containers/short-list.ts'
 
 export interface QuorumTally {
   /** R or W. */

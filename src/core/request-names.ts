@@ -9,7 +9,7 @@
  * Peers of commit 817c4ac take the first 24 digits of every id as its name. So they understand both
  * kinds too.
  */
-import { wordAsHex } from './bytes.ts'
+import { wordAsHex } from './bytes/bytes.ts'
 import { requestOf, withoutValue, type RequestId } from './identifiers.ts'
 import { mix } from './ring/token.ts'
 

@@ -2,8 +2,8 @@
  * Each room of presence has a key. It gives the room its place on the ring, and a grant can name
  * it.
  */
-import { concatBytes, equalBytes } from './bytes.ts'
-import { encodeUtf8 } from './codec.ts'
+import { concatBytes, equalBytes } from './bytes/bytes.ts'
+import { encodeUtf8 } from './bytes/codec.ts'
 
 /** What the keys of rooms begin with. */
 export const presencePrefix = ':presence:'

@@ -7,7 +7,7 @@
  * of a peer never reaches the next. Messages travel on connections, and a connection ends with the
  * process at either end.
  */
-import type { Writer } from '../core/codec.ts'
+import type { Writer } from '../core/bytes/codec.ts'
 import type { PeerId } from '../core/identifiers.ts'
 
 /** Classes of traffic, each on a stream of its own: bulk transfer never delays requests. */

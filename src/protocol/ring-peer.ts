@@ -7,7 +7,7 @@
  */
 import { isStoreError } from '../core/errors.ts'
 import type { PeerId, ReplicaId } from '../core/identifiers.ts'
-import { InFlightMap } from '../core/in-flight-map.ts'
+import { InFlightMap } from '../core/containers/in-flight-map.ts'
 import type { MemberStatus } from '../core/members/member-record.ts'
 import type { MembershipView } from '../core/members/membership-view.ts'
 import type { Prng } from '../core/prng.ts'

@@ -5,7 +5,7 @@
  * cannot supply options. A getter that throws is reported as an invalid option, not as an internal
  * error.
  */
-import { didYouMean } from '../core/did-you-mean.ts'
+import { didYouMean } from '../core/text/did-you-mean.ts'
 import { StoreError, type ErrorCode } from '../core/errors.ts'
 import { kindOf, reasonOf, utf8Bytes } from './text.ts'
 

@@ -1,5 +1,5 @@
 /** UTF-8 by the platform's own coder, and texts for people. */
-import { encodeUtf8 } from '../core/codec.ts'
+import { encodeUtf8 } from '../core/bytes/codec.ts'
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 

@@ -9,7 +9,7 @@
  * byte moved.
  */
 import { parseArgs } from 'node:util'
-import { Writer } from '../../src/core/codec.ts'
+import { Writer } from '../../src/core/bytes/codec.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { valueBytes } from '../../src/core/versions/record.ts'
 import { type Message, writeMessage } from '../../src/protocol/wire/messages.ts'

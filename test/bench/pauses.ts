@@ -8,7 +8,7 @@
  */
 import { parseArgs } from 'node:util'
 import { ed25519Identity, ed25519Verifier } from '../../src/adapters/identity/ed25519-identity.ts'
-import { encodeUtf8 } from '../../src/core/codec.ts'
+import { encodeUtf8 } from '../../src/core/bytes/codec.ts'
 import type { PeerId, ReplicaId, RequestId } from '../../src/core/identifiers.ts'
 import { evictAfterMsDefault, tombstoneGraceMsDefault } from '../../src/core/limits.ts'
 import {

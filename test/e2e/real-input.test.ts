@@ -4,8 +4,8 @@
  */
 import { randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { equalBytes } from '../../src/core/bytes.ts'
-import { decodeUtf8 } from '../../src/core/codec.ts'
+import { equalBytes } from '../../src/core/bytes/bytes.ts'
+import { decodeUtf8 } from '../../src/core/bytes/codec.ts'
 import { partitionOf, position } from '../../src/core/ring/position.ts'
 import { maximalSiblings } from '../../src/core/versions/record.ts'
 import { decodeRecord, encodeRecord } from '../../src/core/versions/record-codec.ts'

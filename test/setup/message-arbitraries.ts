@@ -5,7 +5,7 @@ import {
   withDots,
   type CausalContext
 } from '../../src/core/versions/causal-context.ts'
-import { Writer } from '../../src/core/codec.ts'
+import { Writer } from '../../src/core/bytes/codec.ts'
 import type { Dot } from '../../src/core/versions/dot.ts'
 import type { Actor, PeerId, ReplicaId, RequestId } from '../../src/core/identifiers.ts'
 import type { MemberRecord } from '../../src/core/members/member-record.ts'

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 import type { Access } from '../../src/cli/access/access.ts'
 import { controlClient } from '../../src/cli/access/control/client.ts'
 import { secretVariable } from '../../src/cli/access/secrets.ts'
-import { encodeUtf8 } from '../../src/core/codec.ts'
+import { encodeUtf8 } from '../../src/core/bytes/codec.ts'
 import {
   filesystemStorage,
   type DeleteOptions,

@@ -2,9 +2,9 @@
  * Memberships for tests of the ring, and the digests that every engine must compute for some of
  * them.
  */
-import { sha256 } from '../../src/core/hash.ts'
-import { toHex } from '../../src/core/bytes.ts'
-import { encodeUtf8 } from '../../src/core/codec.ts'
+import { sha256 } from '../../src/core/bytes/hash.ts'
+import { toHex } from '../../src/core/bytes/bytes.ts'
+import { encodeUtf8 } from '../../src/core/bytes/codec.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import {
   createRing,

@@ -2,7 +2,7 @@
  * A memory storage whose rows can be corrupted. They read as damaged until rewritten, like
  * checksummed rows on a disk.
  */
-import { toMapKey } from '../../src/core/bytes.ts'
+import { toMapKey } from '../../src/core/bytes/bytes.ts'
 import { memoryStorage, StoreError, type Storage } from '../../src/entry/nodejs.ts'
 import type { ScanRange, StorageRow } from '../../src/ports/storage.ts'
 

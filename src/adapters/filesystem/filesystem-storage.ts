@@ -29,7 +29,7 @@ import {
   scanPageBytes,
   scanPageRows
 } from '../../core/limits.ts'
-import { mapped } from '../../core/short-list.ts'
+import { mapped } from '../../core/containers/short-list.ts'
 import type {
   ScanRange,
   Storage,

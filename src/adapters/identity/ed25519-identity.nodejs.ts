@@ -3,7 +3,7 @@
  * they are the same bytes.
  */
 import { createPrivateKey, createPublicKey, sign } from 'node:crypto'
-import { concatBytes } from '../../core/bytes.ts'
+import { concatBytes } from '../../core/bytes/bytes.ts'
 import type { Identity } from '../../ports/identity.ts'
 import { checkedSeed, peerIdOf } from './ed25519-identity.ts'
 

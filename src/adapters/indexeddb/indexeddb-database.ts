@@ -9,7 +9,7 @@
  * waits for its tab locks out the next opener if that tab hangs.
  */
 import { unwrap, type IDBPDatabase } from 'idb'
-import { pooledBytes } from '../../core/pooled-bytes.ts'
+import { pooledBytes } from '../../core/bytes/pooled-bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { browserReserveBytes } from '../../core/limits.ts'
 import type { Logger } from '../../ports/logger.ts'

@@ -19,7 +19,7 @@ import {
 import type { PeerId } from '../../core/identifiers.ts'
 import { addressBytesMax } from '../../core/limits.ts'
 import type { ConnectionInfo } from '../../ports/network.ts'
-import { checkUrl, isUrl } from './join-url.ts'
+import { checkUrl, isUrl } from './dialling/join-url.ts'
 
 export interface ParsedAddress {
   readonly text: string

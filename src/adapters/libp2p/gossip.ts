@@ -6,12 +6,12 @@
  * unsigned here: what they carry is signed by its author.
  */
 import { gossipsub, StrictNoSign, TopicValidatorResult, type GossipSub } from '@libp2p/gossipsub'
-import { sha256 } from '../../core/hash.ts'
+import { sha256 } from '../../core/bytes/hash.ts'
 import { gossipBytesMax, gossipLazyMin, gossipLazyShare } from '../../core/limits.ts'
-import { encodeUtf8 } from '../../core/codec.ts'
-import { toHex } from '../../core/bytes.ts'
+import { encodeUtf8 } from '../../core/bytes/codec.ts'
+import { toHex } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { requiredPart, requiredParts } from './private-parts.ts'
+import { requiredPart, requiredParts } from './patches/private-parts.ts'
 
 type GossipFactory = ReturnType<typeof gossipsub>
 

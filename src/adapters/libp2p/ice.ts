@@ -4,7 +4,7 @@
  */
 import type { Connection } from '@libp2p/interface'
 import type { IceServer, Obstacle } from '../../ports/network.ts'
-import { optionalPart, optionalParts } from './private-parts.ts'
+import { optionalPart, optionalParts } from './patches/private-parts.ts'
 import type { TransportSet } from './transport-set.ts'
 
 const gatherTimeoutMs = 5_000

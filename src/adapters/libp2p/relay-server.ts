@@ -9,7 +9,7 @@
 import { circuitRelayServer } from '@libp2p/circuit-relay-v2'
 import type { PeerId } from '@libp2p/interface'
 import { relayGrantsMax } from '../../core/limits.ts'
-import { requiredPart, requiredParts } from './private-parts.ts'
+import { requiredPart, requiredParts } from './patches/private-parts.ts'
 
 /** Connections that one peer may have relayed for it; libp2p's 32 are fewer than a tab may have. */
 const relayedStreamsMax = 256

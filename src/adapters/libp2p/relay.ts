@@ -11,7 +11,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { relayReservationsMax } from '../../core/limits.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Logger } from '../../ports/logger.ts'
-import { backoffMs, redialBackoff } from './backoff.ts'
+import { backoffMs, redialBackoff } from './dialling/backoff.ts'
 
 export interface RelayOptions {
   readonly clock: Clock

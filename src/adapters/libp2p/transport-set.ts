@@ -8,8 +8,8 @@ import type { Libp2pOptions } from 'libp2p'
 import type { ParsedAddress } from './addresses.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type { IceServer, Obstacle } from '../../ports/network.ts'
-import type { HttpRequest } from './local-requests.ts'
-import type { Stranger } from './strangers.ts'
+import type { HttpRequest } from './admission/local-requests.ts'
+import type { Stranger } from './admission/strangers.ts'
 
 /** Makes a transport from the parts of a libp2p host. */
 export type TransportFactory = NonNullable<Libp2pOptions['transports']>[number]

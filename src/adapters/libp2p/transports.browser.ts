@@ -10,7 +10,7 @@ import { afterTurn } from '../system/after-turn.ts'
 import { isLoopbackAddress, isPrivateAddress, type ParsedAddress } from './addresses.ts'
 import { rtcOptions } from './ice.ts'
 import { relayClientOptions, type TransportSet } from './transport-set.ts'
-import { sturdyWebSockets } from './web-sockets.ts'
+import { sturdyWebSockets } from './patches/web-sockets.ts'
 
 /** Transports for browsers. */
 export const browserTransports: TransportSet = {

@@ -7,17 +7,17 @@ import { transportSymbol, type Transport } from '@libp2p/interface'
 import { tcp } from '@libp2p/tcp'
 import { StoreError } from '../../core/errors.ts'
 import { connectionsMaxNodejs } from '../../core/limits.ts'
-import { allowUnrefOfChannels } from './broadcast-channel.nodejs.ts'
-import { guardedTcp, guardedWebRtc, guardedWebSockets } from './guards.nodejs.ts'
+import { allowUnrefOfChannels } from './patches/broadcast-channel.nodejs.ts'
+import { guardedTcp, guardedWebRtc, guardedWebSockets } from './admission/guards.nodejs.ts'
 import { rtcConfiguration, rtcOptions } from './ice.ts'
-import { nodejsNoiseCrypto } from './noise-crypto.nodejs.ts'
+import { nodejsNoiseCrypto } from './patches/noise-crypto.nodejs.ts'
 import {
   relayClientOptions,
   type TransportFactory,
   type TransportNeeds,
   type TransportSet
 } from './transport-set.ts'
-import { sturdyWebSockets } from './web-sockets.ts'
+import { sturdyWebSockets } from './patches/web-sockets.ts'
 
 /** Transports for Node.js. */
 export const nodejsTransports: TransportSet = {

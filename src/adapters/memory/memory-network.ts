@@ -5,10 +5,10 @@
  * sends it, hellos are exchanged and checked, queues are bounded, `cut` stops all traffic. It never
  * loses, duplicates or reorders a message of a connection; the simulation does.
  */
-import { toHex } from '../../core/bytes.ts'
-import { Writer } from '../../core/codec.ts'
+import { toHex } from '../../core/bytes/bytes.ts'
+import { Writer } from '../../core/bytes/codec.ts'
 import { StoreError } from '../../core/errors.ts'
-import { sha256 } from '../../core/hash.ts'
+import { sha256 } from '../../core/bytes/hash.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { frameBytesMax, laneQueueBytesMax } from '../../core/limits.ts'
 import { DialOnDemand } from '../dial-on-demand.ts'

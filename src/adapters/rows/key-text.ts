@@ -1,7 +1,7 @@
 /**
  * Byte strings as keys of a `Map`: one UTF-16 unit per byte, so that texts compare as the bytes do.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { ScanRange } from '../../ports/storage.ts'
 
 /** A text that is equal exactly for equal bytes and sorts like them. */

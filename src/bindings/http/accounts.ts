@@ -3,10 +3,10 @@
  * user and for all together.
  */
 import { Allowance } from '../../core/allowance.ts'
-import { Counts } from '../../core/counts.ts'
+import { Counts } from '../../core/containers/counts.ts'
 import { requestsPerSecondDefault, writtenBytesPerSecondDefault } from '../../core/limits.ts'
 import type { Limits } from '../../core/members/ticket.ts'
-import { RecentMap } from '../../core/recent-map.ts'
+import { RecentMap } from '../../core/containers/recent-map.ts'
 import { Refusal } from './failures.ts'
 
 /** Requests that one user, and that all users, may have under way. Streams are counted apart. */

@@ -2,7 +2,7 @@
  * Reads the body of a write: whole, within the size of a value, and in time. A body that was cut
  * short must never be stored.
  */
-import { concatBytes } from '../../core/bytes.ts'
+import { concatBytes } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { jsonDepthMax, valueBytesMax } from '../../core/limits.ts'
 import { textOf, utf8 } from '../../support/text.ts'

@@ -1,7 +1,7 @@
 /** Tells the application which stored values cannot be shown, so that somebody can mend them. */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
-import { RecentMap } from '../../core/recent-map.ts'
+import { RecentMap } from '../../core/containers/recent-map.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
 import { textOf } from '../../support/text.ts'

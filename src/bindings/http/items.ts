@@ -1,5 +1,5 @@
 /** The siblings of a key, and the items of a list, as JSON. */
-import { toBase64Url, toMapKey } from '../../core/bytes.ts'
+import { toBase64Url, toMapKey } from '../../core/bytes/bytes.ts'
 import type { RangeEntry, SiblingInfo } from '../../store/api/requests.ts'
 import { textOf, utf8 } from '../../support/text.ts'
 import type { Call } from './call.ts'

@@ -3,7 +3,7 @@
  * and a write takes it back, and concurrent values are answered with 300. As in Garage's K2V, a
  * client that accepts JSON always gets the list of siblings.
  */
-import { toBase64Url } from '../../core/bytes.ts'
+import { toBase64Url } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { PutResult } from '../../store/api/requests.ts'
 import { keyBytes, partBytes } from '../../support/key-input.ts'

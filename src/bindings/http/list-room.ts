@@ -5,7 +5,7 @@
  * Writes that add to one list take turns. As with tickets, writers at different servers may pass
  * the bound together.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { itemsMaxOf, type Grant } from '../../core/members/grants.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'

@@ -5,7 +5,7 @@
  * runs, and headers that forbid guessing another. A long answer is made only as fast as the client
  * reads it, and ends if the client stops reading.
  */
-import { toBase64Url } from '../../core/bytes.ts'
+import { toBase64Url } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { jsonObject } from './json-bytes.ts'
 

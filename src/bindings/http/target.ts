@@ -5,7 +5,7 @@
  * not UTF-8. No URL can have `.` or `..` as a part of its path, and some proxies change `%2F`
  * there. So any name can also be given in the query, with a dash in its place.
  */
-import { suggestion } from '../../core/did-you-mean.ts'
+import { suggestion } from '../../core/text/did-you-mean.ts'
 import { StoreError } from '../../core/errors.ts'
 import { textOf, utf8 } from '../../support/text.ts'
 

@@ -2,7 +2,7 @@
  * Level's keys and ranges as items of a list, and a cursor that reads them a page at a time. It has
  * no snapshot.
  */
-import { compareBytes, concatBytes } from '../../core/bytes.ts'
+import { compareBytes, concatBytes } from '../../core/bytes/bytes.ts'
 import { keyBytesMax } from '../../core/limits.ts'
 import type { RangeEntry, RangeOptions, RangeResult } from '../../store/api/requests.ts'
 import { lastWritten } from '../../support/last-write-wins.ts'

@@ -3,7 +3,7 @@
  * concurrent writes the last one wins.
  */
 import { AbstractIterator, AbstractLevel, type AbstractDatabaseOptions } from 'abstract-level'
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { callsAtOnceMin } from '../../core/limits.ts'
 import type { KeyPart } from '../../store/api/keys.ts'

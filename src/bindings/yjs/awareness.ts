@@ -5,10 +5,10 @@
  * A visitor's state is `[client id, state]`. The room knows who is there and has each one's latest
  * state, so the clocks and timeouts of Yjs's own protocol are not needed.
  */
-import { toHex } from '../../core/bytes.ts'
-import { decodeUtf8 } from '../../core/codec.ts'
+import { toHex } from '../../core/bytes/bytes.ts'
+import { decodeUtf8 } from '../../core/bytes/codec.ts'
 import type { StoreError } from '../../core/errors.ts'
-import { sha256 } from '../../core/hash.ts'
+import { sha256 } from '../../core/bytes/hash.ts'
 import type { Visitor } from '../../store/api/presence.ts'
 import { listenerThrew } from './failures.ts'
 import type { DocParts } from './parts.ts'

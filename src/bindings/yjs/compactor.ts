@@ -6,7 +6,7 @@
  * The snapshot is made of the stored records, and never of the application's `Doc`, which may have
  * edits that the owners have refused.
  */
-import { compareBytes, equalBytes } from '../../core/bytes.ts'
+import { compareBytes, equalBytes } from '../../core/bytes/bytes.ts'
 import { keyBytes } from '../../support/key-input.ts'
 import type { ContextInput } from '../../store/api/keys.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'

@@ -7,7 +7,7 @@
  * save has the generation 0, and a snapshot one more than all that it replaces. So a reader who
  * pages through the log during a compaction meets the snapshot after the items that it has missed.
  */
-import { concatBytes, toBase64Url } from '../../core/bytes.ts'
+import { concatBytes, toBase64Url } from '../../core/bytes/bytes.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
 import type { Surroundings } from './surroundings.ts'
 

@@ -6,7 +6,7 @@
  * such a write, those would be stored and yet never be shown to anybody. So when a refusal has
  * ended in whatever way, a `Doc` that has the edit is saved whole.
  */
-import { equalBytes } from '../../core/bytes.ts'
+import { equalBytes } from '../../core/bytes/bytes.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import type { RefusedWrite } from '../../store/api/sync.ts'
 import { parsedName, type ItemName } from './log-items.ts'

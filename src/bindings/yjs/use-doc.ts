@@ -2,7 +2,7 @@
 import { useEffect, useRef, useState, useSyncExternalStore } from 'react'
 import { Awareness } from 'y-protocols/awareness'
 import { Doc } from 'yjs'
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { StoreError } from '../../core/errors.ts'
 import type { KeyInput } from '../../store/api/keys.ts'
 import type { Peer } from '../../store/api/peer.ts'

@@ -2,8 +2,8 @@
  * `top` and `repair` through a peer of this process. Their results are JSON, so they pass the
  * control socket as they are.
  */
-import { decodeUtf8 } from '../../core/codec.ts'
-import { concatBytes } from '../../core/bytes.ts'
+import { decodeUtf8 } from '../../core/bytes/codec.ts'
+import { concatBytes } from '../../core/bytes/bytes.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import {
   repairRange,

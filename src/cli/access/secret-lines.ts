@@ -3,7 +3,7 @@
  * line, and never quotes it.
  */
 import { StoreError } from '../../core/errors.ts'
-import { exactMark, isCommentLine, trimmedLines } from '../../core/pasted-text.ts'
+import { exactMark, isCommentLine, trimmedLines } from '../../core/text/pasted-text.ts'
 import {
   isCreatedSecret,
   secretWarning,

@@ -2,7 +2,7 @@
  * `dynamesh delete`: deletes what a key has now, by a write of a tombstone. See `write-context.ts`
  * for what it supersedes.
  */
-import { toBase64Url } from '../../core/bytes.ts'
+import { toBase64Url } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { DeleteResult } from '../../store/api/requests.ts'
 import type { Access } from '../access/access.ts'

@@ -2,10 +2,10 @@
  * `dynamesh get`: writes a value's bytes. With several concurrent values it writes none unless told
  * which, because concatenating them would give garbage.
  */
-import { counted } from '../../core/counted.ts'
+import { counted } from '../../core/text/counted.ts'
 import { writeFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
-import { toBase64Url } from '../../core/bytes.ts'
+import { toBase64Url } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { siblingsMax } from '../../core/limits.ts'
 import type { GetResult } from '../../store/api/requests.ts'

@@ -1,7 +1,7 @@
 /** `dynamesh key`: makes the key of a cluster with an authority. */
 import { writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { bareToken } from '../../core/pasted-text.ts'
+import { bareToken } from '../../core/text/pasted-text.ts'
 import { createKey } from '../../platforms/nodejs/authority.ts'
 import { syncFolder } from '../../adapters/filesystem/make-folder.ts'
 import { readKeyFile } from '../access/secrets.ts'

@@ -1,5 +1,5 @@
 /** `dynamesh leave`: a local peer hands off its data and leaves for good. */
-import { counted } from '../../core/counted.ts'
+import { counted } from '../../core/text/counted.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { LeaveProgress, LocalAccess } from '../access/access.ts'
 import type { Command, Invocation } from '../invocation/command.ts'

@@ -1,6 +1,6 @@
 /** `dynamesh put`: stores bytes under a key. See `write-context.ts` for what it supersedes. */
-import { toBase64Url } from '../../core/bytes.ts'
-import { counted } from '../../core/counted.ts'
+import { toBase64Url } from '../../core/bytes/bytes.ts'
+import { counted } from '../../core/text/counted.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { PutResult } from '../../store/api/requests.ts'
 import { readableValues } from '../../store/operations/readable-values.ts'

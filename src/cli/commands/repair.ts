@@ -1,6 +1,6 @@
 /** `dynamesh repair`: compares the owners of a range now, instead of waiting for anti-entropy. */
-import { concatBytes } from '../../core/bytes.ts'
-import { counted } from '../../core/counted.ts'
+import { concatBytes } from '../../core/bytes/bytes.ts'
+import { counted } from '../../core/text/counted.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { PartitionRange, RepairProgress } from '../../store/operations/range-repair.ts'
 import type { Access } from '../access/access.ts'

@@ -2,7 +2,7 @@
  * `dynamesh salvage`: tells what can be saved of a damaged data folder, and does it when asked to.
  */
 import type { DataRepair } from '../../platforms/nodejs/nodejs-repair.ts'
-import { counted } from '../../core/counted.ts'
+import { counted } from '../../core/text/counted.ts'
 import type { Command } from '../invocation/command.ts'
 import { invocationText, shellQuoted } from '../invocation/invocation-text.ts'
 import { commonFlags, dataFolderDefault } from '../invocation/shared-flags.ts'

@@ -5,7 +5,7 @@
 import process from 'node:process'
 import { StoreError } from '../../core/errors.ts'
 import { replicasMax, weightMax } from '../../core/limits.ts'
-import { exactMark } from '../../core/pasted-text.ts'
+import { exactMark } from '../../core/text/pasted-text.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import { entryOptions } from '../access/secrets.ts'

@@ -1,5 +1,5 @@
 /** `dynamesh status`: how one peer is doing. */
-import { counted } from '../../core/counted.ts'
+import { counted } from '../../core/text/counted.ts'
 import type { PeerStatus } from '../../store/api/status.ts'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Access } from '../access/access.ts'

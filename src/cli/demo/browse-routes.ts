@@ -8,7 +8,7 @@
  */
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { fromBase64Url, toBase64Url } from '../../core/bytes.ts'
+import { fromBase64Url, toBase64Url } from '../../core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { keyBytesMax } from '../../core/limits.ts'
 import type { PeerOptions } from '../../store/api/options.ts'

@@ -3,10 +3,10 @@
  * interprets them. Each error names the flag and the value that was typed.
  */
 import { parseArgs } from 'node:util'
-import { suggestion } from '../../core/did-you-mean.ts'
+import { suggestion } from '../../core/text/did-you-mean.ts'
 import { StoreError } from '../../core/errors.ts'
-import { withoutExactMark } from '../../core/pasted-text.ts'
-import { nameDoubt } from '../../core/stray-text.ts'
+import { withoutExactMark } from '../../core/text/pasted-text.ts'
+import { nameDoubt } from '../../core/text/stray-text.ts'
 import { Invocation, type Command, type Flag, type Flags, type FlagValue } from './command.ts'
 
 const DURATION_UNITS_MS: Readonly<Record<string, number>> = {

@@ -2,7 +2,7 @@
  * Formats an error for the user: what happened, what is known about a write, and what to do next. A
  * stack trace is for `--verbose` only.
  */
-import { toBase64Url } from '../../core/bytes.ts'
+import { toBase64Url } from '../../core/bytes/bytes.ts'
 import { isStoreError, StoreError, type ErrorCode, type WriteOutcome } from '../../core/errors.ts'
 import { printable } from '../terminal/escape.ts'
 import { commandWords } from './command-words.ts'

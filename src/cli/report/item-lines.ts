@@ -1,6 +1,6 @@
 /** The items of a list for people and for programs, with a collection's entries as their values. */
-import { toBase64Url, toHex } from '../../core/bytes.ts'
-import { counted } from '../../core/counted.ts'
+import { toBase64Url, toHex } from '../../core/bytes/bytes.ts'
+import { counted } from '../../core/text/counted.ts'
 import type { SiblingInfo } from '../../store/api/requests.ts'
 import { readableValues, type ReadableValue } from '../../store/operations/readable-values.ts'
 import type { ListItem } from '../access/access.ts'

@@ -2,7 +2,7 @@
  * Shows the progress of a ring change: a progress bar on a terminal, or occasional lines in a file
  * or log.
  */
-import { counted } from '../../core/counted.ts'
+import { counted } from '../../core/text/counted.ts'
 import type { MoveCount, MoveProgress } from '../../entry/public.ts'
 import { bytesText } from './bytes-text.ts'
 import { MoveRate } from './move-rate.ts'

@@ -1,7 +1,7 @@
 /**
  * A planned change of the members, for people: what moves, and how the ring is before and after.
  */
-import { counted } from '../../core/counted.ts'
+import { counted } from '../../core/text/counted.ts'
 import type { ChangePlan } from '../../store/api/members.ts'
 import { bytesText } from './bytes-text.ts'
 import { pairs, table, type Column } from '../terminal/table.ts'

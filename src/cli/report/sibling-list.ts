@@ -2,7 +2,7 @@
  * Siblings for people and programs: who wrote each, when, and how large it is; never the raw value
  * unless it was asked for.
  */
-import { toBase64Url } from '../../core/bytes.ts'
+import { toBase64Url } from '../../core/bytes/bytes.ts'
 import type { GetResult, SiblingInfo } from '../../store/api/requests.ts'
 import { readableIn } from './item-lines.ts'
 import { keyText, printable } from '../terminal/escape.ts'

@@ -1,8 +1,8 @@
 /** Flags of reads and writes as options of a peer, and the key argument as bytes. */
-import { concatBytes, fromBase64Url, fromHex } from '../../core/bytes.ts'
+import { concatBytes, fromBase64Url, fromHex } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { contextTokenBytesMax } from '../../core/limits.ts'
-import { bareToken } from '../../core/pasted-text.ts'
+import { bareToken } from '../../core/text/pasted-text.ts'
 import type { GetOptions, PutOptions } from '../../store/api/requests.ts'
 import { itemKey, partsOf } from '../../core/ring/two-part-key.ts'
 import { usageError } from '../invocation/arguments.ts'

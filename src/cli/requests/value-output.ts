@@ -2,8 +2,8 @@
  * Writes a value to standard output. A file or pipe gets the exact bytes. A person gets a
  * collection's entry as JSON, escaped text, or the beginning of a binary value.
  */
-import { counted } from '../../core/counted.ts'
-import { concatBytes, toHex } from '../../core/bytes.ts'
+import { counted } from '../../core/text/counted.ts'
+import { concatBytes, toHex } from '../../core/bytes/bytes.ts'
 import type { SiblingInfo } from '../../store/api/requests.ts'
 import { readableValues } from '../../store/operations/readable-values.ts'
 import { decodeUtf8, printableJson, printableLines } from '../terminal/escape.ts'

@@ -11,7 +11,7 @@ import {
 } from '../../entry/simulation.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Invocation } from '../invocation/command.ts'
-import { suggestion } from '../../core/did-you-mean.ts'
+import { suggestion } from '../../core/text/did-you-mean.ts'
 import type { SeedRange } from './seed-range.ts'
 
 export interface Plan {

@@ -4,7 +4,7 @@
  * and field.
  */
 import type { Node } from 'jsonc-parser'
-import { suggestion } from '../../core/did-you-mean.ts'
+import { suggestion } from '../../core/text/did-you-mean.ts'
 import { StoreError } from '../../core/errors.ts'
 import { parseFlagText } from '../invocation/arguments.ts'
 import type { Flag, Flags, FlagValue } from '../invocation/command.ts'

@@ -6,9 +6,9 @@ import { existsSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { concatBytes } from '../../core/bytes.ts'
+import { concatBytes } from '../../core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import { strayCharacters } from '../../core/stray-text.ts'
+import { strayCharacters } from '../../core/text/stray-text.ts'
 import type { Terminal } from './terminal.ts'
 
 /**

@@ -8,7 +8,7 @@
  * Two kinds of grant cover less. An exact grant covers one key. A grant for rooms, such as
  * `:presence:hall`, covers no key and no list.
  */
-import { concatBytes, equalBytes, toMapKey } from '../bytes.ts'
+import { concatBytes, equalBytes, toMapKey } from '../bytes/bytes.ts'
 import { isLogEnding } from '../document-log.ts'
 import { partsOf } from '../ring/two-part-key.ts'
 import { isRoomKey, roomKey } from '../room-key.ts'

@@ -5,7 +5,7 @@
  * Current members take precedence: one that left long ago cannot make a name ambiguous.
  */
 import { StoreError } from '../errors.ts'
-import { bareToken } from '../pasted-text.ts'
+import { bareToken } from '../text/pasted-text.ts'
 import { isGone, type MemberRecord } from './member-record.ts'
 
 export type Named = Pick<MemberRecord, 'status'> & { readonly peerId: string }

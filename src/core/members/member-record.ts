@@ -14,10 +14,10 @@
  * A record need not be true: a peer may claim any weight within the limits and any address. (The
  * paper, section 4.8.1.)
  */
-import { compareBytes, equalBytes } from '../bytes.ts'
-import { decodeUtf8, encodeUtf8, Reader, Writer } from '../codec.ts'
+import { compareBytes, equalBytes } from '../bytes/bytes.ts'
+import { decodeUtf8, encodeUtf8, Reader, Writer } from '../bytes/codec.ts'
 import { StoreError } from '../errors.ts'
-import { sha256 } from '../hash.ts'
+import { sha256 } from '../bytes/hash.ts'
 import {
   asPeerId,
   identifierBytes,

@@ -11,7 +11,7 @@
  * During a key rotation a ticket is signed with each key. A peer accepts it if it trusts any of
  * them.
  */
-import { Reader, Writer } from '../codec.ts'
+import { Reader, Writer } from '../bytes/codec.ts'
 import { StoreError } from '../errors.ts'
 import type { PeerId } from '../identifiers.ts'
 import {

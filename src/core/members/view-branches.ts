@@ -5,8 +5,8 @@
  * Sums are incremental (`trie-sum.ts`), so the cost of an update does not grow with the number of
  * members.
  */
-import { encodeUtf8 } from '../codec.ts'
-import { sha256 } from '../hash.ts'
+import { encodeUtf8 } from '../bytes/codec.ts'
+import { sha256 } from '../bytes/hash.ts'
 import { viewBranchesMax } from '../limits.ts'
 import { memberContentHash, type MemberRecord } from './member-record.ts'
 import { addWords, subtractWords, type SumWords } from '../merkle/trie-sum.ts'

@@ -10,7 +10,7 @@
  * over positions needs no second index.
  */
 import { StoreError } from '../errors.ts'
-import { md5 } from '../hash.ts'
+import { md5 } from '../bytes/hash.ts'
 import { partitionsMax } from '../limits.ts'
 import { partsOf } from './two-part-key.ts'
 

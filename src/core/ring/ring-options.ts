@@ -2,7 +2,7 @@
  * Validates the inputs of a ring: the members' self-published data, and the cluster's fixed
  * parameters.
  */
-import { encodeUtf8 } from '../codec.ts'
+import { encodeUtf8 } from '../bytes/codec.ts'
 import { StoreError } from '../errors.ts'
 import { peerIdBytesMax, type PeerId } from '../identifiers.ts'
 import {

@@ -2,7 +2,7 @@
  * Warnings about guarantees that a ring cannot meet with its members. They are never errors: a
  * single tab is a valid cluster.
  */
-import { counted } from '../counted.ts'
+import { counted } from '../text/counted.ts'
 import type { Placement } from './placement.ts'
 import type { RingMember, RingOptions } from './ring-options.ts'
 

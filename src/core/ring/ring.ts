@@ -18,10 +18,10 @@
  * partitions, not bytes.
  */
 import { assignOwners, type Assignment } from './assignment.ts'
-import { toHex } from '../bytes.ts'
-import { Writer } from '../codec.ts'
+import { toHex } from '../bytes/bytes.ts'
+import { Writer } from '../bytes/codec.ts'
 import { assert, StoreError } from '../errors.ts'
-import { sha256 } from '../hash.ts'
+import { sha256 } from '../bytes/hash.ts'
 import type { PeerId } from '../identifiers.ts'
 import { walksCachedMax } from '../limits.ts'
 import {

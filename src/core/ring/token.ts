@@ -12,8 +12,8 @@
  *
  * Only 32-bit integer arithmetic, so every JavaScript engine gets the same distances.
  */
-import { Writer } from '../codec.ts'
-import { sha256 } from '../hash.ts'
+import { Writer } from '../bytes/codec.ts'
+import { sha256 } from '../bytes/hash.ts'
 import type { PeerId } from '../identifiers.ts'
 
 const GOLDEN = 0x9e3779b1

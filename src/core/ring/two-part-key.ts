@@ -7,7 +7,7 @@
  * with 0xff, and so the items of a list lie side by side, in their own byte order, in every
  * storage.
  */
-import { concatBytes } from '../bytes.ts'
+import { concatBytes } from '../bytes/bytes.ts'
 
 const MARK = 0xff
 const headBytes = 3

@@ -1,7 +1,7 @@
 /** Dots and contexts as bytes, in their canonical form; `record-codec.ts` has the messages. */
-import { partAsHex } from '../bytes.ts'
+import { partAsHex } from '../bytes/bytes.ts'
 import { counterOf, emptyContext, type CausalContext } from './causal-context.ts'
-import type { Reader, Writer } from '../codec.ts'
+import type { Reader, Writer } from '../bytes/codec.ts'
 import { compareDots, type Dot } from './dot.ts'
 import { StoreError } from '../errors.ts'
 import { identifierBytes, type Actor } from '../identifiers.ts'

@@ -2,11 +2,11 @@
  * Makes the tokens that `context-token.ts` describes and opens. A page loads this file before the
  * engine.
  */
-import { concatBytes } from '../bytes.ts'
+import { concatBytes } from '../bytes/bytes.ts'
 import { truncated } from './causal-context.ts'
-import { Writer } from '../codec.ts'
-import { crc32 } from '../crc32.ts'
-import { hmacSha256With } from '../hash.ts'
+import { Writer } from '../bytes/codec.ts'
+import { crc32 } from '../bytes/crc32.ts'
+import { hmacSha256With } from '../bytes/hash.ts'
 import { contextTokenActorsMax } from '../limits.ts'
 import type { Seen } from './record.ts'
 import { writeSeen } from './record-codec.ts'

@@ -16,11 +16,11 @@
  * (`first-format.ts`). One that was read from a collection's entry is bound to the plain key that
  * the entry had then, and holds for both keys.
  */
-import { equalBytes, fromBase64Url } from '../bytes.ts'
-import { encodeUtf8, Reader } from '../codec.ts'
-import { crc32 } from '../crc32.ts'
+import { equalBytes, fromBase64Url } from '../bytes/bytes.ts'
+import { encodeUtf8, Reader } from '../bytes/codec.ts'
+import { crc32 } from '../bytes/crc32.ts'
 import { isStoreError, StoreError } from '../errors.ts'
-import { hmacSha256 } from '../hash.ts'
+import { hmacSha256 } from '../bytes/hash.ts'
 import { contextTokenBytesMax } from '../limits.ts'
 import { plainKeyOf, readFirstContext } from './first-format.ts'
 import { nothingSeen, nothingSuperseded, type Seen } from './record.ts'

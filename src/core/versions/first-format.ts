@@ -3,8 +3,8 @@
  * tokens that applications have kept, and the two keys of a collection's entry. That was the plain
  * key `cart:42` then, and is `['cart', '42']` now.
  */
-import { concatBytes } from '../bytes.ts'
-import { decodeUtf8, type Reader } from '../codec.ts'
+import { concatBytes } from '../bytes/bytes.ts'
+import { decodeUtf8, type Reader } from '../bytes/codec.ts'
 import { keyBytesMax } from '../limits.ts'
 import { itemKey, partsOf } from '../ring/two-part-key.ts'
 import { highestStamp, withDots, type CausalContext } from './causal-context.ts'

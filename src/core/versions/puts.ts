@@ -3,7 +3,7 @@
  */
 import { assert } from '../errors.ts'
 import { contextActorsMax, seenWritesMax } from '../limits.ts'
-import { appended, filtered, mapped } from '../short-list.ts'
+import { appended, filtered, mapped } from '../containers/short-list.ts'
 import { beginningFirst } from './beginning.ts'
 import {
   counterOf,

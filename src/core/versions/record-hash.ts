@@ -11,7 +11,7 @@ import type { CausalContext } from './causal-context.ts'
 import type { Dot } from './dot.ts'
 import type { StoredRecord } from './record.ts'
 import type { VectorEntry } from './version-vector.ts'
-import { toHex } from '../bytes.ts'
+import { toHex } from '../bytes/bytes.ts'
 
 interface Hashed {
   readonly context: CausalContext

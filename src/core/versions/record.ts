@@ -23,7 +23,7 @@
  * drops both. A writer also lists the requests that it has seen ({@link Seen}), because the
  * coordinator may hold neither dot, or only the other one.
  */
-import { compareBytes } from '../bytes.ts'
+import { compareBytes } from '../bytes/bytes.ts'
 import {
   covers,
   emptyContext,

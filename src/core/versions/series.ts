@@ -8,9 +8,9 @@
  * write has arrived if a record names its series at the same or a later place. A series ends when
  * it is sent, so no other writer can name a place that is yet to come.
  */
-import { toHex, wordAsHex } from '../bytes.ts'
-import { encodeUtf8 } from '../codec.ts'
-import { sha256 } from '../hash.ts'
+import { toHex, wordAsHex } from '../bytes/bytes.ts'
+import { encodeUtf8 } from '../bytes/codec.ts'
+import { sha256 } from '../bytes/hash.ts'
 import { writerOf, type RequestId } from '../identifiers.ts'
 import type { Seen, Sibling, StoredRecord, SupersededWrite } from './record.ts'
 import { unknownDot } from './dot.ts'

@@ -4,10 +4,10 @@
  */
 import { ed25519Identity } from '../../adapters/identity/ed25519-identity.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
-import { fromBase64Url, toBase64Url } from '../../core/bytes.ts'
+import { fromBase64Url, toBase64Url } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { isKeyId } from '../../core/identifiers.ts'
-import { bareToken } from '../../core/pasted-text.ts'
+import { bareToken } from '../../core/text/pasted-text.ts'
 import type { Identity } from '../../ports/identity.ts'
 import type { TicketOptions } from '../../store/api/access.ts'
 import { issuedTicket } from '../../store/access/issuing.ts'

@@ -7,7 +7,7 @@
  * fetches what it lacks, and drops the writes that these graves bury. A peer that no longer owns a
  * partition drops its graves once all owners have confirmed them.
  */
-import { compareBytes, concatBytes, toMapKey } from '../../core/bytes.ts'
+import { compareBytes, concatBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { ceilingAt } from '../../core/ceiling.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import {
@@ -17,7 +17,7 @@ import {
   partitionsMax
 } from '../../core/limits.ts'
 import type { MemberRecord } from '../../core/members/member-record.ts'
-import { RecentMap } from '../../core/recent-map.ts'
+import { RecentMap } from '../../core/containers/recent-map.ts'
 import { highestStamp } from '../../core/versions/causal-context.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 import type { CompletionParts } from '../handoff/completion.ts'

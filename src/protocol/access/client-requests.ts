@@ -2,7 +2,7 @@
  * What a client's ticket must grant for each request. The compiler demands a case for every message
  * that the table opens to clients.
  */
-import { equalBytes } from '../../core/bytes.ts'
+import { equalBytes } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { contextActorsMax, hintBatchMax, siblingsMax } from '../../core/limits.ts'
 import { grantsKey, grantsList, grantsRoom, type Grant } from '../../core/members/grants.ts'

@@ -6,9 +6,9 @@
  * honest client has read a write that this copy still lacks, the new sibling names that write's
  * request, which hides it (`record.ts`).
  */
-import { toHex } from '../../core/bytes.ts'
-import { encodeUtf8 } from '../../core/codec.ts'
-import { sha256 } from '../../core/hash.ts'
+import { toHex } from '../../core/bytes/bytes.ts'
+import { encodeUtf8 } from '../../core/bytes/codec.ts'
+import { sha256 } from '../../core/bytes/hash.ts'
 import { replicaOf, type Actor, type PeerId, type ReplicaId } from '../../core/identifiers.ts'
 import { unconfirmedDot } from '../../core/versions/beginning.ts'
 import {

@@ -7,7 +7,7 @@
  * revocations, and no release can mistake one for a revocation. A cutoff is forgotten when the
  * tickets that it ends have expired anyway.
  */
-import { encodeUtf8 } from '../../core/codec.ts'
+import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { cutoffGraceMs, cutoffsMax } from '../../core/limits.ts'
 import { clockSkewMsMax, type TicketTerms } from '../../core/members/ticket.ts'

@@ -7,7 +7,7 @@
  * So they are never owners, fallbacks or vouchers, their presence lets no cluster time pass, and
  * their tickets reach only the peers that they connect to.
  */
-import { equalBytes } from '../../core/bytes.ts'
+import { equalBytes } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { clientsMax, forwardedClientsMax } from '../../core/limits.ts'
 import {

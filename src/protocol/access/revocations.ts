@@ -5,7 +5,7 @@
  * A full list forgets its oldest revocation of a peer that was no member. An operator adds to a
  * full list only if that oldest one has outlived every client's ticket.
  */
-import { encodeUtf8 } from '../../core/codec.ts'
+import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { clientTicketMsMax, revocationsMax } from '../../core/limits.ts'
 import { clockSkewMsMax } from '../../core/members/ticket.ts'

@@ -6,9 +6,9 @@
  * A full list forgets one note. All peers choose it by the same order and without a clock, so their
  * lists converge.
  */
-import { equalBytes } from '../../core/bytes.ts'
+import { equalBytes } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
-import { sha256 } from '../../core/hash.ts'
+import { sha256 } from '../../core/bytes/hash.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { arrivalsMax, revocationBatchMax, revocationBranches } from '../../core/limits.ts'
 import type { MemberSigner } from '../../core/members/member-record.ts'

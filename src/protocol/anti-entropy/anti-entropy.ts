@@ -5,11 +5,11 @@
  * lost one, so differences are compared again a little later, and only those that last are handed
  * off. What this peer lacks, it gets when the co-owner compares.
  */
-import { Counts } from '../../core/counts.ts'
+import { Counts } from '../../core/containers/counts.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { membersMax } from '../../core/limits.ts'
 import type { Prng } from '../../core/prng.ts'
-import { RecentMap } from '../../core/recent-map.ts'
+import { RecentMap } from '../../core/containers/recent-map.ts'
 import type { Ring } from '../../core/ring/ring.ts'
 import type { Absence } from '../absence/absence.ts'
 import type { Transfer, TransferParts } from '../handoff/transfer.ts'

@@ -10,7 +10,7 @@
  * peers again, and the peer takes a new replica id if it may have forgotten what it minted
  * (`store/disk/storage-state.ts`).
  */
-import { equalBytes, toMapKey } from '../../core/bytes.ts'
+import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { mendsMax } from '../../core/limits.ts'
 import { storedFormat } from '../../core/stored-format.ts'
 import type { Absence } from '../absence/absence.ts'

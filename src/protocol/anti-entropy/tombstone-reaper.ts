@@ -10,7 +10,7 @@
  * Nothing is reaped while an owner is away, the ring is changing, or an owner holds a hint for the
  * key. Other peers may still hold the value, so each owner keeps a grave (`replica/graves.ts`).
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { reapBatchMax } from '../../core/limits.ts'
 import { recordHash } from '../../core/versions/record-hash.ts'

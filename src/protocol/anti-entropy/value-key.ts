@@ -2,7 +2,7 @@
  * Reads the key of a large value's row back (`machine/storage-layout.ts`). Only the repair of a
  * damaged row needs that.
  */
-import { toHex } from '../../core/bytes.ts'
+import { toHex } from '../../core/bytes/bytes.ts'
 import { identifierBytes, type Actor } from '../../core/identifiers.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import { counterHexDigits } from '../machine/storage-layout.ts'

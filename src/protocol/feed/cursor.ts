@@ -3,8 +3,8 @@
  * the newest state and ever older ones, because another owner got concurrent writes in another
  * order, and may never have been in the newest.
  */
-import { concatBytes, equalBytes, fromHex, wordAsHex } from '../../core/bytes.ts'
-import { crc32 } from '../../core/crc32.ts'
+import { concatBytes, equalBytes, fromHex, wordAsHex } from '../../core/bytes/bytes.ts'
+import { crc32 } from '../../core/bytes/crc32.ts'
 import { cursorStatesMax } from '../../core/limits.ts'
 import type { ListState } from '../wire/messages.ts'
 

@@ -5,7 +5,7 @@
  * sum of the cursor. It sends the present records of the items that it passed. The match proves
  * that nothing else differs, so any owner can resume any cursor.
  */
-import { concatBytes, toMapKey } from '../../core/bytes.ts'
+import { concatBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import {
@@ -17,7 +17,7 @@ import {
   rangeScansMax,
   scanPageBytes
 } from '../../core/limits.ts'
-import { RecentMap } from '../../core/recent-map.ts'
+import { RecentMap } from '../../core/containers/recent-map.ts'
 import { sizesOnly } from '../../core/versions/record-excerpts.ts'
 import { emptyRecord, isDeleted, valueBytes } from '../../core/versions/record.ts'
 import type { Gate } from '../access/gate.ts'

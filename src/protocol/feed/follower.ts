@@ -4,7 +4,7 @@
  *
  * It hands out one page at a time, and goes on only when the reader has dealt with it.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { feedItemsMax, feedLeaseBytes, watchMsMax } from '../../core/limits.ts'
 import { isWhole } from '../../core/versions/record-values.ts'

@@ -2,7 +2,7 @@
  * The readers of feeds in this peer. Those of one list share the owner's lease, and so each live
  * page travels once.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine } from '../machine/io.ts'
 import type { MessageOf } from '../wire/messages.ts'

@@ -5,8 +5,8 @@
  * Each owner judges by its own copy. So writers who add items at different owners at the same time
  * may pass the bound together.
  */
-import { toMapKey } from '../../core/bytes.ts'
-import { Counts } from '../../core/counts.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
+import { Counts } from '../../core/containers/counts.ts'
 import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
 import { isDeleted } from '../../core/versions/record.ts'
 import type { ListPlace } from '../access/client-writes.ts'

@@ -2,7 +2,7 @@
  * Counts the sums of a list from its rows, while writes go on. They are never stored, because an
  * older release would not update them.
  */
-import { equalBytes, toMapKey } from '../../core/bytes.ts'
+import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { scanPageBytes, scanPageRows } from '../../core/limits.ts'
 import { isDeleted, type StoredRecord } from '../../core/versions/record.ts'

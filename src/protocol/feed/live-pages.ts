@@ -7,7 +7,7 @@
  * cannot be sent a page loses its lease and is told to ask again: it then catches up from the log,
  * and nothing is queued for it.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import {

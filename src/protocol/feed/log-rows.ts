@@ -7,7 +7,7 @@
  *
  * Any of them may be lost. That costs a reader a reset, and never a change.
  */
-import { concatBytes } from '../../core/bytes.ts'
+import { concatBytes } from '../../core/bytes/bytes.ts'
 import { keyBytesMax } from '../../core/limits.ts'
 import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
 import { prefixes } from '../machine/storage-layout.ts'

@@ -6,7 +6,7 @@
  * Packed bytes are: the unpacked length, the number of repeats, three varints for each repeat (the
  * literal bytes before it, its length, and how far back it begins), and then all literal bytes.
  */
-import { Reader, Writer } from '../../core/codec.ts'
+import { Reader, Writer } from '../../core/bytes/codec.ts'
 import { need } from '../wire/fields.ts'
 
 /** A shorter repeat would not pay for its reference. */

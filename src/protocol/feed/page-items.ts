@@ -1,6 +1,6 @@
 /** The items of a feed's page as bytes. They are made once, however many watchers get them. */
-import { concatBytes } from '../../core/bytes.ts'
-import { Reader, Writer } from '../../core/codec.ts'
+import { concatBytes } from '../../core/bytes/bytes.ts'
+import { Reader, Writer } from '../../core/bytes/codec.ts'
 import { feedItemsMax, feedUnpackedBytesMax, keyBytesMax } from '../../core/limits.ts'
 import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
 import { isUnconfirmed } from '../access/client-writes.ts'

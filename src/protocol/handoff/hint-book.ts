@@ -2,12 +2,12 @@
  * Hints by target and key. A change counts as soon as its row is on the way to the disk, and is
  * undone if that write fails.
  */
-import { toMapKey } from '../../core/bytes.ts'
-import { Counts } from '../../core/counts.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
+import { Counts } from '../../core/containers/counts.ts'
 import { assert } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { hintBytesPerTargetMax } from '../../core/limits.ts'
-import { mapped } from '../../core/short-list.ts'
+import { mapped } from '../../core/containers/short-list.ts'
 import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
 import type { BatchOperation, Effect, ScannedRow } from '../machine/effect.ts'
 import { Machine } from '../machine/io.ts'

@@ -9,7 +9,7 @@
  * A large copy is first offered without its values. The target replies with what it holds, and gets
  * the rest one part at a time.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { handoffBytesMax, hintBatchMax, transferHintsMax } from '../../core/limits.ts'
 import { missingParts, type RecordPart } from '../../core/versions/record-parts.ts'

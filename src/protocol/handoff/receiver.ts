@@ -2,7 +2,7 @@
  * Takes the copies that another peer hands off, for whatever reason, and acknowledges those that
  * are durable.
  */
-import { Counts } from '../../core/counts.ts'
+import { Counts } from '../../core/containers/counts.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
 import { bytesAtHand, type StoredRecord } from '../../core/versions/record.ts'

@@ -7,7 +7,7 @@
  * will. Nothing else is durable: after a crash or another ring change everything is compared again,
  * which is cheap.
  */
-import { compareBytes, equalBytes } from '../../core/bytes.ts'
+import { compareBytes, equalBytes } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import {
   givenKeysMax,

@@ -10,7 +10,7 @@
  * The digest of the last ring that was *settled*, with nothing left to give or to get, is kept in
  * storage. A start that finds another digest makes a new pass.
  */
-import { encodeUtf8 } from '../../core/codec.ts'
+import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { equalSums, type TrieSum } from '../../core/merkle/trie-sum.ts'
 import type { BatchOperation } from '../machine/effect.ts'

@@ -4,7 +4,7 @@
  * A request costs one map lookup, amortized. A count is never too high, and too low by at most one
  * in `hotKeysMax` of all requests.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { hotKeysMax } from '../../core/limits.ts'
 import type { KeyStats } from '../wire/messages.ts'
 

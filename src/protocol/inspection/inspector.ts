@@ -4,7 +4,7 @@
  * Each request is a bounded piece of background work and leaves no state here. So the work ends
  * when the operator stops asking.
  */
-import { compareBytes } from '../../core/bytes.ts'
+import { compareBytes } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { inspectionsMax, topKeysMax } from '../../core/limits.ts'

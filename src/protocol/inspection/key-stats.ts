@@ -1,5 +1,5 @@
 /** Ranks keys by their requests, size and conflicts. */
-import { compareBytes, toMapKey } from '../../core/bytes.ts'
+import { compareBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { topKeysMax } from '../../core/limits.ts'
 import type { KeyStats } from '../wire/messages.ts'
 

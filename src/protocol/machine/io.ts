@@ -5,7 +5,7 @@
  * Nothing is performed here. The driver in `store/` begins a step, calls the peer, and then
  * performs the effects.
  */
-import { DeadlineQueue } from '../../core/deadline-queue.ts'
+import { DeadlineQueue } from '../../core/containers/deadline-queue.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Message } from '../wire/messages.ts'
 import type { BatchOperation, Effect, Lane, Page, ProtocolEvent, ScannedRow } from './effect.ts'

@@ -11,14 +11,14 @@
  *
  * A change of any row is a new format: see `core/stored-format.ts`.
  */
-import { concatBytes, fromHex } from '../../core/bytes.ts'
-import { decodeUtf8, encodeUtf8, Reader, Writer } from '../../core/codec.ts'
+import { concatBytes, fromHex } from '../../core/bytes/bytes.ts'
+import { decodeUtf8, encodeUtf8, Reader, Writer } from '../../core/bytes/codec.ts'
 import { StoreError } from '../../core/errors.ts'
 import { epochMax, type PeerId } from '../../core/identifiers.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 import { readRecord, recordBytesGuess, writeRecord } from '../../core/versions/record-codec.ts'
-import { borrowWriter, finishBorrowed } from '../../core/scratch.ts'
+import { borrowWriter, finishBorrowed } from '../../core/bytes/scratch.ts'
 
 export const prefixes: {
   readonly [

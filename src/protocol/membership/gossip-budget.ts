@@ -2,7 +2,7 @@
  * Limits the gossip that is processed in a second. Senders share the limit, so that one cannot keep
  * the news of others out.
  */
-import { Counts } from '../../core/counts.ts'
+import { Counts } from '../../core/containers/counts.ts'
 import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { gossipPerSecondMax } from '../../core/limits.ts'

@@ -3,7 +3,7 @@
  * configuration, member record and cluster time. No message from a peer is processed before its
  * hello is accepted.
  */
-import { Reader, Writer } from '../../core/codec.ts'
+import { Reader, Writer } from '../../core/bytes/codec.ts'
 import { isStoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { helloBytesMax, nameBytesMax, partitionsMax, replicasMax } from '../../core/limits.ts'

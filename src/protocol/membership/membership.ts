@@ -7,7 +7,7 @@
  * Except for evictions, a peer signs only its own record. It refutes a newer record about itself
  * with a higher incarnation.
  */
-import { equalBytes, toHex } from '../../core/bytes.ts'
+import { equalBytes, toHex } from '../../core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { PeerId, ReplicaId } from '../../core/identifiers.ts'
 import { arrivalsMax, checksMax, goneMembersMax, messageEntriesMax } from '../../core/limits.ts'
@@ -41,7 +41,7 @@ import { freshReplicaId, takeMintingId } from './minting-id.ts'
 import { memberKey, metaKey } from '../machine/storage-layout.ts'
 import type { Neighbourhood } from './neighbourhood.ts'
 import { answerSummary, compareVersions, isNews, summaryOf, viewDigest } from './view-exchange.ts'
-import { encodeUtf8 } from '../../core/codec.ts'
+import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { Witness } from '../machine/witness.ts'
 import { ceilingAt, forgedMin } from '../../core/ceiling.ts'
 import { GossipBudget } from './gossip-budget.ts'

@@ -14,7 +14,7 @@
  * within those minutes. The peer notices that only when it meets a member that knows its later run
  * (`membership.ts`).
  */
-import { toHex } from '../../core/bytes.ts'
+import { toHex } from '../../core/bytes/bytes.ts'
 import { identifierBytes, type ReplicaId } from '../../core/identifiers.ts'
 import { mintingIdMsMax } from '../../core/limits.ts'
 import { runOf, type MemberRecord } from '../../core/members/member-record.ts'

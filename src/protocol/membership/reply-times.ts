@@ -8,7 +8,7 @@
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { lateRepliesMax, membersMax } from '../../core/limits.ts'
-import { RecentMap } from '../../core/recent-map.ts'
+import { RecentMap } from '../../core/containers/recent-map.ts'
 import type { Instant } from '../machine/io.ts'
 
 /**

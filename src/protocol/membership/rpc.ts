@@ -1,6 +1,6 @@
 /** Matches replies to the requests that wait for them. */
 import type { PeerId } from '../../core/identifiers.ts'
-import { InFlightMap } from '../../core/in-flight-map.ts'
+import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import { wait, type Task } from '../machine/task.ts'
 import { isReply, type Message, type MessageOf, type Reply } from '../wire/messages.ts'

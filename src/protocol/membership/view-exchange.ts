@@ -6,7 +6,7 @@
  * by member. Large views are first compared by branch (`view-branches.ts`), so a few differences
  * among a thousand members cost one kilobyte instead of fifty.
  */
-import { equalBytes, fromHex } from '../../core/bytes.ts'
+import { equalBytes, fromHex } from '../../core/bytes/bytes.ts'
 import type { MemberRecord } from '../../core/members/member-record.ts'
 import type { MembershipView } from '../../core/members/membership-view.ts'
 import {

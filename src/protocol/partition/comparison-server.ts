@@ -26,7 +26,7 @@ import { sharedPartitions, type Routing } from './routing.ts'
 import type { MessageOf, TrieNode } from '../wire/messages.ts'
 import { packDigests, packEntries, type SummedPrefix } from '../wire/trie-lists.ts'
 import { SharedTrie } from './shared-trie.ts'
-import { RecentMap } from '../../core/recent-map.ts'
+import { RecentMap } from '../../core/containers/recent-map.ts'
 
 /** Silence of a giver after which another may give the partition. */
 const turnMs = 4000

@@ -9,8 +9,8 @@
  * A lying peer costs a bounded number of round trips. It cannot plant or destroy data by its
  * replies: copies are merged, and stay until they are acknowledged.
  */
-import { toMapKey } from '../../core/bytes.ts'
-import { Counts } from '../../core/counts.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
+import { Counts } from '../../core/containers/counts.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { comparedEntriesMax, comparedPrefixesMax, differencesMax } from '../../core/limits.ts'
 import { prefixOf } from '../../core/merkle/trie-node.ts'

@@ -2,7 +2,7 @@
  * Index rows: `t`, the position and the key, with the hash of the record as the value. The keys
  * below a trie node lie side by side.
  */
-import { concatBytes } from '../../core/bytes.ts'
+import { concatBytes } from '../../core/bytes/bytes.ts'
 import { position, positionBytes, type Position } from '../../core/ring/position.ts'
 import { recordHashBytes } from '../../core/versions/record-hash.ts'
 import type { BatchOperation, Page, ScannedRow } from '../machine/effect.ts'

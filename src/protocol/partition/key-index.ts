@@ -9,8 +9,8 @@
  *
  * The record's own row is the truth: reading it corrects the index.
  */
-import { toMapKey } from '../../core/bytes.ts'
-import { Counts } from '../../core/counts.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
+import { Counts } from '../../core/containers/counts.ts'
 import {
   indexPageRows,
   partitionLoadsMax,

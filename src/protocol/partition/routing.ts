@@ -4,8 +4,8 @@
  * The first N reachable peers of a preference list are the paper's sloppy quorum (section 4.6): the
  * reachable owners, then fallbacks in walk order.
  */
-import { concatBytes } from '../../core/bytes.ts'
-import { crc32 } from '../../core/crc32.ts'
+import { concatBytes } from '../../core/bytes/bytes.ts'
+import { crc32 } from '../../core/bytes/crc32.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { partitionOf, position, type Position } from '../../core/ring/position.ts'
 import type { Ring } from '../../core/ring/ring.ts'

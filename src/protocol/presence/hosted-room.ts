@@ -6,7 +6,7 @@
  * that it thinks better than itself, and is followed by them in return. So visitors see each other
  * while they disagree, as long as their hosts are connected.
  */
-import { Counts } from '../../core/counts.ts'
+import { Counts } from '../../core/containers/counts.ts'
 import type { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { roomPlacesMax, visitorsMax, visitorsOfPeerMax } from '../../core/limits.ts'

@@ -6,7 +6,7 @@
  * (`hosts.ts`). Visitors hold leases there (`visited-room.ts`, `room-link.ts`). Renewals end at the
  * host, and only changes go out to everybody (`hosted-room.ts`, `room-readers.ts`).
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { roomPlacesMax } from '../../core/limits.ts'

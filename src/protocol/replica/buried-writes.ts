@@ -3,9 +3,9 @@
  * superseded it. Such a write never counts again, whoever brings it. Every other write of the same
  * record counts, because it may be the only copy.
  */
-import { toHex } from '../../core/bytes.ts'
-import { encodeUtf8 } from '../../core/codec.ts'
-import { sha256 } from '../../core/hash.ts'
+import { toHex } from '../../core/bytes/bytes.ts'
+import { encodeUtf8 } from '../../core/bytes/codec.ts'
+import { sha256 } from '../../core/bytes/hash.ts'
 import { actorOf, writerOf, type ReplicaId, type RequestId } from '../../core/identifiers.ts'
 import { covers, joinContexts } from '../../core/versions/causal-context.ts'
 import { formatDot } from '../../core/versions/dot.ts'

@@ -3,7 +3,7 @@
  * a partition lie side by side, and so do those of a key that was deleted several times. A row
  * never changes, and does not contain the key.
  */
-import { concatBytes } from '../../core/bytes.ts'
+import { concatBytes } from '../../core/bytes/bytes.ts'
 import { partitionOf, positionBytes, type Position } from '../../core/ring/position.ts'
 import { recordHashBytes } from '../../core/versions/record-hash.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'

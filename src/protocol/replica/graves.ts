@@ -7,11 +7,11 @@
  * of its key arrives. Graves follow their partition (`absence/grave-exchange.ts`). Once they take
  * too much room, the oldest are forgotten.
  */
-import { concatBytes, toMapKey } from '../../core/bytes.ts'
+import { concatBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { graveBatchMax, gravesBytesMaxDefault } from '../../core/limits.ts'
-import { RecentMap } from '../../core/recent-map.ts'
+import { RecentMap } from '../../core/containers/recent-map.ts'
 import type { Position } from '../../core/ring/position.ts'
-import { none } from '../../core/short-list.ts'
+import { none } from '../../core/containers/short-list.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 import type { AdmissionControl } from '../machine/admission-control.ts'
 import type { BatchOperation, Page, ScannedRow, StorageFailure } from '../machine/effect.ts'

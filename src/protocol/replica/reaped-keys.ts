@@ -8,7 +8,7 @@
  * This memory is bounded in time and size, and lost at a restart. A tombstone that arrives later is
  * stored and reaped again, and a value meets its grave (`graves.ts`).
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { CausalContext } from '../../core/versions/causal-context.ts'
 import { reapBatchMax, reapedRememberedMax, reapedRememberedMs } from '../../core/limits.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'

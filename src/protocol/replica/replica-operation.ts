@@ -2,7 +2,7 @@
  * The two ways in which a write changes a row: the coordinator mints a dot, and other replicas
  * merge the record.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { assert, StoreError } from '../../core/errors.ts'
 import {
   covers,
@@ -46,8 +46,8 @@ import { mergeHeld } from '../../core/versions/record-parts.ts'
 import { isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
 import { afterSeries, withSeries } from '../../core/versions/series.ts'
 import type { Prng } from '../../core/prng.ts'
-import { RecentMap } from '../../core/recent-map.ts'
-import { filtered, mapped } from '../../core/short-list.ts'
+import { RecentMap } from '../../core/containers/recent-map.ts'
+import { filtered, mapped } from '../../core/containers/short-list.ts'
 import { clientMintingId, confirmedRecord, confirmedSeen } from '../access/client-writes.ts'
 import { Machine, type Io } from '../machine/io.ts'
 import type { ClusterTime } from '../membership/cluster-time.ts'

@@ -5,11 +5,11 @@
  * hot key costs one row write per commit, however many writes it gets. Reads return the last
  * durable row, and wait only for the first load.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { assert, isStoreError } from '../../core/errors.ts'
 import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { InFlightMap } from '../../core/in-flight-map.ts'
+import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import {
   keyQueueMax,
   partBytesMaxDefault,
@@ -18,7 +18,7 @@ import {
   rowCacheMax
 } from '../../core/limits.ts'
 import type { Position } from '../../core/ring/position.ts'
-import { appended, none } from '../../core/short-list.ts'
+import { appended, none } from '../../core/containers/short-list.ts'
 import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
 import type { BatchOperation, Drop, Effect, StorageFailure } from '../machine/effect.ts'
 import { Machine, type Io } from '../machine/io.ts'

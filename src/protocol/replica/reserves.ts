@@ -6,10 +6,10 @@
  * free, so one alone gets half. Handoff gets none of it, because honest peers hand on a flood too.
  * What is refused stays with its sender.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
 import { heldSiblingsMax, readBytesMax, reservedShare, reserveUsersMax } from '../../core/limits.ts'
-import { RecentMap } from '../../core/recent-map.ts'
+import { RecentMap } from '../../core/containers/recent-map.ts'
 import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
 import { Machine } from '../machine/io.ts'
 import type { Witness } from '../machine/witness.ts'

@@ -6,7 +6,7 @@
  * tombstones. Deletes from a peer that was cut off are undated. Their rows sort first, and hold the
  * time at which they began to age here.
  */
-import { concatBytes } from '../../core/bytes.ts'
+import { concatBytes } from '../../core/bytes/bytes.ts'
 import { isDeleted, recordExpiryMs, type StoredRecord } from '../../core/versions/record.ts'
 import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
 import {

@@ -6,10 +6,10 @@
  * The first coordinator to answer is preferred for one term. Then the puts are spread again, so a
  * slow one cannot keep them.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { callsAtOnceMax } from '../../core/limits.ts'
-import { RecentMap } from '../../core/recent-map.ts'
+import { RecentMap } from '../../core/containers/recent-map.ts'
 import { lingerMsMax } from './spare-copies.ts'
 
 export const affinityMs = 500

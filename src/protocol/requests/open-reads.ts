@@ -1,5 +1,5 @@
 /** The gets and ranges of this peer's callers that have not ended. */
-import { InFlightMap } from '../../core/in-flight-map.ts'
+import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { listeningGetsMax } from '../../core/limits.ts'
 import { Machine } from '../machine/io.ts'
 import { partitionOfKey, partitionOfList } from '../partition/routing.ts'

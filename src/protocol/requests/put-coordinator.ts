@@ -8,15 +8,15 @@
  * list, which keeps a hint. If no peer is left, the coordinator keeps the hint itself. So an
  * acknowledged write is on its way to every owner.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { assert } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { InFlightMap } from '../../core/in-flight-map.ts'
+import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { rememberedRequestsMax } from '../../core/limits.ts'
 import { ask, assertQuorum, wasAsked } from '../../core/quorum-tally.ts'
-import { RecentMap } from '../../core/recent-map.ts'
+import { RecentMap } from '../../core/containers/recent-map.ts'
 import type { Ring } from '../../core/ring/ring.ts'
-import { filtered, none, without } from '../../core/short-list.ts'
+import { filtered, none, without } from '../../core/containers/short-list.ts'
 import { sizesOnly } from '../../core/versions/record-excerpts.ts'
 import { hintsStored } from '../handoff/hint-book.ts'
 import type { HintedHandoff } from '../handoff/hinted-handoff.ts'

@@ -7,7 +7,7 @@
  * write counts and is shown once.
  */
 import type { PeerId } from '../../core/identifiers.ts'
-import type { InFlightMap } from '../../core/in-flight-map.ts'
+import type { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import type { Affinity } from './affinity.ts'
 import type { PutOutcome } from '../machine/effect.ts'
 import { Machine, Timer } from '../machine/io.ts'

@@ -2,7 +2,7 @@
  * Reads one page of a list: each peer of a read quorum sends what it holds of the range, and the
  * replies are merged.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { mergeWithValues } from '../../core/versions/record-excerpts.ts'
 import { emptyRecord } from '../../core/versions/record.ts'

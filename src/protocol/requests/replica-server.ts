@@ -2,10 +2,10 @@
  * Serves the requests of coordinators and callers: reads of a key, replica writes, and puts to be
  * coordinated here.
  */
-import { equalBytes } from '../../core/bytes.ts'
+import { equalBytes } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { rememberedRequestsMax } from '../../core/limits.ts'
-import { RecentMap } from '../../core/recent-map.ts'
+import { RecentMap } from '../../core/containers/recent-map.ts'
 import { recordHashBytes } from '../../core/versions/record-hash.ts'
 import { isAtHand, isWhole, siblingsFrom, withValues } from '../../core/versions/record-values.ts'
 import { excerpt, sizesOnly } from '../../core/versions/record-excerpts.ts'

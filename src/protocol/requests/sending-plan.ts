@@ -4,7 +4,7 @@
  */
 import { assert } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { none, without } from '../../core/short-list.ts'
+import { none, without } from '../../core/containers/short-list.ts'
 import { ownersInBoth } from '../membership/rings.ts'
 import { firstReachable, type Routing } from '../partition/routing.ts'
 

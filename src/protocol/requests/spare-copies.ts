@@ -8,8 +8,8 @@
  * within {@link lingerMsMax}, and counts like any other.
  */
 import type { PeerId } from '../../core/identifiers.ts'
-import { InFlightMap } from '../../core/in-flight-map.ts'
-import { none } from '../../core/short-list.ts'
+import { InFlightMap } from '../../core/containers/in-flight-map.ts'
+import { none } from '../../core/containers/short-list.ts'
 import { Machine, Timer, type Io } from '../machine/io.ts'
 import type { FailureDetector } from '../membership/failure-detector.ts'
 

@@ -3,8 +3,8 @@
  * list. The watcher is notified while it knows another version. A new lease has a new version, so a
  * watcher whose lease was lost reads again.
  */
-import { toMapKey } from '../../core/bytes.ts'
-import { Counts } from '../../core/counts.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
+import { Counts } from '../../core/containers/counts.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { watchersMax } from '../../core/limits.ts'
 import type { Ring } from '../../core/ring/ring.ts'

@@ -3,7 +3,7 @@
  * the table in `messages.ts`: it is opened before the protocol sees a frame, and carries a hello or
  * one such message.
  */
-import { Reader, type Writer } from '../../core/codec.ts'
+import { Reader, type Writer } from '../../core/bytes/codec.ts'
 import { frameBytesMax } from '../../core/limits.ts'
 import { bool, bytes, codecOf, needed, peer, uint, word, type ValuesOf } from './fields.ts'
 

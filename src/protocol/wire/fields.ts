@@ -5,7 +5,7 @@
  * Default values are omitted by the writer and refused by the reader, so a message has only one
  * encoding.
  */
-import { Reader, Writer } from '../../core/codec.ts'
+import { Reader, Writer } from '../../core/bytes/codec.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { peerIdBytesMax, type PeerId } from '../../core/identifiers.ts'
 import { frameBytesMax, messageEntriesMax } from '../../core/limits.ts'

@@ -5,8 +5,8 @@
  * Each has a type number, its allowed senders, and fields. `npm run tables` copies the comments
  * into `wire.proto`.
  */
-import { concatBytes } from '../../core/bytes.ts'
-import { Reader, type Writer } from '../../core/codec.ts'
+import { concatBytes } from '../../core/bytes/bytes.ts'
+import { Reader, type Writer } from '../../core/bytes/codec.ts'
 import { StoreError } from '../../core/errors.ts'
 import { identifierBytes, type RequestId } from '../../core/identifiers.ts'
 import {

@@ -6,7 +6,7 @@
  * is perfect and where at most whole peers come and go: a call succeeds while enough peers are up,
  * a peer that has joined holds what it owns, and nothing is repaired where nothing failed.
  */
-import { toHex, toMapKey } from '../../core/bytes.ts'
+import { toHex, toMapKey } from '../../core/bytes/bytes.ts'
 import { covers } from '../../core/versions/causal-context.ts'
 import { compareDots, type Dot } from '../../core/versions/dot.ts'
 import { contextActorsMax } from '../../core/limits.ts'

@@ -3,7 +3,7 @@
  * nobody else holds anything of it, no hint remains, and all peers see the same members and the
  * same ring.
  */
-import { toHex } from '../../core/bytes.ts'
+import { toHex } from '../../core/bytes/bytes.ts'
 import type { StoredRecord, WholeRecord } from '../../core/versions/record.ts'
 import { encodeRecord } from '../../core/versions/record-codec.ts'
 import type { Cluster } from '../cluster/cluster.ts'

@@ -7,7 +7,7 @@
  * Peers that have never met the others have their own cluster time. To the others, their deletes
  * look older by the difference.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { covers, type CausalContext } from '../../core/versions/causal-context.ts'
 import { formatDot } from '../../core/versions/dot.ts'
 import type { PeerId } from '../../core/identifiers.ts'

@@ -18,7 +18,7 @@
  * - A peer that crashes before reporting a drop is not checked, because the reason for the drop is
  *   unknown.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { CausalContext } from '../../core/versions/causal-context.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { decodeMember, isGone } from '../../core/members/member-record.ts'

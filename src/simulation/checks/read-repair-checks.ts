@@ -3,7 +3,7 @@
  * a broken read repair in the final state, so this watches messages. Not checked: repairs based on
  * replies that arrive after the answer, and reads followed by a ring change.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import {
   covers,
   emptyContext,

@@ -10,9 +10,9 @@ import {
   joinContexts,
   type CausalContext
 } from '../../core/versions/causal-context.ts'
-import { decodeUtf8 } from '../../core/codec.ts'
+import { decodeUtf8 } from '../../core/bytes/codec.ts'
 import { compareDots, formatDot, type Dot } from '../../core/versions/dot.ts'
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
 import {
   maximalSiblings,

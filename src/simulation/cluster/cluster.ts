@@ -9,7 +9,7 @@
  *     cluster.crash(ada)
  *     const { values } = await cluster.get(ben, 'cart')      // ['milk']
  */
-import { encodeUtf8 } from '../../core/codec.ts'
+import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import { assert } from '../../core/errors.ts'
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
 import { tombstoneGraceMsDefault } from '../../core/limits.ts'

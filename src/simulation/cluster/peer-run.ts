@@ -6,7 +6,7 @@
  * never, once the run has ended. Then nothing that its code still does has any effect, as if the
  * process were gone.
  */
-import { Writer } from '../../core/codec.ts'
+import { Writer } from '../../core/bytes/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Prng } from '../../core/prng.ts'
 import type { Clock } from '../../ports/clock.ts'

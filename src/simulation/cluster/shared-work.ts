@@ -2,7 +2,7 @@
  * Caches shared by simulated peers. Computing a ring, decoding a record and verifying a signature
  * are pure functions, so a thousand peers need each result only once.
  */
-import { equalBytes } from '../../core/bytes.ts'
+import { equalBytes } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import {
   decodeMember,

@@ -3,9 +3,9 @@
  * bytes: cheap, deterministic, and enough to tell a record that was altered. Nobody in a simulation
  * forges.
  */
-import { concatBytes, equalBytes } from '../../core/bytes.ts'
-import { encodeUtf8 } from '../../core/codec.ts'
-import { sha256 } from '../../core/hash.ts'
+import { concatBytes, equalBytes } from '../../core/bytes/bytes.ts'
+import { encodeUtf8 } from '../../core/bytes/codec.ts'
+import { sha256 } from '../../core/bytes/hash.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import type { MemberSigner, MemberVerifier } from '../../core/members/member-record.ts'
 

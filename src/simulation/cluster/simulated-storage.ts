@@ -10,7 +10,7 @@
  *
  * Operations pending at a crash never complete.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { scanPageRows } from '../../core/limits.ts'
 import type { Prng } from '../../core/prng.ts'

@@ -2,7 +2,7 @@
  * The user of a device, in one of its tabs, who edits its entries. Each edit is written into the
  * model as it is made, and as its call ends.
  */
-import { toHex } from '../../core/bytes.ts'
+import { toHex } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import type { Prng } from '../../core/prng.ts'
 import { sharedId, type AppTab, type Page } from './app-tab.ts'

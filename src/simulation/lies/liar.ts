@@ -2,7 +2,7 @@
  * A member that lies: an ordinary peer, under whose name the simulator sends made-up messages and
  * alters real ones.
  */
-import { encodeUtf8, Writer } from '../../core/codec.ts'
+import { encodeUtf8, Writer } from '../../core/bytes/codec.ts'
 import {
   actorOf,
   requestOf,

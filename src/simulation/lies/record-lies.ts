@@ -4,7 +4,7 @@
  */
 import { actorOf, type Actor } from '../../core/identifiers.ts'
 import { contextActorsMax, counterMax, epochLeaseSize } from '../../core/limits.ts'
-import { encodeUtf8 } from '../../core/codec.ts'
+import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import { ceilingAt, forgedMin } from '../../core/ceiling.ts'
 import {
   emptyContext,

@@ -2,7 +2,7 @@
  * False Merkle sums, in replies and in questions. Honest owners must still repair each other, at a
  * bounded cost.
  */
-import { encodeUtf8 } from '../../core/codec.ts'
+import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import { comparedPrefixesMax } from '../../core/limits.ts'
 import { partitionOfKey } from '../../protocol/partition/routing.ts'
 import { digestBytes } from '../../protocol/wire/trie-lists.ts'

@@ -1,5 +1,5 @@
 /** Calls of simulated clients: the public calls of a peer, and their outcomes. */
-import { decodeUtf8 } from '../../core/codec.ts'
+import { decodeUtf8 } from '../../core/bytes/codec.ts'
 import { assert, isStoreError, StoreError, type ErrorCode } from '../../core/errors.ts'
 import { requestOf, type PeerId, type RequestId } from '../../core/identifiers.ts'
 import { retryIdOf, storedRequest } from '../../core/request-names.ts'

@@ -2,7 +2,7 @@
  * Keys of simulated clients, written as text: `list/item` is the key of two parts `[list, item]`,
  * any other text is a key by itself.
  */
-import { encodeUtf8 } from '../../core/codec.ts'
+import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import { itemKey } from '../../core/ring/two-part-key.ts'
 
 export function bytesOfKey(key: string): Uint8Array {

@@ -6,7 +6,7 @@
  * One follows the list of the clients. The others follow a quieter list, in which items come and
  * go: only there can a sum return.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { tombstoneGraceMsDefault } from '../../core/limits.ts'

@@ -2,10 +2,10 @@
  * What happened in a run, as lines for people; and its fingerprint, so that two runs can be
  * compared without keeping all lines.
  */
-import { toHex } from '../../core/bytes.ts'
-import { encodeUtf8 } from '../../core/codec.ts'
+import { toHex } from '../../core/bytes/bytes.ts'
+import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { Dot } from '../../core/versions/dot.ts'
-import { sha256 } from '../../core/hash.ts'
+import { sha256 } from '../../core/bytes/hash.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 import type { ProtocolEvent } from '../../protocol/machine/effect.ts'

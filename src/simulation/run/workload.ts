@@ -3,7 +3,7 @@
  * unique values: reads, updates of what was read, chains of writes, blind writes, deletes, and
  * retries with the same request id after an indeterminate outcome.
  */
-import { encodeUtf8 } from '../../core/codec.ts'
+import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import { requestOf, type PeerId, type RequestId } from '../../core/identifiers.ts'
 import { simulatedInFlightMax } from '../cluster/peer-parts.ts'
 import type { Prng } from '../../core/prng.ts'

@@ -1,6 +1,6 @@
 /** Checks what a ticket is to say, and signs it. */
 import { StoreError } from '../../core/errors.ts'
-import { sha256 } from '../../core/hash.ts'
+import { sha256 } from '../../core/bytes/hash.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { clientTicketMsMax, grantsMax, nameBytesMax } from '../../core/limits.ts'
 import { issueTicket, roles, ticketBytesMax } from '../../core/members/ticket.ts'

@@ -2,7 +2,7 @@
  * Which tab's ticket a shared peer takes by itself. A ticket names no user, so only its grants can
  * tell a tab without a login, or the tab of another user, from one more tab of the same user.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { isForRooms, keepsReading, type Grant, type Right } from '../../core/members/grants.ts'
 import type { TicketTerms } from '../../core/members/ticket.ts'
 

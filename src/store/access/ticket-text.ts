@@ -3,10 +3,10 @@
  * a dot and the key that seals contexts. This key never goes on the wire, so clients and visitors
  * cannot forge a context that a replica would believe.
  */
-import { fromBase64Url, toBase64Url } from '../../core/bytes.ts'
+import { fromBase64Url, toBase64Url } from '../../core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { readTicket, termsOf, ticketBytesMax } from '../../core/members/ticket.ts'
-import { bareToken } from '../../core/pasted-text.ts'
+import { bareToken } from '../../core/text/pasted-text.ts'
 
 /** Room for comments and line breaks around the longest ticket. */
 const pastedLengthMax = 3 * ticketBytesMax

@@ -2,7 +2,7 @@
  * Plans a membership change: resolves member names, computes the ring before and after, and
  * estimates how much would move.
  */
-import { counted } from '../../core/counted.ts'
+import { counted } from '../../core/text/counted.ts'
 import { ringChange, type RingChange } from '../../core/ring/change-plan.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { membersMax, nameBytesMax, weightMax } from '../../core/limits.ts'

@@ -1,5 +1,5 @@
 /** How each member is reached, and why not, for `peer.status()`. */
-import { shownAddress } from '../../core/shown-address.ts'
+import { shownAddress } from '../../core/text/shown-address.ts'
 import { isGone } from '../../core/members/member-record.ts'
 import type { Obstacle } from '../../ports/network.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'

@@ -3,7 +3,7 @@
  * (`service/clear.ts`), and a write that is called meanwhile must not be deleted with them. So it
  * waits until its list is cleared.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import type { ClearCollectionOptions, ClearOptions, ClearResult } from '../api/clearing.ts'
 import type { KeyPart } from '../api/keys.ts'

@@ -2,7 +2,7 @@
  * Collections: typed entries under the keys `[name, id]`, or `[name:group, id]`. This file has
  * their options, and says what each write does.
  */
-import { toHex } from '../../core/bytes.ts'
+import { toHex } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { requestOf, withoutValue, type RequestId } from '../../core/identifiers.ts'
 import { folded, retryIdOf } from '../../core/request-names.ts'

@@ -6,9 +6,9 @@
  * peer reads. Either way the application's function runs once. What others have written meanwhile
  * is merged with the result, like any concurrent write.
  */
-import { equalBytes, toMapKey } from '../../core/bytes.ts'
+import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { withoutValue } from '../../core/identifiers.ts'
-import { RecentMap } from '../../core/recent-map.ts'
+import { RecentMap } from '../../core/containers/recent-map.ts'
 import { folded } from '../../core/request-names.ts'
 import { hybridTime, wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import { keptExpiryMs } from '../../core/versions/overdue.ts'

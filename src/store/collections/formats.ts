@@ -2,7 +2,7 @@
  * The two ways from siblings to one value and back: a data type, or the application's codec and
  * merge.
  */
-import { toHex } from '../../core/bytes.ts'
+import { toHex } from '../../core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { withoutValue, type Actor, type RequestId } from '../../core/identifiers.ts'
 import type {

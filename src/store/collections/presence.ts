@@ -3,7 +3,7 @@
  * running peer tells them (`service/visit.ts`). How rooms work between peers is in
  * `protocol/presence/`.
  */
-import { equalBytes, toHex } from '../../core/bytes.ts'
+import { equalBytes, toHex } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { presenceBytesMax, visitorsMax, visitorsOfPeerMax } from '../../core/limits.ts'
 import { presencePrefix } from '../../core/room-key.ts'

@@ -6,10 +6,10 @@
  * that also covers all frames before. So damage, and frames that are missing or out of order, are
  * found before a copy is used. It does not protect against forgery.
  */
-import { concatBytes, equalBytes } from '../../core/bytes.ts'
-import { encodeUtf8 } from '../../core/codec.ts'
+import { concatBytes, equalBytes } from '../../core/bytes/bytes.ts'
+import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import { StoreError } from '../../core/errors.ts'
-import { sha256 } from '../../core/hash.ts'
+import { sha256 } from '../../core/bytes/hash.ts'
 import { backupBlockCopiesMax, frameBytesMax, nameBytesMax } from '../../core/limits.ts'
 import {
   bool,

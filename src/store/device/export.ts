@@ -2,7 +2,7 @@
  * Writes a backup. It holds records, graves and revocations, and nothing of the peer's own state,
  * so no restore can reuse an identity or a counter.
  */
-import { equalBytes } from '../../core/bytes.ts'
+import { equalBytes } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { backupBlockBytes, backupBlockCopiesMax } from '../../core/limits.ts'
 import { nextStamp } from '../../core/versions/causal-context.ts'

@@ -5,7 +5,7 @@
  * device may be offline. So what decides is the count of unsent keys, taken when the run has ended
  * and no write can follow.
  */
-import { counted } from '../../core/counted.ts'
+import { counted } from '../../core/text/counted.ts'
 import { documentNamed } from '../../core/document-log.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'

@@ -3,7 +3,7 @@
  * enough: a page dials private addresses only if `join` led to such a network, and an edge peer may
  * be behind a proxy or have a new identity.
  */
-import { decodeUtf8, encodeUtf8 } from '../../core/codec.ts'
+import { decodeUtf8, encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { Storage } from '../../ports/storage.ts'
 import { metaKey } from '../../protocol/machine/storage-layout.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'

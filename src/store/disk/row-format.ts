@@ -3,7 +3,7 @@
  * data that costs no more than a few keys in a read that a start makes anyway: the code of the
  * migration is not loaded.
  */
-import { Reader } from '../../core/codec.ts'
+import { Reader } from '../../core/bytes/codec.ts'
 import { storedFormat, unconvertedFormat, unknownFormatError } from '../../core/stored-format.ts'
 import type { Storage } from '../../ports/storage.ts'
 import {

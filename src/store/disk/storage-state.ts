@@ -2,8 +2,8 @@
  * A peer's persistent state: key pair, replica id, cluster, members, hints. It is loaded or created
  * before the peer starts.
  */
-import { toHex } from '../../core/bytes.ts'
-import { decodeUtf8 } from '../../core/codec.ts'
+import { toHex } from '../../core/bytes/bytes.ts'
+import { decodeUtf8 } from '../../core/bytes/codec.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { PeerId, ReplicaId } from '../../core/identifiers.ts'
 import { decodeMember, encodeMember, type MemberRecord } from '../../core/members/member-record.ts'

@@ -2,7 +2,7 @@
  * Makes the protocol's state, the network and the seal of a run from the options and from what the
  * storage holds.
  */
-import { toHex } from '../../core/bytes.ts'
+import { toHex } from '../../core/bytes/bytes.ts'
 import { contextSeal } from '../../core/versions/context-token.ts'
 import type { ContextSeal } from '../../core/versions/context-seal.ts'
 import type { ReplicaId } from '../../core/identifiers.ts'

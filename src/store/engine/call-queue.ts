@@ -7,7 +7,7 @@
  * newest call, so a single call stays fast during a flood and none starves. A full queue refuses
  * its oldest call.
  */
-import { InFlightMap } from '../../core/in-flight-map.ts'
+import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { callsAtOnceMax, callsAtOnceMin, requestBytesInFlightMax } from '../../core/limits.ts'
 import type { Clock } from '../../ports/clock.ts'
 

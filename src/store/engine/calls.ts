@@ -4,7 +4,7 @@
  */
 import { StoreError, type WriteOutcome } from '../../core/errors.ts'
 import type { RequestId } from '../../core/identifiers.ts'
-import { InFlightMap } from '../../core/in-flight-map.ts'
+import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { requestBytesInFlightMax, requestsInFlightMax } from '../../core/limits.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Metrics } from '../../ports/metrics.ts'

@@ -13,10 +13,10 @@
  * of that step are dropped, and no further step is taken. So nothing more is stored, and a write
  * that was already on its way to the disk is not acknowledged.
  */
-import { pooledCopy } from '../../core/pooled-bytes.ts'
+import { pooledCopy } from '../../core/bytes/pooled-bytes.ts'
 import { isBrokenInvariant, isStoreError, StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { none } from '../../core/short-list.ts'
+import { none } from '../../core/containers/short-list.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Metrics } from '../../ports/metrics.ts'
 import type { ScanRange, Storage, StorageRow } from '../../ports/storage.ts'

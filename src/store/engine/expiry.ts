@@ -6,7 +6,7 @@
  * clocks say, watchers are told, a clock that is set back revives nothing, and the tombstone is
  * reaped like any other. Readers do not wait for it (`core/versions/overdue.ts`).
  */
-import { toHex } from '../../core/bytes.ts'
+import { toHex } from '../../core/bytes/bytes.ts'
 import { requestOf, type RequestId } from '../../core/identifiers.ts'
 import { expiryBatchMax } from '../../core/limits.ts'
 import { recordExpiryMs, seenOf, type StoredRecord } from '../../core/versions/record.ts'

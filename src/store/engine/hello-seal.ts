@@ -8,10 +8,10 @@
  * hello without this wrapping, and is recognised by its first bytes.
  */
 import { xchacha20poly1305 } from '@noble/ciphers/chacha.js'
-import { concatBytes, equalBytes } from '../../core/bytes.ts'
-import { encodeUtf8 } from '../../core/codec.ts'
+import { concatBytes, equalBytes } from '../../core/bytes/bytes.ts'
+import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import { StoreError } from '../../core/errors.ts'
-import { hmacSha256 } from '../../core/hash.ts'
+import { hmacSha256 } from '../../core/bytes/hash.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { clusterKeysMax } from '../../core/limits.ts'
 import type { Identity } from '../../ports/identity.ts'

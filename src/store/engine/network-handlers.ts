@@ -2,7 +2,7 @@
 import { StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { greetedPeersMax } from '../../core/limits.ts'
-import { RecentMap } from '../../core/recent-map.ts'
+import { RecentMap } from '../../core/containers/recent-map.ts'
 import type { Admission } from '../../ports/network.ts'
 import { refusalWords } from '../../protocol/access/gate.ts'
 import {

@@ -2,7 +2,7 @@
  * What the store asks of the protocol, by name. The folders that serve callers know the protocol
  * only through this class, so its inner parts can change without them.
  */
-import { concatBytes } from '../../core/bytes.ts'
+import { concatBytes } from '../../core/bytes/bytes.ts'
 import type { StoreError } from '../../core/errors.ts'
 import type { PeerId, ReplicaId } from '../../core/identifiers.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'

@@ -4,7 +4,7 @@
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { isPassing, type MemberRecord } from '../../core/members/member-record.ts'
-import { RecentMap } from '../../core/recent-map.ts'
+import { RecentMap } from '../../core/containers/recent-map.ts'
 import { membersMax } from '../../core/limits.ts'
 import type { ProtocolEvent } from '../../protocol/machine/effect.ts'
 import type { MoveProgress } from '../../protocol/machine/move-progress.ts'

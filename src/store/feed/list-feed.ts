@@ -3,7 +3,7 @@
  * (`protocol/feed/follower.ts`). This file begins another one after a lost storage, and leaves out
  * pages that say nothing new.
  */
-import { equalBytes } from '../../core/bytes.ts'
+import { equalBytes } from '../../core/bytes/bytes.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
 import { isDeleted } from '../../core/versions/record.ts'
 import { decodeCursor, encodeCursor, type Cursor } from '../../protocol/feed/cursor.ts'

@@ -19,8 +19,8 @@ import {
   tombstoneGraceMsMin,
   weightMax
 } from '../../core/limits.ts'
-import { bareToken, withoutExactMark } from '../../core/pasted-text.ts'
-import { nameDoubt } from '../../core/stray-text.ts'
+import { bareToken, withoutExactMark } from '../../core/text/pasted-text.ts'
+import { nameDoubt } from '../../core/text/stray-text.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type { Storage } from '../../ports/storage.ts'
 import { iceServersOption, type IceServersOption } from './ice-servers.ts'
@@ -32,7 +32,7 @@ import { partBytes } from '../../support/key-input.ts'
 import { pastedAddresses } from './pasted-addresses.ts'
 import { meantSecret, secretWarning, secretRefusal } from './secret.ts'
 import { kindOf } from '../../support/text.ts'
-import { shownAddress } from '../../core/shown-address.ts'
+import { shownAddress } from '../../core/text/shown-address.ts'
 
 /** {@link PeerOptions} with every default filled in. */
 export interface CheckedPeerOptions {

@@ -3,7 +3,7 @@
  * checks what is left.
  */
 import { addressBytesMax, joinAddressesMax } from '../../core/limits.ts'
-import { isCommentLine, trimmedLines } from '../../core/pasted-text.ts'
+import { isCommentLine, trimmedLines } from '../../core/text/pasted-text.ts'
 
 /**
  * Between two addresses. A multiaddr that was wrapped never has one of these words at the start of

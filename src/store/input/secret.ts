@@ -2,9 +2,9 @@
  * Generates cluster secrets, checks the strength of those that users supply, and warns of those
  * that look pasted with something around them.
  */
-import { exactMark, withoutExactMark } from '../../core/pasted-text.ts'
+import { exactMark, withoutExactMark } from '../../core/text/pasted-text.ts'
 import type { Random } from '../../ports/random.ts'
-import { eitherMeaning, strayParts } from '../../core/stray-text.ts'
+import { eitherMeaning, strayParts } from '../../core/text/stray-text.ts'
 
 /** Letters and digits that are hard to confuse; 5 bits each. */
 const LETTERS = '23456789abcdefghijkmnpqrstuvwxyz'

@@ -11,9 +11,9 @@
  * are deleted. Otherwise an offline user would see a list with a hole as `isWhole`, and the feed
  * would never send the lost item again.
  */
-import { equalBytes, toMapKey } from '../../core/bytes.ts'
+import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
-import { InFlightMap } from '../../core/in-flight-map.ts'
+import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { keptRowBytesMin } from '../../core/limits.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import {

@@ -1,6 +1,6 @@
 /** The rows of kept copies, span marks and cursors (`kept-copies.ts`). */
-import { concatBytes } from '../../core/bytes.ts'
-import { encodeUtf8, Reader } from '../../core/codec.ts'
+import { concatBytes } from '../../core/bytes/bytes.ts'
+import { encodeUtf8, Reader } from '../../core/bytes/codec.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { tombstoneGraceMsMin } from '../../core/limits.ts'
 import { itemKey, listPrefix } from '../../core/ring/two-part-key.ts'
@@ -8,7 +8,7 @@ import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
 import { readWholeRecord, writeRecord } from '../../core/versions/record-codec.ts'
 import { spanOf, withSpan, type Bounds, type Span } from './spans.ts'
-import { borrowWriter, finishBorrowed } from '../../core/scratch.ts'
+import { borrowWriter, finishBorrowed } from '../../core/bytes/scratch.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
 
 /** A change of the kept copy of a key; a deletion if it has no value. */

@@ -7,7 +7,7 @@
  * may be closed between any two commits, and no claim may then be on the disk without its items. So
  * a claim is stored with the last of its items, and deleted with the first.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { commitBytesMax } from '../../core/limits.ts'
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { keptKey } from '../../protocol/machine/storage-layout.ts'

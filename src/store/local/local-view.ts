@@ -6,7 +6,7 @@
  * copies or in the replica, and for what is watched also in memory. Every answer of owners passes
  * through here, so reads, watches and the outbox all see the same.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { itemKey, partsOf } from '../../core/ring/two-part-key.ts'
 import {

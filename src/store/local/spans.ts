@@ -2,7 +2,7 @@
  * A *span* is the part of a list between two keys. Spans say which items are loaded, complete or
  * followed. Keys appear here as their names ({@link toMapKey}), which compare as the bytes do.
  */
-import { concatBytes, toMapKey } from '../../core/bytes.ts'
+import { concatBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
 import type { CheckedRange } from '../input/options.ts'
 import { forwards } from '../runtime/sorted-rows.ts'

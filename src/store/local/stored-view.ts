@@ -5,7 +5,7 @@
  * It only reads rows, so a page uses it before the engine has loaded. A damaged row is reported,
  * and hides nothing but itself.
  */
-import { concatBytes, toMapKey } from '../../core/bytes.ts'
+import { concatBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { readBytesMax } from '../../core/limits.ts'
 import { itemKey, listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'

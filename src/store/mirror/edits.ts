@@ -8,7 +8,7 @@
  * the mirrors are asked to catch up, and only then is the edit removed. Otherwise a deleted entry
  * would come back for a moment.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { withoutValue, type RequestId } from '../../core/identifiers.ts'
 import { folded } from '../../core/request-names.ts'

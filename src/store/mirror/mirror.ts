@@ -2,7 +2,7 @@
  * This tab's copy of one range of the running peer's view. One stream of patches keeps it up to
  * date, however many readers it has. It is as long as the largest limit among them.
  */
-import { toHex, toMapKey } from '../../core/bytes.ts'
+import { toHex, toMapKey } from '../../core/bytes/bytes.ts'
 import type { Context } from '../api/keys.ts'
 import type { SiblingInfo } from '../api/requests.ts'
 import { pause } from '../runtime/wait.ts'

@@ -2,7 +2,7 @@
  * The mirrors of one tab, and the two ways to read them: a watch, which its reader pulls, and a
  * live value, which calls its listeners.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError, type StoreError } from '../../core/errors.ts'
 import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
 import { abortable } from '../runtime/iterators.ts'

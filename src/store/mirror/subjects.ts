@@ -2,7 +2,7 @@
  * What can be mirrored: a range of a list, or one key. A key counts as a range with one item, so
  * that one mirror serves both.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
 import type { CheckedRange } from '../input/options.ts'
 import type { Link } from '../service/link.ts'

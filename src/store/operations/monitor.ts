@@ -2,7 +2,7 @@
  * A peer's metrics and health. No label has a key or a peer id, so the number of series is bounded
  * and nothing private is shown.
  */
-import { Counts } from '../../core/counts.ts'
+import { Counts } from '../../core/containers/counts.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import { protocolVersions } from '../../protocol/wire/versions.ts'

@@ -1,7 +1,7 @@
 /** Times and errors of the requests that a peer serves, from their arrival to their reply. */
 import { isStoreError, type ErrorCode } from '../../core/errors.ts'
 import { timedRequestsMax } from '../../core/limits.ts'
-import { RecentMap } from '../../core/recent-map.ts'
+import { RecentMap } from '../../core/containers/recent-map.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Traffic } from '../../protocol/inspection/inspector.ts'
 import type { Message } from '../../protocol/wire/messages.ts'

@@ -3,7 +3,7 @@
  * so it asks the durable members, among which every partition has an owner. The cost grows with the
  * number of lists, and not with their length.
  */
-import { compareBytes, toMapKey } from '../../core/bytes.ts'
+import { compareBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { topKeysMax } from '../../core/limits.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'

@@ -6,8 +6,8 @@
  * context, as if it had seen that copy of itself. From there the dot passes to every write that
  * follows, and into the key's grave, and an import finds it superseded like any other.
  */
-import { toHex } from '../../core/bytes.ts'
-import { sha256 } from '../../core/hash.ts'
+import { toHex } from '../../core/bytes/bytes.ts'
+import { sha256 } from '../../core/bytes/hash.ts'
 import { actorOf, type PeerId, type ReplicaId, type RequestId } from '../../core/identifiers.ts'
 import { contextTokenActorsMax } from '../../core/limits.ts'
 import { covers, withDots, type CausalContext } from '../../core/versions/causal-context.ts'

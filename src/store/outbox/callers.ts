@@ -7,7 +7,7 @@
  */
 import { StoreError } from '../../core/errors.ts'
 import type { RequestId } from '../../core/identifiers.ts'
-import { InFlightMap } from '../../core/in-flight-map.ts'
+import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import type { PutOutcome } from '../../protocol/machine/effect.ts'
 import { waits } from '../../protocol/partition/routing.ts'
 import { aborted } from '../engine/calls.ts'

@@ -2,9 +2,9 @@
  * The entries of an outbox in memory, and what they make of a confirmed record. It needs no running
  * peer, so early reads use it too.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { assert } from '../../core/errors.ts'
-import { InFlightMap } from '../../core/in-flight-map.ts'
+import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
 import { valueBytes, type WholeRecord } from '../../core/versions/record.ts'
 import type { OwnWrites } from '../local/overlay.ts'

@@ -1,6 +1,6 @@
 /** The row of an entry: `o` and the entry's number. */
-import { pooledCopy, pooledBytes } from '../../core/pooled-bytes.ts'
-import { Writer } from '../../core/codec.ts'
+import { pooledCopy, pooledBytes } from '../../core/bytes/pooled-bytes.ts'
+import { Writer } from '../../core/bytes/codec.ts'
 import { identifierBytes, type RequestId } from '../../core/identifiers.ts'
 import { frameBytesMax, valueBytesMax } from '../../core/limits.ts'
 import { readDot, writeDot } from '../../core/versions/context-codec.ts'

@@ -1,5 +1,5 @@
 /** An entry of the outbox: one finished put or delete, and how far it has come. */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { RequestId } from '../../core/identifiers.ts'
 import { seenWritesMax, seriesMax } from '../../core/limits.ts'
 import { beginningFirst } from '../../core/versions/beginning.ts'

@@ -3,7 +3,7 @@
  * sees such a write like a hinted copy that has yet to reach the owners: `keys()` lists it,
  * `status().hints` counts it, and it has the events of a key and of a hint.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 import type { PeerEvents } from '../api/events.ts'
 import type { Unsent } from '../cluster/status.ts'

@@ -3,7 +3,7 @@
  * changes meanwhile share the next.
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import { InFlightMap } from '../../core/in-flight-map.ts'
+import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { commitBytesMax } from '../../core/limits.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Storage, StorageOperation } from '../../ports/storage.ts'

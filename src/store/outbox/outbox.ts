@@ -6,7 +6,7 @@
  * directly, and their writes come here when they are acknowledged, so that a stale replica cannot
  * hide them. `README.md` in this folder follows one edit all the way.
  */
-import { toHex } from '../../core/bytes.ts'
+import { toHex } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { requestOf, type RequestId } from '../../core/identifiers.ts'
 import {

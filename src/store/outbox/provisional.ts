@@ -6,8 +6,8 @@
  * peer is. It travels in the contexts that callers get. When one of them comes back, the outbox
  * takes these dots out, and names the writes by their request ids instead.
  */
-import { fromHex } from '../../core/bytes.ts'
-import { crc32 } from '../../core/crc32.ts'
+import { fromHex } from '../../core/bytes/bytes.ts'
+import { crc32 } from '../../core/bytes/crc32.ts'
 import { actorOf, type Actor, type ReplicaId, type RequestId } from '../../core/identifiers.ts'
 import type { CausalContext } from '../../core/versions/causal-context.ts'
 import type { Dot } from '../../core/versions/dot.ts'

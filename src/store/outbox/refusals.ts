@@ -2,7 +2,7 @@
  * Entries of the outbox as applications see them, and what the outbox tells an application's
  * author. All of it can cross to another tab.
  */
-import { counted } from '../../core/counted.ts'
+import { counted } from '../../core/text/counted.ts'
 import { StoreError, type ErrorCode, type WriteOutcome } from '../../core/errors.ts'
 import { outboxBytesMax, outboxWritesMax } from '../../core/limits.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'

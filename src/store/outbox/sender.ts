@@ -7,7 +7,7 @@
  */
 import { isStoreError } from '../../core/errors.ts'
 import { contextActorsMax, outboxInFlightMax, timeoutMsMax } from '../../core/limits.ts'
-import { none } from '../../core/short-list.ts'
+import { none } from '../../core/containers/short-list.ts'
 import { emptyRecord, type WholeRecord } from '../../core/versions/record.ts'
 import type { PutCall } from '../../protocol/wire/messages.ts'
 import type { GetOutcome, PutOutcome } from '../../protocol/machine/effect.ts'

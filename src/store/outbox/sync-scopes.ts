@@ -2,10 +2,10 @@
  * The names of the scopes of `sync()`, which the running peer and the following tabs share. A scope
  * is one key, one list, or the whole peer.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { documentOf } from '../../core/document-log.ts'
 import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
-import { none } from '../../core/short-list.ts'
+import { none } from '../../core/containers/short-list.ts'
 import type { SyncState } from '../api/sync.ts'
 import type { CheckedScope } from '../input/call-input.ts'
 

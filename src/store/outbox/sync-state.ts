@@ -2,12 +2,12 @@
  * The live values of `peer.sync()`. They only look: a write travels the same way whether or not
  * anybody asks.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { documentNamed, documentOf } from '../../core/document-log.ts'
 import { isStoreError } from '../../core/errors.ts'
-import { InFlightMap } from '../../core/in-flight-map.ts'
+import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { failedKeysMax } from '../../core/limits.ts'
-import { RecentMap } from '../../core/recent-map.ts'
+import { RecentMap } from '../../core/containers/recent-map.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
 import { isRoomKey, presencePrefix } from '../../core/room-key.ts'
 import type { SyncState } from '../api/sync.ts'

@@ -8,8 +8,8 @@
  * The writes of a key take turns, so one that waits keeps those behind it off the disk too. If one
  * of those is on the screen already, it *hurries* the edits before it, and they take the view.
  */
-import { equalBytes, toMapKey } from '../../core/bytes.ts'
-import { Counts } from '../../core/counts.ts'
+import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
+import { Counts } from '../../core/containers/counts.ts'
 import { emptyRecord } from '../../core/versions/record.ts'
 import { aborted } from '../engine/calls.ts'
 import type { Run } from '../engine/run.ts'

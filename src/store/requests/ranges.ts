@@ -1,7 +1,7 @@
 /**
  * Reads the items of a list in order: from their owners, a page at a time, or from the local view.
  */
-import { concatBytes, toMapKey } from '../../core/bytes.ts'
+import { concatBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { itemKey, listPrefix } from '../../core/ring/two-part-key.ts'
 import { rangeRowsMax } from '../../core/limits.ts'
 import {

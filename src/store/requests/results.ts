@@ -1,5 +1,5 @@
 /** Outcomes of the protocol as callers see them: results, or typed errors. */
-import { counted } from '../../core/counted.ts'
+import { counted } from '../../core/text/counted.ts'
 import { formatDot } from '../../core/versions/dot.ts'
 import { StoreError, type ErrorCode } from '../../core/errors.ts'
 import { heldSiblingsMax, readBytesMax, recordBytesMax, siblingsMax } from '../../core/limits.ts'

@@ -2,7 +2,7 @@
  * Serialises the updates of a key in call order, so that each reads what the previous one wrote.
  * Without that, a peer would conflict with itself whenever its user is quicker than the network.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { aborted } from '../engine/calls.ts'

@@ -5,10 +5,10 @@
  * The caller gets a plan for the write and answers with the whole write. So a tab whose leader went
  * away can give the next one the same write again, and its update counts once.
  */
-import { equalBytes, toMapKey } from '../../core/bytes.ts'
+import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { withoutValue, type RequestId } from '../../core/identifiers.ts'
-import { RecentMap } from '../../core/recent-map.ts'
+import { RecentMap } from '../../core/containers/recent-map.ts'
 import { folded, retryIdOf, storedRequest } from '../../core/request-names.ts'
 import { indeterminateEditsMax, seenWritesMax } from '../../core/limits.ts'
 import { withoutDots } from '../../core/versions/causal-context.ts'

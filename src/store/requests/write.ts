@@ -4,10 +4,10 @@
  */
 import { writeOf, descends } from '../../core/versions/order.ts'
 import { StoreError } from '../../core/errors.ts'
-import { toHex, toMapKey } from '../../core/bytes.ts'
+import { toHex, toMapKey } from '../../core/bytes/bytes.ts'
 import type { RequestId } from '../../core/identifiers.ts'
 import { numberedRequest, storedRequest } from '../../core/request-names.ts'
-import { none } from '../../core/short-list.ts'
+import { none } from '../../core/containers/short-list.ts'
 import { nothingSeen, type Seen } from '../../core/versions/record.ts'
 import type { PutOutcome } from '../../protocol/machine/effect.ts'
 import { waits } from '../../protocol/partition/routing.ts'

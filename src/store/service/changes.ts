@@ -1,5 +1,5 @@
 /** The feed of a list as callers get it: items with sealed contexts, and cursors as text. */
-import { fromBase64Url, toBase64Url } from '../../core/bytes.ts'
+import { fromBase64Url, toBase64Url } from '../../core/bytes/bytes.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import { withoutOverdue } from '../../core/versions/overdue.ts'
 import type { ListChanges } from '../api/changes.ts'

@@ -6,7 +6,7 @@
  * that is closed or frozen simply stops answering, and a new leader that gets the call again learns
  * all that it needs.
  */
-import { equalBytes } from '../../core/bytes.ts'
+import { equalBytes } from '../../core/bytes/bytes.ts'
 import { nameOf } from '../../protocol/presence/roster.ts'
 import type { RoomState } from '../../protocol/presence/visited-room.ts'
 import type { Stay } from '../../protocol/wire/messages.ts'

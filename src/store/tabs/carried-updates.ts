@@ -7,7 +7,7 @@
  * If the user leaves, the tab makes the update to that, and needs no answer. An edit that is on the
  * screen needs no offer: its call has it, and the leader writes that if the tab has gone.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PutResult, SiblingInfo } from '../api/requests.ts'
 import { waitOf } from '../input/call-input.ts'
 import type { CheckedRequestOptions } from '../input/options.ts'

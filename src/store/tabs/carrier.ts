@@ -4,7 +4,7 @@
  * need: a write must count once, a listing must go on where it was, and a read may be answered from
  * the database before any tab leads.
  */
-import { toHex } from '../../core/bytes.ts'
+import { toHex } from '../../core/bytes/bytes.ts'
 import { isStoreError, StoreError, type WriteOutcome } from '../../core/errors.ts'
 import type { RequestId } from '../../core/identifiers.ts'
 import { joinAddressesMax } from '../../core/limits.ts'

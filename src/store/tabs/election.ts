@@ -7,7 +7,7 @@
  * longer share their locks, so two tabs can hold this one. The tab that is fenced then follows the
  * other. It keeps its lock, so that no tab that waits for it starts a third peer.
  */
-import { toHex } from '../../core/bytes.ts'
+import { toHex } from '../../core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Channel, Origin } from '../../ports/origin.ts'

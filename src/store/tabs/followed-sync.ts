@@ -3,7 +3,7 @@
  * leader tells the states of all scopes in advance. It says that a write has begun before it
  * answers the call, and until then the tab counts the write itself.
  */
-import { Counts } from '../../core/counts.ts'
+import { Counts } from '../../core/containers/counts.ts'
 import type { SyncState } from '../api/sync.ts'
 import { clearOf, type SyncNews } from '../outbox/sync-scopes.ts'
 import type { OpenCalls } from './open-calls.ts'

@@ -2,9 +2,9 @@
  * One tab's use of the shared peer, from `createPeer` to `stop`: it joins the election, the open
  * calls and the early reads.
  */
-import { toHex } from '../../core/bytes.ts'
+import { toHex } from '../../core/bytes/bytes.ts'
 import { isStoreError, type StoreError } from '../../core/errors.ts'
-import { sha256 } from '../../core/hash.ts'
+import { sha256 } from '../../core/bytes/hash.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Origin } from '../../ports/origin.ts'
 import type { Random } from '../../ports/random.ts'

@@ -5,7 +5,7 @@
  * changed. Without a lease it reads once a second. An item of a list that is followed anyway needs
  * neither: its watch copies the item from the watch of that list.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { emptyRecord, type WholeRecord } from '../../core/versions/record.ts'
 import { hasAll } from '../../protocol/requests/quorum-read.ts'
 import { watchName, type Watched } from '../../protocol/requests/watch-server.ts'

@@ -9,7 +9,7 @@
  * fill the windows, and changes of other items are passed over. No check covers a part of a list,
  * so the windows are read again whenever the feed has lost its owner.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { rangeRowsMax } from '../../core/limits.ts'
 import { itemKey } from '../../core/ring/two-part-key.ts'

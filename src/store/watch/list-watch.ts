@@ -3,7 +3,7 @@
  * their windows need: first from the disk, and then from the owners, whose changes come by the feed
  * (`list-follower.ts`).
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { emptyRecord, type WholeRecord } from '../../core/versions/record.ts'
 import type { CheckedRange } from '../input/options.ts'
 import type { ViewWatch } from '../local/local-view.ts'

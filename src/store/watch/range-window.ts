@@ -3,7 +3,7 @@
  * last asked, and makes the next patch of those alone. So a slow reader has no queue, and a change
  * costs the same in a list of any length.
  */
-import { equalBytes, toMapKey } from '../../core/bytes.ts'
+import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { emptyRecord, valueBytes, type WholeRecord } from '../../core/versions/record.ts'
 import type { CheckedRange } from '../input/options.ts'
 import { isCovered, isIn, itemNamed, spanOf, splitAtHole, type Span } from '../local/spans.ts'

@@ -7,8 +7,8 @@
  * leaves no trace once its tombstone is reaped. So the write stays for now, and the key is a
  * *mismatch* until `mismatches.ts` has asked the other owners.
  */
-import { toMapKey } from '../../core/bytes.ts'
-import { DeadlineQueue } from '../../core/deadline-queue.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
+import { DeadlineQueue } from '../../core/containers/deadline-queue.ts'
 import {
   emptyRecord,
   isSameWrite,

@@ -2,7 +2,7 @@
  * The part of a watched list that is in memory: its items in order, and which spans of it are
  * loaded, complete and followed.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { boundsOf, intersection, isIn, withSpan, type Span } from '../local/spans.ts'
 import { hasValue } from '../local/stored-view.ts'

@@ -2,7 +2,7 @@
  * The watches of a running peer. There is one for each key and one for each list, however many
  * readers in however many tabs they have.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
 import type { CheckedRange } from '../input/options.ts'
 import type { ViewWatch } from '../local/local-view.ts'

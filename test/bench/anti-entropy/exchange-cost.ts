@@ -2,7 +2,7 @@
  * The encoded messages that two replicas exchange until each knows which of its copies are missing
  * or different at the other.
  */
-import { Writer } from '../../../src/core/codec.ts'
+import { Writer } from '../../../src/core/bytes/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import type { MerkleTrie } from '../../../src/core/merkle/merkle-trie.ts'
 import type { RingPeer } from '../../../src/protocol/ring-peer.ts'

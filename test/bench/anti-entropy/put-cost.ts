@@ -1,7 +1,7 @@
 /** The time that the Merkle trie adds to a put, and its memory use. */
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { md5, sha256 } from '../../../src/core/hash.ts'
+import { md5, sha256 } from '../../../src/core/bytes/hash.ts'
 import { Io } from '../../../src/protocol/machine/io.ts'
 import { KeyIndex } from '../../../src/protocol/partition/key-index.ts'
 import type { LocalRow } from '../../../src/protocol/machine/storage-layout.ts'

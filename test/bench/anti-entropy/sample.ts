@@ -1,6 +1,6 @@
 /** Keys, records and rows to measure with, and the processor's clock. */
 import { emptyContext } from '../../../src/core/versions/causal-context.ts'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { actorOf, type ReplicaId, type RequestId } from '../../../src/core/identifiers.ts'
 import { emptyRecord, type StoredRecord } from '../../../src/core/versions/record.ts'
 import { putSibling } from '../../../src/core/versions/puts.ts'

@@ -3,8 +3,8 @@
  * a third differ in version. They are built once per size; the differences are applied and then
  * undone.
  */
-import { concatBytes } from '../../../src/core/bytes.ts'
-import { md5, sha256 } from '../../../src/core/hash.ts'
+import { concatBytes } from '../../../src/core/bytes/bytes.ts'
+import { md5, sha256 } from '../../../src/core/bytes/hash.ts'
 import { MerkleTrie } from '../../../src/core/merkle/merkle-trie.ts'
 import { prng } from '../../../src/core/prng.ts'
 import { recordHashBytes } from '../../../src/core/versions/record-hash.ts'

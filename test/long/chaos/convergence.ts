@@ -4,7 +4,7 @@
  * key, because that would trigger read repair.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { partitionOf, position } from '../../../src/core/ring/position.ts'
 import type { PeerStatus, RingInfo } from '../../../src/entry/nodejs.ts'
 import type { ChaosCluster } from './chaos-cluster.ts'

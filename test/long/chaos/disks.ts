@@ -2,8 +2,8 @@
  * Reads the records on the disks of stopped peers, and checks that replicas are equal byte for
  * byte.
  */
-import { equalBytes, toHex } from '../../../src/core/bytes.ts'
-import { decodeUtf8 } from '../../../src/core/codec.ts'
+import { equalBytes, toHex } from '../../../src/core/bytes/bytes.ts'
+import { decodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { mergeRecords, type WholeRecord } from '../../../src/core/versions/record.ts'
 import { toldWhole } from '../../../src/core/versions/record-values.ts'
 import { encodeRecord } from '../../../src/core/versions/record-codec.ts'

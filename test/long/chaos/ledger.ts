@@ -9,7 +9,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { emptyContext } from '../../../src/core/versions/causal-context.ts'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { formatDot } from '../../../src/core/versions/dot.ts'
 import { requestOf, type Actor, type RequestId } from '../../../src/core/identifiers.ts'
 import {

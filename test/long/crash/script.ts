@@ -5,7 +5,7 @@
  * The client's results are recorded in the true history, and all events go through the safety
  * checks.
  */
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { requestOf, type PeerId, type RequestId } from '../../../src/core/identifiers.ts'
 import {
   emptyRecord,

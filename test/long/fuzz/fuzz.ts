@@ -3,8 +3,8 @@
  * bounded time and memory.
  */
 import { getHeapStatistics } from 'node:v8'
-import { equalBytes } from '../../../src/core/bytes.ts'
-import { Writer } from '../../../src/core/codec.ts'
+import { equalBytes } from '../../../src/core/bytes/bytes.ts'
+import { Writer } from '../../../src/core/bytes/codec.ts'
 import { isStoreError } from '../../../src/core/errors.ts'
 import { prng } from '../../../src/core/prng.ts'
 import { mutate } from './mutate.ts'

@@ -2,7 +2,7 @@
  * Makes mutants of valid inputs: by changing bytes, and by changing fields of protobuf messages so
  * that all lengths stay right.
  */
-import { Reader, Writer } from '../../../src/core/codec.ts'
+import { Reader, Writer } from '../../../src/core/bytes/codec.ts'
 import type { Prng } from '../../../src/core/prng.ts'
 
 /** Large enough to show a cost that grows with the square of the size. */

@@ -1,6 +1,6 @@
 /** Valid values that several formats contain. */
 import fc from 'fast-check'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { issueTicket } from '../../../src/core/members/ticket.ts'
 import { toldWhole } from '../../../src/core/versions/record-values.ts'
 import type { WholeRecord } from '../../../src/core/versions/record.ts'

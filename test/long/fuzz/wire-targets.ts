@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import type fc from 'fast-check'
 import { checkAddress, parseAddress } from '../../../src/adapters/libp2p/addresses.ts'
-import { FrameDecoder } from '../../../src/adapters/libp2p/frame-decoder.ts'
+import { FrameDecoder } from '../../../src/adapters/libp2p/sessions/frame-decoder.ts'
 import {
   readCredit,
   readHello,
@@ -10,10 +10,10 @@ import {
   writeCredit,
   writeHello,
   writeRefusal
-} from '../../../src/adapters/libp2p/hello.ts'
-import { addressesIn, ownPeerList } from '../../../src/adapters/libp2p/peer-list.ts'
+} from '../../../src/adapters/libp2p/sessions/hello.ts'
+import { addressesIn, ownPeerList } from '../../../src/adapters/libp2p/dialling/peer-list.ts'
 import { ed25519Identity } from '../../../src/adapters/identity/ed25519-identity.ts'
-import { decodeUtf8, encodeUtf8, Reader } from '../../../src/core/codec.ts'
+import { decodeUtf8, encodeUtf8, Reader } from '../../../src/core/bytes/codec.ts'
 import { decodeMember, encodeMember } from '../../../src/core/members/member-record.ts'
 import { checkTicket, issueTicket, readTicket } from '../../../src/core/members/ticket.ts'
 import { noItems, packItems, unpackItems } from '../../../src/protocol/feed/page-items.ts'

@@ -2,7 +2,7 @@
  * Callers who read and write a few keys through any peer that runs, sometimes many times a second,
  * sometimes not for a minute.
  */
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { requestOf, type PeerId, type RequestId } from '../../../src/core/identifiers.ts'
 import type { Prng } from '../../../src/core/prng.ts'
 import { nothingSeen, type Seen } from '../../../src/core/versions/record.ts'

@@ -3,9 +3,9 @@
  * peers that know another secret.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { FrameKind, laneProtocols } from '../../../src/adapters/libp2p/frame.ts'
+import { FrameKind, laneProtocols } from '../../../src/adapters/libp2p/sessions/frame.ts'
 import { clusterKey } from '../../../src/adapters/identity/cluster-key.ts'
-import { encodeUtf8, Reader } from '../../../src/core/codec.ts'
+import { encodeUtf8, Reader } from '../../../src/core/bytes/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { readMember, type MemberRecord } from '../../../src/core/members/member-record.ts'
 import { issueTicket, memberTerms, type TicketTerms } from '../../../src/core/members/ticket.ts'

@@ -5,7 +5,7 @@
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { idleMs } from '../../../src/adapters/libp2p/heartbeat.ts'
+import { idleMs } from '../../../src/adapters/libp2p/sessions/heartbeat.ts'
 import type { Libp2pNetwork, Libp2pNetworkOptions } from '../../../src/adapters/libp2p/network.ts'
 import { nodejsTransports } from '../../../src/adapters/libp2p/transports.nodejs.ts'
 import { NetworkRecorder } from '../../../src/conformance/network-recorder.ts'

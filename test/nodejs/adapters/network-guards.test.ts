@@ -1,7 +1,7 @@
 import { networkInterfaces } from 'node:os'
 import type { Listener } from '@libp2p/interface'
 import { expect, onTestFinished, test } from 'vitest'
-import { guardedWebRtc } from '../../../src/adapters/libp2p/guards.nodejs.ts'
+import { guardedWebRtc } from '../../../src/adapters/libp2p/admission/guards.nodejs.ts'
 import type { Entrance, TransportFactory } from '../../../src/adapters/libp2p/transport-set.ts'
 import { NetworkRecorder } from '../../../src/conformance/network-recorder.ts'
 import { strangerBytesMax, webRtcHandshakesMax } from '../../../src/core/limits.ts'

@@ -1,7 +1,7 @@
 import { describe, test } from 'vitest'
 import { networkConformance, type NetworkPlace } from '../../../src/conformance/network.ts'
-import { sha256 } from '../../../src/core/hash.ts'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { sha256 } from '../../../src/core/bytes/hash.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import type { Network } from '../../../src/ports/network.ts'
 import { testNetwork } from '../../setup/network-peers.ts'
 

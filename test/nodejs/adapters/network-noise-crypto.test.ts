@@ -2,9 +2,9 @@ import { spawn } from 'node:child_process'
 import { pureJsCrypto } from '@libp2p/noise'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { describe, expect, test } from 'vitest'
-import { gathered } from '../../../src/adapters/libp2p/gathered.ts'
-import { nodejsNoiseCrypto } from '../../../src/adapters/libp2p/noise-crypto.nodejs.ts'
-import { fromHex, toHex } from '../../../src/core/bytes.ts'
+import { gathered } from '../../../src/adapters/libp2p/patches/gathered.ts'
+import { nodejsNoiseCrypto } from '../../../src/adapters/libp2p/patches/noise-crypto.nodejs.ts'
+import { fromHex, toHex } from '../../../src/core/bytes/bytes.ts'
 import { testRandom } from '../../setup/network-peers.ts'
 import { resultOf } from '../../setup/program-process.ts'
 import { projectFolder } from '../../setup/project.ts'
@@ -143,7 +143,7 @@ test('messages of every size are sealed and opened where node:crypto lacks the c
     const unknown = () => assert.fail('Unknown cipher')
     Object.assign(crypto, { getCiphers: () => ['aes-256-gcm'], createCipheriv: unknown, createDecipheriv: unknown })
     syncBuiltinESMExports()
-    const { nodejsNoiseCrypto } = await import('./src/adapters/libp2p/noise-crypto.nodejs.ts')
+    const { nodejsNoiseCrypto } = await import('./src/adapters/libp2p/patches/noise-crypto.nodejs.ts')
     for (const length of [0, 1199, 1200, 4097, 65_519]) {
       const [text, ...rest] = [length, 12, 3, 32].map(bytes => crypto.randomBytes(bytes))
       const sealed = nodejsNoiseCrypto.chaCha20Poly1305Encrypt(text, ...rest)

@@ -4,7 +4,7 @@
  */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { judgeCandidates } from '../../../src/adapters/libp2p/ice.ts'
-import { dialObstacle } from '../../../src/adapters/libp2p/obstacles.ts'
+import { dialObstacle } from '../../../src/adapters/libp2p/dialling/obstacles.ts'
 import { browserTransports } from '../../../src/adapters/libp2p/transports.browser.ts'
 import { ed25519Identity } from '../../../src/adapters/identity/ed25519-identity.ts'
 import { quietHandlers, testNetwork } from '../../setup/network-peers.ts'

@@ -1,7 +1,11 @@
 import { describe, expect, test } from 'vitest'
-import { HandshakeTurns } from '../../../src/adapters/libp2p/handshake-turns.ts'
-import { clientsBehind } from '../../../src/adapters/libp2p/proxies.nodejs.ts'
-import { Strangers, type Forwarded, type Stranger } from '../../../src/adapters/libp2p/strangers.ts'
+import { HandshakeTurns } from '../../../src/adapters/libp2p/admission/handshake-turns.ts'
+import { clientsBehind } from '../../../src/adapters/libp2p/admission/proxies.nodejs.ts'
+import {
+  Strangers,
+  type Forwarded,
+  type Stranger
+} from '../../../src/adapters/libp2p/admission/strangers.ts'
 import {
   handshakesAtOnceMax,
   handshakesPerSecondMax,

@@ -8,7 +8,7 @@ import {
   optionalParts,
   otherPeerWords,
   requiredParts
-} from '../../../src/adapters/libp2p/private-parts.ts'
+} from '../../../src/adapters/libp2p/patches/private-parts.ts'
 import { resultOf } from '../../setup/program-process.ts'
 import { projectFolder, readText } from '../../setup/project.ts'
 import { sampleOf } from '../../setup/sample.ts'

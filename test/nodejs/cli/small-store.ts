@@ -4,7 +4,7 @@
  * use real peers.
  */
 import assert from 'node:assert'
-import { compareBytes, toHex } from '../../../src/core/bytes.ts'
+import { compareBytes, toHex } from '../../../src/core/bytes/bytes.ts'
 import { keyBytes } from '../../../src/support/key-input.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { StoreError } from '../../../src/core/errors.ts'

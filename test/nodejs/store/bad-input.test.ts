@@ -3,7 +3,7 @@
  * those of the catalogue of bad inputs.
  */
 import { describe, expect, test } from 'vitest'
-import { crc32 } from '../../../src/core/crc32.ts'
+import { crc32 } from '../../../src/core/bytes/crc32.ts'
 import {
   requestBytesInFlightMax,
   requestsInFlightMax,

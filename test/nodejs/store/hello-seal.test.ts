@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { clusterKey } from '../../../src/adapters/identity/cluster-key.ts'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { createSecret } from '../../../src/entry/nodejs.ts'
 import { helloSeal } from '../../../src/store/engine/hello-seal.ts'

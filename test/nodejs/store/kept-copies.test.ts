@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { equalBytes } from '../../../src/core/bytes.ts'
+import { equalBytes } from '../../../src/core/bytes/bytes.ts'
 import { actorOf, type ReplicaId, type RequestId } from '../../../src/core/identifiers.ts'
 import { itemKey } from '../../../src/core/ring/two-part-key.ts'
 import { emptyContext } from '../../../src/core/versions/causal-context.ts'

@@ -5,7 +5,7 @@
  */
 import { applyUpdate, Doc } from 'yjs'
 import { parsedName } from '../../../src/bindings/yjs/log-items.ts'
-import { concatBytes } from '../../../src/core/bytes.ts'
+import { concatBytes } from '../../../src/core/bytes/bytes.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { mergeRecords } from '../../../src/core/versions/record.ts'
 import { guardedCluster, idOf, type GuardedCluster } from '../scenarios/authority.ts'

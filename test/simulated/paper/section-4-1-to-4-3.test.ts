@@ -3,8 +3,8 @@
  * one test per claim.
  */
 import { describe, expect, test } from 'vitest'
-import { toHex } from '../../../src/core/bytes.ts'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { toHex } from '../../../src/core/bytes/bytes.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { descends } from '../../../src/core/versions/order.ts'
 import { contextSeal, openContext } from '../../../src/core/versions/context-token.ts'
 import { sealContext } from '../../../src/core/versions/context-seal.ts'

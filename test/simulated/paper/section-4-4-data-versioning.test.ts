@@ -1,7 +1,7 @@
 /** Dynamo (SOSP 2007), section 4.4 Data Versioning: one test per claim. */
 import { describe, expect, test } from 'vitest'
 import { emptyContext, withDots } from '../../../src/core/versions/causal-context.ts'
-import { decodeUtf8, encodeUtf8 } from '../../../src/core/codec.ts'
+import { decodeUtf8, encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { formatDot } from '../../../src/core/versions/dot.ts'
 import type { Actor, PeerId } from '../../../src/core/identifiers.ts'
 import { contextActorsMax } from '../../../src/core/limits.ts'

@@ -4,8 +4,8 @@
  */
 import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
-import { sha256 } from '../../../src/core/hash.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
+import { sha256 } from '../../../src/core/bytes/hash.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { MerkleTrie } from '../../../src/core/merkle/merkle-trie.ts'
 import { position } from '../../../src/core/ring/position.ts'

@@ -1,6 +1,6 @@
 /** Dynamo (SOSP 2007), section 6 Experiences & Lessons Learned: one test per claim. */
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { formatDot } from '../../../src/core/versions/dot.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import {

@@ -3,7 +3,7 @@
  * test here reads or writes while it waits.
  */
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { isWhole } from '../../../src/core/versions/record-values.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { antiEntropyMs } from '../../../src/protocol/anti-entropy/anti-entropy.ts'

@@ -3,7 +3,7 @@
  * other owners.
  */
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { contactKey } from '../../../src/protocol/membership/contact-note.ts'
 import { indexOperation } from '../../../src/protocol/partition/index-rows.ts'

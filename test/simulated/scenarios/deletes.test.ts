@@ -3,7 +3,7 @@
  * stay deleted.
  */
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { recordHash } from '../../../src/core/versions/record-hash.ts'
 import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'

@@ -3,7 +3,7 @@
  * with hints where that fails.
  */
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import {
   handoffBytesMax,
   hintBatchMax,

@@ -1,7 +1,7 @@
 /** One owner sends the value of a read, the others only a digest. */
 import { expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
-import { Counts } from '../../../src/core/counts.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
+import { Counts } from '../../../src/core/containers/counts.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import type { Dot } from '../../../src/core/versions/dot.ts'
 import { isWhole } from '../../../src/core/versions/record-values.ts'

@@ -3,7 +3,7 @@
  * `npm run typecheck` checks the types.
  */
 import { describe, expect, expectTypeOf, test } from 'vitest'
-import { toBase64Url } from '../../../src/core/bytes.ts'
+import { toBase64Url } from '../../../src/core/bytes/bytes.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { keyBytesMax } from '../../../src/core/limits.ts'
 import {

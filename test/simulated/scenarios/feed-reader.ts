@@ -1,7 +1,7 @@
 /** A reader of a list's feed for scenarios, and writes to that list. */
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { itemKey } from '../../../src/core/ring/two-part-key.ts'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { partitionOfKey } from '../../../src/protocol/partition/routing.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { ListChanges } from '../../../src/store/api/changes.ts'

@@ -1,6 +1,6 @@
 /** A client is connected to one edge peer, which forwards to the others. */
 import { expect, test } from 'vitest'
-import { Writer } from '../../../src/core/codec.ts'
+import { Writer } from '../../../src/core/bytes/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { prng } from '../../../src/core/prng.ts'
 import { counter } from '../../../src/entry/public.ts'

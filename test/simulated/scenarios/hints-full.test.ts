@@ -1,6 +1,6 @@
 /** A fallback at its hint limit for an owner.  */
 import { expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { hintBytesPerTargetMax } from '../../../src/core/limits.ts'
 import { encodeNumber, hintKey } from '../../../src/protocol/machine/storage-layout.ts'
 import { ada, ben, clusterOf, cyd, dee } from '../../setup/cast.ts'

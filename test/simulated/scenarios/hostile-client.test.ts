@@ -1,7 +1,7 @@
 /** A client with a valid ticket sends what its own code never would. */
 import fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
-import { encodeUtf8 as bytes } from '../../../src/core/codec.ts'
+import { encodeUtf8 as bytes } from '../../../src/core/bytes/codec.ts'
 import { actorOf, type PeerId, type ReplicaId } from '../../../src/core/identifiers.ts'
 import { counterMax, siblingsMax } from '../../../src/core/limits.ts'
 import {

@@ -1,7 +1,7 @@
 /** A peer that has left shuts down only once a remaining member has stored its departure. */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
-import { encodeUtf8, Writer } from '../../../src/core/codec.ts'
+import { encodeUtf8, Writer } from '../../../src/core/bytes/codec.ts'
 import { emptyRecord } from '../../../src/core/versions/record.ts'
 import { writeMessage } from '../../../src/protocol/wire/messages.ts'
 import { partingMs } from '../../../src/protocol/absence/departure.ts'

@@ -3,7 +3,7 @@
  * them.
  */
 import { describe, expect, test } from 'vitest'
-import { decodeUtf8 } from '../../../src/core/codec.ts'
+import { decodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { epochLeaseKey } from '../../../src/protocol/machine/storage-layout.ts'
 import { contactKey } from '../../../src/protocol/membership/contact-note.ts'

@@ -2,7 +2,7 @@
  * Counts what a change of the ring moves: the records that peers send each other for it, beside
  * those that had to move.
  */
-import { decodeUtf8 } from '../../../src/core/codec.ts'
+import { decodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { recordHash } from '../../../src/core/versions/record-hash.ts'
 import { expect } from 'vitest'

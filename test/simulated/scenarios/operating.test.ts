@@ -1,7 +1,7 @@
 /** What operators see and do, in a simulated cluster: top, repair, metrics and health. */
 import { describe, expect, test } from 'vitest'
 import { ringTools } from '../../../src/cli/access/ring-tools.ts'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { hotKeysMax } from '../../../src/core/limits.ts'
 import { Monitor } from '../../../src/store/operations/monitor.ts'
 import { repairRange, type RepairProgress } from '../../../src/store/operations/range-repair.ts'

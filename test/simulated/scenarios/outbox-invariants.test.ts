@@ -1,7 +1,7 @@
 /** A broken invariant of the outbox stops the peer, and no row or call can break one. */
 import fc from 'fast-check'
 import { afterEach, describe, expect, test, vi } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { assert, isBrokenInvariant, isStoreError } from '../../../src/core/errors.ts'
 import { actorOf, type ReplicaId } from '../../../src/core/identifiers.ts'
 import { itemKey } from '../../../src/core/ring/two-part-key.ts'

@@ -1,6 +1,6 @@
 /** Rooms: what they cost, how they outlive their hosts, and whom they let in. */
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { visitorsMax, visitorsOfPeerMax } from '../../../src/core/limits.ts'
 import { RoomLog } from '../../../src/protocol/presence/room-log.ts'

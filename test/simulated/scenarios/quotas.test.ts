@@ -1,8 +1,8 @@
 /** A ticket bounds what its holder asks of the servers. */
 import { expect, test } from 'vitest'
-import { toHex } from '../../../src/core/bytes.ts'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
-import { Counts } from '../../../src/core/counts.ts'
+import { toHex } from '../../../src/core/bytes/bytes.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
+import { Counts } from '../../../src/core/containers/counts.ts'
 import { isStoreError } from '../../../src/core/errors.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { issueTicket, readTicket } from '../../../src/core/members/ticket.ts'

@@ -1,6 +1,6 @@
 /** Read repair: a read brings the owners that it found stale up to date, and nobody else. */
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'

@@ -1,6 +1,6 @@
 /** Writes that the owners refuse after their calls have resolved. */
 import { expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { deviceActorsMax } from '../../../src/core/limits.ts'
 import { nothingSeen } from '../../../src/core/versions/record.ts'

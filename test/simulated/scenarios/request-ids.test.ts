@@ -3,7 +3,7 @@
  * across an upgrade.
  */
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import type { StoreError } from '../../../src/core/errors.ts'
 import { requestOf, type PeerId, type RequestId } from '../../../src/core/identifiers.ts'
 import { namedAttemptsMax, supersededWritesMax } from '../../../src/core/limits.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { actorOf, replicaOf, type PeerId, type ReplicaId } from '../../../src/core/identifiers.ts'
 import { emptyContext, withDots } from '../../../src/core/versions/causal-context.ts'
 import type { Sibling } from '../../../src/core/versions/record.ts'

@@ -2,7 +2,7 @@
  * An owner notifies the watchers of a key of changes. Watchers do not poll while nothing changes.
  */
 import { describe, expect, test } from 'vitest'
-import { decodeUtf8 } from '../../../src/core/codec.ts'
+import { decodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { WatchRangeOptions } from '../../../src/store/api/requests.ts'

@@ -4,7 +4,7 @@
  */
 import { spawnSync } from 'node:child_process'
 import { describe, expect, expectTypeOf, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { StoreError } from '../../../src/core/errors.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { Cluster, divergences, simulateCluster } from '../../../src/entry/nodejs-simulation.ts'

@@ -1,7 +1,7 @@
 /** Each checker is shown a violation that it must detect. */
 import { describe, expect, test } from 'vitest'
 import { emptyContext } from '../../../src/core/versions/causal-context.ts'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import type { Actor, PeerId, RequestId } from '../../../src/core/identifiers.ts'
 import { emptyRecord, type WholeRecord } from '../../../src/core/versions/record.ts'
 import { withDot, putSibling } from '../../../src/core/versions/puts.ts'

@@ -1,6 +1,6 @@
 /** Each conduct check is shown a misbehaving peer that it must detect. */
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { emptyRecord } from '../../../src/core/versions/record.ts'
 import { rowKey } from '../../../src/protocol/machine/storage-layout.ts'

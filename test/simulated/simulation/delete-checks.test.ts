@@ -1,6 +1,6 @@
 /** Each delete check is shown a delete that does not last, which it must detect. */
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import type { PeerId, RequestId } from '../../../src/core/identifiers.ts'
 import { withDots } from '../../../src/core/versions/causal-context.ts'
 import type { StoredRecord, WholeRecord } from '../../../src/core/versions/record.ts'

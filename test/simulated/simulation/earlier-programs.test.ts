@@ -1,7 +1,7 @@
 /** Scenarios as programs of commit ab2b810 wrote them. */
 /* oxlint-disable typescript/no-deprecated -- what is deprecated must still work */
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { emptyContext, withDot, type CausalContext } from '../../../src/entry/core.ts'
 import {
   Cluster,

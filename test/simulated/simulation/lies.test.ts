@@ -1,6 +1,6 @@
 /** One seed of each lie. `npm run simulate -- --faults lies` runs many. */
 import { expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { prng } from '../../../src/core/prng.ts'
 import { misconductReportsMax } from '../../../src/core/limits.ts'
 import { siblingsAlone } from '../../../src/core/versions/record-values.ts'

@@ -1,7 +1,7 @@
 /** Each parting check is shown a peer that drops a copy that others lack, which it must detect. */
 import { describe, expect, test } from 'vitest'
 import { emptyContext, type CausalContext } from '../../../src/core/versions/causal-context.ts'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import type { Dot } from '../../../src/core/versions/dot.ts'
 import type { Actor, PeerId, RequestId } from '../../../src/core/identifiers.ts'
 import { emptyRecord, type WholeRecord } from '../../../src/core/versions/record.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { decodeUtf8, encodeUtf8 } from '../../../src/core/codec.ts'
+import { decodeUtf8, encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { prng } from '../../../src/core/prng.ts'
 import type { ScanRange } from '../../../src/ports/storage.ts'
 import { SimulatedStorage } from '../../../src/simulation/cluster/simulated-storage.ts'

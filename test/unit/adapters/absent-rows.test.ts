@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { memoryStorage } from '../../../src/adapters/memory/memory-storage.ts'
 import { AbsentRows } from '../../../src/adapters/rows/absent-rows.ts'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { prng } from '../../../src/core/prng.ts'
 import type { StorageRow } from '../../../src/ports/storage.ts'
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { IdleConnections } from '../../../src/adapters/libp2p/idle-connections.ts'
+import { IdleConnections } from '../../../src/adapters/libp2p/dialling/idle-connections.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { distantIdleMs } from '../../../src/core/limits.ts'
 

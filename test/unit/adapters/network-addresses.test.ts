@@ -6,8 +6,8 @@ import {
   isPrivateText,
   parseAddress
 } from '../../../src/adapters/libp2p/addresses.ts'
-import { backoffMs, redialBackoff } from '../../../src/adapters/libp2p/backoff.ts'
-import { dialPlan } from '../../../src/adapters/libp2p/dial-plan.ts'
+import { backoffMs, redialBackoff } from '../../../src/adapters/libp2p/dialling/backoff.ts'
+import { dialPlan } from '../../../src/adapters/libp2p/dialling/dial-plan.ts'
 import { ownAddresses } from '../../../src/adapters/libp2p/own-addresses.ts'
 import { browserTransports } from '../../../src/adapters/libp2p/transports.browser.ts'
 import { ed25519Identity } from '../../../src/adapters/identity/ed25519-identity.ts'

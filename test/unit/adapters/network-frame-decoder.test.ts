@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { FrameDecoder } from '../../../src/adapters/libp2p/frame-decoder.ts'
-import { concatBytes, toHex } from '../../../src/core/bytes.ts'
+import { FrameDecoder } from '../../../src/adapters/libp2p/sessions/frame-decoder.ts'
+import { concatBytes, toHex } from '../../../src/core/bytes/bytes.ts'
 import { frameBytesMax } from '../../../src/core/limits.ts'
 import { sample } from '../../setup/sample.ts'
 

@@ -4,9 +4,9 @@ import {
   type LaneOptions,
   type LaneStream,
   type StreamData
-} from '../../../src/adapters/libp2p/lane.ts'
-import { toHex } from '../../../src/core/bytes.ts'
-import type { Writer } from '../../../src/core/codec.ts'
+} from '../../../src/adapters/libp2p/sessions/lane.ts'
+import { toHex } from '../../../src/core/bytes/bytes.ts'
+import type { Writer } from '../../../src/core/bytes/codec.ts'
 import type { StoreError } from '../../../src/core/errors.ts'
 import { laneQueueBytesMax, scratchBuffersMax } from '../../../src/core/limits.ts'
 import { settled } from '../../setup/virtual-clock.ts'

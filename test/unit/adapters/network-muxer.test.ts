@@ -5,7 +5,7 @@
 import { StreamStateError, type Logger, type MessageStream } from '@libp2p/interface'
 import { yamux } from '@libp2p/yamux'
 import { describe, expect, test } from 'vitest'
-import { sturdyYamux, trustMuxer } from '../../../src/adapters/libp2p/muxer.ts'
+import { sturdyYamux, trustMuxer } from '../../../src/adapters/libp2p/patches/muxer.ts'
 import { strangerFramesMax, unreadFramesMax } from '../../../src/core/limits.ts'
 
 function silent(): void {}

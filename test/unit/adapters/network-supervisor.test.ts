@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { ConnectionSupervisor } from '../../../src/adapters/libp2p/connection-supervisor.ts'
+import { ConnectionSupervisor } from '../../../src/adapters/libp2p/dialling/connection-supervisor.ts'
 import type { Reach } from '../../../src/adapters/libp2p/reach.ts'
 import { ed25519Identity } from '../../../src/adapters/identity/ed25519-identity.ts'
 import { StoreError } from '../../../src/core/errors.ts'

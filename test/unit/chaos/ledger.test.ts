@@ -1,6 +1,6 @@
 /** The ledger of the chaos run must detect lost writes and raise no false alarms. */
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import type { Actor, RequestId } from '../../../src/core/identifiers.ts'
 import { nothingSuperseded, type WholeRecord } from '../../../src/core/versions/record.ts'
 import { emptyContext } from '../../../src/core/versions/causal-context.ts'

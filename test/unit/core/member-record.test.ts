@@ -4,8 +4,8 @@ import {
   ed25519Identity,
   ed25519Verifier
 } from '../../../src/adapters/identity/ed25519-identity.ts'
-import { equalBytes } from '../../../src/core/bytes.ts'
-import { Reader, Writer } from '../../../src/core/codec.ts'
+import { equalBytes } from '../../../src/core/bytes/bytes.ts'
+import { Reader, Writer } from '../../../src/core/bytes/codec.ts'
 import { isStoreError } from '../../../src/core/errors.ts'
 import type { PeerId, ReplicaId } from '../../../src/core/identifiers.ts'
 import {

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { toHex } from '../../../src/core/bytes.ts'
+import { toHex } from '../../../src/core/bytes/bytes.ts'
 import type { PeerId, ReplicaId } from '../../../src/core/identifiers.ts'
 import { goneMembersMax, membersMax } from '../../../src/core/limits.ts'
 import {

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { toHex } from '../../../src/core/bytes.ts'
+import { toHex } from '../../../src/core/bytes/bytes.ts'
 import { covers, emptyContext } from '../../../src/core/versions/causal-context.ts'
 import type { Actor } from '../../../src/core/identifiers.ts'
 import { compareDots } from '../../../src/core/versions/dot.ts'

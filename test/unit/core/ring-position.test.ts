@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { fromHex, toHex } from '../../../src/core/bytes.ts'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { fromHex, toHex } from '../../../src/core/bytes/bytes.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { partitionOf, position } from '../../../src/core/ring/position.ts'
 
 describe('position', () => {

@@ -4,7 +4,7 @@ import {
   ed25519Identity,
   ed25519Verifier
 } from '../../../src/adapters/identity/ed25519-identity.ts'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { isStoreError } from '../../../src/core/errors.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import {

@@ -5,7 +5,7 @@
  */
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { actorOf, type ReplicaId } from '../../../src/core/identifiers.ts'
 import { contextActorsMax, siblingsMax } from '../../../src/core/limits.ts'
 import { prng } from '../../../src/core/prng.ts'

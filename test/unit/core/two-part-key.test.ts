@@ -1,8 +1,8 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { compareBytes } from '../../../src/core/bytes.ts'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
-import { md5 } from '../../../src/core/hash.ts'
+import { compareBytes } from '../../../src/core/bytes/bytes.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
+import { md5 } from '../../../src/core/bytes/hash.ts'
 import { partitionOf, position } from '../../../src/core/ring/position.ts'
 import { itemKey, listPrefix, partsOf } from '../../../src/core/ring/two-part-key.ts'
 

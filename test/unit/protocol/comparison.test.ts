@@ -5,7 +5,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
-import { md5, sha256 } from '../../../src/core/hash.ts'
+import { md5, sha256 } from '../../../src/core/bytes/hash.ts'
 import type { Compared } from '../../../src/protocol/partition/comparison.ts'
 import { sharedPartitions } from '../../../src/protocol/partition/routing.ts'
 import type { RingPeer } from '../../../src/protocol/ring-peer.ts'

@@ -1,8 +1,8 @@
 /** The pure parts of a feed: packed pages, cursors, and the sums of a list. */
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { concatBytes, equalBytes } from '../../../src/core/bytes.ts'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { concatBytes, equalBytes } from '../../../src/core/bytes/bytes.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import type { Actor } from '../../../src/core/identifiers.ts'
 import { cursorStatesMax } from '../../../src/core/limits.ts'
 import { itemKey, listPrefix } from '../../../src/core/ring/two-part-key.ts'

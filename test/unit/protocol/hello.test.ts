@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { Writer } from '../../../src/core/codec.ts'
+import { Writer } from '../../../src/core/bytes/codec.ts'
 import type { PeerId, ReplicaId } from '../../../src/core/identifiers.ts'
 import {
   encodeMember,

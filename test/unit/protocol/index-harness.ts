@@ -3,7 +3,7 @@
  * and are answered later. A scan reads in one step and is answered in another. The peer can crash
  * between any two steps.
  */
-import { toMapKey } from '../../../src/core/bytes.ts'
+import { toMapKey } from '../../../src/core/bytes/bytes.ts'
 import { emptyContext } from '../../../src/core/versions/causal-context.ts'
 import type { Actor, RequestId } from '../../../src/core/identifiers.ts'
 import { MerkleTrie } from '../../../src/core/merkle/merkle-trie.ts'

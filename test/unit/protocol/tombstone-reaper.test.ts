@@ -3,8 +3,8 @@
  * without a time.
  */
 import { describe, expect, test } from 'vitest'
-import { equalBytes } from '../../../src/core/bytes.ts'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { equalBytes } from '../../../src/core/bytes/bytes.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { replicaWorkMax } from '../../../src/core/limits.ts'
 import { recordHash } from '../../../src/core/versions/record-hash.ts'

@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs'
 import protobuf from 'protobufjs'
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8, Writer } from '../../../src/core/codec.ts'
+import { encodeUtf8, Writer } from '../../../src/core/bytes/codec.ts'
 import { emptyContext } from '../../../src/core/versions/causal-context.ts'
 import { withDot } from '../../../src/core/versions/puts.ts'
 import type { Actor, PeerId, ReplicaId, RequestId } from '../../../src/core/identifiers.ts'

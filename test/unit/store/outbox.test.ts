@@ -1,7 +1,7 @@
 /** The parts of the outbox that need no running peer. */
 import { expect, test, vi } from 'vitest'
 import { memoryStorage } from '../../../src/adapters/memory/memory-storage.ts'
-import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { logOf } from '../../../src/core/document-log.ts'
 import type { RequestId } from '../../../src/core/identifiers.ts'
 import { itemKey } from '../../../src/core/ring/two-part-key.ts'

@@ -1,6 +1,6 @@
 /** The text of a ticket that this version cannot read. */
 import { expect, test } from 'vitest'
-import { concatBytes } from '../../../src/core/bytes.ts'
+import { concatBytes } from '../../../src/core/bytes/bytes.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { issueTicket, memberTerms } from '../../../src/core/members/ticket.ts'
 import { parseTicketText, ticketText } from '../../../src/store/access/ticket-text.ts'

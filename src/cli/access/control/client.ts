@@ -2,7 +2,7 @@
  * A command's side of the control socket: the methods of a peer, each as one request. What travels
  * and how is in `call.ts`.
  */
-import { toBase64Url } from '../../../core/bytes.ts'
+import { toBase64Url } from '../../../core/bytes/bytes.ts'
 import type { ExpireTicketsResult, RevokeResult } from '../../../entry/public.ts'
 import type { DeleteOptions, DeleteResult, GetOptions } from '../../../store/api/requests.ts'
 import type { KeyInfo, KeyPlacement, PeerStatus, RingInfo } from '../../../store/api/status.ts'

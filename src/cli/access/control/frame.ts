@@ -6,7 +6,7 @@
  * context can be larger than what HTTP allows in a header, and base64 would cost a third more for
  * values; hence not headers and not JSON alone.
  */
-import { concatBytes } from '../../../core/bytes.ts'
+import { concatBytes } from '../../../core/bytes/bytes.ts'
 import { StoreError } from '../../../core/errors.ts'
 import { decodeUtf8 } from '../../terminal/escape.ts'
 

@@ -2,7 +2,7 @@
  * Results and options of a peer as plain JSON data on the control socket, and back: bytes as
  * base64url, absent as `null` or left out.
  */
-import { fromBase64Url, toBase64Url } from '../../../core/bytes.ts'
+import { fromBase64Url, toBase64Url } from '../../../core/bytes/bytes.ts'
 import { StoreError } from '../../../core/errors.ts'
 import type {
   DeleteOptions,

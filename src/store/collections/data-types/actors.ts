@@ -15,14 +15,14 @@
  * An actor's name says on which device it began, and when. That lets a device retire its old actors
  * (`retirement.ts`).
  */
-import { toBase64Url } from '../../../core/bytes.ts'
-import { sha256 } from '../../../core/hash.ts'
+import { toBase64Url } from '../../../core/bytes/bytes.ts'
+import { sha256 } from '../../../core/bytes/hash.ts'
 import {
   deviceActorsBesideRefusedMax,
   deviceActorsMax,
   editedEntriesMax
 } from '../../../core/limits.ts'
-import { RecentMap } from '../../../core/recent-map.ts'
+import { RecentMap } from '../../../core/containers/recent-map.ts'
 import type { Random } from '../../../ports/random.ts'
 import type { Dotted } from '../../api/data-types.ts'
 import { utf8 } from '../../../support/text.ts'

@@ -14,8 +14,8 @@
  * before it has an id, so its note has no request in its name, and readers put in that of the
  * sibling. The note is dropped when the call has succeeded.
  */
-import { toBase64Url } from '../../../core/bytes.ts'
-import { crc32 } from '../../../core/crc32.ts'
+import { toBase64Url } from '../../../core/bytes/bytes.ts'
+import { crc32 } from '../../../core/bytes/crc32.ts'
 import { attemptNotesBytesMax, namedAttemptsMax, unnamedAttemptsMax } from '../../../core/limits.ts'
 import type { DotNode, Dotted } from '../../api/data-types.ts'
 import { utf8 } from '../../../support/text.ts'

@@ -7,9 +7,9 @@
  * last edit, and the fingerprints as one string. A merge only unites the blocks, of which siblings
  * share all but the newest. The next edit drops what is there twice, and the oldest.
  */
-import { toBase64Url } from '../../../core/bytes.ts'
-import { crc32 } from '../../../core/crc32.ts'
-import { sha256 } from '../../../core/hash.ts'
+import { toBase64Url } from '../../../core/bytes/bytes.ts'
+import { crc32 } from '../../../core/bytes/crc32.ts'
+import { sha256 } from '../../../core/bytes/hash.ts'
 import { requestFingerprintsMax } from '../../../core/limits.ts'
 import type { DotNode, Dotted } from '../../api/data-types.ts'
 import { utf8 } from '../../../support/text.ts'

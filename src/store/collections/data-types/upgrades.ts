@@ -7,8 +7,8 @@
  * highest version wins, and among those the one from the latest value. A merge drops all that the
  * others wrote. What people edited afterwards has their dots, and stays.
  */
-import { toHex } from '../../../core/bytes.ts'
-import { sha256 } from '../../../core/hash.ts'
+import { toHex } from '../../../core/bytes/bytes.ts'
+import { sha256 } from '../../../core/bytes/hash.ts'
 import type { DataType, DotNode, Dotted } from '../../api/data-types.ts'
 import { utf8 } from '../../../support/text.ts'
 import { hasSeen, isRetired, originOf } from './actors.ts'

@@ -1,5 +1,5 @@
 /** The hints of a client. Only 817c4ac made them, for its offline writes. */
-import { toMapKey } from '../../../core/bytes.ts'
+import { toMapKey } from '../../../core/bytes/bytes.ts'
 import { all, spawn } from '../../../protocol/machine/task.ts'
 import type { RingPeer } from '../../../protocol/ring-peer.ts'
 

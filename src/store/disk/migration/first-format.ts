@@ -10,7 +10,7 @@
  * The second release opened such a storage without noticing, so some rows may be in the second
  * format already. They stay as they are.
  */
-import { Reader } from '../../../core/codec.ts'
+import { Reader } from '../../../core/bytes/codec.ts'
 import { isStoreError, StoreError } from '../../../core/errors.ts'
 import { epochMax, identifierBytes, type RequestId } from '../../../core/identifiers.ts'
 import { partBytesMaxDefault, valueBytesMax } from '../../../core/limits.ts'

@@ -14,7 +14,7 @@
  * Memory is bounded by one page of rows, and no step takes longer than a page before it waits for
  * the storage.
  */
-import { concatBytes } from '../../../core/bytes.ts'
+import { concatBytes } from '../../../core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../core/errors.ts'
 import { storedFormat, unconvertedFormat } from '../../../core/stored-format.ts'
 import type { Logger } from '../../../ports/logger.ts'

@@ -6,7 +6,7 @@
  * are believed, and only about clients. They may write every key anyway, so speaking for a client
  * would gain them nothing.
  */
-import type { Writer } from '../../../core/codec.ts'
+import type { Writer } from '../../../core/bytes/codec.ts'
 import type { PeerId } from '../../../core/identifiers.ts'
 import type { Lane } from '../../../ports/network.ts'
 import type { Envelope } from '../../../protocol/wire/envelope.ts'

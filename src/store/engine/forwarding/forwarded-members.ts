@@ -5,7 +5,7 @@
  * does not reach is dialled at the next attempt, because the gateway may be the one that is cut
  * off, or the member may be of a release that opens no envelopes.
  */
-import type { Writer } from '../../../core/codec.ts'
+import type { Writer } from '../../../core/bytes/codec.ts'
 import type { PeerId } from '../../../core/identifiers.ts'
 import { forwardedIdleMs, parcelsMax } from '../../../core/limits.ts'
 import type { Lane } from '../../../ports/network.ts'

@@ -8,7 +8,7 @@
  * clients, and sessions only with those that use its keys. Above this layer, a session is a
  * connection like any other.
  */
-import type { Writer } from '../../../core/codec.ts'
+import type { Writer } from '../../../core/bytes/codec.ts'
 import type { PeerId } from '../../../core/identifiers.ts'
 import type {
   ConnectionInfo,

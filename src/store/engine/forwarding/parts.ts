@@ -1,7 +1,7 @@
 /** What the three roles of forwarding have in common. */
-import type { Writer } from '../../../core/codec.ts'
+import type { Writer } from '../../../core/bytes/codec.ts'
 import type { PeerId } from '../../../core/identifiers.ts'
-import { borrowWriter, finishBorrowed } from '../../../core/scratch.ts'
+import { borrowWriter, finishBorrowed } from '../../../core/bytes/scratch.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Admission, Lane, NetworkHandlers } from '../../../ports/network.ts'
 import type { Random } from '../../../ports/random.ts'

@@ -1,0 +1,93 @@
+/**
+ * What a listening peer says to those who are not admitted yet, and what it tells its operator
+ * about them.
+ */
+import type { PeerId } from '../../../core/identifiers.ts'
+import type { Clock } from '../../../ports/clock.ts'
+import type { Logger } from '../../../ports/logger.ts'
+import type { Metrics } from '../../../ports/metrics.ts'
+import { signOfElsewhere, type HttpRequest } from './local-requests.ts'
+import { noUpgradeText } from '../dialling/obstacles.ts'
+import { withoutOtherPeer } from '../own-addresses.ts'
+import { ownPeerList } from '../dialling/peer-list.ts'
+import type { Stranger, Strangers } from './strangers.ts'
+import type { Entrance } from '../transport-set.ts'
+
+interface EntranceOptions {
+  readonly peerId: PeerId
+  readonly announce: readonly string[]
+  readonly proxies?: readonly string[]
+  readonly isLocalOnly?: boolean
+  readonly clock: Clock
+  readonly logger?: Logger
+  readonly metrics?: Metrics
+}
+
+/**
+ * How long the list of peers mentions a missing Upgrade header. A device tries again well within
+ * it.
+ */
+const missedUpgradeMs = 120_000
+
+export class PeerEntrance implements Entrance {
+  /** The addresses to publish. */
+  readonly announce: readonly string[]
+  readonly proxies: readonly string[] | undefined
+  readonly edgeAddresses: (peer: string) => readonly string[]
+  readonly #options: EntranceOptions
+  readonly #strangers: Strangers
+  readonly #told = new Set<string>()
+  #missedUpgradeAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(
+    options: EntranceOptions,
+    strangers: Strangers,
+    edgeAddresses: (peer: string) => readonly string[]
+  ) {
+    this.edgeAddresses = edgeAddresses
+    this.#options = options
+    this.#strangers = strangers
+    this.proxies = options.proxies
+    this.announce = options.announce.map(address => withoutOtherPeer(address, options.peerId))
+    for (const address of options.announce.filter(each => !this.announce.includes(each)))
+      this.#tell(
+        'an address in announce ends in the id of another peer, so this peer publishes its own: leave the id out',
+        address
+      )
+  }
+
+  came(host: string, port: number, end: () => void): Stranger {
+    return this.#strangers.came(host, port, end)
+  }
+
+  peerList(): string {
+    const { peerId, clock } = this.#options
+    return ownPeerList(
+      peerId,
+      this.announce,
+      clock.monotonicMs() - this.#missedUpgradeAtMs < missedUpgradeMs
+    )
+  }
+
+  missedUpgrade(): void {
+    this.#missedUpgradeAtMs = this.#options.clock.monotonicMs()
+    this.#tell('a request for a WebSocket came without its Upgrade header', noUpgradeText)
+  }
+
+  isWelcome(request: HttpRequest): boolean {
+    const sign = this.#options.isLocalOnly === true ? signOfElsewhere(request) : undefined
+    if (sign === undefined) return true
+    this.#options.metrics?.count('network.refused')
+    this.#tell(
+      'a request was turned away, because a cluster without a secret stays on its machine: give it a secret',
+      sign
+    )
+    return false
+  }
+
+  /** Each reason is told once, so that strangers cannot fill the log. */
+  #tell(message: string, reason: string): void {
+    if (!this.#told.has(reason)) this.#options.logger?.warn(message, { reason })
+    this.#told.add(reason)
+  }
+}

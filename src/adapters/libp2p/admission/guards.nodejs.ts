@@ -1,0 +1,288 @@
+/**
+ * Hardens libp2p's Node.js listeners for public addresses. By default they accept every connection
+ * and keep it open.
+ */
+import { createSocket } from 'node:dgram'
+import { once, type EventEmitter } from 'node:events'
+import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
+import type { Server, Socket } from 'node:net'
+import type { Duplex } from 'node:stream'
+import type { Listener } from '@libp2p/interface'
+import { webRtcHandshakesMax, webSocketBytesMax } from '../../../core/limits.ts'
+import { endpointOf, hostText } from '../addresses.ts'
+import { peerListPath } from '../dialling/peer-list.ts'
+import { requiredPart, requiredParts } from '../patches/private-parts.ts'
+import { clientsBehind, type ClientOf } from './proxies.nodejs.ts'
+import type { Stranger } from './strangers.ts'
+import type { Entrance, TransportFactory } from '../transport-set.ts'
+import { Tunnels } from './tunnels.nodejs.ts'
+import { endedBy } from '../patches/web-sockets.ts'
+
+/** The part of libp2p's listeners that accepts sockets. */
+interface SocketListener {
+  readonly server: Server
+}
+
+/** The parts of libp2p's listener for WebSockets that take HTTP requests. */
+interface WebSocketListener extends SocketListener {
+  readonly wsServer: unknown
+  onUpgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void
+  httpRequestHandler: (request: IncomingMessage, response: ServerResponse) => void
+}
+
+/** The part of the package `ws` by which libp2p listens. */
+interface WebSocketServer {
+  readonly options: unknown
+  handleUpgrade(
+    request: IncomingMessage,
+    socket: Duplex,
+    head: Buffer,
+    done: (socket: OpenWebSocket, request: IncomingMessage) => void
+  ): void
+}
+
+interface OpenWebSocket extends EventEmitter {
+  close(code?: number, reason?: string): void
+  terminate(): void
+}
+
+/** Reports each socket to the entrance before it is read. */
+export function guardedTcp(factory: TransportFactory, entrance: Entrance): TransportFactory {
+  return withListeners(factory, created => {
+    requiredPart<SocketListener>(requiredParts.tcpListener, created).server.on(
+      'connection',
+      socket => watch(socket, entrance)
+    )
+  })
+}
+
+/**
+ * The same for WebSockets, where libp2p never closes a silent socket. It also guards the HTTP
+ * requests.
+ */
+export function guardedWebSockets(factory: TransportFactory, entrance: Entrance): TransportFactory {
+  return withListeners(factory, created => {
+    const listener = requiredPart<WebSocketListener>(requiredParts.webSocketListener, created)
+    const clientOf = clientsBehind(entrance.proxies ?? [])
+    const strangers = new WeakMap<Duplex, Stranger>()
+    const tunnels = new Tunnels(peer => entrance.edgeAddresses?.(peer) ?? [])
+    const close = created.close.bind(created)
+    created.close = () => {
+      tunnels.closeAll()
+      return close()
+    }
+    listener.server.on('connection', socket =>
+      strangers.set(socket, watch(socket, entrance, clientOf))
+    )
+    guardUpgrades(listener, entrance, (request, socket, head) => {
+      if (listReaders.has(socket)) return socket.destroy().destroyed
+      const isPassedOn = tunnels.takes(request, socket, head)
+      if (isPassedOn) strangers.get(socket)?.left()
+      return isPassedOn
+    })
+  })
+}
+
+function withListeners(
+  factory: TransportFactory,
+  guard: (listener: Listener) => void
+): TransportFactory {
+  return components => {
+    const transport = factory(components)
+    const createListener = transport.createListener.bind(transport)
+    transport.createListener = options => {
+      const listener = createListener(options)
+      guard(listener)
+      return listener
+    }
+    return transport
+  }
+}
+
+/**
+ * Sockets that began by asking for the list of peers. That needs no cryptography, so they wait for
+ * no turn and may not become WebSockets. Every client asks before it reconnects, and a crowd would
+ * otherwise come back no faster than strangers may make handshakes.
+ */
+const listReaders = new WeakSet<Duplex>()
+
+function asksForList(firstBytes: Uint8Array): boolean {
+  const [method, path] = Buffer.from(firstBytes.subarray(0, 1024)).toString('latin1').split(' ', 2)
+  return method === 'GET' && path?.endsWith(peerListPath) === true
+}
+
+/** Only the port for WebSockets has a `clientOf`. */
+function watch(socket: Socket, entrance: Entrance, clientOf?: ClientOf): Stranger {
+  const host = hostText(socket.remoteAddress ?? '')
+  const stranger = entrance.came(host, socket.remotePort ?? 0, () => socket.destroy())
+  stranger.owesHandshake()
+  socket.once('close', () => stranger.left())
+  // A `data` listener would start consuming the stream, so wrap `push` instead.
+  const push = socket.push.bind(socket)
+  const early: Uint8Array[] = []
+  const listen = (): void => {
+    socket.push = (part: Uint8Array | null, encoding) => {
+      if (part !== null) stranger.sent(part.length)
+      return push(part, encoding)
+    }
+    for (const part of early.splice(0)) if (!socket.destroyed) push(part)
+  }
+  socket.push = (part: Uint8Array | null) => {
+    // The client hung up before its turn.
+    if (part === null) return socket.destroy().readable
+    stranger.sent(part.length)
+    if (early.push(part) > 1) return true
+    if (clientOf !== undefined && asksForList(part)) {
+      listReaders.add(socket)
+      listen()
+    } else stranger.speaks(listen, clientOf?.(host, part))
+    return true
+  }
+  return stranger
+}
+
+const unwelcomeText = 'This peer serves only its own machine. Its log says why.\n'
+const peerListHeaders = {
+  'content-type': 'application/json',
+  'cache-control': 'no-store',
+  'access-control-allow-origin': '*'
+}
+
+/**
+ * Rejects the requests that the entrance does not welcome. Also closes WebSockets that violate the
+ * protocol: libp2p leaves their errors unhandled, which ends the process, and accepts messages of
+ * 100 MiB. Any other HTTP request gets a single response.
+ */
+function guardUpgrades(
+  listener: WebSocketListener,
+  entrance: Entrance,
+  passOn: Tunnels['takes']
+): void {
+  const { onUpgrade } = listener
+  const wsServer = requiredPart<WebSocketServer>(requiredParts.webSocketServer, listener.wsServer)
+  requiredPart<{ maxPayload: number }>(
+    requiredParts.webSocketOptions,
+    wsServer.options
+  ).maxPayload = webSocketBytesMax
+  listener.httpRequestHandler = (request, response) => {
+    const answer = (status: number, headers: OutgoingHttpHeaders, text: string): void =>
+      void response
+        .writeHead(status, { ...headers, connection: 'close' })
+        .end(text, () => request.socket.destroy())
+    if (!entrance.isWelcome(request)) answer(403, {}, unwelcomeText)
+    // A proxy may pass on the path that the peer stands behind.
+    else if (request.url?.endsWith(peerListPath) === true && entrance.peerList !== undefined)
+      answer(200, peerListHeaders, entrance.peerList())
+    else {
+      if (request.headers['sec-websocket-key'] !== undefined) entrance.missedUpgrade?.()
+      answer(400, {}, 'This port takes WebSockets only.\n')
+    }
+  }
+  const handleUpgrade = wsServer.handleUpgrade.bind(wsServer)
+  wsServer.handleUpgrade = (request, socket, head, done) =>
+    handleUpgrade(request, socket, head, (opened, request) => {
+      opened.on('error', () => opened.terminate())
+      done(
+        endedBy(opened, () => opened.terminate()),
+        request
+      )
+    })
+  listener.onUpgrade = (request, socket, head) => {
+    if (!entrance.isWelcome(request))
+      socket.end(`HTTP/1.1 403 Forbidden\r\nConnection: close\r\n\r\n${unwelcomeText}`)
+    else if (!passOn(request, socket, head)) onUpgrade.call(listener, request, socket, head)
+  }
+}
+
+/** The part of libp2p's listener for WebRTC that takes a request to connect. */
+interface WebRtcListener {
+  readonly connections: ReadonlyMap<string, WebRtcConnection>
+  incomingConnection(name: string, host: string, port: number, signal: AbortSignal): Promise<void>
+}
+
+interface WebRtcConnection extends EventTarget {
+  readonly connectionState: string
+  getStats(): Promise<
+    ReadonlyMap<string, { readonly type: string; readonly bytesReceived?: number }>
+  >
+  close(): void
+}
+
+/**
+ * Interval and duration of polling the bytes that a stranger has sent over WebRTC, which has no
+ * per-message event. By the end the stranger is admitted or disconnected.
+ */
+const lookMs = { every: 100, within: 20_000 } as const
+/** Shorter than for a socket, because a slow stranger cannot be told from a silent one here. */
+const webRtcHandshakeMs = 10_000
+
+/**
+ * Limits pending WebRTC connections: each request packet costs a thread and a port for ten seconds,
+ * and its source may be spoofed. A refused client retries by itself. Once it has answered, the
+ * usual limits for strangers apply.
+ */
+export function guardedWebRtc(factory: TransportFactory, entrance: Entrance): TransportFactory {
+  /** The listeners for IPv4 and IPv6 share a port. */
+  const ownPorts = new Set<string>()
+  return withListeners(factory, created => {
+    const listen = created.listen.bind(created)
+    created.listen = async address => {
+      const [host, port] = endpointOf(address)
+      if (!ownPorts.has(port)) await mustBeFree(host, Number(port))
+      ownPorts.add(port)
+      return listen(address)
+    }
+    const listener = requiredPart<WebRtcListener>(requiredParts.webRtcListener, created)
+    const incoming = listener.incomingConnection.bind(listener)
+    let underWay = 0
+    listener.incomingConnection = async (name, host, port, signal) => {
+      const isKnown = listener.connections.has(`${host}:${port}:${name}`)
+      if (isKnown || underWay >= webRtcHandshakesMax) return
+      underWay += 1
+      const late = new AbortController()
+      const timer = setTimeout(() => late.abort(), webRtcHandshakeMs)
+      try {
+        await incoming(name, host, port, AbortSignal.any([signal, late.signal]))
+      } finally {
+        clearTimeout(timer)
+        underWay -= 1
+      }
+      const connection = listener.connections.get(`${host}:${port}:${name}`)
+      if (connection === undefined) return
+      const stranger = entrance.came(hostText(host), port, () => connection.close())
+      const looks = countBytes(connection, stranger)
+      connection.addEventListener('connectionstatechange', () => {
+        if (!['failed', 'disconnected', 'closed'].includes(connection.connectionState)) return
+        clearInterval(looks)
+        stranger.left()
+      })
+    }
+  })
+}
+
+/**
+ * libp2p does not say why a UDP port could not be bound, and remembers the failure: it could then
+ * neither stop nor try again.
+ */
+async function mustBeFree(host: string, port: number): Promise<void> {
+  const socket = createSocket(host.includes(':') ? 'udp6' : 'udp4')
+  try {
+    await once(socket.bind(port, host), 'listening')
+  } finally {
+    await once(socket.close(), 'close')
+  }
+}
+
+/** Reports received bytes for as long as the other end may still be a stranger. */
+function countBytes(connection: WebRtcConnection, stranger: Stranger): NodeJS.Timeout {
+  let before = 0
+  const look = async (): Promise<void> => {
+    const stats = [...(await connection.getStats()).values()]
+    const bytes = stats.find(({ type }) => type === 'transport')?.bytesReceived ?? 0
+    stranger.sent(bytes - before)
+    before = bytes
+  }
+  const looks = setInterval(() => void look().catch(() => clearInterval(looks)), lookMs.every)
+  setTimeout(() => clearInterval(looks), lookMs.within).unref()
+  return looks.unref()
+}

@@ -1,0 +1,130 @@
+/**
+ * Rate-limits handshakes with strangers, so that members are still served. Each takes 7 to 18 ms of
+ * a peer's only thread, and can cost an attacker almost nothing. The priority is: addresses that
+ * members came from, then those that were passed over before, then those without a recent turn.
+ * Among equals the newest goes first, because the oldest are about to time out.
+ *
+ * An address may be that of a proxy. Its turn goes to the client that has the fewest connections
+ * waiting, and to that client's newest and oldest in alternation: somebody who keeps connecting
+ * would always be the newest.
+ */
+import {
+  familiarHostsMax,
+  handshakesAtOnceMax,
+  handshakesPerSecondMax
+} from '../../../core/limits.ts'
+import { RecentMap } from '../../../core/containers/recent-map.ts'
+import type { Clock } from '../../../ports/clock.ts'
+
+const everyMs = 1000 / handshakesPerSecondMax
+/** Time after which an address counts as new again. */
+const forgetTurnMs = 10_000
+
+interface Waiter {
+  /** Whom a proxy names; empty if nobody. */
+  readonly client: string
+  readonly begin: () => void
+}
+
+export class HandshakeTurns {
+  readonly #clock: Clock
+  readonly #isFamiliar: (host: string) => boolean
+  readonly #waiting = new Map<string, Set<Waiter>>()
+  /** When addresses had their last turn. */
+  readonly #turnsMs = new RecentMap<string, number>(familiarHostsMax)
+  /**
+   * Addresses that got no turn. They have priority next time, so a newcomer does not depend on
+   * luck.
+   */
+  readonly #passedOver = new RecentMap<string, true>(familiarHostsMax)
+  /** The time until which started handshakes have used up the rate limit. */
+  #paidUntilMs = 0
+  /** Addresses whose last turn went to their newest connection. */
+  readonly #hadNewest = new RecentMap<string, true>(familiarHostsMax)
+  /** When peers last gave their turn back. */
+  readonly #admittedMs = new RecentMap<string, number>(familiarHostsMax)
+  #cancelTimer: (() => void) | undefined
+
+  constructor(clock: Clock, isFamiliar: (host: string) => boolean = () => false) {
+    this.#clock = clock
+    this.#isFamiliar = isFamiliar
+  }
+
+  /**
+   * Calls `begin` at this stranger's turn, at once under low load. Returns a function that cancels
+   * the wait.
+   */
+  wait(host: string, begin: () => void, client = ''): () => void {
+    const waiter = { client, begin }
+    const ofHost = this.#waiting.get(host) ?? new Set()
+    this.#waiting.set(host, ofHost.add(waiter))
+    if (this.#cancelTimer === undefined) this.#next()
+    return () => this.#remove(host, waiter)
+  }
+
+  /**
+   * A handshake has ended with an admitted peer, so the next may begin. A peer that connects again
+   * and again earns no more turns.
+   */
+  giveBack(peer: string): void {
+    const nowMs = this.#clock.monotonicMs()
+    if (nowMs - (this.#admittedMs.get(peer) ?? Number.NEGATIVE_INFINITY) < forgetTurnMs) return
+    this.#admittedMs.set(peer, nowMs)
+    this.#paidUntilMs -= everyMs
+    this.#next()
+  }
+
+  #next(): void {
+    this.#cancelTimer?.()
+    this.#cancelTimer = undefined
+    while (this.#waiting.size > 0) {
+      const nowMs = this.#clock.monotonicMs()
+      const earliestMs = this.#paidUntilMs - (handshakesAtOnceMax - 1) * everyMs
+      if (earliestMs > nowMs) {
+        this.#cancelTimer = this.#clock.schedule(earliestMs - nowMs, () => this.#next())
+        return
+      }
+      this.#paidUntilMs = Math.max(this.#paidUntilMs, nowMs) + everyMs
+      this.#begin(this.#nextHost(nowMs), nowMs)
+    }
+  }
+
+  #nextHost(nowMs: number): string {
+    const hosts = [...this.#waiting.keys()]
+    const rested = hosts.filter(
+      host => nowMs - (this.#turnsMs.get(host) ?? Number.NEGATIVE_INFINITY) >= forgetTurnMs
+    )
+    const again = rested.findLast(host => this.#passedOver.get(host) === true)
+    return rested.find(host => this.#isFamiliar(host)) ?? again ?? rested.at(-1) ?? hosts[0] ?? ''
+  }
+
+  #begin(host: string, nowMs: number): void {
+    const ofHost = this.#waiting.get(host) ?? new Set()
+    const [fewest = []] = byClient(ofHost).sort((a, b) => a.length - b.length)
+    const wasNewest = this.#hadNewest.take(host) === true
+    if (!wasNewest) this.#hadNewest.set(host, true)
+    const next = fewest.at(wasNewest ? 0 : -1)
+    this.#waiting.delete(host)
+    if (next !== undefined) ofHost.delete(next)
+    if (ofHost.size > 0) this.#waiting.set(host, ofHost)
+    this.#turnsMs.set(host, nowMs)
+    this.#passedOver.take(host)
+    next?.begin()
+  }
+
+  #remove(host: string, waiter: Waiter): void {
+    const ofHost = this.#waiting.get(host)
+    if (ofHost?.delete(waiter) === true) this.#passedOver.set(host, true)
+    if (ofHost?.size === 0) this.#waiting.delete(host)
+  }
+}
+
+/** The connections of each client, in their order. */
+export function byClient<Each extends Pick<Waiter, 'client'>>(
+  connections: Iterable<Each>
+): (readonly Each[])[] {
+  const clients = new Map<string, Each[]>()
+  for (const each of connections)
+    if (clients.get(each.client)?.push(each) === undefined) clients.set(each.client, [each])
+  return [...clients.values()]
+}

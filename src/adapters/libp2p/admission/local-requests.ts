@@ -1,0 +1,35 @@
+/**
+ * Tells whether an HTTP request comes from this machine, for a cluster without a secret. The socket
+ * cannot tell: a proxy connects from loopback too, and so does a browser that shows the page of any
+ * site.
+ *
+ * A proxy that adds no header and sends a loopback host with a port looks exactly like a local
+ * program, and so does anything that forwards plain TCP. Only a secret keeps out those who come
+ * that way.
+ */
+import { proxyHeaderAmong } from '../../../core/forwarded.ts'
+import { isLoopbackOrigin } from '../addresses.ts'
+
+/** The part of Node.js's request that is looked at. */
+export interface HttpRequest {
+  readonly headers: { readonly host?: string | undefined; readonly origin?: string | undefined }
+  readonly socket: { readonly localPort?: number | undefined }
+}
+
+/**
+ * What shows that the request comes from elsewhere, or `undefined` if nothing does. It quotes
+ * nothing that a stranger wrote.
+ */
+export function signOfElsewhere({ headers, socket }: HttpRequest): string | undefined {
+  const { host = '', origin } = headers
+  if (proxyHeaderAmong(Object.keys(headers)) !== undefined)
+    return 'it has a header that a proxy adds, such as X-Forwarded-For'
+  if (!isLoopbackOrigin(`http://${host}`)) return 'its Host header names another machine'
+  // A stranger can ask a proxy for "localhost" too, but nginx's `$host` then passes it on without a
+  // port.
+  if (!/:\d+$/.test(host) && socket.localPort !== 80)
+    return 'its Host header has no port, as behind a proxy'
+  return origin === undefined || isLoopbackOrigin(origin)
+    ? undefined
+    : 'it comes from the page of another site'
+}

@@ -1,0 +1,47 @@
+/** Who is behind a connection that has passed a reverse proxy. */
+import { BlockList, isIP } from 'node:net'
+import { hostText } from '../addresses.ts'
+import type { Forwarded } from './strangers.ts'
+
+/** Reads the client's address from the first bytes of a connection that comes from `host`. */
+export type ClientOf = (host: string, firstBytes: Uint8Array) => Forwarded | undefined
+
+/** A proxy sends the head of a request at once, and no head needs more than this. */
+const headBytesMax = 16_384
+
+/**
+ * `proxies` are the addresses and networks, such as `10.0.0.0/8`, that the operator trusts to tell
+ * the truth.
+ */
+export function clientsBehind(proxies: readonly string[]): ClientOf {
+  const trusted = new BlockList()
+  for (const [address = '', bits] of proxies.map(proxy => proxy.split('/')))
+    trusted.addSubnet(address, Number(bits ?? (isIP(address) === 6 ? 128 : 32)), familyOf(address))
+  const isProxy = (address: string): boolean =>
+    isIP(address) !== 0 && trusted.check(address, familyOf(address))
+  return (host, firstBytes) => {
+    const head =
+      Buffer.from(firstBytes.subarray(0, headBytesMax))
+        .toString('latin1')
+        .split('\r\n\r\n', 1)[0] ?? ''
+    const hops = [...head.matchAll(/\r\nx-forwarded-for:([^\r]*)/gi)]
+      .flatMap(([, list = '']) => list.split(','))
+      .map(addressOf)
+    // Each proxy adds the address that it saw. Whatever stands before the first trusted one's entry
+    // was written by the client.
+    const client = hops.findLast(hop => !isProxy(hop)) ?? hops[0] ?? ''
+    return isIP(client) === 0 ? undefined : { address: hostText(client), isTrusted: isProxy(host) }
+  }
+}
+
+/**
+ * Some proxies, such as Azure's Application Gateway, add the client's port: `192.0.2.1:4711` or
+ * `[2001:db8::1]:4711`.
+ */
+function addressOf(hop: string): string {
+  return hop.trim().replace(/^(?:([\d.]+)|\[(.+)\])(?::\d+)?$/, '$1$2')
+}
+
+function familyOf(address: string): 'ipv4' | 'ipv6' {
+  return address.includes(':') ? 'ipv6' : 'ipv4'
+}

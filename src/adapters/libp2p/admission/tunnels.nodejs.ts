@@ -1,0 +1,84 @@
+/**
+ * Passes a WebSocket on to the edge peer that it is meant for. A balancer hands it to any of them,
+ * and a tab that is a member must reach each. It names the peer in the query: `/mesh/?to=12D3Koo…`.
+ *
+ * Only bytes are passed on. The handshake is with the other peer, which also applies the limits for
+ * strangers and ends the socket.
+ */
+import { once } from 'node:events'
+import type { IncomingMessage } from 'node:http'
+import { connect, type Socket } from 'node:net'
+import { pipeline, type Duplex } from 'node:stream'
+import { tunnelsMax } from '../../../core/limits.ts'
+import { endpointOf, parseAddress } from '../addresses.ts'
+
+const connectTimeoutMs = 2000
+
+export class Tunnels {
+  readonly #addressesOf: (peer: string) => readonly string[]
+  readonly #open = new Set<Duplex>()
+
+  /** `addressesOf` gives those of another durable member, and none for anybody else. */
+  constructor(addressesOf: (peer: string) => readonly string[]) {
+    this.#addressesOf = addressesOf
+  }
+
+  /** False for a request that this peer should answer itself. */
+  takes(request: IncomingMessage, outer: Duplex, head: Buffer): boolean {
+    const [path = '', query] = (request.url ?? '').split('?')
+    const places = this.#addressesOf(new URLSearchParams(query).get('to') ?? '').flatMap(placeOf)
+    if (places.length === 0) return false
+    outer.on('error', () => outer.destroy()).once('close', () => this.#open.delete(outer))
+    if (this.#open.add(outer).size > tunnelsMax) outer.destroy()
+    // The query is left out, so the other peer does not pass the request on again.
+    else
+      void pass(outer, places, Buffer.concat([Buffer.from(headOf(path, request), 'latin1'), head]))
+    return true
+  }
+
+  closeAll(): void {
+    for (const socket of this.#open) socket.destroy()
+  }
+}
+
+interface Place {
+  readonly host: string
+  readonly port: number
+}
+
+/** An address with TLS is that of a proxy, which might lead back here. */
+function placeOf(text: string): readonly Place[] {
+  const address = parseAddress(text)
+  if (address === undefined || address.relay !== undefined || !/\/tcp\/\d+\/ws(\/|$)/.test(text))
+    return []
+  const [host, port] = endpointOf(address.multiaddr)
+  return [{ host, port: Number(port) }]
+}
+
+function headOf(path: string, { rawHeaders }: IncomingMessage): string {
+  return `GET ${path} HTTP/1.1${rawHeaders.map((text, index) => (index % 2 === 0 ? `\r\n${text}: ` : text)).join('')}\r\n\r\n`
+}
+
+async function pass(outer: Duplex, places: readonly Place[], start: Buffer): Promise<void> {
+  for (const place of places) {
+    const inner = outer.destroyed ? undefined : await connected(place)
+    if (inner === undefined) continue
+    const end = (): void => [inner, outer].forEach(socket => socket.destroy())
+    inner.write(start)
+    pipeline(outer, inner, end)
+    pipeline(inner, outer, end)
+    return
+  }
+  outer.end('HTTP/1.1 502 Bad Gateway\r\nConnection: close\r\n\r\n', () => outer.destroy())
+}
+
+async function connected(place: Place): Promise<Socket | undefined> {
+  const socket = connect({ ...place, noDelay: true })
+  try {
+    await once(socket, 'connect', { signal: AbortSignal.timeout(connectTimeoutMs) })
+    return socket
+  } catch {
+    socket.destroy()
+    return undefined
+  }
+}

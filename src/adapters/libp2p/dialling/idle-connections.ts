@@ -1,0 +1,33 @@
+/**
+ * Picks the on-demand connections to close: idle ones, and the least recently used when slots run
+ * short.
+ */
+import type { PeerId } from '../../../core/identifiers.ts'
+import { distantIdleMs } from '../../../core/limits.ts'
+
+export class IdleConnections {
+  /** Peers with traffic since the last check. */
+  readonly #active = new Set<PeerId>()
+  readonly #usedMs = new Map<PeerId, number>()
+
+  /** Something was sent to a peer, or came from it. */
+  used(peer: PeerId): void {
+    this.#active.add(peer)
+  }
+
+  /**
+   * The `distant` peers to disconnect: the idle ones, and more if needed to free `surplus`
+   * connections.
+   */
+  toClose(nowMs: number, distant: readonly PeerId[], surplus: number): readonly PeerId[] {
+    const known = new Set(distant)
+    for (const peer of this.#usedMs.keys()) if (!known.has(peer)) this.#usedMs.delete(peer)
+    for (const peer of distant)
+      if (this.#active.has(peer) || !this.#usedMs.has(peer)) this.#usedMs.set(peer, nowMs)
+    this.#active.clear()
+    const oldestFirst = [...this.#usedMs].toSorted(([, a], [, b]) => a - b)
+    return oldestFirst
+      .filter(([, usedMs], place) => place < surplus || nowMs - usedMs >= distantIdleMs)
+      .map(([peer]) => peer)
+  }
+}

@@ -1,0 +1,137 @@
+/**
+ * Why a peer, or an address to join by, is not reached directly. Worked out when a dial fails, so
+ * that reading it costs nothing.
+ */
+import type { Connection } from '@libp2p/interface'
+import { membersMax } from '../../../core/limits.ts'
+import { RecentMap } from '../../../core/containers/recent-map.ts'
+import type { Clock } from '../../../ports/clock.ts'
+import type { IceServer, Obstacle } from '../../../ports/network.ts'
+import { parseAddress, whyUnsupported, type ParsedAddress } from '../addresses.ts'
+import { iceObstacle, usesTurn } from '../ice.ts'
+import { PeerListError, type PeerList } from './peer-list.ts'
+import type { TransportSet } from '../transport-set.ts'
+
+/** How long the result of probing this device's network is used. */
+const probeLastsMs = 60_000
+
+/** Why none of a peer's addresses led to a connection. */
+export function dialObstacle(
+  addresses: readonly string[],
+  barrier: (address: ParsedAddress) => Obstacle | undefined
+): Obstacle {
+  const parsed = addresses.flatMap(text => parseAddress(text) ?? [])
+  const barriers = parsed.map(address => unsupported(address) ?? barrier(address))
+  const barred = barriers.find(each => each?.reason === 'not-https') ?? barriers.at(-1)
+  if (barred !== undefined && !barriers.includes(undefined)) return barred
+  return parsed.every(({ relay }) => relay !== undefined)
+    ? {
+        reason: 'no-relay',
+        message:
+          'No relay leads to it: it was closed or is offline, or its edge peers cannot be reached.'
+      }
+    : {
+        reason: 'no-answer',
+        message: 'It does not answer: it is not running, or a firewall is in the way.'
+      }
+}
+
+function unsupported(address: ParsedAddress): Obstacle | undefined {
+  const why = whyUnsupported(address)
+  return why === undefined
+    ? undefined
+    : { reason: 'not-dialable', message: `Its address was not dialled: ${why}.` }
+}
+
+/** Why the list of peers at a URL could not be read. */
+export function unreadList(error: unknown): Obstacle {
+  return {
+    reason: error instanceof PeerListError ? error.reason : 'no-answer',
+    message: error instanceof Error ? error.message : String(error)
+  }
+}
+
+/**
+ * Why no address of a list led to a connection. An edge peer that has just served the list is
+ * running, so the fault is on the way.
+ */
+export function listedObstacle(
+  { webSocket, missesUpgrades }: PeerList,
+  dialled: Obstacle
+): Obstacle {
+  if (webSocket === undefined || dialled.reason !== 'no-answer') return dialled
+  if (missesUpgrades) return { reason: 'no-upgrade', message: noUpgradeText }
+  const place = webSocket.origin + webSocket.path
+  return {
+    reason: 'no-answer',
+    message: `The list of peers came, but no WebSocket opens at ${place}. The proxy must pass that path on too, and a page's CSP must allow it.`
+  }
+}
+
+export const noUpgradeText =
+  'The proxy drops the Upgrade header of WebSockets. It must pass on Upgrade and Connection, over HTTP/1.1.'
+
+export function refusal(message: string): Obstacle {
+  return { reason: 'refused', message: `The connection was refused. ${message}` }
+}
+
+export interface ObstaclesOptions {
+  readonly clock: Clock
+  readonly transports: TransportSet
+  readonly iceServers?: () => Promise<readonly IceServer[]>
+}
+
+export class Obstacles {
+  readonly #options: ObstaclesOptions
+  readonly #known = new RecentMap<string, Obstacle>(membersMax)
+  readonly #stopped = new AbortController()
+  #probe: { readonly atMs: number; readonly result: Promise<Obstacle> } | undefined
+
+  constructor(options: ObstaclesOptions) {
+    this.#options = options
+  }
+
+  get(target: string): Obstacle | undefined {
+    return this.#known.get(target)
+  }
+
+  set(target: string, obstacle: Obstacle | undefined): void {
+    if (obstacle === undefined) this.#known.take(target)
+    else this.#known.set(target, obstacle)
+  }
+
+  /** A better connection to the peer is in use now. */
+  async connected(peer: string, connection: Connection): Promise<void> {
+    this.#known.take(peer)
+    if ((await usesTurn(connection)) && connection.status === 'open')
+      this.#known.set(peer, {
+        reason: 'turn',
+        message: 'WebRTC found no direct path, and uses a TURN server.'
+      })
+  }
+
+  /** WebRTC did not replace a relayed connection. */
+  async staysRelayed(peer: string, offersWebRtc: boolean, isRelayed: () => boolean): Promise<void> {
+    const obstacle: Obstacle = offersWebRtc
+      ? await this.#probed()
+      : { reason: 'no-webrtc', message: 'The other peer offers no WebRTC.' }
+    if (isRelayed()) this.#known.set(peer, obstacle)
+  }
+
+  stop(): void {
+    this.#stopped.abort()
+  }
+
+  #probed(): Promise<Obstacle> {
+    const { clock, transports, iceServers = async () => [] } = this.#options
+    const atMs = clock.monotonicMs()
+    if (this.#probe === undefined || atMs - this.#probe.atMs > probeLastsMs)
+      this.#probe = {
+        atMs,
+        result: iceServers().then(servers =>
+          iceObstacle(servers, transports.platform, this.#stopped.signal)
+        )
+      }
+    return this.#probe.result
+  }
+}

@@ -1,0 +1,16 @@
+/**
+ * Joins the pieces of a message of Noise without a new buffer, which would cost more than
+ * encrypting it (see `core/bytes/scratch.ts`).
+ */
+import { Writer } from '../../../core/bytes/codec.ts'
+
+/** A message of Noise has at most 64 KiB, so this stays small. */
+const gathering = new Writer()
+
+/** The bytes in one piece, which is valid until the next call. */
+export function gathered(data: Uint8Array | Iterable<Uint8Array>): Uint8Array {
+  if (data instanceof Uint8Array) return data
+  gathering.reset()
+  for (const piece of data) gathering.raw(piece)
+  return gathering.view()
+}

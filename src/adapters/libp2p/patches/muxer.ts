@@ -1,0 +1,157 @@
+/**
+ * libp2p's yamux with four fixes.
+ *
+ * After the other end disconnects, buffered bytes may still be read. Yamux answers them (pings,
+ * windows, resets), and the failed writes throw: that discards what is unread, or ends a Node.js
+ * process from a microtask. Here such writes are dropped: they would have been lost anyway, and the
+ * close event follows.
+ *
+ * Yamux answers each data frame with a window update. Here updates are batched until they add up to
+ * a quarter of the window; the sender can use the rest meanwhile.
+ *
+ * Yamux answers every ping and opens every stream, which costs more than sending them: 240 kB of
+ * such frames kept a peer busy for 1.5 s. So only a few frames are accepted before admission.
+ *
+ * Yamux queues those answers without a bound: 24 MB of pings from a peer that did not read took 450
+ * MB. Here that ends the connection.
+ */
+import type {
+  ComponentLogger,
+  Connection,
+  MessageStream,
+  Stream,
+  StreamMuxer,
+  StreamMuxerFactory
+} from '@libp2p/interface'
+import { yamux, type YamuxMuxerInit } from '@libp2p/yamux'
+import { StoreError } from '../../../core/errors.ts'
+import { strangerFramesMax, unreadFramesMax } from '../../../core/limits.ts'
+import { requiredPart, requiredParts } from './private-parts.ts'
+
+/** The part of yamux that takes a frame. */
+interface FrameTaker {
+  handleFrame: (frame: unknown) => void
+}
+
+/**
+ * Yamux pings at the start and then at this interval, to measure the round trip by which it widens
+ * its windows. Dead connections are found by `heartbeat.ts`.
+ */
+const roundTripEveryMs = 600_000
+
+/** Yamux that throws nothing when its connection is closed. */
+export function sturdyYamux(init: YamuxMuxerInit = {}): () => StreamMuxerFactory {
+  const create = yamux({ keepAliveInterval: roundTripEveryMs, ...init })
+  return () => {
+    const factory = create()
+    return {
+      protocol: factory.protocol,
+      createStreamMuxer: connection =>
+        withFrameLimit(
+          factory.createStreamMuxer(
+            withFewerUpdates(withBoundedAnswers(withoutLateWrites(connection)))
+          )
+        )
+    }
+  }
+}
+
+/**
+ * Throws `ERR_CONFIG` if this yamux cannot be given the frame limit. Otherwise that would show only
+ * when connections fail.
+ */
+export function checkYamux({ logger }: { readonly logger: ComponentLogger }): object {
+  const unconnected = {
+    log: logger.forComponent('dynamesh'),
+    addEventListener: () => {}
+  } as unknown as MessageStream
+  withFrameLimit(yamux({ enableKeepAlive: false })().createStreamMuxer(unconnected))
+  return {}
+}
+
+/** Bytes by which a window is opened at once: a quarter of the smallest. */
+const updateBytes = 64 * 1024
+const headerBytes = 12
+const windowUpdate = 1
+
+/** The same connection; updates of a stream's window are collected. */
+function withFewerUpdates(connection: MessageStream): MessageStream {
+  const waiting = new Map<number, number>()
+  const send = connection.send.bind(connection)
+  connection.send = data => {
+    if (!(data instanceof Uint8Array) || data.length !== headerBytes || data[1] !== windowUpdate)
+      return send(data)
+    const header = new DataView(data.buffer, data.byteOffset, headerBytes)
+    const stream = header.getUint32(4)
+    const bytes = header.getUint32(8) + (waiting.get(stream) ?? 0)
+    const hasFlag = header.getUint16(2) !== 0
+    if (!hasFlag && bytes < updateBytes) {
+      waiting.set(stream, bytes)
+      return true
+    }
+    // An update with a flag also opens, ends or resets the stream.
+    waiting.delete(stream)
+    header.setUint32(8, bytes)
+    return send(data)
+  }
+  return connection
+}
+
+/**
+ * The same connection; it is aborted when too many pings, openings and resets wait for the other
+ * end to read them.
+ */
+function withBoundedAnswers(connection: MessageStream): MessageStream {
+  const send = connection.send.bind(connection)
+  let unread = 0
+  connection.send = data => {
+    const hasRoom = send(data)
+    const isControl = data instanceof Uint8Array && data.length === headerBytes && data[3] !== 0
+    if (hasRoom) unread = 0
+    else if (isControl && ++unread > unreadFramesMax)
+      connection.abort(
+        new StoreError('ERR_WIRE_UNEXPECTED', 'The other end keeps asking, and reads no answers.')
+      )
+    return hasRoom
+  }
+  return connection
+}
+
+/** Streams of admitted connections. They are all that a connection shows of its muxer. */
+const trustedStreams = new WeakSet<Stream>()
+
+/** Makes the muxer abort the connection if a stranger sends too many frames. */
+function withFrameLimit(muxer: StreamMuxer): StreamMuxer {
+  const taker = requiredPart<FrameTaker>(requiredParts.muxer, muxer)
+  const handleFrame = taker.handleFrame.bind(muxer)
+  let frames = 0
+  taker.handleFrame = frame => {
+    if (muxer.streams.some(stream => trustedStreams.has(stream))) taker.handleFrame = handleFrame
+    else if (++frames > strangerFramesMax)
+      throw new StoreError('ERR_WIRE_UNEXPECTED', 'The other end sent too much before its hello.')
+    handleFrame(frame)
+  }
+  return muxer
+}
+
+/**
+ * Lifts the frame limit once the other end is admitted. The stream that carried the hello is open
+ * then.
+ */
+export function trustMuxer({ streams }: Pick<Connection, 'streams'>): void {
+  for (const stream of streams) trustedStreams.add(stream)
+}
+
+/** Wraps a connection so that writes after its close are silently dropped. */
+function withoutLateWrites(connection: MessageStream): MessageStream {
+  const send = connection.send.bind(connection)
+  connection.send = data => {
+    try {
+      return send(data)
+    } catch (error) {
+      if (error instanceof Error && error.name === 'StreamStateError') return true
+      throw error
+    }
+  }
+  return connection
+}

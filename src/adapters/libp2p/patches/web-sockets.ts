@@ -1,0 +1,78 @@
+/**
+ * libp2p's WebSockets, patched to close reliably.
+ *
+ * libp2p aborts a connection with the close code 1006, which no WebSocket accepts: the call fails,
+ * and the socket stays open for as long as the other end likes (js-libp2p pull request 3625). It
+ * also leaks a socket whose dial is aborted before it opens. Chromium opens one at a time to a
+ * host, so one that gets no answer would hold up all others for minutes; under Node.js it keeps the
+ * process alive.
+ */
+import type { Transport } from '@libp2p/interface'
+import { webSockets } from '@libp2p/websockets'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import { multiaddrToUri } from '@multiformats/multiaddr-to-uri'
+import { requiredPart, requiredParts } from './private-parts.ts'
+import type { TransportFactory } from '../transport-set.ts'
+
+/** The part of a WebSocket that is patched here. */
+interface Closing {
+  close(code?: number, reason?: string): void
+}
+
+/** The part of libp2p's transport that opens a socket. */
+interface Connecting extends Transport {
+  _connect(address: Multiaddr, options?: { readonly signal?: AbortSignal }): Promise<Closing>
+}
+
+const abnormal = 1006
+
+/**
+ * `paths` has the path of each origin that was joined by its URL. A multiaddr with a path would not
+ * pass libp2p's filters.
+ */
+export function sturdyWebSockets(paths: ReadonlyMap<string, string> = new Map()): TransportFactory {
+  const create = webSockets()
+  return components => {
+    const transport = requiredPart<Connecting>(requiredParts.webSocketTransport, create(components))
+    transport._connect = async (address, options) => {
+      const origin = multiaddrToUri(address)
+      const path = paths.get(origin)
+      const peer = address.getComponents().find(({ name }) => name === 'p2p')?.value
+      // A balancer picks any edge peer, which passes the socket on to the one that is named.
+      const query = peer === undefined ? '' : `?to=${peer}`
+      const atRoot = (): Promise<WebSocket> => opened(origin, options?.signal)
+      // A proxy may also serve the list of peers below a path, and WebSockets at its root.
+      const socket = await (path === undefined
+        ? atRoot()
+        : opened(origin + path + query, options?.signal).catch(path === '/' ? undefined : atRoot))
+      const close = socket.close.bind(socket)
+      return endedBy(socket, () => close())
+    }
+    return transport
+  }
+}
+
+function opened(address: string, signal: AbortSignal | undefined): Promise<WebSocket> {
+  signal?.throwIfAborted()
+  const socket = new WebSocket(address)
+  socket.binaryType = 'arraybuffer'
+  const { promise, resolve, reject } = Promise.withResolvers<WebSocket>()
+  const giveUp = (): void => {
+    socket.close()
+    reject(new Error(`No WebSocket could be opened to ${address}`))
+  }
+  socket.addEventListener('open', () => resolve(socket), { once: true })
+  socket.addEventListener('error', giveUp, { once: true })
+  signal?.addEventListener('abort', giveUp, { once: true })
+  return promise.finally(() => {
+    socket.removeEventListener('error', giveUp)
+    signal?.removeEventListener('abort', giveUp)
+  })
+}
+
+/** The same socket; `end` is called where libp2p aborts it. */
+export function endedBy<Socket extends Closing>(socket: Socket, end: () => void): Socket {
+  const close = socket.close.bind(socket)
+  socket.close = (code, reason) => (code === abnormal ? end() : close(code, reason))
+  return socket
+}

@@ -1,0 +1,98 @@
+/**
+ * Finds out whether a connection is still alive, and keeps proxies from closing it.
+ *
+ * Whatever arrives proves that the other end is there, so only a silent connection is pinged. How
+ * long it may be silent depends on what is at stake: a moment while this end sends on it, and
+ * longer while it is idle.
+ */
+import type { Clock } from '../../../ports/clock.ts'
+
+/**
+ * Silence after which an idle connection is pinged: well below the 60 s after which proxies close
+ * it. The end that was dialled waits longer, so that the two do not both ping.
+ */
+export const idleMs = { dialler: 20_000, listener: 25_000 } as const
+/**
+ * Time between pings: on an idle connection that has not answered, while this end sends, and while
+ * the connection is doubted.
+ */
+const pingEveryMs = { idle: 2500, busy: 2000, doubted: 1000 } as const
+/** Pings without an answer, after which the other end counts as gone. */
+const unansweredMax = 4
+
+export interface HeartbeatOptions {
+  readonly clock: Clock
+  readonly isDialler: boolean
+  /** Runs a function once, after the events of this turn. */
+  afterTurn(run: () => void): void
+  ping(): void
+  /** The other end counts as gone. */
+  silent(): void
+}
+
+export class Heartbeat {
+  readonly #options: HeartbeatOptions
+  readonly #idleMs: number
+  #heardMs: number
+  #pingedMs = Number.NEGATIVE_INFINITY
+  #unanswered = 0
+  #isDoubted = false
+  #isStopped = false
+  #cancel: () => void = () => {}
+
+  constructor(options: HeartbeatOptions) {
+    this.#options = options
+    this.#idleMs = options.isDialler ? idleMs.dialler : idleMs.listener
+    this.#heardMs = options.clock.monotonicMs()
+    this.#lookAfter(this.#idleMs)
+  }
+
+  /** Something arrived. */
+  heard(): void {
+    this.#heardMs = this.#options.clock.monotonicMs()
+    this.#unanswered = 0
+    this.#isDoubted = false
+  }
+
+  /** This end sends a message. */
+  sending(): void {
+    const nowMs = this.#options.clock.monotonicMs()
+    if (nowMs - Math.max(this.#pingedMs, this.#heardMs) < pingEveryMs.busy) return
+    this.#pingedMs = nowMs
+    // Deferred, so that the sender gets no close event from inside its call.
+    this.#options.afterTurn(() => this.#ping())
+  }
+
+  /** The connection may have died unnoticed. It is pinged fast until it answers. */
+  doubt(): void {
+    if (this.#isDoubted) return
+    this.#isDoubted = true
+    this.#look()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#cancel()
+  }
+
+  #look(): void {
+    const nowMs = this.#options.clock.monotonicMs()
+    const restMs = this.#heardMs + this.#idleMs - nowMs
+    if (restMs > 0 && !this.#isDoubted) return this.#lookAfter(restMs)
+    this.#lookAfter(this.#isDoubted ? pingEveryMs.doubted : pingEveryMs.idle)
+    if (this.#isDoubted || nowMs - this.#pingedMs >= pingEveryMs.busy) this.#ping()
+  }
+
+  #lookAfter(ms: number): void {
+    this.#cancel()
+    if (!this.#isStopped) this.#cancel = this.#options.clock.schedule(ms, () => this.#look())
+  }
+
+  /** Pings are counted, not seconds, so that an end that was suspended does not blame the other. */
+  #ping(): void {
+    if (this.#isStopped) return
+    this.#pingedMs = this.#options.clock.monotonicMs()
+    if (++this.#unanswered > unansweredMax) this.#options.silent()
+    else this.#options.ping()
+  }
+}

@@ -1,0 +1,399 @@
+/**
+ * One long-lived stream to one peer, carrying many frames per write.
+ *
+ * `send` adds a message to the outgoing batch; the batch leaves once per macrotask, or earlier when
+ * it is large. A stream per message costs 57 times as much, and a write per message 7 times.
+ *
+ * Credit bounds memory on both sides: unacknowledged messages stay below a window
+ * (`send-window.ts`). Further messages wait here, up to a bound; past the bound `send` answers
+ * false. Frames are never cut at the window (a whole batch may exceed it), and control frames are
+ * exempt, so the two directions cannot deadlock. Streams over WebRTC have no backpressure of their
+ * own: this is all there is.
+ *
+ * A large message travels in parts, so small messages, credit and heartbeats can overtake it.
+ */
+import { pooledCopy } from '../../../core/bytes/pooled-bytes.ts'
+import { Reader, Writer } from '../../../core/bytes/codec.ts'
+import { StoreError } from '../../../core/errors.ts'
+import { frameBytesMax, laneQueueBytesMax } from '../../../core/limits.ts'
+import { borrowWriter, giveBack } from '../../../core/bytes/scratch.ts'
+import { joinFramePieces } from '../patches/data-channel.ts'
+import { FrameDecoder } from './frame-decoder.ts'
+import { FrameKind, frameHeaderBytes } from './frame.ts'
+import { readCredit, writeCredit } from './hello.ts'
+import { SendWindow, windowBytesMin } from './send-window.ts'
+
+/** A batch of this size leaves at once. */
+const earlyFlushBytes = 48 * 1024
+const smallestBatchBytes = 1024
+/** A message with a longer frame travels in parts. */
+const wholeFrameBytesMax = 32 * 1024
+/**
+ * A part has a quarter of the window, so it is small on a slow link. The largest still fits into
+ * one message of Noise.
+ */
+const partBytesMax = 63 * 1024
+/** Bytes that the receiver consumes before it returns credit. */
+const creditStepBytes = windowBytesMin / 4
+/**
+ * Time after which a large message counts as slow, and the interval between its progress reports.
+ */
+const slowMs = 250
+
+/** What arrives: a `Uint8Array`, or a list of them (libp2p's `Uint8ArrayList`). */
+export type StreamData = Uint8Array | Iterable<Uint8Array>
+
+/** What a lane needs of a libp2p stream. */
+export interface LaneStream {
+  readonly writableNeedsDrain: boolean
+  send(data: Uint8Array): boolean
+  close(options?: { readonly signal?: AbortSignal }): Promise<void>
+  abort(error: Error): void
+  addEventListener(name: 'message', listener: (event: { readonly data: StreamData }) => void): void
+  addEventListener(name: 'drain' | 'close' | 'remoteCloseWrite', listener: () => void): void
+}
+
+export interface LaneOptions {
+  /** Bytes of messages that may be under way in each direction; the same at both ends. */
+  readonly creditBytes: number
+  nowMs(): number
+  /** Reports progress of a slow large message: a part arrived or was acknowledged. */
+  readonly partMoved: () => void
+  /** Called on any received data. */
+  readonly heard: () => void
+  /** Runs a function once, after the events of this turn. */
+  readonly afterTurn: (run: () => void) => void
+  /**
+   * A frame other than credit or a heartbeat arrived. `body` is valid during the call only.
+   * Throwing resets the stream.
+   */
+  readonly frame: (kind: number, body: Uint8Array) => void
+  /**
+   * Called once when the stream ends. `error` is set only for a protocol violation by the other
+   * peer.
+   */
+  readonly closed: (error: StoreError | undefined) => void
+}
+
+export class Lane {
+  readonly #stream: LaneStream
+  readonly #options: LaneOptions
+  readonly #decoder: FrameDecoder
+  /** The batch that is being written. */
+  #batch = new Writer(smallestBatchBytes)
+  /** Full batches that wait for credit or for the stream. */
+  readonly #sealed: Uint8Array[] = []
+  /** Parts of large messages that wait. */
+  readonly #large: Uint8Array[] = []
+  #sealedBytes = 0
+  readonly #window: SendWindow
+  /**
+   * Since when messages have been held up by the window, or have arrived in parts, without a pause.
+   */
+  readonly #busySinceMs = { out: Number.POSITIVE_INFINITY, in: Number.POSITIVE_INFINITY }
+  #toldMs = Number.NEGATIVE_INFINITY
+  /** Parts of a message whose end has not arrived. */
+  #parts: Writer | undefined
+  #takenBytes = 0
+  #pings = 0
+  #pongs = 0
+  #flushing = false
+  #ended = false
+
+  constructor(stream: LaneStream, options: LaneOptions) {
+    joinFramePieces(stream)
+    this.#stream = stream
+    this.#options = options
+    this.#window = new SendWindow(options.creditBytes)
+    this.#decoder = new FrameDecoder(frame => this.#receive(frame))
+    stream.addEventListener('message', event => this.#data(event.data))
+    stream.addEventListener('drain', () => this.flush())
+    stream.addEventListener('close', () => this.#end(undefined))
+    stream.addEventListener('remoteCloseWrite', () => this.abort(undefined))
+  }
+
+  get isOpen(): boolean {
+    return !this.#ended
+  }
+
+  /** Bounds the body of a frame that may arrive. */
+  limitFrames(bytesMax: number): void {
+    this.#decoder.bodyBytesMax = bytesMax
+  }
+
+  /** Bytes that wait here. */
+  get queuedBytes(): number {
+    return this.#sealedBytes + this.#batch.length
+  }
+
+  /**
+   * Queues a message; false when the queue is full or the lane has ended. A message that is too
+   * large throws `ERR_WIRE_FRAME_TOO_LARGE`.
+   */
+  send(encode: (out: Writer) => void): boolean {
+    if (this.#ended || this.queuedBytes >= laneQueueBytesMax) return false
+    const frame = borrowWriter()
+    writeFrame(frame, FrameKind.message, encode)
+    if (frame.length > wholeFrameBytesMax)
+      this.#queueInParts(frame.view().subarray(frameHeaderBytes))
+    else this.#batch.raw(frame.view())
+    giveBack(frame)
+    if (this.#batch.length >= earlyFlushBytes) this.#sealOrFlush()
+    else this.#flushSoon()
+    return true
+  }
+
+  #queueInParts(body: Uint8Array): void {
+    const partBytes = Math.min(Math.max(this.#window.bytes, windowBytesMin) >> 2, partBytesMax)
+    for (let from = 0; from < body.length; from += partBytes) {
+      const part = body.subarray(from, from + partBytes)
+      const out = new Writer(part.length + frameHeaderBytes)
+      writeFrame(
+        out,
+        from + part.length < body.length ? FrameKind.part : FrameKind.lastPart,
+        frame => frame.raw(part)
+      )
+      this.#large.push(out.view())
+      this.#sealedBytes += out.length
+    }
+  }
+
+  /** Sends a control frame at once, ahead of messages that wait. */
+  control(kind: number, body: (out: Writer) => void = nothing): void {
+    const out = new Writer(64)
+    writeFrame(out, kind, body)
+    this.#write(out.take(0))
+  }
+
+  ping(): void {
+    this.#pings = 1
+    this.#flushSoon()
+  }
+
+  /** Sends what may be sent now. */
+  flush(): void {
+    this.#flushing = false
+    if (this.#ended) return
+    while (this.#sealed.length > 0 && this.#mayWrite()) {
+      this.#writeSealed(this.#sealed)
+      // Small messages go first, and do not keep large ones waiting for ever.
+      if (this.#mayWrite()) this.#writeSealed(this.#large)
+    }
+    const messageBytes = this.#sealed.length === 0 && this.#mayWrite() ? this.#batch.length : 0
+    if (messageBytes > 0) {
+      this.#writeControls(this.#batch)
+      this.#window.wrote(messageBytes)
+      this.#write(this.#takeBatch())
+    } else if (this.#hasControls()) {
+      const out = new Writer(64)
+      this.#writeControls(out)
+      this.#write(out.take(0))
+    }
+    while (this.#large.length > 0 && this.#mayWrite()) this.#writeSealed(this.#large)
+  }
+
+  /** Sends what waits, then closes, waiting at most until `signal`. */
+  async close(signal: AbortSignal): Promise<void> {
+    if (this.#ended) return
+    this.flush()
+    try {
+      await this.#stream.close({ signal })
+    } catch {
+      this.abort(undefined)
+    }
+    this.#end(undefined)
+  }
+
+  /** Ends the lane now; both ends see a reset. */
+  abort(error: StoreError | undefined): void {
+    if (this.#ended) return
+    this.#end(error)
+    this.#stream.abort(error ?? new StoreError('ERR_CLOSED', 'The lane was closed.'))
+  }
+
+  #mayWrite(): boolean {
+    if (this.#ended || this.#stream.writableNeedsDrain) return false
+    if (!this.#window.isFull) return true
+    const nowMs = this.#options.nowMs()
+    this.#window.holdsUp(nowMs)
+    this.#busySinceMs.out = Math.min(this.#busySinceMs.out, nowMs)
+    return false
+  }
+
+  #flushSoon(): void {
+    if (this.#flushing) return
+    this.#flushing = true
+    this.#options.afterTurn(() => this.flush())
+  }
+
+  #sealOrFlush(): void {
+    if (this.#sealed.length === 0 && this.#mayWrite()) return this.flush()
+    this.#sealedBytes += this.#batch.length
+    this.#sealed.push(this.#takeBatch())
+  }
+
+  /**
+   * The batch, and a fresh one about as large as the last: a quiet lane holds little, a busy one
+   * does not grow its buffer each time.
+   */
+  #takeBatch(): Uint8Array {
+    if (this.#batch.length < smallestBatchBytes) {
+      const bytes = pooledCopy(this.#batch.view())
+      this.#batch.reset()
+      return bytes
+    }
+    const size = this.#batch.length + (this.#batch.length >> 1)
+    return this.#batch.take(
+      Math.min(Math.max(size, smallestBatchBytes), earlyFlushBytes + smallestBatchBytes)
+    )
+  }
+
+  #writeSealed(queue: Uint8Array[]): void {
+    const bytes = queue.shift()
+    if (bytes === undefined) return
+    this.#sealedBytes -= bytes.length
+    this.#window.wrote(bytes.length)
+    this.#write(bytes)
+  }
+
+  #write(bytes: Uint8Array): void {
+    if (this.#ended) return
+    try {
+      this.#stream.send(bytes)
+    } catch {
+      this.abort(undefined)
+    }
+  }
+
+  #hasControls(): boolean {
+    return this.#pings + this.#pongs > 0 || this.#owesCredit
+  }
+
+  get #owesCredit(): boolean {
+    return this.#takenBytes >= Math.min(creditStepBytes, this.#options.creditBytes / 4)
+  }
+
+  #writeControls(out: Writer): void {
+    const taken = this.#takenBytes
+    if (this.#owesCredit) {
+      writeFrame(out, FrameKind.credit, body => writeCredit(body, taken))
+      this.#takenBytes = 0
+    }
+    if (this.#pings > 0) writeFrame(out, FrameKind.ping, nothing)
+    if (this.#pongs > 0) writeFrame(out, FrameKind.pong, nothing)
+    this.#pings = 0
+    this.#pongs = 0
+  }
+
+  #data(data: StreamData): void {
+    this.#options.heard()
+    try {
+      if (data instanceof Uint8Array) this.#push(data)
+      else for (const chunk of data) this.#push(chunk)
+    } catch (error) {
+      this.abort(asFault(error))
+    }
+    if (this.#owesCredit) this.#flushSoon()
+  }
+
+  #push(chunk: Uint8Array): void {
+    if (!this.#ended) this.#decoder.push(chunk)
+  }
+
+  #receive(frame: Uint8Array): void {
+    if (this.#ended) return
+    const kind = frame[0] as number
+    const body = frame.subarray(1)
+    if (kind === FrameKind.message || kind >= FrameKind.part)
+      this.#takenBytes += frame.length + frameHeaderBytes - 1
+    if (kind === FrameKind.part) this.#collect(body)
+    else if (kind === FrameKind.lastPart) this.#complete(body)
+    else if (kind === FrameKind.credit) this.#credited(readCredit(body))
+    else if (kind === FrameKind.ping) this.#pinged(body)
+    else if (kind === FrameKind.pong) new Reader(body).finish()
+    else this.#options.frame(kind, body)
+  }
+
+  #pinged(body: Uint8Array): void {
+    new Reader(body).finish()
+    this.#pongs = 1
+    this.#flushSoon()
+  }
+
+  #collect(part: Uint8Array): Writer {
+    const parts = (this.#parts ??= borrowWriter())
+    if (parts.length + part.length > this.#decoder.bodyBytesMax)
+      throw new StoreError(
+        'ERR_WIRE_FRAME_TOO_LARGE',
+        `A message in parts has more than ${this.#decoder.bodyBytesMax} bytes.`
+      )
+    parts.raw(part)
+    this.#moved('in')
+    return parts
+  }
+
+  #complete(last: Uint8Array): void {
+    const message = this.#collect(last)
+    this.#parts = undefined
+    this.#busySinceMs.in = Number.POSITIVE_INFINITY
+    this.#options.frame(FrameKind.message, message.view())
+    giveBack(message)
+  }
+
+  #moved(direction: 'in' | 'out'): void {
+    const nowMs = this.#options.nowMs()
+    this.#busySinceMs[direction] = Math.min(this.#busySinceMs[direction], nowMs)
+    if (nowMs - Math.max(this.#busySinceMs[direction], this.#toldMs) < slowMs) return
+    this.#toldMs = nowMs
+    this.#options.partMoved()
+  }
+
+  #credited(bytes: number): void {
+    if (bytes > this.#window.underWayBytes)
+      throw new StoreError(
+        'ERR_WIRE_UNEXPECTED',
+        'A peer gave credit for bytes that it was not sent.'
+      )
+    this.#window.taken(this.#options.nowMs(), bytes)
+    if (this.queuedBytes > 0) this.#flushSoon()
+    if (this.#busySinceMs.out === Number.POSITIVE_INFINITY) return
+    if (this.queuedBytes + this.#window.underWayBytes < creditStepBytes)
+      this.#busySinceMs.out = Number.POSITIVE_INFINITY
+    else this.#moved('out')
+  }
+
+  #end(error: StoreError | undefined): void {
+    if (this.#ended) return
+    this.#ended = true
+    this.#sealed.length = 0
+    this.#large.length = 0
+    this.#sealedBytes = 0
+    this.#batch.reset()
+    this.#options.closed(error)
+  }
+}
+
+function nothing(): void {}
+
+/** Writes one frame; its length is known, and patched in, afterwards. */
+function writeFrame(out: Writer, kind: number, encode: (out: Writer) => void): void {
+  const start = out.uint32(0)
+  out.varint(kind)
+  encode(out)
+  const bodyBytes = out.length - start - frameHeaderBytes
+  if (bodyBytes > frameBytesMax)
+    throw new StoreError(
+      'ERR_WIRE_FRAME_TOO_LARGE',
+      `A message of ${bodyBytes} bytes exceeds the ${frameBytesMax} bytes of a frame.`
+    )
+  out.patchUint32(start, bodyBytes + 1)
+}
+
+/**
+ * Wraps an error as a protocol violation. Internal errors count too, because the frame could not be
+ * processed.
+ */
+function asFault(error: unknown): StoreError {
+  if (error instanceof StoreError) return error
+  return new StoreError('ERR_WIRE_MALFORMED', 'A frame could not be used.', { cause: error })
+}

@@ -1,0 +1,31 @@
+/**
+ * Lends buffers for bytes that are needed only for a moment.
+ *
+ * V8 answers every few dozen megabytes of new buffers with a full garbage collection, however
+ * briefly they live. So a copy of a large value costs ten times as much in a new buffer as in a
+ * used one.
+ */
+import { pooledCopy } from './pooled-bytes.ts'
+import { Writer } from './codec.ts'
+import { scratchBuffersMax, scratchBytesMax } from '../limits.ts'
+
+const idle: Writer[] = []
+
+/** An empty writer. One that is never given back is only not used again. */
+export function borrowWriter(): Writer {
+  return idle.pop() ?? new Writer()
+}
+
+/** No view of the writer's bytes may be used after this. */
+export function giveBack(writer: Writer): void {
+  if (idle.length >= scratchBuffersMax || writer.capacity > scratchBytesMax) return
+  writer.reset()
+  idle.push(writer)
+}
+
+/** A copy of what a borrowed writer holds, in `pooledBytes`. The writer is given back. */
+export function finishBorrowed(writer: Writer): Uint8Array {
+  const bytes = pooledCopy(writer.view())
+  giveBack(writer)
+  return bytes
+}
