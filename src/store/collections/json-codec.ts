@@ -21,7 +21,11 @@ export function json<Value = Json>(..._json: OnlyJson<Value>): Codec<Value> {
   return { encode: value => encodeJson(value, false), decode: bytes => decodeJson(bytes) as Value }
 }
 
-/** A copy in which -0 has become 0. It throws for all else that `json()` refuses. */
+/**
+ * A copy in which -0 has become 0. It throws for all else that `json()` refuses.
+ *
+ * @example copyWithoutMinusZero({ x: Math.round(-0.25) })
+ */
 export function copyWithoutMinusZero<Value>(value: Value): Value {
   return decodeJson(encodeJson(value, true)) as Value
 }

@@ -1,7 +1,8 @@
 /**
  * The stages of an outbox entry, and what an entry knows at each. `README.md` has the diagram.
  *
- * The states are classes and not literals, for the reason given in `core/containers/in-flight-map.ts`.
+ * The states are classes and not literals, for the reason given in
+ * `core/containers/in-flight-map.ts`.
  */
 import type { Dot } from '../../core/versions/dot.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'

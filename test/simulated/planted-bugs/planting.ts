@@ -1,13 +1,5 @@
 /** Plants a bug in a copy of the sources, so that the simulator can be run with it. */
-import {
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync
-} from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { spawnSync } from 'node:child_process'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -15,10 +7,11 @@ import { fileURLToPath } from 'node:url'
 import type { PlantedBug } from './planted-bugs.ts'
 
 const projectFolder = fileURLToPath(new URL('../../..', import.meta.url))
-/** The files to copy for a simulation, and for a test. */
-const simulated = ['core', 'ports', 'protocol', 'store', 'simulation'].map(layer =>
-  join('src', layer)
-)
+/**
+ * The files to copy for a simulation, and for a test. Both have all of `src`: a missing module
+ * would fail every seed, and look like a catch.
+ */
+const simulated = ['src']
 const tested = ['src', 'test', 'vite.config.ts']
 
 /** A temporary copy of the sources. */
@@ -37,7 +30,6 @@ export function occurrences({ file, find }: PlantedBug): number {
  */
 export function plant(bug: PlantedBug | undefined): Planting {
   const folder = mkdtempSync(join(tmpdir(), 'dynamesh-planted-'))
-  mkdirSync(join(folder, 'src'))
   for (const part of [
     'package.json',
     'tsconfig.json',

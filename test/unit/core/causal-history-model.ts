@@ -315,7 +315,8 @@ export class ReplicatedKey {
 
   #nextDot(copy: Copy, replica: number, seen: CausalContext): Dot {
     const next = (): Dot => ({
-      actor: actorOf(`${replica}`.padStart(16, '0') as ReplicaId, copy.epoch),
+      // No replica has the id 0.
+      actor: actorOf(`${replica + 1}`.padStart(16, '0') as ReplicaId, copy.epoch),
       counter: copy.minted
     })
     copy.minted++
