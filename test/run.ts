@@ -2,10 +2,11 @@
  * `npm test`: the checks of every commit, and one line at the end that adds up what the runners
  * reported.
  *
- *   npm test                          every step
+ *   npm test                          every step, with the tests of the first tier
+ *   npm run test:rest                 the second tier, and a tenth of the planted bugs
  *   npm test -- lint unit             only these steps
- *   npm test -- FILE [-t TITLE]       the tests of these files or folders, the long ones too; with `-t`, those whose title matches
- *   npm test -- --long                with the long tests, and the whole of each sample
+ *   npm test -- FILE [-t TITLE]       these files or folders, with their long tests
+ *   npm test -- --long                both tiers, the long tests, and the whole of each sample
  *
  * A tool (compiler, linter, ...) is one check: it passes or fails. A test project counts its tests
  * one by one, as Vitest's own report gives them; a file that cannot be loaded and an error outside
@@ -13,7 +14,7 @@
  * seeds that once failed, faults that must have happened.
  */
 import { spawn } from 'node:child_process'
-import { existsSync } from 'node:fs'
+import { existsSync, globSync } from 'node:fs'
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { constants, setPriority, tmpdir } from 'node:os'
 import { join, relative, resolve, sep } from 'node:path'
@@ -30,6 +31,7 @@ import {
 import { ensureBrowser } from './setup/browser.ts'
 import { projectFolder } from './setup/project.ts'
 import { sample, withoutLongTests } from './setup/sample.ts'
+import { secondTier } from './setup/second-tier.ts'
 
 /**
  * A `spare` step takes only the processor time that others leave, so nothing in it may have a
@@ -44,7 +46,7 @@ interface Step {
 
 /** What failed, told again at the end. */
 const failures: string[] = []
-const { isLong, title, wanted } = readArguments()
+const { isLong, isRest, title, wanted } = readArguments()
 
 /**
  * The compiler and the linter are Go programs. With one thread and fewer collections they do a
@@ -86,9 +88,16 @@ const projects = (...names: string[]): Step => ({
   run: () =>
     runVitest([
       ...names.flatMap(name => ['--project', name]),
-      ...(isLong ? [] : [withoutLongTests])
+      ...(isLong ? [] : [withoutLongTests]),
+      ...(isLong || wanted.length > 0 ? [] : names.flatMap(filesOfTier))
     ])
 })
+
+function filesOfTier(project: string): readonly string[] {
+  return globSync(`test/${project}/**/*.test.ts`, { cwd: projectFolder })
+    .map(path => path.split(sep).join('/'))
+    .filter(path => secondTier.includes(path) === isRest)
+}
 
 function runVitest(selection: readonly string[]): Promise<Tally> {
   return withReport(async reportFile => {
@@ -164,6 +173,7 @@ const typecheck = tool('typecheck', 'npm', 'run', '--silent', 'typecheck', '--',
 const unused = tool('unused', 'knip')
 const fuzz = tool('fuzz', 'node', 'test/long/fuzz/run.ts', '--mutants', `${sample(20_000, isLong)}`)
 const simulation = counted('simulation', 'test/simulated/simulation/run.ts')
+const plantedTenth = tool('planted bugs', 'node', 'test/simulated/planted-bugs/run.ts', '--tenth')
 const tools = [format, lint, typecheck, unused]
 
 /**
@@ -219,6 +229,12 @@ async function takeAll(take: Take): Promise<void> {
   ])
 }
 
+async function takeRest(take: Take): Promise<void> {
+  await take([build, chromium])
+  await Promise.all([take([projects('package')]), take([projects('e2e'), projects('nodejs')])])
+  await take([plantedTenth])
+}
+
 /**
  * The steps that these names of steps, files and folders ask for, after the steps that they need.
  */
@@ -260,16 +276,18 @@ function testPath(name: string): string {
 
 function readArguments(): {
   readonly isLong: boolean
+  readonly isRest: boolean
   readonly title: string | undefined
   readonly wanted: readonly string[]
 } {
   try {
     const options = {
       long: { type: 'boolean', default: false },
+      rest: { type: 'boolean', default: false },
       title: { type: 'string', short: 't' }
     } as const
     const { values, positionals } = parseArgs({ options, allowPositionals: true })
-    return { isLong: values.long, title: values.title, wanted: positionals }
+    return { isLong: values.long, isRest: values.rest, title: values.title, wanted: positionals }
   } catch {
     return refuse('Usage: npm test -- [--long] [-t TITLE] [STEP | FILE | FOLDER ...]')
   }
@@ -290,7 +308,8 @@ async function runAll(chosen: readonly Step[]): Promise<void> {
       if (tally.failed > 0) failedSteps.push(step.name)
     }
   }
-  await (chosen.length === 0 ? takeAll(take) : take(chosen))
+  if (chosen.length > 0) await take(chosen)
+  else await (isRest ? takeRest(take) : takeAll(take))
   if (failedSteps.length > 0) console.log(`\nFailed: ${failedSteps.join(', ')}`)
   for (const failure of failures) console.log(`  ${failure.replace(`${projectFolder}/`, '')}`)
   const advice = isLong || title !== undefined ? '' : '. `npm test -- --long` runs the long ones.'

@@ -7,6 +7,7 @@
  *   --at 26,28     these seeds
  *   --workers 1    processes at a time (default: one for each core)
  *   --devices      searches with the runs on devices, also for a bug that has a test
+ *   --tenth        every tenth bug, and only the saved seeds; each commit takes the next tenth
  *   --keep         writes down which seed found which bug
  *
  * A bug that seeds rarely reach is found by a test (`foundBy`). Seeds that found bugs before
@@ -14,6 +15,7 @@
  * only if it passes without the bug. Exits with 1 when one of them does not, or when a bug was not
  * found.
  */
+import { spawnSync } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
@@ -29,17 +31,21 @@ const { values } = parseArgs({
     seeds: { type: 'string', default: '2000' },
     at: { type: 'string' },
     devices: { type: 'boolean', default: false },
+    tenth: { type: 'boolean', default: false },
     keep: { type: 'boolean', default: false },
     workers: { type: 'string', default: `${availableParallelism()}` }
   }
 })
 const seeds = Number(values.seeds)
 const range =
-  values.at?.split(',').map(Number) ?? Array.from({ length: seeds }, (_, index) => index + 1)
+  values.at?.split(',').map(Number) ??
+  Array.from({ length: values.tenth ? 0 : seeds }, (_, index) => index + 1)
 const workers = Number(values.workers)
 const known: Record<string, number> = { ...findingSeeds }
+const turn = values.tenth ? commitsSoFar() % 10 : undefined
 const named = plantedBugs.filter(
-  ({ name }) => values.only === undefined || values.only.includes(name)
+  ({ name }, index) =>
+    (values.only?.includes(name) ?? true) && (turn === undefined || index % 10 === turn)
 )
 const bugs = values.devices
   ? named.map(({ foundBy: _test, ...bug }): PlantedBug => ({ ...bug, devices: true }))
@@ -58,10 +64,7 @@ if (isUsable) {
   const found = await huntAll(control).finally(() => unplanted.remove())
   for (const failure of control.failures) console.log(`without any bug, ${failure} fails`)
   const seconds = (performance.now() - startedAt) / 1000
-  console.log(
-    `\n${found} of ${bugs.length} planted bugs were found within ${range.length} seeds, in ` +
-      `${seconds.toFixed(0)} s`
-  )
+  console.log(`\n${found} of ${bugs.length} planted bugs were found, in ${seconds.toFixed(0)} s`)
   if (values.keep && !values.devices)
     await writeFile(
       new URL('finding-seeds.json', import.meta.url),
@@ -74,6 +77,11 @@ if (isUsable) {
       `N]\n${plantedBugs.map(({ name }) => `  ${name}`).join('\n')}`
   )
   process.exitCode = 2
+}
+
+/** 0 outside a clone. */
+function commitsSoFar(): number {
+  return Number(spawnSync('git', ['rev-list', '--count', 'HEAD'], { encoding: 'utf8' }).stdout)
 }
 
 /** Sorts by name, and drops the seeds of bugs that are no longer listed. */

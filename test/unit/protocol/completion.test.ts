@@ -14,6 +14,8 @@ test('the completion request of a peer that goes away is dropped, and the peer i
     effects.flatMap(effect => (effect.kind === 'send' ? [effect.message] : []))
   const ask = (): void => peer.receive(asker, { type: 'transfer-query', rings, refill: 0 })
 
+  // A peer that has started has counted its graves, and this one has none.
+  peer.graves.isCounted = true
   peer.detector.connected(asker)
   peer.transfer.hold()
   ask()
