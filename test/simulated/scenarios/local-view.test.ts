@@ -748,3 +748,37 @@ test('an old delete is not forgotten while the replica here still has its value'
     expect((await show(cluster, device)).ids()).toEqual([idOf(1)])
   }
 })
+
+test('the second copy of a retried write stays hidden when a page no longer names it', async () => {
+  const cluster = await clusterOf(3, {
+    profile: index => (index < 2 ? {} : { weight: 0, durable: false })
+  })
+  const reader = cluster.peers[2] as PeerId
+  const shown: string[] = []
+  let followed = ada
+  cluster.withholds = ({ to, message: { type } }, from) => {
+    if (type === 'follow-list' && from === reader) followed = to
+    return from !== to && ['replicate', 'handoff', 'compare'].includes(type)
+  }
+  void cluster.peer(reader).call(async peer => {
+    for await (const { entries } of peer.watchRange('u'))
+      shown.push(entries.flatMap(({ texts }) => texts).join())
+  })
+  await cluster.run(1000)
+  // Each server coordinates the same request, and hears nothing of the other's copy.
+  const key = ['u', 'note'] as const
+  const first = await cluster.ask(followed, peer => peer.put(key, null, 'old', { w: 1 }))
+  await cluster.ask(followed === ada ? ben : ada, peer =>
+    peer.put(key, null, 'old', { w: 1, requestId: first.requestId })
+  )
+  let { context } = first
+  for (let number = 1; number <= 12; number++) {
+    ;({ context } = await cluster.ask(followed, peer =>
+      peer.put(key, context, `${number}`, { w: 1 })
+    ))
+    await cluster.run(200)
+    // This read brings the second copy to the reader, while the latest write still hides it.
+    if (number === 1) await cluster.ask(reader, peer => peer.get(key, { r: 2 }))
+  }
+  expect([shown.at(-1), shown.filter(texts => texts.includes(','))]).toEqual(['12', []])
+})
