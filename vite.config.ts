@@ -93,7 +93,9 @@ export default defineConfig({
           include: ['test/browser/**/*.test.ts'],
           sequence: { groupOrder: 3 },
           globalSetup: [at('test/setup/network-relay.ts'), at('test/setup/simulated-runs.ts')],
-          testTimeout: 60_000,
+          // This only ends a test that hangs. On a busy disk, IndexedDB can take a minute.
+          testTimeout: 300_000,
+          hookTimeout: 300_000,
           browser: {
             enabled: true,
             headless: true,
