@@ -103,17 +103,27 @@ export class SimulatedBrowser {
     const term = { tab }
     const isOnline = (): boolean => this.#online === term
     const leave = (): void => (isOnline() ? this.#goOffline(true) : undefined)
+    let started: NetworkHandlers | undefined
+    let isCut = false
     return {
       ...network,
       start: async handlers => {
         if (tab.isOver) return
         if (this.#online !== undefined) this.#goOffline(false)
         this.#online = term
-        await network.start(handledIn(tab, handlers))
+        started = handledIn(tab, handlers)
+        await network.start(started)
       },
       stop: async () => leave(),
-      // Only a leader that abandons its peer cuts the network here.
-      cut: leave,
+      // A leader that abandons its peer cuts for good, so a cut must not outlast the term.
+      cut: cuts => {
+        const comesBack = isCut && !cuts && this.#online === undefined
+        isCut = cuts
+        if (cuts) leave()
+        if (!comesBack || started === undefined) return
+        this.#online = term
+        void network.start(started)
+      },
       send: (to, lane, encode) => isOnline() && network.send(to, lane, encode),
       publish: bytes => (isOnline() ? network.publish(bytes) : undefined),
       want: peers => (isOnline() || this.#online === undefined ? network.want(peers) : undefined),

@@ -82,3 +82,16 @@ describe.each([
     })
   })
 })
+
+test('an edit that is made while the network is cut arrives when the cut ends', async () => {
+  const { cluster, server, tabs } = await twoTabs()
+  const leader = await tabs.leader.tab.created
+  const stored = async () => (await cluster.ask(server, peer => cartsOf(peer).get('ours'))).value
+  leader.cutNetwork(true)
+  cluster.time.watch(tabs.follower.carts.update('ours', adding('tea')))
+  await cluster.run(10_000)
+  expect(await stored()).toEqual(['milk'])
+  leader.cutNetwork(false)
+  await cluster.run(10_000)
+  expect(await stored()).toEqual(['milk', 'tea'])
+})
