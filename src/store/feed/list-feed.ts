@@ -46,8 +46,8 @@ class Feed implements ListFeed {
   readonly #releases: (() => void)[] = []
   readonly #pages = this.#follow()
   #cursor: Cursor | 'now'
-  /** What the reader was told last. */
-  #told: FeedPage
+  /** The latest page, without its items. The next page is compared with this page. */
+  #lastPage: FeedPage
   #mustReset = false
   #hasReturned = false
   #hasNews = false
@@ -64,7 +64,7 @@ class Feed implements ListFeed {
     this.#prefix = prefix
     this.#signal = signal
     this.#cursor = cursor === 'now' ? cursor : decodeCursor(prefix, cursor)
-    this.#told = {
+    this.#lastPage = {
       ...notCurrent,
       cursor: encodeCursor(prefix, this.#cursor === 'now' ? [] : this.#cursor),
       isPartial: false
@@ -77,13 +77,13 @@ class Feed implements ListFeed {
 
   return(): Promise<IteratorResult<FeedPage, undefined>> {
     this.#hasReturned = true
-    this.#tell()
+    this.#notify()
     return this.#pages.return(undefined)
   }
 
   reset(): void {
     this.#mustReset = true
-    this.#tell()
+    this.#notify()
   }
 
   [Symbol.asyncIterator](): this {
@@ -95,7 +95,7 @@ class Feed implements ListFeed {
   }
 
   /** A reader that has aborted may never ask again, so the feed lets go of everything at once. */
-  readonly #tell = (): void => {
+  readonly #notify = (): void => {
     this.#hasNews = true
     if (this.#hasEnded) this.#release()
     this.#wake()
@@ -119,20 +119,20 @@ class Feed implements ListFeed {
   async *#read(run: Run): AsyncGenerator<FeedPage, void, undefined> {
     const follower = this.#followerOf(run, this.#cursor)
     for (; this.#goesOn(run); await this.#news()) {
-      if (this.#lost === run) yield* this.#say(this.#stalled())
+      if (this.#lost === run) yield* this.#yieldIfNew(this.#stalled())
       else if (follower.page !== undefined) {
-        yield* this.#say(follower.page)
+        yield* this.#yieldIfNew(follower.page)
         run.protocol.proceed(follower)
       }
     }
   }
 
-  *#say(followed: FollowedPage): Generator<FeedPage> {
+  *#yieldIfNew(followed: FollowedPage): Generator<FeedPage> {
     const { items, cursor, reset, isCurrent } = followed
     // A reader that crashes during a reset must not come back with its old cursor.
-    if (reset && this.#told.cursor.length > 0)
-      yield* this.#say({ ...notCurrent, cursor: [], isPartial: false })
-    const told = this.#told
+    if (reset && this.#lastPage.cursor.length > 0)
+      yield* this.#yieldIfNew({ ...notCurrent, cursor: [], isPartial: false })
+    const previous = this.#lastPage
     const page: FeedPage = {
       ...followed,
       items: items.map(({ key, record }) => ({
@@ -143,14 +143,14 @@ class Feed implements ListFeed {
       cursor: encodeCursor(this.#prefix, cursor)
     }
     if (this.#cursor !== 'now' || cursor.length > 0 || isCurrent) this.#cursor = cursor
-    this.#told = { ...page, items: [] }
+    this.#lastPage = { ...page, items: [] }
     const isSame =
-      isCurrent === told.isCurrent &&
-      page.isPartial === told.isPartial &&
-      equalBytes(page.cursor, told.cursor)
+      isCurrent === previous.isCurrent &&
+      page.isPartial === previous.isPartial &&
+      equalBytes(page.cursor, previous.cursor)
     if (
       !this.#hasEnded &&
-      (items.length > 0 || reset || !isSame || (isCurrent && page.owner !== told.owner))
+      (items.length > 0 || reset || !isSame || (isCurrent && page.owner !== previous.owner))
     )
       yield page
   }
@@ -159,7 +159,7 @@ class Feed implements ListFeed {
     return {
       ...notCurrent,
       cursor: this.#cursor === 'now' ? [] : this.#cursor,
-      isPartial: this.#told.isPartial
+      isPartial: this.#lastPage.isPartial
     }
   }
 
@@ -186,17 +186,17 @@ class Feed implements ListFeed {
     const { watchers } = this.#peer
     const lost = (): void => {
       this.#lost = run
-      this.#tell()
+      this.#notify()
     }
-    watchers.set(this.#name, new Set([this.#tell]))
+    watchers.set(this.#name, new Set([this.#notify]))
     run.events.add('storage:lost', lost, undefined)
-    run.events.add('storage:reopened', this.#tell, undefined)
-    this.#signal?.addEventListener('abort', this.#tell)
+    run.events.add('storage:reopened', this.#notify, undefined)
+    this.#signal?.addEventListener('abort', this.#notify)
     this.#releases.push(() => {
       watchers.delete(this.#name)
       run.events.removeEventListener('storage:lost', lost)
-      run.events.removeEventListener('storage:reopened', this.#tell)
-      this.#signal?.removeEventListener('abort', this.#tell)
+      run.events.removeEventListener('storage:reopened', this.#notify)
+      this.#signal?.removeEventListener('abort', this.#notify)
     })
   }
 

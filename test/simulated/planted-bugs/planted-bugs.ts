@@ -192,8 +192,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'feed-resets-unsaid',
     breaks: 'a reader that crashed during a reset resumes from its old cursor',
     file: 'store/feed/list-feed.ts',
-    find: 'reset && this.#told.cursor.length > 0',
-    replace: 'reset && this.#told.cursor.length < 0',
+    find: 'reset && this.#lastPage.cursor.length > 0',
+    replace: 'reset && this.#lastPage.cursor.length < 0',
     foundBy: 'simulated/scenarios/feed.test.ts'
   },
   {
