@@ -4,7 +4,7 @@
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { Channel } from '../../ports/origin.ts'
-import type { Mirror } from './route.ts'
+import type { PeerStateCopy } from './route.ts'
 import type { CallName } from '../service/call-table.ts'
 
 /**
@@ -47,7 +47,7 @@ export type LeaderMessage =
       readonly call: number
       readonly question: unknown
     }
-  | { readonly type: 'mirror'; readonly mirror: Mirror }
+  | { readonly type: 'mirror'; readonly mirror: PeerStateCopy }
   | { readonly type: 'close' }
   | Settled
 

@@ -2,7 +2,7 @@
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { Channel, Origin } from '../../ports/origin.ts'
 import { reply, settle, type FollowerMessage, type LeaderMessage } from './channel.ts'
-import type { Route, Mirror } from './route.ts'
+import type { Route, PeerStateCopy } from './route.ts'
 import type { CallName } from '../service/call-table.ts'
 import type { AskedCaller } from '../service/service.ts'
 
@@ -24,7 +24,7 @@ export class FollowerSession {
   readonly #channel: Channel<FollowerMessage>
   readonly #events: SessionEvents
   readonly #calls = new Map<number, OpenCall>()
-  #route: { mirror: Mirror; call: Route['call'] } | undefined
+  #route: { mirror: PeerStateCopy; call: Route['call'] } | undefined
   #lastId = 0
 
   constructor(origin: Origin, name: string, term: string, events: SessionEvents) {
@@ -92,7 +92,7 @@ export class FollowerSession {
     }
   }
 
-  #mirror(mirror: Mirror): void {
+  #mirror(mirror: PeerStateCopy): void {
     if (this.#route === undefined) {
       this.#route = { mirror, call: (name, input, caller) => this.#call(name, input, caller) }
       this.#events.opened(this.#route)

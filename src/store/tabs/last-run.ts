@@ -9,17 +9,17 @@ import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { lastRunKey } from '../disk/last-run-key.ts'
 import type { Run } from '../engine/run.ts'
 import { textOf, utf8 } from '../../support/text.ts'
-import type { Mirror } from './route.ts'
+import type { PeerStateCopy } from './route.ts'
 
 export interface LastRun {
-  readonly mirror: Mirror
+  readonly mirror: PeerStateCopy
   readonly seal: ContextSeal
   readonly grants: readonly Grant[]
 }
 
 interface LastRunRow {
   readonly runName: string
-  readonly mirror: Mirror
+  readonly mirror: PeerStateCopy
   readonly seal: readonly [tag: number, key: readonly number[]]
   /** The prefixes that the peer may read. @default all keys */
   readonly readable?: readonly (readonly number[])[]
@@ -27,10 +27,10 @@ interface LastRunRow {
 
 export function lastRunRow(
   runName: string,
-  running: Mirror,
+  running: PeerStateCopy,
   { seal, tickets }: Run
 ): StorageOperation {
-  const mirror: Mirror = {
+  const mirror: PeerStateCopy = {
     ...running,
     status: {
       ...running.status,

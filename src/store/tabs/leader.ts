@@ -6,7 +6,7 @@ import type { Platform } from '../runtime/platform.ts'
 import { isForgotten } from '../runtime/stop-reason.ts'
 import { lastRunRow } from './last-run.ts'
 import { LeaderSession } from './leader-session.ts'
-import type { Mirror, Route } from './route.ts'
+import type { PeerStateCopy, Route } from './route.ts'
 import type { DirectLink } from '../service/direct-link.ts'
 import { callTable } from '../service/call-table.ts'
 import { servingRingOf } from '../cluster/status.ts'
@@ -138,7 +138,7 @@ function routeOver(link: DirectLink): Route {
 }
 
 /** Each part is computed when it is read. */
-function mirrorOf(link: DirectLink): Mirror {
+function mirrorOf(link: DirectLink): PeerStateCopy {
   const sync = link.sync({})
   return {
     peerId: link.peerId,

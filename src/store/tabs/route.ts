@@ -9,8 +9,8 @@ import type { MemberInfo } from '../api/members.ts'
 import type { CallName } from '../service/call-table.ts'
 import type { AskedCaller } from '../service/service.ts'
 
-/** What the synchronous calls of a peer answer from. */
-export interface Mirror {
+/** A copy of the state of the running peer, from which a tab answers synchronous calls. */
+export interface PeerStateCopy {
   readonly peerId: string
   readonly replicaId: string
   readonly status: PeerStatus
@@ -32,7 +32,7 @@ export interface Mirror {
 }
 
 export interface Route {
-  readonly mirror: Mirror
+  readonly mirror: PeerStateCopy
   /** A stream gives its items to `caller.back`. May never settle if the leader goes away. */
   call(name: CallName, input: readonly unknown[], caller: AskedCaller): Promise<unknown>
 }

@@ -22,7 +22,7 @@ import { Election } from './election.ts'
 import { FollowedSync } from './followed-sync.ts'
 import { readLastRun } from './last-run.ts'
 import type { Leader, Term } from './leader.ts'
-import { tickMs, type Route, type Mirror } from './route.ts'
+import { tickMs, type Route, type PeerStateCopy } from './route.ts'
 import { leaderWaitMs, noTab, OpenCalls } from './open-calls.ts'
 import { offerTickets } from './ticket-offer.ts'
 import { atMost, pause } from '../runtime/wait.ts'
@@ -79,7 +79,7 @@ export class Tab {
   readonly #runName: string
   readonly #release: () => void
   readonly #stopReason = new StopReason()
-  #source: { readonly mirror: Mirror } | undefined
+  #source: { readonly mirror: PeerStateCopy } | undefined
   readonly #firstLink = Promise.withResolvers<undefined>()
   #early: Promise<EarlyReads | undefined> | undefined
   #loading: Promise<Lead> | undefined
@@ -137,8 +137,8 @@ export class Tab {
     return this.#ready.promise
   }
 
-  get mirror(): Mirror {
-    return this.#source?.mirror as Mirror
+  get mirror(): PeerStateCopy {
+    return this.#source?.mirror as PeerStateCopy
   }
 
   /** The direct link to the peer, while this tab runs it. */
