@@ -66,7 +66,7 @@ describe('the simulator finds planted bugs', () => {
   test.each(
     sampleOf<[string, string]>([
       ['effects-before-durable', 'told before it is durable'],
-      ['epoch-not-in-actor', 'dot minted twice'],
+      ['epoch-not-in-actor', 'a peer broke'],
       ['put-ignores-context', 'false sibling']
     ])
   )('%s: %s', { timeout: timeoutMs }, async (name, checker) => {
