@@ -2,8 +2,9 @@
  * The calls that wait for entries of the outbox.
  *
  * A call resolves with the owners' acknowledgement. If that does not come, it resolves as stored on
- * this device: at once where the device knows that it is offline, and otherwise when half of its
- * time is over.
+ * this device, once its row is written: at once where the device knows that it is offline, and
+ * otherwise when an attempt fails, when no peer is reached after a second, or at the latest when
+ * half of its time is over.
  */
 import { StoreError } from '../../core/errors.ts'
 import type { RequestId } from '../../core/identifiers.ts'

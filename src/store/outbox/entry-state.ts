@@ -157,7 +157,7 @@ export class Receipt implements Dot, Version {
    * True if the dot may be that of another attempt. A caller repeats an update under its request
    * id, but the function now sees another value and returns other bytes. The owners answer with the
    * first attempt's dot. An edit that superseded that dot would replace bytes that it never saw, so
-   * it supersedes this entry by its name, which fits these bytes alone.
+   * it supersedes this entry by its request id, which fits these bytes alone.
    */
   mayBeOfOtherAttempt = false
   /**

@@ -37,7 +37,7 @@ export class OutboxEntry implements Write {
   /** The entries of one key are sent in the order of their numbers. */
   readonly number: number
   readonly key: Uint8Array
-  /** The key, by {@link toMapKey}. */
+  /** The map key: `key` as a string ({@link toMapKey}). The write itself is known by `request`. */
   readonly name: string
   readonly value: Uint8Array | undefined
   readonly request: RequestId
@@ -51,8 +51,9 @@ export class OutboxEntry implements Write {
   /** Only `Entries.move` changes it, once the entry has been made or loaded. */
   state: EntryState = asNew
   /**
-   * True once an attempt may have left the write on another peer. The row says so before the write
-   * is sent. Such an entry is never replaced by a later edit, which needs its dot to supersede it.
+   * True once an attempt may have left the write on another peer. If the entry has a row, that row
+   * says so before the write is sent. A new edit never replaces such an entry, because the edit
+   * needs the entry's dot to supersede it.
    */
   mayBeStoredElsewhere = false
 
@@ -60,7 +61,7 @@ export class OutboxEntry implements Write {
 
   /** What its writer had seen, with real dots only. */
   seen: Seen
-  /** The writes that its writer had seen before they had a dot, latest first. */
+  /** The request ids of the writes that its writer had seen before they had a dot, latest first. */
   follows = noRequests
   /**
    * The series of offline edits (`core/versions/series.ts`) that the entry ends, and the series
@@ -115,7 +116,8 @@ export class OutboxEntry implements Write {
 
   /**
    * True if only this entry can show the write. An acknowledgement usually makes a kept copy of the
-   * key. That of a repetition does not, because it does not say what the owners have.
+   * key. But if the owners knew the write already (a repetition), their acknowledgement does not
+   * say what the key has now, and no kept copy is made.
    */
   get standsInForKeptCopy(): boolean {
     const { receipt } = this
@@ -176,8 +178,8 @@ export class OutboxEntry implements Write {
   }
 
   /**
-   * What the write has seen, as a put carries it to the owners. A put has room for few names, and
-   * writes without a dot get at most half of them, unless the others leave more.
+   * What the write has seen, as a put carries it to the owners. A put has room for few request
+   * ids. Writes without a dot get at most half of that room, unless the other writes leave more.
    */
   get seenToSend(): Seen {
     const { context, writes } = this.seen

@@ -89,8 +89,8 @@ export class Outbox implements Overlay, SendingOutbox {
    */
   isEnding = false
   /**
-   * Called when the refused entries have changed, and when one has moved on and none is waiting any
-   * more.
+   * Called when the refused entries have changed, when the peer stops, and on a peer that is not
+   * durable when an entry has changed and none is `waiting` any more.
    */
   onNews: (() => void) | undefined
   readonly #parts: SenderParts
@@ -410,8 +410,8 @@ export class Outbox implements Overlay, SendingOutbox {
       .find(each => each.request === request && each.receipt !== undefined)
     if (entry === undefined || !entry.isIn(record)) return
     this.entries.setReadBack(entry, record)
-    // The row has no room for the record. So the entry takes over the names of the writes that the
-    // first attempt superseded. They hide those writes after a reload, and if it is sent again.
+    // The row has no room for the record. So the entry takes over the request ids of the writes
+    // that the first attempt superseded. The ids hide those writes after a reload or a resend.
     const own = record.siblings.find(sibling => sibling.request === request)
     if (own !== undefined)
       entry.seen = { context: entry.seen.context, writes: own.superseded.slice(0, seenWritesMax) }
@@ -456,7 +456,10 @@ export class Outbox implements Overlay, SendingOutbox {
     return this.#rows.hasOrAwaitsRow(entry) ? this.#rows.save(entry) : undefined
   }
 
-  /** Also for a write that was made directly. */
+  /**
+   * The owners have acknowledged the entry's write, which may also be a direct write. `wasSent` is
+   * true if an earlier attempt may have been stored.
+   */
   acknowledged(entry: OutboxEntry, outcome: PutOutcome, wasSent: boolean): void {
     this.#mustNotBeBroken()
     const { dot, stamp, wallTime } = outcome
@@ -479,7 +482,8 @@ export class Outbox implements Overlay, SendingOutbox {
       ? { ...outcome, status: 'ok', w, wallTime: wasSent ? writtenAt : wallTime }
       : outcome
     if (this.isDevice) this.#callers.acknowledged(entry, answer)
-    // The owners know such a write only by its name, as one that another write has superseded.
+    // The owners answer with a provisional dot if they know only the write's request id, because
+    // another write has superseded it. Nothing is left to show or to send.
     if (isProvisional(dot)) return this.#remove(entry)
     this.#passOnDot(entry, answer)
     if (!isRepetition && (receipt.isSpareCopy || !isInReplica))
@@ -551,6 +555,7 @@ export class Outbox implements Overlay, SendingOutbox {
     for (const oldest of delivered.slice(0, -siblingsMax)) this.#remove(oldest)
   }
 
+  /** An attempt has failed for a reason that may pass. The entry usually waits for the next one. */
   postponed(entry: OutboxEntry, outcome: PutOutcome | undefined): void {
     if (!this.entries.contains(entry) || entry.stage !== 'waiting') return
     // While only its own callers rely on a write, they learn of a full or broken server as they
@@ -583,6 +588,10 @@ export class Outbox implements Overlay, SendingOutbox {
 
   // 4. After the acknowledgement: do the owners still have the write?
 
+  /**
+   * A read or a feed has brought the owners' record of the key. The key's entries are checked
+   * against it.
+   */
   confirmed(key: Uint8Array, record: WholeRecord): void {
     for (const entry of this.entries.ofKey(key)) {
       if (entry.stage === 'waiting') this.#noteEcho(entry, record)
@@ -643,6 +652,7 @@ export class Outbox implements Overlay, SendingOutbox {
     else this.#rows.update(entry)
   }
 
+  /** A fresh read lacks an acknowledged write. If the owners have lost it, it is sent again. */
   missingAtOwners(entry: OutboxEntry, receipt: Receipt): void {
     if (entry.stage === 'delivered') {
       if (this.#wasDeletedAndReaped(entry, receipt)) return this.#remove(entry)

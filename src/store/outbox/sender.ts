@@ -402,8 +402,9 @@ export class Sender {
   }
 
   /**
-   * Finds out whether an acknowledged entry is safe. It is sent again only if the owners lack it:
-   * one of them could take it for a new write if it had been superseded long ago.
+   * Finds out whether an acknowledged entry is safe. The entry is sent again only if the owners
+   * lack it. If its write was superseded long ago, an owner could take it for a new write, and the
+   * user would see the old value come back.
    */
   async #verify(entry: OutboxEntry, receipt: Receipt): Promise<boolean> {
     const { key, name, stage } = entry
