@@ -3,8 +3,9 @@
  * the device's own writes on top. `README.md` has the design.
  *
  * The confirmed state is what owners have answered or acknowledged. It is on the disk, as kept
- * copies or in the replica, and for what is watched also in memory. Every answer of owners passes
- * through here, so reads, watches and the outbox all see the same.
+ * copies or in the replica, and for what is watched also in memory. Every answer to a read passes
+ * through here, so reads, watches and the outbox all see the same. The pages of a feed go to their
+ * watch first, which stores their records with `keep`.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
