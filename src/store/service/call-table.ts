@@ -22,7 +22,14 @@ interface Traits<Answer> {
     : Answer extends Promise<unknown>
       ? 'result'
       : 'nothing'
-  /** After any other call, the leader first tells a follower its new status. */
+  /**
+   * True if the leading tab answers the call without first sending the following tab a new copy of
+   * the peer's state (`PeerStateCopy`). That suits calls that are made often, such as `get` and
+   * `put`, where a copy for each answer would cost too much.
+   *
+   * False if the caller must see the call's effect in `status()` or `members()` as soon as it has
+   * the answer, as after `evict`. The leading tab then sends the copy first.
+   */
   readonly isFrequent: boolean
   /** It counts towards the limit of requests that a tab has in flight. */
   readonly isCounted: boolean
@@ -70,5 +77,8 @@ export const callTable: { readonly [Name in CallName]: Traits<AnswerOf<Name>> } 
   leave: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false }
 }
 
-/** The events for which `listen` is frequent. */
+/**
+ * The events that reach a following tab without a new copy of the peer's state. For `listen`, this
+ * decides in place of `isFrequent`.
+ */
 export const frequentEvents = /^(key|hint|repair):/
