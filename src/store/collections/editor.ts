@@ -2,9 +2,11 @@
  * Makes the edits of entries. An edit is shown within its call (`mirror/edits.ts`), and then
  * written by a call of the running peer.
  *
- * An edit is made to what this tab shows, if that is fit for it, and otherwise to what the running
- * peer reads. Either way the application's function runs once. What others have written meanwhile
- * is merged with the result, like any concurrent write.
+ * An edit is made to what this tab shows, if that is *fit* (`#isFit`): it is current, the device
+ * knows that it is offline, or the user has just made such an edit to it. Otherwise the edit is
+ * made to what the running peer reads, and an update is shown only then. Either way the
+ * application's function runs once. What others have written meanwhile is merged with the result,
+ * like any concurrent write.
  */
 import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { withoutValue } from '../../core/identifiers.ts'
@@ -143,6 +145,8 @@ export class Editor {
     }
 
     let rounds = 0
+    // The running peer calls `back` when it has read the key, to get the value to write. Each
+    // such call is a *round*. A put may have one for its draft first, and later rounds only merge.
     const back = async ({
       siblings,
       plan,
@@ -172,8 +176,8 @@ export class Editor {
           : (request.expiresAtMs ?? keptExpiryMs([...siblings, made.own]))
       return { ...plan, value, isMergedByReaders: true, expiresAtMs }
     }
-    // An edit that is made already gains nothing by waiting for a connection, and a reload
-    // meanwhile would lose it.
+    // `patience` says when the running peer waits for the owners (`requests/edit-basis.ts`). An
+    // edit that is made already gains nothing by waiting, and a reload meanwhile would lose it.
     const patience = made !== undefined ? 'never' : change.isPut ? 'if-known' : 'always'
     const asShown = shown && onScreen && shownEdit(onScreen, shown.siblings, request)
     const call = (): Promise<PutResult> =>
@@ -370,7 +374,9 @@ function hasValue({ siblings }: ShownEntry): boolean {
   return siblings.some(({ value }) => value !== undefined)
 }
 
-/** The result of a change, and the siblings that it saw. */
+/**
+ * The result of the application's change (`own`), and the siblings that it was made to (`base`).
+ */
 interface Made {
   readonly base: Siblings
   readonly own: SiblingInfo & { readonly value: Uint8Array }

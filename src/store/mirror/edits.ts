@@ -28,9 +28,12 @@ export interface ShownEntry {
   readonly edit: PendingEdit | undefined
   /** False if the entry is not known, or the result of an earlier edit of it is not final yet. */
   readonly isKnown: boolean
-  /** False if a newer value may be about to arrive from the owners. */
+  /**
+   * True if the entry is current, or the device knows that it is offline. Otherwise a newer value
+   * may be about to arrive from the owners.
+   */
   readonly isEditable: boolean
-  /** True if the owners have not confirmed it just now. */
+  /** True if the entry is not current: it is what this device had, and the owners may have more. */
   readonly isKept: boolean
 }
 

@@ -63,7 +63,10 @@ export class Mirror {
   readonly #events: MirrorEvents
   readonly #id: string
   readonly #ended = new AbortController()
-  /** Who waits for the stream to catch up, by the mark that it has to bring. */
+  /**
+   * The calls of `caughtUp` that wait, by their *mark*: a number that this tab sends to the running
+   * peer, and that comes back in a patch once the stream has caught up.
+   */
   readonly #waiting = new Map<number, () => void>()
   #lastMark = 0
   #limit = 0
@@ -150,6 +153,7 @@ export class Mirror {
     }
   }
 
+  /** A *listing* sends all items of the range anew. Items that it lacks are removed at its end. */
   #beginListing(): void {
     this.#listing++
     this.#isListing = true

@@ -87,6 +87,7 @@ export class EditBasis {
     for (const end of this.#waits.values()) end()
   }
 
+  /** True while the edits of the key do not wait for the owners, and are made to the local view. */
   isHurried(key: Uint8Array): boolean {
     return this.#isEnding || (this.#hurrying.size > 0 && this.#hurrying.has(toMapKey(key)))
   }

@@ -49,6 +49,7 @@ interface WritePlan {
   readonly expiresAtMs: number
 }
 
+/** What the running peer gives the caller to decide on a value: the siblings and the plan. */
 export interface UpdateRound {
   readonly siblings: readonly SiblingInfo[]
   readonly plan: WritePlan
@@ -60,10 +61,12 @@ export interface UpdateRound {
    */
   readonly isDraft?: boolean
   /**
-   * Makes the round an *offer*, whose answer is ignored: the owners have not answered yet, and the
-   * caller keeps the round in case its page ends (`tabs/carried-updates.ts`). It is the sibling as
-   * which one of the caller's updates sees the result of the one before. That result is not written
-   * by itself, so it has no request id.
+   * If set, the round is an *offer*, whose answer is ignored: the owners have not answered yet, and
+   * the calling tab keeps the round in case its page ends (`tabs/carried-updates.ts`).
+   *
+   * If several updates wait in that tab, each must see the result of the one before as a sibling.
+   * `standIn` is the template of that sibling. Such a result is not written by itself, so the
+   * sibling has no request id.
    */
   readonly standIn?: SiblingInfo | undefined
 }
@@ -97,6 +100,7 @@ export interface UpdateCall {
   readonly decide: (round: UpdateRound) => Promise<PlannedWrite>
   /** With any but `'always'`, a key that is not known yet counts as absent. */
   readonly patience: Patience
+  /** True if the calling tab wants an offer (`UpdateRound.standIn`) when the owners are slow. */
   readonly takesOffer: boolean
   readonly shown: ShownEdit | undefined
 }
@@ -122,8 +126,8 @@ export class Updates {
   }
 
   /**
-   * Runs in the key's turn. On a device that ends when the write is in the outbox, so typing does
-   * not wait for round trips.
+   * Runs in the key's turn. On a device, the turn ends as soon as the write is in the outbox, so
+   * typing does not wait for round trips.
    */
   async run(
     key: Uint8Array,

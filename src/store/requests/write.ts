@@ -320,8 +320,9 @@ export class Writes {
 }
 
 /**
- * True for a retry that was answered with the original write. That write has not superseded what
- * the retry read.
+ * True if a caller has retried a write under its `requestId`, and the owners knew the write
+ * already. They have written nothing, so their answer has no time, and the values that the retry
+ * has read are not superseded.
  */
 export function isRepetition(
   { requestId }: CheckedRequestOptions,

@@ -265,7 +265,7 @@ export class KeyWatch implements ViewWatch {
   }
 
   /**
-   * Runs synchronously when the list changes. The outbox lets an own write go as soon as the feed
+   * Runs synchronously when the list changes. The outbox may drop an own write as soon as the feed
    * has brought it. If the copy came later, this watch would show the old value in between.
    */
   #copyFrom(list: ListWatch): void {

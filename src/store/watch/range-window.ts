@@ -38,6 +38,9 @@ export class RangeWindow {
   readonly changeFlag = new ChangeFlag()
   readonly span: Span
   limit: number
+  /**
+   * The number of the reader's last `markWatch` call. The next patch brings it back (`patches.ts`).
+   */
   mark = 0
   readonly #peer: WatchedPeer
   readonly #feed: WindowFeed
