@@ -52,6 +52,7 @@ export class SafetyChecks {
   readonly #everDurable = new Map<string, CausalContext>()
   /** What each copy says now. */
   readonly #copies = new Map<string, StoredRecord>()
+  readonly #epochs = new Map<string, number>()
   /** Copies that were dropped at least once. */
   readonly #dropped = new Set<string>()
   /** Records that peers were asked to store, by sender, receiver and request number. */
@@ -105,7 +106,16 @@ export class SafetyChecks {
         this.#copies.delete(name)
         continue
       }
-      const { record } = storedRow(operation.value)
+      const { record, epoch } = storedRow(operation.value)
+      // A copy may be given away and begun anew within one commit. Then no delete shows that.
+      const before = this.#copies.get(name)
+      if (
+        before !== undefined &&
+        epoch !== this.#epochs.get(name) &&
+        !hasSeen(record.context, before)
+      )
+        this.#dropped.add(name)
+      this.#epochs.set(name, epoch)
       this.#checkWrittenOnce(peer, keyOfRow(operation.key), record, true)
       this.#checkSentAgain(peer, keyOfRow(operation.key), record)
       this.#copies.set(name, record)

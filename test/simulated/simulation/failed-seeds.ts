@@ -679,6 +679,11 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     found: 'a part of a large record took a write that has only a name for an event'
   },
   {
+    seed: 4500159,
+    operations: 300,
+    found: 'the check missed that a copy was given away and begun anew in one commit'
+  },
+  {
     seed: 11,
     operations: 300,
     tabs: true,
