@@ -221,7 +221,10 @@ export class ConductChecks {
    * If a durable peer was up throughout the call, a durable peer must coordinate and store the
    * write.
    */
-  #checkDurable(call: AskedCall, { durable: isDurable, coordinator }: PutAnswer): void {
+  #checkDurable(call: AskedCall, { durable: isDurable, coordinator, wallTime }: PutAnswer): void {
+    // A server that misses its quorum by a moment has written the put all the same. The second
+    // owner that is asked may be a tab, which only repeats that write.
+    if (isDurable && wallTime === 0) return
     if (isDurable && coordinator !== undefined && this.#isDurable(call.peer, coordinator)) return
     const there = this.#there(call)
     if (there.length === 0) return

@@ -684,6 +684,11 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     found: 'the check missed that a copy was given away and begun anew in one commit'
   },
   {
+    seed: 4500582,
+    operations: 300,
+    found: "the check took a tab that repeated a server's write for its coordinator"
+  },
+  {
     seed: 11,
     operations: 300,
     tabs: true,
