@@ -61,6 +61,13 @@ export interface WriteOptions extends RequestOptions {
    * @default a new one
    */
   readonly requestId?: string | undefined
+  /**
+   * With `'saved here'`, a device resolves the write as soon as it is on its own disk, and sends it
+   * afterwards. The write is made to what the device has of the key, as it is offline, and a
+   * refusal is listed in `refused()`. A server waits for the owners either way.
+   * @default the owners' acknowledgement, or the device's disk if that does not come
+   */
+  readonly until?: 'saved here' | undefined
 }
 
 export interface PutOptions extends WriteOptions {

@@ -281,6 +281,7 @@ export interface CheckedRequestOptions {
   readonly requestId: RequestId | undefined
   /** 0 for never; `undefined` if the caller did not say. */
   readonly expiresAtMs?: number | undefined
+  readonly until?: 'saved here' | undefined
   /** Options that the caller gave. */
   readonly named: readonly string[]
 }
@@ -292,9 +293,9 @@ const expiresAtMsMin = 100_000_000_000
 export const requestOptions = {
   get: ['r', 'timeoutMs', 'signal', 'sloppy'],
   range: ['r', 'timeoutMs', 'signal', 'sloppy', 'from', 'to', 'limit', 'bytesMax', 'reverse'],
-  put: ['w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'expiresAt'],
-  delete: ['w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'force'],
-  update: ['r', 'w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'expiresAt']
+  put: ['w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'expiresAt', 'until'],
+  delete: ['w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'force', 'until'],
+  update: ['r', 'w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'expiresAt', 'until']
 } as const
 
 /**
@@ -323,10 +324,23 @@ export function checkRequestOptions(
       reader.get('expiresAt') === Infinity
         ? 0
         : reader.integer('expiresAt', undefined, expiresAtMsMin, Number.MAX_SAFE_INTEGER),
+    until: untilOption(reader),
     named: reader.names
   }
   reader.finish()
   return checked
+}
+
+function untilOption(reader: OptionReader): CheckedRequestOptions['until'] {
+  const until = reader.get('until')
+  if (until === undefined) return undefined
+  if (until !== 'saved here') reader.problem('ERR_OPTIONS', "until must be 'saved here'")
+  if (reader.get('w') !== undefined || reader.get('sloppy') === false)
+    reader.problem(
+      'ERR_OPTIONS',
+      "until: 'saved here' waits for no owner, so it takes neither w nor sloppy: false"
+    )
+  return 'saved here'
 }
 
 /** Which items of a list a caller asks for; see `RangeOptions`. */

@@ -4,7 +4,7 @@
  * A call resolves with the owners' acknowledgement. If that does not come, it resolves as stored on
  * this device, once its row is written: at once where the device knows that it is offline, and
  * otherwise when an attempt fails, when no peer is reached after a second, or at the latest when
- * half of its time is over.
+ * half of its time is over. A call with `until: 'saved here'` waits for its row alone.
  */
 import { StoreError } from '../../core/errors.ts'
 import type { RequestId } from '../../core/identifiers.ts'
@@ -204,7 +204,8 @@ export class Callers {
         ? undefined
         : this.#rejectAndKeepWrite(caller, indeterminateError('ERR_IO', diskHangs, caller))
     // Without the disk, the network is the only hope, and gets all of the time.
-    const isLate = waitedMs >= (row === 'stored' ? options.timeoutMs / 2 : options.timeoutMs)
+    const storedWaitMs = options.until === 'saved here' ? 0 : options.timeoutMs / 2
+    const isLate = waitedMs >= (row === 'stored' ? storedWaitMs : options.timeoutMs)
     const isCutOff =
       !connectivity.isReaching && (waitedMs >= connectionWaitMs || connectivity.isOffline)
     if (!caller.hasAttemptFailed && !isLate && !isCutOff) return

@@ -218,6 +218,8 @@ export class Outbox implements Overlay, SendingOutbox {
     if (draft !== undefined && this.#drafts.delete(draft)) this.#rows.replace(draft, entry)
     const outcome = this.#callers.wait(entry, write.request, options, isEdit)
     this.#sender.wake(entry.name, true)
+    // This caller waits for the row, so the row must not wait for the acknowledgement.
+    if (options.until === 'saved here') this.#rows.update(entry)
     this.#storeAndShow(entry)
     return outcome
   }

@@ -87,8 +87,12 @@ export class EditBasis {
     for (const end of this.#waits.values()) end()
   }
 
-  /** True while the edits of the key do not wait for the owners, and are made to the local view. */
-  isHurried(key: Uint8Array): boolean {
+  /**
+   * True if an edit of the key does not wait for the owners, and is made to the local view. One
+   * with a `requestId` asks them whatever its `until` is, because only they can tell a retry.
+   */
+  isHurried(key: Uint8Array, { until, named }: CheckedRequestOptions): boolean {
+    if (until === 'saved here' && !named.includes('requestId')) return true
     return this.#isEnding || (this.#hurrying.size > 0 && this.#hurrying.has(toMapKey(key)))
   }
 
@@ -178,7 +182,7 @@ export class EditBasis {
     const name = toMapKey(key)
     // An update of a key that the view does not know would fail, so it waits on.
     const isGoodEnough = ({ status }: Reading): boolean => status === 'ok' || patience !== 'always'
-    const local = this.isHurried(key) ? await this.#readView(key, request) : undefined
+    const local = this.isHurried(key, request) ? await this.#readView(key, request) : undefined
     if (local !== undefined && isGoodEnough(local)) return local
     return new Promise<Reading>((resolve, reject) => {
       this.#waits.set(

@@ -406,7 +406,7 @@ export class Updates {
       expiresAtMs: value === undefined ? 0 : expiresAtMs
     }
     const seen = seenForPut(this.#run, write.seen, options.expiresAtMs)
-    const isEdit = !this.#basis.isHurried(key)
+    const isEdit = !this.#basis.isHurried(key, request)
     const origin = {
       isEdit,
       isUpdate: request.requestId !== undefined,
