@@ -307,6 +307,8 @@ export class Sender {
     reason: RefusalReason,
     outcome: PutOutcome | undefined
   ): Promise<boolean> {
+    // The refusal was quicker than the disk. The call resolves first, so that its write is kept.
+    if (this.#outbox.callersOptions(entry)?.until === 'saved here') return false
     const wasGranted = this.#isGranted('write', entry)
     const record = await this.#readBeforeLeaving(entry)
     if (record === undefined && (this.#failures.get(entry.name) ?? 0) < refusalTriesMax)

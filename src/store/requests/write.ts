@@ -88,7 +88,9 @@ export class Writes {
     const { signal, requestId, expiresAtMs = 0 } = options
     // The values of collections are made by their formats, and have not been measured yet.
     mustFit(value?.length ?? 0)
-    this.#run.tickets?.mustGrant('write', key)
+    // A login has expired while its user types. That text is kept, and listed as refused.
+    const isKeptIfRefused = options.until === 'saved here' && this.#outbox.takes(key, options)
+    if (!isKeptIfRefused) this.#run.tickets?.mustGrant('write', key)
     const finished = (): Write => {
       const request = storedRequest(requestId ?? origin.firstId ?? this.nextRequest(), value)
       return { key, seen, value, request, isUpdate: origin.isUpdate === true, expiresAtMs }

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import type { Peer } from '../../../src/store/api/peer.ts'
 import { counter } from '../../../src/store/collections/data-types/data-types.ts'
 import { ada, clusterOf } from '../../setup/cast.ts'
+import { guardedCluster, own, type Terms } from './authority.ts'
 import { deliver, kinds, texts } from './device-scenes.ts'
 
 const counts = (peer: Peer) => peer.collection('u', { of: counter() })
@@ -46,6 +47,21 @@ describe.each(Object.entries(kinds))('%s', (_kind, begin) => {
     await deliver(scene)
     expect((await cluster.ask(ada, peer => counts(peer).get('n'))).values).toEqual([10])
   })
+})
+
+test('a put that the ticket has no grant for is kept, and is sent when it has', async () => {
+  const cluster = await guardedCluster(1)
+  let terms: Terms = { grants: [] }
+  const device = await cluster.client(() => terms)
+  await cluster.ask(device, peer => peer.put('u:note', null, 'typed', savedHere))
+  await cluster.run(1000)
+  expect(await cluster.ask(device, async peer => peer.refused().snapshot())).toMatchObject([
+    { item: 'u:note', error: { code: 'ERR_FORBIDDEN' } }
+  ])
+  terms = own('u')
+  await cluster.ask(device, peer => peer.renewTicket())
+  await cluster.run(5000)
+  expect(await cluster.texts(ada, 'u:note')).toEqual(['typed'])
 })
 
 test('a server waits for its owners all the same', async () => {
