@@ -54,6 +54,13 @@ export interface ErrorTable {
    */
   ERR_VALUE_MALFORMED: 'CorruptionError'
   /**
+   * This device has edited a Yjs document that was deleted at the same time. The edits are stored,
+   * but the text that they build on is gone.
+   * @remedy Offer `details.text`, which has the typed letters, to the user. Then delete
+   * `details.keys` with `force: true`.
+   */
+  ERR_DOCUMENT_DELETED: 'NotFoundError'
+  /**
    * None of the collection's keys opens a value, or the value was altered or is not encrypted.
    * @remedy Add the missing key to the list. To give the entry up, call `peer.delete` with
    * `force: true`.

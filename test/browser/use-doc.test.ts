@@ -47,6 +47,8 @@ test('a component keeps its document for as long as its key, and saves it when i
     doc: undefined,
     awareness: undefined,
     isLoaded: false,
+    isCaughtUp: false,
+    isDeleted: false,
     sync: undefined,
     error: undefined
   })

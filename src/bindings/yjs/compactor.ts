@@ -11,7 +11,7 @@ import { keyBytes } from '../../support/key-input.ts'
 import type { ContextInput } from '../../store/api/keys.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
 import { hasCode } from './failures.ts'
-import { inLikelyOrder, updatesOf, type Item, type LogRecord } from './log-items.ts'
+import { inLikelyOrder, timeOf, updatesOf, type Item, type LogRecord } from './log-items.ts'
 import { retryMs, type DocParts } from './parts.ts'
 import type { Reader } from './reader.ts'
 import { pause } from './surroundings.ts'
@@ -31,10 +31,17 @@ const smallBytes = 1024
 const waitMs = { shortest: 100, longest: 4000, afterFailure: 10_000 } as const
 const deletesAtOnce = 128
 
+export interface CompactorEvents {
+  /** True if the records are the owners', and a snapshot of this sync would count. */
+  readonly mayCompact: () => boolean
+  readonly madeRoom: () => void
+}
+
 export class Compactor {
   readonly #parts: DocParts
   readonly #reader: Reader
   readonly #madeRoom: () => void
+  readonly #mayCompact: () => boolean
   /** Only a writer compacts. A mere reader may have no grant for it. */
   #isWriter = false
   #isLogFull = false
@@ -42,10 +49,11 @@ export class Compactor {
   #deleted = new Set<string>()
   #running: Promise<void> | undefined
 
-  constructor(parts: DocParts, reader: Reader, madeRoom: () => void) {
+  constructor(parts: DocParts, reader: Reader, { mayCompact, madeRoom }: CompactorEvents) {
     this.#parts = parts
     this.#reader = reader
     this.#madeRoom = madeRoom
+    this.#mayCompact = mayCompact
   }
 
   /**
@@ -104,25 +112,39 @@ export class Compactor {
    * times, however large the document is.
    */
   #chosen(): readonly LogRecord[] {
-    if (!this.#isWriter || !this.#reader.isCurrent) return []
+    if (!this.#isWriter || !this.#mayCompact()) return []
     const records = this.#reader.records
       .filter(({ version }) => !this.#deleted.has(version))
       .toSorted((a, b) => a.bytes - b.bytes)
-    if (this.#isLogFull) return records.length > 1 ? records : []
+    const leftovers = this.#leftovers().length
+    if (this.#isLogFull) return records.length + leftovers > 1 ? records : []
     let [count, smallerBytes, sum] = [0, 0, 0]
     for (const [index, { bytes }] of records.entries()) {
       if (bytes <= Math.max(sum, smallBytes)) [count, smallerBytes] = [index + 1, sum]
       sum += bytes
     }
-    return count >= this.#parts.surroundings.recordsPerCompaction || smallerBytes >= dueBytes
+    const { recordsPerCompaction } = this.#parts.surroundings
+    return count + leftovers >= recordsPerCompaction || smallerBytes >= dueBytes
       ? records.slice(0, count)
       : []
+  }
+
+  /**
+   * The records that a deleted document had left when this one was begun. A later record that does
+   * not count may be ahead of its write of the key.
+   */
+  #leftovers(): readonly LogRecord[] {
+    const { uncounted, editions } = this.#reader
+    return uncounted.filter(
+      record => timeOf(record) <= editions.deletedUntil && !this.#deleted.has(record.version)
+    )
   }
 
   /** False if the snapshot has not become safe. Nothing is deleted then. */
   async #replace(chosen: readonly LogRecord[]): Promise<boolean> {
     const { doc, items } = this.#parts
     const { records, keyValues } = this.#reader
+    const leftovers = this.#leftovers()
     const updates = inLikelyOrder(chosen).flatMap(updatesOf)
     // Only a document that has all earlier edits can tell which content has been deleted.
     const snapshot =
@@ -131,8 +153,8 @@ export class Compactor {
         : merged(updates)
     const replaced = await this.#store(items.itemsOf(snapshot, generationOf(records) + 1), chosen)
     if (replaced === undefined) return false
-    this.#deleted = new Set(chosen.map(({ version }) => version))
-    await this.#delete(replaced)
+    this.#deleted = new Set([...chosen, ...leftovers].map(({ version }) => version))
+    await this.#delete([...replaced, ...leftovers.flatMap(({ entries }) => entries)])
     return true
   }
 

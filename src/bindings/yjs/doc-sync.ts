@@ -2,49 +2,51 @@
  * The sync of one document. It connects the `Doc` to a reader, a saver and a compactor, and says
  * how they are doing.
  */
-import { encodeStateAsUpdate, type Doc, type Transaction } from 'yjs'
+import type { Doc, Transaction } from 'yjs'
+import { equalBytes } from '../../core/bytes/bytes.ts'
 import { logOf } from '../../core/document-log.ts'
-import type { StoreError } from '../../core/errors.ts'
+import { StoreError } from '../../core/errors.ts'
+import { partsOf } from '../../core/ring/two-part-key.ts'
 import type { KeyInput } from '../../store/api/keys.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import type { SyncState } from '../../store/api/sync.ts'
 import { keyBytes } from '../../support/key-input.ts'
 import { live, type Live } from '../../support/live.ts'
 import { shareAwareness } from './awareness.ts'
 import { cleanUpsOf } from './clean-ups.ts'
 import { Compactor } from './compactor.ts'
+import { Edits } from './edits.ts'
 import { Failures, hasCode } from './failures.ts'
+import { Listing } from './listing.ts'
 import { ItemMaker } from './log-items.ts'
 import type { DocParts } from './parts.ts'
+import { Progress } from './progress.ts'
 import { Reader } from './reader.ts'
 import { Refusals } from './refusals.ts'
 import { Saver } from './saver.ts'
 import type { Surroundings } from './surroundings.ts'
 import type { DocOptions, DocStatus, SyncedDoc } from './synced-doc.ts'
-import { emptyUpdate, merged } from './updates.ts'
+import { merged } from './updates.ts'
 
 export class DocSync implements SyncedDoc {
   readonly loaded: Promise<void>
   readonly status: Live<DocStatus>
   readonly #parts: DocParts
   readonly #stopped = new AbortController()
-  readonly #writes: Live<SyncState>
+  readonly #progress: Progress
   readonly #reader: Reader
   readonly #saver: Saver
+  readonly #listing: Listing
+  readonly #edits: Edits
   readonly #compactor: Compactor
+  readonly #refusals: Refusals
   readonly #cleanUps: WeakSet<Transaction>
   /**
    * Clean-ups wait here for the first edit, because a mere reader may have no grant to save them.
    * `undefined` after that edit.
    */
   #heldBack: Uint8Array[] | undefined = []
-  /** Resolves when the key has a value. */
-  #listed: Promise<void> | undefined
-  /**
-   * The document was deleted while it was open. A further edit would build on what is gone, so it
-   * is saved with the whole `Doc`.
-   */
-  #isDeleted = false
+  /** What the callers of `caughtUp` wait for. */
+  #catchingUp: PromiseWithResolvers<void> | undefined
   #status: DocStatus | undefined
   #show: ((status: DocStatus) => void) | undefined
 
@@ -58,76 +60,90 @@ export class DocSync implements SyncedDoc {
     const key = keyBytes(given)
     const stopReason = peer.stopped().snapshot()
     if (stopReason !== undefined) throw stopReason
-    const failures = new Failures(onError, this.#changed)
-    const items = new ItemMaker(surroundings)
-    const parts = {
+    const log = logOf(key)
+    const parts: DocParts = {
       peer,
       key,
-      log: logOf(key),
+      log,
+      isOwnKey: each => equalBytes(each, key) || equalBytes(partsOf(each)?.[0] ?? key, log),
       doc,
-      items,
-      failures,
+      items: new ItemMaker(surroundings),
+      failures: new Failures(onError, this.#changed),
       surroundings,
       signal: this.#stopped.signal
     }
     const loaded = Promise.withResolvers<void>()
     this.#parts = parts
     this.#cleanUps = cleanUpsOf(doc, parts.signal)
-    this.#writes = peer.sync({ list: parts.log })
+    const progress = (this.#progress = new Progress(parts))
     this.loaded = loaded.promise
     // An application need not wait for it, since `onError` is told too.
     this.loaded.catch(() => undefined)
     parts.signal.addEventListener('abort', peer.stopped().subscribe(this.#peerStopped))
-    this.#reader = new Reader(parts, {
-      changed: () => this.#compactor.consider(),
-      loaded: () => {
-        loaded.resolve()
-        this.#changed()
+    parts.signal.addEventListener('abort', () => this.#endCatchingUp(this.#endedError()))
+    const reader: Reader = (this.#reader = new Reader(parts, {
+      changed: () => {
+        this.#read()
+        if (reader.isLoaded) loaded.resolve()
       },
-      emptied: () => {
-        this.#isDeleted = true
-        this.#listed = undefined
+      refused: error => {
+        loaded.reject(error)
+        this.#endCatchingUp(error)
       },
-      refused: loaded.reject,
       ended: () => {
         loaded.resolve()
         this.#stopped.abort()
       }
-    })
-    this.#saver = new Saver(parts, {
-      state: this.#writes.snapshot,
+    }))
+    const saver = (this.#saver = new Saver(parts, {
+      isOffline: () => progress.state === 'waiting for the network',
       ended: error => this.#saveEnded(error)
+    }))
+    const listing = (this.#listing = new Listing(parts, reader, saver))
+    this.#edits = new Edits(parts, { reader, saver, listing, progress })
+    this.#compactor = new Compactor(parts, reader, {
+      mayCompact: () => reader.isCurrent && listing.isListed,
+      madeRoom: () => {
+        this.#refusals.retry('ERR_LIST_FULL')
+        saver.retry()
+      }
     })
-    this.#compactor = new Compactor(parts, this.#reader, () => {
-      refusals.madeRoom()
-      this.#saver.save()
-    })
-    const refusals: Refusals = new Refusals(parts, {
-      hasMet: name => this.#reader.hasMet(name),
-      saveWhole: () => this.#save(encodeStateAsUpdate(doc)),
+    this.#refusals = new Refusals(parts, {
+      hasMet: name => reader.hasMet(name),
+      saveWhole: () => this.#edits.saveWhole(),
+      keyIsRefused: () => listing.refused(),
       logIsFull: () => this.#compactor.wrote(true)
     })
     this.status = this.#liveStatus()
     if (awareness !== undefined) shareAwareness(parts, awareness)
     doc.on('update', this.#edited)
     doc.on('destroy', this.#destroyed)
-    if (doc.store.clients.size > 0) this.#save(encodeStateAsUpdate(doc))
+    if (doc.store.clients.size > 0) {
+      this.#heldBack = undefined
+      this.#edits.saveWhole()
+    }
+  }
+
+  readonly caughtUp = async (): Promise<void> => {
+    if (this.#parts.signal.aborted) throw this.#endedError()
+    if (!this.#reader.isCurrent) await (this.#catchingUp ??= Promise.withResolvers()).promise
   }
 
   readonly saved = async (): Promise<void> => {
-    const { failures } = this.#parts
     await this.#saver.saved()
-    if (failures.of('listing') !== undefined) this.#list()
-    await this.#listed
-    const refusal = failures.of('refusal')
+    await this.#listing.idle()
+    if (this.#edits.mayBeUnsent) await this.#progress.answered()
+    const refusal = this.#refusals.error
     if (refusal !== undefined) throw refusal
   }
 
   readonly stop = async (): Promise<void> => {
-    const { doc } = this.#parts
+    const { doc, signal } = this.#parts
     doc.off('update', this.#edited)
     doc.off('destroy', this.#destroyed)
+    if (!signal.aborted) this.#edits.closing()
     this.#stopped.abort()
+    this.#changed()
     await this.saved()
     await this.#compactor.idle()
   }
@@ -137,8 +153,8 @@ export class DocSync implements SyncedDoc {
     // `stop()` and `leave()` are no failures. The status says it all the same.
     if (reason.code !== 'ERR_CLOSED' || reason.details['isForgotten'] === true)
       this.#parts.failures.tell(reason)
-    this.#changed()
     this.#stopped.abort()
+    this.#changed()
   }
 
   readonly #destroyed = (): void => void this.stop().catch(() => undefined)
@@ -150,60 +166,44 @@ export class DocSync implements SyncedDoc {
     transaction: Transaction
   ): void => {
     if (origin === this.#reader) return
-    if (this.#heldBack !== undefined && this.#cleanUps.has(transaction)) this.#heldBack.push(update)
-    else this.#save(update)
-  }
-
-  #save(update: Uint8Array): void {
-    const saved = this.#isDeleted
-      ? encodeStateAsUpdate(this.#parts.doc)
-      : merged([...(this.#heldBack ?? []), update])
+    const heldBack = this.#heldBack
+    if (heldBack !== undefined && this.#cleanUps.has(transaction)) return void heldBack.push(update)
     this.#heldBack = undefined
-    this.#isDeleted = false
-    this.#saver.add(saved)
-    this.#list()
+    this.#edits.save(merged([...(heldBack ?? []), update]))
     this.#changed()
   }
 
+  #read(): void {
+    this.#listing.changed()
+    this.#edits.read()
+    this.#compactor.consider()
+    if (this.#reader.isCurrent) this.#endCatchingUp(undefined)
+    this.#changed()
+  }
+
+  #endCatchingUp(error: StoreError | undefined): void {
+    if (error === undefined) this.#catchingUp?.resolve()
+    else this.#catchingUp?.reject(error)
+    this.#catchingUp = undefined
+  }
+
+  #endedError(): StoreError {
+    const message = 'The sync of this document has ended. Call syncDoc again to follow it.'
+    return this.#parts.peer.stopped().snapshot() ?? new StoreError('ERR_CLOSED', message)
+  }
+
   #saveEnded(error: unknown): void {
-    const { failures } = this.#parts
-    if (error === undefined) failures.passed('compacting')
-    if (error === undefined && failures.of('listing') !== undefined) this.#list()
+    this.#edits.progressed()
+    if (error === undefined) this.#parts.failures.passed('compacting')
     if (error === undefined || hasCode(error, 'ERR_LIST_FULL'))
       this.#compactor.wrote(error !== undefined)
     this.#changed()
   }
 
-  /**
-   * Gives the key of a new document an empty update, so that `range` and `keys` find the document.
-   * It has no context, so it replaces nothing.
-   */
-  #list(): void {
-    const { peer, key, failures } = this.#parts
-    const list = async (): Promise<void> => {
-      if (this.#reader.keyValues.length > 0) return
-      const found = await peer
-        .get(key)
-        .catch((error: unknown) =>
-          hasCode(error, 'ERR_NOT_KNOWN_YET') ? undefined : Promise.reject(error as Error)
-        )
-      if (found === undefined || found.values.length === 0) await peer.put(key, null, emptyUpdate)
-    }
-    this.#listed ??= list().then(
-      () => failures.passed('listing'),
-      (error: unknown) => {
-        // So many others have done the same.
-        if (hasCode(error, 'ERR_TOO_MANY_SIBLINGS')) return
-        this.#listed = undefined
-        failures.began('listing', error)
-      }
-    )
-  }
-
   #liveStatus(): Live<DocStatus> {
     const { subscribe } = live(this.#currentStatus(), (set, signal) => {
       this.#show = set
-      const unsubscribe = this.#writes.subscribe(this.#changed)
+      const unsubscribe = this.#progress.subscribe(this.#changed)
       signal.addEventListener('abort', () => {
         this.#show = undefined
         unsubscribe()
@@ -215,11 +215,18 @@ export class DocSync implements SyncedDoc {
   readonly #changed = (): void => this.#show?.(this.#currentStatus())
 
   #currentStatus(): DocStatus {
-    const [{ peer, failures }, { isLoaded }, known] = [this.#parts, this.#reader, this.#status]
+    const [{ peer, failures, signal }, known] = [this.#parts, this.#status]
     const error = peer.stopped().snapshot() ?? failures.error
-    const sync =
-      error !== undefined ? 'refused' : this.#saver.hasUnsaved ? 'saving' : this.#writes.snapshot()
-    const isSame = known?.sync === sync && known.error === error && known.isLoaded === isLoaded
-    return (this.#status = isSame ? known : { isLoaded, sync, error })
+    const status: DocStatus = {
+      isLoaded: this.#reader.isLoaded,
+      isCaughtUp: this.#reader.isCurrent && !signal.aborted,
+      isDeleted: this.#listing.isDeleted,
+      sync: error ? 'refused' : this.#saver.hasUnsaved ? 'saving' : this.#progress.state,
+      error
+    }
+    const isSame = Object.entries(status).every(
+      ([name, value]) => known !== undefined && Reflect.get(known, name) === value
+    )
+    return (this.#status = isSame && known !== undefined ? known : status)
   }
 }

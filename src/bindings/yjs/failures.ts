@@ -12,7 +12,7 @@ const sources = [
   'reading the key',
   'log value',
   'key value',
-  'listing',
+  'stranded edits',
   'compacting'
 ] as const
 

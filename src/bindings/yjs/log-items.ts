@@ -6,6 +6,9 @@
  * parts, whose names go on with `.part.parts`, and it counts only when all of them are there. A
  * save has the generation 0, and a snapshot one more than all that it replaces. So a reader who
  * pages through the log during a compaction meets the snapshot after the items that it has missed.
+ *
+ * The writer's eight characters follow five for the edition (`editions.ts`). Release 0.2.0 writes
+ * no edition, and takes all thirteen for the writer.
  */
 import { concatBytes, toBase64Url } from '../../core/bytes/bytes.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
@@ -20,6 +23,7 @@ export interface ItemName {
   /** The same for all parts of a record. */
   readonly record: string
   readonly generation: number
+  readonly edition: number | undefined
   readonly writer: string
   readonly number: number
   readonly part: number
@@ -38,18 +42,22 @@ export interface LogRecord {
 /** Gives the records of one sync names that no other has. */
 export class ItemMaker {
   readonly writer: string
+  /** A new one, until the sync joins that of the stored document. */
+  edition: number
   readonly #partBytesMax: number
   #count = 0
 
   constructor(surroundings: Surroundings) {
     this.writer = toBase64Url(surroundings.randomBytes(6))
+    this.edition = surroundings.randomBytes(3).reduce((number, byte) => 256 * number + byte)
     this.#partBytesMax = surroundings.partBytesMax
   }
 
   itemsOf(update: Uint8Array, generation: number): readonly Item[] {
     // A number that begins with its length sorts as text.
     const sortable = generation === 0 ? '0' : `${String(generation).length}${generation}`
-    const record = `${sortable}.${this.writer}.${this.#count++}`
+    const edition = this.edition.toString(36).padStart(5, '0')
+    const record = `${sortable}.${edition}${this.writer}.${this.#count++}`
     const parts = Math.ceil(update.length / this.#partBytesMax)
     if (parts <= 1) return [{ name: record, value: update }]
     return Array.from({ length: parts }, (_, part) => ({
@@ -59,13 +67,17 @@ export class ItemMaker {
   }
 }
 
+const namePattern =
+  /^(\d(\d{0,9})\.(?:([\da-z]{5})(?=[\w-]{8}\.))?([\w-]+)\.(\d+))(?:\.(\d+)\.(\d+))?$/
+
 export function parsedName(name: string | undefined): ItemName | undefined {
-  const found = /^(\d(\d{0,9})\.([\w-]+)\.(\d+))(?:\.(\d+)\.(\d+))?$/.exec(name ?? '')
+  const found = namePattern.exec(name ?? '')
   if (found === null) return undefined
-  const [, record = '', generation, writer = '', number, part = '0', parts = '1'] = found
+  const [, record = '', generation, edition, writer = '', number, part = '0', parts = '1'] = found
   const parsed = {
     record,
     generation: Number(generation),
+    edition: edition === undefined ? undefined : Number.parseInt(edition, 36),
     writer,
     number: Number(number),
     part: Number(part),
@@ -109,8 +121,12 @@ export function updatesOf({ entries }: LogRecord): readonly Uint8Array[] {
  */
 export function inLikelyOrder(records: readonly LogRecord[]): readonly LogRecord[] {
   const snapshotBytes = ({ name, bytes }: LogRecord): number => (name?.generation === 0 ? 0 : bytes)
-  const time = ({ entries }: LogRecord): number => entries[0]?.siblings[0]?.hybridTime ?? 0
-  return records.toSorted((a, b) => snapshotBytes(b) - snapshotBytes(a) || time(a) - time(b))
+  return records.toSorted((a, b) => snapshotBytes(b) - snapshotBytes(a) || timeOf(a) - timeOf(b))
+}
+
+/** The hybrid time at which a record was last written. */
+export function timeOf({ entries }: LogRecord): number {
+  return Math.max(0, ...(entries[0]?.siblings.map(({ hybridTime }) => hybridTime) ?? []))
 }
 
 function recordOf(entry: RangeEntry): LogRecord {

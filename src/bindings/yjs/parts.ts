@@ -10,6 +10,8 @@ export interface DocParts {
   readonly key: Uint8Array
   /** The name of the list that has the edits. */
   readonly log: Uint8Array
+  /** True for the key and for the items of the log. */
+  readonly isOwnKey: (key: Uint8Array) => boolean
   readonly doc: Doc
   readonly items: ItemMaker
   readonly failures: Failures

@@ -1,16 +1,18 @@
 /**
- * Applies what is stored of a document to its `Doc`: the records of the log, and the values of the
- * key itself, where 817c4ac saves the whole document. Both are watched, so they come from the disk
- * while the device is offline, and have its unsent edits.
+ * Applies what is stored of a document to its `Doc`: the records of the log that the key counts,
+ * and the values of the key itself, where 817c4ac saves the whole document. Both are watched, so
+ * they come from the disk while the device is offline, and have its unsent edits.
  */
-import { applyUpdate, transact } from 'yjs'
-import { isStoreError, StoreError } from '../../core/errors.ts'
+import { applyUpdate, getState, transact } from 'yjs'
+import { StoreError } from '../../core/errors.ts'
 import type { RangeChange, Source, WatchChange } from '../../store/api/requests.ts'
+import { allEditions, counts, editionsOf, type Editions } from './editions.ts'
 import { hasCode, listenerThrew } from './failures.ts'
+import { clocksOf } from './gaps.ts'
 import { inLikelyOrder, recordsOf, updatesOf, type ItemName, type LogRecord } from './log-items.ts'
 import { retryMs, type DocParts } from './parts.ts'
 import { pause } from './surroundings.ts'
-import { mustBeUpdate } from './updates.ts'
+import { spansOf, type Span } from './updates.ts'
 
 /** What a watch has shown of the key or of the log. */
 interface Shown {
@@ -19,12 +21,16 @@ interface Shown {
   readonly isEmpty: boolean
 }
 
+/** What has come of applying a value or a record. */
+interface Verdict {
+  readonly spans: readonly Span[]
+  /** Why it cannot be read. */
+  readonly error?: StoreError
+}
+
 export interface ReaderEvents {
-  /** The records have changed. */
+  /** The key, the records or `isLoaded` have changed. */
   changed(): void
-  loaded(): void
-  /** The key or the log had something, and has nothing now. */
-  emptied(): void
   /** The document cannot be read until something changes, such as the ticket. */
   refused(error: StoreError): void
   /** The peer has stopped, or the sync has. */
@@ -32,7 +38,12 @@ export interface ReaderEvents {
 }
 
 export class Reader {
-  /** The records of the log that can be read. All of them have been applied. */
+  /** The key as its watch has last shown it. */
+  key: WatchChange | undefined
+  editions: Editions = allEditions
+  /** All records of the log, also those of a deleted document. */
+  stored: readonly LogRecord[] = []
+  /** Those that count and can be read. All of them have been applied. */
   records: readonly LogRecord[] = []
   /** The same for the values of the key. */
   keyValues: readonly Uint8Array[] = []
@@ -40,10 +51,13 @@ export class Reader {
   readonly #parts: DocParts
   readonly #events: ReaderEvents
   readonly #shown: { key?: Shown; log?: Shown } = {}
-  /** For each version in the log: why it cannot be read, or `undefined` if it has been applied. */
-  #verdicts = new Map<string, StoreError | undefined>()
+  #keyVerdicts: readonly Verdict[] = []
+  /** For each version of a record that counts. */
+  #verdicts = new Map<string, Verdict>()
   /** For each writer, the highest number among its records that were applied. */
   readonly #reached = new Map<string, number>()
+  /** For each client of Yjs, the highest clock that was applied since the last whole save. */
+  readonly #applied = new Map<number, number>()
   #isAsking = false
 
   constructor(parts: DocParts, events: ReaderEvents) {
@@ -59,11 +73,30 @@ export class Reader {
     ]).then(() => events.ended())
   }
 
-  /** True while the records are those that the owners have. */
+  /** True while the key and the records are those that the owners have. */
   get isCurrent(): boolean {
-    return (
-      this.#shown.log?.from === 'owners' && this.#parts.failures.of('reading the log') === undefined
+    const [{ key, log }, { failures }] = [this.#shown, this.#parts]
+    const failure = failures.of('reading the key') ?? failures.of('reading the log')
+    return key?.from === 'owners' && log?.from === 'owners' && failure === undefined
+  }
+
+  /** The records of a deleted document. */
+  get uncounted(): readonly LogRecord[] {
+    return this.stored.filter(record => !counts(this.editions, record))
+  }
+
+  /** True if the `Doc` has edits that were stored once, and are no longer. */
+  get hasLostEdits(): boolean {
+    const verdicts = [...this.#keyVerdicts, ...this.#verdicts.values()]
+    const [clocks, { store }] = [clocksOf(verdicts.flatMap(({ spans }) => spans)), this.#parts.doc]
+    return [...this.#applied].some(
+      ([client, clock]) => (clocks.get(client) ?? 0) < Math.min(clock, getState(store, client))
     )
+  }
+
+  /** The whole `Doc` is being saved, so nothing is lost any more. */
+  savedWhole(): void {
+    this.#applied.clear()
   }
 
   /** True if the `Doc` may have the edits of this record. */
@@ -97,30 +130,44 @@ export class Reader {
     }
   }
 
-  #takeKey({ key, values, from }: WatchChange): void {
-    const errors = this.#applying(() => values.map(value => this.#apply(key, [value])))
-    this.keyValues = values.filter((_, index) => errors[index] === undefined)
-    this.#show('key', { from, isWhole: true, isEmpty: values.length === 0 })
-    this.#report('key value', errors)
+  #takeKey(change: WatchChange): void {
+    const { key, values, from } = change
+    const verdicts = this.#applying(
+      () => (this.#keyVerdicts = values.map(value => this.#apply(key, [value])))
+    )
+    this.key = change
+    this.keyValues = values.filter((_, index) => verdicts[index]?.error === undefined)
+    this.#shown.key = { from, isWhole: true, isEmpty: values.length === 0 }
+    this.#report('key value', verdicts)
+    this.#applyLog()
   }
 
   #takeLog({ entries, from, isWhole }: RangeChange): void {
-    const records = recordsOf(entries)
-    const verdicts = new Map(records.map(({ version }) => [version, this.#verdicts.get(version)]))
-    const fresh = inLikelyOrder(records.filter(({ version }) => !this.#verdicts.has(version)))
-    if (fresh.length > 0)
-      this.#applying(() =>
-        fresh.map(record => verdicts.set(record.version, this.#applyRecord(record)))
-      )
-    this.#verdicts = verdicts
-    this.records = records.filter(({ version }) => verdicts.get(version) === undefined)
-    this.#show('log', { from, isWhole, isEmpty: entries.length === 0 })
-    this.#report('log value', [...verdicts.values()])
+    this.stored = recordsOf(entries)
+    this.#shown.log = { from, isWhole, isEmpty: entries.length === 0 }
+    this.#applyLog()
   }
 
-  #show(which: 'key' | 'log', shown: Shown): void {
-    if (shown.isEmpty && this.#shown[which]?.isEmpty === false) this.#events.emptied()
-    this.#shown[which] = shown
+  #applyLog(): void {
+    // A `Doc` cannot take text back, so the log waits until the key has said what counts.
+    if (this.key === undefined && !this.isLoaded) return
+    this.editions = this.key ? editionsOf(this.key.siblings, this.stored) : allEditions
+    const records = this.stored.filter(record => counts(this.editions, record))
+    const [known, verdicts] = [this.#verdicts, new Map<string, Verdict>()]
+    const fresh: LogRecord[] = []
+    for (const record of records) {
+      const verdict = known.get(record.version)
+      if (verdict === undefined) fresh.push(record)
+      else verdicts.set(record.version, verdict)
+    }
+    // An observer may edit the `Doc`, and its save asks what is stored.
+    this.#verdicts = verdicts
+    if (fresh.length > 0)
+      this.#applying(() =>
+        inLikelyOrder(fresh).map(record => verdicts.set(record.version, this.#applyRecord(record)))
+      )
+    this.records = records.filter(({ version }) => verdicts.get(version)?.error === undefined)
+    this.#report('log value', [...verdicts.values()])
   }
 
   /**
@@ -137,33 +184,35 @@ export class Reader {
     return results
   }
 
-  #applyRecord(record: LogRecord): StoreError | undefined {
+  #applyRecord(record: LogRecord): Verdict {
     const { name, entries } = record
-    if (name === undefined)
-      return unreadable(
-        entries[0]?.key,
-        new RangeError('The name of the item is not that of a record.')
-      )
+    if (name === undefined) {
+      const cause = new RangeError('The name of the item is not that of a record.')
+      return { spans: [], error: unreadable(entries[0]?.key, cause) }
+    }
     if (!this.hasMet(name)) this.#reached.set(name.writer, name.number)
     return this.#apply(entries[0]?.key, updatesOf(record))
   }
 
-  /** Applies the values that can be read. Returns an error for the others. */
-  #apply(key: Uint8Array | undefined, values: readonly Uint8Array[]): StoreError | undefined {
-    let error: StoreError | undefined
+  /** Applies the values that can be read. */
+  #apply(key: Uint8Array | undefined, values: readonly Uint8Array[]): Verdict {
+    let verdict: Verdict = { spans: [] }
     for (const value of values) {
       try {
-        mustBeUpdate(value)
+        const spans = spansOf(value)
         applyUpdate(this.#parts.doc, value, this)
+        verdict = { ...verdict, spans: [...verdict.spans, ...spans] }
       } catch (cause) {
-        error = unreadable(key, cause)
+        verdict = { ...verdict, error: unreadable(key, cause) }
       }
     }
-    return error
+    for (const { client, to } of verdict.spans)
+      this.#applied.set(client, Math.max(to, this.#applied.get(client) ?? 0))
+    return verdict
   }
 
-  #report(source: 'key value' | 'log value', errors: readonly (StoreError | undefined)[]): void {
-    const error = errors.find(isStoreError)
+  #report(source: 'key value' | 'log value', verdicts: readonly Verdict[]): void {
+    const error = verdicts.find(verdict => verdict.error !== undefined)?.error
     if (error === undefined) this.#parts.failures.passed(source)
     else this.#parts.failures.began(source, error)
   }
@@ -171,7 +220,7 @@ export class Reader {
   #judgeLoaded(): void {
     if (this.isLoaded) return
     const { key, log } = this.#shown
-    if (key?.isWhole === true && log?.isWhole === true) this.#setLoaded()
+    if (key?.isWhole === true && log?.isWhole === true) this.isLoaded = true
     else if (!this.#isAsking && [key, log].some(shown => shown?.from === 'kept' && !shown.isEmpty))
       void this.#settleForKept()
   }
@@ -210,7 +259,8 @@ export class Reader {
 
   #setLoaded(): void {
     this.isLoaded = true
-    this.#events.loaded()
+    this.#applyLog()
+    this.#events.changed()
   }
 }
 

@@ -1,45 +1,55 @@
 /**
- * Stores the edits of a document. One save is under way at a time, and the edits that are made
- * meanwhile go into the next one together.
+ * Hands each edit to the peer at once, with a put that waits for the device's disk and not for the
+ * network. From there on the outbox has it.
+ *
+ * An edit is added to the item of the edits before it, until that item is full. So typing costs one
+ * key for a few words. Offline an item takes much more, because the outbox folds the unsent writes
+ * of one key into one.
  */
+import { equalBytes } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import type { Context } from '../../store/api/keys.ts'
-import type { SyncState } from '../../store/api/sync.ts'
+import type { PutResult } from '../../store/api/requests.ts'
+import { keyBytes } from '../../support/key-input.ts'
 import { hasCode } from './failures.ts'
-import { parsedName, type Item } from './log-items.ts'
 import { retryMs, type DocParts } from './parts.ts'
-import { merged } from './updates.ts'
+import { joined, merged } from './updates.ts'
 
-/** Saves that are made offline are added to one item until it has this size. */
-const growingBytesMax = 4096
+/** Online, each edit sends its whole item again, to the servers and to every reader. */
+const itemBytesMax = { online: 512, offline: 4096 } as const
+/**
+ * An item can be written again only with the context that its last put returns. An edit waits this
+ * long for that, and then gets a new item.
+ */
+const contextWaitMs = 25
 const retryMsMax = 16_000
 
-/**
- * A put of an item. After a failure it is made again with the same bytes and id, so that it counts
- * once.
- */
-interface Put extends Item {
-  readonly context?: Context
+export interface Put {
+  readonly key: Uint8Array
+  value: Uint8Array
+  context?: Context | undefined
+  readonly expiresAt?: number
+  /** That of an attempt which may have been stored, so that the next one counts once. */
   requestId?: string | undefined
 }
 
 export interface SaverEvents {
-  /** Where the writes to the log are. */
-  state(): SyncState
-  /** A save has ended, well or not. */
+  isOffline(): boolean
+  /** A put has ended, well or not. */
   ended(error: unknown): void
 }
 
 export class Saver {
   readonly #parts: DocParts
   readonly #events: SaverEvents
-  #queued: Uint8Array[] = []
-  /** The puts of the save that is under way, or has failed. */
-  readonly #unstored = new Set<Put>()
-  /** The item of the last save, if that may be added to. */
-  #last: Put | undefined
-  #running: Promise<void> | undefined
-  #next: Promise<void> | undefined
+  readonly #underWay = new Map<Put, Promise<unknown>>()
+  /** Puts that the peer has not taken, as on a full disk. Their edits are only in the `Doc`. */
+  readonly #failed = new Set<Put>()
+  /** The latest item, and how many more saves it takes. */
+  #open: { readonly put: Put; savesLeft: number } | undefined
+  /** The edits that wait for its context. */
+  #edits: Uint8Array[] = []
+  #cancelWait: (() => void) | undefined
   #retryMs = retryMs
   #cancelRetry: (() => void) | undefined
 
@@ -49,104 +59,113 @@ export class Saver {
     parts.signal.addEventListener('abort', () => this.#cancelRetry?.())
   }
 
-  /** True while some edits are only in memory. */
+  /** True while some edits are on no disk. */
   get hasUnsaved(): boolean {
-    return this.#queued.length + this.#unstored.size > 0
+    return this.#underWay.size + this.#failed.size > 0
   }
 
   add(update: Uint8Array): void {
-    this.#queued.push(update)
-    if (this.#next === undefined) this.save()
+    this.#edits.push(update)
+    if (this.#open === undefined || !this.#underWay.has(this.#open.put)) this.flush()
+    else this.#cancelWait ??= this.#parts.surroundings.schedule(contextWaitMs, () => this.flush())
   }
 
-  /** Begins a save for which nobody waits. Its failure is told like every other. */
-  save(): void {
-    this.saved().catch(() => undefined)
-  }
-
-  /** Resolves when the edits so far are stored, however many more follow. */
-  async saved(): Promise<void> {
-    if (this.#running === undefined) return this.hasUnsaved ? this.#begin() : undefined
-    if (this.#queued.length === 0) return this.#running
-    const afterwards = (): Promise<void> => {
-      this.#next = undefined
-      return this.saved()
+  /** Hands over the edits that wait. */
+  flush(): void {
+    this.#cancelWait?.()
+    this.#cancelWait = undefined
+    if (this.#edits.length === 0) return
+    const update = merged(this.#edits)
+    this.#edits = []
+    const open = this.#open
+    if (open !== undefined && this.#hasRoom(open.put, open.savesLeft, update)) {
+      open.put.value = joined(merged([open.put.value, update]))
+      open.put.requestId = undefined
+      open.savesLeft -= 1
+      return void this.put(open.put)
     }
-    return (this.#next ??= this.#running.then(afterwards, afterwards))
+    const { items, log, surroundings } = this.#parts
+    const parts = items.itemsOf(update, 0)
+    for (const { name, value } of parts) {
+      const put = { key: keyBytes([log, name]), value }
+      this.#open =
+        parts.length === 1 ? { put, savesLeft: surroundings.savesPerItem - 1 } : undefined
+      void this.put(put)
+    }
   }
 
-  #begin(): Promise<void> {
-    const { failures, surroundings, signal } = this.#parts
-    this.#cancelRetry?.()
-    this.#running = this.#store().then(
-      () => {
-        this.#running = undefined
-        this.#retryMs = retryMs
-        failures.passed('saving')
-        this.#events.ended(undefined)
-      },
-      (cause: unknown) => {
-        this.#running = undefined
-        // Also a refusal can pass: the user may sign in again.
-        if (!signal.aborted && !hasCode(cause, 'ERR_CLOSED'))
-          this.#cancelRetry = surroundings.schedule(this.#retryMs, () => this.save())
-        this.#retryMs = Math.min(2 * this.#retryMs, retryMsMax)
-        const error = failures.began('saving', cause)
-        this.#events.ended(error)
-        throw error
-      }
-    )
-    return this.#running
-  }
-
-  /** Later edits build on those of a save that has failed, so that one goes first. */
-  async #store(): Promise<void> {
-    if (this.#unstored.size > 0) await this.#putAll()
-    if (this.#queued.length === 0) return
-    for (const put of this.#putsOf(merged(this.#queued))) this.#unstored.add(put)
-    this.#queued = []
-    await this.#putAll()
-  }
-
-  /**
-   * A save is a new item, because owners remember the writes that a value has replaced. But an
-   * outbox folds the unsent writes of one key into one. So a day of typing offline is a few hundred
-   * items, and not one for each keystroke.
-   */
-  #putsOf(update: Uint8Array): readonly Put[] {
-    const last = this.#last
-    this.#last = undefined
-    if (
-      last !== undefined &&
-      last.value.length + update.length <= growingBytesMax &&
-      this.#events.state() === 'waiting for the network'
-    )
-      return [{ ...last, value: merged([last.value, update]) }]
-    return this.#parts.items.itemsOf(update, 0)
-  }
-
-  async #putAll(): Promise<void> {
-    const puts = [...this.#unstored].map(put => this.#put(put))
-    await Promise.allSettled(puts)
-    await Promise.all(puts)
-  }
-
-  async #put(put: Put): Promise<void> {
-    const { peer, log } = this.#parts
-    const { name, value, requestId } = put
-    try {
-      const { context, durable } = await peer.put(
-        [log, name],
-        put.context,
-        value,
-        requestId === undefined ? undefined : { requestId }
+  /** Resolves without a result if the put has failed. It is then told, and tried again. */
+  put(put: Put): Promise<PutResult | undefined> {
+    this.#failed.delete(put)
+    const { key, context, value, requestId, expiresAt } = put
+    const ended = this.#parts.peer
+      .put(key, context, value, { until: 'saved here', requestId, expiresAt })
+      .then(
+        result => this.#stored(put, result),
+        (error: unknown) => this.#notStored(put, error)
       )
-      this.#unstored.delete(put)
-      if (!durable && parsedName(name)?.parts === 1) this.#last = { name, value, context }
-    } catch (error) {
-      if (isStoreError(error) && error.outcome !== 'none')
-        put.requestId ??= error.details['requestId'] as string | undefined
-      throw error
+    this.#underWay.set(put, ended)
+    return ended
+  }
+
+  retry(): void {
+    this.#cancelRetry?.()
+    this.#cancelRetry = undefined
+    for (const put of [...this.#failed]) void this.put(put)
+  }
+
+  /** Resolves when the edits so far are on a disk, however many more follow. */
+  async saved(): Promise<void> {
+    this.retry()
+    const isWaiting = this.#edits.length > 0
+    await Promise.all(this.#underWay.values())
+    if (isWaiting) await Promise.all(this.#underWay.values())
+    const failure = this.#parts.failures.of('saving')
+    if (failure !== undefined) throw failure
+  }
+
+  #hasRoom(put: Put, savesLeft: number, update: Uint8Array): boolean {
+    if (this.#underWay.has(put)) return false
+    const bytes = put.value.length + update.length
+    return this.#events.isOffline()
+      ? bytes <= itemBytesMax.offline
+      : bytes <= itemBytesMax.online && savesLeft > 0
+  }
+
+  #stored(put: Put, result: PutResult): PutResult {
+    const { peer, key, failures } = this.#parts
+    put.context = result.context
+    // This value has all edits of the item's earlier ones, so the user sees one refused write.
+    for (const write of peer.refused().snapshot()) {
+      const isEarlier = write.error.details['requestId'] !== result.requestId
+      if (isEarlier && !equalBytes(put.key, key) && write.keys.some(k => equalBytes(k, put.key)))
+        write.discard().catch(() => undefined)
     }
+    this.#underWay.delete(put)
+    if (this.#failed.size === 0) {
+      this.#retryMs = retryMs
+      failures.passed('saving')
+    }
+    this.#ended(put, undefined)
+    return result
+  }
+
+  #notStored(put: Put, cause: unknown): undefined {
+    const { failures, surroundings, signal } = this.#parts
+    if (isStoreError(cause) && cause.outcome !== 'none')
+      put.requestId ??= cause.details['requestId'] as string | undefined
+    this.#underWay.delete(put)
+    this.#failed.add(put)
+    if (this.#cancelRetry === undefined && !signal.aborted && !hasCode(cause, 'ERR_CLOSED')) {
+      this.#cancelRetry = surroundings.schedule(this.#retryMs, () => this.retry())
+      this.#retryMs = Math.min(2 * this.#retryMs, retryMsMax)
+    }
+    this.#ended(put, failures.began('saving', cause))
+    return undefined
+  }
+
+  #ended(put: Put, error: unknown): void {
+    if (put === this.#open?.put) this.flush()
+    this.#events.ended(error)
   }
 }

@@ -9,6 +9,8 @@ export interface Surroundings {
   randomBytes(count: number): Uint8Array
   /** A larger update is cut into parts. */
   readonly partBytesMax: number
+  /** Online, an item takes so many saves. */
+  readonly savesPerItem: number
   /** A compaction is due when it would replace this many records. */
   readonly recordsPerCompaction: number
 }
@@ -20,6 +22,7 @@ export const realSurroundings: Surroundings = {
   },
   randomBytes: count => crypto.getRandomValues(new Uint8Array(count)),
   partBytesMax: 512 * 1024,
+  savesPerItem: 32,
   recordsPerCompaction: 100
 }
 

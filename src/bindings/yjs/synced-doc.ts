@@ -21,6 +21,13 @@ export interface DocOptions {
 export interface DocStatus {
   /** True once the stored document has been applied. */
   readonly isLoaded: boolean
+  /** True while the `Doc` has what the servers have, and follows their changes. */
+  readonly isCaughtUp: boolean
+  /**
+   * True if the `Doc` shows a document that has been deleted or has expired since. A further edit
+   * saves all of it again.
+   */
+  readonly isDeleted: boolean
   /** Where the edits are. It is `'refused'` for as long as there is an `error`. */
   readonly sync: SyncState
   /**
@@ -39,6 +46,13 @@ export interface SyncedDoc {
   readonly loaded: Promise<void>
   /** A live value that says whether the document is loaded, and whether its edits are safe. */
   readonly status: Live<DocStatus>
+  /**
+   * Resolves as soon as the `Doc` has what the servers have. Offline it waits. Rejects like
+   * `loaded`, and with `ERR_CLOSED` if the sync ends first.
+   *
+   * @example await note.caughtUp()
+   */
+  caughtUp(): Promise<void>
   /**
    * Resolves when all edits so far are stored. Fails like `Peer.put`, and while `Peer.refused`
    * lists an edit of the document.

@@ -30,6 +30,13 @@ export interface OpenDoc {
   readonly awareness: Awareness | undefined
   /** True once the stored document has been applied. */
   readonly isLoaded: boolean
+  /** True while `doc` has what the servers have, and follows their changes. */
+  readonly isCaughtUp: boolean
+  /**
+   * True if `doc` shows a document that has been deleted or has expired since. A further edit saves
+   * all of it again.
+   */
+  readonly isDeleted: boolean
   /**
    * Where the edits are. It is `'refused'` for as long as there is an `error`, and otherwise
    * `undefined` without a `doc`.
@@ -50,7 +57,13 @@ interface Opened {
   readonly synced: SyncedDoc
 }
 
-const closed = { isLoaded: false, sync: undefined, error: undefined }
+const closed = {
+  isLoaded: false,
+  isCaughtUp: false,
+  isDeleted: false,
+  sync: undefined,
+  error: undefined
+}
 const neverChanges = () => (): void => undefined
 
 /**

@@ -10,7 +10,7 @@ import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 export interface Opening
   extends
     Pick<DocOptions, 'awareness'>,
-    Partial<Pick<Surroundings, 'partBytesMax' | 'recordsPerCompaction'>> {
+    Partial<Pick<Surroundings, 'partBytesMax' | 'savesPerItem' | 'recordsPerCompaction'>> {
   readonly key?: KeyInput
   readonly doc?: Doc
 }

@@ -15,7 +15,7 @@ const log = 'note:@yjs/'
 const steps = 150
 const tombstoneGraceMs = 120_000
 /** So small that a short run has many compactions, and many records in parts. */
-const sizes = { recordsPerCompaction: 5, partBytesMax: 200 }
+const sizes = { recordsPerCompaction: 5, partBytesMax: 200, savesPerItem: 2 }
 
 interface Edit {
   readonly letter: string

@@ -13,6 +13,7 @@ import {
   encodeStateAsUpdateV2,
   snapshot
 } from 'yjs'
+import { isUpdate } from '../../../src/bindings/yjs/updates.ts'
 import { documentOf, logOf } from '../../../src/core/document-log.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { itemKey } from '../../../src/core/ring/two-part-key.ts'
@@ -63,6 +64,9 @@ async function withDevice(first: Terms = own('note')) {
   return { cluster, device, setTerms }
 }
 
+/** Each save is an item, and so many are compacted. */
+const small = (recordsPerCompaction: number) => ({ savesPerItem: 1, recordsPerCompaction })
+
 const readOnly: Terms = { grants: [{ prefix: 'note', read: true }] }
 
 describe('the log of a document', () => {
@@ -99,7 +103,7 @@ describe('the log of a document', () => {
 
   test.each([true, false])('forgets deleted text only if the Doc does: gc is %s', async gc => {
     const cluster = await clusterOf(1)
-    const note = await openNote(cluster, ada, { doc: new Doc({ gc }), recordsPerCompaction: 3 })
+    const note = await openNote(cluster, ada, { doc: new Doc({ gc }), ...small(3) })
     note.type('secret')
     const version = snapshot(note.doc)
     await cluster.run(100)
@@ -114,7 +118,7 @@ describe('the log of a document', () => {
   test('stays short if the document is only ever opened for a moment, in a cluster without a server', async () => {
     const cluster = await clusterOf(2, { profile: () => ({ durable: false }) })
     for (let visit = 0; visit < 12; visit++) {
-      const note = await openNote(cluster, ada, { recordsPerCompaction: 5 })
+      const note = await openNote(cluster, ada, small(5))
       await cluster.run(300)
       note.type('x')
       await cluster.run(50)
@@ -126,7 +130,7 @@ describe('the log of a document', () => {
 
   test('loses no item while the snapshot is only on the device', async () => {
     const { cluster, device } = await withDevice()
-    const note = await openNote(cluster, device, { recordsPerCompaction: 5 })
+    const note = await openNote(cluster, device, small(5))
     cluster.withholds = ({ message }) =>
       message.type === 'forward-put' && new TextDecoder().decode(message.key).includes(`${log}11.`)
     await typeSlowly(cluster, note, 'hello')
@@ -143,8 +147,8 @@ describe('the log of a document', () => {
   test('is compacted by no reader', async () => {
     const { cluster, device } = await withDevice(readOnly)
     const [writer, reader] = [
-      await openNote(cluster, ada),
-      await openNote(cluster, device, { recordsPerCompaction: 2 })
+      await openNote(cluster, ada, small(100)),
+      await openNote(cluster, device, small(2))
     ]
     await typeSlowly(cluster, writer, 'hello')
     await cluster.run(10_000)
@@ -159,12 +163,14 @@ describe('the log of a document', () => {
     const { cluster, device } = await withDevice({
       grants: [{ prefix: 'note', read: true, write: true, itemsMax: 10 }]
     })
-    const note = await openNote(cluster, device)
+    const note = await openNote(cluster, device, small(100))
     await typeSlowly(cluster, note, 'x'.repeat(40))
     await cluster.run(20_000)
     expect(await storedText(cluster, ada)).toBe('x'.repeat(40))
     expect(note.synced.status.snapshot()).toEqual({
       isLoaded: true,
+      isCaughtUp: true,
+      isDeleted: false,
       sync: 'on the server',
       error: undefined
     })
@@ -244,7 +250,7 @@ describe('a document of 817c4ac', () => {
     const cluster = await clusterOf(1)
     const old = docWith('old')
     const first = await cluster.ask(ada, peer => peer.put('note', null, encodeStateAsUpdate(old)))
-    const note = await openNote(cluster, ada, { recordsPerCompaction: 3 })
+    const note = await openNote(cluster, ada, small(3))
     await cluster.run(1000)
     await typeSlowly(cluster, note, ' and new')
     await cluster.run(10_000)
@@ -304,6 +310,7 @@ describe('a document of 817c4ac', () => {
     const note = await openNote(cluster, device, { key })
     await setTerms({ grants: [{ prefix: 'notes', read: true }] })
     await typeSlowly(cluster, note, 'x')
+    await cluster.run(1000)
     expect(await states()).toEqual(['refused', 'refused', 'on the server'])
   })
 
@@ -314,6 +321,68 @@ describe('a document of 817c4ac', () => {
     await cutOff(cluster, device)
     const note = await openNote(cluster, device)
     expect(await cluster.ask(device, () => note.synced.loaded.then(note.text))).toBe('old')
+  })
+})
+
+describe('a log of 0.2.0', () => {
+  async function withOldLog(isListed: boolean) {
+    const cluster = await clusterOf(1)
+    const old = docWith('old')
+    const save = (number: number) =>
+      cluster.ask(ada, peer =>
+        peer.put([log, `0.Ab-_1234.${number}`], null, encodeStateAsUpdate(old))
+      )
+    await save(0)
+    if (isListed) await cluster.ask(ada, peer => peer.put('note', null, Uint8Array.of(0, 0)))
+    return { cluster, old, save }
+  }
+
+  test.each([true, false])('opens and takes edits of both releases: listed %s', async isListed => {
+    const { cluster, old, save } = await withOldLog(isListed)
+    const note = await openNote(cluster, ada)
+    await cluster.ask(ada, note.synced.caughtUp)
+    await typeSlowly(cluster, note, ' new')
+    old.getText().insert(0, 'very ')
+    await save(1)
+    expect(await storedText(cluster, ada)).toBe('very old new')
+    // A page of 0.2.0 applies every value of the key and of the log.
+    const { values } = await cluster.ask(ada, peer => peer.get('note'))
+    const items = await itemsOf(cluster)
+    for (const value of [...values, ...items.flatMap(item => item.values)]) {
+      expect(isUpdate(value)).toBe(true)
+      applyUpdate(old, value)
+    }
+    expect(old.getText().toJSON()).toBe('very old new')
+    for (const { itemText } of items) expect(itemText).toMatch(/^\d+\.[\w-]+\.\d+$/)
+  })
+
+  test('is gone with its key, and the next compaction deletes it', async () => {
+    const { cluster } = await withOldLog(true)
+    await cluster.ask(ada, peer => peer.delete('note', null, { force: true }))
+    const note = await openNote(cluster, ada, small(4))
+    await cluster.ask(ada, note.synced.caughtUp)
+    await typeSlowly(cluster, note, 'new')
+    await cluster.run(10_000)
+    expect([await storedText(cluster, ada), (await itemsOf(cluster)).length]).toEqual(['new', 1])
+  })
+})
+
+describe('a document that is edited before it has loaded', () => {
+  test('keeps one value in its key, and its expiry', async () => {
+    const cluster = await clusterOf(1)
+    const append = async (letter: string): Promise<void> => {
+      const note = await openNote(cluster, ada, { doc: docWith(letter) })
+      await cluster.ask(ada, note.synced.stop)
+    }
+    await append('a')
+    const { siblings } = await cluster.ask(ada, peer => peer.get('note'))
+    const expiresAt = Math.floor(siblings[0]?.wallTimeMs ?? 0) + 60_000
+    await cluster.ask(ada, peer => peer.update('note', ([value]) => value, { expiresAt }))
+    for (const letter of 'aa') await append(letter)
+    expect(cluster.copyValues(ada, 'note').length).toBe(1)
+    expect(await storedText(cluster, ada)).toBe('aaa')
+    await cluster.run(60_000)
+    expect(await storedText(cluster, ada)).toBe('')
   })
 })
 
@@ -337,6 +406,8 @@ describe('offline', () => {
     await cluster.run(10_000)
     expect(note.synced.status.snapshot()).toEqual({
       isLoaded: true,
+      isCaughtUp: false,
+      isDeleted: false,
       sync: 'waiting for the network',
       error: undefined
     })
@@ -416,7 +487,7 @@ describe('a failure', () => {
 
   test('of the quorum is retried, and the edit counts once', async () => {
     const cluster = await clusterOf(3)
-    const note = await openNote(cluster, ada)
+    const note = await openNote(cluster, ada, small(100))
     await typeSlowly(cluster, note, 'a')
     await cutOff(cluster, ada)
     note.type('b')
@@ -447,7 +518,7 @@ describe('a failure', () => {
     async (_title, key, value) => {
       const cluster = await clusterOf(1)
       await cluster.ask(ada, peer => peer.put(key, null, value))
-      const note = await openNote(cluster, ada, { recordsPerCompaction: 3 })
+      const note = await openNote(cluster, ada, small(3))
       await typeSlowly(cluster, note, 'abcdef')
       await cluster.run(10_000)
       expect(note.errors).toMatchObject([
@@ -605,7 +676,7 @@ describe('an awareness', () => {
 })
 
 describe('signing out', () => {
-  test('keeps refused edits that are only in the Doc, until they are saved', async () => {
+  test('keeps refused edits until they are saved', async () => {
     const { cluster, device, setTerms } = await withDevice()
     const note = await openNote(cluster, device)
     await typeSlowly(cluster, note, 'a')
@@ -614,8 +685,7 @@ describe('signing out', () => {
     await cluster.run(10_000)
     await expect(cluster.ask(device, peer => peer.forget())).rejects.toMatchObject({
       code: 'ERR_UNSENT_WRITES',
-      details: { keys: 1 },
-      message: expect.stringContaining('Yjs document')
+      details: { keys: 1 }
     })
     await setTerms(own('note'))
     await cluster.run(20_000)
@@ -623,10 +693,10 @@ describe('signing out', () => {
     expect(await storedText(cluster, ada)).toBe('abc')
   })
 
-  test('gives such edits up with force, and counts their document', async () => {
+  test('gives such edits up with force, and counts the key and the item', async () => {
     const { cluster, device } = await withDevice(readOnly)
     await typeSlowly(cluster, await openNote(cluster, device), 'ab')
-    expect(await cluster.ask(device, peer => peer.forget({ force: true }))).toEqual({ givenUp: 1 })
+    expect(await cluster.ask(device, peer => peer.forget({ force: true }))).toEqual({ givenUp: 2 })
   })
 })
 

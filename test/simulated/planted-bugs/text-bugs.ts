@@ -1,0 +1,72 @@
+/** The planted bugs of shared text. */
+import type { PlantedBug } from './planted-bugs.ts'
+
+const foundBy = 'simulated/bindings/yjs-under-faults.test.ts'
+
+export const textBugs: readonly PlantedBug[] = [
+  {
+    name: 'typing-waits-for-owners',
+    breaks: 'an edit waits in memory for the owners, and a crash loses it',
+    file: 'bindings/yjs/saver.ts',
+    find: 'if (this.#edits.length === 0) return',
+    replace:
+      "if (this.#edits.length === 0 || this.#parts.peer.sync().snapshot() === 'saved here') return",
+    foundBy
+  },
+  {
+    name: 'refused-text-not-kept',
+    breaks: 'an expired login loses typed text',
+    file: 'store/requests/write.ts',
+    find: 'if (!isKeptIfRefused) this',
+    replace: 'this',
+    foundBy
+  },
+  {
+    name: 'kept-text-counts-as-caught-up',
+    breaks: 'an app takes a stale copy for the current one',
+    file: 'bindings/yjs/doc-sync.ts',
+    find: 'if (!this.#reader.isCurrent) await',
+    replace: 'if (!this.#reader.isLoaded) await',
+    foundBy
+  },
+  {
+    name: 'deleted-edition-counts',
+    breaks: 'a document whose key was deleted or has expired comes back',
+    file: 'bindings/yjs/editions.ts',
+    find: ': hasEdition(editions, name.edition)',
+    replace: ': true',
+    foundBy
+  },
+  {
+    name: 'offline-edit-not-whole',
+    breaks: 'an offline edit of a small document loses to a delete',
+    file: 'bindings/yjs/edits.ts',
+    find: '<= wholeBytesMax',
+    replace: '< 0 * wholeBytesMax',
+    foundBy
+  },
+  {
+    name: 'open-doc-mends-nothing',
+    breaks: 'an open document stays broken after its edit has met a delete',
+    file: 'bindings/yjs/edits.ts',
+    find: 'isDocWhole && listing.isListed &&',
+    replace: 'isDocWhole && listing.isDeleted &&',
+    foundBy
+  },
+  {
+    name: 'stranded-edit-not-told',
+    breaks: 'an edit that has lost to a delete vanishes in silence',
+    file: 'bindings/yjs/edits.ts',
+    find: "else failures.began('stranded edits', error)",
+    replace: '',
+    foundBy
+  },
+  {
+    name: 'an-item-for-each-letter',
+    breaks: 'typing costs a key for each letter',
+    file: 'bindings/yjs/saver.ts',
+    find: '&& savesLeft > 0',
+    replace: '&& savesLeft < 0',
+    foundBy
+  }
+]
