@@ -41,7 +41,8 @@ export class AppTab {
     this.#random = random
     this.author = author
     this.screens = drawSubjects(random, scene).map(
-      subject => new Screen(scene, checks, author, subject)
+      subject =>
+        new Screen(scene, checks, author, subject, () => this.inBrowser?.halt !== undefined)
     )
   }
 

@@ -29,6 +29,9 @@ export type Closing = 'close' | 'stop' | 'crash'
 const delaysForMs = 4000
 /** A follower steals the lock after six ticks of silence. */
 const takeoverWithinMs = 9000
+/** A thief keeps others from stealing for two ticks. If it hangs in them, they wait eleven. */
+const thiefHoldsMs = 2000
+const takeoverFromThiefWithinMs = 14_000
 /** By then a tab that runs has got what the last leader had sent. */
 const inFlightMs = 20
 /** A user whose page shows an error reloads it after this time. */
@@ -42,6 +45,7 @@ export class DeviceTabs {
   /** The halted tabs in which messages of a former leader may be waiting. */
   readonly #behind = new Set<SimulatedTab>()
   #changedAtMs = 0
+  #termBeganAtMs = 0
 
   constructor(scene: Scene, device: TabbedDevice, random: Prng) {
     this.#scene = scene
@@ -86,8 +90,9 @@ export class DeviceTabs {
     inBrowser.onTerm = event => {
       scene.note(tab.name, () => `${event} its term as the leader`)
       this.#changed()
-      if (event === 'begins') scene.count('tab leads')
-      else this.#leaderLost()
+      if (event !== 'begins') return this.#leaderLost()
+      scene.count('tab leads')
+      this.#termBeganAtMs = scene.nowMs
     }
     const failed = (error: unknown): void =>
       tab.inBrowser === inBrowser ? this.#failed(tab, error) : undefined
@@ -115,6 +120,13 @@ export class DeviceTabs {
     this.#changed()
     if (how !== 'stop' || page === undefined || inBrowser.halt !== undefined) close()
     else inBrowser.input(() => this.#scene.cluster.time.watch(page.peer.stop().then(close)))
+  }
+
+  /** The user hides or leaves the page, which then stops waiting for the owners. */
+  beginLeaving({ inBrowser }: AppTab): void {
+    if (inBrowser === undefined) return
+    this.#changed()
+    inBrowser.beginLeaving()
   }
 
   /** Returns the function that lets the tab go on. */
@@ -173,7 +185,8 @@ export class DeviceTabs {
     const scene = this.#scene
     const { tabs, host } = this.#device
     const sinceMs = scene.nowMs
-    scene.cluster.time.after(takeoverWithinMs, () => {
+    const mayBeThief = sinceMs - this.#termBeganAtMs <= thiefHoldsMs
+    scene.cluster.time.after(mayBeThief ? takeoverFromThiefWithinMs : takeoverWithinMs, () => {
       if (this.#changedAtMs > sinceMs || scene.isHampered(host.peer)) return
       const hanging = tabs.filter(({ inBrowser }) => inBrowser?.halt === 'hangs')
       if (hanging.length === 1 && tabs.some(({ usablePage }) => usablePage !== undefined))

@@ -40,6 +40,8 @@ interface Memory {
  * operations.
  */
 const newsWithinMs = 100
+/** A message to the leading tab, and its answer. */
+const growsForMs = 20
 
 export class Screen {
   readonly subject: Subject
@@ -53,9 +55,19 @@ export class Screen {
   readonly #memories = new Map<string, Memory>()
   #picture: Picture | undefined
   #unsubscribe: (() => void) | undefined
+  #openedAtMs = 0
+  readonly #isHalted: () => boolean
 
-  constructor(scene: Scene, checks: ValueChecks, { device, tab }: Author, subject: Subject) {
+  /** `isHalted` is true while its tab is frozen or hangs. */
+  constructor(
+    scene: Scene,
+    checks: ValueChecks,
+    { device, tab }: Author,
+    subject: Subject,
+    isHalted: () => boolean
+  ) {
     const { list, id, limit } = subject
+    this.#isHalted = isHalted
     this.#scene = scene
     this.#checks = checks
     this.#device = device
@@ -81,6 +93,7 @@ export class Screen {
    */
   open(collection: DataTypeCollection<Value>, isAlive: () => boolean): void {
     const { id, limit } = this.subject
+    this.#openedAtMs = this.#scene.nowMs
     const show = (picture: Picture | undefined): void =>
       isAlive() ? this.#show(picture) : undefined
     this.#unsubscribe =
@@ -161,6 +174,9 @@ export class Screen {
     if (before === undefined && this.#scene.hadFailingDisk(this.#device)) this.forget(0)
     const { list } = this.subject
     this.#scene.note(this.#tab, () => `${this.name} shows ${describePicture(picture)}`)
+    // In a following tab, a list that has just been opened grows from the window of another
+    // screen. A change of that window may still be on its way, and the list says that it goes on.
+    const isGrowing = this.#tab !== this.#device && this.#scene.nowMs < this.#openedAtMs + growsForMs
     for (const id of new Set([...picture.values.keys(), ...this.#memories.keys()])) {
       const value = picture.values.get(id)
       if (value !== undefined && value === before?.values.get(id)) continue
@@ -168,7 +184,7 @@ export class Screen {
       // not lose an entry.
       const isOwed =
         this.subject.limit === undefined &&
-        (picture.lastId === undefined || before?.values.has(id) === true)
+        (picture.lastId === undefined || (before?.values.has(id) === true && !isGrowing))
       if (isOwed || this.covers({ list, id })) this.#compare({ list, id }, value)
     }
   }
@@ -215,7 +231,7 @@ export class Screen {
 
   /**
    * The news that an edit has failed, or was refused, may follow its disappearance by a moment, or
-   * by as long as a slow disk takes.
+   * by as long as a slow disk takes or its tab is halted.
    */
   #judgeSoon(
     place: Place,
@@ -225,14 +241,16 @@ export class Screen {
   ): void {
     const scene = this.#scene
     const shows = `${this.name} (${this.#picture?.isCurrent === true ? 'current' : 'kept'}) shows`
+    let wasHalted = false
     const judge = (): void => {
+      wasHalted ||= this.#isHalted()
       const lost = missing.filter(edit => !this.#mayDisappear(edit))
       const undeleted = back.filter(edit => !this.#mayReappear(edit))
       const isOpen = (edit: Edit): boolean =>
         edit.device === this.#device && edit.fate === 'under way'
       if (
         lost.length + undeleted.length > 0 &&
-        this.#hasSlowDisk() &&
+        (this.#hasSlowDisk() || wasHalted) &&
         scene.edits.at(place).some(isOpen)
       )
         return scene.cluster.time.after(newsWithinMs, judge)

@@ -65,7 +65,7 @@ const close: TabAction = (fault, tabs) => {
     }
     if (how !== 'close') return end()
     // A browser fires `beforeunload` a moment before `pagehide`.
-    inBrowser?.beginLeaving()
+    tabs.beginLeaving(tab)
     cluster.time.after(random.below(30), end)
   }
   return [`by a ${how}, for ${forMs} ms`, inject]
@@ -77,7 +77,7 @@ const freeze: TabAction = (fault, tabs) => {
   const forMs = drawDuration(fault) + (random.below(8) === 0 ? tombstoneGraceMsMin : 0)
   const inject = (tab: AppTab): void => {
     // A browser freezes only hidden pages.
-    tab.inBrowser?.beginLeaving()
+    tabs.beginLeaving(tab)
     cluster.time.after(random.below(30), () =>
       fault.isOver() ? undefined : cluster.time.after(forMs, tabs.suspend(tab, 'frozen'))
     )

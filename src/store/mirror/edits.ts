@@ -56,7 +56,7 @@ export class PendingEdit {
    */
   onFailure: (() => void) | undefined
   /** The mirrors that have it. */
-  readonly arrivedIn = new WeakSet<Mirror>()
+  readonly arrivedIn = new Set<Mirror>()
   #request: string | undefined
 
   constructor(key: Uint8Array) {
@@ -157,6 +157,15 @@ export class PendingEdits {
     if (queue === undefined) return
     const last = queue.findLastIndex(edit => edit.isAmong(siblings))
     for (const edit of queue.slice(0, last + 1)) edit.arrivedIn.add(mirror)
+  }
+
+  /**
+   * A new mirror will have the edits that another one has had. It may never see their request ids,
+   * because another tab's edit may have superseded them, and they must not hide that edit.
+   */
+  noteNewMirror(mirror: Mirror): void {
+    for (const queue of this.#queues.values())
+      for (const { arrivedIn } of queue) if (arrivedIn.size > 0) arrivedIn.add(mirror)
   }
 
   async #succeeded(edit: PendingEdit): Promise<void> {

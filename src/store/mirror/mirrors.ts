@@ -151,6 +151,7 @@ export class Mirrors {
           : this.#mirrors.delete(prefix))
     })
     this.#mirrors.set(prefix, [...others(), mirror])
+    this.edits.noteNewMirror(mirror)
     return mirror
   }
 

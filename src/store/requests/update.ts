@@ -262,19 +262,20 @@ export class Updates {
 
   /**
    * A retry of a write that the outbox has. Running the caller's function again would count it
-   * twice.
+   * twice. The outbox may have dropped the write for a later one of the same tab, which then stands
+   * for it.
    */
   #retryInOutbox(
     key: Uint8Array,
     request: CheckedRequestOptions,
     turn: Turn
   ): Promise<PutResult> | undefined {
-    const { requestId } = request
+    const { requestId, laterWrites = [] } = request
     if (requestId === undefined || !this.#outbox.takes(key, request)) return undefined
-    const name = withoutValue(folded(requestId))
+    const names = [requestId, ...laterWrites].map(id => withoutValue(folded(id)))
     const outcome = this.#outbox.retryOfUpdate(
       key,
-      stored => stored === requestId || withoutValue(stored) === name,
+      stored => stored === requestId || names.includes(withoutValue(stored)),
       request
     )
     if (outcome === undefined) return undefined

@@ -20,7 +20,7 @@ import type { Outbox, WriteOrigin } from '../outbox/outbox.ts'
 import type { EditBasis } from './edit-basis.ts'
 import type { Reading, Reads } from './reads.ts'
 import { getError, putError } from './results.ts'
-import { deleteRequest } from './retries.ts'
+import { deleteRequest, earlierUpdate } from './retries.ts'
 import type { Run } from '../engine/run.ts'
 import { deleteResult, resultOf, seenIn } from './sealed-results.ts'
 
@@ -167,15 +167,20 @@ export class Writes {
     const mayStillExist =
       seen !== nothingSeen &&
       (status !== 'ok' || from !== 'owners' || !descends(record.context, seen.context))
-    const requestId =
-      request.requestId && deleteRequest(record, request.requestId, this.#run.protocol.members)
+    const { members } = this.#run.protocol
+    const requestId = request.requestId && deleteRequest(record, request.requestId, members)
     // The view may have its record from a feed, which leaves out the superseded writes.
     const isRetry =
       requestId !== undefined &&
       [record, confirmed].some(
         each => writeOf(each, storedRequest(requestId, undefined)) !== undefined
       )
-    const existed = found.values.length > 0 || mayStillExist || isRetry
+    // Ann's tab deletes an entry that does not exist, creates it, and is frozen before it hears the
+    // answers. The delete has left no trace, so its repetition would delete the new entry.
+    const hasRun = (request.laterWrites ?? []).some(later =>
+      [record, confirmed].some(each => earlierUpdate(each, later, members) !== undefined)
+    )
+    const existed = isRetry || (!hasRun && (found.values.length > 0 || mayStillExist))
     if (!existed && status !== 'ok') throw getError(current, found, mustBeMet(request, 'r'))
     if (!existed) return { existed: false, durable: true, context: found.context }
     if (hasNoContext && !request.force && !isRetry) throw contextRequired()

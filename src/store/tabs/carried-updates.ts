@@ -8,6 +8,7 @@
  * screen needs no offer: its call has it, and the leader writes that if the tab has gone.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
+import type { RequestId } from '../../core/identifiers.ts'
 import type { PutResult, SiblingInfo } from '../api/requests.ts'
 import { waitOf } from '../input/call-input.ts'
 import type { CheckedRequestOptions } from '../input/options.ts'
@@ -50,8 +51,8 @@ export class CarriedUpdates {
     shown: ShownEdit | undefined
   ): Promise<PutResult> {
     const { calls, platform } = this.#tab
-    let requestId: string | undefined
-    let draftId: string | undefined
+    let requestId: RequestId | undefined
+    let draftId: RequestId | undefined
     const decide: Decide = async round => {
       const write = await back(round)
       if (round.isDraft === true) draftId = write.requestId
@@ -65,11 +66,13 @@ export class CarriedUpdates {
       isPlain: mayWait && request.named.length === 0
     }
     const asked = { ...sent }
-    let attempts = 0
+    const beforeResending = (laterWrites: readonly string[]): void => {
+      // A leader passes over an edit that is not on the screen, so later writes prove nothing of it.
+      Object.assign(asked, { isResent: true }, shown && { laterWrites })
+      // An earlier leader may have written the edit, or sent its draft, without this tab's word.
+      asked.requestId ??= requestId ?? draftId ?? shown?.requestId
+    }
     const attempt = (): Decide => {
-      // An earlier leader may have written the edit without this tab's word.
-      asked.isResent = attempts++ > 0
-      if (asked.isResent) asked.requestId ??= shown?.requestId
       let rounds = 0
       return async round => {
         if (round.standIn === undefined)
@@ -85,7 +88,9 @@ export class CarriedUpdates {
     try {
       return await calls.run('update', [key, patience, asked, shown, mayWait], {
         ...waitOf(request),
+        key: update.name,
         attempt,
+        beforeResending,
         requestId: isLeft => requestId ?? draftId ?? (isLeft ? shown?.requestId : undefined)
       })
     } finally {

@@ -4,7 +4,7 @@
  * need: a write must count once, a listing must go on where it was, and a read may be answered from
  * the database before any tab leads.
  */
-import { toHex } from '../../core/bytes/bytes.ts'
+import { toHex, toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError, StoreError, type WriteOutcome } from '../../core/errors.ts'
 import type { RequestId } from '../../core/identifiers.ts'
 import { joinAddressesMax } from '../../core/limits.ts'
@@ -237,6 +237,7 @@ function writes(tab: Tab): Careful {
       const writing = tab.calls.run('put', [key, context, value, { ...sent(request), requestId }], {
         ...waitOf(request),
         bytes: value.length,
+        key: toMapKey(key),
         requestId: () => requestId
       })
       return counted({ key }, writing)
@@ -246,8 +247,9 @@ function writes(tab: Tab): Careful {
       const asked = { ...sent(request), requestId }
       const deleting = tab.calls.run('delete', [key, context, asked], {
         ...waitOf(request),
+        key: toMapKey(key),
         requestId: () => requestId,
-        beforeResending: () => (asked.isResent = true)
+        beforeResending: later => Object.assign(asked, { isResent: true, laterWrites: later })
       })
       return counted({ key }, deleting)
     },

@@ -39,6 +39,8 @@ interface CallOptions<Back> {
   /** How long the call waits for a leader. */
   readonly timeoutMs?: number | undefined
   readonly bytes?: number
+  /** The key that it writes, as a map key. */
+  readonly key?: string
   /** Makes the caller's function for one attempt. */
   readonly attempt?: () => Back
   /**
@@ -46,8 +48,11 @@ interface CallOptions<Back> {
    * leader was left alone with the call.
    */
   readonly requestId?: (isLeft: boolean) => string | undefined
-  /** Called before the call is sent again. It may change the input. */
-  readonly beforeResending?: () => void
+  /**
+   * Called before the call is sent again. It may change the input. `later` has the writes that later
+   * calls for its key may have made.
+   */
+  readonly beforeResending?: (later: readonly string[]) => void
   /** True for a watch. A new leader gets it only when it has answered the repeated writes. */
   readonly showsWrites?: boolean
 }
@@ -177,7 +182,7 @@ export class OpenCalls {
       call.options.requestId?.(true) !== undefined
     )
       return this.#fail(call, aborted(undefined), earlier)
-    if (earlier > 0) call.options.beforeResending?.()
+    if (earlier > 0) call.options.beforeResending?.(this.#writesAfter(call))
     const isCurrent = (): boolean => this.#route === route && this.#calls.has(call)
     const answer = call.options.attempt?.()
     const back: AskedCaller['back'] = async question => {
@@ -190,6 +195,14 @@ export class OpenCalls {
       result => isCurrent() && call.resolve(result),
       (error: unknown) => isCurrent() && this.#fail(call, error, earlier)
     )
+  }
+
+  #writesAfter(call: OpenCall): readonly string[] {
+    const calls = [...this.#calls]
+    return calls
+      .slice(calls.indexOf(call) + 1)
+      .filter(({ isLeft, options }) => isLeft === true && options.key === call.options.key)
+      .flatMap(({ options }) => options.requestId?.(true) ?? [])
   }
 
   /** An attempt that was never answered may have written, whatever a later one says. */

@@ -83,6 +83,24 @@ describe.each([
   })
 })
 
+test.each([0, 1, 5, 20, 200])(
+  'a delete of nothing, repeated by a tab that froze after %d ms, spares the put behind it',
+  async afterMs => {
+    const { cluster, server, tabs } = await twoTabs()
+    const { tab, carts } = tabs.follower
+    carts.liveEntry('new').subscribe(() => undefined)
+    await cluster.run(3000)
+    const calls = Promise.all([carts.delete('new'), carts.put('new', ['tea'])])
+    await cluster.run(afterMs)
+    tab.suspend('frozen')
+    await cluster.run(10_000)
+    tab.resume()
+    await cluster.run(10_000)
+    await calls
+    expect((await cluster.ask(server, peer => cartsOf(peer).get('new'))).value).toEqual(['tea'])
+  }
+)
+
 test('an edit that is made while the network is cut arrives when the cut ends', async () => {
   const { cluster, server, tabs } = await twoTabs()
   const leader = await tabs.leader.tab.created
