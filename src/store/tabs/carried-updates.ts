@@ -67,7 +67,8 @@ export class CarriedUpdates {
     }
     const asked = { ...sent }
     const beforeResending = (laterWrites: readonly string[]): void => {
-      // A leader passes over an edit that is not on the screen, so later writes prove nothing of it.
+      // A leader passes over an edit that is not on the screen, so later writes prove nothing of
+      // it.
       Object.assign(asked, { isResent: true }, shown && { laterWrites })
       // An earlier leader may have written the edit, or sent its draft, without this tab's word.
       asked.requestId ??= requestId ?? draftId ?? shown?.requestId

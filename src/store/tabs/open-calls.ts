@@ -8,6 +8,7 @@ import {
   requestsInFlightMax,
   tombstoneGraceMsMin
 } from '../../core/limits.ts'
+import { CallerGone } from '../runtime/caller-gone.ts'
 import { tickMs, type Route } from './route.ts'
 import type { AskedCaller } from '../service/service.ts'
 import {
@@ -49,8 +50,8 @@ interface CallOptions<Back> {
    */
   readonly requestId?: (isLeft: boolean) => string | undefined
   /**
-   * Called before the call is sent again. It may change the input. `later` has the writes that later
-   * calls for its key may have made.
+   * Called before the call is sent again. It may change the input. `later` has the writes that
+   * later calls for its key may have made.
    */
   readonly beforeResending?: (later: readonly string[]) => void
   /** True for a watch. A new leader gets it only when it has answered the repeated writes. */
@@ -72,6 +73,7 @@ export class OpenCalls {
   readonly #calls = new Set<OpenCall>()
   #route: Route | undefined
   #refusal: StoreError | undefined
+  #isClosed = false
   #requests = 0
   #bytes = 0
   readonly #wallMs: () => number
@@ -166,6 +168,7 @@ export class OpenCalls {
   }
 
   close(reason: StoreError): void {
+    this.#isClosed = true
     this.linked(undefined)
     for (const call of this.#calls) this.#fail(call, reason, call.attempts)
   }
@@ -187,8 +190,9 @@ export class OpenCalls {
     const answer = call.options.attempt?.()
     const back: AskedCaller['back'] = async question => {
       const answered = isCurrent() ? await answer?.(question) : undefined
-      // An update that has failed meanwhile must not be written.
-      if (!isCurrent()) throw aborted(undefined)
+      // An update that has failed meanwhile must not be written. But a tab that stops leaves its
+      // edits to the peer, also if it runs that peer itself.
+      if (!isCurrent()) throw this.#isClosed ? new CallerGone() : aborted(undefined)
       return answered
     }
     route.call(call.name, call.input, { signal: call.options.signal, back }).then(
