@@ -4,22 +4,25 @@ import { Worker } from 'node:worker_threads'
 import { StoreError } from '../../core/errors.ts'
 import type { Job, JobResult } from './worker.ts'
 
+/**
+ * The watches of a simulated peer that crashes never end. Node.js keeps their signals, and with
+ * them some megabytes for each run, so a thread is replaced after this many runs.
+ */
+const runsPerThreadMax = 200
+
 export class WorkerPool {
-  readonly #workers: readonly Worker[]
+  /** Each thread, with the number of runs that it has done. */
+  readonly #workers = new Map<Worker, number>()
   readonly #idle: Worker[]
   readonly #waiting: ((worker: Worker) => void)[] = []
   #isClosed = false
 
   constructor(size: number) {
-    this.#workers = Array.from(
-      { length: size },
-      () => new Worker(workerFile(), { stdout: false, stderr: false })
-    )
-    this.#idle = [...this.#workers]
+    this.#idle = Array.from({ length: size }, () => this.#start())
   }
 
   get size(): number {
-    return this.#workers.length
+    return this.#workers.size
   }
 
   /**
@@ -31,16 +34,33 @@ export class WorkerPool {
     try {
       return await this.#work(worker, job)
     } finally {
+      const free = this.#afterRuns(worker, job.type === 'run' ? job.runs.length : 1)
       const next = this.#waiting.shift()
-      if (next === undefined) this.#idle.push(worker)
-      else next(worker)
+      if (next === undefined) this.#idle.push(free)
+      else next(free)
     }
   }
 
   /** Ends all threads at once. */
   async close(): Promise<void> {
     this.#isClosed = true
-    await Promise.all(this.#workers.map(worker => worker.terminate()))
+    await Promise.all([...this.#workers.keys()].map(worker => worker.terminate()))
+  }
+
+  #start(): Worker {
+    const worker = new Worker(workerFile(), { stdout: false, stderr: false })
+    this.#workers.set(worker, 0)
+    return worker
+  }
+
+  /** Returns the thread for the next job. */
+  #afterRuns(worker: Worker, runs: number): Worker {
+    const done = (this.#workers.get(worker) ?? 0) + runs
+    this.#workers.set(worker, done)
+    if (done < runsPerThreadMax || this.#isClosed) return worker
+    this.#workers.delete(worker)
+    void worker.terminate()
+    return this.#start()
   }
 
   async #work(worker: Worker, job: Job): Promise<JobResult> {
