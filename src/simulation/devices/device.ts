@@ -38,6 +38,7 @@ export class Device {
   login: Login = 'user'
   /** True once the login has been anything but a user's, or a ticket may have run out. */
   hadLoginTrouble = false
+  loginChangedAtMs = 0
   /** When its user last retried or discarded refused edits. */
   decidedAtMs = -Infinity
   outage: Outage | undefined
@@ -145,6 +146,7 @@ export class Device {
   setLogin(login: Login): void {
     if (login === this.login) return
     this.login = login
+    this.loginChangedAtMs = this.#scene.nowMs
     this.hadLoginTrouble = true
     this.#scene.note(this.name, () => `the login is that of a ${login}`)
     if (login === 'user' || this.#random.below(2) === 0)

@@ -176,7 +176,8 @@ export class Screen {
     this.#scene.note(this.#tab, () => `${this.name} shows ${describePicture(picture)}`)
     // In a following tab, a list that has just been opened grows from the window of another
     // screen. A change of that window may still be on its way, and the list says that it goes on.
-    const isGrowing = this.#tab !== this.#device && this.#scene.nowMs < this.#openedAtMs + growsForMs
+    const isGrowing =
+      this.#tab !== this.#device && this.#scene.nowMs < this.#openedAtMs + growsForMs
     for (const id of new Set([...picture.values.keys(), ...this.#memories.keys()])) {
       const value = picture.values.get(id)
       if (value !== undefined && value === before?.values.get(id)) continue

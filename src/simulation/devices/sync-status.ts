@@ -14,6 +14,9 @@ import type { Scene } from './scene.ts'
 /** By then all tabs that run have heard what one of them has done. */
 const allTabsKnowMs = 1000
 
+/** The time in which the tabs of a device bring the leader a new login. */
+const renewalMs = 100
+
 export class SyncStatus {
   readonly #scene: Scene
   readonly #checks: EditChecks
@@ -57,7 +60,12 @@ export class SyncStatus {
     // A confirmed write is refused if the owners have lost it and the grant has gone. Discarding it
     // gives up the device's copy too.
     if (how === 'discard') for (const write of writes) this.#withdrawConfirmed(write)
-    const isSure = how === 'discard' && writes.every(({ error }) => error.outcome === 'none')
+    // A new ticket sends refused writes again, and may reach the leading tab before the discard.
+    const mayBeOvertaken =
+      this.#tab.inBrowser?.isLeading === false &&
+      this.#scene.nowMs - this.#device.loginChangedAtMs < renewalMs
+    const isSure =
+      how === 'discard' && !mayBeOvertaken && writes.every(({ error }) => error.outcome === 'none')
     const decided = (): void => {
       if (isSure && page.isAlive && !this.#scene.hadFailingDisk(this.#device.name))
         for (const edit of listed) edit.fate = 'void'

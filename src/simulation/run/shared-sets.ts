@@ -177,9 +177,13 @@ export class SharedSet {
     try {
       await this.#cluster.peer(peer).call(async asked => {
         let shown: Shown = { value: [], from: 'owners' }
+        let { replicaId } = asked
         for await (const { value = [], from } of watch(asked)) {
-          // The owners' answer replaces a kept copy.
-          const before = shown.from === 'kept' && from === 'owners' ? [] : shown.value
+          // The owners' answer replaces a kept copy. And an owner that has just lost its disk shows
+          // its empty replica, until the other owners have filled it.
+          const isReplaced = shown.from === 'kept' && from === 'owners'
+          const before = isReplaced || asked.replicaId !== replicaId ? [] : shown.value
+          replicaId = asked.replicaId
           const missing =
             before?.filter(element => !value.includes(element) && this.#isYoungAt(peer, element)) ??
             []

@@ -699,5 +699,35 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     operations: 300,
     tabs: true,
     found: 'a resent update was shown long after its delete'
+  },
+  {
+    seed: 4600176,
+    operations: 300,
+    tabs: true,
+    found: 'a put was written again after the next leader had sent its draft'
+  },
+  {
+    seed: 4600682,
+    operations: 300,
+    tabs: true,
+    found: 'a resent delete of nothing deleted the put that had followed it'
+  },
+  {
+    seed: 4600847,
+    operations: 300,
+    tabs: true,
+    found: "a pending edit hid another tab's edit from a watch that began anew"
+  },
+  {
+    seed: 4600974,
+    operations: 300,
+    tabs: true,
+    found: 'a resent put was shown on top of the delete that had followed it'
+  },
+  {
+    seed: 4601122,
+    operations: 300,
+    tabs: true,
+    found: 'a leading tab that stopped dropped the draft of its put'
   }
 ]
