@@ -8,6 +8,7 @@ import {
   requestsInFlightMax,
   tombstoneGraceMsMin
 } from '../../core/limits.ts'
+import { CallerGone } from '../runtime/caller-gone.ts'
 import { tickMs, type Route } from './route.ts'
 import type { AskedCaller } from '../service/service.ts'
 import {
@@ -39,6 +40,8 @@ interface CallOptions<Back> {
   /** How long the call waits for a leader. */
   readonly timeoutMs?: number | undefined
   readonly bytes?: number
+  /** The key that it writes, as a map key. */
+  readonly key?: string
   /** Makes the caller's function for one attempt. */
   readonly attempt?: () => Back
   /**
@@ -46,8 +49,11 @@ interface CallOptions<Back> {
    * leader was left alone with the call.
    */
   readonly requestId?: (isLeft: boolean) => string | undefined
-  /** Called before the call is sent again. It may change the input. */
-  readonly beforeResending?: () => void
+  /**
+   * Called before the call is sent again. It may change the input. `later` has the writes that
+   * later calls for its key may have made.
+   */
+  readonly beforeResending?: (later: readonly string[]) => void
   /** True for a watch. A new leader gets it only when it has answered the repeated writes. */
   readonly showsWrites?: boolean
 }
@@ -67,6 +73,7 @@ export class OpenCalls {
   readonly #calls = new Set<OpenCall>()
   #route: Route | undefined
   #refusal: StoreError | undefined
+  #isClosed = false
   #requests = 0
   #bytes = 0
   readonly #wallMs: () => number
@@ -161,6 +168,7 @@ export class OpenCalls {
   }
 
   close(reason: StoreError): void {
+    this.#isClosed = true
     this.linked(undefined)
     for (const call of this.#calls) this.#fail(call, reason, call.attempts)
   }
@@ -177,19 +185,28 @@ export class OpenCalls {
       call.options.requestId?.(true) !== undefined
     )
       return this.#fail(call, aborted(undefined), earlier)
-    if (earlier > 0) call.options.beforeResending?.()
+    if (earlier > 0) call.options.beforeResending?.(this.#writesAfter(call))
     const isCurrent = (): boolean => this.#route === route && this.#calls.has(call)
     const answer = call.options.attempt?.()
     const back: AskedCaller['back'] = async question => {
       const answered = isCurrent() ? await answer?.(question) : undefined
-      // An update that has failed meanwhile must not be written.
-      if (!isCurrent()) throw aborted(undefined)
+      // An update that has failed meanwhile must not be written. But a tab that stops leaves its
+      // edits to the peer, also if it runs that peer itself.
+      if (!isCurrent()) throw this.#isClosed ? new CallerGone() : aborted(undefined)
       return answered
     }
     route.call(call.name, call.input, { signal: call.options.signal, back }).then(
       result => isCurrent() && call.resolve(result),
       (error: unknown) => isCurrent() && this.#fail(call, error, earlier)
     )
+  }
+
+  #writesAfter(call: OpenCall): readonly string[] {
+    const calls = [...this.#calls]
+    return calls
+      .slice(calls.indexOf(call) + 1)
+      .filter(({ isLeft, options }) => isLeft === true && options.key === call.options.key)
+      .flatMap(({ options }) => options.requestId?.(true) ?? [])
   }
 
   /** An attempt that was never answered may have written, whatever a later one says. */
