@@ -142,7 +142,7 @@ export class Compactor {
 
   /** False if the snapshot has not become safe. Nothing is deleted then. */
   async #replace(chosen: readonly LogRecord[]): Promise<boolean> {
-    const { doc, items } = this.#parts
+    const { doc, items, key } = this.#parts
     const { records, keyValues } = this.#reader
     const leftovers = this.#leftovers()
     const updates = inLikelyOrder(chosen).flatMap(updatesOf)
@@ -152,7 +152,10 @@ export class Compactor {
         ? stateAfter([...keyValues, ...updates], doc)
         : merged(updates)
     const replaced = await this.#store(items.itemsOf(snapshot, generationOf(records) + 1), chosen)
-    if (replaced === undefined) return false
+    // The snapshot counts only with its edition, whose write of the key may still be on this
+    // device.
+    if (replaced === undefined || !(await this.#leavesOutbox(key)) || !this.#mayCompact())
+      return false
     this.#deleted = new Set([...chosen, ...leftovers].map(({ version }) => version))
     await this.#delete([...replaced, ...leftovers.flatMap(({ entries }) => entries)])
     return true
@@ -210,17 +213,23 @@ export class Compactor {
    * unless that was because it was discarded.
    */
   async #putSafely(item: Item, context: ContextInput, stored: string[]): Promise<boolean> {
-    const { peer, log, surroundings, signal } = this.#parts
+    const { peer, log } = this.#parts
     const key = keyBytes([log, item.name])
     const { durable, requestId } = await peer.put(key, context, item.value)
     stored.push(item.name)
     if (durable) return true
+    if (!(await this.#leavesOutbox(key))) return false
+    return (await peer.get(key)).siblings.some(sibling => sibling.requestId === requestId)
+  }
+
+  /** False if a write of the key is refused, or is still unsent when the sync has ended. */
+  async #leavesOutbox(key: Uint8Array): Promise<boolean> {
+    const { peer, surroundings, signal } = this.#parts
     for (;;) {
       const unsent = (await peer.outbox()).find(({ keys }) =>
         keys.some(each => equalBytes(each, key))
       )
-      if (unsent === undefined)
-        return (await peer.get(key)).siblings.some(sibling => sibling.requestId === requestId)
+      if (unsent === undefined) return true
       if (unsent.state === 'refused' || signal.aborted) return false
       await pause(surroundings, retryMs, signal)
     }

@@ -22,8 +22,9 @@ export class Listing {
   /**
    * `'unlisted'`: the `Doc` has no edition yet. `'written'`: this sync has put its edition into the
    * key, and the watch does not show that. `'listed'`: it does. `'deleted'`: it did.
+   * `'refused'`: the owners have not taken that write.
    */
-  #stage: 'unlisted' | 'written' | 'listed' | 'deleted' = 'unlisted'
+  #stage: 'unlisted' | 'written' | 'listed' | 'deleted' | 'refused' = 'unlisted'
   #merging: Promise<void> | undefined
 
   constructor(parts: DocParts, reader: Reader, saver: Saver) {
@@ -54,12 +55,14 @@ export class Listing {
 
   /** A write of the key was refused. That takes it out of the view, but is no delete. */
   refused(): void {
-    this.#stage = 'written'
+    this.#stage = 'refused'
   }
 
   /** Makes the edits of this sync count, unless they do. */
   list(): void {
-    if (this.#stage === 'unlisted' || this.#stage === 'deleted') this.#write()
+    // The application may have discarded the refused write.
+    const isDue = this.#stage === 'refused' && this.#parts.failures.of('refusal') === undefined
+    if (isDue || this.#stage === 'unlisted' || this.#stage === 'deleted') this.#write()
   }
 
   /**

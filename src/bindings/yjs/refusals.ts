@@ -43,7 +43,7 @@ export class Refusals {
       const writes = this.#writes()
       const [first] = writes
       if (writes.some(isOfKey)) events.keyIsRefused()
-      this.#isWholeDue ||= writes.some(isInDoc)
+      this.#isWholeDue ||= writes.some(write => isOfKey(write) || isInDoc(write))
       if (this.#refusedWith('ERR_LIST_FULL').length > 0) events.logIsFull()
       if (this.#refusedWith('ERR_MAX_KEYS').length > 0) this.#retryLater()
       if (first !== undefined) return void failures.began('refusal', first.error)

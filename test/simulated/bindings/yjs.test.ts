@@ -368,6 +368,18 @@ describe('a log of 0.2.0', () => {
 })
 
 describe('a document that is edited before it has loaded', () => {
+  test('writes its key again if that write was refused and discarded', async () => {
+    const { cluster, device, setTerms } = await withDevice(readOnly)
+    const note = await openNote(cluster, device, { doc: docWith('a') })
+    await cluster.run(5000)
+    const refused = note.peer.refused().snapshot()
+    await cluster.ask(device, () => Promise.all(refused.map(write => write.discard())))
+    await setTerms(own('note'))
+    await typeSlowly(cluster, note, 'b')
+    await cluster.run(5000)
+    expect([refused.length, await storedText(cluster, ada)]).toEqual([2, 'ab'])
+  })
+
   test('keeps one value in its key, and its expiry', async () => {
     const cluster = await clusterOf(1)
     const append = async (letter: string): Promise<void> => {
