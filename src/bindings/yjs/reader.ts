@@ -25,7 +25,7 @@ interface Shown {
 interface Verdict {
   readonly spans: readonly Span[]
   /** Why it cannot be read. */
-  readonly error?: StoreError
+  readonly error: StoreError | undefined
 }
 
 export interface ReaderEvents {
@@ -196,19 +196,21 @@ export class Reader {
 
   /** Applies the values that can be read. */
   #apply(key: Uint8Array | undefined, values: readonly Uint8Array[]): Verdict {
-    let verdict: Verdict = { spans: [] }
+    const applied: (readonly Span[])[] = []
+    let error: StoreError | undefined
     for (const value of values) {
       try {
         const spans = spansOf(value)
         applyUpdate(this.#parts.doc, value, this)
-        verdict = { ...verdict, spans: [...verdict.spans, ...spans] }
+        applied.push(spans)
       } catch (cause) {
-        verdict = { ...verdict, error: unreadable(key, cause) }
+        error = unreadable(key, cause)
       }
     }
-    for (const { client, to } of verdict.spans)
+    const spans = applied.flat()
+    for (const { client, to } of spans)
       this.#applied.set(client, Math.max(to, this.#applied.get(client) ?? 0))
-    return verdict
+    return { spans, error }
   }
 
   #report(source: 'key value' | 'log value', verdicts: readonly Verdict[]): void {
