@@ -38,6 +38,11 @@ export interface ErrorTable {
    */
   ERR_VALUE_TOO_LARGE: 'LimitError'
   /**
+   * A batch has more writes or more bytes than it may have. Nothing was written.
+   * @remedy Split it into several batches.
+   */
+  ERR_BATCH_TOO_LARGE: 'LimitError'
+  /**
    * The value holds something that JSON cannot hold. The message says where.
    * @remedy Convert that part to plain JSON, or use a codec of your own.
    */

@@ -30,6 +30,7 @@ const CODES: {
   ERR_KEY_TOO_LARGE: ['LimitError', false],
   ERR_VALUE_TYPE: ['InvalidArgumentError', false],
   ERR_VALUE_TOO_LARGE: ['LimitError', false],
+  ERR_BATCH_TOO_LARGE: ['LimitError', false],
   ERR_VALUE_NOT_SERIALIZABLE: ['InvalidArgumentError', false],
   ERR_VALUE_TOO_DEEP: ['LimitError', false],
   ERR_VALUE_MALFORMED: ['CorruptionError', false],

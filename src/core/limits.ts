@@ -300,6 +300,10 @@ export const keptRowBytesMin = 1024
 export const outboxWritesMax = 100_000
 /** Bytes of the keys and values of those writes; past it a write fails with `ERR_HINTS_FULL`. */
 export const outboxBytesMax: number = 64 * 1024 * 1024
+/** Writes of one `peer.batch`; past it the call fails with `ERR_BATCH_TOO_LARGE`. */
+export const batchWritesMax = 10_000
+/** Bytes of their keys and values; past it the call fails with `ERR_BATCH_TOO_LARGE`. */
+export const batchBytesMax: number = 32 * 1024 * 1024
 /** Writes of the outbox that are being sent at the same time; further ones wait. */
 export const outboxInFlightMax = 256
 /**

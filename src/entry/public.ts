@@ -16,6 +16,13 @@ export type {
   LiveEntries,
   LiveEntry
 } from '../store/api/collections.ts'
+export type {
+  Batch,
+  BatchCollection,
+  BatchOptions,
+  BatchPutOptions,
+  BatchResult
+} from '../store/api/batch.ts'
 export type { ChangesOptions, CollectionChanges, ListChanges } from '../store/api/changes.ts'
 export type { ClearCollectionOptions, ClearOptions, ClearResult } from '../store/api/clearing.ts'
 export type { Context, ContextInput, KeyInput, KeyPart, ValueInput } from '../store/api/keys.ts'

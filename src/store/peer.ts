@@ -12,6 +12,7 @@ import type {
   RevokeOptions,
   RevokeResult
 } from './api/access.ts'
+import type { Batch, BatchOptions, BatchResult } from './api/batch.ts'
 import type { ChangesOptions, ListChanges } from './api/changes.ts'
 import type {
   CodecCollection,
@@ -59,6 +60,7 @@ import type {
 } from './api/members.ts'
 import { planChange } from './cluster/change-plan.ts'
 import { placement, ringInfo } from './cluster/peer-view.ts'
+import { writeBatch, type BatchParts } from './collections/batch.ts'
 import { Clearings } from './collections/clearing.ts'
 import { Collections } from './collections/collection.ts'
 import { Editor } from './collections/editor.ts'
@@ -98,6 +100,7 @@ export class PublicPeer extends EventTarget implements Peer {
   readonly #mirrors: Mirrors
   readonly #clearings: Clearings
   readonly #collections: Collections
+  readonly #batchParts: BatchParts
   #refused: Live<RefusedWrites> | undefined
 
   constructor(link: Link) {
@@ -105,14 +108,23 @@ export class PublicPeer extends EventTarget implements Peer {
     this.#link = link
     this.#mirrors = new Mirrors(link)
     this.#clearings = new Clearings(link)
+    const { edits } = this.#mirrors
+    const editor = new Editor(link, edits, this.#clearings)
     this.#collections = new Collections({
       peer: this,
       random: link.random,
       mirrors: this.#mirrors,
-      editor: new Editor(link, this.#mirrors.edits, this.#clearings),
+      editor,
       clearings: this.#clearings,
       mustRun: () => link.mustRun()
     })
+    this.#batchParts = {
+      link,
+      collections: this.#collections,
+      editor,
+      edits,
+      clearings: this.#clearings
+    }
     link.attach(this)
   }
 
@@ -179,6 +191,10 @@ export class PublicPeer extends EventTarget implements Peer {
         this.#link.call('delete', request, bytes, seen, request)
       )
     })
+  }
+
+  batch(fill: (batch: Batch) => void, options?: BatchOptions): Promise<BatchResult> {
+    return writeBatch(this.#batchParts, fill, options)
   }
 
   deleteList(list: KeyPart, options?: ClearOptions): Promise<ClearResult> {

@@ -6,7 +6,7 @@ import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { StoreError } from '../../core/errors.ts'
 import type { Collection, Entry } from '../../store/api/collections.ts'
 import type { DataType } from '../../store/api/data-types.ts'
-import type { PutResult } from '../../store/api/requests.ts'
+import type { PutResult, UpdateOptions } from '../../store/api/requests.ts'
 import { register } from '../../store/collections/data-types/data-types.ts'
 import { isSameData } from '../../support/same-data.ts'
 import { OptionReader } from '../../support/option-reader.ts'
@@ -181,7 +181,7 @@ export function placesFor(
 /**
  * Moves the entry `id` with one `update`. `items` is what the user sees of the collection. It
  * writes nothing, and resolves with `undefined`, if the entry is there already or is known to be
- * deleted.
+ * deleted. `options` are those of the update.
  *
  * @example await move(cards, entries, 'tea', { column: 'done', before: 'milk' })
  */
@@ -189,13 +189,17 @@ export async function move<Value extends { readonly place: Place }>(
   collection: Pick<Collection<Value>, 'update'>,
   items: readonly Placed[],
   id: string,
-  destination: Destination
+  destination: Destination,
+  options?: UpdateOptions
 ): Promise<PutResult | undefined> {
   const to = placeFor(items, id, destination)
   const isThere = ({ column, position }: Place): boolean =>
     column === to.column && position === to.position
-  return collection.update(id, value =>
-    value === undefined || isThere(placeOf({ id, value })) ? undefined : { ...value, place: to }
+  return collection.update(
+    id,
+    value =>
+      value === undefined || isThere(placeOf({ id, value })) ? undefined : { ...value, place: to },
+    options
   )
 }
 

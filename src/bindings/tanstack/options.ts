@@ -4,15 +4,23 @@
  */
 import { StoreError } from '../../core/errors.ts'
 import type { Collection, CollectionReads } from '../../store/api/collections.ts'
+import type { Peer } from '../../store/api/peer.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { live } from '../../support/live.ts'
 import { kindOf } from '../../support/text.ts'
 import { RowShape, type AnyRow } from './rows.ts'
 import { SyncRun, type Group, type Groups } from './sync-run.ts'
 import type { Row, RowOptions, RowsConfig, RowsState, RowsUtils } from './types.ts'
-import { Writes, type Mutation } from './writes.ts'
+import { writeAll, type Mutation, type Table } from './writes.ts'
 
 const notRunning: RowsState = { from: 'kept', isWhole: false, errors: [] }
+
+interface SyncedTable extends Table {
+  readonly runs: ReadonlySet<SyncRun>
+}
+
+/** By their `acceptMutations`, which TanStack DB keeps in the `utils` of a collection. */
+const tables = new WeakMap<object, SyncedTable>()
 
 /**
  * The options for `createCollection` of TanStack DB. Its rows are the entries of `collection`, and
@@ -32,7 +40,6 @@ export function dynameshOptions<Value, const Options extends RowOptions = RowOpt
     group === undefined ? source : source.in(group)
   const shape = new RowShape(checked.groups !== undefined, checked.field)
   shape.checkFits(source.type)
-  const writes = new Writes(shape, listOf)
   /** One for each collection that was made of these options and has started. */
   const runs = new Set<SyncRun>()
   let groups: Groups = checked.groups ?? [undefined]
@@ -49,19 +56,22 @@ export function dynameshOptions<Value, const Options extends RowOptions = RowOpt
     set(state)
   })
 
-  const accept = async ({
-    transaction
-  }: {
-    readonly transaction: { readonly mutations: readonly Mutation[] }
-  }): Promise<void> => {
+  const table: SyncedTable = { shape, listOf, runs }
+  const write = async (mutations: readonly (readonly [SyncedTable, Mutation])[]): Promise<void> => {
     try {
-      await writes.make(transaction.mutations)
+      await writeAll(source.peer as Peer, mutations)
     } finally {
       // TanStack DB drops its own picture of the edit next. If it lacked ours then, the row would
       // flicker.
-      await Promise.all(Array.from(runs, run => run.caughtUp()))
+      const written = new Set(mutations.map(([each]) => each))
+      await Promise.all([...written].flatMap(each => Array.from(each.runs, run => run.caughtUp())))
     }
   }
+  const accept = ({
+    transaction
+  }: {
+    readonly transaction: { readonly mutations: readonly Mutation[] }
+  }): Promise<void> => write(transaction.mutations.map(mutation => [table, mutation]))
   const utils: RowsUtils = {
     state: { subscribe, snapshot: () => state },
     setGroups: names => {
@@ -73,15 +83,24 @@ export function dynameshOptions<Value, const Options extends RowOptions = RowOpt
       groups = checkedGroups(names)
       for (const run of runs) run.follow(groups)
     },
-    acceptMutations: ({ mutations }) => {
-      const own = mutations.filter(
-        mutation =>
-          (mutation.collection.utils as Partial<RowsUtils>).acceptMutations ===
-          utils.acceptMutations
+    acceptMutations: async ({ mutations }, others = []) => {
+      const accepted = [table, ...others.map(tableOf)]
+      if (accepted.includes(undefined))
+        throw new StoreError(
+          'ERR_OPTIONS',
+          'The other tables of acceptMutations must be made with dynameshOptions.'
+        )
+      await write(
+        mutations.flatMap(mutation => {
+          const own = tableOf(mutation.collection)
+          return own !== undefined && accepted.includes(own)
+            ? [[own, mutation as object as Mutation] as const]
+            : []
+        })
       )
-      return accept({ transaction: { mutations: own as readonly object[] as readonly Mutation[] } })
     }
   }
+  tables.set(utils.acceptMutations, table)
   const config: RowsConfig<AnyRow> = {
     getKey: row => shape.keyOf(row),
     sync: {
@@ -103,6 +122,10 @@ export function dynameshOptions<Value, const Options extends RowOptions = RowOpt
     utils
   }
   return config as unknown as RowsConfig<Row<Value, Options>>
+}
+
+function tableOf({ utils }: { readonly utils: object }): SyncedTable | undefined {
+  return tables.get(Reflect.get(Object(utils), 'acceptMutations') as object)
 }
 
 function isSameState(a: RowsState, b: RowsState): boolean {

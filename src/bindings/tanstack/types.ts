@@ -68,13 +68,17 @@ export interface RowsUtils {
   readonly setGroups: (groups: readonly string[]) => void
   /**
    * Writes the mutations of this collection that a transaction of your own has. Call it in the
-   * transaction's `mutationFn`.
+   * transaction's `mutationFn`. The mutations of `others`, which are tables of the same peer, go
+   * into the same batch, as a move from one table to another needs.
    *
    * @example createTransaction({ mutationFn: ({ transaction }) => cardRows.utils.acceptMutations(transaction) })
    */
-  readonly acceptMutations: (transaction: {
-    readonly mutations: readonly PendingMutation[]
-  }) => Promise<void>
+  readonly acceptMutations: (
+    transaction: {
+      readonly mutations: readonly PendingMutation[]
+    },
+    others?: readonly { readonly utils: object }[]
+  ) => Promise<void>
 }
 
 /** What `createCollection` takes. */

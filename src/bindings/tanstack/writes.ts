@@ -1,75 +1,60 @@
 /**
- * Makes the mutations of TanStack DB as writes of a collection. The outbox does the rest: it
+ * Makes the mutations of a TanStack DB transaction as one batch. The outbox does the rest: it
  * stores, retries and reports them.
  */
 import type { PendingMutation } from '@tanstack/db'
+import { batchWritesMax } from '../../core/limits.ts'
+import type { Batch } from '../../store/api/batch.ts'
 import type { Collection } from '../../store/api/collections.ts'
+import type { Peer } from '../../store/api/peer.ts'
 import { rebased } from '../../store/collections/data-types/rebase.ts'
 import { isSameData } from '../../support/same-data.ts'
 import type { AnyRow, RowShape } from './rows.ts'
 
 export type Mutation = Pick<PendingMutation<AnyRow>, 'type' | 'original' | 'modified'>
 
+/** What it takes to write the rows of one table. */
+export interface Table {
+  readonly shape: RowShape
+  listOf(group: string | undefined): Collection<unknown>
+}
+
 /**
- * A transaction may have any number of mutations, but a peer takes only so many calls at a time.
+ * Resolves when the mutations are on the device's disk. TanStack DB holds other people's changes
+ * back until then, so a wait for the network would freeze the table of a user who types.
  */
-const writesInFlightMax = 128
+export async function writeAll(
+  peer: Pick<Peer, 'batch'>,
+  mutations: readonly (readonly [Table, Mutation])[]
+): Promise<void> {
+  const isDelete = ([, { type }]: (typeof mutations)[number]): number => Number(type === 'delete')
+  const sorted = mutations.toSorted((a, b) => isDelete(a) - isDelete(b))
+  // A transaction may have more mutations than a batch takes. Its deletes still come last.
+  for (let from = 0; from < sorted.length; from += batchWritesMax)
+    await peer.batch(
+      batch => {
+        for (const [table, mutation] of sorted.slice(from, from + batchWritesMax))
+          add(batch, table, mutation)
+      },
+      { until: 'saved here' }
+    )
+}
 
-export class Writes {
-  readonly #shape: RowShape
-  readonly #listOf: (group: string | undefined) => Collection<unknown>
-  /**
-   * Writes that wait for their turn, oldest first. All transactions share it, so that writes of one
-   * row begin in their order.
-   */
-  readonly #queue = new Set<() => void>()
-  #inFlight = 0
-
-  constructor(shape: RowShape, listOf: (group: string | undefined) => Collection<unknown>) {
-    this.#shape = shape
-    this.#listOf = listOf
-  }
-
-  /**
-   * Each row is a write of its own. If one fails, the others are made all the same, and the first
-   * error is thrown when all have ended.
-   */
-  async make(mutations: readonly Mutation[]): Promise<void> {
-    const results = await Promise.allSettled(mutations.map(mutation => this.#inTurn(mutation)))
-    for (const result of results) if (result.status === 'rejected') throw result.reason
-  }
-
-  async #inTurn(mutation: Mutation): Promise<void> {
-    if (this.#inFlight < writesInFlightMax) this.#inFlight++
-    else await new Promise<void>(resolve => this.#queue.add(resolve))
-    try {
-      await this.#write(mutation)
-    } finally {
-      const [next] = this.#queue
-      if (next === undefined) this.#inFlight--
-      else if (this.#queue.delete(next)) next()
-    }
-  }
-
-  async #write({ type, original, modified }: Mutation): Promise<unknown> {
-    const list = this.#listOf(this.#shape.groupOf(modified))
-    const { id } = modified
-    if (type === 'delete')
-      return list.type === undefined ? list.delete(id, null, { force: true }) : list.delete(id)
-    const after = this.#shape.valueOf(modified)
-    if (type === 'insert')
-      return list.type === undefined ? list.put(id, null, after) : list.put(id, after)
-    // The row that was edited may be older than the entry, because TanStack DB holds changes back
-    // while a write is under way.
-    const before = this.#shape.valueOf(original)
-    return list.update(id, now => {
-      // As everywhere, an edit wins over a delete that its user had not seen.
-      if (now === undefined || isSameData(before, now)) return after
-      return list.type === undefined
-        ? withChangedFields(before, after, now)
-        : rebased(list.type, { before, after, now })
-    })
-  }
+function add(batch: Batch, { shape, listOf }: Table, { type, original, modified }: Mutation): void {
+  const [list, { id }] = [listOf(shape.groupOf(modified)), modified]
+  if (type === 'delete') return batch.delete(list, id)
+  const after = shape.valueOf(modified)
+  if (type === 'insert') return batch.put(list, id, after)
+  // The row that was edited may be older than the entry, because TanStack DB holds changes back
+  // while a write is under way.
+  const before = shape.valueOf(original)
+  batch.update(list, id, now => {
+    // As everywhere, an edit wins over a delete that its user had not seen.
+    if (now === undefined || isSameData(before, now)) return after
+    return list.type === undefined
+      ? withChangedFields(before, after, now)
+      : rebased(list.type, { before, after, now })
+  })
 }
 
 /**

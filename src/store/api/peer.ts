@@ -4,6 +4,7 @@
  */
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { StoreError } from '../../core/errors.ts'
+import type { Batch, BatchOptions, BatchResult } from './batch.ts'
 import type { ClearOptions, ClearResult } from './clearing.ts'
 import type {
   ExpireTicketsOptions,
@@ -102,6 +103,15 @@ export interface Peer extends EventTarget, DeviceCalls, OutboxCalls {
    * @example await peer.delete('cart:42', context)
    */
   delete(key: KeyInput, context: ContextInput, options?: DeleteOptions): Promise<DeleteResult>
+  /**
+   * Makes the writes that `fill` collects, to any collections and keys. A device stores all of them
+   * or none, and each live value changes once. The deletes are sent only after the other writes are
+   * acknowledged. At the servers a batch is not atomic. Fails like {@link put}, and with
+   * `ERR_BATCH_TOO_LARGE`.
+   *
+   * @example await peer.batch(batch => { batch.put(items.in('done'), 'milk', { title: 'Milk', done: true }); batch.delete(items, 'milk') })
+   */
+  batch(fill: (batch: Batch) => void, options?: BatchOptions): Promise<BatchResult>
   /**
    * Deletes all items of a list, a page at a time. It is not atomic, and may also delete what
    * others write while it runs. Your own later writes to the list wait for it. After an error you

@@ -57,12 +57,22 @@ interface CollectionParts extends ReadParts {
   readonly clearings: Clearings
 }
 
+/** What a batch needs to write the entries of a collection. */
+export interface EntryWriting {
+  readonly list: string
+  readonly formats: Formats<unknown>
+  /** Only with a codec: checks a value, and gives its bytes before any encryption. */
+  readonly encode?: (value: unknown) => Uint8Array
+}
+
 /** Ends an update whose change leaves the entry as it is. */
 class Unchanged extends Error {}
 
 /** The collections of one peer. */
 export class Collections {
   readonly #parts: CollectionParts
+  /** By the `update` of each collection, which a copy of its object has too. */
+  readonly #writings = new WeakMap<object, EntryWriting>()
 
   constructor(parts: CollectionParts) {
     this.#parts = parts
@@ -73,6 +83,11 @@ export class Collections {
       | DataTypeCollectionOptions<Value>
       | CodecCollectionOptions<Value>
     return 'of' in checked ? this.#ofDataType(name, checked) : this.#ofCodec(name, checked)
+  }
+
+  /** `undefined` for anything but a collection of this peer. */
+  writingOf(collection: unknown): EntryWriting | undefined {
+    return this.#writings.get(Reflect.get(Object(collection), 'update') as object)
   }
 
   #formats<Value>(list: string, codec: unknown, format: Format<Value>): Formats<Value> {
@@ -120,15 +135,15 @@ export class Collections {
   #ofCodec<Value>(list: string, given: CodecCollectionOptions<Value>): CodecCollection<Value> {
     const { peer, random, editor, clearings } = this.#parts
     const formats = this.#formats(list, given.codec, codecFormat(given))
+    const encode = (value: unknown): Uint8Array =>
+      plain(given.codec).encode(validated(given.schema, value as Value, 'ERR_VALUE_TYPE'))
     return {
       ...collectionReads(this.#parts, list, formats),
       in: group => this.#ofCodec(groupOf(list, group), given),
       clear: options => clearings.clearCollection(list, group => groupOf(list, group), options),
       put: async (id, context, value, options) => {
         const [key, { sealed }] = [this.#keyToWrite(list, id), formats(id)]
-        const bytes = editor.preparing(key, () =>
-          plain(given.codec).encode(validated(given.schema, value, 'ERR_VALUE_TYPE'))
-        )
+        const bytes = editor.preparing(key, () => encode(value))
         const put = (stored: Uint8Array, named: typeof options): Promise<PutResult> =>
           editor.showing(key, { staying: stayingBeside(context), value: stored }, options, () =>
             peer.put(key, context, stored, named)
@@ -139,7 +154,7 @@ export class Collections {
           retryIdOf((peer.replicaId + toHex(random.bytes(4))) as RequestId)) as RequestId
         return put(sealedFor(requestId, bytes, sealed), { ...options, requestId })
       },
-      update: this.#updateOf(list, formats),
+      update: this.#updateOf(list, formats, encode),
       delete: async (id, context, options) => {
         const key = this.#keyToWrite(list, id)
         editor.preparing(key, () => usableContext(context))
@@ -180,13 +195,18 @@ export class Collections {
     }
   }
 
-  #updateOf<Value>(list: string, formats: Formats<Value>): Collection<Value>['update'] {
+  #updateOf<Value>(
+    list: string,
+    formats: Formats<Value>,
+    encode?: EntryWriting['encode']
+  ): Collection<Value>['update'] {
     const update = async (
       id: string,
       change: Updater<Value>,
       options?: UpdateOptions
     ): Promise<PutResult | undefined> =>
       this.#update(this.#keyToWrite(list, id), formats(id), change, options)
+    this.#writings.set(update, { list, formats, ...(encode && { encode }) })
     // It answers `undefined` only if the change does.
     return update as Collection<Value>['update']
   }
@@ -197,24 +217,10 @@ export class Collections {
     change: Updater<Value>,
     options: UpdateOptions | undefined
   ): Promise<PutResult | undefined> {
-    this.#parts.editor.preparing(key, () => {
-      if (typeof change !== 'function')
-        throw new StoreError(
-          'ERR_OPTIONS',
-          `update needs a function that makes the new value of the old one, got ${kindOf(change)}.`
-        )
-    })
+    this.#parts.editor.preparing(key, () => mustBeChange(change))
     const valueAfter = (siblings: readonly SiblingInfo[]): Value => {
-      const { value, error } = format.read(siblings)
-      // The write would supersede the sibling that could not be read.
-      if (error !== undefined) throw error
-      const next = change(value)
+      const next = changedValue(format, change, siblings)
       if (next === undefined) throw new Unchanged()
-      if (next instanceof Promise)
-        throw new StoreError(
-          'ERR_VALUE_NOT_SERIALIZABLE',
-          'The function of an update must not be async. Await what it needs before the call.'
-        )
       return next
     }
     try {
@@ -265,6 +271,32 @@ export class Collections {
     if (state === 'saved here' || state === 'waiting for the network') return false
     return peer.members().some(({ durable }) => durable)
   }
+}
+
+export function mustBeChange(change: unknown): void {
+  if (typeof change !== 'function')
+    throw new StoreError(
+      'ERR_OPTIONS',
+      `update needs a function that makes the new value of the old one, got ${kindOf(change)}.`
+    )
+}
+
+/** What the function of an update makes of an entry's siblings. */
+export function changedValue<Value>(
+  format: Format<Value>,
+  change: Updater<Value>,
+  siblings: readonly SiblingInfo[]
+): Value | undefined {
+  const { value, error } = format.read(siblings)
+  // The write would supersede the sibling that could not be read.
+  if (error !== undefined) throw error
+  const next = change(value)
+  if (next instanceof Promise)
+    throw new StoreError(
+      'ERR_VALUE_NOT_SERIALIZABLE',
+      'The function of an update must not be async. Await what it needs before the call.'
+    )
+  return next
 }
 
 /**

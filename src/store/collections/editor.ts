@@ -105,7 +105,7 @@ export class Editor {
       format.write(
         siblings,
         change.valueAfter(siblings),
-        (writer ??= this.#actors.writer(key, this.#nowMs, change.isPut, name)),
+        (writer ??= this.writer(key, change.isPut, name)),
         isKept
       )
     const make = (base: Siblings, isKept: boolean | undefined): Made => {
@@ -120,7 +120,7 @@ export class Editor {
       )
         throw new AlreadyStored(same)
       const own = {
-        ...this.#sibling(bytes, base),
+        ...this.sibling(bytes, base),
         expiresAt: (request.expiresAtMs ?? keptExpiryMs(base)) || undefined
       }
       edit.setResult(this.#leftMs(request) > 0 ? [own] : [], true)
@@ -138,7 +138,7 @@ export class Editor {
         // The put is shown now. Its bytes will be made again, of the state that the running peer
         // reads.
         onScreen = bytesAfter(shown.siblings)
-        edit.setResult([this.#sibling(onScreen, shown.siblings)], false)
+        edit.setResult([this.sibling(onScreen, shown.siblings)], false)
       } catch {
         // What is shown may be stale. If the fault is real, the second attempt reports it.
       }
@@ -194,6 +194,11 @@ export class Editor {
     return result
   }
 
+  /** The writer for one edit of an entry. `name` is that of the caller's request id. */
+  writer(key: Key, isPut: boolean, name?: string): Writer {
+    return this.#actors.writer(key, this.#nowMs, isPut, name)
+  }
+
   /** Checks the input of a write, or encodes its value. If that fails, the sync state tells. */
   preparing<Value>(key: Key, prepare: () => Value): Value {
     return preparing(this.#link, key, prepare)
@@ -235,7 +240,7 @@ export class Editor {
       edit.setResult(
         [
           ...staying(shown.siblings),
-          ...(value === undefined ? [] : [this.#sibling(value, shown.siblings)])
+          ...(value === undefined ? [] : [this.sibling(value, shown.siblings)])
         ],
         isSure
       )
@@ -331,14 +336,14 @@ export class Editor {
       siblings === base ? [] : siblings.filter(({ value }) => value !== undefined && !isSeen(value))
     return unseen.length === 0
       ? own.value
-      : format.merge([...unseen, this.#sibling(own.value, unseen)])
+      : format.merge([...unseen, this.sibling(own.value, unseen)])
   }
 
   /**
    * A value of this tab as a merge gets it. Like a stored one, it is later than the siblings beside
    * it.
    */
-  #sibling(value: Uint8Array, beside: Siblings): Made['own'] {
+  sibling(value: Uint8Array, beside: Siblings): Made['own'] {
     const { peerId, replicaId, clock } = this.#link
     const time = hybridTime(
       clock.wallMs(),

@@ -67,7 +67,7 @@ export interface Format<Value> {
    */
   readonly statesChanges?: true
   /** Only in an encrypted format. The same salt and bytes give the same result. */
-  readonly sealed?: (bytes: Uint8Array, salt: Uint8Array) => Uint8Array
+  readonly sealed?: (bytes: Uint8Array, salt?: Uint8Array) => Uint8Array
 }
 
 /** What encryption needs of the peer that uses it. */

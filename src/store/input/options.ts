@@ -295,7 +295,9 @@ export const requestOptions = {
   range: ['r', 'timeoutMs', 'signal', 'sloppy', 'from', 'to', 'limit', 'bytesMax', 'reverse'],
   put: ['w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'expiresAt', 'until'],
   delete: ['w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'force', 'until'],
-  update: ['r', 'w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'expiresAt', 'until']
+  update: ['r', 'w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'expiresAt', 'until'],
+  batch: ['timeoutMs', 'signal', 'until'],
+  'batch write': ['expiresAt']
 } as const
 
 /**

@@ -9,6 +9,7 @@
  * would come back for a moment.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
+import { Counts } from '../../core/containers/counts.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { withoutValue, type RequestId } from '../../core/identifiers.ts'
 import { folded } from '../../core/request-names.ts'
@@ -82,6 +83,8 @@ export class PendingEdit {
 export class PendingEdits {
   /** The edits of each key, in the order of their calls. */
   readonly #queues = new Map<string, PendingEdit[]>()
+  /** The keys of the batches that the mirrors may not have yet. */
+  readonly #announced = new Counts<string>()
   readonly #mirrorsOf: (key: Uint8Array) => readonly (readonly [Mirror, name: string])[]
 
   constructor(mirrorsOf: (key: Uint8Array) => readonly (readonly [Mirror, name: string])[]) {
@@ -91,7 +94,8 @@ export class PendingEdits {
   /** What this tab's live values show of a key; `undefined` if none of them would show it. */
   shown(key: Uint8Array): ShownEntry | undefined {
     const queue = this.#queues.get(toMapKey(key)) ?? []
-    const isAnyUnfinished = queue.some(({ isFinal }) => !isFinal)
+    const isAnyUnfinished =
+      this.#announced.has(toMapKey(key)) || queue.some(({ isFinal }) => !isFinal)
     const all = this.#mirrorsOf(key).flatMap(([mirror, name]): ShownEntry[] => {
       if (![...mirror.readers].some(reader => reader.showsEdits)) return []
       const { state, items, subject } = mirror
@@ -144,6 +148,23 @@ export class PendingEdits {
     // whose call must come after this one.
     this.show(edit)
     return writing
+  }
+
+  /**
+   * A batch is about to write these keys. It is shown only when the mirrors get it, and until then
+   * no edit is made to what they show. The returned function ends that: at once if the batch has
+   * failed, and otherwise when the mirrors have caught up.
+   */
+  announce(keys: readonly Uint8Array[]): (isWritten: boolean) => Promise<void> {
+    const names = keys.map(toMapKey)
+    for (const name of names) this.#announced.add(name, 1)
+    const release = async (isWritten: boolean): Promise<void> => {
+      const mirrors = new Set(keys.flatMap(key => this.#mirrorsOf(key).map(([mirror]) => mirror)))
+      if (isWritten) await Promise.all(Array.from(mirrors, mirror => mirror.caughtUp()))
+      for (const name of names) this.#announced.add(name, -1)
+    }
+    let released: Promise<void> | undefined
+    return isWritten => (released ??= release(isWritten))
   }
 
   show({ key }: PendingEdit): void {

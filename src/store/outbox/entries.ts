@@ -9,11 +9,19 @@ import { listPrefix } from '../../core/ring/two-part-key.ts'
 import { valueBytes, type WholeRecord } from '../../core/versions/record.ts'
 import type { OwnWrites } from '../local/overlay.ts'
 import type { OutboxEntry } from './entry.ts'
-import { isStoredStage, nextStages, type EntryState, type StoredStage } from './entry-state.ts'
+import { isStoredStage, nextStages, type EntryState } from './entry-state.ts'
 import type { Asserting } from './invariants.ts'
+import { SendOrder } from './send-order.ts'
 import { sharedScopesOf } from './sync-scopes.ts'
 
 const none: readonly OutboxEntry[] = []
+
+interface BatchEntries {
+  readonly puts: ReadonlySet<OutboxEntry>
+  readonly deletes: ReadonlySet<OutboxEntry>
+}
+
+const noBatch: BatchEntries = { puts: new Set(), deletes: new Set() }
 
 /** The entries at one stage, in the order in which they reached it. */
 class StageEntries {
@@ -42,6 +50,12 @@ class StageEntries {
  */
 class UndeliveredEntries extends StageEntries {
   readonly #byScope = new Map<string, InFlightMap<number, OutboxEntry>>()
+  readonly #byBatch = new Map<number, Record<keyof BatchEntries, Set<OutboxEntry>>>()
+
+  /** The entries with this `OutboxEntry.batch`. */
+  ofBatch(batch: number): BatchEntries {
+    return this.#byBatch.get(batch) ?? noBatch
+  }
 
   /** The oldest entry that has this among its `sharedScopesOf`. */
   oldestIn(scope: string): OutboxEntry | undefined {
@@ -55,6 +69,10 @@ class UndeliveredEntries extends StageEntries {
       entries.set(entry.number, entry)
       this.#byScope.set(scope, entries)
     }
+    if (entry.batch === 0) return
+    const batch = this.#byBatch.get(entry.batch) ?? { puts: new Set(), deletes: new Set() }
+    batch[entry.value === undefined ? 'deletes' : 'puts'].add(entry)
+    this.#byBatch.set(entry.batch, batch)
   }
 
   override delete(entry: OutboxEntry): void {
@@ -63,14 +81,35 @@ class UndeliveredEntries extends StageEntries {
       const entries = this.#byScope.get(scope)
       if (entries?.delete(entry.number) === true && entries.size === 0) this.#byScope.delete(scope)
     }
+    const batch = this.#byBatch.get(entry.batch)
+    if (batch === undefined) return
+    batch[entry.value === undefined ? 'deletes' : 'puts'].delete(entry)
+    if (batch.puts.size + batch.deletes.size === 0) this.#byBatch.delete(entry.batch)
+  }
+}
+
+class WaitingEntries extends UndeliveredEntries {
+  readonly order = new SendOrder()
+
+  override add(entry: OutboxEntry): void {
+    super.add(entry)
+    this.order.add(entry)
+  }
+
+  override delete(entry: OutboxEntry): void {
+    super.delete(entry)
+    this.order.delete(entry)
   }
 }
 
 export class Entries implements OwnWrites {
-  readonly at: Readonly<Record<Exclude<StoredStage, 'delivered'>, UndeliveredEntries>> & {
+  readonly at: {
+    readonly waiting: WaitingEntries
+    readonly held: UndeliveredEntries
     readonly delivered: StageEntries
+    readonly refused: UndeliveredEntries
   } = {
-    waiting: new UndeliveredEntries(),
+    waiting: new WaitingEntries(),
     held: new UndeliveredEntries(),
     delivered: new StageEntries(),
     refused: new UndeliveredEntries()
@@ -102,6 +141,12 @@ export class Entries implements OwnWrites {
 
   contains(entry: OutboxEntry): boolean {
     return this.#atStageOf(entry)?.entries.get(entry.number) === entry
+  }
+
+  /** True for a delete of a batch whose other writes are not all acknowledged. */
+  awaitsPuts({ batch, value }: OutboxEntry): boolean {
+    if (batch === 0 || value !== undefined) return false
+    return this.at.waiting.ofBatch(batch).puts.size + this.at.refused.ofBatch(batch).puts.size > 0
   }
 
   /** Adds an entry that has its stage already: it was loaded, or was taken out for a while. */

@@ -51,8 +51,10 @@ const fields = {
   /** The place in `refusalReasons`, counted from 1. */
   reason: uint(11, refusalReasons.length),
   dot: nested(12, 'Dot', writeDot, readDot),
-  stamp: uint(13),
-  wallTime: uint(14),
+  // An entry has either a receipt, or a place and a batch, so they share two fields. Release 0.2.0
+  // takes a row with an unknown field for damaged, and ignores these two in a row without a dot.
+  stampOrPlace: uint(13),
+  wallTimeOrBatch: uint(14),
   wallMs: uint(15),
   clusterMs: uint(16),
   echo: nested(17, 'Dot', writeDot, readDot),
@@ -92,8 +94,8 @@ export function encodeEntry(entry: OutboxEntry): Uint8Array {
     echo
   } = entry
   const {
-    stamp = 0,
-    wallTime = 0,
+    stamp: stampOrPlace = entry.place,
+    wallTime: wallTimeOrBatch = entry.batch,
     wallMs = 0,
     clusterMs = 0,
     isUnreadRepetition = false
@@ -114,8 +116,8 @@ export function encodeEntry(entry: OutboxEntry): Uint8Array {
     mayBeStoredElsewhere,
     reason,
     dot: receipt,
-    stamp,
-    wallTime,
+    stampOrPlace,
+    wallTimeOrBatch,
     wallMs,
     clusterMs,
     echo,
@@ -139,6 +141,7 @@ export function decodeEntry({ key, value }: StorageRow): OutboxEntry | undefined
   entry.mayBeStoredElsewhere = row.mayBeStoredElsewhere
   entry.follows = row.follows
   entry.series = row.series
+  if (row.dot === undefined) [entry.place, entry.batch] = [row.stampOrPlace, row.wallTimeOrBatch]
   return entry
 }
 
@@ -155,7 +158,7 @@ function stateOf(row: ValuesOf<typeof fields>): EntryState | undefined {
     return reason === undefined ? waiting : new Refused(reason, waiting)
   }
   if (dot === undefined || isProvisional(dot)) return undefined
-  const receipt = new Receipt(dot, row.stamp, row.wallTime)
+  const receipt = new Receipt(dot, row.stampOrPlace, row.wallTimeOrBatch)
   receipt.wallMs = row.wallMs
   receipt.clusterMs = row.clusterMs
   receipt.isUnreadRepetition = row.isUnreadRepetition

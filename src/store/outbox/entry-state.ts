@@ -76,6 +76,8 @@ export class Waiting {
   isResend = false
   /** True if the entry was made in this run, and no later entry has continued its series. */
   isEndOfSeries = false
+  /** True until the commit of its batch has ended. If that fails, nothing must have been sent. */
+  awaitsCommit = false
 
   constructor(isAccepted: boolean) {
     this.isAccepted = isAccepted

@@ -57,6 +57,14 @@ export class OutboxEntry implements Write {
    */
   mayBeStoredElsewhere = false
 
+  /** It is sent when no entry of an earlier place waits (`send-order.ts`). */
+  place = 0
+  /**
+   * Names its batch, if that has both deletes and other writes, and is 0 otherwise. It is the place
+   * of the batch's deletes.
+   */
+  batch = 0
+
   // What the write supersedes. It grows as the writes before it get their dots.
 
   /** What its writer had seen, with real dots only. */
@@ -122,6 +130,14 @@ export class OutboxEntry implements Write {
   get standsInForKeptCopy(): boolean {
     const { receipt } = this
     return receipt !== undefined && receipt.isSpareCopy && receipt.isUnreadRepetition
+  }
+
+  /**
+   * False for an entry that must keep its own row, so that no later edit takes its place. Its batch
+   * is not stored yet, or has deletes that depend on how each of the other writes ends.
+   */
+  get isReplaceable(): boolean {
+    return this.batch === 0 && !(this.state.stage === 'waiting' && this.state.awaitsCommit)
   }
 
   /** The series that the entry stands for, its own first. If it replaced none, it begins one. */

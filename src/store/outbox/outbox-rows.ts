@@ -49,6 +49,8 @@ export class OutboxRows {
   readonly #stored = new Set<number>()
   /** By entry: those whose place it takes. Their rows go in the commit that writes its own. */
   readonly #replaced = new Map<number, readonly OutboxEntry[]>()
+  /** By entry: all those whose rows are to be written in one commit with its own. */
+  readonly #groups = new Map<number, readonly OutboxEntry[]>()
   readonly #sent: DelayedRows
   readonly #delivered: DelayedRows
   /** The calls of `save` that have yet to resolve. */
@@ -89,8 +91,7 @@ export class OutboxRows {
   update(entry: OutboxEntry): void {
     this.#sent.delete(entry)
     this.#delivered.delete(entry)
-    if (!this.#parts.needsRow(entry) && !this.hasOrAwaitsRow(entry))
-      return void this.#changed.delete(entry.number)
+    if (!this.#parts.needsRow(entry) && !this.hasOrAwaitsRow(entry)) return this.#dropChange(entry)
     this.#changed.set(entry.number, entry)
     this.#flushing ??= this.#flush()
   }
@@ -118,6 +119,16 @@ export class OutboxRows {
       : new Promise(resolve => this.#saves.push({ entry, resolve }))
   }
 
+  /** Like {@link update}, for rows that are written all or not at all. */
+  updateTogether(entries: readonly OutboxEntry[]): void {
+    const earlier = new Set(entries.map(({ number }) => this.#groups.get(number) ?? []))
+    const group = [...new Set([...[...earlier].flat(), ...entries])]
+    for (const entry of entries) this.update(entry)
+    for (const { number } of group)
+      if (this.#changed.get(number) === undefined) this.#groups.delete(number)
+      else this.#groups.set(number, group)
+  }
+
   /** Holds the next commit back until the returned function is called, or the next task begins. */
   expect(): () => void {
     const { promise, resolve } = Promise.withResolvers<void>()
@@ -137,7 +148,7 @@ export class OutboxRows {
     // A caller retried a write directly while its entry was being sent. The retry was acknowledged
     // first and replaced the entry, which now replaces the retry. It must not delete its own row.
     const others = all.filter(entry => entry !== later)
-    this.#changed.delete(earlier.number)
+    this.#dropChange(earlier)
     if (others.length > 0) this.#replaced.set(later.number, others)
   }
 
@@ -162,12 +173,12 @@ export class OutboxRows {
     try {
       while (this.#changed.size + this.#saves.length > 0) {
         if (invariants.broken !== undefined) break
-        const changes = this.#nextChanges()
-        const failure = changes.length === 0 ? undefined : await this.#write(changes)
-        const failures = failure === undefined ? [] : await this.#writeEach(changes, failure)
+        const groups = this.#nextGroups()
+        const failure = groups.length === 0 ? undefined : await this.#write(groups.flat())
+        const failures = failure === undefined ? [] : await this.#writeEach(groups, failure)
         this.#writing.clear()
-        for (const [index, { entry }] of changes.entries())
-          this.#parts.written(entry, failures[index])
+        for (const [index, changes] of groups.entries())
+          for (const { entry } of changes) this.#parts.written(entry, failures[index])
         const saves = this.#saves
         this.#saves = saves.filter(({ entry }) => this.#changed.get(entry.number) !== undefined)
         for (const { entry, resolve } of saves)
@@ -181,19 +192,30 @@ export class OutboxRows {
     this.#flushing = undefined
   }
 
-  #nextChanges(): readonly RowUpdate[] {
-    const changes: RowUpdate[] = []
-    let bytes = 0
+  /** The changes of the next commit. Those of one group succeed or fail together. */
+  #nextGroups(): readonly (readonly RowUpdate[])[] {
+    const groups: (readonly RowUpdate[])[] = []
+    let [bytes, count] = [0, 0]
     for (const entry of this.#changed.values()) {
-      if (bytes >= commitBytesMax || changes.length >= changesMax) break
-      bytes += entry.bytes
-      changes.push(this.#changeOf(entry))
+      if (bytes >= commitBytesMax || count >= changesMax) break
+      if (this.#writing.has(entry.number)) continue
+      const group = (this.#groups.get(entry.number) ?? [entry]).filter(
+        ({ number }) => this.#changed.get(number) !== undefined
+      )
+      for (const each of group) bytes += each.bytes
+      count += group.length
+      groups.push(group.map(each => this.#changeOf(each)))
     }
-    return changes
+    return groups
+  }
+
+  #dropChange({ number }: OutboxEntry): void {
+    this.#changed.delete(number)
+    this.#groups.delete(number)
   }
 
   #changeOf(entry: OutboxEntry): RowUpdate {
-    this.#changed.delete(entry.number)
+    this.#dropChange(entry)
     this.#writing.add(entry.number)
     const [hasRow, replaced] = [this.#parts.needsRow(entry), this.#replaced.get(entry.number) ?? []]
     this.#parts.invariants.assert(
@@ -215,16 +237,16 @@ export class OutboxRows {
    * only spare copies.
    */
   async #writeEach(
-    changes: readonly RowUpdate[],
+    groups: readonly (readonly RowUpdate[])[],
     failure: StoreError
   ): Promise<readonly (StoreError | undefined)[]> {
     const spare =
       failure.code === 'ERR_QUOTA'
         ? this.#parts.makeRoom().filter(entry => this.isStored(entry))
         : []
-    if (spare.length === 0 && changes.length === 1) return [failure]
+    if (spare.length === 0 && groups.length === 1) return [failure]
     if (spare.length > 0) await this.#write(spare.map(entry => this.#changeOf(entry)))
-    return Promise.all(changes.map(change => this.#write([change])))
+    return Promise.all(groups.map(changes => this.#write(changes)))
   }
 
   async #write(changes: readonly RowUpdate[]): Promise<StoreError | undefined> {

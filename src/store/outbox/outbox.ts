@@ -32,6 +32,7 @@ import { hasServers } from '../engine/servers.ts'
 import type { CheckedRequestOptions } from '../input/options.ts'
 import type { Answer } from '../local/local-view.ts'
 import type { Overlay } from '../local/overlay.ts'
+import { putError } from '../requests/results.ts'
 import { lacksBackupDot, noteBackupDots } from './backup-dots.ts'
 import { Callers, type Caller } from './callers.ts'
 import { Entries } from './entries.ts'
@@ -121,6 +122,7 @@ export class Outbox implements Overlay, SendingOutbox {
       {
         accepted: entry => {
           entry.accept()
+          this.entries.at.waiting.order.resolved(entry)
           this.offlineKeys.update(entry)
         },
         storedHere: caller => this.#storedHere(caller),
@@ -137,8 +139,11 @@ export class Outbox implements Overlay, SendingOutbox {
     for await (const entry of this.#rows.load(row => protocol.damaged(row))) {
       this.#lastNumber = Math.max(this.#lastNumber, entry.number)
       this.entries.add(entry)
+      this.entries.at.waiting.order.loaded(entry)
       this.offlineKeys.update(entry)
     }
+    // The last run may have ended between the rows of a refused put and those of its deletes.
+    for (const entry of [...this.entries.at.refused.entries.values()]) this.#refuseDeletesOf(entry)
     for (const entry of [...this.entries.at.delivered.entries.values()]) {
       if (entry.standsInForKeptCopy) this.#sender.verifySoon(entry)
       else if (mayHaveBeenReaped(this.#parts, entry)) this.#remove(entry)
@@ -202,19 +207,13 @@ export class Outbox implements Overlay, SendingOutbox {
     )
     if (firstAttempt !== undefined && !this.#isRetryForOwners(firstAttempt, write.request))
       return this.#answerRetry(firstAttempt, write.request, options)
-    const waiting = others.filter(({ stage }) => stage === 'waiting')
-    if (waiting.filter(other => !entry.hasSeen(other)).length >= siblingsMax)
+    if (this.#hasTooManySiblings(entry))
       return Promise.resolve(unsentOutcome(this.#parts, entry, 'too-many-siblings'))
-    // A user who types offline makes a thousand edits of one key. Each contains the one before it,
-    // so only the last is stored and sent.
-    const replaced = waiting.filter(other => !other.mayBeStoredElsewhere && entry.hasSeen(other))
+    const replaced = this.#replacedBy(entry)
     this.mustHaveRoom(entry.bytes, replaced)
     if (replaced.length > 0 && entry.hasCallersRequestId) entry = this.#withFreshRequestId(entry)
-    entry.continueSeries(replaced)
-    const state = new Waiting(false)
-    state.isEndOfSeries = true
-    this.entries.move(entry, state)
-    for (const other of replaced) this.#replace(other, entry)
+    entry.place = this.entries.at.waiting.order.placeFor([entry.key])
+    this.#enter(entry, new Waiting(false), replaced)
     if (draft !== undefined && this.#drafts.delete(draft)) this.#rows.replace(draft, entry)
     const outcome = this.#callers.wait(entry, write.request, options, isEdit)
     this.#sender.wake(entry.name, true)
@@ -222,6 +221,73 @@ export class Outbox implements Overlay, SendingOutbox {
     if (options.until === 'saved here') this.#rows.update(entry)
     this.#storeAndShow(entry)
     return outcome
+  }
+
+  /** True if a batch goes through the outbox. A whole cluster too needs it for its one commit. */
+  get takesBatch(): boolean {
+    return this.isDevice && !this.#parts.protocol.isLeaving
+  }
+
+  /**
+   * Enters the writes of a batch, one for each key, and stores them in one commit. None is sent
+   * before that. They are accepted from the start, because a refusal of one cannot take back the
+   * others. Returns the outcomes that {@link put} would.
+   *
+   * @throws `ERR_HINTS_FULL`, `ERR_TOO_MANY_SIBLINGS`; then nothing has entered
+   */
+  putAll(writes: readonly Write[], options: CheckedRequestOptions): readonly Promise<PutOutcome>[] {
+    if (this.#stopReason !== undefined) throw this.#stopReason
+    const repeated = options.isResent === true ? this.#answerRetries(writes, options) : []
+    if (repeated.length > 0) return repeated
+    const entries = writes.map(write => this.entryOf(write))
+    const crowded = entries.find(entry => this.#hasTooManySiblings(entry))
+    if (crowded !== undefined)
+      throw putError(unsentOutcome(this.#parts, crowded, 'too-many-siblings'))
+    const { order } = this.entries.at.waiting
+    const place = order.placeFor(writes.map(({ key }) => key))
+    const deletes = writes.filter(({ value }) => value === undefined).length
+    const batch = deletes > 0 && deletes < writes.length ? order.newPlace() : 0
+    for (const entry of entries) {
+      entry.batch = batch
+      entry.place = entry.value === undefined && batch > 0 ? batch : place
+    }
+    const replaced = entries.map(entry => this.#replacedBy(entry))
+    const bytes = entries.reduce((sum, entry) => sum + entry.bytes, 0)
+    this.mustHaveRoom(bytes, replaced.flat(), entries.length)
+    const outcomes = entries.map((entry, index) => {
+      const state = new Waiting(true)
+      state.awaitsCommit = true
+      this.#enter(entry, state, replaced[index] ?? [])
+      return this.#callers.wait(entry, entry.request, options, false)
+    })
+    this.#rows.updateTogether(entries)
+    for (const entry of entries) this.#show(entry)
+    return outcomes
+  }
+
+  #hasTooManySiblings(entry: OutboxEntry): boolean {
+    const others = this.entries.of(entry.name)
+    const unseen = others.filter(other => other.stage === 'waiting' && !entry.hasSeen(other))
+    return unseen.length >= siblingsMax
+  }
+
+  /**
+   * A user who types offline makes a thousand edits of one key. Each contains the one before it, so
+   * only the last is stored and sent. The delete of a batch replaces nothing: it may never be made.
+   */
+  #replacedBy(entry: OutboxEntry): readonly OutboxEntry[] {
+    if (entry.batch > 0 && entry.value === undefined) return []
+    return this.entries
+      .of(entry.name)
+      .filter(other => other.stage === 'waiting' && other.isReplaceable)
+      .filter(other => !other.mayBeStoredElsewhere && entry.hasSeen(other))
+  }
+
+  #enter(entry: OutboxEntry, state: Waiting, replaced: readonly OutboxEntry[]): void {
+    entry.continueSeries(replaced)
+    state.isEndOfSeries = true
+    this.entries.move(entry, state)
+    for (const other of replaced) this.#replace(other, entry)
   }
 
   /**
@@ -281,9 +347,9 @@ export class Outbox implements Overlay, SendingOutbox {
   }
 
   /**
-   * @throws `ERR_HINTS_FULL` unless there is room for a write of `moreBytes` in place of `replaced`
+   * @throws `ERR_HINTS_FULL` unless writes of `moreBytes` have room in place of `replaced`
    */
-  mustHaveRoom(moreBytes: number, replaced: readonly OutboxEntry[] = []): void {
+  mustHaveRoom(moreBytes: number, replaced: readonly OutboxEntry[] = [], moreWrites = 1): void {
     const { waiting, held, refused } = this.entries.at
     const count = waiting.size + held.size + refused.size - replaced.length
     const bytes =
@@ -291,7 +357,7 @@ export class Outbox implements Overlay, SendingOutbox {
       held.bytes +
       refused.bytes -
       replaced.reduce((sum, other) => sum + other.bytes, 0)
-    if (count >= outboxWritesMax || bytes + moreBytes > outboxBytesMax)
+    if (count + moreWrites > outboxWritesMax || bytes + moreBytes > outboxBytesMax)
       throw outboxFull(count, bytes, refused.size)
   }
 
@@ -341,6 +407,7 @@ export class Outbox implements Overlay, SendingOutbox {
     const draft = this.entryOf(write)
     this.mustHaveRoom(draft.bytes)
     if (this.#stopReason !== undefined) throw this.#stopReason
+    draft.place = this.entries.at.waiting.order.placeFor([draft.key])
     this.entries.move(draft, asDraft)
     this.#drafts.add(draft)
     this.#rows.update(draft)
@@ -375,6 +442,25 @@ export class Outbox implements Overlay, SendingOutbox {
       return this.#answerRetry(entry, request, options)
     }
     return undefined
+  }
+
+  /**
+   * A tab repeats its batch for a new leader. If the outbox has any of these writes, it has had
+   * them all. Returns the outcomes of those that it still has.
+   */
+  #answerRetries(
+    writes: readonly Write[],
+    options: CheckedRequestOptions
+  ): readonly Promise<PutOutcome>[] {
+    return writes.flatMap(({ key, request }) => {
+      const entry = this.entries
+        .ofKey(key)
+        .find(each => each.request === request || each.follows.includes(request))
+      if (entry === undefined) return []
+      return entry.state.stage === 'refused'
+        ? [Promise.resolve(unsentOutcome(this.#parts, entry, entry.state.reason))]
+        : [this.#answerRetry(entry, request, options)]
+    })
   }
 
   /** The owners know best what has become of an acknowledged write, so they answer its retry. */
@@ -701,21 +787,32 @@ export class Outbox implements Overlay, SendingOutbox {
       if (state.isAccepted) each.accept()
     }
     const [next] = later
-    if (next !== undefined) {
-      this.#replace(entry, next)
-      for (const each of later) this.refused(each, reason, outcome)
-      return
-    }
     const failure = outcome ?? unsentOutcome(this.#parts, entry, reason)
-    if (!state.isAccepted) return this.#withdraw(entry, failure)
-    this.entries.move(entry, new Refused(reason, state))
+    if (next === undefined && !state.isAccepted) return this.#withdraw(entry, failure)
+    if (next?.isReplaceable === true && entry.isReplaceable) this.#replace(entry, next)
+    else this.#keepAsRefused(entry, new Refused(reason, state), failure)
+    for (const each of later) this.refused(each, reason, outcome)
+    this.#refuseDeletesOf(entry)
+  }
+
+  /** A card that the full board has refused must not be deleted from the board that it is on. */
+  #refuseDeletesOf({ state, batch, value }: OutboxEntry): void {
+    if (state.stage !== 'refused' || value === undefined) return
+    for (const each of [...this.entries.at.waiting.ofBatch(batch).deletes])
+      // A put that the owners have lost is sent again, and its deletes may have left by then.
+      if (!each.mayBeStoredElsewhere) this.refused(each, state.reason, undefined)
+  }
+
+  #keepAsRefused(entry: OutboxEntry, state: Refused, failure: PutOutcome): void {
+    entry.accept()
+    this.entries.move(entry, state)
     const callers = this.#callers.take(entry)
     this.#storeAndShow(entry)
     // These callers' writes are part of the refused entry, and would be sent by its `retry()`.
     for (const { request, resolve } of callers)
       resolve({ ...failure, request, mayHaveHappened: true })
     const { events, options, metrics } = this.#parts
-    const error = refusalError(entry, reason)
+    const error = refusalError(entry, state.reason)
     metrics.count('outbox.refused')
     options.logger.warn('a write was refused after its call had resolved: see peer.refused()', {
       code: error.code
@@ -724,16 +821,27 @@ export class Outbox implements Overlay, SendingOutbox {
     this.onNews?.()
   }
 
-  /** Sends a refused entry again, with the same bytes and id. Resolves when that is on the disk. */
+  /**
+   * Sends a refused entry again, with the same bytes and id. Resolves when that is on the disk. The
+   * deletes of a batch go with the last of its refused puts, and never without those.
+   */
   async retry(entry: OutboxEntry): Promise<void> {
-    this.#waitAgainIfRefused(entry)
+    const { puts, deletes } = this.entries.at.refused.ofBatch(entry.batch)
+    const takesAll = entry.value === undefined ? puts.size > 0 : puts.size === 1
+    const retried = takesAll ? [...puts, ...deletes] : [entry]
+    for (const each of retried) this.#waitAgainIfRefused(each)
+    this.#rows.updateTogether(retried)
     const saved = this.#rows.save(entry)
-    this.#sender.wake(entry.name, false)
+    for (const { name } of retried) this.#sender.wake(name, false)
     await saved
   }
 
+  /** The deletes of a batch are discarded with any of its puts, since they can never be made. */
   async discard(entry: OutboxEntry): Promise<void> {
-    this.#remove(entry)
+    const { deletes } = this.entries.at.refused.ofBatch(entry.batch)
+    const discarded = entry.value === undefined ? [entry] : [entry, ...deletes]
+    for (const each of discarded) this.#remove(each)
+    this.#rows.updateTogether(discarded)
     this.onNews?.()
     await this.#rows.save(entry)
   }
@@ -745,7 +853,8 @@ export class Outbox implements Overlay, SendingOutbox {
   ticketChanged(): void {
     for (const entry of [...this.entries.at.refused.entries.values()]) {
       const { state, key } = entry
-      const lackedGrant = state.stage === 'refused' && state.reason === 'forbidden'
+      const lackedGrant =
+        state.stage === 'refused' && state.reason === 'forbidden' && !this.entries.awaitsPuts(entry)
       if (lackedGrant && this.#parts.tickets?.grants('write', key) === true) void this.retry(entry)
     }
   }
@@ -840,7 +949,18 @@ export class Outbox implements Overlay, SendingOutbox {
       events.emit('storage:full', {
         message: 'The storage is full: writes are refused until something is deleted.'
       })
-    this.#callers.rowWritten(entry, this.#rows.isStored(entry) ? undefined : failure)
+    const unstored = this.#rows.isStored(entry) ? undefined : failure
+    const waiting = entry.state.stage === 'refused' ? entry.state.before : entry.state
+    if (waiting.stage === 'waiting' && waiting.awaitsCommit) {
+      waiting.awaitsCommit = false
+      // Unlike a single write, a batch does not try the network in place of the disk.
+      if (unstored !== undefined && this.entries.contains(entry)) {
+        this.#waitAgainIfRefused(entry)
+        return this.#storedNowhere(entry, unstored)
+      }
+      this.#sender.wake(entry.name, true)
+    }
+    this.#callers.rowWritten(entry, unstored)
   }
 
   // Steps that the sections above share.

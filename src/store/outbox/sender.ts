@@ -3,10 +3,11 @@
  * reads their keys, to see whether the owners have them.
  *
  * Each key has one request under way, so its entries arrive in order. Different keys go side by
- * side, and a key that fails waits by itself.
+ * side as far as their places allow (`send-order.ts`), and a key that fails waits by itself.
  */
 import { isStoreError } from '../../core/errors.ts'
 import { contextActorsMax, outboxInFlightMax, timeoutMsMax } from '../../core/limits.ts'
+import { DeadlineQueue } from '../../core/containers/deadline-queue.ts'
 import { none } from '../../core/containers/short-list.ts'
 import { emptyRecord, type WholeRecord } from '../../core/versions/record.ts'
 import type { PutCall } from '../../protocol/wire/messages.ts'
@@ -22,6 +23,7 @@ import { refusalReasons, type Receipt, type RefusalReason, type Waiting } from '
 import type { Invariants } from './invariants.ts'
 import { hasProvisionalDots, isProvisional } from './provisional.ts'
 import { foundOutcome } from './outcomes.ts'
+import { listOf, type SendOrder } from './send-order.ts'
 import { UploadWindow } from './upload-window.ts'
 
 /**
@@ -92,6 +94,9 @@ export class Sender {
   readonly #backlog = new Queue()
   /** Urgent keys whose large writes wait for room in the window. */
   readonly #bulky = new Queue()
+  /** Keys whose entries wait for earlier places, by their own place. */
+  #early = new DeadlineQueue<string>()
+  readonly #order: SendOrder
   readonly #window = new UploadWindow()
   readonly #busy = new Set<string>()
   readonly #paused = new Set<string>()
@@ -108,6 +113,7 @@ export class Sender {
   constructor(parts: SenderParts, outbox: SendingOutbox) {
     this.#parts = parts
     this.#outbox = outbox
+    this.#order = outbox.entries.at.waiting.order
   }
 
   get isStreaming(): boolean {
@@ -155,19 +161,18 @@ export class Sender {
 
   /** Another peer has become reachable, so everything is tried at once. */
   restart(): void {
-    if (this.#isStopped || !this.#parts.connectivity.isReaching) return
+    if (this.#isStopped || !this.#parts.connectivity.isReaching) return this.#order.disconnected()
     const { waiting, held } = this.#outbox.entries.at
     this.#urgent.clear()
     this.#backlog.clear()
     this.#bulky.clear()
+    this.#early = new DeadlineQueue()
     for (const entry of [
       ...waiting.entries.values(),
       ...held.entries.values(),
       ...this.unverifiedEntries()
     ])
-      (this.#outbox.callersOptions(entry) === undefined ? this.#backlog : this.#urgent).push(
-        entry.name
-      )
+      this.#enqueue(entry.name, entry)
     this.#pauseMs = pauseMs.first
     this.#resume()
   }
@@ -178,6 +183,30 @@ export class Sender {
     this.#cancel?.()
   }
 
+  /** `next` is the entry of the key that is to be sent or verified. */
+  #enqueue(name: string, next: OutboxEntry | undefined): void {
+    const isUrgent = next !== undefined && this.#outbox.callersOptions(next) !== undefined
+    ;(isUrgent ? this.#urgent : this.#backlog).push(name)
+  }
+
+  /** True if a waiting entry must not be sent yet. Its key comes up again when that may change. */
+  #holdsBack(entry: OutboxEntry): boolean {
+    const { state, place, name } = entry
+    const { entries } = this.#outbox
+    if (state.stage !== 'waiting') return false
+    if (state.awaitsCommit) return true
+    if (place > this.#order.firstPlace) {
+      this.#early.add(place, name)
+      return true
+    }
+    if (!entries.awaitsPuts(entry)) return false
+    // Its place has come before its puts are acknowledged, so their owners keep failing. Like those
+    // puts, this key then holds no other back.
+    for (const each of entries.of(name)) this.#order.delete(each)
+    this.#pause(name)
+    return true
+  }
+
   #startRequests(): void {
     while (!this.#isStopped && this.#parts.connectivity.isReaching) {
       if (this.#busy.size >= outboxInFlightMax) return
@@ -186,12 +215,17 @@ export class Sender {
         this.#parts.clock.monotonicMs()
       )
       if (waitMs > 0) return this.#slowDown(waitMs)
+      while (this.#early.first !== undefined && this.#early.next() <= this.#order.firstPlace) {
+        const due = this.#early.takeDue(Infinity) as string
+        this.#enqueue(due, this.#nextEntry(due))
+      }
       const { hasRoom } = this.#window
       const name = hasRoom
         ? (this.#bulky.shift() ?? this.#urgent.shift() ?? this.#backlog.shift())
         : this.#urgent.shift()
       if (name === undefined) return
       const entry = this.#busy.has(name) ? undefined : this.#nextEntry(name)
+      if (entry !== undefined && this.#holdsBack(entry)) continue
       if (entry !== undefined && !hasRoom && entry.bytes > smallBytesMax) this.#bulky.push(name)
       else if (entry !== undefined) void this.#attempt(entry)
       else if (!this.#busy.has(name)) this.#failures.delete(name)
@@ -249,9 +283,11 @@ export class Sender {
     if (isDone) {
       this.#failures.delete(name)
       const next = this.#nextEntry(name)
-      if (next !== undefined)
-        (this.#outbox.callersOptions(next) === undefined ? this.#backlog : this.#urgent).push(name)
+      if (next !== undefined) this.#enqueue(name, next)
+      if (state.stage === 'waiting') this.#order.answered(entry)
     } else {
+      if (entry.stage === 'waiting' && this.#parts.connectivity.isReaching)
+        this.#order.failed(entry, this.#parts.clock.monotonicMs())
       this.#failures.set(name, (this.#failures.get(name) ?? 0) + 1)
       this.#pause(name)
     }
@@ -348,8 +384,12 @@ export class Sender {
     if (reason !== 'list-full' || this.#outbox.callersOptions(entry) !== undefined) return false
     // Offline, a user deleted an item of a full list and added another. Different keys are sent
     // side by side, so the addition may have overtaken the delete that makes room for it.
-    for (const { value } of this.#outbox.entries.at.waiting.entries.values())
-      if (value === undefined) return true
+    // A delete that waits for the puts of a batch may be waiting for this very write.
+    const { entries } = this.#outbox
+    const list = listOf(entry.key)
+    for (const { value, key, name } of entries.at.waiting.entries.values())
+      if (value === undefined && listOf(key) === list)
+        if (!entries.of(name).some(each => entries.awaitsPuts(each))) return true
     return failures === 0
   }
 

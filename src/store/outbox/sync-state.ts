@@ -164,6 +164,28 @@ export class SyncStates {
     return this.#calls
   }
 
+  /** Like {@link began}, for the keys of a batch. A following tab gets one message. */
+  beganAll(keys: readonly Uint8Array[]): readonly number[] {
+    const calls = keys.map(key => (this.#saving.set(++this.#calls, key), this.#calls))
+    if (this.#failed.size + this.#followers.size + this.#subscribers.size === 0) return calls
+    const scopes = new Set(keys.flatMap(key => scopesOf({ key })))
+    for (const scope of scopes) this.#failed.take(scope)
+    this.#sendAtOnce([...scopes], 'saving')
+    for (const [set, { id }] of [...this.#subscribers]) if (scopes.has(id)) set('saving')
+    return calls
+  }
+
+  /** Like {@link failed}, for a batch. One that goes on from the outbox has not failed. */
+  failedAll(keys: readonly Uint8Array[], error: unknown): void {
+    if (!isStoreError(error) || error.code === 'ERR_ABORTED') return
+    const { outbox, run } = this.#peer
+    if (error.outcome !== 'none' && outbox.takesBatch) return
+    // The scopes of the lists come last, so that the marks of many keys do not push them out.
+    const scopes = keys.map(key => scopesOf({ key }))
+    const names = new Set([...scopes.map(([own]) => own), ...scopes.flatMap(all => all.slice(1))])
+    this.#noteFailure([...names], run.clock.monotonicMs() + rejectedMs)
+  }
+
   /**
    * A clear of these lists begins, and their writes wait for it. Returns the function that says
    * when it has ended.
@@ -203,14 +225,14 @@ export class SyncStates {
    */
   rejected(scope: CheckedScope): void {
     if (scope.key !== undefined && documentOf(scope.key) !== undefined) this.lost(scope)
-    else this.#noteFailure(scope, this.#peer.run.clock.monotonicMs() + rejectedMs)
+    else this.#noteFailure(scopesOf(scope), this.#peer.run.clock.monotonicMs() + rejectedMs)
   }
 
   /**
    * A write has failed, and no call was rejected for it. So the mark stays until the next write.
    */
   lost(scope: CheckedScope): void {
-    this.#noteFailure(scope, Number.POSITIVE_INFINITY)
+    this.#noteFailure(scopesOf(scope), Number.POSITIVE_INFINITY)
   }
 
   /**
@@ -231,8 +253,7 @@ export class SyncStates {
     return untilMs !== undefined && untilMs > this.#peer.run.clock.monotonicMs()
   }
 
-  #noteFailure(scope: CheckedScope, untilMs: number): void {
-    const scopes = scopesOf(scope)
+  #noteFailure(scopes: readonly string[], untilMs: number): void {
     for (const each of scopes)
       this.#failed.set(each, Math.max(untilMs, this.#failed.get(each) ?? 0))
     this.#sendAtOnce(scopes, 'refused')

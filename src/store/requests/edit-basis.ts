@@ -48,6 +48,8 @@ export class EditBasis {
    */
   readonly #hurrying = new Counts<string>()
   readonly #waits = new Map<string, () => void>()
+  /** Each is told the key that has begun to be hurried. */
+  readonly #onHurry = new Set<(name: string) => void>()
   #isEnding = false
 
   constructor(run: Run, reads: Reads, view: LocalView, outbox: Outbox) {
@@ -74,10 +76,31 @@ export class EditBasis {
       this.#hurrying.add(name, 1)
       end = () => this.#hurrying.add(name, -1)
       this.#waits.get(name)?.()
+      for (const listener of this.#onHurry) listener(name)
     })
     return () => {
       end()
       end = () => undefined
+    }
+  }
+
+  /**
+   * A batch keeps the turns of all its keys until it has read them all. So a write that hurries one
+   * of them hurries them all, until the returned function is called.
+   */
+  hurriedTogether(keys: readonly Uint8Array[]): () => void {
+    const names = new Set(keys.map(toMapKey))
+    const hurry = (hurried: string): void => {
+      if (!names.has(hurried) || !this.#onHurry.delete(hurry)) return
+      for (const name of names) {
+        this.#hurrying.add(name, 1)
+        this.#waits.get(name)?.()
+      }
+    }
+    this.#onHurry.add(hurry)
+    for (const name of names) if (this.#hurrying.has(name)) hurry(name)
+    return () => {
+      if (!this.#onHurry.delete(hurry)) for (const name of names) this.#hurrying.add(name, -1)
     }
   }
 

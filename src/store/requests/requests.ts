@@ -3,6 +3,7 @@
  * input has been checked.
  */
 import { openContext } from '../../core/versions/context-token.ts'
+import type { BatchResult } from '../api/batch.ts'
 import type { DeleteResult, GetResult, PutResult, RangeResult } from '../api/requests.ts'
 import { mustBeMet, type CheckedRange, type CheckedRequestOptions } from '../input/options.ts'
 import { Ranges } from './ranges.ts'
@@ -10,6 +11,7 @@ import type { Reads } from './reads.ts'
 import { rangeError } from './results.ts'
 import type { Outbox } from '../outbox/outbox.ts'
 import type { SyncStates } from '../outbox/sync-state.ts'
+import { Batches, type BatchCall } from './batch.ts'
 import { EditBasis, unsavedMs } from './edit-basis.ts'
 import { withRetryId } from './retries.ts'
 import { Turns, type Turn, type WaitLimits } from './turns.ts'
@@ -43,6 +45,7 @@ export class Requests {
   readonly #ranges: Ranges
   readonly #writes: Writes
   readonly #updates: Updates
+  readonly #batches: Batches
   #hasWarnedOfQuorumGap = false
 
   constructor({ run, view, reads, outbox, sync, wrote, mustRun }: RequestParts) {
@@ -57,6 +60,7 @@ export class Requests {
     this.#ranges = new Ranges(run, view, reads)
     this.#writes = new Writes(parts)
     this.#updates = new Updates(parts, this.#writes)
+    this.#batches = new Batches(parts, this.#writes)
     this.#warnOfQuorumGap(run.options)
   }
 
@@ -160,6 +164,32 @@ export class Requests {
         ? this.#turns.run(key, waitOf(request), update)
         : this.#inTurn(key, request, update)
     return this.#editing(key, request, this.#turns.isTaken(key), inTurn)
+  }
+
+  async batch(call: BatchCall, request: CheckedRequestOptions): Promise<BatchResult> {
+    const keys = call.keys.map(({ key }) => key)
+    const saving = this.#sync.beganAll(keys)
+    const hurries =
+      request.until === 'saved here'
+        ? keys.filter(key => this.#turns.isTaken(key)).map(key => this.#basis.hurry(key, unsavedMs))
+        : []
+    let isAdmitted = false
+    try {
+      this.#admit(request)
+      this.#run.calls.began()
+      isAdmitted = true
+      return await this.#turns.runAll(keys, waitOf(request), endTurns => {
+        for (const end of hurries.splice(0)) end()
+        return this.#batches.run(call, request, endTurns)
+      })
+    } catch (error) {
+      this.#sync.failedAll(keys, error)
+      throw error
+    } finally {
+      for (const end of hurries) end()
+      for (const each of saving) this.#sync.ended(each)
+      if (isAdmitted) this.#run.calls.ended()
+    }
   }
 
   /**

@@ -47,12 +47,6 @@ export class Turns {
   ): Promise<Result> {
     const mapKey = toMapKey(key)
     let isHeld = false
-    const take = (): Promise<void> | undefined => {
-      const queue = this.#queues.get(mapKey)
-      if (queue !== undefined) return this.#turn(queue, limits)
-      this.#queues.set(mapKey, new Map())
-      return undefined
-    }
     const turn: Turn = {
       end: () => {
         if (isHeld) this.#end(mapKey)
@@ -60,17 +54,48 @@ export class Turns {
       },
       takeAgain: async () => {
         if (isHeld) return false
-        await take()
+        await this.#take(mapKey, limits)
         return (isHeld = true)
       }
     }
-    const waiting = take()
+    const waiting = this.#take(mapKey, limits)
     if (waiting !== undefined) await waiting
     isHeld = true
     try {
       return await action(turn)
     } finally {
       turn.end()
+    }
+  }
+
+  /**
+   * Like {@link run}, with the turns of all these keys. It queues for all of them in one step, so
+   * two such calls never wait for each other. `action` gets the function that ends the turns.
+   */
+  async runAll<Result>(
+    keys: readonly Uint8Array[],
+    limits: WaitLimits,
+    action: (end: () => void) => Promise<Result>
+  ): Promise<Result> {
+    const held = new Set<string>()
+    const waits: Promise<void>[] = []
+    let isOver = false
+    const end = (): void => {
+      isOver = true
+      for (const mapKey of held) this.#end(mapKey)
+      held.clear()
+    }
+    const hold = (mapKey: string): void => (isOver ? this.#end(mapKey) : void held.add(mapKey))
+    for (const mapKey of keys.map(toMapKey)) {
+      const waiting = this.#take(mapKey, limits)
+      if (waiting === undefined) hold(mapKey)
+      else waits.push(waiting.then(() => hold(mapKey)))
+    }
+    try {
+      if (waits.length > 0) await Promise.all(waits)
+      return await action(end)
+    } finally {
+      end()
     }
   }
 
@@ -87,6 +112,14 @@ export class Turns {
       if (refuse !== undefined) return true
     }
     return false
+  }
+
+  /** Takes the turn of a key at once, or returns the wait for it. */
+  #take(mapKey: string, limits: WaitLimits): Promise<void> | undefined {
+    const queue = this.#queues.get(mapKey)
+    if (queue !== undefined) return this.#turn(queue, limits)
+    this.#queues.set(mapKey, new Map())
+    return undefined
   }
 
   async #turn(queue: Queue, { signal, timeoutMs }: WaitLimits): Promise<void> {

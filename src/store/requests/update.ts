@@ -445,7 +445,7 @@ function nameOf(key: Uint8Array, id: RequestId): string {
   return folded(id) + toMapKey(key)
 }
 
-function madeToFailedEdit(): StoreError {
+export function madeToFailedEdit(): StoreError {
   return new StoreError(
     'ERR_CONFLICT',
     'This edit was made on top of an earlier one, which has just failed. ' +

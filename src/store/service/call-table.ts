@@ -46,6 +46,7 @@ export const callTable: { readonly [Name in CallName]: Traits<AnswerOf<Name>> } 
   put: { answer: 'result', isFrequent: true, isCounted: true, isEndless: false },
   delete: { answer: 'result', isFrequent: true, isCounted: true, isEndless: false },
   update: { answer: 'result', isFrequent: true, isCounted: true, isEndless: false },
+  batch: { answer: 'result', isFrequent: true, isCounted: true, isEndless: false },
   clear: { answer: 'result', isFrequent: true, isCounted: true, isEndless: false },
   hurry: { answer: 'result', isFrequent: true, isCounted: false, isEndless: false },
   watch: { answer: 'stream', isFrequent: true, isCounted: false, isEndless: true },

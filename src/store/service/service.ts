@@ -27,6 +27,7 @@ import {
 } from '../input/options.ts'
 import { refusalNews, refusedEntry, unsentWrites, type RefusalNews } from '../outbox/refusals.ts'
 import type { SyncNews } from '../outbox/sync-scopes.ts'
+import type { BatchAnswer, BatchKey, BatchQuestion } from '../requests/batch.ts'
 import type { Patience } from '../requests/edit-basis.ts'
 import type { PlannedWrite, ShownEdit, UpdateRound } from '../requests/update.ts'
 import { untilAborted } from '../runtime/wait.ts'
@@ -93,6 +94,11 @@ export function serviceOf(peer: Lifecycle) {
         { decide: caller.back, patience, shown, takesOffer: takesOffer === true },
         served(request, caller)
       ),
+    batch: (
+      caller: AskedCaller<BatchQuestion, BatchAnswer>,
+      keys: readonly BatchKey[],
+      request: Request
+    ) => peer.requests.batch({ keys, back: caller.back }, served(request, caller)),
     clear: (caller: Caller, lists: readonly Uint8Array[], request: Request) =>
       clearLists(peer, lists, served(request, caller)),
     hurry: (_caller: Caller, key: Uint8Array, made: PlannedWrite | undefined) =>

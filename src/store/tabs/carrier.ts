@@ -13,6 +13,7 @@ import type { KeyInfo } from '../api/status.ts'
 import { waitOf, type CheckedScope } from '../input/call-input.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import { scopesOf, scopesOfClear } from '../outbox/sync-scopes.ts'
+import type { BatchAnswer } from '../requests/batch.ts'
 import { untilAborted } from '../runtime/wait.ts'
 import {
   callTable,
@@ -263,6 +264,24 @@ function writes(tab: Tab): Careful {
           shown && { ...shown, requestId: idOf(request) }
         )
       ),
+    batch: ({ back }, keys, request) => {
+      // Every leader gets the same writes, so that the batch counts once.
+      const answers = new Map<number, Promise<BatchAnswer>>()
+      const answer: typeof back = question => {
+        if (question === 'entered') return back(question)
+        const made = answers.get(question.from) ?? back(question)
+        answers.set(question.from, made)
+        return made
+      }
+      const asked = { ...sent(request) }
+      const writing = tab.calls.run('batch', [keys, asked], {
+        ...waitOf(request),
+        attempt: () => answer,
+        requestId: () => (answers.size > 0 ? '' : undefined),
+        beforeResending: () => (asked.isResent = answers.size > 0)
+      })
+      return counted({}, writing, [...new Set(keys.flatMap(({ key }) => scopesOf({ key })))])
+    },
     clear: (_, lists, request) => {
       // A clear is a write, so it must not be repeated hours later. It has no request id of its
       // own.

@@ -36,7 +36,9 @@ export class LeaderSession {
   }
 
   tick(): void {
-    const isUpdating = [...this.#questions.values()].some(({ name }) => name === 'update')
+    const isUpdating = [...this.#questions.values()].some(
+      ({ name }) => name === 'update' || name === 'batch'
+    )
     if (++this.#silentTicks > silentTicksMax[isUpdating ? 'updating' : 'idle']) this.close()
   }
 

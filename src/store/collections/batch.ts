@@ -1,0 +1,284 @@
+/**
+ * `peer.batch` in the calling tab. It collects the application's writes by key, and makes their
+ * values when the running peer has read the keys (`requests/batch.ts`).
+ */
+import { toMapKey } from '../../core/bytes/bytes.ts'
+import { StoreError } from '../../core/errors.ts'
+import { batchBytesMax, batchWritesMax } from '../../core/limits.ts'
+import { keptExpiryMs } from '../../core/versions/overdue.ts'
+import { contextInput, keyBytes, mustFit, valueBytes } from '../../support/key-input.ts'
+import { OptionReader } from '../../support/option-reader.ts'
+import { kindOf } from '../../support/text.ts'
+import type { Batch, BatchResult } from '../api/batch.ts'
+import type { SiblingInfo, UpdateChange } from '../api/requests.ts'
+import { checkRequestOptions } from '../input/options.ts'
+import type { PendingEdits } from '../mirror/edits.ts'
+import type { BatchAnswer, BatchKey, BatchQuestion } from '../requests/batch.ts'
+import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
+import { preparing } from '../service/failing-early.ts'
+import type { Link } from '../service/link.ts'
+import type { Clearings } from './clearing.ts'
+import { entryKey } from './collection-reads.ts'
+import { changedValue, mustBeChange, type Collections, type EntryWriting } from './collection.ts'
+import type { Writer } from './data-types/actors.ts'
+import type { Editor } from './editor.ts'
+import { isAtOwners, jsonCopy } from './formats.ts'
+
+type Siblings = readonly SiblingInfo[]
+
+/** One call of `put`, `update` or `delete`. */
+interface Step {
+  /** The new value. `undefined` deletes, and `'unchanged'` leaves the key as it is. */
+  valueAfter(siblings: Siblings, isKept?: boolean): Uint8Array | undefined | 'unchanged'
+  /** 0 for never. `undefined` keeps the expiry that was read. */
+  readonly expiresAtMs?: number | undefined
+}
+
+/** A key of a batch, and its steps in their order. */
+interface Edit {
+  readonly asked: BatchKey
+  readonly steps: Step[]
+}
+
+export interface BatchParts {
+  readonly link: Link
+  readonly collections: Collections
+  readonly editor: Editor
+  readonly edits: PendingEdits
+  readonly clearings: Clearings
+}
+
+export async function writeBatch(
+  parts: BatchParts,
+  fill: unknown,
+  options: unknown
+): Promise<BatchResult> {
+  const { link, edits, clearings } = parts
+  const batch = new CollectedBatch(parts)
+  const request = preparing(link, undefined, () => {
+    link.mustRun()
+    const checked = checkRequestOptions(link.options, 'batch', options)
+    batch.collect(fill)
+    return checked
+  })
+  const asked = batch.keys
+  if (asked.length === 0) return { durable: true }
+  const keys = asked.map(({ key }) => key)
+  const release = edits.announce(keys)
+  const back = async (question: BatchQuestion): Promise<BatchAnswer> => {
+    if (question !== 'entered')
+      return question.rounds.map((round, index) => batch.writeAt(question.from + index, round))
+    void release(true)
+    return []
+  }
+  try {
+    const result = await clearings.allInTurn(keys, () =>
+      link.call('batch', { signal: request.signal, back }, asked, request)
+    )
+    batch.noteSuccess()
+    await release(true)
+    return result
+  } finally {
+    void release(false)
+  }
+}
+
+class CollectedBatch {
+  readonly #parts: BatchParts
+  readonly #edits: Edit[] = []
+  readonly #byName = new Map<string, Edit>()
+  readonly #writers: Writer[] = []
+  #steps = 0
+  #bytes = 0
+
+  constructor(parts: BatchParts) {
+    this.#parts = parts
+  }
+
+  get keys(): readonly BatchKey[] {
+    return this.#edits.map(({ asked }) => asked)
+  }
+
+  /** Runs the application's function. */
+  collect(fill: unknown): void {
+    if (typeof fill !== 'function')
+      throw new StoreError(
+        'ERR_OPTIONS',
+        `batch needs a function that makes its writes, got ${kindOf(fill)}.`
+      )
+    let isOpen = true
+    const call =
+      (kind: keyof Batch) =>
+      (target: unknown, ...input: readonly unknown[]): void => {
+        if (!isOpen) throw notSynchronous()
+        if (++this.#steps > batchWritesMax) throw tooLarge()
+        const writing = this.#parts.collections.writingOf(target)
+        if (writing === undefined) this.#addOfKey(kind, keyOf(target), input)
+        else this.#addOfEntry(kind, writing, input)
+      }
+    try {
+      const batch: Batch = { put: call('put'), update: call('update'), delete: call('delete') }
+      const result = (fill as (batch: Batch) => unknown)(batch)
+      if (!(result instanceof Promise)) return
+      // The caller hears of the cause. A late write of that function would only repeat it.
+      result.catch(() => undefined)
+      throw notSynchronous()
+    } finally {
+      isOpen = false
+    }
+  }
+
+  /** The write for the key with this index, of what the running peer has read of it. */
+  writeAt(index: number, { siblings, plan, isKept }: UpdateRound): PlannedWrite | undefined {
+    const { asked, steps } = this.#edits[index] as Edit
+    let [now, write]: [Siblings, PlannedWrite | undefined] = [siblings, undefined]
+    for (const step of steps) {
+      const value = step.valueAfter(now, isKept)
+      if (value === 'unchanged') continue
+      const expiresAtMs = step.expiresAtMs ?? keptExpiryMs(now)
+      write = { ...plan, value, expiresAtMs }
+      if (step === steps.at(-1)) break
+      const own = value && this.#parts.editor.sibling(value, now)
+      now = own === undefined ? [] : [{ ...own, expiresAt: expiresAtMs || undefined }]
+    }
+    const bytes = write?.value?.length ?? 0
+    mustFit(bytes)
+    this.#bytes += asked.key.length + bytes
+    if (this.#bytes > batchBytesMax) throw tooLarge()
+    const mayExist = 'context' in asked || siblings.some(({ value }) => value !== undefined)
+    return write?.value !== undefined || mayExist ? write : undefined
+  }
+
+  noteSuccess(): void {
+    for (const writer of this.#writers) writer.noteSuccess()
+  }
+
+  #addOfEntry(
+    kind: keyof Batch,
+    { list, formats, encode }: EntryWriting,
+    [id, given, options]: readonly unknown[]
+  ): void {
+    const entry = entryKey(list, id)
+    const [key, format] = [keyBytes(entry), formats(id as string)]
+    const bytesOf = (siblings: Siblings, value: unknown, isKept?: boolean): Uint8Array => {
+      const writer = this.#parts.editor.writer(entry, kind === 'put')
+      this.#writers.push(writer)
+      return format.write(siblings, value, writer, isKept)
+    }
+    switch (kind) {
+      case 'put': {
+        const expiresAtMs = this.#expiryOf(options) ?? 0
+        // The caller may change its value before the key has been read.
+        const [bytes, copy] = encode === undefined ? [undefined, jsonCopy(given)] : [encode(given)]
+        const stored = bytes && (format.sealed?.(bytes) ?? valueBytes(bytes))
+        const valueAfter: Step['valueAfter'] = siblings => stored ?? bytesOf(siblings, copy)
+        return this.#add({ key, patience: 'if-known' }, { valueAfter, expiresAtMs })
+      }
+      case 'update': {
+        mustBeChange(given)
+        const expiresAtMs = this.#expiryOf(options)
+        const valueAfter: Step['valueAfter'] = (siblings, isKept) => {
+          const value = changedValue(format, given as (value: unknown) => unknown, siblings)
+          if (value === undefined) return 'unchanged'
+          const bytes = bytesOf(siblings, value, isKept)
+          // Written again, a value that the owners have would win over a concurrent delete.
+          const isStored =
+            format.statesChanges === true &&
+            siblings.some(sibling => sibling.value === bytes) &&
+            siblings.every(isAtOwners)
+          return isStored && expiresAtMs === undefined ? 'unchanged' : bytes
+        }
+        return this.#add({ key, patience: 'always' }, { valueAfter, expiresAtMs })
+      }
+      case 'delete': {
+        const valueAfter: Step['valueAfter'] = siblings => {
+          const error = format.sealed === undefined ? undefined : format.read(siblings).error
+          if (error?.code === 'ERR_DECRYPTION') throw error
+          return undefined
+        }
+        return this.#add({ key, patience: 'always' }, { valueAfter })
+      }
+    }
+  }
+
+  #addOfKey(kind: keyof Batch, key: Uint8Array, input: readonly unknown[]): void {
+    switch (kind) {
+      case 'put': {
+        const [context, value] = [contextInput(input[0]), valueBytes(input[1])]
+        const expiresAtMs = this.#expiryOf(input[2]) ?? 0
+        return this.#add({ key, context }, { valueAfter: () => value, expiresAtMs })
+      }
+      case 'update': {
+        mustBeChange(input[0])
+        const valueAfter: Step['valueAfter'] = siblings => {
+          const values = siblings.flatMap(({ value }) => (value === undefined ? [] : [value]))
+          const value = (input[0] as UpdateChange)(values, siblings)
+          return value === undefined ? undefined : valueBytes(value)
+        }
+        const expiresAtMs = this.#expiryOf(input[1])
+        return this.#add({ key, patience: 'always' }, { valueAfter, expiresAtMs })
+      }
+      case 'delete': {
+        const reader = new OptionReader('batch.delete options', input[1], ['force'])
+        const [context, isForced] = [contextInput(input[0]), reader.boolean('force', false)]
+        reader.finish()
+        if (context === undefined && !isForced) throw contextRequired()
+        const asked: BatchKey = isForced ? { key, patience: 'always' } : { key, context }
+        return this.#add(asked, { valueAfter: () => undefined })
+      }
+    }
+  }
+
+  #add(asked: BatchKey, step: Step): void {
+    const name = toMapKey(asked.key)
+    const known = this.#byName.get(name)
+    if (known === undefined) {
+      const edit = { asked, steps: [step] }
+      this.#edits.push(edit)
+      this.#byName.set(name, edit)
+    } else if ('context' in asked || 'context' in known.asked)
+      throw new StoreError(
+        'ERR_OPTIONS',
+        'A write with a context must be the only write of its key in a batch. Use update for ' +
+          'writes that build on each other.'
+      )
+    else known.steps.push(step)
+  }
+
+  #expiryOf(options: unknown): number | undefined {
+    return checkRequestOptions(this.#parts.link.options, 'batch write', options).expiresAtMs
+  }
+}
+
+function keyOf(target: unknown): Uint8Array {
+  if (typeof Reflect.get(Object(target), 'liveEntry') !== 'function') return keyBytes(target)
+  throw new StoreError(
+    'ERR_OPTIONS',
+    'A batch writes only to the collections of its own peer, as collection() or in() has ' +
+      'returned them.'
+  )
+}
+
+function contextRequired(): StoreError {
+  return new StoreError(
+    'ERR_CONTEXT_REQUIRED',
+    'batch.delete of a key needs the context of a read, or { force: true }. Nothing was written.'
+  )
+}
+
+function notSynchronous(): StoreError {
+  return new StoreError(
+    'ERR_OPTIONS',
+    'The function of a batch must make all its writes before it returns, so it must not be ' +
+      'async. Await what it needs before the call.'
+  )
+}
+
+function tooLarge(): StoreError {
+  return new StoreError(
+    'ERR_BATCH_TOO_LARGE',
+    `A batch takes at most ${batchWritesMax} writes and ${batchBytesMax} bytes. ` +
+      'Nothing was written; split it into several.',
+    { details: { writesMax: batchWritesMax, bytesMax: batchBytesMax } }
+  )
+}
