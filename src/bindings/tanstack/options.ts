@@ -17,7 +17,11 @@ const notRunning: RowsState = { from: 'kept', isWhole: false, errors: [] }
 
 interface SyncedTable extends Table {
   readonly runs: ReadonlySet<SyncRun>
+  /** The end of its last transaction, while that is open. */
+  lastWrite?: Promise<void> | undefined
 }
+
+type Mutations = readonly (readonly [SyncedTable, Mutation])[]
 
 /** By their `acceptMutations`, which TanStack DB keeps in the `utils` of a collection. */
 const tables = new WeakMap<object, SyncedTable>()
@@ -57,16 +61,8 @@ export function dynameshOptions<Value, const Options extends RowOptions = RowOpt
   })
 
   const table: SyncedTable = { shape, listOf, runs }
-  const write = async (mutations: readonly (readonly [SyncedTable, Mutation])[]): Promise<void> => {
-    try {
-      await writeAll(source.peer as Peer, mutations)
-    } finally {
-      // TanStack DB drops its own picture of the edit next. If it lacked ours then, the row would
-      // flicker.
-      const written = new Set(mutations.map(([each]) => each))
-      await Promise.all([...written].flatMap(each => Array.from(each.runs, run => run.caughtUp())))
-    }
-  }
+  const write = (mutations: Mutations): Promise<void> =>
+    writeInOrder(source.peer as Peer, mutations)
   const accept = ({
     transaction
   }: {
@@ -122,6 +118,24 @@ export function dynameshOptions<Value, const Options extends RowOptions = RowOpt
     utils
   }
   return config as unknown as RowsConfig<Row<Value, Options>>
+}
+
+/** Begins to write a transaction at once, and ends after the earlier ones of its tables. */
+function writeInOrder(peer: Peer, mutations: Mutations): Promise<void> {
+  const written = [...new Set(mutations.map(([table]) => table))]
+  const earlier = written.flatMap(({ lastWrite }) => lastWrite ?? [])
+  // TanStack DB holds other people's changes back while any transaction of a table is open. If
+  // each letter that a user types waited for the owners, there would always be one.
+  const until = earlier.length > 0 ? 'saved here' : undefined
+  const writing = writeAll(peer, mutations, { until }).finally(async () => {
+    // TanStack DB drops its own picture of the edit next. The row would flicker if it lacked ours
+    // then, or still had its picture of an earlier edit.
+    await Promise.allSettled(earlier)
+    await Promise.all(written.flatMap(({ runs }) => Array.from(runs, run => run.caughtUp())))
+    for (const table of written) if (table.lastWrite === writing) table.lastWrite = undefined
+  })
+  for (const table of written) table.lastWrite = writing
+  return writing
 }
 
 function tableOf({ utils }: { readonly utils: object }): SyncedTable | undefined {

@@ -4,7 +4,7 @@
  */
 import type { PendingMutation } from '@tanstack/db'
 import { batchWritesMax } from '../../core/limits.ts'
-import type { Batch } from '../../store/api/batch.ts'
+import type { Batch, BatchOptions } from '../../store/api/batch.ts'
 import type { Collection } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { rebased } from '../../store/collections/data-types/rebase.ts'
@@ -19,25 +19,19 @@ export interface Table {
   listOf(group: string | undefined): Collection<unknown>
 }
 
-/**
- * Resolves when the mutations are on the device's disk. TanStack DB holds other people's changes
- * back until then, so a wait for the network would freeze the table of a user who types.
- */
 export async function writeAll(
   peer: Pick<Peer, 'batch'>,
-  mutations: readonly (readonly [Table, Mutation])[]
+  mutations: readonly (readonly [Table, Mutation])[],
+  options: BatchOptions
 ): Promise<void> {
   const isDelete = ([, { type }]: (typeof mutations)[number]): number => Number(type === 'delete')
   const sorted = mutations.toSorted((a, b) => isDelete(a) - isDelete(b))
   // A transaction may have more mutations than a batch takes. Its deletes still come last.
   for (let from = 0; from < sorted.length; from += batchWritesMax)
-    await peer.batch(
-      batch => {
-        for (const [table, mutation] of sorted.slice(from, from + batchWritesMax))
-          add(batch, table, mutation)
-      },
-      { until: 'saved here' }
-    )
+    await peer.batch(batch => {
+      for (const [table, mutation] of sorted.slice(from, from + batchWritesMax))
+        add(batch, table, mutation)
+    }, options)
 }
 
 function add(batch: Batch, { shape, listOf }: Table, { type, original, modified }: Mutation): void {

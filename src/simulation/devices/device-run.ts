@@ -21,6 +21,7 @@ import { Device } from './device.ts'
 import { EditChecks } from './edit-checks.ts'
 import { checkEnding } from './ending.ts'
 import type { Edit } from './edits.ts'
+import { Errands } from './errands.ts'
 import { entryBy, grantsOf } from './login.ts'
 import { Scene } from './scene.ts'
 import { tabActions } from './tab-faults.ts'
@@ -43,6 +44,7 @@ class DeviceRun {
   readonly #scene: Scene
   readonly #values: ValueChecks
   readonly #checks: EditChecks
+  readonly #errands: Errands
   readonly #faults: Faults
   readonly #devices: Device[] = []
   readonly #users: User[] = []
@@ -57,6 +59,7 @@ class DeviceRun {
     this.#scene = new Scene(this.#cluster, this.#profile)
     this.#values = new ValueChecks(this.#scene)
     this.#checks = new EditChecks(this.#scene, this.#values)
+    this.#errands = new Errands(this.#scene, this.#random.fork('errands'))
     this.#faults = this.#createFaults()
     this.#scene.faults = this.#faults
   }
@@ -75,6 +78,14 @@ class DeviceRun {
       for (const peer of this.#cluster.peers) this.#cluster.peer(peer).clock.wake()
       this.#faults.stop()
       await checkEnding(scene, this.#values, this.#users)
+      const isServer = (peer: PeerId): boolean =>
+        this.#deviceOf(peer) === undefined && !this.#cluster.departed.has(peer)
+      await this.#errands.checkEnding(
+        this.#cluster
+          .running()
+          .map(({ peer }) => peer)
+          .find(isServer)
+      )
     } catch (error) {
       scene.problems.push(
         `the run broke: ${error instanceof Error ? (error.stack ?? error.message) : 'unknown'}`
@@ -93,6 +104,8 @@ class DeviceRun {
       const page = tab.usablePage
       if (page === undefined || editsLeft() <= 0) return
       user.act(page, editsLeft())
+      if (this.#profile.habits.hasErrands === true && random.below(2) === 0)
+        this.#errands.begin(device, tab.name, page)
       device.onNextEdit?.(tab)
       device.onNextEdit = undefined
     }
@@ -177,7 +190,10 @@ class DeviceRun {
     cluster.observer = {
       // A server that was restarted in its sleep must not run on a clock that is ahead: it would
       // delete offers early.
-      sent: from => cluster.peer(from).clock.wake(),
+      sent: (from, _to, message) => {
+        cluster.peer(from).clock.wake()
+        this.#errands.sent(from, message)
+      },
       reported: (_peer, { type }) => {
         if (type === 'tombstone-reaped') this.#forgotten.reaped += 1
         if (type === 'key-discarded') this.#forgotten.discarded += 1
@@ -192,6 +208,7 @@ class DeviceRun {
   }
 
   #noteStored(peer: PeerId, batch: readonly BatchOperation[]): void {
+    this.#errands.stored(peer, batch)
     for (const operation of batch)
       if (operation.type === 'put')
         this.#noteRow(peer, this.#scene.edits.marked(marksIn(operation.value)))

@@ -31,6 +31,8 @@ export interface Habits {
    * again.
    */
   readonly renews?: boolean
+  /** True if they also move cards by batches, and write orders (`errands.ts`). */
+  readonly hasErrands?: boolean
 }
 
 const allFields: readonly Field[] = ['registers', 'count', 'amount', 'tags', 'goods']
@@ -85,10 +87,19 @@ const withRenewals: Habits = {
   renews: true
 }
 
+const withErrands: Habits = {
+  ...usual,
+  lists: ['carts', 'notes'],
+  deletesPerCent: 5,
+  faults: ['offline', 'offline', 'ticket-shrinks', 'reload-mid-call'],
+  hasErrands: true
+}
+
 const tags = ['new', 'sale']
 const goods = ['eggs', 'milk']
 
 export function drawHabits(random: Prng): Habits {
+  if (random.fork('errands').below(5) === 0) return withErrands
   if (random.fork('jobs').below(10) === 0) return withJobs
   return random.fork('renewals').below(10) === 0 ? withRenewals : oneOf(random, themes)
 }

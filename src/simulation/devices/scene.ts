@@ -21,6 +21,8 @@ export const checkers = {
   'OLD-BASE': 'an edit is made to an old state',
   UNSHOWN: 'an own edit is not shown at once',
   UNSAVED: 'an own edit is not on the disk at once',
+  TORN: 'a batch is stored in part',
+  OVERTAKEN: 'a write is sent before one that it must follow',
   OVERDUE: 'an overdue value is shown or edited',
   REFUSED: 'an edit fails or is refused without cause',
   STUCK: 'a device never comes to rest'

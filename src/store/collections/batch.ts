@@ -165,6 +165,10 @@ class CollectedBatch {
       this.#writers.push(writer)
       return format.write(siblings, value, writer, isKept)
     }
+    // The user has acted on what a screen shows, so such a write does not wait for the owners.
+    const shown = this.#parts.edits.shown(key)
+    const patience =
+      shown?.siblings.some(({ value }) => value !== undefined) === true ? 'never' : 'always'
     switch (kind) {
       case 'put': {
         const expiresAtMs = this.#expiryOf(options) ?? 0
@@ -172,7 +176,10 @@ class CollectedBatch {
         const [bytes, copy] = encode === undefined ? [undefined, jsonCopy(given)] : [encode(given)]
         const stored = bytes && (format.sealed?.(bytes) ?? valueBytes(bytes))
         const valueAfter: Step['valueAfter'] = siblings => stored ?? bytesOf(siblings, copy)
-        return this.#add({ key, patience: 'if-known' }, { valueAfter, expiresAtMs })
+        return this.#add(
+          { key, patience: shown === undefined ? 'if-known' : 'never' },
+          { valueAfter, expiresAtMs }
+        )
       }
       case 'update': {
         mustBeChange(given)
@@ -188,7 +195,7 @@ class CollectedBatch {
             siblings.every(isAtOwners)
           return isStored && expiresAtMs === undefined ? 'unchanged' : bytes
         }
-        return this.#add({ key, patience: 'always' }, { valueAfter, expiresAtMs })
+        return this.#add({ key, patience }, { valueAfter, expiresAtMs })
       }
       case 'delete': {
         const valueAfter: Step['valueAfter'] = siblings => {
@@ -196,7 +203,7 @@ class CollectedBatch {
           if (error?.code === 'ERR_DECRYPTION') throw error
           return undefined
         }
-        return this.#add({ key, patience: 'always' }, { valueAfter })
+        return this.#add({ key, patience }, { valueAfter })
       }
     }
   }

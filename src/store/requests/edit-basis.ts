@@ -92,9 +92,9 @@ export class EditBasis {
     const names = new Set(keys.map(toMapKey))
     const hurry = (hurried: string): void => {
       if (!names.has(hurried) || !this.#onHurry.delete(hurry)) return
-      for (const name of names) {
-        this.#hurrying.add(name, 1)
-        this.#waits.get(name)?.()
+      for (const each of names) {
+        this.#hurrying.add(each, 1)
+        this.#waits.get(each)?.()
       }
     }
     this.#onHurry.add(hurry)

@@ -133,8 +133,8 @@ export const outboxBugs: readonly PlantedBug[] = [
     name: 'expired-login-discards',
     breaks: 'a week of offline work is thrown away when the login has expired',
     file: 'store/outbox/outbox.ts',
-    find: 'if (!state.isAccepted) return this.#withdraw',
-    replace: "if (!state.isAccepted || reason === 'forbidden') return this.#withdraw",
+    find: '!state.isAccepted) return this.#withdraw',
+    replace: "(!state.isAccepted || reason === 'forbidden')) return this.#withdraw",
     foundBy: byRefusals
   },
   {

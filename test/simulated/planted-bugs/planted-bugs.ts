@@ -10,6 +10,7 @@
 import type { Checker } from '../../../src/simulation/devices/scene.ts'
 import { absenceBugs } from './absence-bugs.ts'
 import { accessBugs } from './access-bugs.ts'
+import { batchBugs } from './batch-bugs.ts'
 import { deviceBugs } from './device-bugs.ts'
 import { editBugs } from './edit-bugs.ts'
 import { outboxBugs } from './outbox-bugs.ts'
@@ -42,6 +43,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...presenceBugs,
   ...viewBugs,
   ...outboxBugs,
+  ...batchBugs,
   // Data types and expiry.
   {
     name: 'upgrades-add-up',

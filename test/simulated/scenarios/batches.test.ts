@@ -136,6 +136,23 @@ describe('a client', () => {
     expect(await idsOn({ cluster, device }, 'home')).toEqual(['tax'])
   })
 
+  test('sends nothing of a batch that its disk does not take', async () => {
+    const scene = await begin()
+    const { cluster, device } = scene
+    await cluster.run(5000)
+    cluster.peer(device).storage.isFull = true
+    await expect(
+      cluster.ask(device, peer => peer.batch(move(peer), savedHere))
+    ).rejects.toMatchObject({
+      outcome: 'none'
+    })
+    await cluster.run(5000)
+    expect([await idsOn(scene, 'home', device), await idsOn(scene, 'work')]).toEqual([
+      ['tax'],
+      ['a']
+    ])
+  })
+
   test('stores a batch of more rows than a commit usually has in one commit', async () => {
     const { cluster, device } = await begin()
     await cutOff(cluster, device)

@@ -402,7 +402,7 @@ describe('writing', () => {
     )
   })
 
-  test('of a transaction over two tables, the rows that were written stay when another fails', async () => {
+  test('of a transaction over two tables, each table writes all of its rows or none', async () => {
     const { ada, rows, titles } = await begin()
     const notes = await loaded(
       createCollection(dynameshOptions(ada.collection('notes', { of: text() }), { field: 'text' }))
@@ -421,7 +421,45 @@ describe('writing', () => {
     })
     both.when('settled').catch(() => undefined)
     await expect(both.commit()).rejects.toMatchObject({ code: 'ERR_VALUE_TYPE' })
-    expect([titles(), notes.toArray.map(note => note.text)]).toEqual(['Milk Soap Tea', ['green']])
+    expect([titles(), notes.toArray.map(note => note.text)]).toEqual(['Milk Tea', ['green']])
+  })
+
+  test('tables that accept a transaction together write it in one batch', async () => {
+    const { ada, rows, titles } = await begin()
+    const notes = await loaded(
+      createCollection(dynameshOptions(ada.collection('notes', { of: text() }), { field: 'text' }))
+    )
+    const moveTea = (to: unknown) => {
+      const move = createTransaction({
+        mutationFn: ({ transaction }) => rows.utils.acceptMutations(transaction, [notes])
+      })
+      move.mutate(() => {
+        rows.delete('tea')
+        notes.insert({ id: 'tea', text: to as string })
+      })
+      return move.when('settled')
+    }
+    await expect(moveTea(7)).rejects.toMatchObject({ code: 'ERR_VALUE_TYPE' })
+    expect([titles(), notes.size]).toEqual(['Milk Tea', 0])
+    await moveTea('green')
+    expect([titles(), notes.size]).toEqual(['Milk', 1])
+  })
+
+  test('each transaction is one batch at once, and only the first of a run waits for the owners', async () => {
+    const { ada, rows, stored } = await begin()
+    const batch = vi.spyOn(ada, 'batch')
+    const edits = [
+      rows.insert(Array.from({ length: 200 }, (_, index) => ({ id: `${index}`, ...task('Row') }))),
+      rows.update('tea', draft => void (draft.title = 'C')),
+      rows.update('tea', draft => void (draft.title = 'Ch'))
+    ]
+    expect(batch.mock.calls.map(([, options]) => options?.until)).toEqual([
+      undefined,
+      'saved here',
+      'saved here'
+    ])
+    await Promise.all(edits.map(edit => edit.when('settled')))
+    await eventually(async () => expect(await stored('tea')).toEqual(task('Ch')))
   })
 
   test('overlapping updates of a row, beside those of another user, count once and keep a functional query going', async () => {

@@ -1,0 +1,166 @@
+/**
+ * Writes that belong together: a card that a batch moves to another board, and an order whose lines
+ * are awaited before it is marked as complete. Each errand has lists of its own, and each of its
+ * values is a word that can be found in any row.
+ */
+import type { PeerId } from '../../core/identifiers.ts'
+import { isStoreError } from '../../core/errors.ts'
+import type { Prng } from '../../core/prng.ts'
+import type { BatchOperation } from '../../protocol/machine/effect.ts'
+import type { Message } from '../../protocol/wire/messages.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { counter, text } from '../../store/collections/data-types/data-types.ts'
+import type { Page } from './app-tab.ts'
+import type { Device } from './device.ts'
+import type { Scene } from './scene.ts'
+
+interface Errand {
+  readonly number: number
+  readonly device: Device
+  readonly kind: 'move' | 'order'
+  /** The words that must be at another peer before the delete of a move, or the order's mark. */
+  readonly words: readonly string[]
+  firstSentAtMs: number
+  isStored: boolean
+  hasResolved: boolean
+}
+
+/** After this long, writes that keep failing may hold no other back. */
+const failingMs = 5000
+const savedHere = { until: 'saved here' } as const
+const latin1 = new TextDecoder('latin1')
+
+/** A user with the login of a reader may write notes and no carts, so a move can be refused. */
+function listsOf(peer: Peer, errand: number) {
+  const group = `errand ${errand}.`
+  return {
+    notes: peer.collection('notes', { of: text() }).in(group),
+    carts: peer.collection('carts', { of: text() }).in(group),
+    moves: peer.collection('notes', { of: counter() }).in('moves')
+  }
+}
+
+export class Errands {
+  readonly #scene: Scene
+  readonly #random: Prng
+  readonly #all: Errand[] = []
+  /** The words that a peer other than their own device has had on its disk. */
+  readonly #arrived = new Set<string>()
+  readonly #restored = new Set<Device>()
+
+  constructor(scene: Scene, random: Prng) {
+    this.#scene = scene
+    this.#random = random
+  }
+
+  begin(device: Device, tab: string, page: Page): void {
+    const number = this.#all.length
+    const kind = this.#random.below(2) === 0 ? 'move' : 'order'
+    const words = ['a', 'b', 'c'].map(letter => `<errand ${number}${letter}>`)
+    const errand: Errand = {
+      number,
+      device,
+      kind,
+      words,
+      firstSentAtMs: Infinity,
+      isStored: false,
+      hasResolved: false
+    }
+    this.#all.push(errand)
+    device.onRestore.push(() => this.#restored.add(device))
+    const ended = (outcome: string): void => {
+      this.#scene.count(`${kind} ${outcome}`)
+      this.#scene.note(tab, () => `the ${kind} ${number} ends: ${outcome}`)
+    }
+    this.#scene.note(tab, () => `begins the ${kind} ${number}`)
+    this.#scene.cluster.time.watch(
+      this.#run(errand, page, this.#random.below(2) === 0 ? savedHere : undefined).then(
+        () => ended('ok'),
+        (error: unknown) => {
+          if (!isStoreError(error) || error.code === 'ERR_INTERNAL') throw error
+          ended(error.code)
+        }
+      )
+    )
+  }
+
+  /** A peer has made these operations durable. */
+  stored(peer: PeerId, operations: readonly BatchOperation[]): void {
+    if (this.#all.length === 0) return
+    const rows = operations.map(each => (each.type === 'put' ? latin1.decode(each.value) : ''))
+    const words = new Set(rows.join().match(/<errand \d+[a-c]>/g))
+    for (const word of words) {
+      const errand = this.#all[Number.parseInt(word.slice('<errand '.length), 10)] as Errand
+      if (peer !== errand.device.name) this.#arrived.add(word)
+      if (errand.kind !== 'move' || errand.isStored) continue
+      errand.isStored = true
+      if (peer !== errand.device.name || !errand.words.every(each => words.has(each)))
+        this.#scene.found('TORN', `${peer} has stored a part of the move ${errand.number} first`)
+    }
+  }
+
+  /** Only a client is judged here. A member's own replica may acknowledge its writes. */
+  sent(from: PeerId, message: Message): void {
+    if (this.#all.length === 0 || message.type !== 'forward-put') return
+    const [, number] = /errand (\d+)\./.exec(latin1.decode(message.key)) ?? []
+    const errand = this.#all[Number(number)]
+    if (errand?.device.name !== from || errand.device.profile.role !== 'client') return
+    const { nowMs } = this.#scene
+    const { kind, words, device } = errand
+    errand.firstSentAtMs = Math.min(errand.firstSentAtMs, nowMs)
+    const mustWait =
+      kind === 'move'
+        ? message.value === undefined
+        : latin1.decode(message.value).includes('complete') &&
+          !device.hadLoginTrouble &&
+          nowMs - errand.firstSentAtMs < failingMs
+    if (!mustWait) return
+    this.#scene.count(`${kind} judged`)
+    if (!words.every(word => this.#arrived.has(word)))
+      this.#scene.found('OVERTAKEN', `${from} ends the ${kind} ${number} before its other writes`)
+  }
+
+  /** When all is at rest, each move has counted once at most, and an accepted errand is whole. */
+  async checkEnding(server: PeerId | undefined): Promise<void> {
+    const scene = this.#scene
+    if (this.#all.length === 0 || server === undefined || scene.problems.length > 0) return
+    const { entries } = await scene.cluster.ask(server, peer => listsOf(peer, 0).moves.entries())
+    for (const { id, value } of entries)
+      if (value > 1) scene.found('INVENTED', `the move ${id} has counted ${value} times`)
+    for (const { kind, number, device, words, hasResolved } of this.#all) {
+      const mayBeLost =
+        device.hadLoginTrouble ||
+        device.life === 'lost' ||
+        this.#restored.has(device) ||
+        scene.hadFailingDisk(device.name)
+      if (hasResolved && !mayBeLost && !words.every(word => this.#arrived.has(word)))
+        scene.found('VANISHED', `a write of the ${kind} ${number} has never left ${device.name}`)
+    }
+  }
+
+  async #run(errand: Errand, page: Page, options: typeof savedHere | undefined): Promise<void> {
+    const { notes, carts, moves } = listsOf(page.peer, errand.number)
+    const id = String(errand.number)
+    const calls: (() => Promise<unknown>)[] =
+      errand.kind === 'order'
+        ? [
+            () => notes.put('order', 'draft', savedHere),
+            ...errand.words.map(word => () => carts.put(word.slice(-2, -1), word, savedHere)),
+            () => notes.update('order', () => 'complete', options)
+          ]
+        : [
+            () => Promise.all([notes.put('card', 'card', options), moves.put(id, 0, options)]),
+            () =>
+              page.peer.batch(batch => {
+                batch.delete(notes, 'card')
+                for (const word of errand.words) batch.put(carts, word.slice(-2, -1), word)
+                batch.update(moves, id, (count = 0) => count + 1)
+              }, options)
+          ]
+    for (const call of calls) {
+      if (!page.isAlive) return
+      await call()
+    }
+    errand.hasResolved = page.isAlive
+  }
+}
