@@ -127,13 +127,18 @@ function writeInOrder(peer: Peer, mutations: Mutations): Promise<void> {
   // TanStack DB holds other people's changes back while any transaction of a table is open. If
   // each letter that a user types waited for the owners, there would always be one.
   const until = earlier.length > 0 ? 'saved here' : undefined
-  const writing = writeAll(peer, mutations, { until }).finally(async () => {
-    // TanStack DB drops its own picture of the edit next. The row would flicker if it lacked ours
-    // then, or still had its picture of an earlier edit.
-    await Promise.allSettled(earlier)
-    await Promise.all(written.flatMap(({ runs }) => Array.from(runs, run => run.caughtUp())))
-    for (const table of written) if (table.lastWrite === writing) table.lastWrite = undefined
-  })
+  const write = async (): Promise<void> => {
+    try {
+      await writeAll(peer, mutations, { until })
+    } finally {
+      // TanStack DB drops its own picture of the edit next. The row would flicker if it lacked ours
+      // then, or still had its picture of an earlier edit.
+      await Promise.allSettled(earlier)
+      await Promise.all(written.flatMap(({ runs }) => Array.from(runs, run => run.caughtUp())))
+      for (const table of written) if (table.lastWrite === writing) table.lastWrite = undefined
+    }
+  }
+  const writing = write()
   for (const table of written) table.lastWrite = writing
   return writing
 }

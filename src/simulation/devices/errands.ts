@@ -3,6 +3,7 @@
  * are awaited before it is marked as complete. Each errand has lists of its own, and each of its
  * values is a word that can be found in any row.
  */
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { isStoreError } from '../../core/errors.ts'
 import type { Prng } from '../../core/prng.ts'
@@ -28,7 +29,6 @@ interface Errand {
 /** After this long, writes that keep failing may hold no other back. */
 const failingMs = 5000
 const savedHere = { until: 'saved here' } as const
-const latin1 = new TextDecoder('latin1')
 
 /** A user with the login of a reader may write notes and no carts, so a move can be refused. */
 function listsOf(peer: Peer, errand: number) {
@@ -87,7 +87,7 @@ export class Errands {
   /** A peer has made these operations durable. */
   stored(peer: PeerId, operations: readonly BatchOperation[]): void {
     if (this.#all.length === 0) return
-    const rows = operations.map(each => (each.type === 'put' ? latin1.decode(each.value) : ''))
+    const rows = operations.map(each => (each.type === 'put' ? toMapKey(each.value) : ''))
     const words = new Set(rows.join().match(/<errand \d+[a-c]>/g))
     for (const word of words) {
       const errand = this.#all[Number.parseInt(word.slice('<errand '.length), 10)] as Errand
@@ -102,7 +102,7 @@ export class Errands {
   /** Only a client is judged here. A member's own replica may acknowledge its writes. */
   sent(from: PeerId, message: Message): void {
     if (this.#all.length === 0 || message.type !== 'forward-put') return
-    const [, number] = /errand (\d+)\./.exec(latin1.decode(message.key)) ?? []
+    const [, number] = /errand (\d+)\./.exec(toMapKey(message.key)) ?? []
     const errand = this.#all[Number(number)]
     if (errand?.device.name !== from || errand.device.profile.role !== 'client') return
     const { nowMs } = this.#scene
@@ -111,7 +111,7 @@ export class Errands {
     const mustWait =
       kind === 'move'
         ? message.value === undefined
-        : latin1.decode(message.value).includes('complete') &&
+        : toMapKey(message.value ?? new Uint8Array(0)).includes('complete') &&
           !device.hadLoginTrouble &&
           nowMs - errand.firstSentAtMs < failingMs
     if (!mustWait) return

@@ -32,7 +32,6 @@ import { hasServers } from '../engine/servers.ts'
 import type { CheckedRequestOptions } from '../input/options.ts'
 import type { Answer } from '../local/local-view.ts'
 import type { Overlay } from '../local/overlay.ts'
-import { putError } from '../requests/results.ts'
 import { lacksBackupDot, noteBackupDots } from './backup-dots.ts'
 import { Callers, type Caller } from './callers.ts'
 import { Entries } from './entries.ts'
@@ -52,7 +51,7 @@ import { OfflineKeys } from './offline-keys.ts'
 import { OutboxRows } from './outbox-rows.ts'
 import { storedHereOutcome, unsentOutcome } from './outcomes.ts'
 import { isProvisional, isUndotted, provisionalDot, withoutProvisional } from './provisional.ts'
-import { idOf, outboxFull, refusalError } from './refusals.ts'
+import { idOf, outboxFull, refusalError, tooManyUnsentSiblings } from './refusals.ts'
 import { forgetOldest, isTooYoungToBeReaped, mayHaveBeenReaped, noteArrival } from './retention.ts'
 import { Sender, type SenderParts, type SendingOutbox } from './sender.ts'
 
@@ -240,9 +239,7 @@ export class Outbox implements Overlay, SendingOutbox {
     const repeated = options.isResent === true ? this.#answerRetries(writes, options) : []
     if (repeated.length > 0) return repeated
     const entries = writes.map(write => this.entryOf(write))
-    const crowded = entries.find(entry => this.#hasTooManySiblings(entry))
-    if (crowded !== undefined)
-      throw putError(unsentOutcome(this.#parts, crowded, 'too-many-siblings'))
+    if (entries.some(entry => this.#hasTooManySiblings(entry))) throw tooManyUnsentSiblings()
     const { order } = this.entries.at.waiting
     const place = order.placeFor(writes.map(({ key }) => key))
     const deletes = writes.filter(({ value }) => value === undefined).length

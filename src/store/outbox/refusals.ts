@@ -110,6 +110,14 @@ export function outboxFull(writes: number, bytes: number, refused: number): Stor
   return new StoreError('ERR_HINTS_FULL', message, { details: { writes, bytes, refused } })
 }
 
+export function tooManyUnsentSiblings(): StoreError {
+  return new StoreError(
+    'ERR_TOO_MANY_SIBLINGS',
+    'A key of this batch has as many unsent concurrent values as it may. Nothing was written; ' +
+      'merge them with an update first.'
+  )
+}
+
 function refusalOf(entry: OutboxEntry): readonly Refusal[] {
   const { state, request } = entry
   if (state.stage !== 'refused') return []

@@ -189,6 +189,14 @@ export class Sender {
     ;(isUrgent ? this.#urgent : this.#backlog).push(name)
   }
 
+  /** Takes up the keys whose place has come. */
+  #enqueueDue(): void {
+    while (this.#early.first !== undefined && this.#early.next() <= this.#order.firstPlace) {
+      const due = this.#early.takeDue(Infinity) as string
+      this.#enqueue(due, this.#nextEntry(due))
+    }
+  }
+
   /** True if a waiting entry must not be sent yet. Its key comes up again when that may change. */
   #holdsBack(entry: OutboxEntry): boolean {
     const { state, place, name } = entry
@@ -215,10 +223,7 @@ export class Sender {
         this.#parts.clock.monotonicMs()
       )
       if (waitMs > 0) return this.#slowDown(waitMs)
-      while (this.#early.first !== undefined && this.#early.next() <= this.#order.firstPlace) {
-        const due = this.#early.takeDue(Infinity) as string
-        this.#enqueue(due, this.#nextEntry(due))
-      }
+      this.#enqueueDue()
       const { hasRoom } = this.#window
       const name = hasRoom
         ? (this.#bulky.shift() ?? this.#urgent.shift() ?? this.#backlog.shift())

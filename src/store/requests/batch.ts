@@ -79,7 +79,9 @@ export class Batches {
     endTurns()
     call.back('entered').catch(() => undefined)
     const durable = Promise.all(outcomes.map(outcome => outcome.then(isDurable))).catch(
-      (error: unknown) => Promise.reject(withoutRequestId(error))
+      (error: unknown) => {
+        throw withoutRequestId(error)
+      }
     )
     // After an abort the writes go on, and nobody waits for them.
     durable.catch(() => undefined)
