@@ -24,6 +24,9 @@ const entries = [
   'yjs/react',
   'yjs',
   'order',
+  'agree',
+  'actions',
+  'derive',
   'tanstack',
   'simulation',
   'conformance'

@@ -140,9 +140,10 @@ export interface ErrorTable {
   ERR_NOT_KNOWN_YET: 'QuorumError'
   /**
    * On the command line, the key has several concurrent values, so nothing was written. In a
-   * program, an update was made on top of an earlier edit that failed at the same moment.
+   * program, an update was made on top of an earlier edit that failed at the same moment. Or
+   * others went on changing the key of `agree`, or a row of `derive`.
    * @remedy Look at the values with `dynamesh get`, and then repeat the command with `--resolve`.
-   * Repeat the update.
+   * In a program, repeat the call. Let only one version of `rows` write a derived list.
    */
   ERR_CONFLICT: 'QuorumError'
   /**
@@ -363,6 +364,12 @@ export interface ErrorTable {
    * @remedy Use the same values on all peers. The message lists what differs.
    */
   ERR_CLUSTER_CONFIG_MISMATCH: 'ConfigError'
+  /**
+   * An owner of the key of `agree` is a tab or a peer in memory. It can vanish with what it has
+   * promised, and then two callers could both win.
+   * @remedy Give such peers a ticket as clients, or the weight 0. In tests, use `dynamesh/testing`.
+   */
+  ERR_NOT_DURABLE: 'ConfigError'
   /**
    * A configuration file, a data folder or this platform cannot be used as it is. The installed
    * libp2p may lack a part that dynamesh needs, or `join` was given under jsdom.

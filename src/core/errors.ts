@@ -86,6 +86,7 @@ const CODES: {
   ERR_REVOKED: ['NotAdmittedError', false],
   ERR_FORBIDDEN: ['NotAdmittedError', false],
   ERR_CLUSTER_CONFIG_MISMATCH: ['ConfigError', false],
+  ERR_NOT_DURABLE: ['ConfigError', false],
   ERR_CONFIG: ['ConfigError', false],
   ERR_BOOTSTRAP_ADDR: ['ConfigError', false],
   ERR_LISTEN: ['ConfigError', true],

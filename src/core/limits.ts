@@ -105,6 +105,30 @@ export const timeoutMsMax = 600_000
  * `ERR_VALUE_TOO_DEEP`.
  */
 export const jsonDepthMax = 64
+/** Rounds in which others may outbid a call of `agree`. It then fails with `ERR_CONFLICT`. */
+export const agreeRoundsMax = 16
+/** Calls of `agree` that wait for one key in one peer. The next fails with `ERR_OVERLOADED`. */
+export const agreeCallsMax = 4096
+/**
+ * Actions that a device keeps, both waiting and refused ones. The next `send` fails with
+ * `ERR_OVERLOADED`.
+ */
+export const actionsMax = 1000
+/**
+ * Bytes of those actions as JSON. Past it `send` fails with `ERR_OVERLOADED`, or for a single
+ * action with `ERR_VALUE_TOO_LARGE`. A plan may have twice as many.
+ */
+export const actionsBytesMax: number = 256 * 1024
+/** Age of an action, in milliseconds. An older one is refused. Answers are kept twice as long. */
+export const actionAgeMsMax: number = 30 * 86_400_000
+/** Time for one call of `decide` or `apply`, in milliseconds. A slower one counts as failed. */
+export const actionStepMsMax = 60_000
+/** Devices whose actions one back end runs at a time. The others wait for their turn. */
+export const actionTurnsMax = 128
+/** Devices of one user among them. */
+export const actionTurnsOfUserMax = 4
+/** Longest name of a claim in bytes. A longer one fails with `ERR_OPTIONS`. */
+export const claimBytesMax = 1000
 /**
  * Bytes of values that a read returns; for a larger key it fails with `ERR_TOO_MANY_SIBLINGS`, and
  * `details` has the first of them.

@@ -13,6 +13,7 @@ import type { Peer } from '../store/api/peer.ts'
 export {
   type ReadOptions,
   type Synced,
+  useActions,
   useEntries,
   useEntry,
   usePresence,

@@ -23,6 +23,14 @@ const runs: Readonly<Record<string, LongRun>> = {
     script: 'stories/run.ts',
     shows: 'long outages during ring changes lose no acknowledged write'
   },
+  rules: {
+    script: '../simulated/rules/run.ts',
+    shows: 'actions, agree and derived lists keep their promises under faults'
+  },
+  workerd: {
+    script: 'installing/workerd.ts',
+    shows: "a client works inside Cloudflare's workerd"
+  },
   fuzz: { script: 'fuzz/run.ts', shows: 'decoders refuse damaged input with a typed error' },
   crash: {
     script: 'crash/run.ts',

@@ -99,10 +99,11 @@ const packages: Readonly<Partial<Record<Layer, RegExp>>> = {
 
 /** Files and folders of other layers that a layer may import besides. */
 const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
-  // Bindings use a peer only by its public calls. `unexportedNames` checks the last three files.
+  // Bindings use a peer only by its public calls. `unexportedNames` checks all but the first.
   bindings: [
     'store/api/',
     'store/operations/readable-values.ts',
+    'store/collections/json-codec.ts',
     'store/collections/data-types/data-types.ts',
     'store/collections/data-types/rebase.ts'
   ],
@@ -111,6 +112,7 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
   cli: [
     'store/api/',
     'store/operations/',
+    'support/prometheus-text.ts',
     'store/device/backup-format.ts',
     'store/input/secret.ts',
     'adapters/filesystem/disk-space.ts',

@@ -73,6 +73,9 @@ const surroundings = `
   declare function createCollection(options: object): unknown
   declare const cards: DataTypeCollection<{ place: Place }>, entries: { id: string; value: { place: Place } }[]
   declare function retry(): void
+  import type { ActionDefinition, ActionDefinitions, Actions, ActionServer, Applying, Deciding } from './entry/actions.ts'
+  declare const actions: Actions, server: ActionServer, deciding: Deciding, applying: Applying, definitions: ActionDefinitions
+  declare const schema: import('@standard-schema/spec').StandardSchemaV1<string>, derivation: import('./entry/derive.ts').Derivation
   declare function writeFile(path: string, text: string, options?: object): Promise<void>
   declare global { namespace JSX { interface IntrinsicElements { output: object; main: object } } }
 `

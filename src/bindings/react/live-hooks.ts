@@ -8,6 +8,8 @@ import type { RefusedWrites, SyncState } from '../../store/api/sync.ts'
 import type { WatchRangeOptions } from '../../store/api/requests.ts'
 import { unknownEntries, unknownEntry } from '../../store/api/unknown.ts'
 import type { Live } from '../../support/live.ts'
+import type { ActionDefinitions } from '../actions/definition.ts'
+import type { Actions, ActionsState } from '../actions/types.ts'
 
 export interface ReadOptions {
   /**
@@ -101,12 +103,12 @@ function comparable(value: unknown): string {
 
 /**
  * Whether the writes of a peer or a collection are on a server: all, or those of the key or entry
- * `id`.
+ * `id`. With the result of `actionsOf`, it is the peer's state, and waiting actions count too.
  *
  * @example <output>{useSyncState(peer)}</output>
  */
 export function useSyncState(
-  of: Peer | CollectionReads<unknown> | undefined,
+  of: Peer | CollectionReads<unknown> | Pick<Actions, 'sync' | 'dismiss'> | undefined,
   id?: string
 ): SyncState | undefined {
   const collection = of !== undefined && 'list' in of ? of : undefined
@@ -131,6 +133,17 @@ export function useRefused(peer: Peer | undefined): RefusedWrites {
 }
 
 /**
+ * The actions of this device that wait for their answers, and those that were refused.
+ *
+ * @example const { waiting, refused } = useActions(actionsOf(peer, 'ada'))
+ */
+export function useActions<Definitions extends ActionDefinitions>(
+  actions: Actions<Definitions> | undefined
+): ActionsState<Definitions> {
+  return useLive<ActionsState<Definitions>>(actions?.live(), noActions)
+}
+
+/**
  * Why the peer has stopped, as after a sign-out in another tab. `undefined` until then.
  *
  * @example const reason = useStopped(peer)
@@ -140,6 +153,7 @@ export function useStopped(peer: Peer | undefined): StoreError | undefined {
 }
 
 const none: readonly never[] = []
+const noActions = { waiting: none, refused: none, error: undefined }
 const neverChanges = () => (): void => undefined
 
 function useLive<Value>(live: Live<Value> | undefined, absent: Value): Value {

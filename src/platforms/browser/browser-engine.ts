@@ -6,6 +6,7 @@ import { clusterKey } from '../../adapters/identity/cluster-key.ts'
 import { ed25519Identity, ed25519Verifier } from '../../adapters/identity/ed25519-identity.ts'
 import { checkAddress, isLocal, parseAddress } from '../../adapters/libp2p/addresses.ts'
 import { libp2pNetwork } from '../../adapters/libp2p/network.ts'
+import { supplyMissingChannel } from '../../adapters/libp2p/patches/missing-channel.ts'
 import { browserTransports } from '../../adapters/libp2p/transports.browser.ts'
 import { storagesOfTabs } from '../../adapters/indexeddb/storages-of-tabs.ts'
 import { systemClock } from '../../adapters/system/system-clock.ts'
@@ -73,6 +74,7 @@ export function prepareToLead(
 
 /** Runs a peer for this tab alone. */
 export async function ownPeer(options: PeerOptions): Promise<Peer> {
+  supplyMissingChannel()
   return new PublicPeer(
     await startPeer({ ...browserPlatform(), otherTabs: otherTabs(options, 1) }, options)
   )

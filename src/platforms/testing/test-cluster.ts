@@ -15,6 +15,7 @@ import { issuedTicket } from '../../store/access/issuing.ts'
 import type { TicketGrant, TicketOptions } from '../../store/api/access.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import { grantsOfSender, senderOf } from '../../support/action-keys.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { PublicPeer } from '../../store/peer.ts'
 import type { Platform } from '../../store/runtime/platform.ts'
@@ -24,6 +25,8 @@ import { startPeer } from '../../store/service/start.ts'
 export interface TestDeviceOptions {
   /** The rights in its ticket. @default it may read and write everything */
   readonly grants?: readonly TicketGrant[] | undefined
+  /** Adds the `actionGrants` of this user to each of its tickets. @default none */
+  readonly user?: string | undefined
 }
 
 /** One server, and the devices of a test's users. Two test clusters share nothing. */
@@ -99,11 +102,15 @@ export async function testCluster(): Promise<TestCluster> {
   return {
     server,
     device: async options => {
-      new OptionReader('device options', options, ['grants']).finish()
+      new OptionReader('device options', options, ['grants', 'user']).finish()
+      const ofActions = (peerId: string): readonly TicketGrant[] =>
+        options?.user === undefined ? [] : grantsOfSender(senderOf(options.user, peerId))
+      checked(ofActions(server.peerId))
       const login = { grants: checked(options?.grants ?? everything) }
       const device = await start({
         join: memoryAddress(server.peerId as PeerId),
-        ticket: ({ peerId }) => ticketOf({ peerId, ...login })
+        ticket: ({ peerId }) =>
+          ticketOf({ peerId, grants: [...login.grants, ...ofActions(peerId)] })
       })
       logins.set(device, login)
       return device

@@ -8,7 +8,7 @@ import type { RingPeer } from '../../protocol/ring-peer.ts'
 import { protocolVersions } from '../../protocol/wire/versions.ts'
 import type { Peer } from '../api/peer.ts'
 import type { PeerStatus } from '../api/status.ts'
-import { by, metric } from './prometheus-text.ts'
+import { by, metric } from '../../support/prometheus-text.ts'
 import { RequestTimes } from './request-times.ts'
 import { runOf } from '../service/direct-link.ts'
 

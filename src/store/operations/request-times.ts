@@ -6,7 +6,7 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Traffic } from '../../protocol/inspection/inspector.ts'
 import type { Message } from '../../protocol/wire/messages.ts'
 import { PUT_ERRORS } from '../requests/results.ts'
-import { by, metric, type Sample } from './prometheus-text.ts'
+import { by, metric, type Sample } from '../../support/prometheus-text.ts'
 
 const boundsSeconds = [
   0.0005,

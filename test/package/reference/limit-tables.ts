@@ -56,6 +56,17 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
     'clusterKeysMax',
     'secretLengthMax'
   ],
+  'Actions and agree': [
+    'actionsMax',
+    'actionsBytesMax',
+    'actionAgeMsMax',
+    'actionStepMsMax',
+    'actionTurnsMax',
+    'actionTurnsOfUserMax',
+    'claimBytesMax',
+    'agreeRoundsMax',
+    'agreeCallsMax'
+  ],
   'The cluster': [
     'membersMax',
     'goneMembersMax',

@@ -14,6 +14,7 @@ import { deviceBugs } from './device-bugs.ts'
 import { editBugs } from './edit-bugs.ts'
 import { outboxBugs } from './outbox-bugs.ts'
 import { presenceBugs } from './presence-bugs.ts'
+import { ruleBugs } from './rule-bugs.ts'
 import { viewBugs } from './view-bugs.ts'
 
 export interface PlantedBug {
@@ -40,6 +41,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...deviceBugs,
   ...editBugs,
   ...presenceBugs,
+  ...ruleBugs,
   ...viewBugs,
   ...outboxBugs,
   // Data types and expiry.

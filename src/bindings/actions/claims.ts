@@ -1,0 +1,87 @@
+/**
+ * Claims: things that only one action may have. A claim is a key of `agree` whose value names the
+ * action that holds it.
+ *
+ * An action takes its claims before it is decided, and may then be refused. So a holder counts only
+ * if its agreed decision lists the claim. Decisions expire, and so the claims of an accepted action
+ * are also written to a key that stays.
+ */
+import { StoreError } from '../../core/errors.ts'
+import { claimBytesMax } from '../../core/limits.ts'
+import { answersList, claimKey, decisionKey, keptClaimsKey } from '../../support/action-keys.ts'
+import { backoffMs, pause } from '../../support/surroundings.ts'
+import { utf8Bytes } from '../../support/text.ts'
+import { agreeIn } from '../agree/agree.ts'
+import { majorityOf, Proposer, type ProposerParts } from '../agree/paxos.ts'
+import { anyJson, forgottenAtMs, refused, type Decision } from './stored.ts'
+
+/** How long an action waits for an undecided holder. Two that wait for each other end by this. */
+const patienceMs = 10_000
+const polling = { firstMs: 10, longestMs: 1000 }
+
+export class Claims {
+  readonly #parts: ProposerParts
+
+  constructor(parts: ProposerParts) {
+    this.#parts = parts
+  }
+
+  /** True if `action` holds the claim now. Nobody takes it away before `action` is decided. */
+  async take(claim: string, action: string): Promise<boolean> {
+    for (let loser: string | undefined; ;) {
+      const holder = await this.#change(claim, old => (old === loser ? action : (old ?? action)))
+      if (holder === action) return true
+      if (await this.#keeps(holder, claim)) return false
+      loser = holder
+    }
+  }
+
+  holderOf(claim: string): Promise<string | undefined> {
+    return this.#change(claim, holder => holder)
+  }
+
+  /** Called once the decision is agreed. */
+  async keep(action: string, claims: readonly string[]): Promise<void> {
+    const { peer, signal } = this.#parts
+    const [key, { read, write }] = [keptClaimsKey(action), majorityOf(peer)]
+    await peer.update(key, () => anyJson.encode(claims), { ...read, ...write, signal })
+  }
+
+  /** It names the holder, so that a repetition does not free the claim of a later action. */
+  async release(claim: string, holder: string): Promise<void> {
+    await this.#change(claim, old => (old === holder ? undefined : old))
+  }
+
+  async #keeps(holder: string, claim: string): Promise<boolean> {
+    const { peer, surroundings, signal } = this.#parts
+    const options = { ...majorityOf(peer).read, signal }
+    const at = holder.lastIndexOf(':')
+    const [sender, id] = [holder.slice(0, at), holder.slice(at + 1)]
+    const untilMs = surroundings.monotonicMs() + patienceMs
+    for (let look = 1; ; look++) {
+      const [kept] = (await peer.get(keptClaimsKey(holder), options)).values
+      if (kept !== undefined) return (anyJson.decode(kept) as readonly string[]).includes(claim)
+      const { values: answers } = await peer.get([answersList(sender), id], options)
+      if (answers.length > 0 || surroundings.monotonicMs() >= untilMs) break
+      await pause(surroundings, backoffMs(surroundings, look, polling), signal)
+    }
+    // A holder that is still undecided is refused, or it could be accepted with a claim it has lost.
+    const expiresAt = forgottenAtMs(id, surroundings.wallMs())
+    const decision = await new Proposer<Decision>(
+      this.#parts,
+      decisionKey(holder),
+      expiresAt
+    ).propose(old => old ?? refused('conflict', 'Somebody else asked for it at the same time.'))
+    return decision.refusal === undefined && decision.claims.includes(claim)
+  }
+
+  #change<Next extends string | undefined>(
+    claim: string,
+    change: (holder: string | undefined) => Next
+  ): Promise<Next> {
+    if (typeof claim !== 'string' || claim === '' || utf8Bytes(claim) > claimBytesMax)
+      throw new StoreError('ERR_OPTIONS', `A claim must be a text of 1..${claimBytesMax} bytes.`)
+    const { peer, surroundings, signal } = this.#parts
+    return agreeIn<Next>(surroundings, peer, claimKey(claim), change, { signal })
+  }
+}

@@ -1,0 +1,135 @@
+/** What an app says about each of its actions. */
+import type { StandardSchemaV1 } from '@standard-schema/spec'
+import { StoreError } from '../../core/errors.ts'
+import type { Collection } from '../../store/api/collections.ts'
+import { kindOf } from '../../support/text.ts'
+
+/** What `refuse` returns. */
+export class Refusal {
+  readonly #reason: string
+
+  constructor(reason: string) {
+    this.#reason = reason
+  }
+
+  get reason(): string {
+    return this.#reason
+  }
+}
+
+/** What `decide` gets beside the input. */
+export interface Deciding {
+  /** The user that the sender's ticket was issued for. */
+  readonly user: string
+  /** The device that has sent the action. */
+  readonly peerId: string
+  /** The id that `send` has returned. A changed page can choose it, so it proves nothing. */
+  readonly id: string
+  /** Options for a `get` or `entries` that sees the steps of all answered actions. */
+  readonly strict: { readonly r: number; readonly sloppy: false }
+  /**
+   * Asks for something that only one action may have, and resolves to false if another has it. An
+   * accepted action keeps its claims until a later one releases them. A refused action keeps none.
+   *
+   * @example if (!(await deciding.claim('seat/12a'))) refuse('That seat is taken.')
+   */
+  claim(name: string): Promise<boolean>
+  /**
+   * Frees a claim of an earlier action, if this action is accepted, and after its steps.
+   *
+   * @example await deciding.release('seat/12a')
+   */
+  release(name: string): Promise<void>
+}
+
+/** What `apply` gets beside the plan. */
+export interface Applying extends Pick<Deciding, 'user' | 'peerId' | 'id' | 'strict'> {
+  /**
+   * A step that updates an entry once, however often `apply` runs. The sender's page reads the
+   * entry before it stops showing the action as waiting.
+   *
+   * @example await applying.update(likes, 'post', (count = 0) => count + 1)
+   */
+  update<Value>(
+    collection: Pick<Collection<Value>, 'list' | 'update'>,
+    id: string,
+    change: (value: Value | undefined) => Value | undefined
+  ): Promise<void>
+  /**
+   * Returns the options for any other step: a majority of owners, and a `requestId` that is the
+   * same in each run. A service for emails or payments takes that id as its idempotency key.
+   *
+   * @example const { requestId } = applying.once('receipt')
+   */
+  once(step: string): { readonly requestId: string; readonly w: number; readonly sloppy: false }
+}
+
+/** One kind of action. */
+export interface ActionDefinition<
+  Schema extends StandardSchemaV1 = StandardSchemaV1,
+  Plan = unknown
+> {
+  /** A Standard Schema (zod, valibot, arktype). `decide` gets its output. */
+  readonly input: Schema
+  /**
+   * Returns a plan, which is JSON, or `refuse(reason)`. It may run several times and on several
+   * back ends, and one result counts. So it must change nothing.
+   *
+   * @example const decide = (input: { id: string }) => ({ id: input.id, at: Date.now() })
+   */
+  decide(
+    input: StandardSchemaV1.InferOutput<Schema>,
+    deciding: Deciding
+  ): Plan | Refusal | Promise<Plan | Refusal>
+  /**
+   * Carries the plan out. It runs until it succeeds, and may run on several back ends at once.
+   *
+   * @example const apply = (plan: { id: string }) => applying.update(likes, plan.id, () => 0)
+   */
+  apply(plan: NoInfer<Plan>, applying: Applying): unknown
+}
+
+/** An app's actions by name. */
+export type ActionDefinitions = Readonly<Record<string, ActionDefinition>>
+
+/**
+ * Returns its argument. In TypeScript it gives `decide` the type of the input, and `apply` that of
+ * the plan.
+ *
+ * @example const like = defineAction({ input: schema, decide: id => id, apply: (id, { update }) => update(likes, id, (count = 0) => count + 1) })
+ */
+export function defineAction<Schema extends StandardSchemaV1, Plan>(
+  definition: ActionDefinition<Schema, Plan>
+): ActionDefinition<Schema, Plan> {
+  return definition
+}
+
+/**
+ * Makes the result with which `decide` refuses an action. The page gets the reason, to show it.
+ *
+ * @example const decide = () => refuse('Only a manager may approve.')
+ */
+export function refuse(reason: string): Refusal {
+  if (typeof reason !== 'string')
+    throw new StoreError('ERR_OPTIONS', `refuse needs a text as reason, got ${kindOf(reason)}.`)
+  return new Refusal(reason)
+}
+
+/** A map, so that an action with the name `constructor` finds nothing. */
+export function checkedDefinitions(
+  definitions: ActionDefinitions
+): ReadonlyMap<string, ActionDefinition> {
+  const entries = Object.entries(Object(definitions) as Record<string, unknown>)
+  if (typeof definitions !== 'object' || entries.length === 0)
+    throw new StoreError('ERR_OPTIONS', 'serveActions needs an object with at least one action.')
+  for (const [name, definition] of entries) {
+    const { input, decide, apply } = Object(definition) as Partial<ActionDefinition>
+    if (!('~standard' in Object(input)) || [decide, apply].some(each => typeof each !== 'function'))
+      throw new StoreError(
+        'ERR_OPTIONS',
+        `The action ${JSON.stringify(name)} needs a Standard Schema as input, and the functions ` +
+          'decide and apply.'
+      )
+  }
+  return new Map(Object.entries(definitions))
+}

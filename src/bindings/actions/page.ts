@@ -1,0 +1,179 @@
+/** The page's side: it adds actions to the device's inbox, shows their state, and tidies up. */
+import { isStoreError, StoreError } from '../../core/errors.ts'
+import { actionsBytesMax, actionsMax } from '../../core/limits.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { SyncState } from '../../store/api/sync.ts'
+import { live, type Live } from '../../support/live.ts'
+import { OptionReader } from '../../support/option-reader.ts'
+import { endingWith } from '../../support/stopping.ts'
+import type { Surroundings } from '../../support/surroundings.ts'
+import { Answers } from './answers.ts'
+import { Inbox } from './inbox.ts'
+import { anyJson, isId, nameLengthMax, newId, type StoredAction } from './stored.ts'
+import type { ActionAnswer, Actions, ActionsState } from './types.ts'
+
+export class PageActions implements Actions {
+  readonly #surroundings: Surroundings
+  readonly #inbox: Inbox
+  readonly #answers: Answers
+  /** The actions of this tab whose `send` is under way. The inbox may not show them yet. */
+  readonly #sending = new Map<string, StoredAction>()
+  /** Dismissed refusals, until they have left the inbox. */
+  readonly #dismissed = new Set<string>()
+  readonly #listeners = new Set<() => void>()
+  readonly #live: Live<ActionsState>
+  readonly #sync: Live<SyncState>
+  #state: ActionsState = { waiting: [], refused: [], error: undefined }
+  #lastMs = 0
+  #isRemoving = false
+  #isUpdateDue = false
+
+  constructor(surroundings: Surroundings, peer: Peer, sender: string) {
+    this.#surroundings = surroundings
+    this.#inbox = new Inbox(peer, sender)
+    const { signal } = endingWith(peer)
+    this.#answers = new Answers({ peer, surroundings, signal }, sender, this.#update)
+    this.#live = this.#liveOf(() => this.#state)
+    const writes = peer.sync()
+    this.#sync = this.#liveOf(() => syncOf(writes.snapshot(), this.#state, peer), writes)
+    // It follows without a subscriber too, or answered actions would fill the inbox.
+    this.#inbox.live.subscribe(this.#update)
+  }
+
+  async send(name: string, input: unknown): Promise<string> {
+    if (typeof name !== 'string' || name === '' || name.length > nameLengthMax)
+      throw new StoreError('ERR_OPTIONS', `An action needs a name of 1..${nameLengthMax} letters.`)
+    this.#lastMs = Math.max(Math.floor(this.#surroundings.wallMs()), this.#lastMs + 1)
+    const id = newId(this.#lastMs, this.#surroundings.randomBytes(8))
+    const bytes = anyJson.encode([{ id, order: this.#lastMs, name, input }])
+    if (bytes.length > actionsBytesMax)
+      throw new StoreError(
+        'ERR_VALUE_TOO_LARGE',
+        `An action may have ${actionsBytesMax} bytes. Store the large part, and send its key.`
+      )
+    const [action] = anyJson.decode(bytes) as [StoredAction]
+    this.#sending.set(id, action)
+    this.#show({ ...this.#state, waiting: [...this.#state.waiting, action] })
+    try {
+      await this.#inbox.add(action)
+      return id
+    } finally {
+      this.#sending.delete(id)
+      this.#updateSoon()
+    }
+  }
+
+  async answer(id: string, options?: Parameters<Actions['answer']>[1]): Promise<ActionAnswer> {
+    const reader = new OptionReader('answer', options, ['signal'])
+    const signal = reader.signal('signal')
+    if (!isId(id)) reader.problem('ERR_OPTIONS', 'the id must be one that send has resolved to')
+    reader.finish()
+    return this.#answers.waitFor(id, signal)
+  }
+
+  live(): Live<ActionsState> {
+    return this.#live
+  }
+
+  sync(): Live<SyncState> {
+    return this.#sync
+  }
+
+  async dismiss(id: string): Promise<void> {
+    if (!this.#state.refused.some(action => action.id === id)) return
+    this.#dismissed.add(id)
+    this.#update()
+    try {
+      await this.#inbox.remove(new Set([id]))
+    } finally {
+      this.#dismissed.delete(id)
+      this.#update()
+    }
+  }
+
+  /** A thousand sends of one task end together, and need one update. */
+  #updateSoon(): void {
+    if (this.#isUpdateDue) return
+    this.#isUpdateDue = true
+    queueMicrotask(this.#update)
+  }
+
+  readonly #update = (): void => {
+    this.#isUpdateDue = false
+    const { value: stored = [], error } = this.#inbox.live.snapshot()
+    const ids = new Set(stored.map(({ id }) => id))
+    const unstored = [...this.#sending.values()].filter(({ id }) => !ids.has(id))
+    const all = [...stored, ...unstored]
+    this.#answers.follow(all.map(({ id }) => id))
+    const waiting = all.filter(({ id }) => this.#answers.shown(id) === undefined)
+    const refused = stored.flatMap(action => {
+      const refusal = this.#answers.shown(action.id)?.refusal
+      return refusal === undefined || this.#dismissed.has(action.id)
+        ? []
+        : { ...action, ...refusal }
+    })
+    this.#show({
+      waiting,
+      refused,
+      error: unlessOffline(error ?? this.#answers.error)
+    })
+    this.#removeAccepted(stored)
+  }
+
+  #show(state: ActionsState): void {
+    const old = this.#state
+    const kept = <List extends readonly { id: string }[]>(was: List, is: List): List =>
+      was.length === is.length && was.every(({ id }, at) => id === is[at]?.id) ? was : is
+    const [waiting, refused] = [kept(old.waiting, state.waiting), kept(old.refused, state.refused)]
+    if (waiting === old.waiting && refused === old.refused && state.error === old.error) return
+    this.#state = { waiting, refused, error: state.error }
+    for (const listener of this.#listeners) listener()
+  }
+
+  /**
+   * Each write has the whole entry. Removing each of 500 actions at its answer would upload a
+   * hundred times as much as waiting until the accepted ones outnumber those that wait.
+   */
+  #removeAccepted(stored: readonly StoredAction[]): void {
+    const accepted = stored.filter(({ id }) => {
+      const answer = this.#answers.shown(id)
+      return answer !== undefined && answer.refusal === undefined
+    })
+    const isDue = accepted.length >= this.#state.waiting.length || stored.length >= actionsMax
+    if (this.#isRemoving || accepted.length === 0 || !isDue) return
+    this.#isRemoving = true
+    this.#inbox.remove(new Set(accepted.map(({ id }) => id))).then(
+      () => {
+        this.#isRemoving = false
+        if (this.#inbox.live.snapshot().value !== stored) this.#update()
+      },
+      // They do no harm in the inbox, and the next answer brings another attempt.
+      () => (this.#isRemoving = false)
+    )
+  }
+
+  #liveOf<Value>(read: () => Value, source?: Live<unknown>): Live<Value> {
+    const { subscribe } = live(read(), (set, signal) => {
+      const listener = (): void => set(read())
+      this.#listeners.add(listener)
+      const unsubscribe = source?.subscribe(listener)
+      listener()
+      signal.addEventListener('abort', () => {
+        this.#listeners.delete(listener)
+        unsubscribe?.()
+      })
+    })
+    return { subscribe, snapshot: read }
+  }
+}
+
+/** A device that has never been online has no actions but those that it shows. */
+function unlessOffline(error: unknown): StoreError | undefined {
+  return isStoreError(error) && error.code !== 'ERR_NOT_KNOWN_YET' ? error : undefined
+}
+
+function syncOf(writes: SyncState, { waiting, refused }: ActionsState, peer: Peer): SyncState {
+  if (refused.length > 0) return 'refused'
+  if (writes !== 'on the server' || waiting.length === 0) return writes
+  return peer.status().state === 'isolated' ? 'waiting for the network' : 'saved here'
+}

@@ -1,0 +1,149 @@
+/**
+ * The public call `agree`. Calls of one peer for one key would only outbid each other, so those
+ * that wait share the next proposal, and their functions run in the order of the calls.
+ */
+import { toMapKey } from '../../core/bytes/bytes.ts'
+import { isStoreError, StoreError } from '../../core/errors.ts'
+import { agreeCallsMax } from '../../core/limits.ts'
+import type { Json } from '../../store/api/json.ts'
+import type { KeyInput } from '../../store/api/keys.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { json } from '../../store/collections/json-codec.ts'
+import { keyBytes, mustFit } from '../../support/key-input.ts'
+import { OptionReader } from '../../support/option-reader.ts'
+import { realSurroundings, type Surroundings } from '../../support/surroundings.ts'
+import { kindOf } from '../../support/text.ts'
+import { Proposer } from './paxos.ts'
+
+/** Options of {@link agree}. */
+export interface AgreeOptions {
+  /** Ends the wait early. The call may still take effect. */
+  readonly signal?: AbortSignal | undefined
+}
+
+type Outcome = { readonly value: unknown } | { readonly error: unknown }
+
+interface Call {
+  readonly change: (value: unknown) => unknown
+  readonly signal: AbortSignal | undefined
+  readonly settle: (outcome: Outcome) => void
+}
+
+/** The calls that wait for the next proposal, by peer and key. */
+const waitingCalls = new WeakMap<Peer, Map<string, Call[]>>()
+const codec = json<unknown>()
+/** More than the ballots take. */
+const stateBytes = 128
+
+/**
+ * Changes the JSON value of a key, and returns the result. All calls for one key take effect in one
+ * order, whichever peer makes them. `change` may run several times, and may get its own earlier
+ * result. Its `undefined` frees the key, which nothing but `agree` may write.
+ *
+ * @throws `ERR_READ_QUORUM` or `ERR_WRITE_QUORUM` without a majority of the key's owners,
+ * `ERR_NOT_DURABLE` if one of them is a tab, `ERR_CONFLICT` if others go on outbidding it. With the
+ * outcome `indeterminate`, the call may still take effect
+ *
+ * @example const holder = await agree<string>(peer, 'usernames/ada', old => old ?? 'user-17')
+ */
+export function agree<Value = Json>(
+  peer: Peer,
+  key: KeyInput,
+  change: (value: Value | undefined) => Value,
+  options?: AgreeOptions
+): Promise<Value> {
+  return agreeIn(realSurroundings, peer, key, change, options)
+}
+
+export async function agreeIn<Value>(
+  surroundings: Surroundings,
+  peer: Peer,
+  key: KeyInput,
+  change: (value: Value | undefined) => Value,
+  options?: AgreeOptions
+): Promise<Value> {
+  const bytes = keyBytes(key)
+  const reader = new OptionReader('agree', options, ['signal'])
+  const signal = reader.signal('signal')
+  if (typeof change !== 'function')
+    reader.problem('ERR_OPTIONS', `the third argument must be a function, got ${kindOf(change)}`)
+  reader.finish()
+  if (signal?.aborted === true) throw aborted('none')
+
+  const byKey = waitingCalls.get(peer) ?? new Map<string, Call[]>()
+  waitingCalls.set(peer, byKey)
+  const name = toMapKey(bytes)
+  const calls = byKey.get(name) ?? []
+  if (calls.length >= agreeCallsMax)
+    throw new StoreError(
+      'ERR_OVERLOADED',
+      `${agreeCallsMax} calls of agree wait for this key already. Try again in a moment.`
+    )
+  const { promise, resolve: settle } = Promise.withResolvers<Outcome>()
+  const abort = (): void => settle({ error: aborted('indeterminate') })
+  signal?.addEventListener('abort', abort)
+  calls.push({ change: change as Call['change'], signal, settle })
+  if (!byKey.has(name)) {
+    byKey.set(name, calls)
+    void (async () => {
+      const parts = { peer, surroundings, signal: new AbortController().signal }
+      while (calls.length > 0) await proposeFor(calls.splice(0), new Proposer(parts, bytes))
+      byKey.delete(name)
+    })()
+  }
+  const outcome = await promise
+  signal?.removeEventListener('abort', abort)
+  if ('error' in outcome) throw outcome.error
+  return outcome.value as Value
+}
+
+async function proposeFor(calls: readonly Call[], proposer: Proposer<unknown>): Promise<void> {
+  const outcomes = new Map<Call, Outcome>()
+  try {
+    await proposer.propose(old => {
+      let held = encoded(old)
+      for (const call of calls) {
+        if (call.signal?.aborted === true) continue
+        try {
+          // Each function gets a copy, so that it cannot change what an earlier call returns.
+          const value = call.change(held && codec.decode(held))
+          held = encoded(value)
+          outcomes.set(call, { value })
+        } catch (error) {
+          outcomes.set(call, { error })
+        }
+      }
+      return held && codec.decode(held)
+    })
+    for (const [{ settle }, outcome] of outcomes) settle(outcome)
+  } catch (cause) {
+    const error = isStoreError(cause) ? withOutcome(cause, proposer.hasProposed) : cause
+    for (const { settle } of calls) settle({ error })
+  }
+}
+
+/** Throws for a value that would fail the proposal, and with it the other calls. */
+function encoded(value: unknown): Uint8Array | undefined {
+  if (value === undefined) return undefined
+  if (value instanceof Promise)
+    throw new StoreError(
+      'ERR_VALUE_NOT_SERIALIZABLE',
+      'The function of agree must not be async. Await what it needs before the call.'
+    )
+  // The stored state is one level deeper.
+  mustFit(codec.encode([value]).length + stateBytes)
+  return codec.encode(value)
+}
+
+/** The outcome of one request says nothing about the call: a promise alone changes no value. */
+function withOutcome(cause: StoreError, hasProposed: boolean): StoreError {
+  const outcome = hasProposed ? 'indeterminate' : 'none'
+  if (cause.class !== 'QuorumError' || cause.code === 'ERR_CONFLICT')
+    return new StoreError(cause.code, cause.message, { outcome, details: cause.details, cause })
+  const message = "agree did not reach a majority of the key's owners. Try again when it can."
+  return new StoreError(cause.code, message, { outcome, cause })
+}
+
+function aborted(outcome: 'none' | 'indeterminate'): StoreError {
+  return new StoreError('ERR_ABORTED', 'The signal has ended this call of agree.', { outcome })
+}

@@ -1,0 +1,153 @@
+/**
+ * Paxos for the value of one key, made of `get` and `put`. The owners do not know that they take
+ * part: as in Disk Paxos, a proposer writes to a majority and then reads from a majority. Of two
+ * proposers that do so, at least one sees the other's write, and the lower ballot gives way.
+ *
+ * The key holds the highest promised ballot, the highest accepted ballot, and the value of the
+ * latter. Siblings merge by keeping the highest of each.
+ */
+import { toHex } from '../../core/bytes/bytes.ts'
+import { StoreError } from '../../core/errors.ts'
+import { agreeRoundsMax } from '../../core/limits.ts'
+import type { Context, KeyInput } from '../../store/api/keys.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { json } from '../../store/collections/json-codec.ts'
+import { backoffMs, pause, type Surroundings } from '../../support/surroundings.ts'
+
+type Ballot = readonly [round: number, tieBreaker: string]
+
+interface State {
+  readonly promised: Ballot
+  readonly accepted: Ballot
+  readonly value?: unknown
+}
+
+interface Reading {
+  readonly state: State
+  readonly context: Context
+}
+
+/** Options that make a request wait for a majority of the key's owners, and count no fallback. */
+export interface Majority {
+  readonly read: { readonly r: number; readonly sloppy: false }
+  readonly write: { readonly w: number; readonly sloppy: false }
+}
+
+export interface ProposerParts {
+  readonly peer: Peer
+  readonly surroundings: Surroundings
+  readonly signal: AbortSignal
+}
+
+const empty: State = { promised: [0, ''], accepted: [0, ''] }
+const codec = json<unknown>()
+const backoff = { firstMs: 20, longestMs: 2000 }
+
+export function majorityOf(peer: Peer): Majority {
+  // The store lowers it where a key has fewer owners, and then asks them all.
+  const count = Math.floor(peer.ring().replicas / 2) + 1
+  return { read: { r: count, sloppy: false }, write: { w: count, sloppy: false } }
+}
+
+/** One attempt to change the value of a key. It takes five requests if nobody else tries. */
+export class Proposer<Value> {
+  /** True once a value has been proposed. It may take effect, even if the attempt fails. */
+  hasProposed = false
+  readonly #parts: ProposerParts
+  readonly #key: KeyInput
+  readonly #expiresAt: number
+  #prepared: Promise<Reading | undefined> | undefined
+
+  /** An expiry forgets the ballots too, so it suits only a key that is not used after that time. */
+  constructor(parts: ProposerParts, key: KeyInput, expiresAt = Infinity) {
+    this.#parts = parts
+    this.#key = key
+    this.#expiresAt = expiresAt
+  }
+
+  /** Makes the three requests that do not depend on the value, ahead of `propose`. */
+  prepareEarly(): void {
+    this.#prepared = this.#prepare().catch(() => undefined)
+  }
+
+  /** Calls `change` in each round, and returns the result that has been agreed. */
+  async propose<Next extends Value | undefined>(
+    change: (value: Value | undefined) => Next | Promise<Next>
+  ): Promise<Next> {
+    const { surroundings, signal } = this.#parts
+    for (let round = 1; round <= agreeRoundsMax; round++) {
+      if (round > 1) await pause(surroundings, backoffMs(surroundings, round - 1, backoff), signal)
+      const prepared = await (this.#prepared ?? this.#prepare())
+      this.#prepared = undefined
+      if (prepared === undefined) continue
+      const { promised: ballot, value: old } = prepared.state
+      const value = await change(old as Value | undefined)
+      this.hasProposed = true
+      if (await this.#stands({ promised: ballot, accepted: ballot, value }, prepared.context))
+        return value
+    }
+    throw new StoreError(
+      'ERR_CONFLICT',
+      `Others have changed the key in each of ${agreeRoundsMax} rounds. Try again, or spread ` +
+        'the work over more keys.'
+    )
+  }
+
+  async #prepare(): Promise<Reading | undefined> {
+    const { state, context } = await this.#read()
+    const tieBreaker = toHex(this.#parts.surroundings.randomBytes(8))
+    return this.#stands({ ...state, promised: [state.promised[0] + 1, tieBreaker] }, context)
+  }
+
+  /** Writes a state. Returns what a majority has then, unless that has a higher promise. */
+  async #stands(state: State, context: Context): Promise<Reading | undefined> {
+    const { peer, signal } = this.#parts
+    const options = { ...majorityOf(peer).write, expiresAt: this.#expiresAt, signal }
+    await peer.put(this.#key, context, codec.encode(state), options)
+    const reading = await this.#read()
+    return compare(reading.state.promised, state.promised) === 0 ? reading : undefined
+  }
+
+  async #read(): Promise<Reading> {
+    const { peer, signal } = this.#parts
+    const { values, context } = await peer.get(this.#key, { ...majorityOf(peer).read, signal })
+    mustHaveDurableOwners(peer, this.#key)
+    return { state: values.map(stateIn).reduce(merged, empty), context }
+  }
+}
+
+/** A tab is evicted without anybody deciding it, and the promises that it holds go with it. */
+function mustHaveDurableOwners(peer: Peer, key: KeyInput): void {
+  const { owners } = peer.place(key)
+  const fleeting = peer.members().find(({ peerId, durable }) => !durable && owners.includes(peerId))
+  if (fleeting !== undefined)
+    throw new StoreError(
+      'ERR_NOT_DURABLE',
+      `${fleeting.peerId} owns this key and is not durable, so two callers could both win. ` +
+        'Give tabs and peers in memory a ticket as clients, or the weight 0.',
+      { details: { owner: fleeting.peerId } }
+    )
+}
+
+function stateIn(bytes: Uint8Array): State {
+  const state = Object(codec.decode(bytes)) as Partial<State>
+  if (isBallot(state.promised) && isBallot(state.accepted)) return state as State
+  throw new StoreError(
+    'ERR_VALUE_MALFORMED',
+    'This key has a value that agree did not write. Give agree keys of its own.'
+  )
+}
+
+function isBallot(part: unknown): part is Ballot {
+  return Array.isArray(part) && Number.isSafeInteger(part[0]) && typeof part[1] === 'string'
+}
+
+function compare(a: Ballot, b: Ballot): number {
+  return a[0] - b[0] || Number(a[1] > b[1]) - Number(a[1] < b[1])
+}
+
+function merged(a: State, b: State): State {
+  const { accepted, value } = compare(b.accepted, a.accepted) > 0 ? b : a
+  const { promised } = compare(b.promised, a.promised) > 0 ? b : a
+  return { promised, accepted, value }
+}

@@ -1,0 +1,45 @@
+/** The public call `derive`. */
+import type { Peer } from '../../store/api/peer.ts'
+import { OptionReader } from '../../support/option-reader.ts'
+import { realSurroundings } from '../../support/surroundings.ts'
+import { Deriver } from './deriver.ts'
+import type { Derivation, DeriveOptions } from './types.ts'
+
+/**
+ * Keeps the lists of `into` equal to what `rows` gives for the entries of `from`, until it is
+ * stopped or the peer is. Several back ends may run the same derivation. Each holds all sources and
+ * all rows in memory, and reads them at its start.
+ *
+ * @example const derivation = derive(peer, { from: items, into: likes, rows: item => (item.done ? [] : [{ value: item.title.length }]) })
+ */
+export function derive<Source, Value, Group = undefined>(
+  peer: Peer,
+  options: DeriveOptions<Source, Value, Group>
+): Derivation {
+  const names = ['from', 'fromGroups', 'into', 'intoGroups', 'rows', 'onError']
+  const reader = new OptionReader('derive', options, names)
+  const need = (holds: boolean, problem: string): void =>
+    holds ? undefined : reader.problem('ERR_OPTIONS', problem)
+  for (const name of ['from', 'into']) {
+    need(reader.parts(name, ['changes', 'in']) !== undefined, `${name} must be a collection`)
+    const groups = reader.get(`${name}Groups`) ?? []
+    need(
+      Array.isArray(groups)
+        ? groups.every(group => typeof group === 'string' && group !== '')
+        : reader.parts(`${name}Groups`, ['changes']) !== undefined,
+      `${name}Groups must be a collection, or an array of names`
+    )
+  }
+  const onError = reader.get('onError') ?? print
+  need(typeof reader.get('rows') === 'function', 'rows must be a function')
+  need(typeof onError === 'function', 'onError must be a function')
+  reader.finish()
+  need(options.from.list !== options.into.list, 'into must be another collection than from')
+  reader.finish()
+  return new Deriver(realSurroundings, peer, { ...options }, onError as typeof print)
+}
+
+function print(error: unknown): void {
+  // oxlint-disable-next-line no-console -- A row that nobody is told of would stay missing unseen.
+  console.error('dynamesh: derive:', error)
+}

@@ -1,0 +1,17 @@
+/** Compares a row with what `rows` gives. A data type reads fields in an order of its own. */
+
+/** A field whose value is `undefined` counts as absent, as in JSON. */
+export function isSameValue(a: unknown, b: unknown): boolean {
+  if (a === b || Object.is(a, b)) return true
+  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false
+  if (a instanceof Date && b instanceof Date) return a.getTime() === b.getTime()
+  if (Symbol.iterator in a || Symbol.iterator in b) {
+    if (!(Symbol.iterator in a && Symbol.iterator in b)) return false
+    const [left, right] = [[...(a as Iterable<unknown>)], [...(b as Iterable<unknown>)]]
+    return left.length === right.length && left.every((each, at) => isSameValue(each, right[at]))
+  }
+  const [left, right] = [new Map(Object.entries(a)), new Map(Object.entries(b))]
+  return [...left.keys(), ...right.keys()].every(name =>
+    isSameValue(left.get(name), right.get(name))
+  )
+}

@@ -1,0 +1,72 @@
+/** The public types of `dynamesh/derive`. */
+import type { Collection } from '../../store/api/collections.ts'
+
+/** Names of groups, or a collection whose ids are their names. */
+export type Groups<Value = unknown> = readonly string[] | Pick<Collection<Value>, 'changes'>
+
+/** An entry of a derived list. */
+export interface DerivedRow<Value> {
+  /** The group of `into` that gets it. Leave it out if there are no `intoGroups`. */
+  readonly group?: string | undefined
+  readonly value: Value
+}
+
+/** The calls that `derive` makes of a collection of either kind. */
+export interface Lists<Value> extends Pick<Collection<Value>, 'list' | 'changes' | 'update'> {
+  in(group: string): Lists<Value>
+}
+
+/** Options of `derive`. */
+export interface DeriveOptions<Source, Value, Group = undefined> {
+  /** The collection of the sources. */
+  readonly from: Lists<Source>
+  /** The groups of `from` that are read. @default the collection's own list */
+  readonly fromGroups?: Groups<Group> | undefined
+  /** The collection of the derived lists. Any entry in them that `rows` does not give is deleted. */
+  readonly into: Lists<Value>
+  /**
+   * The groups of `into` that are written. A row for any other group is left out.
+   * @default the collection's own list
+   */
+  readonly intoGroups?: Groups | undefined
+  /**
+   * Gives the rows of one source, at most one for each group. It also gets the entry of
+   * `fromGroups` that names the source's group, and must depend on its arguments alone. A row has
+   * the id of its source, and with `fromGroups` the id `GROUP:ID`, where the group is escaped by
+   * `encodeURIComponent`.
+   */
+  readonly rows: (
+    source: Source,
+    group: Group,
+    names: { readonly id: string; readonly group: string | undefined }
+  ) => readonly DerivedRow<NoInfer<Value>>[]
+  /**
+   * Gets what `rows` throws, and each entry or write that fails. A source that fails has no rows.
+   * @default it is written to the console
+   */
+  readonly onError?: ((error: unknown) => void) | undefined
+}
+
+/** A running derivation. It ends with its peer. */
+export interface Derivation {
+  /**
+   * Resolves when the derived lists agree with the sources as far as this peer has heard of them,
+   * and all its feeds are current. Rejects with `ERR_CLOSED` if the derivation ends first.
+   *
+   * @example await derivation.settled()
+   */
+  settled(): Promise<void>
+  /**
+   * Returns how many lists it follows, how many of them are not current, how many rows differ from
+   * their sources, and counts of writes and errors since the start.
+   *
+   * @example console.log(derivation.metrics()['derive.differing'])
+   */
+  metrics(): Readonly<Record<string, number>>
+  /**
+   * Resolves when the writes under way have ended. The derived lists stay as they are.
+   *
+   * @example await derivation.stop()
+   */
+  stop(): Promise<void>
+}

@@ -1,0 +1,6 @@
+/**
+ * `dynamesh/agree`: compare-and-set on one key, for unique names, bookings and numbers.
+ *
+ * @packageDocumentation
+ */
+export { agree, type AgreeOptions } from '../bindings/agree/agree.ts'

@@ -1,0 +1,63 @@
+/**
+ * Where actions are stored, and which of these keys a device may touch. The names begin with `@`,
+ * so that no grant for an app's own data covers them by accident.
+ */
+import { crc32 } from '../core/bytes/crc32.ts'
+import { StoreError } from '../core/errors.ts'
+import { utf8, utf8Bytes } from './text.ts'
+
+/** The collection of the inboxes, and the room in which the back ends meet. */
+export const actionsName = '@actions'
+/** Devices and back ends must agree on these, so their number cannot change. */
+export const inboxGroups: readonly string[] = Array.from({ length: 16 }, (_, at) => `inbox-${at}`)
+export const answersGroup = 'answers'
+export const begunList = '@actions:begun'
+
+const userBytesMax = 200
+
+/** A sender, as `user:peerId`. The user is escaped, because a grant ends at `:` and at `/`. */
+export function senderOf(user: string, peerId: string): string {
+  const isUser = typeof user === 'string' && user !== '' && user.isWellFormed()
+  if (!isUser || utf8Bytes(user) > userBytesMax)
+    throw new StoreError('ERR_OPTIONS', `A user must be a text of 1..${userBytesMax} bytes.`)
+  if (typeof peerId !== 'string' || !/^\w{1,128}$/.test(peerId))
+    throw new StoreError('ERR_OPTIONS', 'That is no peer id. Pass the peerId of the device.')
+  return `${encodeURIComponent(user)}:${peerId}`
+}
+
+/** The reverse of `senderOf`, or `undefined` for a text that it cannot have made. */
+export function partsOfSender(sender: string): { user: string; peerId: string } | undefined {
+  const [escaped = '', peerId = ''] = sender.split(':')
+  try {
+    const user = decodeURIComponent(escaped)
+    return senderOf(user, peerId) === sender ? { user, peerId } : undefined
+  } catch {
+    return undefined
+  }
+}
+
+export function inboxGroupOf(sender: string): string {
+  return inboxGroups[crc32(utf8(sender)) % inboxGroups.length] as string
+}
+
+export const inboxList = (group: string): string => `${actionsName}:${group}`
+export const answersList = (sender: string): string => `${actionsName}:${answersGroup}:${sender}`
+/** `action` is `sender:id`, which is unique in the cluster. */
+export const decisionKey = (action: string): string => `@actions:decision:${action}`
+export const keptClaimsKey = (action: string): string => `@actions:kept:${action}`
+export const claimKey = (name: string): string => `@actions:claim:${name}`
+
+interface Grant {
+  readonly prefix: string | readonly string[]
+  readonly exact?: true
+  readonly read: true
+  readonly write?: true
+}
+
+/** A device writes one entry, and so the key of that entry proves who has sent its actions. */
+export function grantsOfSender(sender: string): readonly Grant[] {
+  return [
+    { prefix: [inboxList(inboxGroupOf(sender)), sender], exact: true, read: true, write: true },
+    { prefix: answersList(sender), read: true }
+  ]
+}

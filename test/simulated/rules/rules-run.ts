@@ -1,0 +1,437 @@
+/**
+ * One random run of an app with rules. Two back ends serve actions, call `agree` and derive lists,
+ * while the simulator's faults hit them, the servers and the devices. `decide` throws dice, so two
+ * attempts at one action disagree unless something makes them agree.
+ */
+import { isDeepStrictEqual } from 'node:util'
+import { z } from 'zod'
+import { defineAction, refuse } from '../../../src/bindings/actions/definition.ts'
+import { actionsIn, anyJson, type StoredAnswer } from '../../../src/bindings/actions/stored.ts'
+import type { Actions } from '../../../src/bindings/actions/types.ts'
+import { agreeIn } from '../../../src/bindings/agree/agree.ts'
+import { Deriver } from '../../../src/bindings/derive/deriver.ts'
+import { isStoreError } from '../../../src/core/errors.ts'
+import type { PeerId } from '../../../src/core/identifiers.ts'
+import { prng, type Prng } from '../../../src/core/prng.ts'
+import { counter, record, register, text, type Peer } from '../../../src/entry/public.ts'
+import { faultKinds, type FaultKind } from '../../../src/simulation/faults/fault-kinds.ts'
+import { FaultSchedule } from '../../../src/simulation/faults/fault-schedule.ts'
+import { Faults } from '../../../src/simulation/faults/faults.ts'
+import {
+  answersList,
+  begunList,
+  inboxGroupOf,
+  inboxList,
+  senderOf
+} from '../../../src/support/action-keys.ts'
+import { Stage, type Process } from './stage.ts'
+
+const users = ['ann', 'bob', 'eve']
+const steps = 60
+const strict = { r: 2, sloppy: false } as const
+const grants = [
+  { prefix: 'counts', read: true },
+  { prefix: 'cards', read: true, write: true }
+]
+
+const countsOf = (peer: Peer) => peer.collection('counts', { of: counter() })
+const totalsOf = (peer: Peer) => peer.collection('totals', { of: counter() })
+const boardsOf = (peer: Peer) => peer.collection('boards', { of: register<readonly string[]>([]) })
+const cardsOf = (peer: Peer) =>
+  peer.collection('cards', { of: record({ title: text(), owner: text() }) })
+const mineOf = (peer: Peer) => peer.collection('mine', { of: text() })
+
+/** An action, and all that was seen of it. */
+interface Sent {
+  /** Names the action in its input, and is the id of its entry in `counts`. */
+  readonly token: string
+  readonly device: Device
+  /** What it claims. */
+  readonly thing: string | undefined
+  id: string | undefined
+  isStored: boolean
+  /** Each plan that a back end has begun to apply, as JSON. */
+  readonly plans: Set<string>
+  readonly mailKeys: Set<string>
+  /** What its page was told: `accepted`, or the reason. */
+  readonly told: Set<string>
+}
+
+interface Plan {
+  readonly token: string
+  readonly amount: number
+  readonly user: string
+  /** How many actions of the user were complete when it was decided. */
+  readonly earlier: number
+}
+
+interface Device {
+  readonly user: string
+  /** True for a changed page, which withdraws, renames and repeats its actions. */
+  readonly isChanged: boolean
+  name: PeerId
+  actions: Actions | undefined
+}
+
+export interface Outcome {
+  readonly problems: readonly string[]
+  readonly counts: Readonly<Record<string, number>>
+}
+
+export function runRules(seed: number): Promise<Outcome> {
+  return new RulesRun(seed).play()
+}
+
+class RulesRun {
+  readonly #stage: Stage
+  readonly #random: Prng
+  readonly #problems = new Set<string>()
+  readonly #sent = new Map<string, Sent>()
+  readonly #devices: Device[] = []
+  readonly #backEnds: PeerId[] = []
+  /** The values that `agree` has returned. Each call appends its own number to a list. */
+  readonly #logs: (readonly number[])[] = []
+  #calls = 0
+
+  constructor(seed: number) {
+    const random = (this.#random = prng(`rules ${seed}`))
+    const sometimes = (max: number): number => (random.below(3) === 0 ? random.below(max) : 0)
+    const network = {
+      delayMaxMs: 2 + random.below(20),
+      detectionMs: 100 + random.below(5000),
+      lossPerMille: sometimes(40),
+      duplicatePerMille: sometimes(40),
+      tailPerMille: sometimes(20),
+      tailMs: 3000
+    }
+    this.#stage = new Stage({ seed: `rules ${seed}`, partitions: 8, network })
+  }
+
+  async play(): Promise<Outcome> {
+    const { cluster } = this.#stage
+    cluster.observer = {
+      threw: (peer, error) => this.#problems.add(`BROKE: ${peer}: ${String(error)}`)
+    }
+    await this.#stage.addServers(3 + this.#random.below(2))
+    for (let count = 0; count < 2; count++)
+      this.#backEnds.push(this.#stage.addBackEnd(process => this.#startBackEnd(process)))
+    for (const user of users) this.#addDevice(user)
+    await cluster.run(3000)
+    const faults = this.#faults()
+    faults.start()
+    for (let step = 0; step < steps; step++) {
+      this.#step()
+      await cluster.run(this.#pick([0, 5, 30, 100, 500, 2500]))
+    }
+    for (const peer of cluster.peers) {
+      cluster.peer(peer).clock.wake()
+      cluster.peer(peer).clock.wallSkewMs = 0
+    }
+    faults.stop()
+    const isDone = (): boolean =>
+      this.#devices.every(({ actions }) => actions?.live().snapshot().waiting.length === 0)
+    await cluster.run(15_000)
+    if (!(await cluster.runUntil(isDone, 600_000))) this.#problems.add('UNANSWERED: a page waits')
+    // What lies at a server that was away arrives within this time, and so does the last retry.
+    let late: readonly string[] = []
+    for (const waitMs of [15_000, 60_000, 240_000]) {
+      await cluster.run(waitMs)
+      late = await this.#checkEnd().catch((error: unknown) => [`UNREADABLE: ${String(error)}`])
+      if (late.length === 0) break
+    }
+    const sent = [...this.#sent.values()]
+    const counts = {
+      actions: sent.length,
+      accepted: sent.filter(({ plans }) => plans.size > 0).length,
+      agreed: this.#logs.length,
+      ...faults.counts
+    }
+    return { problems: [...this.#problems, ...late], counts }
+  }
+
+  /**
+   * Each run has crashes and partitions, and a third of the other kinds. One is left out: in
+   * `leave-deserted` an operator evicts all servers that run, which the guarantees name as a way to
+   * break `agree`.
+   */
+  #faults(): Faults {
+    const { cluster } = this.#stage
+    const kinds: FaultKind[] = faultKinds.filter(
+      kind => kind !== 'leave-deserted' && this.#random.below(3) === 0
+    )
+    kinds.push('crash', 'partition-halves')
+    return new Faults(
+      cluster,
+      new FaultSchedule(this.#random.fork('faults'), kinds, 1500, undefined),
+      {
+        longestMs: 1000 + this.#random.below(10_000),
+        pauseMsMax: 20_000,
+        membersMin: 3,
+        membersMax: cluster.peers.length + 2,
+        longAbsenceMs: 10_000,
+        isDevice: peer => this.#devices.some(({ name }) => name === peer)
+      }
+    )
+  }
+
+  #step(): void {
+    const chance = this.#random.below(100)
+    const device = this.#pick(this.#devices)
+    const backEnd = this.#stage.process(this.#pick(this.#backEnds))
+    if (chance < 45) for (let count = this.#pick([1, 1, 3]); count > 0; count--) this.#send(device)
+    else if (chance < 55)
+      for (const each of this.#devices) this.#send(each, `thing${this.#sent.size >> 3}`)
+    else if (chance < 75) for (const name of this.#backEnds) this.#agree(this.#stage.process(name))
+    else if (chance < 92) this.#editCard(device)
+    else if (backEnd !== undefined) {
+      const members = users.filter(() => this.#random.below(4) > 0)
+      unawaited(boardsOf(backEnd.peer).put(this.#pick(['home', 'work']), members))
+    }
+  }
+
+  #startBackEnd(process: Process): void {
+    const { peer, surroundings } = process
+    const act = defineAction({
+      input: z.object({ token: z.string(), thing: z.string().optional() }),
+      decide: async ({ token, thing }, { user, claim, strict }) => {
+        if (thing !== undefined && !(await claim(thing))) return refuse('taken')
+        this.#disturb(process, token)
+        const { value: earlier = 0 } = await totalsOf(peer).get(user, strict)
+        if (this.#random.below(10) === 0) throw new Error('bad luck')
+        if (this.#random.below(4) === 0) return refuse(`bad luck ${this.#random.below(100)}`)
+        return { token, user, earlier, amount: 1 + this.#random.below(1000) } satisfies Plan
+      },
+      apply: async (plan, { update, once, user }) => {
+        const sent = this.#sent.get(plan.token)
+        sent?.plans.add(JSON.stringify(plan))
+        await update(countsOf(peer), plan.token, (count = 0) => count + plan.amount)
+        this.#disturb(process, plan.token)
+        sent?.mailKeys.add(once('mail').requestId)
+        if (this.#random.below(10) === 0) throw new Error('bad luck')
+        await update(totalsOf(peer), 'all', (sum = 0) => sum + plan.amount)
+        await update(totalsOf(peer), user, (count = 0) => count + 1)
+      }
+    })
+    const other = defineAction({ input: z.unknown(), decide: () => refuse('other'), apply() {} })
+    this.#stage.serve(process, { act, other })
+    const options = {
+      from: cardsOf(peer),
+      fromGroups: boardsOf(peer),
+      into: mineOf(peer),
+      intoGroups: users,
+      rows: rowsOf
+    }
+    void new Deriver(surroundings, peer, options, () => undefined)
+  }
+
+  /** Faults at random times seldom hit the few milliseconds between two steps. */
+  #disturb({ name, isOver }: Process, token: string): void {
+    const { cluster } = this.#stage
+    const sent = this.#sent.get(token)
+    if (isOver() || sent === undefined || cluster.time.nowMs > 60_000) return
+    if (sent.device.isChanged && this.#random.below(3) === 0) this.#tamper(sent)
+    if (this.#random.below(sent.device.isChanged ? 8 : 30) > 0) return
+    cluster.time.after(this.#random.below(30), () => cluster.crash(name))
+    cluster.time.after(100 + this.#random.below(5000), () => cluster.start(name))
+  }
+
+  /** Withdraws or renames a running action, and later sends it again. */
+  #tamper({ device, token }: Sent): void {
+    const sender = senderOf(device.user, device.name)
+    const key = [inboxList(inboxGroupOf(sender)), sender] as const
+    const edit = (change: (list: ReturnType<typeof actionsIn>) => unknown): void =>
+      unawaited(
+        this.#stage
+          .process(device.name)
+          ?.peer.update(key, values => anyJson.encode(change(values.flatMap(actionsIn))))
+      )
+    const isIt = ({ input }: { input: unknown }): boolean => tokenOf(input) === token
+    const [isRenamed, isRepeated] = [this.#pick([true, false]), this.#pick([true, false, false])]
+    let original: ReturnType<typeof actionsIn> = []
+    edit(list => {
+      original = list.filter(isIt)
+      return list.flatMap(each =>
+        !isIt(each) ? each : isRenamed ? { ...each, name: 'other' } : []
+      )
+    })
+    if (isRepeated) this.#stage.cluster.time.after(8000, () => edit(list => [...original, ...list]))
+  }
+
+  #addDevice(user: string): void {
+    const device: Device = {
+      user,
+      isChanged: user === 'eve',
+      name: '' as PeerId,
+      actions: undefined
+    }
+    device.name = this.#stage.addDevice(user, grants, (process, actions) => {
+      device.actions = actions
+      if (!device.isChanged) this.#watchScreen(process, actions)
+    })
+    this.#devices.push(device)
+  }
+
+  /** An action that was stored and shown stays on the screen: waiting, refused, or as its effect. */
+  #watchScreen({ peer, isOver }: Process, actions: Actions): void {
+    const counts = countsOf(peer).live()
+    const shown = new Set<string>()
+    const draw = (): void => {
+      const { waiting, refused, error } = actions.live().snapshot()
+      // An expired ticket takes everything off the screen.
+      if (isOver() || (error ?? counts.snapshot().error) !== undefined) return shown.clear()
+      for (const { input, reason } of refused) this.#sent.get(tokenOf(input))?.told.add(reason)
+      const now = new Set([
+        ...[...waiting, ...refused].map(({ input }) => tokenOf(input)),
+        ...counts.snapshot().entries.map(({ id }) => id)
+      ])
+      for (const token of shown)
+        if (!now.has(token) && counts.snapshot().isKnown)
+          this.#problems.add(`FLICKER: ${token} has left the screen`)
+      for (const { input } of waiting)
+        if (this.#sent.get(tokenOf(input))?.isStored === true) shown.add(tokenOf(input))
+    }
+    counts.subscribe(draw)
+    actions.live().subscribe(draw)
+  }
+
+  #send(device: Device, thing?: string): void {
+    const { actions } = device
+    if (this.#stage.process(device.name) === undefined || actions === undefined) return
+    const token = `${device.user}${this.#sent.size}`
+    const [plans, mailKeys, told] = [new Set<string>(), new Set<string>(), new Set<string>()]
+    const sent: Sent = {
+      token,
+      device,
+      thing,
+      id: undefined,
+      isStored: false,
+      plans,
+      mailKeys,
+      told
+    }
+    this.#sent.set(token, sent)
+    const sending = actions.send('act', { token, thing })
+    sent.id = actions.live().snapshot().waiting.at(-1)?.id
+    const hear = async (): Promise<void> => {
+      const id = await sending
+      sent.isStored = true
+      told.add((await actions.answer(id)).refusal?.reason ?? 'accepted')
+    }
+    unawaited(hear())
+  }
+
+  /** All results are beginnings of one list, and each has those that were returned before it. */
+  #agree(process: Process | undefined): void {
+    if (process === undefined) return
+    const [own, before] = [++this.#calls, Math.max(0, ...this.#logs.map(({ length }) => length))]
+    const append = (log: readonly number[] = []) => (log.includes(own) ? log : [...log, own])
+    const check = (log: readonly number[]): void => {
+      const fits = (other: readonly number[]): boolean =>
+        other.slice(0, log.length).every((each, at) => each === log[at])
+      if (!this.#logs.every(fits) || log.indexOf(own) < before)
+        this.#problems.add(`DISAGREED: call ${own} of agree got ${log.join()}`)
+      this.#logs.push(log)
+    }
+    unawaited(agreeIn(process.surroundings, process.peer, 'log', append).then(check))
+  }
+
+  #editCard(device: Device): void {
+    const process = this.#stage.process(device.name)
+    if (process === undefined) return
+    const cards = cardsOf(process.peer).in(this.#pick(['home', 'work']))
+    const id = this.#pick(['a', 'b'])
+    const card = { title: `title ${this.#random.below(1000)}`, owner: this.#pick(users) }
+    unawaited(this.#random.below(5) === 0 ? cards.delete(id) : cards.put(id, card))
+  }
+
+  #checkEnd(): Promise<readonly string[]> {
+    return this.#stage.cluster.ask(this.#backEnds[0] as PeerId, async peer => [
+      ...(await this.#checkActions(peer)),
+      ...(await checkRows(peer))
+    ])
+  }
+
+  async #checkActions(peer: Peer): Promise<readonly string[]> {
+    const problems: string[] = []
+    const expect = (holds: boolean, problem: string): unknown => holds || problems.push(problem)
+    const counts = await valuesOf(countsOf(peer))
+    const totals = await valuesOf(totalsOf(peer))
+    const accepted: (Sent & Plan)[] = []
+    const taken = new Set<string | undefined>()
+    for (const sent of this.#sent.values()) {
+      const { token, device, plans, told } = sent
+      const key = [answersList(senderOf(device.user, device.name)), sent.id ?? '-'] as const
+      const stored = (await peer.get(key, strict)).values.map(
+        bytes => (anyJson.decode(bytes) as StoredAnswer).refusal?.reason ?? 'accepted'
+      )
+      const answers = new Set([...told, ...stored])
+      const isOwed = (sent.isStored && !device.isChanged) || plans.size > 0
+      expect(stored.length > 0 || !isOwed, `UNANSWERED: ${token}`)
+      expect(answers.size < 2, `TWO ANSWERS: ${token} has ${[...answers].join(' and ')}`)
+      expect(plans.size < 2 && sent.mailKeys.size < 2, `TWO PLANS: ${token}`)
+      if (answers.has('taken')) taken.add(sent.thing)
+      const [plan] = [...plans].map(each => JSON.parse(each) as Plan)
+      expect((plan !== undefined) === answers.has('accepted'), `WRONG ANSWER: ${token}`)
+      expect(counts[token] === plan?.amount, `NOT ONCE: ${token} counts ${counts[token]}`)
+      expect((plan?.user ?? device.user) === device.user, `WRONG USER: ${token}`)
+      if (plan !== undefined) accepted.push({ ...sent, ...plan })
+    }
+    const sum = accepted.reduce((all, { amount }) => all + amount, 0)
+    expect((totals['all'] ?? 0) === sum, `NOT ONCE: the total is ${totals['all']} and not ${sum}`)
+    for (const { user, isChanged } of this.#devices) {
+      const own = accepted.filter(each => each.user === user)
+      expect((totals[user] ?? 0) === own.length, `NOT ONCE: ${user} counts ${totals[user]}`)
+      // A `send` that has not resolved has promised no place.
+      const places = own.filter(({ isStored }) => isStored).map(({ earlier }) => earlier)
+      const isInOrder = places.every((place, at) => place > (places[at - 1] ?? -1))
+      expect(isChanged || isInOrder, `OUT OF ORDER: ${user}: ${places.join()}`)
+    }
+    for (const thing of new Set([...this.#sent.values()].flatMap(sent => sent.thing ?? []))) {
+      const { length: winners } = accepted.filter(each => each.thing === thing)
+      expect(winners < 2, `TWO WINNERS: ${thing}`)
+      expect(winners > 0 || !taken.has(thing), `NO WINNER: ${thing} was said to be taken`)
+    }
+    expect((await peer.range(begunList, strict)).entries.length === 0, 'LEFT OVER: a copy')
+    return problems
+  }
+
+  #pick<Choice>(choices: readonly Choice[]): Choice {
+    return choices[this.#random.below(choices.length)] as Choice
+  }
+}
+
+function rowsOf({ title, owner }: { title: string; owner: string }, members: readonly string[]) {
+  return members.includes(owner) ? [{ group: owner, value: title }] : []
+}
+
+async function checkRows(peer: Peer): Promise<readonly string[]> {
+  const wanted = new Map<string, Record<string, string>>(users.map(user => [user, {}]))
+  for (const [board, members] of Object.entries(await valuesOf(boardsOf(peer))))
+    for (const [id, card] of Object.entries(await valuesOf(cardsOf(peer).in(board))))
+      for (const { group, value } of rowsOf(card, members))
+        Object.assign(wanted.get(group) ?? {}, { [`${board}:${id}`]: value })
+  const problems: string[] = []
+  for (const [user, rows] of wanted) {
+    const held = await valuesOf(mineOf(peer).in(user))
+    if (!isDeepStrictEqual(held, rows))
+      problems.push(`WRONG ROWS: ${user} has ${JSON.stringify(held)}, not ${JSON.stringify(rows)}`)
+  }
+  return problems
+}
+
+async function valuesOf<Value>(list: {
+  entries(options: typeof strict): Promise<{ entries: readonly { id: string; value: Value }[] }>
+}): Promise<Record<string, Value>> {
+  return Object.fromEntries((await list.entries(strict)).entries.map(each => [each.id, each.value]))
+}
+
+function tokenOf(input: unknown): string {
+  return (input as { token: string }).token
+}
+
+/** Calls fail under faults. Any other error is thrown on, and fails the test. */
+function unawaited(call: Promise<unknown> | undefined): void {
+  call?.catch((error: unknown) => {
+    if (!isStoreError(error)) throw error
+  })
+}

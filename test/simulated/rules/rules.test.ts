@@ -1,0 +1,81 @@
+/** Random runs, and the stories that they seldom reach. `npm run long -- rules` runs more seeds. */
+import { expect, test } from 'vitest'
+import { z } from 'zod'
+import { defineAction } from '../../../src/bindings/actions/definition.ts'
+import type { Actions } from '../../../src/bindings/actions/types.ts'
+import { agreeIn } from '../../../src/bindings/agree/agree.ts'
+import type { PeerId } from '../../../src/core/identifiers.ts'
+import { sample } from '../../setup/sample.ts'
+import { runRules } from './rules-run.ts'
+import { Stage, type Process } from './stage.ts'
+
+test.each(Array.from({ length: sample(24) }, (_, index) => index + 1))(
+  'actions, agree and derived lists keep their promises under faults: seed %i',
+  async seed => {
+    const { problems, counts } = await runRules(seed)
+    expect(problems).toEqual([])
+    expect(counts['accepted']).toBeGreaterThan(0)
+  }
+)
+
+async function staged(servers: number, program: (stage: Stage, process: Process) => unknown) {
+  const stage = new Stage({ partitions: 8 })
+  await stage.addServers(servers)
+  const backEnd = stage.addBackEnd(process => program(stage, process))
+  await stage.cluster.run(3000)
+  return { stage, cluster: stage.cluster, backEnd }
+}
+
+function take(stage: Stage, backEnd: PeerId, key: string): Promise<unknown> {
+  const { surroundings } = stage.process(backEnd) ?? expect.unreachable()
+  return stage.cluster.ask(backEnd, peer =>
+    agreeIn<string>(surroundings, peer, key, old => old ?? 'mine').catch((error: unknown) => error)
+  )
+}
+
+test('agree fails without a majority of the owners, though fallbacks could be reached', async () => {
+  const { stage, cluster, backEnd } = await staged(5, () => undefined)
+  for (const owner of cluster.owners('name').slice(1)) cluster.crash(owner)
+  await cluster.run(20_000)
+  expect(await take(stage, backEnd, 'name')).toMatchObject({
+    class: 'QuorumError',
+    outcome: 'none'
+  })
+})
+
+test('agree refuses a key that a tab owns', async () => {
+  const { stage, cluster, backEnd } = await staged(2, () => undefined)
+  cluster.admit(() => ({ role: 'replica' }), { durable: false })
+  await cluster.run(10_000)
+  expect(await take(stage, backEnd, 'name')).toMatchObject({ code: 'ERR_NOT_DURABLE' })
+})
+
+test('an action that is unknown, keeps failing, or is too old is refused, and the next one runs', async () => {
+  const { stage, cluster } = await staged(1, (each, process) =>
+    each.serve(process, {
+      broken: defineAction({ input: z.null(), decide: () => expect.unreachable(), apply() {} }),
+      fine: defineAction({ input: z.null(), decide: () => null, apply() {} })
+    })
+  )
+  let page: Actions | undefined
+  const device = stage.addDevice('ada', [], (_process, actions) => (page = actions))
+  await cluster.run(3000)
+  const actions = page ?? expect.unreachable()
+  const { clock } = cluster.peer(device)
+  clock.wallSkewMs = -31 * 86_400_000
+  const sent = [actions.send('fine', null)]
+  clock.wallSkewMs = 0
+  sent.push(...['constructor', 'broken', 'fine'].map(name => actions.send(name, null)))
+  const codes = () =>
+    actions
+      .live()
+      .snapshot()
+      .refused.map(({ code }) => code)
+  await cluster.run(200_000)
+  expect(codes()).toEqual(['old'])
+  await cluster.ask(device, () => Promise.all(sent.map(async id => actions.answer(await id))))
+  expect(codes()).toEqual(['old', 'unknown', 'failed'])
+  await cluster.restart(device)
+  await cluster.run(3000)
+  expect(page?.live().snapshot()).toMatchObject({ waiting: [], refused: { length: 3 } })
+})

@@ -1,0 +1,103 @@
+/** Derived lists on one server. `test/simulated/rules/` has several back ends and faults. */
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { derive } from '../../../src/entry/derive.ts'
+import { flag, json, record, register, text } from '../../../src/entry/public.ts'
+import { testCluster, type TestCluster } from '../../../src/entry/testing.ts'
+import { patienceMs } from '../../setup/patience.ts'
+
+const patient = { timeout: patienceMs, interval: 5 }
+let testing: TestCluster
+
+beforeEach(async () => void (testing = await testCluster()))
+afterEach(() => testing.stop())
+
+async function boardApp() {
+  const { server } = testing
+  const boards = server.collection('boards', { of: register<readonly string[]>([]) })
+  const users = server.collection('users', { of: flag() })
+  const cards = server.collection('cards', { of: record({ title: text(), owner: text() }) })
+  const mine = server.collection('mine', { of: record({ title: text(), board: text() }) })
+  await boards.put('a:b', ['ada', 'ben'])
+  await users.put('ada', true)
+  await cards.in('a:b').put('milk', { title: 'Milk', owner: 'ada' })
+  const errors: unknown[] = []
+  const derivation = derive(server, {
+    from: cards,
+    fromGroups: boards,
+    into: mine,
+    intoGroups: users,
+    rows: ({ title, owner }, members, { group = '' }) => {
+      if (title === 'Bad') throw new Error('a bad title')
+      return members.includes(owner) ? [{ group: owner, value: { board: group, title } }] : []
+    },
+    onError: error => errors.push(error)
+  })
+  await derivation.settled()
+  const shows = async (user: string, ...titles: readonly string[]): Promise<void> =>
+    await expect
+      .poll(
+        async () => (await mine.in(user).entries()).entries.map(({ value }) => value.title),
+        patient
+      )
+      .toEqual(titles)
+  return { boards, users, cards: cards.in('a:b'), mine, derivation, errors, shows }
+}
+
+test('rows follow their sources, the entries of their groups, and groups that come and go', async () => {
+  const { boards, users, cards, mine, derivation, errors, shows } = await boardApp()
+  expect(await mine.in('ada').keys()).toEqual(['a%3Ab:milk'])
+  await cards.put('milk', { title: 'Tea', owner: 'ben' })
+  await shows('ada')
+  await users.put('ben', true)
+  await shows('ben', 'Tea')
+  await boards.put('a:b', ['ada'])
+  await shows('ben')
+  await boards.put('a:b', ['ben'])
+  await shows('ben', 'Tea')
+  await boards.delete('a:b')
+  await shows('ben')
+  await derivation.settled()
+  expect(errors).toEqual([])
+  expect(derivation.metrics()).toMatchObject({ 'derive.lists': 4, 'derive.differing': 0 })
+})
+
+test('a row that somebody else has changed, added or made unreadable is mended', async () => {
+  const { mine, shows } = await boardApp()
+  await mine.in('ada').put('a%3Ab:milk', { title: 'Wrong', board: '' })
+  for (const id of ['stray', '%:x', 'gone:x'])
+    await mine.in('ada').put(id, { title: id, board: '' })
+  await shows('ada', 'Milk')
+  await testing.server.update(['mine:ada', 'a%3Ab:milk'], () => 'no row')
+  await shows('ada', 'Milk')
+})
+
+test('a source for which rows throws has no rows, and the others go on', async () => {
+  const { cards, errors, shows } = await boardApp()
+  await cards.put('milk', { title: 'Bad', owner: 'ada' })
+  await cards.put('tea', { title: 'Tea', owner: 'ada' })
+  await shows('ada', 'Tea')
+  expect(errors).toMatchObject([{ message: 'a bad title' }])
+})
+
+test('without groups a row has the id of its source, and a second start writes nothing', async () => {
+  const { server } = testing
+  const from = server.collection('words', { of: text() })
+  const into = server.collection('sizes', { codec: json<number>(), merge: 'last-write-wins' })
+  await Promise.all(Array.from({ length: 100 }, (_, at) => from.put(`${at}`, 'x'.repeat(at))))
+  const writes = []
+  for (let start = 0; start < 2; start++) {
+    const derivation = derive(server, { from, into, rows: word => [{ value: word.length }] })
+    await derivation.settled()
+    await derivation.stop()
+    writes.push(derivation.metrics()['derive.writes'] !== 0)
+    await expect(derivation.settled()).rejects.toMatchObject({ code: 'ERR_CLOSED' })
+  }
+  expect([writes, (await into.get('42')).value]).toEqual([[true, false], 42])
+})
+
+test('wrong options fail the call', () => {
+  const words = testing.server.collection('words', { of: text() })
+  const call = (options: object) => () => derive(testing.server, options as never)
+  expect(call({ from: words, fromGroups: [1] })).toThrow(/fromGroups must.*into must.*rows must/)
+  expect(call({ from: words, into: words, rows: () => [] })).toThrow('another collection')
+})
