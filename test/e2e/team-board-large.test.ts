@@ -180,6 +180,7 @@ describe('a board of 2,000 cards', { ...long, timeout: 400_000 }, () => {
       await cyd.enter('Add a card', 'Too late', cyd.column('To do'))
       await cyd.sees('Saved on this device')
       await ada.toggleMember('Cyd', 'Unshare')
+      await ada.sees('All saved')
       cyd.link.cut(false)
       await cyd.page
         .getByRole('alert', { name: 'Refused edits' })

@@ -10,7 +10,6 @@ import {
 import { allCards, boardsOf, cluster } from '../../web/examples/team-board/model.ts'
 import { patience, type Patiently } from '../../web/examples/team-board/server/patience.ts'
 import { addSampleBoard } from '../../web/examples/team-board/server/sample-board.ts'
-import { Sharing } from '../../web/examples/team-board/server/sharing.ts'
 
 const key = createKey()
 const server: PeerOptions = {
@@ -36,7 +35,7 @@ test('the sample board is written once, though the ring is not there yet and an 
   }
   // Each step has a patience of its own, so that each failure is told at once.
   const patiently: Patiently = step => patience(bringBack)(step)
-  await addSampleBoard(app, new Sharing(app, key), 0, patiently)
+  await addSampleBoard(app, 0, patiently)
 
   expect(told[0]).toMatch(/^Waiting for the edge peers\..*has not met its cluster yet/)
   expect(told).toContainEqual(expect.stringContaining('may still become visible'))
@@ -50,6 +49,6 @@ test('the sample board is written once, though the ring is not there yet and an 
 test('a failure that cannot pass ends the start', async () => {
   const stopped = await createPeer({ ...server, listen: [] })
   await stopped.stop()
-  const start = addSampleBoard(stopped, new Sharing(stopped, key), 0, patience(expect.unreachable))
+  const start = addSampleBoard(stopped, 0, patience(expect.unreachable))
   await expect(start).rejects.toMatchObject({ code: 'ERR_CLOSED' })
 })

@@ -30,6 +30,10 @@ test('two users see each other, and the cards that they add and move by mouse an
   await ada.card('Try the board').press('Shift+ArrowRight')
   await ada.column('Review').locator('.card:focus').press('Shift+ArrowUp')
   await ben.seesFirst('Review', 'Try the board', 'Explain shipping costs')
+  await ben.card('Try the board').click()
+  await ben.page.getByText('Card 12', { exact: true }).waitFor()
+  await ben.click('Close')
+  await ben.page.locator('dialog').waitFor({ state: 'detached' })
 })
 
 test('they write a description together, and comments load page by page', async () => {
@@ -67,11 +71,7 @@ test('the page may load no picture from another origin', async () => {
   expect(await isPictureBlocked(ada.page)).toBe(true)
 })
 
-test('the app server refuses whoever is not logged in, is somebody else, or does not own the board', async () => {
-  const board =
-    (await ada.page.getByRole('link', { name: 'Sample shop launch' }).getAttribute('href'))?.slice(
-      1
-    ) ?? ''
+test('the app server refuses whoever is not logged in, or is somebody else', async () => {
   const login = await fetch(`${run.url}api/login/cyd`, {
     method: 'PUT',
     headers: { 'x-user': 'cyd' }
@@ -89,10 +89,6 @@ test('the app server refuses whoever is not logged in, is somebody else, or does
     await statusOf('POST', 'tickets/any', { cookie: cookie.replace('cyd', 'ada'), 'x-user': 'ada' })
   ).toBe(401)
   expect(await statusOf('POST', 'tickets/any', { cookie, 'x-user': 'cyd' })).toBe(400)
-  expect(await statusOf('POST', 'boards', { cookie, 'x-user': 'cyd' })).toBe(400)
-  expect(await statusOf('PUT', `boards/${board}/members/ben`, { cookie, 'x-user': 'cyd' })).toBe(
-    403
-  )
 })
 
 test("a tab shows no board once the device's data is deleted, also if it is not told of the logout", async () => {

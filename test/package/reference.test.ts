@@ -75,7 +75,7 @@ const surroundings = `
   declare function retry(): void
   import type { ActionDefinition, ActionDefinitions, Actions, ActionServer, Applying, Deciding } from './entry/actions.ts'
   declare const actions: Actions, server: ActionServer, deciding: Deciding, applying: Applying, definitions: ActionDefinitions
-  declare const schema: import('@standard-schema/spec').StandardSchemaV1<string>, derivation: import('./entry/derive.ts').Derivation
+  declare const schema: { '~standard': { version: 1; vendor: string; validate(value: unknown): { value: string }; types: { input: string; output: string } } }, derivation: import('./entry/derive.ts').Derivation
   declare function writeFile(path: string, text: string, options?: object): Promise<void>
   declare global { namespace JSX { interface IntrinsicElements { output: object; main: object } } }
 `

@@ -1,6 +1,5 @@
 /**
- * The routes of the app server: logins, tickets, and who shares which board. Cards, text and
- * comments never pass through here.
+ * The routes of the app server: logins and tickets. All else reaches it as an action.
  */
 /* oxlint-disable oxc/no-async-endpoint-handlers -- Express 5 passes a rejection on to the error handler. */
 import { authorityOf, isStoreError } from 'dynamesh'
@@ -31,22 +30,6 @@ export function createApp({ key, sharing, join, pageFolder }: AppOptions): Expre
   })
   api.post('/tickets/:peerId', async (request, response) => {
     response.json({ ticket: await sharing.ticketFor(userOf(request), request.params.peerId) })
-  })
-  api.post('/boards', async (request, response) => {
-    response.json({
-      id: await sharing.create(
-        userOf(request),
-        (request.body as { name?: unknown } | undefined)?.name
-      )
-    })
-  })
-  api.put('/boards/:id/members/:member', async (request, response) => {
-    await sharing.setMember(userOf(request), request.params.id, request.params.member, true)
-    response.json({})
-  })
-  api.delete('/boards/:id/members/:member', async (request, response) => {
-    await sharing.setMember(userOf(request), request.params.id, request.params.member, false)
-    response.json({})
   })
 
   return express()

@@ -13,6 +13,7 @@ import { createApp } from './app.ts'
 import { buildPage } from './build-page.ts'
 import { startEdgePeers } from './edge-peers.ts'
 import { patience } from './patience.ts'
+import { serveRules } from './rules.ts'
 import { addSampleBoard } from './sample-board.ts'
 import { Sharing } from './sharing.ts'
 
@@ -39,7 +40,8 @@ const peer = await createPeer({
 })
 const sharing = new Sharing(peer, key)
 const patiently = patience(line => process.stderr.write(`${line}\n`))
-await addSampleBoard(peer, sharing, Number(flags.cards), patiently)
+await addSampleBoard(peer, Number(flags.cards), patiently)
+serveRules(peer, sharing)
 
 const app = createApp({
   key,

@@ -1,10 +1,21 @@
 /** The board that the sample accounts find at the first start. */
 import type { Peer } from 'dynamesh'
+import { agree } from 'dynamesh/agree'
 import { placesFor } from 'dynamesh/order'
 import { accounts } from '../accounts.ts'
-import { allCards, boardsOf, columns, commentsOf, labels, newId } from '../model.ts'
+import {
+  allBoards,
+  allCards,
+  boardsOf,
+  columns,
+  commentsOf,
+  labels,
+  lastNumberOf,
+  newId,
+  numbersOf,
+  shareOf
+} from '../model.ts'
 import type { Patiently } from './patience.ts'
-import type { Sharing } from './sharing.ts'
 
 type Sample = readonly [column: string, title: string, label: string, assignee: string]
 
@@ -28,15 +39,14 @@ const samples: readonly Sample[] = [
  */
 export async function addSampleBoard(
   peer: Peer,
-  sharing: Sharing,
   cardCount: number,
   patiently: Patiently
 ): Promise<void> {
   if ((await patiently(() => boardsOf(peer, 'ada').keys({ r: 2 }))).length > 0) return
   const board = newId()
-  await patiently(() => sharing.create('ada', 'Sample shop launch', board))
-  for (const member of ['ben', 'cyd'])
-    await patiently(() => sharing.setMember('ada', board, member, true))
+  const shares = ['ben', 'cyd'].map(member => shareOf(0, member, true))
+  for (const list of [allBoards(peer), ...accounts.map(({ id }) => boardsOf(peer, id))])
+    await patiently(() => list.put(board, { name: 'Sample shop launch', owner: 'ada', shares }))
 
   const all = [
     ...samples,
@@ -51,12 +61,15 @@ export async function addSampleBoard(
     })
   })
   // The workers share one iterator, so that a hundred writes are in flight.
-  const waiting = cards.values()
+  const waiting = cards.entries()
   const work = async (): Promise<void> => {
-    for (const { id, value } of waiting)
+    for (const [index, { id, value }] of waiting) {
       await patiently(() => allCards(peer).in(board).put(id, value))
+      await patiently(() => numbersOf(peer, board).put(id, index + 1))
+    }
   }
   await Promise.all(Array.from({ length: 100 }, work))
+  await patiently(() => agree(peer, lastNumberOf(board), () => cards.length))
   await addComments(
     peer,
     board,

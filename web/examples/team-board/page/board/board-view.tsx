@@ -6,7 +6,7 @@
  */
 import { useEntries } from 'dynamesh/react'
 import { lazy, Suspense, useDeferredValue, useMemo, useState } from 'react'
-import { allCards, type Board } from '../../model.ts'
+import { allCards, membersOf, type Board } from '../../model.ts'
 import { useDevice } from '../state/device.ts'
 import { wordsOf } from '../state/problem.ts'
 import { Columns } from './columns.tsx'
@@ -59,7 +59,7 @@ export function BoardView({
           <CardDialog
             key={card.id}
             board={id}
-            members={board.members}
+            members={membersOf(board)}
             cards={cards}
             entries={entries}
             card={card}

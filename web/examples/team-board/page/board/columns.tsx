@@ -8,6 +8,7 @@ import type { DataTypeCollection, Entry } from 'dynamesh'
 import { inColumns, move, placeFor, type Destination } from 'dynamesh/order'
 import { useEffect, useState, type KeyboardEvent } from 'react'
 import { columns, newId, type Card } from '../../model.ts'
+import { useDevice } from '../state/device.ts'
 import { attempt } from '../state/problem.ts'
 import { Column } from './column.tsx'
 import { destinationOfKey } from './key-moves.ts'
@@ -21,6 +22,7 @@ interface ColumnsProps {
 }
 
 export function Columns({ board, cards, entries, search }: ColumnsProps) {
+  const { actions } = useDevice()
   const sought = search.trim().toLowerCase()
   const found =
     sought === ''
@@ -39,6 +41,7 @@ export function Columns({ board, cards, entries, search }: ColumnsProps) {
         place: placeFor(entries, id, { column, index: 0 })
       })
     )
+    attempt(actions.send('numberCard', { board, card: id }))
   }
   const moveTo = (id: string, destination: Destination): void => {
     attempt(move(cards, entries, id, destination))

@@ -1,24 +1,27 @@
 /**
- * Who has the board. Its owner changes that at the app server, which then changes the tickets.
+ * Who has the board. Its owner changes that by an action, which is shown while it waits.
  *
  * @jsxImportSource react
  */
+import { useActions } from 'dynamesh/react'
 import { useState } from 'react'
 import { accounts } from '../../accounts.ts'
-import type { Board } from '../../model.ts'
+import { membersOf, type Board } from '../../model.ts'
 import { Avatar } from '../parts/avatar.tsx'
 import { Dialog } from '../parts/dialog.tsx'
 import { useDevice } from '../state/device.ts'
 import { attempt } from '../state/problem.ts'
-import { ask } from '../state/session.ts'
 
-export function Sharing({ id, board: { name, owner, members } }: { id: string; board: Board }) {
-  const { user } = useDevice()
+export function Sharing({ id, board }: { id: string; board: Board }) {
+  const { user, actions } = useDevice()
+  const { name, owner } = board
   const [isOpen, setOpen] = useState(false)
+  const members = new Set(membersOf(board))
+  for (const { name, input } of useActions(actions).waiting)
+    if (name === 'share' && input.board === id)
+      members[input.isMember ? 'add' : 'delete'](input.member)
   const toggle = (member: string) =>
-    attempt(
-      ask(user, members.includes(member) ? 'DELETE' : 'PUT', `boards/${id}/members/${member}`)
-    )
+    attempt(actions.send('share', { board: id, member, isMember: !members.has(member) }))
   return (
     <>
       <button className='main' onClick={() => setOpen(true)}>
@@ -29,7 +32,7 @@ export function Sharing({ id, board: { name, owner, members } }: { id: string; b
           <h2>Members of “{name}”</h2>
           <ul className='members'>
             {accounts
-              .filter(account => user === owner || members.includes(account.id))
+              .filter(account => user === owner || members.has(account.id))
               .map(account => (
                 <li key={account.id}>
                   <Avatar user={account.id} />
@@ -37,7 +40,7 @@ export function Sharing({ id, board: { name, owner, members } }: { id: string; b
                   {account.id === owner && <span className='soft'>Owner</span>}
                   {account.id !== owner && user === owner && (
                     <button onClick={() => toggle(account.id)}>
-                      {members.includes(account.id) ? 'Unshare' : 'Share'}
+                      {members.has(account.id) ? 'Unshare' : 'Share'}
                     </button>
                   )}
                 </li>

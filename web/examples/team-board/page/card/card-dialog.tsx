@@ -8,11 +8,12 @@ import type { DataTypeCollection, Entry } from 'dynamesh'
 import { move } from 'dynamesh/order'
 import { deleteDoc } from 'dynamesh/yjs'
 import { accountOf } from '../../accounts.ts'
-import { columns, commentsOf, descriptionOf, labels, type Card } from '../../model.ts'
+import { columns, descriptionOf, labels, type Card } from '../../model.ts'
 import { Dialog } from '../parts/dialog.tsx'
 import { useDevice } from '../state/device.ts'
 import { attempt, isNotKnownYet } from '../state/problem.ts'
 import { goTo } from '../state/route.ts'
+import { CardNumber } from './card-number.tsx'
 import { Choice } from './choice.tsx'
 import { Comments } from './comments.tsx'
 import { Description } from './description.tsx'
@@ -32,19 +33,18 @@ export function CardDialog({
   entries,
   card: { id, value }
 }: CardDialogProps) {
-  const { peer } = useDevice()
+  const { peer, actions } = useDevice()
   const edit = (change: Partial<Card>) =>
     attempt(cards.update(id, old => old && { ...old, ...change }))
   const remove = (): void => {
     attempt(cards.delete(id))
-    // Offline, a device deletes only the comments and the text that it has.
-    for (const deletion of [
-      commentsOf(peer, board, id).clear(),
-      deleteDoc(peer, descriptionOf(board, id))
-    ])
-      attempt(
-        deletion.catch((error: unknown) => isNotKnownYet(error) || Promise.reject(error as Error))
+    attempt(actions.send('removeComments', { board, card: id }))
+    // Offline, the text stays on the servers.
+    attempt(
+      deleteDoc(peer, descriptionOf(board, id)).catch(
+        (error: unknown) => isNotKnownYet(error) || Promise.reject(error as Error)
       )
+    )
     goTo(board)
   }
   return (
@@ -58,6 +58,7 @@ export function CardDialog({
         onChange={({ target }) => edit({ title: target.value })}
         onKeyDown={event => event.key === 'Enter' && event.preventDefault()}
       />
+      <CardNumber board={board} card={id} />
       <div className='choices'>
         <Choice
           label='Column'

@@ -4,7 +4,7 @@
  *
  * @jsxImportSource react
  */
-import { useEntries } from 'dynamesh/react'
+import { useActions, useEntries } from 'dynamesh/react'
 import { useState } from 'react'
 import { accountOf } from '../../accounts.ts'
 import { commentsOf, newId } from '../../model.ts'
@@ -16,12 +16,28 @@ import { attempt } from '../state/problem.ts'
 const pageSize = 5
 
 export function Comments({ board, card }: { board: string; card: string }) {
-  const { peer, user } = useDevice()
+  const { peer, user, actions } = useDevice()
   const comments = commentsOf(peer, board, card)
   const [limit, setLimit] = useState(pageSize)
   const { entries, next, isKnown, isWhole } = useEntries(comments, { reverse: true, limit })
   const add = (text: string) =>
-    attempt(comments.put(newId(), { author: user, text, writtenAt: new Date().toISOString() }))
+    attempt(
+      actions.send('comment', {
+        board,
+        card,
+        id: newId(),
+        text,
+        writtenAt: new Date().toISOString()
+      })
+    )
+  // A comment may be stored before its action is answered, and is then shown once.
+  const waiting = useActions(actions)
+    .waiting.flatMap(({ name, input }) =>
+      name === 'comment' && input.card === card
+        ? { id: `${input.id}:${user}`, value: { ...input, author: user } }
+        : []
+    )
+    .filter(({ id }) => !entries.some(entry => entry.id === id))
   return (
     <section className='comments' aria-label='Comments'>
       <h3>
@@ -30,7 +46,7 @@ export function Comments({ board, card }: { board: string; card: string }) {
       </h3>
       <Ask label='Write a comment' lengthMax={2000} onAnswer={add} />
       <ul>
-        {entries.map(({ id, value: { author, text, writtenAt } }) => (
+        {[...waiting.toReversed(), ...entries].map(({ id, value: { author, text, writtenAt } }) => (
           <li key={id}>
             <Avatar user={author} />
             <div>

@@ -3,9 +3,11 @@
  *
  * @jsxImportSource react
  */
+import { actionsOf } from 'dynamesh/actions'
 import { useEntries, usePeer, useStopped } from 'dynamesh/react'
 import { lazy, Suspense, useMemo } from 'react'
-import { boardsOf, cluster } from '../../model.ts'
+import { boardsOf, cluster, membersOf } from '../../model.ts'
+import type { BoardActions } from '../../server/rules.ts'
 import { BoardView } from '../board/board-view.tsx'
 import { Problem } from '../parts/problem.tsx'
 import { DeviceContext, useDevice } from '../state/device.ts'
@@ -14,6 +16,7 @@ import { myCards, useRoute } from '../state/route.ts'
 import { ask, type Session } from '../state/session.ts'
 import { Stopped } from './crash.tsx'
 import { Navigation } from './navigation.tsx'
+import { RefusedActions } from './refused-actions.tsx'
 import { RefusedEdits } from './refused-edits.tsx'
 import { TopBar } from './top-bar.tsx'
 
@@ -29,7 +32,10 @@ export function App({ session: { user, authority } }: { session: Session }) {
     ticket: async ({ peerId, signal }) =>
       (await ask<{ ticket: string }>(user, 'POST', `tickets/${peerId}`, { signal })).ticket
   })
-  const device = useMemo(() => peer && { peer, user }, [peer, user])
+  const device = useMemo(
+    () => peer && { peer, user, actions: actionsOf<BoardActions>(peer, user) },
+    [peer, user]
+  )
   // Another tab has logged out, or runs a newer version of the board.
   const stopReason = useStopped(peer)
   if (stopReason !== undefined) return <Stopped message={stopReason.message} />
@@ -43,7 +49,8 @@ export function App({ session: { user, authority } }: { session: Session }) {
 
 function Workspace() {
   const { peer, user } = useDevice()
-  const { entries: boards, isKnown, error } = useEntries(boardsOf(peer, user))
+  const { entries, isKnown, error } = useEntries(boardsOf(peer, user))
+  const boards = entries.filter(({ value }) => membersOf(value).includes(user))
   const { board: open = boards[0]?.id, card } = useRoute()
   const board = boards.find(({ id }) => id === open)
   const absence =
@@ -55,6 +62,7 @@ function Workspace() {
       <main>
         <Problem />
         <RefusedEdits />
+        <RefusedActions />
         <Suspense>
           {open === myCards && <MyCards boards={boards} />}
           {board !== undefined && (

@@ -4,12 +4,12 @@
  * @jsxImportSource react
  */
 import type { Entry } from 'dynamesh'
-import type { Board } from '../../model.ts'
+import { useActions } from 'dynamesh/react'
+import { newId, type Board } from '../../model.ts'
 import { Ask } from '../parts/ask.tsx'
 import { useDevice } from '../state/device.ts'
 import { attempt } from '../state/problem.ts'
 import { goTo, linkTo, myCards } from '../state/route.ts'
-import { ask } from '../state/session.ts'
 
 export function Navigation({
   boards,
@@ -18,11 +18,14 @@ export function Navigation({
   boards: readonly Entry<Board>[]
   open: string | undefined
 }) {
-  const { peer, user } = useDevice()
+  const { peer, actions } = useDevice()
+  const coming = useActions(actions).waiting.flatMap(({ name, input }) =>
+    name === 'createBoard' && !boards.some(({ id }) => id === input.id) ? input : []
+  )
   const create = async (name: string): Promise<void> => {
-    const { id } = await ask<{ id: string }>(user, 'POST', 'boards', {
-      body: JSON.stringify({ name })
-    })
+    const id = newId()
+    const { refusal } = await actions.answer(await actions.send('createBoard', { id, name }))
+    if (refusal !== undefined) return
     await peer.renewTicket()
     goTo(id)
   }
@@ -36,6 +39,11 @@ export function Navigation({
         <a key={id} href={linkTo(id)} aria-current={open === id}>
           {value.name}
         </a>
+      ))}
+      {coming.map(({ id, name }) => (
+        <p key={id} className='soft'>
+          {name} waits for the server
+        </p>
       ))}
       <Ask label='New board' lengthMax={80} onAnswer={name => attempt(create(name))} />
     </nav>

@@ -6,7 +6,7 @@
  */
 import { readableValues, type RefusedWrite } from 'dynamesh'
 import { useRefused } from 'dynamesh/react'
-import type { Card, Comment } from '../../model.ts'
+import type { Card } from '../../model.ts'
 import { useDevice } from '../state/device.ts'
 import { attempt } from '../state/problem.ts'
 
@@ -46,6 +46,5 @@ function describe({ values: [bytes] }: RefusedWrite): string {
   if (bytes === undefined) return 'A deletion'
   const [readable] = readableValues([bytes])
   if (readable?.kind !== 'entry') return 'A change to a description'
-  const { title, text } = readable.value as Partial<Card & Comment>
-  return text === undefined ? `The card “${title ?? ''}”` : `The comment “${text}”`
+  return `The card “${(readable.value as Partial<Card>).title ?? ''}”`
 }

@@ -19,8 +19,8 @@ const words: Record<SyncState, string> = {
 }
 
 export function TopBar() {
-  const { peer, user } = useDevice()
-  const sync = useSyncState(peer)
+  const { peer, user, actions } = useDevice()
+  const sync = useSyncState(actions)
   return (
     <header className='top-bar'>
       <p className='brand'>Team board</p>

@@ -1,0 +1,21 @@
+/**
+ * The number of a card, which the app server gives out.
+ *
+ * @jsxImportSource react
+ */
+import { useActions, useEntry } from 'dynamesh/react'
+import { numbersOf } from '../../model.ts'
+import { useDevice } from '../state/device.ts'
+import { attempt } from '../state/problem.ts'
+
+export function CardNumber({ board, card }: { board: string; card: string }) {
+  const { peer, actions } = useDevice()
+  const { value: number, isKnown } = useEntry(numbersOf(peer, board), card)
+  const { waiting } = useActions(actions)
+  if (number !== undefined) return <p className='soft'>Card {number}</p>
+  if (!isKnown || waiting.some(each => each.name === 'numberCard' && each.input.card === card))
+    return <p className='soft'>Its number is on the way</p>
+  // A card that was added while its board was unshared has got none.
+  const ask = () => attempt(actions.send('numberCard', { board, card }))
+  return <button onClick={ask}>Give it a number</button>
+}
