@@ -2,14 +2,14 @@
  * What is stored, and where. Members edit what lies under `board:ID`. Only the app server writes the
  * rest: a board's comments and numbers under `records:ID`, and a user's boards and cards.
  */
-import { number, record, set, text, type Peer, type ValueOf } from 'dynamesh'
+import { number, record, set, text, type Entry, type Peer, type ValueOf } from 'dynamesh'
 import { place } from 'dynamesh/order'
 
 export const cluster = 'team-board'
 export const columns = ['To do', 'Doing', 'Review', 'Done'] as const
 export const labels = ['Bug', 'Design', 'Docs', 'Feature'] as const
 
-const board = record({ name: text(), owner: text(), shares: set<string>() })
+const board = record({ name: text(), owner: text(), shares: set() })
 const card = record({ title: text(), label: text(), assignee: text(), place: place('To do') })
 const comment = record({ author: text(), text: text(), writtenAt: text() })
 const myCard = record({ board: text(), card: text(), title: text(), label: text(), column: text() })
@@ -36,12 +36,18 @@ export const descriptionOf = (board: string, card: string) =>
   [`board:${board}:descriptions`, card] as const
 export const roomOf = (board: string) => `board:${board}`
 
-export const grantsOf = (user: string, boards: readonly string[]) => [
+/** Takes the entries of `boardsOf` and not their ids, because some of them may be unshared. */
+export const grantsOf = (user: string, boards: readonly Entry<Board>[]) => [
   { prefix: `user:${user}`, read: true },
   { prefix: `mine:${user}`, read: true },
-  ...boards.map(board => ({ prefix: `records:${board}`, read: true })),
-  ...boards.map(board => ({ prefix: `board:${board}`, read: true, write: true, itemsMax: 20_000 }))
+  ...sharedWith(user, boards).flatMap(({ id }) => [
+    { prefix: `records:${id}`, read: true },
+    { prefix: `board:${id}`, read: true, write: true, itemsMax: 20_000 }
+  ])
 ]
+
+export const sharedWith = (user: string, boards: readonly Entry<Board>[]) =>
+  boards.filter(({ value }) => membersOf(value).includes(user))
 
 /** Shares are numbered, and a user's last one counts. So a late repetition undoes no unsharing. */
 export const shareOf = (number: number, user: string, isMember: boolean) =>

@@ -17,6 +17,7 @@ import {
   lastNumberOf,
   membersOf,
   numbersOf,
+  sharedWith,
   shareOf,
   usersOf,
   type Board
@@ -52,7 +53,8 @@ function actionsFor(peer: Peer, sharing: Sharing) {
     const { value } = await allBoards(peer).get(board, strict)
     return value !== undefined && membersOf(value).includes(user)
   }
-  const isFull = async (user: string) => (await sharing.boardIdsOf(user)).length >= boardsMax
+  const isFull = async (user: string) =>
+    sharedWith(user, (await boardsOf(peer, user).entries()).entries).length >= boardsMax
   const full = refuse(`An account has at most ${boardsMax} boards.`)
   const notShared = refuse('The board is no longer shared with you.')
 

@@ -1,7 +1,8 @@
 /** Tickets, which are made from a user's list of boards. The actions in `rules.ts` write that list. */
+import { isDeepStrictEqual } from 'node:util'
 import { flag, issueTicket, text, type Peer } from 'dynamesh'
 import { actionGrants } from 'dynamesh/actions'
-import { boardsOf, cluster, grantsOf, membersOf } from '../model.ts'
+import { boardsOf, cluster, grantsOf } from '../model.ts'
 import { Refusal } from './refusal.ts'
 
 const lifetimeMs = 3_600_000
@@ -26,19 +27,17 @@ export class Sharing {
       this.#devicesOf(user).put(peerId, true, { expiresAt })
     ])
     // Another app server may unshare a board and end the tickets just before this one is signed.
-    for (let boards = await this.boardIdsOf(user); ;) {
-      const grants = [...grantsOf(user, boards), ...actionGrants(user, peerId)]
-      const ticket = issueTicket(this.#key, { cluster, peerId, lifetimeMs, grants })
-      const signed = boards
-      boards = await this.boardIdsOf(user)
-      if (boards.join() === signed.join()) return ticket
+    for (let grants = await this.#grantsOf(user); ;) {
+      const signed = grants
+      const all = [...signed, ...actionGrants(user, peerId)]
+      const ticket = issueTicket(this.#key, { cluster, peerId, lifetimeMs, grants: all })
+      grants = await this.#grantsOf(user)
+      if (isDeepStrictEqual(grants, signed)) return ticket
     }
   }
 
-  /** A user's list also has the boards that were unshared. */
-  async boardIdsOf(user: string): Promise<readonly string[]> {
-    const { entries } = await boardsOf(this.#peer, user).entries()
-    return entries.filter(({ value }) => membersOf(value).includes(user)).map(({ id }) => id)
+  async #grantsOf(user: string) {
+    return grantsOf(user, (await boardsOf(this.#peer, user).entries()).entries)
   }
 
   /** The user's devices are told, and fetch tickets with the new grants. */

@@ -6,7 +6,7 @@
 import { actionsOf } from 'dynamesh/actions'
 import { useEntries, usePeer, useStopped } from 'dynamesh/react'
 import { lazy, Suspense, useMemo } from 'react'
-import { boardsOf, cluster, membersOf } from '../../model.ts'
+import { boardsOf, cluster, sharedWith } from '../../model.ts'
 import type { BoardActions } from '../../server/rules.ts'
 import { BoardView } from '../board/board-view.tsx'
 import { Problem } from '../parts/problem.tsx'
@@ -50,7 +50,7 @@ export function App({ session: { user, authority } }: { session: Session }) {
 function Workspace() {
   const { peer, user } = useDevice()
   const { entries, isKnown, error } = useEntries(boardsOf(peer, user))
-  const boards = entries.filter(({ value }) => membersOf(value).includes(user))
+  const boards = sharedWith(user, entries)
   const { board: open = boards[0]?.id, card } = useRoute()
   const board = boards.find(({ id }) => id === open)
   const absence =
