@@ -15,6 +15,7 @@ import { deviceBugs } from './device-bugs.ts'
 import { editBugs } from './edit-bugs.ts'
 import { outboxBugs } from './outbox-bugs.ts'
 import { presenceBugs } from './presence-bugs.ts'
+import { ruleBugs } from './rule-bugs.ts'
 import { viewBugs } from './view-bugs.ts'
 
 export interface PlantedBug {
@@ -41,6 +42,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...deviceBugs,
   ...editBugs,
   ...presenceBugs,
+  ...ruleBugs,
   ...viewBugs,
   ...outboxBugs,
   ...batchBugs,
