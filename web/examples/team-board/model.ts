@@ -16,7 +16,6 @@ const myCard = record({ board: text(), card: text(), title: text(), label: text(
 
 export type Board = ValueOf<typeof board>
 export type Card = ValueOf<typeof card>
-export type Comment = ValueOf<typeof comment>
 
 export const allBoards = (peer: Peer) => peer.collection('boards', { of: board })
 /** Copies of the boards that a user has, or once had. */
