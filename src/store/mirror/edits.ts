@@ -160,7 +160,7 @@ export class PendingEdits {
     for (const name of names) this.#announced.add(name, 1)
     const release = async (isWritten: boolean): Promise<void> => {
       const mirrors = new Set(keys.flatMap(key => this.#mirrorsOf(key).map(([mirror]) => mirror)))
-      if (isWritten) await Promise.all(Array.from(mirrors, mirror => mirror.caughtUp()))
+      if (isWritten) await Promise.all(Array.from(mirrors, mirror => mirror.readersCaughtUp()))
       for (const name of names) this.#announced.add(name, -1)
     }
     let released: Promise<void> | undefined

@@ -16,6 +16,8 @@ export interface MirrorReader {
   readonly limit: number
   /** True for a live value, which shows this tab's edits before the running peer has them. */
   readonly showsEdits: boolean
+  /** True between two slices of a large change. */
+  readonly isBusy: boolean
   /** An item has changed. More may follow before `refresh`. */
   touch(name: string): void
   refresh(): void
@@ -122,6 +124,12 @@ export class Mirror {
       this.#waiting.set(mark, resolve)
       this.#link.call('markWatch', {}, this.#id, mark)
     })
+  }
+
+  /** Like {@link caughtUp}, and its readers have decoded those writes too. */
+  async readersCaughtUp(): Promise<void> {
+    await this.caughtUp()
+    while ([...this.readers].some(({ isBusy }) => isBusy)) await pause(this.#link.clock, 0)
   }
 
   #resize(limit: number): void {

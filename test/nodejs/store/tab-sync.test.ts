@@ -151,3 +151,51 @@ test('the first snapshot of a following tab has the refused writes', async () =>
   for (const write of follower.refused().snapshot()) await write.discard()
   expect(await leader.outbox()).toEqual([])
 })
+
+describe.each(['leader', 'follower'] as const)('a batch in the %s', role => {
+  test('changes the live list of each tab once, and is saving until its call ends', async () => {
+    const { [role]: tab, leader, follower } = await synced()
+    const screens = [leader, follower].map(each => {
+      const sizes = new Set<number>()
+      notesOf(each)
+        .live()
+        .subscribe(({ entries, isKnown }) => isKnown && sizes.add(entries.length))
+      return sizes
+    })
+    await until(() => screens.every(sizes => sizes.has(1)))
+    const writing = tab.batch(
+      batch => {
+        for (let index = 0; index < 600; index++) batch.put(notesOf(tab), `${index}`, 'x')
+        batch.delete(notesOf(tab), 'first')
+      },
+      { until: 'saved here' }
+    )
+    expect(statesOf(tab, '7')).toEqual(['saving', 'saving', 'saving'])
+    await writing
+    expect(screens[role === 'leader' ? 0 : 1]).toContain(600)
+    await until(() => statesOf(tab, 'first').every(state => state === 'on the server'))
+    await until(() => screens.every(sizes => sizes.has(600)))
+    expect(screens.map(sizes => [...sizes].join())).toEqual(['1,600', '1,600'])
+  })
+
+  test('rejects with the error of its own function, and comes before a later edit', async () => {
+    const { [role]: tab } = await synced()
+    const notes = notesOf(tab)
+    const live = notes.liveEntry('first')
+    live.subscribe(() => undefined)
+    await until(() => live.snapshot().from === 'owners')
+    const error = new Error('No.')
+    const failing = tab.batch(batch => {
+      batch.put(notes, 'second', 'x')
+      batch.update(notes, 'first', () => {
+        throw error
+      })
+    })
+    await expect(failing).rejects.toBe(error)
+    await Promise.all([
+      tab.batch(batch => batch.update(notes, 'first', note => `${note}y`)),
+      notes.update('first', note => `${note}z`)
+    ])
+    expect((await notes.entries()).entries).toEqual([{ id: 'first', value: 'xyz' }])
+  })
+})

@@ -8,7 +8,7 @@ import { simulateCluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { PeerRun } from '../../../src/simulation/cluster/peer-run.ts'
 import type { DataTypeCollection } from '../../../src/store/api/collections.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
-import { set } from '../../../src/store/collections/data-types/data-types.ts'
+import { counter, set } from '../../../src/store/collections/data-types/data-types.ts'
 
 type Carts = DataTypeCollection<readonly string[]>
 
@@ -113,3 +113,24 @@ test('an edit that is made while the network is cut arrives when the cut ends', 
   await cluster.run(10_000)
   expect(await stored()).toEqual(['milk', 'tea'])
 })
+
+test.each([0, 1, 2, 4, 8, 30])(
+  'a batch counts once if the leader is frozen %i ms after its call',
+  async afterMs => {
+    const { cluster, server, tabs } = await twoTabs()
+    const peer = await tabs.follower.tab.created
+    const countsOf = (each: Peer) => each.collection('counts', { of: counter() })
+    const call = peer.batch(batch => {
+      batch.update(countsOf(peer), 'moves', (count = 0) => count + 1)
+      batch.delete(tabs.follower.carts, 'ours')
+    })
+    await cluster.run(afterMs)
+    tabs.leader.tab.suspend('frozen')
+    await cluster.run(20_000)
+    await call
+    const found = await cluster.ask(server, each =>
+      Promise.all([countsOf(each).get('moves'), cartsOf(each).get('ours')])
+    )
+    expect(found.map(({ values }) => values)).toEqual([[1], []])
+  }
+)
