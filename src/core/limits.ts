@@ -81,8 +81,13 @@ export const walksCachedMax = 2048
  * longest fails at once with `ERR_OVERLOADED`.
  */
 export const requestsInFlightMax = 4096
-/** Bytes of kept copies by default (`keptBytesMax`); past it the least recently used is evicted. */
+/**
+ * Bytes of kept copies by default (`keptBytesMax`), unless a browser says what it offers; past it
+ * the copies that matter least are evicted.
+ */
 export const keptBytesMaxDefault: number = 64 * 1024 * 1024
+/** Bytes of kept copies by default in a browser that offers twice as much or more. */
+export const keptBytesMaxInBrowser: number = 1024 * 1024 * 1024
 /**
  * Bytes of keys and values that this peer's own callers may have in flight; past it the write that
  * has waited longest fails at once with `ERR_OVERLOADED`.
@@ -291,8 +296,12 @@ export const logRowsMin = 1000
  * was away longer may be reset.
  */
 export const logMsMax: number = 30 * 86_400_000
-/** Minimum bytes charged for a kept copy; this also bounds their number. */
-export const keptRowBytesMin = 1024
+/** Bytes that a kept copy is charged beside its key and its record. */
+export const keptRowExtraBytes = 64
+/** Kept copies, each of which has an entry in memory; past it some are evicted. */
+export const keptRowsMax = 1_000_000
+/** Lists that a device keeps offline; past it `keepOffline` fails with `ERR_OVERLOADED`. */
+export const offlineListsMax = 1024
 /**
  * Writes in a device's outbox that no server has, refused ones included; past it a write fails with
  * `ERR_HINTS_FULL`.

@@ -40,6 +40,7 @@ export type {
   WriteOptions
 } from '../store/api/requests.ts'
 export type { HintInfo, KeyInfo, KeyPlacement, PeerStatus, RingInfo } from '../store/api/status.ts'
+export type { ListInput, OfflineList, OfflineState } from '../store/api/offline.ts'
 export type { Peer } from '../store/api/peer.ts'
 export type { PeerEvents } from '../store/api/events.ts'
 export type { PeerOptions } from '../store/api/options.ts'
@@ -110,6 +111,7 @@ export {
   record,
   register,
   set,
+  storedAs,
   text
 } from '../store/collections/data-types/data-types.ts'
 export type { DataType, ValueOf } from '../store/api/data-types.ts'

@@ -23,6 +23,7 @@ import type {
 } from './api/collections.ts'
 import type { ClearOptions, ClearResult } from './api/clearing.ts'
 import type { ContextInput, KeyInput, KeyPart, ValueInput } from './api/keys.ts'
+import type { ListInput, OfflineState } from './api/offline.ts'
 import type { Peer } from './api/peer.ts'
 import type { Presence } from './api/presence.ts'
 import type {
@@ -62,6 +63,7 @@ import { placement, ringInfo } from './cluster/peer-view.ts'
 import { Clearings } from './collections/clearing.ts'
 import { Collections } from './collections/collection.ts'
 import { Editor } from './collections/editor.ts'
+import { Notices } from './collections/notices.ts'
 import { presenceOf } from './collections/presence.ts'
 import { chunksOf } from './device/backup-source.ts'
 import {
@@ -71,6 +73,7 @@ import {
   checkForgetting,
   checkImport,
   checkListing,
+  checkLists,
   checkRangeWatch,
   checkRevocation,
   checkScope,
@@ -86,6 +89,7 @@ import {
 } from './input/options.ts'
 import { Mirrors } from './mirror/mirrors.ts'
 import { watchKey, watchRange } from './mirror/raw-watches.ts'
+import { offlineState } from './mirror/offline-state.ts'
 import type { PlannedWrite, UpdateRound } from './requests/update.ts'
 import type { Live } from '../support/live.ts'
 import { isForgotten, unlessOrdinary, untilStopped, withReason } from './runtime/stop-reason.ts'
@@ -99,6 +103,7 @@ export class PublicPeer extends EventTarget implements Peer {
   readonly #clearings: Clearings
   readonly #collections: Collections
   #refused: Live<RefusedWrites> | undefined
+  #offline: Live<OfflineState> | undefined
 
   constructor(link: Link) {
     super()
@@ -111,6 +116,7 @@ export class PublicPeer extends EventTarget implements Peer {
       mirrors: this.#mirrors,
       editor: new Editor(link, this.#mirrors.edits, this.#clearings),
       clearings: this.#clearings,
+      notices: new Notices(link),
       mustRun: () => link.mustRun()
     })
     link.attach(this)
@@ -214,7 +220,7 @@ export class PublicPeer extends EventTarget implements Peer {
 
   watchRange(list: KeyPart, options?: WatchRangeOptions): AsyncIterable<RangeChange> {
     this.#link.mustRun()
-    const { range, signal } = checkRangeWatch(list, options)
+    const { range, signal } = checkRangeWatch('watchRange', list, options)
     return watchRange(this.#mirrors, range, signal)
   }
 
@@ -269,6 +275,18 @@ export class PublicPeer extends EventTarget implements Peer {
       this.#link.refused(),
       (reason, writes) => withReason(isForgotten(reason) ? [] : writes, reason)
     ))
+  }
+
+  async keepOffline(lists: ListInput | readonly ListInput[]): Promise<void> {
+    await this.#link.call('keepOffline', {}, checkLists('keepOffline', lists), true)
+  }
+
+  async stopKeepingOffline(lists: ListInput | readonly ListInput[]): Promise<void> {
+    await this.#link.call('keepOffline', {}, checkLists('stopKeepingOffline', lists), false)
+  }
+
+  offline(): Live<OfflineState> {
+    return (this.#offline ??= offlineState(this.#link))
   }
 
   members(): readonly MemberInfo[] {

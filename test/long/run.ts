@@ -44,6 +44,10 @@ const runs: Readonly<Record<string, LongRun>> = {
     needsBuild: true
   },
   tabs: { script: 'tabs/run.ts', shows: 'ten tabs share one peer while their leader dies' },
+  offline: {
+    script: 'offline/run.ts',
+    shows: 'a page gets 100,000 entries over a link that keeps breaking, and has them offline'
+  },
   networks: {
     script: 'networks/run.ts',
     shows: 'peers meet through NAT and firewalls; needs root'

@@ -39,7 +39,7 @@ export class FeedEvents {
   /** The cursor of the last page that is sent whole. */
   #cursor: string
   #isCurrent = false
-  /** True from a large page until the stream has caught up. A reset that is let go starts over. */
+  /** True from a large page until the stream has caught up. */
   #reserves = false
   /** A page that needs a further event. */
   #page: Page | undefined

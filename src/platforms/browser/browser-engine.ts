@@ -23,7 +23,16 @@ import { pageParts, type EngineParts, type PageParts } from './page-platform.ts'
 /** The platform of a browser tab. */
 export function browserPlatform(clock?: ReturnType<typeof workerClock>): Platform {
   const page = pageParts(clock)
-  return { ...page, ...engineParts(page) }
+  return { ...page, ...engineParts(page), offeredBytes }
+}
+
+/** Some private windows and web views give no estimate. */
+async function offeredBytes(): Promise<number | undefined> {
+  try {
+    return (await navigator.storage.estimate()).quota
+  } catch {
+    return undefined
+  }
 }
 
 export function engineParts({ clock, random }: PageParts): EngineParts {

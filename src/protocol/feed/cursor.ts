@@ -5,11 +5,19 @@
  */
 import { concatBytes, equalBytes, fromHex, wordAsHex } from '../../core/bytes/bytes.ts'
 import { crc32 } from '../../core/bytes/crc32.ts'
-import { cursorStatesMax } from '../../core/limits.ts'
+import { cursorStatesMax, keyBytesMax } from '../../core/limits.ts'
 import type { ListState } from '../wire/messages.ts'
 
 /** Newest first. An empty cursor leads to a reset. */
 export type Cursor = readonly ListState[]
+
+/** Where a reader goes on. */
+export interface Position {
+  /** During a reset: the state in which the reset began. */
+  readonly cursor: Cursor
+  /** During a reset: the last item that the reader has. */
+  readonly last: Uint8Array | undefined
+}
 
 const numberBytes = 6
 const stateBytes = 2 * numberBytes
@@ -55,6 +63,31 @@ export function decodeCursor(prefix: Uint8Array, bytes: Uint8Array): Cursor {
     atMs: numberAt(index * stateBytes + numberBytes)
   }))
 }
+
+/**
+ * In a reset, the last item stands between a cursor of one state and a second checksum. Release
+ * 0.2.0 takes that for a damaged cursor, and not for a reader that has the whole list.
+ */
+export function encodePosition(prefix: Uint8Array, { cursor, last }: Position): Uint8Array {
+  if (last === undefined) return encodeCursor(prefix, cursor)
+  const body = concatBytes(encodeCursor(prefix, cursor.slice(0, 1)), last)
+  return concatBytes(body, checksumOf(concatBytes(RESET, prefix), body))
+}
+
+/** Damaged bytes give the position before a reset. */
+export function decodePosition(prefix: Uint8Array, bytes: Uint8Array): Position {
+  const body = bytes.subarray(0, -checksumBytes)
+  const cursor = decodeCursor(prefix, body.subarray(0, stateBytes + checksumBytes))
+  const last = body.slice(stateBytes + checksumBytes)
+  const isInReset =
+    cursor.length > 0 &&
+    last.length > 0 &&
+    prefix.length + last.length <= keyBytesMax &&
+    equalBytes(checksumOf(concatBytes(RESET, prefix), body), bytes.subarray(body.length))
+  return isInReset ? { cursor, last } : { cursor: decodeCursor(prefix, bytes), last: undefined }
+}
+
+const RESET = Uint8Array.of(1)
 
 function checksumOf(prefix: Uint8Array, states: Uint8Array): Uint8Array {
   return fromHex(wordAsHex(crc32(concatBytes(prefix, states)))) ?? new Uint8Array(0)

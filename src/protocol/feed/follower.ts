@@ -13,7 +13,7 @@ import { Machine, Timer } from '../machine/io.ts'
 import { spawn, wait, type Task } from '../machine/task.ts'
 import type { ClusterTime } from '../membership/cluster-time.ts'
 import type { KeyCopy, ListState, MessageOf } from '../wire/messages.ts'
-import { advanced, type Cursor } from './cursor.ts'
+import { advanced, type Cursor, type Position } from './cursor.ts'
 import { FeedOwners, type FeedOwnersParts, type OwnersPage } from './feed-owners.ts'
 import { bytesOfItem } from './page-items.ts'
 
@@ -35,11 +35,9 @@ const followMs = {
 } as const
 
 /** `store/feed/feed-page.ts` says what the fields mean. */
-export interface FollowedPage {
+export interface FollowedPage extends Position {
   readonly items: readonly { readonly key: Uint8Array; readonly record: WholeRecord }[]
-  readonly cursor: Cursor
   readonly reset: boolean
-  readonly isPartial: boolean
   readonly isCurrent: boolean
   readonly check: number | undefined
   readonly owner: PeerId | undefined
@@ -47,7 +45,7 @@ export interface FollowedPage {
 
 export interface Following {
   readonly prefix: Uint8Array
-  readonly cursor: Cursor | 'now'
+  readonly start: Position | 'now'
   /**
    * The name in the events `watched-changed`, which tell the reader to look at
    * {@link Follower.page}.
@@ -84,10 +82,7 @@ export class Follower extends Machine<FollowerParts> {
   #currentAt: PeerId | undefined
   #cursor: Cursor
   #isFromNow: boolean
-  /**
-   * During a reset: the last item that the reader has. The cursor is the state in which the reset
-   * began.
-   */
+  /** See {@link Position.last}. */
   #last: Uint8Array | undefined
   /** The owner to ask first. */
   #preferred: PeerId | undefined
@@ -103,8 +98,10 @@ export class Follower extends Machine<FollowerParts> {
     super(parts)
     this.following = following
     this.#owners = new FeedOwners(parts, following.prefix)
-    this.#isFromNow = following.cursor === 'now'
-    this.#cursor = following.cursor === 'now' ? [] : following.cursor
+    const { start } = following
+    this.#isFromNow = start === 'now'
+    this.#cursor = start === 'now' ? [] : start.cursor
+    this.#last = start === 'now' ? undefined : start.last
   }
 
   start(): void {
@@ -343,13 +340,11 @@ export class Follower extends Machine<FollowerParts> {
   }
 
   #offer(page: Partial<FollowedPage>): void {
-    const isPartial = this.#last !== undefined
-    const cursor = isPartial ? [] : this.#cursor
     this.page = {
       items: [],
-      cursor,
+      cursor: this.#cursor,
+      last: this.#last,
       reset: false,
-      isPartial,
       isCurrent: false,
       check: undefined,
       owner: this.owner,

@@ -52,7 +52,8 @@ export interface DataTypeCollectionOptions<Value> {
   readonly version?: number | undefined
   /**
    * Fills in an entry of an older version when it is read. It is called again when an edit of the
-   * old app arrives late, so let it depend on its arguments alone.
+   * old app arrives late, so let it depend on its arguments alone. If its result does not fit the
+   * type, the read fails with `ERR_VALUE_MALFORMED` and the field's name.
    */
   readonly upgrade?: ((value: NoInfer<Value>, version: number) => NoInfer<Value>) | undefined
 }
@@ -93,12 +94,17 @@ export interface Item<Value> {
   readonly values: readonly Value[]
   /** Why a sibling could not be read. */
   readonly error: StoreError | undefined
+  /**
+   * Only there if the entry was written with a higher `version` than this collection has: that
+   * version. The entry may then have fields that this app does not show.
+   */
+  readonly newerVersion?: number
   readonly context: Context
   /** See {@link GetResult.from}. */
   readonly from: Source
 }
 
-export interface Entry<Value> {
+export interface Entry<Value> extends Pick<Item<Value>, 'newerVersion'> {
   readonly id: string
   readonly value: Value
 }
@@ -124,7 +130,7 @@ export interface Known {
 }
 
 export type LiveEntries<Value> = Entries<Value> & Known
-export type LiveEntry<Value> = Pick<Item<Value>, 'value' | 'from'> & Known
+export type LiveEntry<Value> = Pick<Item<Value>, 'value' | 'from' | 'newerVersion'> & Known
 
 /** The reading calls of a collection. They fail like {@link Peer.get}. */
 export interface CollectionReads<Value> {
@@ -234,7 +240,7 @@ export interface Collection<Value> extends CollectionReads<Value> {
   ): Promise<PutResult>
   /**
    * Here `change` may also answer `undefined`. That leaves the entry as it is, and is then the
-   * result of the call.
+   * result of the call. If it has changed its argument instead, an `error` event says so.
    *
    * @example await items.update('milk', item => item && { ...item, done: true })
    */
@@ -278,7 +284,7 @@ export interface Collection<Value> extends CollectionReads<Value> {
   decode(
     id: string,
     siblings: readonly SiblingInfo[]
-  ): Pick<Item<Value>, 'value' | 'values' | 'error'>
+  ): Pick<Item<Value>, 'value' | 'values' | 'error' | 'newerVersion'>
 }
 
 /**

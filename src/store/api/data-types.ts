@@ -42,6 +42,8 @@ export interface Edit {
  */
 export interface DataType<Value> {
   readonly needsDots: boolean
+  /** The name under which a record stores a field of this type, if `storedAs` has given one. */
+  readonly storedName?: string
   /** The type of a record's field, or of a map's values. */
   typeOf?(name: string): DataType<unknown> | undefined
   /** What a record's field shows while it is not set. */

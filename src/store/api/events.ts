@@ -122,6 +122,16 @@ export interface PeerEvents {
    * The storage has refused a write for lack of room. Delete something, or raise `storageBytesMax`.
    */
   'storage:full': { readonly message: string }
+  /**
+   * A list that this device had whole was evicted to make room, and is no longer all there offline.
+   * `keepOffline` prevents that. `list` is `undefined` for a name that is no text.
+   */
+  'list:dropped': { readonly list: string | undefined }
+  /**
+   * This tab has read an entry of a higher `version` than its collection has, so a newer app
+   * exists. Offer a reload. It comes once for each collection and version.
+   */
+  'collection:newer': { readonly collection: string; readonly newerVersion: number }
   /** A stored row was found damaged. It counts as lost, and the other owners refill it. */
   'storage:corrupt': { readonly message: string }
   /**

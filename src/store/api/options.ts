@@ -143,7 +143,7 @@ export interface PeerOptions {
    * Maximum bytes of kept copies: keys read or written through this peer that its replica does not
    * hold, cached for offline reads. They count towards `storageBytesMax` and are evicted first. 0
    * keeps nothing.
-   * @default 67,108,864 (64 MiB)
+   * @default 64 MiB; in a browser's database half of what the browser offers, up to 1 GiB
    */
   readonly keptBytesMax?: number | undefined
   /** Where diagnostics go. @default nowhere */

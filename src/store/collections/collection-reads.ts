@@ -24,6 +24,7 @@ import type {
   WatchRangeOptions
 } from '../api/requests.ts'
 import { checkRangeWatch, checkSignal } from '../input/call-input.ts'
+import { checkRange } from '../input/options.ts'
 import { keyBytes } from '../../support/key-input.ts'
 import { noContext } from '../mirror/edits.ts'
 import type { Mirrors } from '../mirror/mirrors.ts'
@@ -112,7 +113,7 @@ export function collectionReads<Value>(
   }
   const watchAll = (options?: WatchRangeOptions): AsyncIterable<Entries<Value>> => {
     mustRun()
-    const { range, signal } = checkRangeWatch(list, options, Infinity)
+    const { range, signal } = checkRangeWatch('watch', list, options, Infinity)
     return mirrors.watch(
       rangeSubject(range),
       { limit: range.limit, decode: entryOf },
@@ -120,7 +121,8 @@ export function collectionReads<Value>(
       entriesOf
     )
   }
-  const entries = async (options?: EntriesOptions): Promise<Entries<Value>> => {
+  const entries = async (call: string, options?: EntriesOptions): Promise<Entries<Value>> => {
+    checkRange(list, options, call)
     const read: Decoded<Entry<Value>, Unreadable>[] = []
     let [next, from, isWhole]: [Uint8Array | undefined, Source, boolean] = [
       undefined,
@@ -160,8 +162,8 @@ export function collectionReads<Value>(
       return item
     },
     decode: (id, siblings) => formats(id).read(siblings),
-    entries,
-    keys: async options => (await entries(options)).entries.map(({ id }) => id),
+    entries: options => entries('entries', options),
+    keys: async options => (await entries('keys', options)).entries.map(({ id }) => id),
     watch: ((id?: string | WatchRangeOptions, options?: WatchOptions) =>
       typeof id === 'object' || id === undefined
         ? watchAll(id)
@@ -170,7 +172,7 @@ export function collectionReads<Value>(
     live: options =>
       following<LiveEntries<Value>, Entry<Value>, Unreadable>(peer.stopped(), unknownEntries, {
         follow: (signal, follower) => {
-          const { range } = checkRangeWatch(list, options, Infinity)
+          const { range } = checkRangeWatch('live', list, options, Infinity)
           mirrors.follow(
             rangeSubject(range),
             { limit: range.limit, decode: entryOf },
@@ -213,13 +215,15 @@ function entryDecoder<Value>(
     if (known !== undefined) return known
     const id = textOf(item.item)
     if (id === undefined) return {}
-    const { value, error } = formats(id).read(item.siblings)
+    const { value, error, newerVersion } = formats(id).read(item.siblings)
     const row =
       value === undefined
         ? undefined
-        : before !== undefined && isSameData(before.value, value)
+        : before !== undefined &&
+            before.newerVersion === newerVersion &&
+            isSameData(before.value, value)
           ? before
-          : { id, value }
+          : { id, value, ...(newerVersion !== undefined && { newerVersion }) }
     const turned = { row, fault: error && { id, error } }
     decoded.set(item, turned)
     return turned

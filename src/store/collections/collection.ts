@@ -25,6 +25,7 @@ import type {
 import { validated } from './data-types/schema.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { noContext } from '../mirror/edits.ts'
+import { isSameData } from '../../support/same-data.ts'
 import { kindOf, utf8 } from '../../support/text.ts'
 import type { Clearings } from './clearing.ts'
 import {
@@ -45,6 +46,7 @@ import {
   type Format,
   type Formats
 } from './formats.ts'
+import type { Notices } from './notices.ts'
 import type { ContextInput } from '../api/keys.ts'
 import type { Random } from '../../ports/random.ts'
 
@@ -55,6 +57,7 @@ interface CollectionParts extends ReadParts {
   readonly random: Random
   readonly editor: Editor
   readonly clearings: Clearings
+  readonly notices: Notices
 }
 
 /** Ends an update whose change leaves the entry as it is. */
@@ -89,7 +92,8 @@ export class Collections {
     given: DataTypeCollectionOptions<Value>
   ): DataTypeCollection<Value> {
     const { editor, clearings } = this.#parts
-    const formats = this.#formats(list, given.of, dataTypeFormat(given))
+    const format = dataTypeFormat(given, newer => this.#parts.notices.newerVersion(list, newer))
+    const formats = this.#formats(list, given.of, format)
     return {
       ...collectionReads(this.#parts, list, formats),
       type: plain(given.of),
@@ -106,12 +110,12 @@ export class Collections {
       },
       update: this.#updateOf(list, formats),
       delete: async (id, options) => {
-        const [key, format] = [this.#keyToWrite(list, id), formats(id)]
+        const [key, ofEntry] = [this.#keyToWrite(list, id), formats(id)]
         if (!isEncrypted(given.of)) return editor.delete(key, options)
         const staying: Expected['staying'] = shown =>
-          format.read(shown).error?.code === 'ERR_DECRYPTION' ? shown : []
+          ofEntry.read(shown).error?.code === 'ERR_DECRYPTION' ? shown : []
         return editor.showing(key, { staying }, options, () =>
-          this.#deleteOpened(key, format, options)
+          this.#deleteOpened(key, ofEntry, options)
         )
       }
     }
@@ -186,12 +190,13 @@ export class Collections {
       change: Updater<Value>,
       options?: UpdateOptions
     ): Promise<PutResult | undefined> =>
-      this.#update(this.#keyToWrite(list, id), formats(id), change, options)
+      this.#update(list, this.#keyToWrite(list, id), formats(id), change, options)
     // It answers `undefined` only if the change does.
     return update as Collection<Value>['update']
   }
 
   async #update<Value>(
+    list: string,
     key: Key,
     format: Format<Value>,
     change: Updater<Value>,
@@ -209,7 +214,11 @@ export class Collections {
       // The write would supersede the sibling that could not be read.
       if (error !== undefined) throw error
       const next = change(value)
-      if (next === undefined) throw new Unchanged()
+      if (next === undefined) {
+        if (wasChanged(value, () => format.read(siblings).value))
+          this.#parts.notices.changeNotReturned(list)
+        throw new Unchanged()
+      }
       if (next instanceof Promise)
         throw new StoreError(
           'ERR_VALUE_NOT_SERIALIZABLE',
@@ -265,6 +274,16 @@ export class Collections {
     if (state === 'saved here' || state === 'waiting for the network') return false
     return peer.members().some(({ durable }) => durable)
   }
+}
+
+/**
+ * True if a value differs from a new read of it. Instances of a codec's classes differ from read to
+ * read anyway, so nothing can be said of them.
+ */
+function wasChanged(value: unknown, readAgain: () => unknown): boolean {
+  if (typeof value !== 'object') return false
+  const fresh = readAgain()
+  return !isSameData(value, fresh) && isSameData(fresh, readAgain())
 }
 
 /**

@@ -11,10 +11,12 @@ import type {
   Encrypted,
   Item
 } from '../api/collections.ts'
+import type { DataType, Edit } from '../api/data-types.ts'
 import type { SiblingInfo } from '../api/requests.ts'
 import { hasAttempt, writtenBy } from './data-types/attempts.ts'
 import {
   decodeStore,
+  emptyNode,
   encodeStore,
   isSameJson,
   sortedJson,
@@ -38,7 +40,7 @@ import { ownBytes, textOf } from '../../support/text.ts'
 import type { Peer } from '../api/peer.ts'
 import type { Random } from '../../ports/random.ts'
 
-export type Decoded<Value> = Pick<Item<Value>, 'value' | 'values' | 'error'>
+export type Decoded<Value> = Pick<Item<Value>, 'value' | 'values' | 'error' | 'newerVersion'>
 
 export interface Format<Value> {
   /** Merges the siblings that can be read. Never throws. */
@@ -96,12 +98,11 @@ export function plain<Inner>(given: Inner | Encrypted<Inner>): Inner {
   return isEncrypted(given) ? given.inner : (given as Inner)
 }
 
-export function dataTypeFormat<Value>({
-  of: type,
-  schema,
-  version = 1,
-  upgrade
-}: DataTypeCollectionOptions<Value>): Format<Value> {
+/** `metNewer` is called for each read of an entry of a higher version. */
+export function dataTypeFormat<Value>(
+  { of: type, schema, version = 1, upgrade }: DataTypeCollectionOptions<Value>,
+  metNewer?: (version: number) => void
+): Format<Value> {
   const of = plain(type)
   const mergeStores = (stores: readonly DotStore[]): DotStore =>
     upgrade === undefined
@@ -115,7 +116,7 @@ export function dataTypeFormat<Value>({
   }
   const valueOf = (store: DotStore): Value =>
     store.version < version && upgrade !== undefined
-      ? upgrade(of.read(store.root), store.version)
+      ? fitting(of, upgrade(of.read(store.root), store.version), store.version)
       : of.read(store.root)
   /**
    * A sibling that `upgrade` cannot take is shown as it is, because the merge can be read without
@@ -133,8 +134,12 @@ export function dataTypeFormat<Value>({
     statesChanges: true,
     read: siblings =>
       readEach(siblings, storeOf, stores => {
-        const value = validated(schema, valueOf(mergeStores(stores)), 'ERR_VALUE_MALFORMED')
-        return { value, values: stores.length === 1 ? [value] : stores.map(valueOfSibling) }
+        const store = mergeStores(stores)
+        const isNewer = store.version > version
+        if (isNewer) metNewer?.(store.version)
+        const value = validated(schema, valueOf(store), 'ERR_VALUE_MALFORMED')
+        const values = stores.length === 1 ? [value] : stores.map(valueOfSibling)
+        return { value, values, ...(isNewer && { newerVersion: store.version }) }
       }),
     write: (siblings, given, writer, isKept = false) => {
       const value = jsonCopy(validated(schema, given, 'ERR_VALUE_TYPE'))
@@ -163,6 +168,33 @@ export function dataTypeFormat<Value>({
       return store && encodeStore(store)
     },
     contains: (siblings, request) => storesOf(siblings).some(store => hasAttempt(store, request))
+  }
+}
+
+/** A type checks a value by writing it. Nothing is kept of this edit. */
+const trial: Edit = {
+  kind: 'put',
+  actor: '',
+  counter: 1,
+  wallMs: 0,
+  isNew: true,
+  registerActor: '',
+  upgraders: new Map()
+}
+
+/** The result of `upgrade`, if it fits the type. */
+function fitting<Value>(type: DataType<Value>, upgraded: Value, fromVersion: number): Value {
+  try {
+    type.write(emptyNode, upgraded, trial)
+    return upgraded
+  } catch (cause) {
+    if (!isStoreError(cause)) throw cause
+    throw new StoreError(
+      'ERR_VALUE_MALFORMED',
+      `Your upgrade of an entry of version ${fromVersion} returned a misfit. ${cause.message} ` +
+        'An upgrade gets only the fields of the new type. To rename a field, use storedAs.',
+      { cause }
+    )
   }
 }
 

@@ -7,7 +7,7 @@ import type { StoreError } from '../../core/errors.ts'
 import type { PeerId, ReplicaId } from '../../core/identifiers.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import type { StorageOperation } from '../../ports/storage.ts'
-import type { Cursor } from '../../protocol/feed/cursor.ts'
+import type { Position } from '../../protocol/feed/cursor.ts'
 import { Follower } from '../../protocol/feed/follower.ts'
 import { leaveMintingId } from '../../protocol/membership/minting-id.ts'
 import { ownersOf, partitionOfKey } from '../../protocol/partition/routing.ts'
@@ -183,10 +183,10 @@ export class Protocol {
    * Begins to read the feed of the list with this prefix. The event `watched-changed` with this
    * name tells of each page.
    */
-  followList(prefix: Uint8Array, cursor: Cursor | 'now', name: string, r: number): Follower {
+  followList(prefix: Uint8Array, start: Position | 'now', name: string, r: number): Follower {
     const anyItem = concatBytes(prefix, Uint8Array.of(0))
     const isOneOwnerEnough = (): boolean => Math.min(r, this.countedOwners(anyItem).length) <= 1
-    const follower = new Follower(this.#peer, { prefix, cursor, name, isOneOwnerEnough })
+    const follower = new Follower(this.#peer, { prefix, start, name, isOneOwnerEnough })
     this.#driver.step(() => this.#peer.followers.add(follower))
     return follower
   }

@@ -26,18 +26,18 @@ export interface FeedPage {
    * than what the reader has.
    */
   readonly items: readonly FeedItem[]
-  /**
-   * Where to resume once this page is applied. While a reset is under way it is empty, and resuming
-   * from it resets again.
-   */
+  /** Where to resume once this page is applied, also in the middle of a reset. */
   readonly cursor: Uint8Array
   /**
    * The whole list begins with this page, in key order and without deleted items. What it does not
    * name is gone.
    */
   readonly reset: boolean
-  /** True from the first page of a reset until, but not including, the page that ends it. */
-  readonly isPartial: boolean
+  /**
+   * The item up to which a reset has listed the list. It is `undefined` outside a reset, and in the
+   * page that ends one.
+   */
+  readonly last: Uint8Array | undefined
   /**
    * True when the reader has now caught up with an owner that will tell it of further changes. It
    * holds until a page says otherwise.

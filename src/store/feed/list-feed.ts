@@ -6,7 +6,7 @@
 import { equalBytes } from '../../core/bytes/bytes.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
 import { isDeleted } from '../../core/versions/record.ts'
-import { decodeCursor, encodeCursor, type Cursor } from '../../protocol/feed/cursor.ts'
+import { decodePosition, encodePosition, type Position } from '../../protocol/feed/cursor.ts'
 import type { FollowedPage, Follower } from '../../protocol/feed/follower.ts'
 import type { Watchers } from '../engine/reporter.ts'
 import type { Run } from '../engine/run.ts'
@@ -26,6 +26,7 @@ const notCurrent = {
   check: undefined,
   owner: undefined
 } as const
+const beforeReset: Position = { cursor: [], last: undefined }
 /** Tells the feeds of a process apart in the map of watchers. */
 let feeds = 0
 
@@ -45,7 +46,7 @@ class Feed implements ListFeed {
   readonly #name = `f${++feeds}`
   readonly #releases: (() => void)[] = []
   readonly #pages = this.#follow()
-  #cursor: Cursor | 'now'
+  #position: Position | 'now'
   /** The latest page, without its items. The next page is compared with this page. */
   #lastPage: FeedPage
   #mustReset = false
@@ -63,12 +64,9 @@ class Feed implements ListFeed {
     this.#peer = peer
     this.#prefix = prefix
     this.#signal = signal
-    this.#cursor = cursor === 'now' ? cursor : decodeCursor(prefix, cursor)
-    this.#lastPage = {
-      ...notCurrent,
-      cursor: encodeCursor(prefix, this.#cursor === 'now' ? [] : this.#cursor),
-      isPartial: false
-    }
+    this.#position = cursor === 'now' ? cursor : decodePosition(prefix, cursor)
+    const first = this.#stalled()
+    this.#lastPage = { ...first, items: [], cursor: encodePosition(prefix, first) }
   }
 
   next(): Promise<IteratorResult<FeedPage, undefined>> {
@@ -104,7 +102,7 @@ class Feed implements ListFeed {
   async *#follow(): AsyncGenerator<FeedPage, undefined, undefined> {
     while (!this.#hasEnded) {
       const { run } = this.#peer
-      if (this.#mustReset) this.#cursor = []
+      if (this.#mustReset) this.#position = beforeReset
       this.#mustReset = false
       this.#listen(run)
       try {
@@ -117,7 +115,7 @@ class Feed implements ListFeed {
   }
 
   async *#read(run: Run): AsyncGenerator<FeedPage, void, undefined> {
-    const follower = this.#followerOf(run, this.#cursor)
+    const follower = this.#followerOf(run, this.#position)
     for (; this.#goesOn(run); await this.#news()) {
       if (this.#lost === run) yield* this.#yieldIfNew(this.#stalled())
       else if (follower.page !== undefined) {
@@ -128,10 +126,10 @@ class Feed implements ListFeed {
   }
 
   *#yieldIfNew(followed: FollowedPage): Generator<FeedPage> {
-    const { items, cursor, reset, isCurrent } = followed
+    const { items, cursor, last, reset, isCurrent } = followed
     // A reader that crashes during a reset must not come back with its old cursor.
     if (reset && this.#lastPage.cursor.length > 0)
-      yield* this.#yieldIfNew({ ...notCurrent, cursor: [], isPartial: false })
+      yield* this.#yieldIfNew({ ...notCurrent, ...beforeReset })
     const previous = this.#lastPage
     const page: FeedPage = {
       ...followed,
@@ -140,14 +138,12 @@ class Feed implements ListFeed {
         record,
         isDeleted: record.siblings.length === 0 || isDeleted(record)
       })),
-      cursor: encodeCursor(this.#prefix, cursor)
+      cursor: encodePosition(this.#prefix, followed)
     }
-    if (this.#cursor !== 'now' || cursor.length > 0 || isCurrent) this.#cursor = cursor
+    if (this.#position !== 'now' || cursor.length > 0 || isCurrent)
+      this.#position = { cursor, last }
     this.#lastPage = { ...page, items: [] }
-    const isSame =
-      isCurrent === previous.isCurrent &&
-      page.isPartial === previous.isPartial &&
-      equalBytes(page.cursor, previous.cursor)
+    const isSame = isCurrent === previous.isCurrent && equalBytes(page.cursor, previous.cursor)
     if (
       !this.#hasEnded &&
       (items.length > 0 || reset || !isSame || (isCurrent && page.owner !== previous.owner))
@@ -158,8 +154,7 @@ class Feed implements ListFeed {
   #stalled(): FollowedPage {
     return {
       ...notCurrent,
-      cursor: this.#cursor === 'now' ? [] : this.#cursor,
-      isPartial: this.#lastPage.isPartial
+      ...(this.#position === 'now' ? beforeReset : this.#position)
     }
   }
 
@@ -175,9 +170,9 @@ class Feed implements ListFeed {
     if (!this.#hasNews) await new Promise<void>(resolve => (this.#wake = resolve))
   }
 
-  #followerOf({ protocol, tickets }: Run, cursor: Cursor | 'now'): Follower {
+  #followerOf({ protocol, tickets }: Run, start: Position | 'now'): Follower {
     tickets?.mustGrant('list', this.#prefix)
-    const follower = protocol.followList(this.#prefix, cursor, this.#name, this.#peer.run.options.r)
+    const follower = protocol.followList(this.#prefix, start, this.#name, this.#peer.run.options.r)
     this.#releases.push(() => protocol.unfollowList(follower))
     return follower
   }

@@ -176,6 +176,22 @@ export function checkChanges(
   return { asked: { list, cursor: cursor as string | undefined }, signal }
 }
 
+/** The names of one list or several, each given as a collection or by its name. */
+export function checkLists(call: string, given: unknown): readonly Uint8Array[] {
+  return (Array.isArray(given) ? Array.from(given as unknown[]) : [given]).map(each => {
+    const name: unknown = Reflect.get(Object(each), 'list') ?? each
+    if (typeof name !== 'string' && !ArrayBuffer.isView(name))
+      throw new StoreError(
+        'ERR_OPTIONS',
+        `${call} needs collections or the names of lists, got ${kindOf(each)}.`
+      )
+    const list = partBytes(name)
+    // Throws for a name that leaves no room for an item.
+    keyBytes([list, Uint8Array.of(0)])
+    return list
+  })
+}
+
 const rangeOptions = ['from', 'to', 'limit', 'reverse']
 
 /**
@@ -183,21 +199,23 @@ const rangeOptions = ['from', 'to', 'limit', 'reverse']
  * no ceiling. Without a `limitDefault`, that of a range counts.
  */
 export function checkRangeWatch(
+  call: string,
   list: unknown,
   options: unknown,
   limitDefault?: number
 ): { readonly range: CheckedRange; readonly signal: AbortSignal | undefined } {
-  const signal = checkSignal('watchRange', options, rangeOptions)
-  const reader = new OptionReader('range options', options, ['signal', ...rangeOptions])
+  const reader = new OptionReader(`${call} options`, options, ['signal', ...rangeOptions])
+  const signal = reader.signal('signal')
   const limit =
     reader.get('limit') === Infinity
       ? Infinity
       : reader.integer('limit', limitDefault, 1, Number.MAX_SAFE_INTEGER)
+  const reverse = reader.boolean('reverse', false)
   reader.finish()
   const range = checkRange(list, {
     from: reader.get('from'),
     to: reader.get('to'),
-    reverse: reader.get('reverse')
+    reverse
   })
   // Throws for a name that leaves no room for an item.
   keyBytes([range.list, Uint8Array.of(0)])

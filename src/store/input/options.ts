@@ -7,7 +7,6 @@ import {
   clusterKeysMax,
   evictAfterMsDefault,
   joinAddressesMax,
-  keptBytesMaxDefault,
   keysMaxDefault,
   nameBytesMax,
   partitionsMax,
@@ -60,7 +59,7 @@ export interface CheckedPeerOptions {
   readonly iceServers: IceServersOption
   readonly storageBytesMax: number | undefined
   readonly keysMax: number
-  readonly keptBytesMax: number
+  readonly keptBytesMax: number | undefined
   readonly evictAfterMs: number
   readonly settleMs: number
   readonly tombstoneGraceMs: number
@@ -155,7 +154,7 @@ export function checkPeerOptions(
     iceServers: iceServersOption(reader),
     storageBytesMax: storageBytesOption(reader, defaults.storageBytesMax),
     keysMax: reader.integer('keysMax', keysMaxDefault, 1, Number.MAX_SAFE_INTEGER),
-    keptBytesMax: reader.integer('keptBytesMax', keptBytesMaxDefault, 0, Number.MAX_SAFE_INTEGER),
+    keptBytesMax: reader.integer('keptBytesMax', undefined, 0, Number.MAX_SAFE_INTEGER),
     evictAfterMs: reader.integer(
       'evictAfterMs',
       evictAfterMsDefault,
@@ -188,7 +187,19 @@ function joinOption(reader: OptionReader, name: string): readonly string[] {
     reader,
     name,
     typeof given === 'string' ? [given] : reader.texts(name, [], joinAddressesMax)
-  )
+  ).map(onOwnOrigin)
+}
+
+/** A multiaddr begins with one of these protocols. */
+const MULTIADDR =
+  /^\/(?:ip[46]|ip6zone|dns[46]?|dnsaddr|p2p|p2p-circuit|webrtc|unix|memory)(?:\/|$)/
+
+/** In a page or a worker, a path such as `/mesh` is a URL of its own origin. */
+function onOwnOrigin(address: string): string {
+  const origin = (globalThis as { readonly location?: { readonly origin: string } }).location
+    ?.origin
+  const isPath = /^\/(?!\/)/.test(address) && !MULTIADDR.test(address)
+  return isPath && origin?.startsWith('http') === true ? origin + address : address
 }
 
 function addressesIn(
@@ -362,8 +373,8 @@ const rangeLimitDefault = 100
  *
  * @throws `ERR_OPTIONS`, `ERR_KEY_*` for the list and the bounds
  */
-export function checkRange(list: unknown, options: unknown): CheckedRange {
-  const reader = new OptionReader('range options', options, requestOptions.range)
+export function checkRange(list: unknown, options: unknown, call = 'range'): CheckedRange {
+  const reader = new OptionReader(`${call} options`, options, requestOptions.range)
   const bound = (name: 'from' | 'to'): Uint8Array | undefined =>
     reader.get(name) === undefined ? undefined : partBytes(reader.get(name))
   const checked = {

@@ -3,24 +3,25 @@
  * It serves reads while the owners are unreachable.
  *
  * A kept copy is not a replica. It serves only local callers and takes no part in anti-entropy or
- * handoff, so it cannot resurrect deleted values. The absence of a key is cached too. The least
- * recently used copies are evicted at the byte limit and when the storage is full.
+ * handoff, so it cannot resurrect deleted values. The absence of a key is cached too. Copies are
+ * evicted at the byte limit and when the storage is full, in the order of `kept-index.ts`.
  *
- * A list can have *span marks*, each of which says that no item of one span of the list is missing
- * here, and a cursor of its feed. When any item of the list is lost, the span marks and the cursor
- * are deleted. Otherwise an offline user would see a list with a hole as `isWhole`, and the feed
- * would never send the lost item again.
+ * A list can have *span marks*, each of which says that one span of the list is here as it was at
+ * one moment, and a cursor of its feed. When any item of the list is lost, the span marks and the
+ * cursor are deleted. Otherwise an offline user would see a list with a hole as `isWhole`, and the
+ * feed would never send the lost item again.
  */
 import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { InFlightMap } from '../../core/containers/in-flight-map.ts'
-import { keptRowBytesMin } from '../../core/limits.ts'
-import { partsOf } from '../../core/ring/two-part-key.ts'
+import { keptRowExtraBytes, keptRowsMax } from '../../core/limits.ts'
+import { itemKey, partsOf } from '../../core/ring/two-part-key.ts'
 import {
   emptyRecord,
   isDeleted,
   maximalSiblings,
   mergeRecords,
+  valueBytes,
   type WholeRecord
 } from '../../core/versions/record.ts'
 import { recordHash } from '../../core/versions/record-hash.ts'
@@ -29,39 +30,29 @@ import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { keptKey, keyOfRow, prefixes } from '../../protocol/machine/storage-layout.ts'
 import { intactRows } from '../disk/intact-rows.ts'
 import { TimeSlice } from '../runtime/time-slice.ts'
+import { KeptIndex, type IndexedCopy, type Needs } from './kept-index.ts'
 import {
   cursorKey,
+  cursorMarkKey,
   decodeKept,
   encodeKept,
   wasDeletedBy,
+  markedList,
   markedSpans,
   spanMarkKey,
-  SPAN_MARKS,
   spanMarksOf,
   type KeptRow
 } from './kept-rows.ts'
 import { bytesOf, KeptWrites, operationOf } from './kept-writes.ts'
-import { boundsOf, withSpan, type Span } from './spans.ts'
+import { readOfflineLists } from './offline-row.ts'
+import { boundsOf, endedBefore, isIn, withComplete, type Span } from './spans.ts'
 
 /**
  * A use rewrites the row only if it is older than this: the LRU order on disk need not be exact.
  */
 const usedEveryMs = 24 * 3_600_000
-/** How many separate spans of one list are marked. Beyond that, the oldest is forgotten. */
-const spanMarksMax = 32
 /** Lists whose latest loss is remembered; past it all count as having just lost an item. */
 const lossesMax = 1024
-
-/** What is in memory of one kept copy. Its record is only on the disk. */
-interface IndexedCopy {
-  readonly key: Uint8Array
-  readonly bytes: number
-  readonly usedMs: number
-  /** Hash of the record, to detect changes. */
-  readonly hash: string
-  /** The name of the list that it is found under, as an item or as a span mark. */
-  readonly list: string | undefined
-}
 
 export class KeptCopies {
   /**
@@ -69,35 +60,38 @@ export class KeptCopies {
    * learns that its storage is gone.
    */
   onFailure: ((error: unknown) => void) | undefined
+  /** Is called when a list has lost an item, for whatever reason. */
+  onLoss: (() => void) | undefined
+  /** Is called when a list that was kept whole is evicted. */
+  onListDropped: ((list: Uint8Array) => void) | undefined
   readonly #storage: Storage
   readonly #clock: Clock
-  readonly #bytesMax: number
-  /** Least recently used first. */
-  #index = new Map<string, IndexedCopy>()
-  /**
-   * For each list, the keys of its items, except those cached as absent. The span marks of a list
-   * count as a list of their own.
-   */
-  readonly #lists = new Map<string, Map<string, Uint8Array>>()
-  #bytes = 0
-  /** The cursors of the lists that are kept whole. Each of these has a span mark over all of it. */
+  readonly #bound: number | Promise<number>
+  #bytesMax: number
+  /** The cursors of lists, by name. Each has a span mark beside it. */
   readonly #cursors = new Map<string, Uint8Array>()
+  readonly #index = new KeptIndex(this.#cursors)
   readonly #writes: KeptWrites
   /** The latest change of each row among the batches that may be retried once there is room. */
   readonly #latestOperations = new InFlightMap<string, StorageOperation>()
   #loading: Promise<void> | undefined
   #isLoaded = false
+  /** False until {@link load} has ended, and so has found out which lists are needed offline. */
+  #isBounded = false
+  /** The names of the keys that have changed before that. */
+  readonly #changedEarly = new Set<string>()
   /** How often any list has lost an item. See {@link guard}. */
   #losses = 0
   /** For each list, the count of losses after its latest one. */
   readonly #lastLosses = new Map<string, { readonly list: Uint8Array; readonly losses: number }>()
   #forgottenLosses = 0
 
-  /** `bytesMax` 0 keeps nothing. */
-  constructor(storage: Storage, clock: Clock, bytesMax: number) {
+  /** `bytesMax` 0 keeps nothing. Nothing is evicted for it until {@link load} has ended. */
+  constructor(storage: Storage, clock: Clock, bytesMax: number | Promise<number>) {
     this.#storage = storage
     this.#clock = clock
-    this.#bytesMax = bytesMax
+    this.#bound = bytesMax
+    this.#bytesMax = typeof bytesMax === 'number' ? bytesMax : Infinity
     this.#writes = new KeptWrites(storage, (error, rows, bytes) =>
       this.#commitFailed(error, rows, bytes)
     )
@@ -107,6 +101,29 @@ export class KeptCopies {
     return this.#index.size
   }
 
+  /**
+   * The bytes that offline lists may take. They are never evicted, so they must leave room in the
+   * storage for writes.
+   */
+  get offlineBytesMax(): number {
+    return Math.min(this.#bytesMax, Math.floor((this.#storage.status().bytesMax ?? Infinity) / 2))
+  }
+
+  /** Says which copies are needed more than others. The sets may change later. */
+  need(needs: Partial<Needs>): void {
+    this.#index.needs = { ...this.#index.needs, ...needs }
+  }
+
+  /** The key or list with this name has left one of the sets that were given to {@link need}. */
+  release(name: string): void {
+    this.#index.release(name)
+  }
+
+  /** What the values of a list are charged. */
+  bytesOf(list: Uint8Array): number {
+    return this.#index.bytesOf(toMapKey(list))
+  }
+
   /** Changes of copies that are on their way to the disk, by the name of their key. */
   get unwritten(): ReadonlyMap<string, KeptRow> {
     return this.#writes.rows
@@ -114,7 +131,14 @@ export class KeptCopies {
 
   /** Indexes the copies kept by the last run. Copies can be read and kept meanwhile. */
   load(): Promise<void> {
-    this.#loading ??= this.#load().catch(() => undefined)
+    this.#loading ??= this.#load()
+      .catch(() => undefined)
+      .then(async () => {
+        this.#bytesMax = await this.#bound
+        this.#isBounded = true
+        this.#changedEarly.clear()
+        this.evictBeyondBound()
+      })
     return this.#loading
   }
 
@@ -137,15 +161,29 @@ export class KeptCopies {
    * Keys of the items of a list that are kept here, by name. Complete once {@link load} has ended.
    */
   items(list: Uint8Array): ReadonlyMap<string, Uint8Array> {
-    return this.#lists.get(toMapKey(list)) ?? noItems
+    return this.#index.items(list)
   }
 
-  /** The spans of a list in which no item is missing. */
+  /** The complete spans of a list. Each is as of a moment of its own. */
   spans(list: Uint8Array): readonly Span[] {
     return markedSpans(list, this.items(spanMarksOf(list)).values())
   }
 
-  /** Where the feed of a list that is kept whole goes on. */
+  /** True if one span mark covers the whole list. */
+  isWhole(list: Uint8Array): boolean {
+    return this.has(spanMarkKey({ list }))
+  }
+
+  /**
+   * True for an item in a complete span of its list. If no copy of the item is kept, it was absent
+   * then.
+   */
+  isInCompleteSpan(key: Uint8Array): boolean {
+    const [list] = partsOf(key) ?? []
+    return list !== undefined && this.spans(list).some(span => isIn(span, toMapKey(key)))
+  }
+
+  /** Where the feed of a list goes on, so that all its items get here. */
   cursor(list: Uint8Array): Uint8Array | undefined {
     return this.#cursors.get(toMapKey(list))
   }
@@ -160,25 +198,43 @@ export class KeptCopies {
     return () => (this.#lastLosses.get(name)?.losses ?? this.#forgottenLosses) <= before
   }
 
-  /** Records that no item of a span is missing. */
+  /** Records that no item of a span is missing now. */
   markComplete(list: Uint8Array, span: Span): void {
-    const spanMarks = withSpan(this.spans(list), span)
-      .slice(-spanMarksMax)
-      .map(each => spanMarkKey(boundsOf(list, each)))
-    for (const spanMark of [...this.items(spanMarksOf(list)).values()])
-      if (!spanMarks.some(other => equalBytes(other, spanMark))) this.forget(spanMark)
-    const isIntact = this.guard(list)
-    for (const spanMark of spanMarks) if (isIntact()) this.keep(spanMark, emptyRecord)
+    this.#mark(list, withComplete(this.spans(list), span))
   }
 
   /**
-   * Stores the cursor of a list that is marked as whole, in one commit with the copies kept just
-   * before. `undefined` deletes it.
+   * To be called before an item with a value is kept that somebody else has written. If the item
+   * is new here, the span marks around it are outdated, except those within the `current` spans.
+   */
+  noteArrival(key: Uint8Array, current: readonly Span[]): void {
+    const [list] = partsOf(key) ?? []
+    const name = toMapKey(key)
+    if (list === undefined || this.#index.get(name)?.content === 'value') return
+    const outdate = (): void => {
+      const before = this.spans(list)
+      const spans = endedBefore(before, name, current)
+      if (spans !== before) this.#mark(list, spans)
+    }
+    if (this.#isLoaded || !this.mayHave(key)) return outdate()
+    void Promise.all([this.find(key), this.load()]).then(([copy = emptyRecord]) =>
+      contentOf(copy) === 'value' ? undefined : outdate()
+    )
+  }
+
+  /**
+   * Stores the cursor of a list, in one commit with the copies kept just before. `undefined`
+   * deletes it.
    */
   keepCursor(list: Uint8Array, cursor: Uint8Array | undefined): void {
-    const [name, key] = [toMapKey(list), cursorKey(list)]
-    if (cursor === undefined || !this.has(spanMarkKey({ list }))) {
-      if (this.#cursors.delete(name)) this.#writes.writeClaim({ type: 'delete', key })
+    const [name, key, mark] = [toMapKey(list), cursorKey(list), cursorMarkKey(list)]
+    const isIntact = this.guard(list)
+    if (cursor !== undefined) this.keep(mark, emptyRecord)
+    if (cursor === undefined || !isIntact() || !this.has(mark)) {
+      if (this.has(mark)) this.forget(mark)
+      if (!this.#cursors.delete(name)) return
+      this.#writes.writeClaim({ type: 'delete', key })
+      this.#index.release(name)
     } else if (!equalBytes(cursor, this.#cursors.get(name) ?? new Uint8Array(0))) {
       this.#cursors.set(name, cursor)
       this.#writes.writeClaim({ type: 'put', key, value: cursor })
@@ -197,55 +253,57 @@ export class KeptCopies {
   /** The list of this key may lack an item, so its span marks and its cursor are deleted. */
   invalidateListOf(key: Uint8Array): void {
     const list = partsOf(key)?.[0]
-    if (list === undefined || isSpanMark(key)) return
+    if (list === undefined || markedList(key) !== undefined) return
     if (this.#lastLosses.size >= lossesMax) {
       this.#lastLosses.clear()
       this.#forgottenLosses = this.#losses
     }
     this.#lastLosses.set(toMapKey(list), { list, losses: ++this.#losses })
     this.#dropClaims(list)
+    this.onLoss?.()
   }
 
   /** Replaces the key's kept copy with `record`. */
-  keep(key: Uint8Array, record: WholeRecord): void {
+  keep(key: Uint8Array, record: WholeRecord, isUnread = false): void {
     const mapKey = toMapKey(key)
     const known = this.#index.get(mapKey)
     const usedMs = this.#clock.wallMs()
     const hash = hashOf(record)
-    if (known?.hash === hash && Math.abs(usedMs - known.usedMs) < usedEveryMs) {
-      this.#index.delete(mapKey)
-      this.#index.set(mapKey, known)
-      return
-    }
+    if (known?.hash === hash && Math.abs(usedMs - known.usedMs) < usedEveryMs)
+      return this.#index.set(mapKey, known, isUnread)
     const value = encodeKept(usedMs, record)
+    const content = contentOf(record)
     if (value === undefined || chargedBytes(key, value) > this.#bytesMax) {
-      this.#noteLoss({ key, hash })
+      if (content === 'value') this.#dropItem(key)
       return this.forget(key)
     }
-    this.#remove(mapKey)
-    this.#add(mapKey, {
-      key,
-      bytes: chargedBytes(key, value),
-      usedMs,
-      hash,
-      list: listOf({ key, hash })
-    })
+    const bytes = chargedBytes(key, value)
+    this.#index.set(mapKey, { key, bytes, usedMs, hash, content }, isUnread)
     this.#write(mapKey, { key, value })
-    this.#evict(this.#bytes - this.#bytesMax)
+    this.evictBeyondBound()
+  }
+
+  /** Evicts what is too much, as far as offline lists allow. */
+  evictBeyondBound(): void {
+    const isOver = this.#index.bytes > this.#bytesMax || this.#index.size > keptRowsMax
+    if (isOver && this.#isBounded) this.evict(this.#index.bytes - this.#bytesMax)
   }
 
   /** True when there is a copy of the key, as far as {@link load} has found out. */
   has(key: Uint8Array): boolean {
-    return this.#index.size > 0 && this.#index.has(toMapKey(key))
+    return this.#index.size > 0 && this.#index.get(toMapKey(key)) !== undefined
   }
 
   /** True if the copy of the key says that it was absent. */
   isAbsent(key: Uint8Array): boolean {
-    return this.#index.size > 0 && this.#index.get(toMapKey(key))?.hash === absentHash
+    return this.#index.size > 0 && this.#index.get(toMapKey(key))?.content === 'absence'
   }
 
-  /** Merges `record` into the key's kept copy. */
-  async add(key: Uint8Array, record: WholeRecord): Promise<void> {
+  /**
+   * Merges `record` into the key's kept copy. An own write stays a spare copy until its key is
+   * read.
+   */
+  async add(key: Uint8Array, record: WholeRecord, isOwnWrite = false): Promise<void> {
     const mapKey = toMapKey(key)
     let indexed: IndexedCopy | undefined
     let before: WholeRecord | undefined
@@ -254,7 +312,8 @@ export class KeptCopies {
       before = this.mayHave(key) ? await this.find(key) : undefined
       // Retry if the copy changed during the read.
     } while (this.#index.get(mapKey) !== indexed)
-    this.keep(key, before === undefined ? record : mergeRecords(before, record))
+    const isUnread = isOwnWrite && !this.#index.isRead(mapKey)
+    this.keep(key, before === undefined ? record : mergeRecords(before, record), isUnread)
   }
 
   /**
@@ -263,22 +322,22 @@ export class KeptCopies {
    */
   async keepDropped(key: Uint8Array, record: WholeRecord): Promise<void> {
     const known = this.#index.get(toMapKey(key))
-    if (known?.hash === absentHash && wasDeletedBy(record, known.usedMs)) return
-    const isWorthKeeping = !isDeleted(record) && this.hasRoom(keptRowBytesMin)
+    if (known?.content === 'absence' && wasDeletedBy(record, known.usedMs)) return
+    const isWorthKeeping = !isDeleted(record) && this.hasRoom(valueBytes(record))
     if (isWorthKeeping || this.has(key)) await this.add(key, record)
     else if (!isDeleted(record)) this.invalidateListOf(key)
   }
 
   /** True if `bytes` fit without evicting a copy. */
   hasRoom(bytes: number): boolean {
-    return this.#bytes + bytes <= this.#bytesMax
+    return this.#index.bytes + bytes + keptRowExtraBytes <= this.#bytesMax
   }
 
   /** Removes a copy, because the replica now holds the key or its state is unknown. */
   forget(key: Uint8Array): void {
     if (!this.mayHave(key)) return
     const mapKey = toMapKey(key)
-    this.#remove(mapKey)
+    this.#index.delete(mapKey)
     this.#write(mapKey, { key, value: undefined })
   }
 
@@ -364,7 +423,7 @@ export class KeptCopies {
         await this.#loading
         // Another write may have made room already.
         if (this.#index.size === 0 && this.#writes.writing === undefined) throw error
-        this.#evict(bytes)
+        this.evict(bytes)
         await this.#writes.writing
         if (isOvertaken()) throw error
       }
@@ -383,17 +442,9 @@ export class KeptCopies {
       const kept = decodeKept(row.value)
       if (kept === undefined) damaged.push(key)
       else {
-        const hash = hashOf(kept.record)
-        found.push([
-          toMapKey(key),
-          {
-            key,
-            bytes: chargedBytes(key, row.value),
-            usedMs: kept.usedMs,
-            hash,
-            list: listOf({ key, hash })
-          }
-        ])
+        const { usedMs, record } = kept
+        const [bytes, hash] = [chargedBytes(key, row.value), hashOf(record)]
+        found.push([toMapKey(key), { key, bytes, usedMs, hash, content: contentOf(record) }])
       }
       await slice.pauseIfOver()
     }
@@ -402,24 +453,25 @@ export class KeptCopies {
       this.#writes.writeClaim({ type: 'delete', key })
     ))
       cursors.push([keyOfRow(key).slice(), value.slice()])
-    const newer = this.#index
-    this.#index = new Map()
-    this.#bytes = 0
-    // Changes made since the scan began take precedence.
-    const older = found.filter(([mapKey]) => !newer.has(mapKey) && !this.#writes.rows.has(mapKey))
-    for (const [mapKey, copy] of older.sort(([, a], [, b]) => a.usedMs - b.usedMs))
-      this.#add(mapKey, copy)
-    for (const [mapKey, copy] of newer) this.#add(mapKey, copy)
+    const offlineLists = await readOfflineLists(this.#storage)
+    this.need({ offlineLists: new Set(offlineLists.map(list => toMapKey(list))) })
+    await this.#index.addOlder(async () => {
+      for (const [mapKey, copy] of found.sort(([, a], [, b]) => a.usedMs - b.usedMs)) {
+        // Changes made since the scan began take precedence.
+        if (!this.#changedEarly.has(mapKey)) this.#index.set(mapKey, copy)
+        await slice.pauseIfOver()
+      }
+    })
     for (const [list, cursor] of cursors) {
       this.#cursors.set(toMapKey(list), cursor)
       // The user may have gone back to a release that knows no cursors. If that evicted items, it
-      // deleted the span mark but left the cursor, from which the feed would never send them.
-      if (!this.has(spanMarkKey({ list }))) this.keepCursor(list, undefined)
+      // deleted the span marks but left the cursor, from which the feed would never send them.
+      if (!this.has(cursorMarkKey(list)))
+        this.keepCursor(list, this.isWhole(list) ? cursor : undefined)
     }
     for (const key of damaged) if (!this.has(key)) this.forgetDamaged(key)
     for (const { list } of this.#lastLosses.values()) this.#dropClaims(list)
     this.#isLoaded = true
-    this.#evict(this.#bytes - this.#bytesMax)
   }
 
   /** False when there is certainly no copy of the key. */
@@ -427,34 +479,14 @@ export class KeptCopies {
     return this.#bytesMax > 0 && (!this.#isLoaded || this.has(key))
   }
 
-  #add(mapKey: string, copy: IndexedCopy): void {
-    this.#index.set(mapKey, copy)
-    this.#bytes += copy.bytes
-    const { list } = copy
-    if (list !== undefined)
-      this.#lists.set(
-        list,
-        (this.#lists.get(list) ?? new Map<string, Uint8Array>()).set(mapKey, copy.key)
-      )
-  }
-
-  #remove(mapKey: string): void {
-    const copy = this.#index.get(mapKey)
-    if (copy === undefined) return
-    this.#bytes -= copy.bytes
-    this.#index.delete(mapKey)
-    const list = copy.list ?? ''
-    const items = this.#lists.get(list)
-    items?.delete(mapKey)
-    if (items?.size === 0) this.#lists.delete(list)
-  }
-
-  /**
-   * A list that has lost an item may wrongly look complete. The loss of a key that was absent does
-   * no harm.
-   */
-  #noteLoss(copy: Pick<IndexedCopy, 'key' | 'hash'>): void {
-    if (listOfItem(copy) !== undefined) this.invalidateListOf(copy.key)
+  /** Gives a list these span marks, and counts the list as just used. */
+  #mark(list: Uint8Array, spans: readonly Span[]): void {
+    const marks = spans.map(span => spanMarkKey(boundsOf(list, span)))
+    if (this.cursor(list) !== undefined) marks.push(cursorMarkKey(list))
+    for (const mark of [...this.items(spanMarksOf(list)).values()])
+      if (!marks.some(other => equalBytes(other, mark))) this.forget(mark)
+    const isIntact = this.guard(list)
+    for (const mark of marks) if (isIntact()) this.keep(mark, emptyRecord)
   }
 
   #dropClaims(list: Uint8Array): void {
@@ -462,41 +494,45 @@ export class KeptCopies {
     for (const mark of this.items(spanMarksOf(list)).values()) this.forget(mark)
   }
 
-  /**
-   * Evicts at least `bytes` bytes, or everything if there is less.
-   *
-   * A list with a cursor is evicted as a whole, when its span mark is the oldest copy. Its watch
-   * renews the span mark with every page, but never touches an item that does not change. By their
-   * own age, the items of a list that is on the screen would be the first to go.
-   */
-  #evict(bytes: number): void {
-    const bytesLeft = this.#bytes - bytes
-    for (const [mapKey, copy] of this.#index) {
-      if (this.#bytes <= bytesLeft) return
-      const list = listOfItem(copy)
-      if (list !== undefined && this.cursor(list) !== undefined) {
-        this.#index.delete(mapKey)
-        this.#index.set(mapKey, copy)
-      } else this.#evictOne(copy)
+  /** There is no room for the value of this key. */
+  #dropItem(key: Uint8Array): void {
+    const [list] = partsOf(key) ?? []
+    const wasWhole = list !== undefined && this.isWhole(list)
+    this.invalidateListOf(key)
+    if (wasWhole) this.onListDropped?.(list)
+  }
+
+  /** Evicts at least `bytes` bytes, or everything but the offline lists if there is less. */
+  evict(bytes: number): void {
+    const bytesLeft = this.#index.bytes - bytes
+    const victims = this.#index.victims(key => this.isInCompleteSpan(key))
+    while (this.#index.bytes > bytesLeft || this.#index.size > keptRowsMax) {
+      const victim = victims.next()
+      if (victim.done === true) return
+      this.#evictOne(victim.value)
     }
   }
 
-  #evictOne(copy: IndexedCopy): void {
-    const list = isSpanMark(copy.key)
-      ? partsOf(copy.key)?.[0].subarray(SPAN_MARKS.length)
-      : undefined
-    const items = list === undefined || this.cursor(list) === undefined ? noItems : this.items(list)
-    const [anyItem] = items.values()
-    if (anyItem !== undefined) this.invalidateListOf(anyItem)
-    for (const key of items.values()) this.forget(key)
-    if (list !== undefined) this.keepCursor(list, undefined)
-    this.#noteLoss(copy)
-    this.#remove(toMapKey(copy.key))
-    this.#write(toMapKey(copy.key), { key: copy.key, value: undefined })
+  /**
+   * A list with a cursor goes as a whole, because it would have to be fetched again from its start.
+   * The loss of a delete or an absence leaves a list complete.
+   */
+  #evictOne({ key, content }: IndexedCopy): void {
+    const marked = markedList(key)
+    const list = marked ?? (content === 'value' ? partsOf(key)?.[0] : undefined)
+    if (list !== undefined && this.cursor(list) !== undefined) {
+      this.#dropItem(itemKey(list, Uint8Array.of(0)))
+      for (const item of this.items(list).values()) this.forget(item)
+    } else if (content === 'value') this.#dropItem(key)
+    else if (marked !== undefined && equalBytes(key, spanMarkKey({ list: marked })))
+      this.#dropItem(itemKey(marked, Uint8Array.of(0)))
+    this.#index.delete(toMapKey(key))
+    this.#write(toMapKey(key), { key, value: undefined })
   }
 
   #write(mapKey: string, row: KeptRow): void {
-    if (isSpanMark(row.key)) this.#writes.writeClaim(operationOf(row))
+    if (!this.#isBounded) this.#changedEarly.add(mapKey)
+    if (markedList(row.key) !== undefined) this.#writes.writeClaim(operationOf(row))
     else this.#writes.write(mapKey, row)
   }
 
@@ -512,45 +548,29 @@ export class KeptCopies {
     this.onFailure?.(error)
     for (const [mapKey, { key, value }] of rows) {
       if (value !== undefined) this.invalidateListOf(key)
-      this.#remove(mapKey)
+      this.#index.delete(mapKey)
     }
-    if (isFull(error)) this.#evict(bytes)
+    if (isFull(error)) this.evict(bytes)
   }
 }
-
-const absentHash = hashOf(emptyRecord)
-const noItems: ReadonlyMap<string, Uint8Array> = new Map()
 
 /** Two copies with the same writes differ if only one knows which of them are hidden. */
 function hashOf(record: WholeRecord): string {
   return `${recordHash(record)} ${maximalSiblings(record).length}`
 }
 
-function isSpanMark(key: Uint8Array): boolean {
-  const list = partsOf(key)?.[0]
-  return list !== undefined && equalBytes(list.subarray(0, SPAN_MARKS.length), SPAN_MARKS)
-}
-
-/** The list of an item that exists or was recently deleted. */
-function listOfItem({ key, hash }: Pick<IndexedCopy, 'key' | 'hash'>): Uint8Array | undefined {
-  const list = partsOf(key)?.[0]
-  return list !== undefined && hash !== absentHash ? list : undefined
-}
-
-/** The name of the list that an item or a span mark is found under. */
-function listOf(copy: Pick<IndexedCopy, 'key' | 'hash'>): string | undefined {
-  const list = partsOf(copy.key)?.[0]
-  if (list === undefined) return undefined
-  return listOfItem(copy) !== undefined || isSpanMark(copy.key) ? toMapKey(list) : undefined
+function contentOf(record: WholeRecord): IndexedCopy['content'] {
+  if (record.siblings.length === 0) return 'absence'
+  return isDeleted(record) ? 'delete' : 'value'
 }
 
 function isSameChange(a: StorageOperation, b: StorageOperation | undefined): boolean {
   return a.type === 'put' && b?.type === 'put' ? equalBytes(a.value, b.value) : a.type === b?.type
 }
 
-/** The size charged against the limit. Small copies are charged extra for their in-memory entry. */
+/** The size charged against the limit. */
 function chargedBytes(key: Uint8Array, value: Uint8Array): number {
-  return Math.max(key.length + value.length, keptRowBytesMin)
+  return key.length + value.length + keptRowExtraBytes
 }
 
 function isFull(error: unknown): boolean {

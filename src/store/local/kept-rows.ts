@@ -1,13 +1,13 @@
 /** The rows of kept copies, span marks and cursors (`kept-copies.ts`). */
-import { concatBytes } from '../../core/bytes/bytes.ts'
+import { concatBytes, equalBytes } from '../../core/bytes/bytes.ts'
 import { encodeUtf8, Reader } from '../../core/bytes/codec.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { tombstoneGraceMsMin } from '../../core/limits.ts'
-import { itemKey, listPrefix } from '../../core/ring/two-part-key.ts'
+import { itemKey, listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
 import { readWholeRecord, writeRecord } from '../../core/versions/record-codec.ts'
-import { spanOf, withSpan, type Bounds, type Span } from './spans.ts'
+import { spanOf, type Bounds, type Span } from './spans.ts'
 import { borrowWriter, finishBorrowed } from '../../core/bytes/scratch.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
 
@@ -31,18 +31,24 @@ export function wasDeletedBy({ siblings }: WholeRecord, absentMs: number): boole
  * The span that a span mark of `list` stands for. Each of its two bounds follows three bytes, of
  * which the last two are its length.
  */
-export function spanOfMark(list: Uint8Array, mark: Uint8Array): Span {
+function spanOfMark(list: Uint8Array, mark: Uint8Array): Span {
   const bounds = mark.subarray(listPrefix(spanMarksOf(list)).length)
   const fromEnd = 3 + ((bounds[1] ?? 0) << 8) + (bounds[2] ?? 0)
   const to = bounds.subarray(fromEnd + 3)
   return spanOf({ list, from: bounds.subarray(3, fromEnd), to: to.length === 0 ? undefined : to })
 }
 
-/** The spans that these span marks of a list cover together. */
+/** The spans that these span marks of a list stand for. */
 export function markedSpans(list: Uint8Array, marks: Iterable<Uint8Array>): readonly Span[] {
-  let spans: readonly Span[] = []
-  for (const mark of marks) spans = withSpan(spans, spanOfMark(list, mark))
-  return spans
+  return [...marks].map(mark => spanOfMark(list, mark)).filter(({ from, before }) => from < before)
+}
+
+/** The list that a key is a span mark of; `undefined` for any other key. */
+export function markedList(key: Uint8Array): Uint8Array | undefined {
+  const list = partsOf(key)?.[0]
+  return list !== undefined && equalBytes(list.subarray(0, SPAN_MARKS.length), SPAN_MARKS)
+    ? list.subarray(SPAN_MARKS.length)
+    : undefined
 }
 
 /** The name of the list that has the span marks of `list`. No text begins with 0xff. */
@@ -50,7 +56,7 @@ export function spanMarksOf(list: Uint8Array): Uint8Array {
   return concatBytes(SPAN_MARKS, list)
 }
 
-export const SPAN_MARKS = Uint8Array.of(0xff, ...encodeUtf8('marks'))
+const SPAN_MARKS = Uint8Array.of(0xff, ...encodeUtf8('marks'))
 
 /** `undefined` for malformed bytes: the copy counts as lost. */
 export function decodeKept(
@@ -95,7 +101,15 @@ export function spanMarkKey({ list, from, to }: Bounds): Uint8Array {
   )
 }
 
-/** The row with the cursor of a list that is kept whole. */
+/**
+ * The span mark that stands beside a cursor. Its span is empty. Release 0.1.0 knows no cursors, but
+ * deletes this row when it evicts an item of the list.
+ */
+export function cursorMarkKey(list: Uint8Array): Uint8Array {
+  return spanMarkKey({ list, from: Uint8Array.of(0), to: Uint8Array.of(0) })
+}
+
+/** The row with the cursor of a list's feed. */
 export function cursorKey(list: Uint8Array): Uint8Array {
   return concatBytes(prefixes.cursor, list)
 }

@@ -23,7 +23,8 @@ import type { CheckedRange } from '../input/options.ts'
 import { withHiddenWritesNamed } from './hidden-writes.ts'
 import type { KeptCopies } from './kept-copies.ts'
 import type { Overlay } from './overlay.ts'
-import { isIn, spanOf } from './spans.ts'
+import { ReadPages } from './read-pages.ts'
+import { isCovered, isIn, pageSpan, spanOf, type Span } from './spans.ts'
 import { hasValue, StoredView, type RangeParts, type StoredRange } from './stored-view.ts'
 
 /** A watch as the view sees it. It has the confirmed state of its key or list in memory. */
@@ -43,6 +44,10 @@ export interface ViewWatch {
   ownWritesChanged(key: Uint8Array): void
   /** The replica has stored a change of the key. */
   replicaStored(key: Uint8Array): void
+  /** The spans of a list in which it hears of every new item, and has missed none. */
+  readonly currentSpans?: readonly Span[]
+  /** See {@link LocalView.noteArrival}. */
+  noteArrival?(name: string, current: readonly Span[]): void
 }
 
 export interface KnownKey {
@@ -67,6 +72,7 @@ export class LocalView {
   readonly kept: KeptCopies
   readonly stored: StoredView
   readonly overlay: Overlay
+  readonly pages: ReadPages
   /** The watches that a key concerns. They outlive this run, and so they set it themselves. */
   watchesOf: (key: Uint8Array) => readonly ViewWatch[] = () => noWatches
   /**
@@ -94,6 +100,7 @@ export class LocalView {
     }
     this.#parts = parts
     this.kept = kept
+    this.pages = new ReadPages(kept, clock)
     this.overlay = overlay
     this.stored = new StoredView({
       rows: storage,
@@ -111,7 +118,7 @@ export class LocalView {
     const confirmed =
       this.#inMemory(key) ??
       stored ??
-      (this.overlay.has(key) || this.#isInCompleteSpan(key) ? emptyRecord : undefined)
+      (this.overlay.has(key) || this.kept.isInCompleteSpan(key) ? emptyRecord : undefined)
     return (
       confirmed && {
         record: this.stored.shown(key, confirmed),
@@ -119,15 +126,6 @@ export class LocalView {
         isCurrent: this.isCurrent(key)
       }
     )
-  }
-
-  /**
-   * True for an item in a span of its list that was read completely. If no copy of the item is
-   * kept, it was absent then.
-   */
-  #isInCompleteSpan(key: Uint8Array): boolean {
-    const [list] = partsOf(key) ?? []
-    return list !== undefined && this.kept.spans(list).some(span => isIn(span, toMapKey(key)))
   }
 
   /** True while a watch keeps the key up to date, also if it is absent. */
@@ -142,13 +140,13 @@ export class LocalView {
   ): Promise<StoredRange | undefined> {
     await this.kept.load()
     const found = await this.stored.range(range, { ...more, spans: this.kept.spans(range.list) })
-    // The spans are looked at again, because the scan may have met a damaged row.
+    // The spans are looked at again, because the scan may have met a damaged row or a new item.
     return (
       found && {
         ...found,
         isWhole:
           this.replicaHasList(range.list) ||
-          (found.isWhole && this.kept.spans(range.list).length > 0)
+          (found.isWhole && isCovered(this.kept.spans(range.list), pageSpan(range, found.next)))
       }
     )
   }
@@ -178,6 +176,7 @@ export class LocalView {
    */
   applyAnswer(key: Uint8Array, { record, hintedCopy, isHere }: Answer): WholeRecord {
     const answer = hintedCopy === undefined ? record : mergeRecords(record, hintedCopy)
+    this.noteArrival(key, record, isHere === true)
     let inMemory: WholeRecord | undefined
     for (const watch of this.watchesOf(key)) {
       const result = watch.applyAnswer(key, answer)
@@ -187,6 +186,24 @@ export class LocalView {
     this.keep(key, confirmed, isHere === true && hasAll(answer, confirmed))
     this.overlay.confirmed(key, record)
     return confirmed
+  }
+
+  /**
+   * To be called before a record from owners is applied. A new item shows that the complete spans
+   * around it are outdated, except those within the `current` spans. This device's own writes are
+   * always shown on top, and show nothing of the kind.
+   */
+  noteArrival(
+    key: Uint8Array,
+    record: WholeRecord,
+    isInReplica: boolean,
+    current?: readonly Span[]
+  ): void {
+    if (!hasValue(record) || this.overlay.has(key)) return
+    const watches = this.watchesOf(key)
+    const spans = current ?? watches.flatMap(({ currentSpans = [] }) => currentSpans)
+    for (const watch of watches) watch.noteArrival?.(toMapKey(key), spans)
+    if (!isInReplica) this.kept.noteArrival(key, spans)
   }
 
   /**
@@ -206,7 +223,7 @@ export class LocalView {
     this.#outdateDiskReads(key)
     for (const watch of this.watchesOf(key)) watch.mergeWrites(key, record)
     // The replica here gets the write from its coordinator.
-    return this.#parts.protocol.holds(key) ? undefined : this.kept.add(key, record)
+    return this.#parts.protocol.holds(key) ? undefined : this.kept.add(key, record, true)
   }
 
   /**
@@ -215,6 +232,7 @@ export class LocalView {
    */
   async applyPartialAnswer(key: Uint8Array, record: WholeRecord): Promise<void> {
     if (record.siblings.length === 0 || hasAll((await this.find(key))?.confirmed, record)) return
+    this.noteArrival(key, record, false)
     this.#outdateDiskReads(key)
     for (const watch of this.watchesOf(key)) watch.mergeWrites(key, record)
     await this.kept.add(key, record)

@@ -83,8 +83,38 @@ export function splitAtHole(
   return reverse ? { covered: high, rest: low } : { covered: low, rest: high }
 }
 
-export function isCovered(known: readonly Span[], wanted: Span): boolean {
-  return splitAtHole(known, wanted, false).rest === undefined
+/** True if one of the spans has all of `wanted`. Two that meet do not count as one. */
+export function isCovered(known: readonly Span[], { from, before }: Span): boolean {
+  return from >= before || known.some(span => span.from <= from && before <= span.before)
+}
+
+/**
+ * Adds a complete span to others, each of which is complete as of a moment of its own. So they are
+ * not joined. The result is last, unless one of the others has all of it.
+ */
+export function withComplete(spans: readonly Span[], added: Span): readonly Span[] {
+  if (isCovered(spans, added)) return spans
+  return [...spans.filter(span => !isCovered([added], span)), added].slice(-completeSpansMax)
+}
+
+/** How many complete spans of one list are remembered. Beyond that, the oldest is forgotten. */
+const completeSpansMax = 32
+
+/**
+ * Ends the complete spans before an item that has been added since their moment. Say that a device
+ * has the messages up to 99, and then reads number 199 alone. It may lack any of those in between.
+ * The `current` spans get all new items in order, so what lies in one of them stays complete.
+ */
+export function endedBefore(
+  spans: readonly Span[],
+  name: string,
+  current: readonly Span[]
+): readonly Span[] {
+  const isOutdated = (span: Span): boolean => isIn(span, name) && !isCovered(current, span)
+  if (!spans.some(isOutdated)) return spans
+  return spans
+    .map(span => (isOutdated(span) ? { from: span.from, before: name } : span))
+    .reduce(withComplete, [])
 }
 
 /** The inverse of {@link spanOf}. */

@@ -103,7 +103,9 @@ export class Mirrors {
       !isBehind &&
       !projection.isBusy &&
       (shown !== undefined ||
-        (projection.snapshot().isKnown && !(isShared && projection.isGrowing)))
+        (projection.snapshot().isKnown &&
+          !projection.isFirstLoad &&
+          !(isShared && projection.isGrowing)))
     try {
       while (!end.isReached) {
         if (isReady() && projection.snapshot() !== shown) {

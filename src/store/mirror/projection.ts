@@ -126,6 +126,11 @@ export class Projection<Row, Fault> implements MirrorReader {
     )
   }
 
+  /** See {@link RangeState.isFirstLoad}. */
+  get isFirstLoad(): boolean {
+    return this.#state?.isFirstLoad === true
+  }
+
   /** True between two slices of a large change. */
   get isBusy(): boolean {
     return this.#cancelSlice !== undefined

@@ -18,7 +18,7 @@ import type { Reading, Reads } from './reads.ts'
 import type { Run } from '../engine/run.ts'
 import { TimeSlice } from '../runtime/time-slice.ts'
 import type { LocalView } from '../local/local-view.ts'
-import { nextAfter, pageSpan } from '../local/spans.ts'
+import { nextAfter } from '../local/spans.ts'
 import { hasValue, itemOf, type StoredRange } from '../local/stored-view.ts'
 
 /** Items that were found, and where the next ones begin. */
@@ -56,11 +56,9 @@ export class Ranges {
 
   async read(range: CheckedRange, asked: CheckedRequestOptions): Promise<RangeReading> {
     this.#parts.tickets?.mustGrant('list', listPrefix(range.list))
-    const { kept } = this.#view
-    const isIntact = kept.guard(range.list)
+    const markComplete = this.#view.pages.begin(range)
     const reading = await this.#read(range, asked)
-    if (reading.status === 'ok' && reading.from === 'owners' && isIntact())
-      kept.markComplete(range.list, pageSpan(range, reading.next))
+    if (reading.status === 'ok' && reading.from === 'owners') markComplete(reading.next)
     return reading
   }
 

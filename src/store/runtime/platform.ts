@@ -119,6 +119,8 @@ export interface Platform {
    * unsubscribes.
    */
   onGoodbye(goodbye: () => void): () => void
+  /** How many bytes the platform offers to a storage with a name. It never rejects. */
+  readonly offeredBytes?: () => Promise<number | undefined>
   /** Makes the part that serves operators. A page does without it. */
   readonly inspector?: (ringPeer: RingPeer) => RingPeer['inspector']
   /** @default none */

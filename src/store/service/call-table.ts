@@ -53,6 +53,8 @@ export const callTable: { readonly [Name in CallName]: Traits<AnswerOf<Name>> } 
   resizeWatch: { answer: 'nothing', isFrequent: true, isCounted: false, isEndless: true },
   markWatch: { answer: 'nothing', isFrequent: true, isCounted: false, isEndless: true },
   changes: { answer: 'stream', isFrequent: true, isCounted: false, isEndless: true },
+  keepOffline: { answer: 'result', isFrequent: true, isCounted: true, isEndless: false },
+  offline: { answer: 'result', isFrequent: true, isCounted: false, isEndless: true },
   visit: { answer: 'result', isFrequent: true, isCounted: false, isEndless: true },
   keys: { answer: 'stream', isFrequent: true, isCounted: true, isEndless: false },
   listen: { answer: 'result', isFrequent: false, isCounted: false, isEndless: true },

@@ -30,7 +30,8 @@ import type { SyncNews } from '../outbox/sync-scopes.ts'
 import type { Patience } from '../requests/edit-basis.ts'
 import type { PlannedWrite, ShownEdit, UpdateRound } from '../requests/update.ts'
 import { untilAborted } from '../runtime/wait.ts'
-import type { RangePatch } from '../watch/patches.ts'
+import { OfflineLists } from '../watch/offline-lists.ts'
+import type { OfflineNews, RangePatch } from '../watch/patches.ts'
 import { Watches } from '../watch/watches.ts'
 import { listChanges } from './changes.ts'
 import { clearLists } from './clear.ts'
@@ -52,6 +53,7 @@ export type Service = ReturnType<typeof serviceOf>
 
 export function serviceOf(peer: Lifecycle) {
   const watches = new Watches(peer)
+  const offlineLists = new OfflineLists(peer, watches)
   const running = (): Run => {
     peer.mustRun()
     return peer.run
@@ -111,6 +113,12 @@ export function serviceOf(peer: Lifecycle) {
       peer.mustRun()
       return listChanges(peer, asked, signal)
     },
+    keepOffline: async (_caller: Caller, lists: readonly Uint8Array[], isWanted: boolean) => {
+      peer.mustRun()
+      await (isWanted ? offlineLists.change(lists, []) : offlineLists.change([], lists))
+    },
+    offline: (caller: AskedCaller<OfflineNews>) =>
+      notifying(caller, tell => offlineLists.follow(tell)),
     visit: ({ signal, back }: AskedCaller<VisitQuestion, VisitAnswer>, room: Uint8Array) =>
       serveVisit(peer, room, back, signal),
     async *keys(_caller: Caller, listing: CheckedListing) {

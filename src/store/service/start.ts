@@ -19,6 +19,7 @@ import { notAdmitted } from '../engine/refusals.ts'
 import { helloSeal } from '../engine/hello-seal.ts'
 import { handlers } from '../engine/network-handlers.ts'
 import { DroppedCopies } from '../local/dropped-copies.ts'
+import { keptBound } from '../local/kept-bound.ts'
 import { KeptCopies } from '../local/kept-copies.ts'
 import { LocalView } from '../local/local-view.ts'
 import { adoptEarlierWrites } from '../disk/earlier-releases/earlier-writes.ts'
@@ -266,7 +267,7 @@ async function startOn(
   const reclaimer = new SpaceReclaimer(storage, platform.clock, () =>
     metrics.count('storage.reclaimed')
   )
-  const kept = new KeptCopies(storage, platform.clock, options.keptBytesMax)
+  const kept = new KeptCopies(storage, platform.clock, keptBound(platform, options))
   // A new peer should say how many keys it holds, but a large store is not waited for.
   let hasIndexed = (): void => undefined
   const indexed = within(platform.clock, indexWaitMs, done => (hasIndexed = done))

@@ -180,6 +180,7 @@ function reads(tab: Tab): Careful {
       tab.unawaited(tab.calls.run('markWatch', [id, mark]))
     },
     changes: ({ signal }, asked) => carriedChanges(tab.calls, asked, signal),
+    offline: ({ signal, back }) => tab.calls.run('offline', [], { signal, attempt: () => back }),
     // Each leader asks the tab for all that it needs.
     visit: ({ back }, room) => tab.calls.run('visit', [room], { attempt: () => back }),
     keys: (_, listing) =>

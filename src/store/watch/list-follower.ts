@@ -2,8 +2,8 @@
  * Keeps a watched list up to date with its feed, in one of two ways.
  *
  * A list that is wanted whole, or is small, is followed from its cursor. Its items and the cursor
- * are stored, so after a reload only the changes travel. The owner's check shows whether the copy
- * here is right.
+ * are stored with each page, so a download goes on where it stopped, and after a reload only the
+ * changes travel. The owner's check shows whether the copy here is right.
  *
  * Of any other list only the windows are in memory. The feed then begins now, ranges are read to
  * fill the windows, and changes of other items are passed over. No check covers a part of a list,
@@ -12,8 +12,9 @@
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { rangeRowsMax } from '../../core/limits.ts'
-import { itemKey } from '../../core/ring/two-part-key.ts'
+import { itemKey, listPrefix } from '../../core/ring/two-part-key.ts'
 import { emptyRecord, type WholeRecord } from '../../core/versions/record.ts'
+import { decodePosition } from '../../protocol/feed/cursor.ts'
 import { hasAll } from '../../protocol/requests/quorum-read.ts'
 import type { FeedPage, ListFeed } from '../feed/feed-page.ts'
 import { followList } from '../feed/list-feed.ts'
@@ -81,8 +82,11 @@ interface FeedSession {
   readonly feed: ListFeed
   /** The owner of the last page; `undefined` until one has answered. */
   lastAnswer: { readonly owner: PeerId | undefined } | undefined
-  /** The items that the running reset has listed so far; `undefined` outside a reset. */
-  resetNames: Set<string> | undefined
+  /**
+   * The names of the items here that the running reset has still to list, last first; `undefined`
+   * outside a reset.
+   */
+  unlisted: string[] | undefined
 }
 
 export class ListFollower implements WindowFeed {
@@ -104,6 +108,8 @@ export class ListFollower implements WindowFeed {
     | { readonly span: Span; readonly read: Set<string>; readonly paged: Set<string> }
     | undefined
   #isFilling = false
+  /** True from the first page of a reset that has several, until the feed has caught up. */
+  #hasPartOfDownload = false
   /**
    * Followed stretches that must be read again, because owners without a feed have said that
    * something has changed.
@@ -128,7 +134,15 @@ export class ListFollower implements WindowFeed {
   }
 
   get isDownloading(): boolean {
-    return this.isFilling || this.#session?.resetNames !== undefined
+    return this.isFilling || this.#session?.unlisted !== undefined
+  }
+
+  get hasPartOfDownload(): boolean {
+    return this.followsWholeList && this.#hasPartOfDownload
+  }
+
+  get hasLostCopies(): boolean {
+    return this.followsWholeList && !this.#isDiskIntact()
   }
 
   isCurrent(name: string): boolean {
@@ -176,8 +190,10 @@ export class ListFollower implements WindowFeed {
   async #run(): Promise<void> {
     const { peer, watched, signal, loaded, wantsAll } = this.#parts
     await peer.view.kept.load()
+    const cursor = peer.view.kept.cursor(watched.list)
     if (
-      peer.view.kept.cursor(watched.list) !== undefined &&
+      cursor !== undefined &&
+      this.#lastItemOf(cursor) === undefined &&
       peer.view.kept.items(watched.list).size <= smallListMax
     )
       await this.#loadWholeList()
@@ -213,7 +229,10 @@ export class ListFollower implements WindowFeed {
       cursor: this.followsWholeList ? this.#cursor : 'now',
       signal: ended.signal
     })
-    const session: FeedSession = { ended, feed, lastAnswer: undefined, resetNames: undefined }
+    const last = this.followsWholeList ? this.#lastItemOf(this.#cursor) : undefined
+    const unlisted = last && this.#namesAfter(this.#nameOf(last))
+    const session: FeedSession = { ended, feed, lastAnswer: undefined, unlisted }
+    if (!this.followsWholeList) this.#isDiskIntact = this.#guardDisk()
     this.#session = session
     for await (const page of feed) {
       const hasLostOwner =
@@ -241,10 +260,11 @@ export class ListFollower implements WindowFeed {
   async #apply(session: FeedSession, page: FeedPage): Promise<void> {
     const { peer, mismatches, changed } = this.#parts
     if (page.reset) {
-      session.resetNames = new Set()
+      session.unlisted = this.#namesAfter('')
       this.#isDiskIntact = this.#guardDisk()
     }
-    const endsReset = session.resetNames !== undefined && !page.isPartial && isFromOwner(page)
+    const isInReset = session.unlisted !== undefined && isFromOwner(page)
+    const endsReset = isInReset && page.last === undefined
     const isFromOwnReplica = page.owner === peer.run.protocol.peerId
     const areInReplica = isFromOwnReplica
       ? page.items.map(() => true)
@@ -254,13 +274,29 @@ export class ListFollower implements WindowFeed {
       this.#applyItems(session, page, areInReplica, endsReset),
       session.ended.signal
     )
-    if (endsReset && session === this.#session) await mismatches.readFromQuorum()
+    if (isInReset && session === this.#session) await mismatches.readFromQuorum()
+    // A download must not outrun the disk, or its cursor would never get there.
+    if (page.last !== undefined) await peer.view.kept.written()
     if (session !== this.#session) return
-    if (this.followsWholeList && (endsReset || page.isCurrent)) this.watched.follow(this.#all)
+    const isWhole = this.#bringsWholeList(page, endsReset)
+    if (isWhole) this.watched.follow(this.#all)
+    if (isInReset || isWhole) this.#hasPartOfDownload = !isWhole
     const agrees = this.#compareChecks()
     this.#setLive(page.isCurrent && (this.isLive || agrees || endsReset) && !this.#isCutOff())
-    if (endsReset) changed()
+    if (isInReset || (isWhole && !this.isLive)) changed()
     this.fillWindows()
+  }
+
+  /**
+   * True if the list is here as it was at one moment, once this page is applied. The end of a reset
+   * is not enough: its first pages may be days old, and lack what was added since.
+   */
+  #bringsWholeList({ isCurrent, check }: FeedPage, endsReset: boolean): boolean {
+    return (
+      this.followsWholeList &&
+      (isCurrent || check !== undefined) &&
+      (this.isLive || endsReset || this.#agrees())
+    )
   }
 
   /**
@@ -275,57 +311,76 @@ export class ListFollower implements WindowFeed {
   ): Generator<undefined> {
     const { peer, watched, belongsInMemory } = this.#parts
     const { view } = peer
-    const { resetNames } = session
+    // A reset of several pages brings new items in the order of their keys, and not of their age.
+    const isInOrder = session.unlisted === undefined || (page.reset && endsReset)
+    const current = this.followsWholeList ? (isInOrder ? [this.#all] : []) : watched.followed
     for (const [index, { key, record }] of page.items.entries()) {
       if (index > 0) yield
       const name = toMapKey(key)
       if (!this.followsWholeList && !belongsInMemory(name) && !view.overlay.has(key)) continue
-      resetNames?.add(name)
       this.#fill?.paged.add(name)
+      view.noteArrival(key, record, areInReplica[index] === true, current)
       const confirmed = watched.items.applyAnswer(key, record, true)
       if (confirmed.siblings.length > 0 || view.kept.has(key))
         view.keep(key, confirmed, areInReplica[index] === true && hasAll(record, confirmed))
       this.#parts.itemReceived(key, record)
       if (page.isCurrent) view.overlay.confirmed(key, record)
     }
-    if (endsReset) {
-      yield* this.#removeUnlisted(this.#all, name => resetNames?.has(name) === true)
-      session.resetNames = undefined
-    }
+    if (session.unlisted !== undefined && isFromOwner(page))
+      yield* this.#removePassed(page, session.unlisted)
+    if (endsReset) session.unlisted = undefined
     if (isFromOwner(page)) session.lastAnswer = { owner: page.owner }
-    this.#cursor = page.cursor
-    this.#ownersCheck = page.check
-    if (this.followsWholeList) this.#keepCursor(session)
+    this.#reach(page, endsReset)
   }
 
-  /** The owners have listed a span. An item there that they did not list was deleted. */
-  *#removeUnlisted(span: Span, isListed: (name: string) => boolean): Generator<undefined> {
+  /** Stores how far a page has brought the list. */
+  #reach(page: FeedPage, endsReset: boolean): void {
+    this.#cursor = page.cursor
+    this.#ownersCheck = page.check
+    if (this.#bringsWholeList(page, endsReset)) this.#markComplete([this.#all])
+    if (this.followsWholeList) this.#keepCursor()
+    else if (page.items.length > 0) this.#markComplete(this.watched.followed)
+  }
+
+  /** Takes out the names that a page of a reset has got past, and removes the items it lacks. */
+  #removePassed({ items, last }: FeedPage, unlisted: string[]): Generator<undefined> {
+    const end = last === undefined ? this.#all.before : this.#nameOf(last)
+    const listed = new Set(items.map(({ key }) => toMapKey(key)))
+    const passed = unlisted.splice(unlisted.findLastIndex(name => name > end) + 1)
+    return this.#removeUnlisted(passed, name => listed.has(name))
+  }
+
+  /** The owners have listed the span of these items. One that they did not list was deleted. */
+  *#removeUnlisted(
+    names: readonly string[],
+    isListed: (name: string) => boolean
+  ): Generator<undefined> {
     const { peer, watched } = this.#parts
-    for (const [name, { key, sourceRecord }] of watched.items.all) {
-      if (
-        sourceRecord === undefined ||
-        isListed(name) ||
-        !isIn(span, name) ||
-        !hasValue(sourceRecord)
-      )
+    for (const name of names) {
+      const item = watched.items.all.get(name)
+      if (item?.sourceRecord === undefined || isListed(name) || !hasValue(item.sourceRecord))
         continue
-      peer.view.keep(key, watched.items.applyAnswer(key, emptyRecord, true), false)
+      peer.view.keep(item.key, watched.items.applyAnswer(item.key, emptyRecord, true), false)
       yield
     }
   }
 
-  #keepCursor({ resetNames, lastAnswer }: FeedSession): void {
-    const { kept } = this.#parts.peer.view
-    const { list } = this.watched
+  #markComplete(spans: readonly Span[]): void {
+    for (const span of spans)
+      if (this.#isDiskIntact()) this.#parts.peer.view.kept.markComplete(this.watched.list, span)
+  }
+
+  #keepCursor(): void {
     const cursor = this.#isDiskIntact() && this.#cursor?.length !== 0 ? this.#cursor : undefined
-    if (
-      this.#isDiskIntact() &&
-      resetNames === undefined &&
-      lastAnswer !== undefined &&
-      (cursor !== undefined || lastAnswer.owner === undefined)
+    this.#parts.peer.view.kept.keepCursor(this.watched.list, cursor)
+  }
+
+  #agrees(): boolean {
+    return (
+      !this.followsWholeList ||
+      this.#ownersCheck === undefined ||
+      this.#ownersCheck === this.watched.items.check
     )
-      kept.markComplete(list, this.#all)
-    kept.keepCursor(list, cursor)
   }
 
   /**
@@ -333,10 +388,7 @@ export class ListFollower implements WindowFeed {
    * list is read again.
    */
   #compareChecks(): boolean {
-    const agrees =
-      !this.followsWholeList ||
-      this.#ownersCheck === undefined ||
-      this.#ownersCheck === this.watched.items.check
+    const agrees = this.#agrees()
     if (agrees) {
       this.#cancelReset?.()
       this.#cancelReset = undefined
@@ -418,18 +470,37 @@ export class ListFollower implements WindowFeed {
     const isRead = found?.from === 'owners' && isEnough(found.replied)
     const read = pageSpan(range, found?.next)
     const isListed = (name: string): boolean => fill.read.has(name) || fill.paged.has(name)
+    const names = [...watched.items.all.keys()].filter(name => isIn(read, name))
     if (isRead)
-      await inSlices(peer.run.clock, this.#removeUnlisted(read, isListed), session.ended.signal)
+      await inSlices(peer.run.clock, this.#removeUnlisted(names, isListed), session.ended.signal)
     if (fill !== this.#fill) return undefined
     this.#fill = undefined
     if (!isRead) return span
     watched.follow(read)
+    this.#markComplete(watched.followed)
     if (session.lastAnswer?.owner !== undefined && isCovered(watched.followed, this.#all)) {
       this.followsWholeList = true
-      this.#keepCursor(session)
+      this.#keepCursor()
       this.#compareChecks()
     }
     return splitAtHole([read], span, reverse).rest
+  }
+
+  /** The names of the items in memory that follow a name, last first. */
+  #namesAfter(after: string): string[] {
+    return [...this.watched.items.all.keys()]
+      .filter(name => name > after)
+      .sort()
+      .reverse()
+  }
+
+  #nameOf(item: Uint8Array): string {
+    return toMapKey(itemKey(this.watched.list, item))
+  }
+
+  /** The item after which a cursor goes on with a reset. */
+  #lastItemOf(cursor: Uint8Array | undefined): Uint8Array | undefined {
+    return cursor && decodePosition(listPrefix(this.watched.list), cursor).last
   }
 
   #guardDisk(): () => boolean {

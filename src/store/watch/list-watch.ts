@@ -7,7 +7,7 @@ import { toMapKey } from '../../core/bytes/bytes.ts'
 import { emptyRecord, type WholeRecord } from '../../core/versions/record.ts'
 import type { CheckedRange } from '../input/options.ts'
 import type { ViewWatch } from '../local/local-view.ts'
-import { isIn, spanOf } from '../local/spans.ts'
+import { isIn, spanOf, type Span } from '../local/spans.ts'
 import { inSlices } from '../runtime/time-slice.ts'
 import { Mismatches } from './mismatches.ts'
 import { WatchedList, type MissingSpan } from './watched-list.ts'
@@ -82,6 +82,25 @@ export class ListWatch implements ViewWatch {
     return this.#follower.followsWholeList
   }
 
+  get currentSpans(): readonly Span[] {
+    return this.#follower.isLive ? this.watched.followed : []
+  }
+
+  /** True while the feed has caught up. */
+  get isLive(): boolean {
+    return this.#follower.isLive
+  }
+
+  /** True if the disk lacks an item that the feed has brought. */
+  get hasLostCopies(): boolean {
+    return this.#follower.hasLostCopies
+  }
+
+  /** Reads the whole list again, for the sake of the disk. */
+  beginAgain(): void {
+    this.#follower.beginAgain()
+  }
+
   open(range: CheckedRange): RangeWindow {
     const window = new RangeWindow(this.#peer, this.#follower, range)
     this.#windows.add(window)
@@ -131,6 +150,10 @@ export class ListWatch implements ViewWatch {
 
   isCurrent(key: Uint8Array): boolean {
     return this.#follower.isCurrent(toMapKey(key))
+  }
+
+  noteArrival(name: string, current: readonly Span[]): void {
+    this.watched.noteArrival(name, current)
   }
 
   applyAnswer(key: Uint8Array, record: WholeRecord): WholeRecord | undefined {

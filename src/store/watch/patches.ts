@@ -2,6 +2,8 @@
  * What the watch of a range sends to the tab that asked for it: changes, and never the whole list
  * again.
  */
+import type { ErrorCode } from '../../core/errors.ts'
+import type { OfflineList, OfflineState } from '../api/offline.ts'
 import type { RangeChange, RangeEntry, WatchChange } from '../api/requests.ts'
 
 /** Bounds of one patch. The tab that takes it must be able to draw before the next. */
@@ -29,7 +31,13 @@ interface ViewStatus {
 export type KeyPatch = WatchChange & ViewStatus
 
 /** What a view is: current or kept, whole or a part, and where the items beyond its limit begin. */
-export type RangeState = Omit<RangeChange, 'entries'> & ViewStatus
+export interface RangeState extends Omit<RangeChange, 'entries'>, ViewStatus {
+  /**
+   * True while all that there is to show are the first pages of a download. A live value shows
+   * them. A watch waits, because programs take its first value for the list.
+   */
+  readonly isFirstLoad?: boolean
+}
 
 export interface RangePatch {
   /**
@@ -48,4 +56,13 @@ export interface RangePatch {
    * the last one.
    */
   readonly view: RangeState | undefined
+}
+
+/** How far an offline list has got. An error does not cross to another tab as it is. */
+export interface ListNews extends Omit<OfflineList, 'error'> {
+  readonly error: { readonly code: ErrorCode; readonly message: string } | undefined
+}
+
+export interface OfflineNews extends Pick<OfflineState, 'bytes' | 'bytesMax'> {
+  readonly lists: readonly ListNews[]
 }

@@ -32,6 +32,8 @@ export interface WindowFeed {
   readonly isLive: boolean
   /** True while items are arriving that do not make a whole range yet. */
   readonly isDownloading: boolean
+  /** True while some pages of a long list have arrived, and others have not. */
+  readonly hasPartOfDownload: boolean
 }
 
 export class RangeWindow {
@@ -130,11 +132,14 @@ export class RangeWindow {
       (this.#isWaiting || this.missingSpan(watched.loaded) !== undefined)
     )
       return undefined
-    if (isFirst && !this.#isKnown(visibleSpan)) return this.#unknownPatch()
+    const isKnown = this.#isKnown(visibleSpan)
+    const hasFirstPages = this.#feed.hasPartOfDownload && watched.countIn(visibleSpan) > 0
+    if (isFirst && !isKnown && !hasFirstPages) return this.#unknownPatch()
     if (this.#awaitsReplacements(visibleSpan)) return undefined
     this.#moveTo(visibleSpan)
     const { changed, removed } = this.#piece(visibleSpan)
-    const state = this.#dirty.size > 0 ? undefined : this.#stateOf(visibleSpan)
+    const state =
+      this.#dirty.size > 0 ? undefined : this.#stateOf(visibleSpan, !isKnown && hasFirstPages)
     if (
       changed.length + removed.length === 0 &&
       state !== undefined &&
@@ -186,13 +191,14 @@ export class RangeWindow {
   }
 
   /**
-   * True if there is something to show. Otherwise the user would see "no items" for a list that has
-   * not been read yet, or would watch a first download arrive page by page.
+   * True if there is something to show, apart from a first download. Otherwise the user would see
+   * "no items" for a list that has not been read yet.
    */
   #isKnown(visibleSpan: Span): boolean {
-    const { watched, isDownloading } = this.#feed
+    const { watched, isDownloading, hasPartOfDownload } = this.#feed
+    const isLoading = isDownloading || (hasPartOfDownload && this.#peer.run.connectivity.isOnline)
     if (isCovered(watched.complete, visibleSpan)) return true
-    if (watched.countIn(visibleSpan) > 0 && (watched.hasStoredItems || !isDownloading)) return true
+    if (watched.countIn(visibleSpan) > 0 && (watched.hasStoredItems || !isLoading)) return true
     for (const key of this.#peer.view.overlay.keys(watched.list))
       if (isIn(this.span, toMapKey(key))) return true
     return false
@@ -251,7 +257,7 @@ export class RangeWindow {
     return { changed, removed }
   }
 
-  #stateOf(visibleSpan: Span): RangeState {
+  #stateOf(visibleSpan: Span, isFirstLoad: boolean): RangeState {
     const { watched } = this.#feed
     const { reverse } = this.#range
     const isCurrent = this.#isCurrent || (this.#state?.from === 'owners' && this.#isWaiting)
@@ -264,6 +270,7 @@ export class RangeWindow {
         isCovered(watched.complete, visibleSpan) || this.#peer.view.replicaHasList(watched.list),
       next: edge === end ? undefined : itemNamed(watched.list, edge),
       isKnown: true,
+      isFirstLoad,
       isEditable: isCurrent || this.#peer.run.connectivity.isOffline,
       mark: this.mark
     }
@@ -275,7 +282,7 @@ function isSameState(a: RangeState, b: RangeState | undefined): boolean {
     a.next === undefined || b?.next === undefined ? a.next === b?.next : equalBytes(a.next, b.next)
   return (
     isSameNext &&
-    (['from', 'isWhole', 'isKnown', 'isEditable', 'mark'] as const).every(
+    (['from', 'isWhole', 'isKnown', 'isFirstLoad', 'isEditable', 'mark'] as const).every(
       field => a[field] === b?.[field]
     )
   )

@@ -4,7 +4,15 @@
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
-import { boundsOf, intersection, isIn, withSpan, type Span } from '../local/spans.ts'
+import {
+  boundsOf,
+  endedBefore,
+  intersection,
+  isIn,
+  withComplete,
+  withSpan,
+  type Span
+} from '../local/spans.ts'
 import { hasValue } from '../local/stored-view.ts'
 import { WatchedItems, type WatchedItemsParts } from './watched-items.ts'
 import { forwards, SortedRows } from '../runtime/sorted-rows.ts'
@@ -23,7 +31,7 @@ export class WatchedList {
 
   /** The spans in which all that this device has is in memory. */
   loaded: readonly Span[] = []
-  /** The spans in which no item was missing when the owners last answered. */
+  /** The spans in which no item is missing, each as of a moment of its own. */
   complete: readonly Span[] = []
   /** The spans that the feed keeps up to date. */
   followed: readonly Span[] = []
@@ -103,8 +111,8 @@ export class WatchedList {
         read = reverse ? { ...span, from: name } : { ...span, before: forwards.after(name) }
         break
       }
-      for (const marked of intersection(view.kept.spans(this.list), [read]))
-        this.complete = withSpan(this.complete, marked)
+      for (const marked of eachWithin(view.kept.spans(this.list), withSpan(this.loaded, read)))
+        this.complete = withComplete(this.complete, marked)
     } catch (error) {
       if (!isStoreError(error)) throw error
       this.#unread = withSpan(this.#unread, span)
@@ -122,12 +130,19 @@ export class WatchedList {
   /** The owners have sent all items of this span, and the feed brings their changes. */
   follow(span: Span): void {
     this.loaded = withSpan(this.loaded, span)
-    this.complete = withSpan(this.complete, span)
     this.followed = withSpan(this.followed, span)
+    this.complete = this.followed.reduce(withComplete, this.complete)
     if (this.hasFailedToLoad)
       this.#unread = this.#unread.filter(
         ({ from, before }) => from < span.from || before > span.before
       )
+  }
+
+  /** Somebody else has written this item. See `LocalView.noteArrival`. */
+  noteArrival(name: string, current: readonly Span[]): void {
+    const record = this.items.all.get(name)?.record
+    if (record === undefined || !hasValue(record))
+      this.complete = endedBefore(this.complete, name, current)
   }
 
   /** Removes all items outside these spans from memory. */
@@ -136,8 +151,13 @@ export class WatchedList {
     for (const name of this.items.all.keys()) if (!stays(name)) this.items.drop(name)
     this.#visible.removeAll((_, name) => !stays(name))
     this.loaded = intersection(this.loaded, spans)
-    this.complete = intersection(this.complete, spans)
+    this.complete = eachWithin(this.complete, spans)
     this.followed = intersection(this.followed, spans)
     this.#unread = intersection(this.#unread, spans)
   }
+}
+
+/** The parts of complete spans that lie within `bounds`. Those of two spans are not joined. */
+function eachWithin(complete: readonly Span[], bounds: readonly Span[]): readonly Span[] {
+  return complete.flatMap(span => intersection([span], bounds))
 }

@@ -63,7 +63,7 @@ export class Watches {
       peer.run.tickets?.mustGrant('read', key)
       if (!this.#keys.has(toMapKey(key)))
         peer.run.tickets?.mustAllowWatch(this.#keys.size + this.#lists.size)
-      const shared = share(
+      const shared = this.#share(
         this.#keys,
         toMapKey(key),
         (signal, failed) => new KeyWatch({ peer, key, list, signal, failed })
@@ -78,23 +78,27 @@ export class Watches {
     id: string,
     signal: AbortSignal | undefined
   ): AsyncIterable<RangePatch> {
-    const peer = this.#peer
-    return this.#stream(id, signal, () => {
-      peer.run.tickets?.mustGrant('list', listPrefix(range.list))
-      if (!this.#lists.has(toMapKey(range.list)))
-        peer.run.tickets?.mustAllowWatch(this.#keys.size + this.#lists.size)
-      const shared = share(
-        this.#lists,
-        toMapKey(range.list),
-        (signal, failed) => new ListWatch(peer, range.list, signal, failed)
-      )
-      const reader = shared.watch.open(range)
-      const resize = (limit: number): void => {
-        reader.limit = limit
-        shared.watch.fillWindows()
+    return this.#stream(id, signal, () => this.#joinList(range))
+  }
+
+  /**
+   * Watches a whole list without making patches, until the signal aborts or the peer stops.
+   * `changed` is called at once, and after changes.
+   */
+  async holdList(
+    list: Uint8Array,
+    signal: AbortSignal,
+    changed: (watch: ListWatch) => void
+  ): Promise<void> {
+    const range = { list, from: undefined, to: undefined, limit: Infinity, reverse: false }
+    const join = (): Subscription<never> => {
+      const { reader, shared, leave } = this.#joinList(range)
+      const take = (): undefined => {
+        changed(shared.watch)
       }
-      return { reader, shared, resize, leave: () => shared.watch.close(reader) }
-    })
+      return { reader: { changeFlag: reader.changeFlag, mark: 0, take }, shared, leave }
+    }
+    await this.#stream(`list ${toMapKey(list)}`, signal, join).next()
   }
 
   /** Changes the limit of a watched range. Its stream brings only the difference. */
@@ -115,8 +119,53 @@ export class Watches {
     reader.changeFlag.set()
   }
 
+  #joinList(
+    range: CheckedRange
+  ): Subscription<RangePatch> & { readonly shared: SharedWatch<ListWatch> } {
+    const peer = this.#peer
+    peer.run.tickets?.mustGrant('list', listPrefix(range.list))
+    if (!this.#lists.has(toMapKey(range.list)))
+      peer.run.tickets?.mustAllowWatch(this.#keys.size + this.#lists.size)
+    const shared = this.#share(
+      this.#lists,
+      toMapKey(range.list),
+      (signal, failed) => new ListWatch(peer, range.list, signal, failed)
+    )
+    const reader = shared.watch.open(range)
+    const resize = (limit: number): void => {
+      reader.limit = limit
+      shared.watch.fillWindows()
+    }
+    return { reader, shared, resize, leave: () => shared.watch.close(reader) }
+  }
+
+  /** Joins the watch of this name, and begins it if there is none. */
+  #share<Watch>(
+    watches: Map<string, SharedWatch<Watch>>,
+    name: string,
+    begin: (signal: AbortSignal, failed: (error: unknown) => void) => Watch
+  ): SharedWatch<Watch> {
+    let shared = watches.get(name)
+    if (shared === undefined) {
+      const [ended, failure] = [new AbortController(), {}]
+      const failed = (error: unknown): void => {
+        if (!ended.signal.aborted) Object.assign(failure, { error })
+        ended.abort()
+      }
+      ended.signal.addEventListener('abort', () => {
+        watches.delete(name)
+        this.#peer.view.kept.release(name)
+      })
+      shared = { watch: begin(ended.signal, failed), ended, failure, failed, readers: 0 }
+      watches.set(name, shared)
+    }
+    shared.readers += 1
+    return shared
+  }
+
   /** Connects the watches to the current run. */
   #attach(): void {
+    this.#peer.view.kept.need({ watchedKeys: this.#keys, watchedLists: this.#lists })
     this.#peer.view.watchesOf = key => this.#watchesOf(key)
     this.#peer.run.connectivity.onChange(() => {
       for (const { watch } of this.#all()) watch.connectionChanged()
@@ -187,24 +236,3 @@ export class Watches {
 }
 
 const noWatches: readonly ViewWatch[] = []
-
-/** Joins the watch of this name, and begins it if there is none. */
-function share<Watch>(
-  watches: Map<string, SharedWatch<Watch>>,
-  name: string,
-  begin: (signal: AbortSignal, failed: (error: unknown) => void) => Watch
-): SharedWatch<Watch> {
-  let shared = watches.get(name)
-  if (shared === undefined) {
-    const [ended, failure] = [new AbortController(), {}]
-    const failed = (error: unknown): void => {
-      if (!ended.signal.aborted) Object.assign(failure, { error })
-      ended.abort()
-    }
-    ended.signal.addEventListener('abort', () => watches.delete(name))
-    shared = { watch: begin(ended.signal, failed), ended, failure, failed, readers: 0 }
-    watches.set(name, shared)
-  }
-  shared.readers += 1
-  return shared
-}

@@ -13,7 +13,7 @@ import { putSibling } from '../../../src/core/versions/puts.ts'
 import { memoryStorage, type Storage } from '../../../src/entry/nodejs.ts'
 import { keptKey } from '../../../src/protocol/machine/storage-layout.ts'
 import { KeptCopies } from '../../../src/store/local/kept-copies.ts'
-import { cursorKey, spanMarkKey } from '../../../src/store/local/kept-rows.ts'
+import { cursorKey, cursorMarkKey, spanMarkKey } from '../../../src/store/local/kept-rows.ts'
 import { spanOf } from '../../../src/store/local/spans.ts'
 import { virtualClock } from '../../setup/virtual-clock.ts'
 import { bytes } from '../../setup/peers.ts'
@@ -241,7 +241,7 @@ describe('a list with a cursor', () => {
     ])
   })
 
-  test('keeps the cursor over a restart, unless an earlier release has removed the mark', async () => {
+  test('keeps the cursor over a restart, unless an earlier release has removed the marks', async () => {
     const { storage } = await keeping(1_000_000)
     const cursorAtStart = async (): Promise<Uint8Array | undefined> => {
       const kept = new KeptCopies(storage, virtualClock(), 1_000_000)
@@ -250,7 +250,8 @@ describe('a list with a cursor', () => {
       return kept.cursor(list)
     }
     expect(await cursorAtStart()).toEqual(bytes('cursor'))
-    await storage.write([{ type: 'delete', key: keptKey(spanMarkKey({ list })) }])
+    const marks = [spanMarkKey({ list }), cursorMarkKey(list)]
+    await storage.write(marks.map(mark => ({ type: 'delete', key: keptKey(mark) })))
     expect([await cursorAtStart(), await storage.read([cursorKey(list)])]).toEqual([
       undefined,
       [undefined]

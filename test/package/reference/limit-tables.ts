@@ -69,6 +69,8 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
     'keysMaxDefault',
     'browserStorageBytesMaxDefault',
     'keptBytesMaxDefault',
+    'keptBytesMaxInBrowser',
+    'offlineListsMax',
     'hintBytesPerTargetMax',
     'diskReserveBytesDefault',
     'browserTabsMax'

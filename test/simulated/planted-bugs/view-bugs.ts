@@ -4,7 +4,41 @@ import type { PlantedBug } from './planted-bugs.ts'
 const foundBy = 'simulated/scenarios/local-view.test.ts'
 const onDisk = 'nodejs/store/kept-copies.test.ts'
 
+const wholeLists = 'simulated/scenarios/whole-lists.test.ts'
+
 export const viewBugs: readonly PlantedBug[] = [
+  {
+    name: 'new-item-outdates-nothing',
+    breaks: 'offline, a list with a hole before its newest item is called whole',
+    file: 'store/local/local-view.ts',
+    find: 'if (!isInReplica) this.kept.noteArrival',
+    replace: 'if (isInReplica) this.kept.noteArrival',
+    foundBy: wholeLists
+  },
+  {
+    name: 'two-moments-are-one',
+    breaks: 'parts of a list from two contacts are called one whole',
+    file: 'store/local/kept-rows.ts',
+    find: '.filter(({ from, before }) => from < before)',
+    replace: '.map((span, _, all) => (all.length > 1 ? spanOf({ list }) : span))',
+    foundBy: wholeLists
+  },
+  {
+    name: 'download-is-whole-at-once',
+    breaks: 'the first pages of a download are called whole',
+    file: 'store/watch/list-follower.ts',
+    find: '(isCurrent || check !== undefined)',
+    replace: '(isCurrent || check !== null)',
+    foundBy: wholeLists
+  },
+  {
+    name: 'download-starts-over',
+    breaks: 'a cursor in the middle of a reset is not resumed',
+    file: 'protocol/feed/cursor.ts',
+    find: 'last.length > 0 &&',
+    replace: 'last.length < 0 &&',
+    foundBy: 'simulated/scenarios/keeping-offline.test.ts'
+  },
   {
     name: 'page-is-merged',
     breaks: 'after a reap, a page brings the old value back as a sibling',
@@ -33,8 +67,8 @@ export const viewBugs: readonly PlantedBug[] = [
     name: 'reset-removes-nothing',
     breaks: 'an item that a reset does not name stays',
     file: 'store/watch/list-follower.ts',
-    find: 'name => resetNames?.has(name) === true',
-    replace: 'name => resetNames?.has(name) !== undefined',
+    find: 'name => listed.has(name))',
+    replace: 'name => listed.has(name) || true)',
     foundBy
   },
   {
@@ -65,8 +99,8 @@ export const viewBugs: readonly PlantedBug[] = [
     name: 'part-is-whole',
     breaks: 'offline, a part of a list is said to be all of it',
     file: 'store/requests/ranges.ts',
-    find: 'pageSpan(range, reading.next)',
-    replace: 'pageSpan(range, undefined)',
+    find: 'markComplete(reading.next)',
+    replace: 'markComplete(undefined)',
     foundBy
   },
   {
@@ -106,8 +140,8 @@ export const viewBugs: readonly PlantedBug[] = [
     name: 'list-evicted-in-part',
     breaks: 'the items of a list stay behind when its cursor is evicted',
     file: 'store/local/kept-copies.ts',
-    find: 'for (const key of items.values()) this.forget(key)',
-    replace: 'for (const key of items.values()) this.invalidateListOf(key)',
+    find: 'this.items(list).values()) this.forget(item)',
+    replace: 'this.items(list).values()) this.invalidateListOf(item)',
     foundBy: onDisk
   },
   {

@@ -478,7 +478,9 @@ test('offline, a range says whether it is whole or a part', async () => {
   expect(await read({ to: idOf(40) })).toEqual([40, true, 'owners'])
   await cutOff(cluster, device)
   await cluster.restart(device)
-  expect(await read()).toEqual([50, true, 'kept'])
+  // Each of the two parts is complete as of a contact of its own.
+  expect(await read()).toEqual([50, false, 'kept'])
+  expect(await read({ to: idOf(40) })).toEqual([40, true, 'kept'])
 })
 
 test('a live value follows a read that finds its key deleted and reaped, although a stale owner kept confirming it', async () => {

@@ -211,6 +211,15 @@ export function record<Fields extends Readonly<Record<string, DataType<unknown>>
         'ERR_OPTIONS',
         `The field ${name} must be a data type, such as text(), got ${kindOf(type)}.`
       )
+  const childName = (name: string, { storedName = name }: DataType<unknown>): string =>
+    `.${storedName}`
+  const childNames = types.map(([name, type]) => childName(name, type))
+  const twice = childNames.find((name, index) => childNames.indexOf(name) !== index)
+  if (twice !== undefined)
+    throw new StoreError(
+      'ERR_OPTIONS',
+      `Two fields are stored as ${twice.slice(1)}. Give one of them another name with storedAs.`
+    )
   const typeOf = (name: string): DataType<unknown> | undefined =>
     types.find(([field]) => field === name)?.[1]
   return {
@@ -219,7 +228,7 @@ export function record<Fields extends Readonly<Record<string, DataType<unknown>>
     fallbackOf: name => typeOf(name)?.read(emptyNode),
     read: node =>
       Object.fromEntries(
-        types.map(([name, type]) => [name, type.read(childOf(node, `.${name}`))])
+        types.map(([name, type]) => [name, type.read(childOf(node, childName(name, type)))])
       ) as {
         [Name in keyof Fields]: ValueOf<Fields[Name]>
       },
@@ -237,12 +246,28 @@ export function record<Fields extends Readonly<Record<string, DataType<unknown>>
       return withChildren(
         node,
         types.map(([name, type]) => [
-          `.${name}`,
-          type.write(childOf(node, `.${name}`), value[name], { ...edit, field: name })
+          childName(name, type),
+          type.write(childOf(node, childName(name, type)), value[name], { ...edit, field: name })
         ])
       )
     }
   }
+}
+
+/**
+ * A field of a {@link record} that is stored under another name than the app uses. Give a renamed
+ * field its first name here. Old and new tabs then edit the same field, and need no `upgrade`.
+ *
+ * @example record({ findings: storedAs('notes', text()) })
+ */
+export function storedAs<Value>(name: string, type: DataType<Value>): DataType<Value> {
+  if (typeof name !== 'string' || kindOf(type) !== 'an object')
+    throw new StoreError(
+      'ERR_OPTIONS',
+      "storedAs needs a name and a data type, as in storedAs('notes', text()), " +
+        `got ${kindOf(name)} and ${kindOf(type)}.`
+    )
+  return { ...type, storedName: name }
 }
 
 /**

@@ -81,7 +81,11 @@ function scriptedTab(decodeMs = 0) {
 test('watches and live values of one range share one stream, which is as long as the largest limit', async () => {
   const { numbers, mirrors, calls } = scriptedTab()
   const stops = [10, 10, 50, 20].map(limit => numbers.live({ limit }).subscribe(() => undefined))
-  const watch = watchRange(mirrors, checkRangeWatch('numbers', { limit: 5 }).range, undefined)
+  const watch = watchRange(
+    mirrors,
+    checkRangeWatch('live', 'numbers', { limit: 5 }).range,
+    undefined
+  )
   void watch[Symbol.asyncIterator]().next()
   stops[2]?.()
   await settled()
@@ -116,7 +120,7 @@ test('a listing in pieces is shown only when it is whole, and raw entries that i
   void (async () => {
     for await (const { entries } of watchRange(
       mirrors,
-      checkRangeWatch('numbers', {}).range,
+      checkRangeWatch('live', 'numbers', {}).range,
       undefined
     ))
       shown.push(entries)

@@ -1,0 +1,66 @@
+/** The lists that must be on a device when it goes offline. */
+import type { StoreError } from '../../core/errors.ts'
+import type { Live } from '../../support/live.ts'
+import type { KeyPart } from './keys.ts'
+
+/** A collection, one of its groups, or the name of a list. */
+export type ListInput = KeyPart | { readonly list: string }
+
+/** How far one offline list has got. */
+export interface OfflineList {
+  /** Its name, as the `list` of a collection. It is `undefined` for a name that is no text. */
+  readonly list: string | undefined
+  /** True when all of it is on this device's disk, as of one moment of contact. */
+  readonly isReady: boolean
+  /** True while the device hears of its changes, and has missed none. */
+  readonly isCurrent: boolean
+  /** How many of its entries this device has. */
+  readonly entries: number
+  /**
+   * Why it is not being fetched: `ERR_QUOTA` if it does not fit, `ERR_FORBIDDEN` without a grant,
+   * or `ERR_OVERLOADED` if the ticket allows no more watches.
+   */
+  readonly error: StoreError | undefined
+}
+
+/** How far all offline lists have got. */
+export interface OfflineState {
+  /** False until the device has looked at its disk. */
+  readonly isKnown: boolean
+  /** True when every list is ready. */
+  readonly isReady: boolean
+  /** The lists, in the order in which they were asked for. */
+  readonly lists: readonly OfflineList[]
+  /** The bytes that they take. */
+  readonly bytes: number
+  /** The bytes that they may take: `keptBytesMax`, and at most half of `storageBytesMax`. */
+  readonly bytesMax: number
+  /** The error of the first list that has one, or why the peer has stopped. */
+  readonly error: StoreError | undefined
+}
+
+export interface OfflineCalls {
+  /**
+   * Makes these lists offline lists of this device, beside those that it has. They are fetched
+   * ahead, stay current while the device is online, and are never evicted. That holds for all tabs
+   * and after a reload. Resolves when the wish is stored, and `offline()` tells when they are here.
+   *
+   * @throws StoreError `ERR_OVERLOADED` for more than 1,024 lists in all; `ERR_QUOTA`, `ERR_IO`
+   *
+   * @example await peer.keepOffline([items, items.in('groceries')])
+   */
+  keepOffline(lists: ListInput | readonly ListInput[]): Promise<void>
+  /**
+   * Takes `keepOffline` back. What the device has of the lists stays until the room is needed.
+   *
+   * @example await peer.stopKeepingOffline(items.in('groceries'))
+   */
+  stopKeepingOffline(lists: ListInput | readonly ListInput[]): Promise<void>
+  /**
+   * Returns a live value that says whether all offline lists are on this device, and how far each
+   * has got.
+   *
+   * @example peer.offline().subscribe(({ isReady, error }) => render(error?.message ?? isReady))
+   */
+  offline(): Live<OfflineState>
+}

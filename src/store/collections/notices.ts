@@ -1,0 +1,37 @@
+/** What the collections of a tab tell the application about its own code. */
+import type { Link } from '../service/link.ts'
+
+export class Notices {
+  readonly #link: Pick<Link, 'events' | 'options'>
+  /** For each collection, the highest version that a listener has been told. */
+  readonly #told = new Map<string, number>()
+
+  constructor(link: Pick<Link, 'events' | 'options'>) {
+    this.#link = link
+  }
+
+  /** The event comes after the read, so that a listener cannot run in the middle of it. */
+  newerVersion(list: string, newerVersion: number): void {
+    const { events } = this.#link
+    const [collection = list] = list.split(':', 1)
+    if (!events.hears('collection:newer') || newerVersion <= (this.#told.get(collection) ?? 0))
+      return
+    this.#told.set(collection, newerVersion)
+    void Promise.resolve().then(() => events.emit('collection:newer', { collection, newerVersion }))
+  }
+
+  /**
+   * The call does not fail: a program may change its argument, and then decide to write nothing.
+   * Most have just forgotten to return it, and a developer who listens to nothing must hear that.
+   */
+  changeNotReturned(list: string): void {
+    const { events, options } = this.#link
+    const message =
+      `The function of an update of ${JSON.stringify(list)} changed its argument and returned ` +
+      'nothing, so nothing was written. Return the new value.'
+    options.logger.warn(message, { list })
+    if (events.hears('error')) events.emit('error', { code: 'ERR_USAGE', message, outcome: 'none' })
+    // oxlint-disable-next-line no-console -- nobody else would tell the developer
+    else console.warn(`dynamesh: ${message}`)
+  }
+}

@@ -1,0 +1,121 @@
+/**
+ * `isWhole` under random use. A server gets numbered messages under random ids, while a device
+ * opens windows, reads ranges and single messages, and is restarted and cut off at any moment.
+ * Whatever it calls whole must be its range as it was at one moment: if it shows message 30, it
+ * shows every earlier one of that range.
+ */
+import { expect, test } from 'vitest'
+import { isStoreError, text } from '../../../src/entry/nodejs.ts'
+import type { Entries } from '../../../src/store/api/collections.ts'
+import type { Peer } from '../../../src/store/api/peer.ts'
+import { prng } from '../../../src/core/prng.ts'
+import { ada, addTab, clusterOf, cutOff } from '../../setup/cast.ts'
+
+interface Range {
+  readonly from?: string
+  readonly to?: string
+  readonly limit?: number
+  readonly reverse?: boolean
+}
+
+const chatOf = (peer: Peer) => peer.collection('chat', { of: text() })
+
+/** The messages that a whole result lacks. `ids` has them in the order in which they were added. */
+function holesIn(ids: readonly string[], range: Range, shown: Entries<string>): readonly string[] {
+  const has = new Set(shown.entries.map(({ id }) => id))
+  const edge = shown.next === undefined ? undefined : shown.entries.at(-1)?.id
+  const isInRange = (id: string): boolean =>
+    id >= (range.from ?? id) &&
+    (range.to === undefined || id < range.to) &&
+    (edge === undefined || (range.reverse === true ? id >= edge : id <= edge))
+  const newest = ids.findLastIndex(id => has.has(id))
+  return ids.filter((id, number) => number < newest && isInRange(id) && !has.has(id))
+}
+
+async function play(seed: number): Promise<{ problems: string[]; wholeOffline: number }> {
+  const random = prng(seed)
+  const cluster = await clusterOf(1, { seed })
+  const device = await addTab(cluster, 0)
+  const ids: string[] = []
+  const result = { problems: [] as string[], wholeOffline: 0 }
+  const anyId = (): string => `${100 + random.below(900)}`
+  const judge = (what: string, range: Range, shown: Entries<string>): void => {
+    const holes = shown.isWhole ? holesIn(ids, range, shown) : []
+    if (shown.isWhole && shown.from === 'kept') result.wholeOffline++
+    if (holes.length > 0) result.problems.push(`${what} ${JSON.stringify(range)} lacks ${holes[0]}`)
+  }
+  const add = async (count: number): Promise<void> => {
+    for (let left = count; left > 0; left--) {
+      const id = `${anyId()}-${ids.length}`
+      ids.push(id)
+      // About a dozen of these fill a page of the feed.
+      await cluster.ask(ada, peer => chatOf(peer).put(id, 'x'.repeat(20_000)))
+    }
+  }
+  const anyRange = (): Range =>
+    [
+      {},
+      { from: anyId() },
+      { to: anyId() },
+      { limit: 1 + random.below(12), reverse: random.below(2) === 0 }
+    ][random.below(4)] as Range
+  const read = async (range: Range): Promise<void> => {
+    const shown = await cluster.ask(device, peer => chatOf(peer).entries(range).catch(unknown))
+    if (shown !== undefined) judge('the range', range, shown)
+  }
+  const show = async (range: Range, ms: number): Promise<() => void> => {
+    const list = await cluster.ask(device, async peer => chatOf(peer).live(range))
+    const close = list.subscribe(shown => judge('the window', range, shown))
+    await cluster.run(ms)
+    return close
+  }
+  const get = (id = ''): Promise<{ readonly value: string | undefined } | undefined> =>
+    cluster.ask(device, peer => chatOf(peer).get(id).catch(unknown))
+  const online = [
+    () => read(anyRange()),
+    () => get(ids.at(-1)),
+    async () => (await show({}, random.below(150)))(),
+    async () => (await show({}, 2000))(),
+    async () => {
+      const close = await show(anyRange(), 1000)
+      await add(random.below(3))
+      await cluster.run(500)
+      close()
+    }
+  ]
+  await add(20)
+  for (let round = 0; round < 6; round++) {
+    for (let steps = 1 + random.below(3); steps > 0; steps--) {
+      await add(random.below(6))
+      await online[random.below(online.length)]?.()
+      await cluster.run(3000)
+    }
+    await cutOff(cluster, device)
+    if (random.below(2) === 0) await cluster.restart(device)
+    for (const range of [{}, anyRange()]) {
+      await read(range)
+      ;(await show(range, 500))()
+    }
+    // The first 20 were there at every contact, so none of them may count as absent.
+    const absent = await get(ids[random.below(20)])
+    if (absent !== undefined && absent.value === undefined) result.problems.push('a false absence')
+    cluster.heal()
+    await cluster.run(30_000)
+  }
+  return result
+}
+
+function unknown(error: unknown): undefined {
+  if (!isStoreError(error) || error.code !== 'ERR_NOT_KNOWN_YET') throw error
+  return undefined
+}
+
+test('a list that is called whole has no hole, in windows, in ranges and after absences', async () => {
+  let wholeOffline = 0
+  for (let seed = 1; seed <= Number(process.env['WHOLE_SEEDS'] ?? 6); seed++) {
+    const result = await play(seed)
+    expect(result.problems, `seed ${seed}`).toEqual([])
+    wholeOffline += result.wholeOffline
+  }
+  expect(wholeOffline).toBeGreaterThan(0)
+})
