@@ -24,6 +24,7 @@ import type {
 } from './api/collections.ts'
 import type { ClearOptions, ClearResult } from './api/clearing.ts'
 import type { ContextInput, KeyInput, KeyPart, ValueInput } from './api/keys.ts'
+import type { ListInput, OfflineState } from './api/offline.ts'
 import type { Peer } from './api/peer.ts'
 import type { Presence } from './api/presence.ts'
 import type {
@@ -64,6 +65,7 @@ import { writeBatch, type BatchParts } from './collections/batch.ts'
 import { Clearings } from './collections/clearing.ts'
 import { Collections } from './collections/collection.ts'
 import { Editor } from './collections/editor.ts'
+import { Notices } from './collections/notices.ts'
 import { presenceOf } from './collections/presence.ts'
 import { chunksOf } from './device/backup-source.ts'
 import {
@@ -73,6 +75,7 @@ import {
   checkForgetting,
   checkImport,
   checkListing,
+  checkLists,
   checkRangeWatch,
   checkRevocation,
   checkScope,
@@ -88,6 +91,7 @@ import {
 } from './input/options.ts'
 import { Mirrors } from './mirror/mirrors.ts'
 import { watchKey, watchRange } from './mirror/raw-watches.ts'
+import { offlineState } from './mirror/offline-state.ts'
 import type { PlannedWrite, UpdateRound } from './requests/update.ts'
 import type { Live } from '../support/live.ts'
 import { isForgotten, unlessOrdinary, untilStopped, withReason } from './runtime/stop-reason.ts'
@@ -102,6 +106,7 @@ export class PublicPeer extends EventTarget implements Peer {
   readonly #collections: Collections
   readonly #batchParts: BatchParts
   #refused: Live<RefusedWrites> | undefined
+  #offline: Live<OfflineState> | undefined
 
   constructor(link: Link) {
     super()
@@ -116,6 +121,7 @@ export class PublicPeer extends EventTarget implements Peer {
       mirrors: this.#mirrors,
       editor,
       clearings: this.#clearings,
+      notices: new Notices(link),
       mustRun: () => link.mustRun()
     })
     this.#batchParts = {
@@ -230,7 +236,7 @@ export class PublicPeer extends EventTarget implements Peer {
 
   watchRange(list: KeyPart, options?: WatchRangeOptions): AsyncIterable<RangeChange> {
     this.#link.mustRun()
-    const { range, signal } = checkRangeWatch(list, options)
+    const { range, signal } = checkRangeWatch('watchRange', list, options)
     return watchRange(this.#mirrors, range, signal)
   }
 
@@ -285,6 +291,18 @@ export class PublicPeer extends EventTarget implements Peer {
       this.#link.refused(),
       (reason, writes) => withReason(isForgotten(reason) ? [] : writes, reason)
     ))
+  }
+
+  async keepOffline(lists: ListInput | readonly ListInput[]): Promise<void> {
+    await this.#link.call('keepOffline', {}, checkLists('keepOffline', lists), true)
+  }
+
+  async stopKeepingOffline(lists: ListInput | readonly ListInput[]): Promise<void> {
+    await this.#link.call('keepOffline', {}, checkLists('stopKeepingOffline', lists), false)
+  }
+
+  offline(): Live<OfflineState> {
+    return (this.#offline ??= offlineState(this.#link))
   }
 
   members(): readonly MemberInfo[] {

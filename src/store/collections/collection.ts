@@ -25,6 +25,7 @@ import type {
 import { validated } from './data-types/schema.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { noContext } from '../mirror/edits.ts'
+import { isSameData } from '../../support/same-data.ts'
 import { kindOf, utf8 } from '../../support/text.ts'
 import type { Clearings } from './clearing.ts'
 import {
@@ -45,6 +46,7 @@ import {
   type Format,
   type Formats
 } from './formats.ts'
+import type { Notices } from './notices.ts'
 import type { ContextInput } from '../api/keys.ts'
 import type { Random } from '../../ports/random.ts'
 
@@ -55,6 +57,7 @@ interface CollectionParts extends ReadParts {
   readonly random: Random
   readonly editor: Editor
   readonly clearings: Clearings
+  readonly notices: Notices
 }
 
 /** What a batch needs to write the entries of a collection. */
@@ -104,7 +107,8 @@ export class Collections {
     given: DataTypeCollectionOptions<Value>
   ): DataTypeCollection<Value> {
     const { editor, clearings } = this.#parts
-    const formats = this.#formats(list, given.of, dataTypeFormat(given))
+    const format = dataTypeFormat(given, newer => this.#parts.notices.newerVersion(list, newer))
+    const formats = this.#formats(list, given.of, format)
     return {
       ...collectionReads(this.#parts, list, formats),
       type: plain(given.of),
@@ -121,12 +125,12 @@ export class Collections {
       },
       update: this.#updateOf(list, formats),
       delete: async (id, options) => {
-        const [key, format] = [this.#keyToWrite(list, id), formats(id)]
+        const [key, ofEntry] = [this.#keyToWrite(list, id), formats(id)]
         if (!isEncrypted(given.of)) return editor.delete(key, options)
         const staying: Expected['staying'] = shown =>
-          format.read(shown).error?.code === 'ERR_DECRYPTION' ? shown : []
+          ofEntry.read(shown).error?.code === 'ERR_DECRYPTION' ? shown : []
         return editor.showing(key, { staying }, options, () =>
-          this.#deleteOpened(key, format, options)
+          this.#deleteOpened(key, ofEntry, options)
         )
       }
     }
@@ -205,13 +209,14 @@ export class Collections {
       change: Updater<Value>,
       options?: UpdateOptions
     ): Promise<PutResult | undefined> =>
-      this.#update(this.#keyToWrite(list, id), formats(id), change, options)
+      this.#update(list, this.#keyToWrite(list, id), formats(id), change, options)
     this.#writings.set(update, { list, formats, ...(encode && { encode }) })
     // It answers `undefined` only if the change does.
     return update as Collection<Value>['update']
   }
 
   async #update<Value>(
+    list: string,
     key: Key,
     format: Format<Value>,
     change: Updater<Value>,
@@ -219,7 +224,9 @@ export class Collections {
   ): Promise<PutResult | undefined> {
     this.#parts.editor.preparing(key, () => mustBeChange(change))
     const valueAfter = (siblings: readonly SiblingInfo[]): Value => {
-      const next = changedValue(format, change, siblings)
+      const next = changedValue(format, change, siblings, () =>
+        this.#parts.notices.changeNotReturned(list)
+      )
       if (next === undefined) throw new Unchanged()
       return next
     }
@@ -281,22 +288,37 @@ export function mustBeChange(change: unknown): void {
     )
 }
 
-/** What the function of an update makes of an entry's siblings. */
+/**
+ * What the function of an update makes of an entry's siblings. `notReturned` is called if it has
+ * changed its argument and returned nothing.
+ */
 export function changedValue<Value>(
   format: Format<Value>,
   change: Updater<Value>,
-  siblings: readonly SiblingInfo[]
+  siblings: readonly SiblingInfo[],
+  notReturned?: () => void
 ): Value | undefined {
   const { value, error } = format.read(siblings)
   // The write would supersede the sibling that could not be read.
   if (error !== undefined) throw error
   const next = change(value)
+  if (next === undefined && wasChanged(value, () => format.read(siblings).value)) notReturned?.()
   if (next instanceof Promise)
     throw new StoreError(
       'ERR_VALUE_NOT_SERIALIZABLE',
       'The function of an update must not be async. Await what it needs before the call.'
     )
   return next
+}
+
+/**
+ * True if a value differs from a new read of it. Instances of a codec's classes differ from read to
+ * read anyway, so nothing can be said of them.
+ */
+function wasChanged(value: unknown, readAgain: () => unknown): boolean {
+  if (typeof value !== 'object') return false
+  const fresh = readAgain()
+  return !isSameData(value, fresh) && isSameData(fresh, readAgain())
 }
 
 /**

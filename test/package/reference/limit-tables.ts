@@ -80,6 +80,8 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
     'keysMaxDefault',
     'browserStorageBytesMaxDefault',
     'keptBytesMaxDefault',
+    'keptBytesMaxInBrowser',
+    'offlineListsMax',
     'hintBytesPerTargetMax',
     'diskReserveBytesDefault',
     'browserTabsMax'
