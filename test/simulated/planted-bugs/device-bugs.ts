@@ -129,7 +129,7 @@ const ofTabs: readonly PlantedBug[] = [
     file: 'store/tabs/carried-updates.ts',
     find: '??= decide(round)',
     replace:
-      '??= decide(round)).then(write => (attempts > 1 ? { ...write, value: undefined } : write)',
+      '??= decide(round)).then(write => (asked.isResent ? { ...write, value: undefined } : write)',
     check: 'VANISHED'
   }
 ]
