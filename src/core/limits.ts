@@ -81,8 +81,13 @@ export const walksCachedMax = 2048
  * longest fails at once with `ERR_OVERLOADED`.
  */
 export const requestsInFlightMax = 4096
-/** Bytes of kept copies by default (`keptBytesMax`); past it the least recently used is evicted. */
+/**
+ * Bytes of kept copies by default (`keptBytesMax`), unless a browser says what it offers; past it
+ * the copies that matter least are evicted.
+ */
 export const keptBytesMaxDefault: number = 64 * 1024 * 1024
+/** Bytes of kept copies by default in a browser that offers twice as much or more. */
+export const keptBytesMaxInBrowser: number = 1024 * 1024 * 1024
 /**
  * Bytes of keys and values that this peer's own callers may have in flight; past it the write that
  * has waited longest fails at once with `ERR_OVERLOADED`.
@@ -105,6 +110,30 @@ export const timeoutMsMax = 600_000
  * `ERR_VALUE_TOO_DEEP`.
  */
 export const jsonDepthMax = 64
+/** Rounds in which others may outbid a call of `agree`. It then fails with `ERR_CONFLICT`. */
+export const agreeRoundsMax = 16
+/** Calls of `agree` that wait for one key in one peer. The next fails with `ERR_OVERLOADED`. */
+export const agreeCallsMax = 4096
+/**
+ * Actions that a device keeps, both waiting and refused ones. The next `send` fails with
+ * `ERR_OVERLOADED`.
+ */
+export const actionsMax = 1000
+/**
+ * Bytes of those actions as JSON. Past it `send` fails with `ERR_OVERLOADED`, or for a single
+ * action with `ERR_VALUE_TOO_LARGE`. A plan may have twice as many.
+ */
+export const actionsBytesMax: number = 256 * 1024
+/** Age of an action, in milliseconds. An older one is refused. Answers are kept twice as long. */
+export const actionAgeMsMax: number = 30 * 86_400_000
+/** Time for one call of `decide` or `apply`, in milliseconds. A slower one counts as failed. */
+export const actionStepMsMax = 60_000
+/** Devices whose actions one back end runs at a time. The others wait for their turn. */
+export const actionTurnsMax = 128
+/** Devices of one user among them. */
+export const actionTurnsOfUserMax = 4
+/** Longest name of a claim in bytes. A longer one fails with `ERR_OPTIONS`. */
+export const claimBytesMax = 1000
 /**
  * Bytes of values that a read returns; for a larger key it fails with `ERR_TOO_MANY_SIBLINGS`, and
  * `details` has the first of them.
@@ -291,8 +320,12 @@ export const logRowsMin = 1000
  * was away longer may be reset.
  */
 export const logMsMax: number = 30 * 86_400_000
-/** Minimum bytes charged for a kept copy; this also bounds their number. */
-export const keptRowBytesMin = 1024
+/** Bytes that a kept copy is charged beside its key and its record. */
+export const keptRowExtraBytes = 64
+/** Kept copies, each of which has an entry in memory; past it some are evicted. */
+export const keptRowsMax = 1_000_000
+/** Lists that a device keeps offline; past it `keepOffline` fails with `ERR_OVERLOADED`. */
+export const offlineListsMax = 1024
 /**
  * Writes in a device's outbox that no server has, refused ones included; past it a write fails with
  * `ERR_HINTS_FULL`.
@@ -300,6 +333,10 @@ export const keptRowBytesMin = 1024
 export const outboxWritesMax = 100_000
 /** Bytes of the keys and values of those writes; past it a write fails with `ERR_HINTS_FULL`. */
 export const outboxBytesMax: number = 64 * 1024 * 1024
+/** Writes of one `peer.batch`; past it the call fails with `ERR_BATCH_TOO_LARGE`. */
+export const batchWritesMax = 10_000
+/** Bytes of their keys and values; past it the call fails with `ERR_BATCH_TOO_LARGE`. */
+export const batchBytesMax: number = 32 * 1024 * 1024
 /** Writes of the outbox that are being sent at the same time; further ones wait. */
 export const outboxInFlightMax = 256
 /**

@@ -16,6 +16,13 @@ export type {
   LiveEntries,
   LiveEntry
 } from '../store/api/collections.ts'
+export type {
+  Batch,
+  BatchCollection,
+  BatchOptions,
+  BatchPutOptions,
+  BatchResult
+} from '../store/api/batch.ts'
 export type { ChangesOptions, CollectionChanges, ListChanges } from '../store/api/changes.ts'
 export type { ClearCollectionOptions, ClearOptions, ClearResult } from '../store/api/clearing.ts'
 export type { Context, ContextInput, KeyInput, KeyPart, ValueInput } from '../store/api/keys.ts'
@@ -40,6 +47,7 @@ export type {
   WriteOptions
 } from '../store/api/requests.ts'
 export type { HintInfo, KeyInfo, KeyPlacement, PeerStatus, RingInfo } from '../store/api/status.ts'
+export type { ListInput, OfflineList, OfflineState } from '../store/api/offline.ts'
 export type { Peer } from '../store/api/peer.ts'
 export type { PeerEvents } from '../store/api/events.ts'
 export type { PeerOptions } from '../store/api/options.ts'
@@ -110,6 +118,7 @@ export {
   record,
   register,
   set,
+  storedAs,
   text
 } from '../store/collections/data-types/data-types.ts'
 export type { DataType, ValueOf } from '../store/api/data-types.ts'

@@ -12,6 +12,7 @@ import type {
   RevokeOptions,
   RevokeResult
 } from './api/access.ts'
+import type { Batch, BatchOptions, BatchResult } from './api/batch.ts'
 import type { ChangesOptions, ListChanges } from './api/changes.ts'
 import type {
   CodecCollection,
@@ -23,6 +24,7 @@ import type {
 } from './api/collections.ts'
 import type { ClearOptions, ClearResult } from './api/clearing.ts'
 import type { ContextInput, KeyInput, KeyPart, ValueInput } from './api/keys.ts'
+import type { ListInput, OfflineState } from './api/offline.ts'
 import type { Peer } from './api/peer.ts'
 import type { Presence } from './api/presence.ts'
 import type {
@@ -59,9 +61,11 @@ import type {
 } from './api/members.ts'
 import { planChange } from './cluster/change-plan.ts'
 import { placement, ringInfo } from './cluster/peer-view.ts'
+import { writeBatch, type BatchParts } from './collections/batch.ts'
 import { Clearings } from './collections/clearing.ts'
 import { Collections } from './collections/collection.ts'
 import { Editor } from './collections/editor.ts'
+import { Notices } from './collections/notices.ts'
 import { presenceOf } from './collections/presence.ts'
 import { chunksOf } from './device/backup-source.ts'
 import {
@@ -71,6 +75,7 @@ import {
   checkForgetting,
   checkImport,
   checkListing,
+  checkLists,
   checkRangeWatch,
   checkRevocation,
   checkScope,
@@ -86,6 +91,7 @@ import {
 } from './input/options.ts'
 import { Mirrors } from './mirror/mirrors.ts'
 import { watchKey, watchRange } from './mirror/raw-watches.ts'
+import { offlineState } from './mirror/offline-state.ts'
 import type { PlannedWrite, UpdateRound } from './requests/update.ts'
 import type { Live } from '../support/live.ts'
 import { isForgotten, unlessOrdinary, untilStopped, withReason } from './runtime/stop-reason.ts'
@@ -98,21 +104,33 @@ export class PublicPeer extends EventTarget implements Peer {
   readonly #mirrors: Mirrors
   readonly #clearings: Clearings
   readonly #collections: Collections
+  readonly #batchParts: BatchParts
   #refused: Live<RefusedWrites> | undefined
+  #offline: Live<OfflineState> | undefined
 
   constructor(link: Link) {
     super()
     this.#link = link
     this.#mirrors = new Mirrors(link)
     this.#clearings = new Clearings(link)
+    const { edits } = this.#mirrors
+    const editor = new Editor(link, edits, this.#clearings)
     this.#collections = new Collections({
       peer: this,
       random: link.random,
       mirrors: this.#mirrors,
-      editor: new Editor(link, this.#mirrors.edits, this.#clearings),
+      editor,
       clearings: this.#clearings,
+      notices: new Notices(link),
       mustRun: () => link.mustRun()
     })
+    this.#batchParts = {
+      link,
+      collections: this.#collections,
+      editor,
+      edits,
+      clearings: this.#clearings
+    }
     link.attach(this)
   }
 
@@ -181,6 +199,10 @@ export class PublicPeer extends EventTarget implements Peer {
     })
   }
 
+  batch(fill: (batch: Batch) => void, options?: BatchOptions): Promise<BatchResult> {
+    return writeBatch(this.#batchParts, fill, options)
+  }
+
   deleteList(list: KeyPart, options?: ClearOptions): Promise<ClearResult> {
     return this.#clearings.deleteList(list, options)
   }
@@ -214,7 +236,7 @@ export class PublicPeer extends EventTarget implements Peer {
 
   watchRange(list: KeyPart, options?: WatchRangeOptions): AsyncIterable<RangeChange> {
     this.#link.mustRun()
-    const { range, signal } = checkRangeWatch(list, options)
+    const { range, signal } = checkRangeWatch('watchRange', list, options)
     return watchRange(this.#mirrors, range, signal)
   }
 
@@ -269,6 +291,18 @@ export class PublicPeer extends EventTarget implements Peer {
       this.#link.refused(),
       (reason, writes) => withReason(isForgotten(reason) ? [] : writes, reason)
     ))
+  }
+
+  async keepOffline(lists: ListInput | readonly ListInput[]): Promise<void> {
+    await this.#link.call('keepOffline', {}, checkLists('keepOffline', lists), true)
+  }
+
+  async stopKeepingOffline(lists: ListInput | readonly ListInput[]): Promise<void> {
+    await this.#link.call('keepOffline', {}, checkLists('stopKeepingOffline', lists), false)
+  }
+
+  offline(): Live<OfflineState> {
+    return (this.#offline ??= offlineState(this.#link))
   }
 
   members(): readonly MemberInfo[] {

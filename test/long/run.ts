@@ -23,6 +23,14 @@ const runs: Readonly<Record<string, LongRun>> = {
     script: 'stories/run.ts',
     shows: 'long outages during ring changes lose no acknowledged write'
   },
+  rules: {
+    script: '../simulated/rules/run.ts',
+    shows: 'actions, agree and derived lists keep their promises under faults'
+  },
+  workerd: {
+    script: 'installing/workerd.ts',
+    shows: "a client works inside Cloudflare's workerd"
+  },
   fuzz: { script: 'fuzz/run.ts', shows: 'decoders refuse damaged input with a typed error' },
   crash: {
     script: 'crash/run.ts',
@@ -44,6 +52,10 @@ const runs: Readonly<Record<string, LongRun>> = {
     needsBuild: true
   },
   tabs: { script: 'tabs/run.ts', shows: 'ten tabs share one peer while their leader dies' },
+  offline: {
+    script: 'offline/run.ts',
+    shows: 'a page gets 100,000 entries over a link that keeps breaking, and has them offline'
+  },
   networks: {
     script: 'networks/run.ts',
     shows: 'peers meet through NAT and firewalls; needs root'

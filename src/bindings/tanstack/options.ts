@@ -4,15 +4,27 @@
  */
 import { StoreError } from '../../core/errors.ts'
 import type { Collection, CollectionReads } from '../../store/api/collections.ts'
+import type { Peer } from '../../store/api/peer.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { live } from '../../support/live.ts'
 import { kindOf } from '../../support/text.ts'
 import { RowShape, type AnyRow } from './rows.ts'
 import { SyncRun, type Group, type Groups } from './sync-run.ts'
 import type { Row, RowOptions, RowsConfig, RowsState, RowsUtils } from './types.ts'
-import { Writes, type Mutation } from './writes.ts'
+import { writeAll, type Mutation, type Table } from './writes.ts'
 
 const notRunning: RowsState = { from: 'kept', isWhole: false, errors: [] }
+
+interface SyncedTable extends Table {
+  readonly runs: ReadonlySet<SyncRun>
+  /** The end of its last transaction, while that is open. */
+  lastWrite?: Promise<void> | undefined
+}
+
+type Mutations = readonly (readonly [SyncedTable, Mutation])[]
+
+/** By their `acceptMutations`, which TanStack DB keeps in the `utils` of a collection. */
+const tables = new WeakMap<object, SyncedTable>()
 
 /**
  * The options for `createCollection` of TanStack DB. Its rows are the entries of `collection`, and
@@ -32,7 +44,6 @@ export function dynameshOptions<Value, const Options extends RowOptions = RowOpt
     group === undefined ? source : source.in(group)
   const shape = new RowShape(checked.groups !== undefined, checked.field)
   shape.checkFits(source.type)
-  const writes = new Writes(shape, listOf)
   /** One for each collection that was made of these options and has started. */
   const runs = new Set<SyncRun>()
   let groups: Groups = checked.groups ?? [undefined]
@@ -49,19 +60,14 @@ export function dynameshOptions<Value, const Options extends RowOptions = RowOpt
     set(state)
   })
 
-  const accept = async ({
+  const table: SyncedTable = { shape, listOf, runs }
+  const write = (mutations: Mutations): Promise<void> =>
+    writeInOrder(source.peer as Peer, mutations)
+  const accept = ({
     transaction
   }: {
     readonly transaction: { readonly mutations: readonly Mutation[] }
-  }): Promise<void> => {
-    try {
-      await writes.make(transaction.mutations)
-    } finally {
-      // TanStack DB drops its own picture of the edit next. If it lacked ours then, the row would
-      // flicker.
-      await Promise.all(Array.from(runs, run => run.caughtUp()))
-    }
-  }
+  }): Promise<void> => write(transaction.mutations.map(mutation => [table, mutation]))
   const utils: RowsUtils = {
     state: { subscribe, snapshot: () => state },
     setGroups: names => {
@@ -73,15 +79,24 @@ export function dynameshOptions<Value, const Options extends RowOptions = RowOpt
       groups = checkedGroups(names)
       for (const run of runs) run.follow(groups)
     },
-    acceptMutations: ({ mutations }) => {
-      const own = mutations.filter(
-        mutation =>
-          (mutation.collection.utils as Partial<RowsUtils>).acceptMutations ===
-          utils.acceptMutations
+    acceptMutations: async ({ mutations }, others = []) => {
+      const accepted = [table, ...others.map(tableOf)]
+      if (accepted.includes(undefined))
+        throw new StoreError(
+          'ERR_OPTIONS',
+          'The other tables of acceptMutations must be made with dynameshOptions.'
+        )
+      await write(
+        mutations.flatMap(mutation => {
+          const own = tableOf(mutation.collection)
+          return own !== undefined && accepted.includes(own)
+            ? [[own, mutation as object as Mutation] as const]
+            : []
+        })
       )
-      return accept({ transaction: { mutations: own as readonly object[] as readonly Mutation[] } })
     }
   }
+  tables.set(utils.acceptMutations, table)
   const config: RowsConfig<AnyRow> = {
     getKey: row => shape.keyOf(row),
     sync: {
@@ -103,6 +118,33 @@ export function dynameshOptions<Value, const Options extends RowOptions = RowOpt
     utils
   }
   return config as unknown as RowsConfig<Row<Value, Options>>
+}
+
+/** Begins to write a transaction at once, and ends after the earlier ones of its tables. */
+function writeInOrder(peer: Peer, mutations: Mutations): Promise<void> {
+  const written = [...new Set(mutations.map(([table]) => table))]
+  const earlier = written.flatMap(({ lastWrite }) => lastWrite ?? [])
+  // TanStack DB holds other people's changes back while any transaction of a table is open. If
+  // each letter that a user types waited for the owners, there would always be one.
+  const until = earlier.length > 0 ? 'saved here' : undefined
+  const write = async (): Promise<void> => {
+    try {
+      await writeAll(peer, mutations, { until })
+    } finally {
+      // TanStack DB drops its own picture of the edit next. The row would flicker if it lacked ours
+      // then, or still had its picture of an earlier edit.
+      await Promise.allSettled(earlier)
+      await Promise.all(written.flatMap(({ runs }) => Array.from(runs, run => run.caughtUp())))
+      for (const table of written) if (table.lastWrite === writing) table.lastWrite = undefined
+    }
+  }
+  const writing = write()
+  for (const table of written) table.lastWrite = writing
+  return writing
+}
+
+function tableOf({ utils }: { readonly utils: object }): SyncedTable | undefined {
+  return tables.get(Reflect.get(Object(utils), 'acceptMutations') as object)
 }
 
 function isSameState(a: RowsState, b: RowsState): boolean {

@@ -25,6 +25,7 @@ import type {
 import { validated } from './data-types/schema.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { noContext } from '../mirror/edits.ts'
+import { isSameData } from '../../support/same-data.ts'
 import { kindOf, utf8 } from '../../support/text.ts'
 import type { Clearings } from './clearing.ts'
 import {
@@ -45,6 +46,7 @@ import {
   type Format,
   type Formats
 } from './formats.ts'
+import type { Notices } from './notices.ts'
 import type { ContextInput } from '../api/keys.ts'
 import type { Random } from '../../ports/random.ts'
 
@@ -55,6 +57,15 @@ interface CollectionParts extends ReadParts {
   readonly random: Random
   readonly editor: Editor
   readonly clearings: Clearings
+  readonly notices: Notices
+}
+
+/** What a batch needs to write the entries of a collection. */
+export interface EntryWriting {
+  readonly list: string
+  readonly formats: Formats<unknown>
+  /** Only with a codec: checks a value, and gives its bytes before any encryption. */
+  readonly encode?: (value: unknown) => Uint8Array
 }
 
 /** Ends an update whose change leaves the entry as it is. */
@@ -63,6 +74,8 @@ class Unchanged extends Error {}
 /** The collections of one peer. */
 export class Collections {
   readonly #parts: CollectionParts
+  /** By the `update` of each collection, which a copy of its object has too. */
+  readonly #writings = new WeakMap<object, EntryWriting>()
 
   constructor(parts: CollectionParts) {
     this.#parts = parts
@@ -73,6 +86,11 @@ export class Collections {
       | DataTypeCollectionOptions<Value>
       | CodecCollectionOptions<Value>
     return 'of' in checked ? this.#ofDataType(name, checked) : this.#ofCodec(name, checked)
+  }
+
+  /** `undefined` for anything but a collection of this peer. */
+  writingOf(collection: unknown): EntryWriting | undefined {
+    return this.#writings.get(Reflect.get(Object(collection), 'update') as object)
   }
 
   #formats<Value>(list: string, codec: unknown, format: Format<Value>): Formats<Value> {
@@ -89,7 +107,8 @@ export class Collections {
     given: DataTypeCollectionOptions<Value>
   ): DataTypeCollection<Value> {
     const { editor, clearings } = this.#parts
-    const formats = this.#formats(list, given.of, dataTypeFormat(given))
+    const format = dataTypeFormat(given, newer => this.#parts.notices.newerVersion(list, newer))
+    const formats = this.#formats(list, given.of, format)
     return {
       ...collectionReads(this.#parts, list, formats),
       type: plain(given.of),
@@ -106,12 +125,12 @@ export class Collections {
       },
       update: this.#updateOf(list, formats),
       delete: async (id, options) => {
-        const [key, format] = [this.#keyToWrite(list, id), formats(id)]
+        const [key, ofEntry] = [this.#keyToWrite(list, id), formats(id)]
         if (!isEncrypted(given.of)) return editor.delete(key, options)
         const staying: Expected['staying'] = shown =>
-          format.read(shown).error?.code === 'ERR_DECRYPTION' ? shown : []
+          ofEntry.read(shown).error?.code === 'ERR_DECRYPTION' ? shown : []
         return editor.showing(key, { staying }, options, () =>
-          this.#deleteOpened(key, format, options)
+          this.#deleteOpened(key, ofEntry, options)
         )
       }
     }
@@ -120,15 +139,15 @@ export class Collections {
   #ofCodec<Value>(list: string, given: CodecCollectionOptions<Value>): CodecCollection<Value> {
     const { peer, random, editor, clearings } = this.#parts
     const formats = this.#formats(list, given.codec, codecFormat(given))
+    const encode = (value: unknown): Uint8Array =>
+      plain(given.codec).encode(validated(given.schema, value as Value, 'ERR_VALUE_TYPE'))
     return {
       ...collectionReads(this.#parts, list, formats),
       in: group => this.#ofCodec(groupOf(list, group), given),
       clear: options => clearings.clearCollection(list, group => groupOf(list, group), options),
       put: async (id, context, value, options) => {
         const [key, { sealed }] = [this.#keyToWrite(list, id), formats(id)]
-        const bytes = editor.preparing(key, () =>
-          plain(given.codec).encode(validated(given.schema, value, 'ERR_VALUE_TYPE'))
-        )
+        const bytes = editor.preparing(key, () => encode(value))
         const put = (stored: Uint8Array, named: typeof options): Promise<PutResult> =>
           editor.showing(key, { staying: stayingBeside(context), value: stored }, options, () =>
             peer.put(key, context, stored, named)
@@ -139,7 +158,7 @@ export class Collections {
           retryIdOf((peer.replicaId + toHex(random.bytes(4))) as RequestId)) as RequestId
         return put(sealedFor(requestId, bytes, sealed), { ...options, requestId })
       },
-      update: this.#updateOf(list, formats),
+      update: this.#updateOf(list, formats, encode),
       delete: async (id, context, options) => {
         const key = this.#keyToWrite(list, id)
         editor.preparing(key, () => usableContext(context))
@@ -180,41 +199,35 @@ export class Collections {
     }
   }
 
-  #updateOf<Value>(list: string, formats: Formats<Value>): Collection<Value>['update'] {
+  #updateOf<Value>(
+    list: string,
+    formats: Formats<Value>,
+    encode?: EntryWriting['encode']
+  ): Collection<Value>['update'] {
     const update = async (
       id: string,
       change: Updater<Value>,
       options?: UpdateOptions
     ): Promise<PutResult | undefined> =>
-      this.#update(this.#keyToWrite(list, id), formats(id), change, options)
+      this.#update(list, this.#keyToWrite(list, id), formats(id), change, options)
+    this.#writings.set(update, { list, formats, ...(encode && { encode }) })
     // It answers `undefined` only if the change does.
     return update as Collection<Value>['update']
   }
 
   async #update<Value>(
+    list: string,
     key: Key,
     format: Format<Value>,
     change: Updater<Value>,
     options: UpdateOptions | undefined
   ): Promise<PutResult | undefined> {
-    this.#parts.editor.preparing(key, () => {
-      if (typeof change !== 'function')
-        throw new StoreError(
-          'ERR_OPTIONS',
-          `update needs a function that makes the new value of the old one, got ${kindOf(change)}.`
-        )
-    })
+    this.#parts.editor.preparing(key, () => mustBeChange(change))
     const valueAfter = (siblings: readonly SiblingInfo[]): Value => {
-      const { value, error } = format.read(siblings)
-      // The write would supersede the sibling that could not be read.
-      if (error !== undefined) throw error
-      const next = change(value)
+      const next = changedValue(format, change, siblings, () =>
+        this.#parts.notices.changeNotReturned(list)
+      )
       if (next === undefined) throw new Unchanged()
-      if (next instanceof Promise)
-        throw new StoreError(
-          'ERR_VALUE_NOT_SERIALIZABLE',
-          'The function of an update must not be async. Await what it needs before the call.'
-        )
       return next
     }
     try {
@@ -265,6 +278,47 @@ export class Collections {
     if (state === 'saved here' || state === 'waiting for the network') return false
     return peer.members().some(({ durable }) => durable)
   }
+}
+
+export function mustBeChange(change: unknown): void {
+  if (typeof change !== 'function')
+    throw new StoreError(
+      'ERR_OPTIONS',
+      `update needs a function that makes the new value of the old one, got ${kindOf(change)}.`
+    )
+}
+
+/**
+ * What the function of an update makes of an entry's siblings. `notReturned` is called if it has
+ * changed its argument and returned nothing.
+ */
+export function changedValue<Value>(
+  format: Format<Value>,
+  change: Updater<Value>,
+  siblings: readonly SiblingInfo[],
+  notReturned?: () => void
+): Value | undefined {
+  const { value, error } = format.read(siblings)
+  // The write would supersede the sibling that could not be read.
+  if (error !== undefined) throw error
+  const next = change(value)
+  if (next === undefined && wasChanged(value, () => format.read(siblings).value)) notReturned?.()
+  if (next instanceof Promise)
+    throw new StoreError(
+      'ERR_VALUE_NOT_SERIALIZABLE',
+      'The function of an update must not be async. Await what it needs before the call.'
+    )
+  return next
+}
+
+/**
+ * True if a value differs from a new read of it. Instances of a codec's classes differ from read to
+ * read anyway, so nothing can be said of them.
+ */
+function wasChanged(value: unknown, readAgain: () => unknown): boolean {
+  if (typeof value !== 'object') return false
+  const fresh = readAgain()
+  return !isSameData(value, fresh) && isSameData(fresh, readAgain())
 }
 
 /**

@@ -13,6 +13,7 @@ import type { KeyInfo } from '../api/status.ts'
 import { waitOf, type CheckedScope } from '../input/call-input.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import { scopesOf, scopesOfClear } from '../outbox/sync-scopes.ts'
+import type { BatchAnswer } from '../requests/batch.ts'
 import { untilAborted } from '../runtime/wait.ts'
 import {
   callTable,
@@ -180,6 +181,7 @@ function reads(tab: Tab): Careful {
       tab.unawaited(tab.calls.run('markWatch', [id, mark]))
     },
     changes: ({ signal }, asked) => carriedChanges(tab.calls, asked, signal),
+    offline: ({ signal, back }) => tab.calls.run('offline', [], { signal, attempt: () => back }),
     // Each leader asks the tab for all that it needs.
     visit: ({ back }, room) => tab.calls.run('visit', [room], { attempt: () => back }),
     keys: (_, listing) =>
@@ -265,6 +267,24 @@ function writes(tab: Tab): Careful {
           shown && { ...shown, requestId: idOf(request) }
         )
       ),
+    batch: ({ back }, keys, request) => {
+      // Every leader gets the same writes, so that the batch counts once.
+      const answers = new Map<number, Promise<BatchAnswer>>()
+      const answer: typeof back = question => {
+        if (question === 'entered') return back(question)
+        const made = answers.get(question.from) ?? back(question)
+        answers.set(question.from, made)
+        return made
+      }
+      const asked = { ...sent(request) }
+      const writing = tab.calls.run('batch', [keys, asked], {
+        ...waitOf(request),
+        attempt: () => answer,
+        requestId: () => (answers.size > 0 ? '' : undefined),
+        beforeResending: () => (asked.isResent = answers.size > 0)
+      })
+      return counted({}, writing, [...new Set(keys.flatMap(({ key }) => scopesOf({ key })))])
+    },
     clear: (_, lists, request) => {
       // A clear is a write, so it must not be repeated hours later. It has no request id of its
       // own.

@@ -10,11 +10,13 @@
 import type { Checker } from '../../../src/simulation/devices/scene.ts'
 import { absenceBugs } from './absence-bugs.ts'
 import { accessBugs } from './access-bugs.ts'
+import { batchBugs } from './batch-bugs.ts'
 import { deviceBugs } from './device-bugs.ts'
 import { editBugs } from './edit-bugs.ts'
 import { outboxBugs } from './outbox-bugs.ts'
 import { presenceBugs } from './presence-bugs.ts'
 import { textBugs } from './text-bugs.ts'
+import { ruleBugs } from './rule-bugs.ts'
 import { viewBugs } from './view-bugs.ts'
 
 export interface PlantedBug {
@@ -42,8 +44,10 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...editBugs,
   ...presenceBugs,
   ...textBugs,
+  ...ruleBugs,
   ...viewBugs,
   ...outboxBugs,
+  ...batchBugs,
   // Data types and expiry.
   {
     name: 'upgrades-add-up',
