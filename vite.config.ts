@@ -23,6 +23,8 @@ const entries = [
   'react',
   'yjs/react',
   'yjs',
+  'files/react',
+  'files',
   'order',
   'agree',
   'actions',

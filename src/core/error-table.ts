@@ -33,8 +33,10 @@ export interface ErrorTable {
    */
   ERR_VALUE_TYPE: 'InvalidArgumentError'
   /**
-   * A value, or a visitor's name and state, has more bytes than it may have.
-   * @remedy Split it into the items of a list, or store it elsewhere and keep its address here.
+   * A value, or a visitor's name and state, has more bytes than it may have. Or a file has more
+   * than `fileBytesMax`.
+   * @remedy Store a photo or another file with `dynamesh/files`, and keep its reference in the
+   * entry. Make a long array the entries of a collection.
    */
   ERR_VALUE_TOO_LARGE: 'LimitError'
   /**

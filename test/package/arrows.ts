@@ -101,6 +101,8 @@ const packages: Readonly<Partial<Record<Layer, RegExp>>> = {
 const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
   // Bindings use a peer only by its public calls. `unexportedNames` checks all but the first.
   bindings: [
+    // Files are flushed as a peer's folder is.
+    'adapters/filesystem/make-folder.ts',
     'store/api/',
     'store/operations/readable-values.ts',
     'store/collections/json-codec.ts',

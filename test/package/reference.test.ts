@@ -72,6 +72,7 @@ const surroundings = `
   import type { Place } from './entry/order.ts'
   declare function createCollection(options: object): unknown
   declare const cards: DataTypeCollection<{ place: Place }>, entries: { id: string; value: { place: Place } }[]
+  declare const files: import('./entry/files.ts').Files, photo: import('./entry/files.ts').FileReference
   declare function retry(): void
   import type { ActionDefinition, ActionDefinitions, Actions, ActionServer, Applying, Deciding } from './entry/actions.ts'
   declare const actions: Actions, server: ActionServer, deciding: Deciding, applying: Applying, definitions: ActionDefinitions

@@ -22,6 +22,7 @@ const parts: Readonly<Record<string, (type: string, receiver: string) => string>
   functions: () => functionSections('entry/nodejs', 'entry/browser-split'),
   hooks: () => functionSections('entry/react'),
   yjs: () => functionSections('entry/yjs', 'entry/yjs-react'),
+  files: () => functionSections('entry/files', 'entry/files-react', 'entry/files-server'),
   agree: () => functionSections('entry/agree'),
   actions: () => functionSections('entry/actions'),
   derive: () => functionSections('entry/derive'),

@@ -1,0 +1,114 @@
+/** Files in an IndexedDB database of their own, so that they take no room from a peer's bounds. */
+import { openDB, type DBSchema, type IDBPDatabase, type IDBPTransaction } from 'idb'
+import { StoreError } from '../../core/errors.ts'
+import type { Device, News, Row, Upload } from './device.ts'
+
+/** Blobs lie apart, because changing a row would otherwise write its blob again. */
+interface Schema extends DBSchema {
+  rows: { key: string; value: Row }
+  blobs: { key: string; value: Blob }
+}
+type Writing = IDBPTransaction<Schema, ['rows', 'blobs'], 'readwrite'>
+
+export async function openBrowserDevice(
+  storage: string,
+  onNews: (news: News) => void
+): Promise<Device> {
+  if (globalThis.indexedDB === undefined || globalThis.navigator?.locks === undefined)
+    throw new StoreError(
+      'ERR_IDB_UNAVAILABLE',
+      'Files need IndexedDB and Web Locks. Serve the page over https, and allow site data.'
+    )
+  const name = `dynamesh-files:${storage}`
+  let opened: Promise<IDBPDatabase<Schema>> | undefined
+  // The browser may close a database at any time. The next call then opens it again.
+  const database = (): Promise<IDBPDatabase<Schema>> =>
+    (opened ??= openDB<Schema>(name, 1, {
+      upgrade: created => {
+        created.createObjectStore('rows', { keyPath: 'path' })
+        created.createObjectStore('blobs')
+      },
+      blocking: disconnect,
+      terminated: disconnect
+    }).catch((error: unknown) => {
+      opened = undefined
+      throw error
+    }))
+  const disconnect = (): void => {
+    opened?.then(open => open.close()).catch(() => {})
+    opened = undefined
+  }
+  const write = async (work: (writing: Writing) => Promise<unknown>): Promise<void> => {
+    const writing = (await database()).transaction(['rows', 'blobs'], 'readwrite', {
+      durability: 'strict'
+    })
+    await Promise.all([work(writing), writing.done])
+  }
+  await database()
+  const channel = new BroadcastChannel(name)
+  channel.onmessage = ({ data }: MessageEvent<News>) => onNews(data)
+  const onOnline = (): void => onNews({ kind: 'changed' })
+  addEventListener('online', onOnline)
+  return {
+    rows: async () => (await database()).getAll('rows'),
+    read: async path => {
+      const reading = (await database()).transaction(['rows', 'blobs'])
+      const [row, blob] = await Promise.all([
+        reading.objectStore('rows').get(path),
+        reading.objectStore('blobs').get(path),
+        reading.done
+      ])
+      return row && blob && { row, blob }
+    },
+    add: (row, blob) =>
+      write(async writing => {
+        const [rows, blobs] = [writing.objectStore('rows'), writing.objectStore('blobs')]
+        if ((await rows.count(row.path)) === 0)
+          await Promise.all([rows.put(row), blobs.put(blob, row.path)])
+      }),
+    change: (path, change) =>
+      write(async writing => {
+        const [rows, blobs] = [writing.objectStore('rows'), writing.objectStore('blobs')]
+        const before = await rows.get(path)
+        const after = before && change(before)
+        await (after ? rows.put(after) : Promise.all([rows.delete(path), blobs.delete(path)]))
+      }),
+    clear: check =>
+      write(async writing => {
+        const [rows, blobs] = [writing.objectStore('rows'), writing.objectStore('blobs')]
+        check(await rows.getAll())
+        await Promise.all([rows.clear(), blobs.clear()])
+      }),
+    alone: async (send, signal) => navigator.locks.request(name, { signal }, send),
+    tell: news => channel.postMessage(news),
+    put,
+    close: () => {
+      removeEventListener('online', onOnline)
+      channel.close()
+      disconnect()
+    }
+  }
+}
+
+/** `fetch` tells no progress of an upload. */
+function put({
+  url,
+  headers,
+  withCookies,
+  blob,
+  signal,
+  onProgress
+}: Upload): ReturnType<Device['put']> {
+  return new Promise((resolve, reject) => {
+    signal.throwIfAborted()
+    const request = new XMLHttpRequest()
+    request.open('PUT', url)
+    request.withCredentials = withCookies
+    for (const [name, value] of Object.entries(headers)) request.setRequestHeader(name, value)
+    request.upload.onprogress = ({ loaded }) => onProgress(loaded)
+    request.onload = () => resolve({ status: request.status, text: request.responseText })
+    request.onloadend = () => reject(new Error('The upload broke off.'))
+    signal.addEventListener('abort', () => request.abort())
+    request.send(blob)
+  })
+}

@@ -1,0 +1,62 @@
+/** What `dynamesh/files` needs of a browser or of Node.js. */
+import { isStoreError, StoreError, type ErrorCode } from '../../core/errors.ts'
+
+/** What a device knows of a file. The key of an encrypted file is never stored with it. */
+export interface Row {
+  readonly path: string
+  readonly bytes: number
+  readonly hash: string
+  /** When it was added, and once it is sent, when it was last read. */
+  readonly usedAt: number
+  readonly isSent: boolean
+  readonly isKept: boolean
+  readonly refusal?: Reason | undefined
+}
+
+/** An error in a form that can be stored, and told to other tabs. */
+export interface Reason {
+  readonly code: ErrorCode
+  readonly message: string
+}
+
+/** What the tabs tell each other. */
+export type News =
+  | { readonly kind: 'changed' | 'forgotten' }
+  | { readonly kind: 'progress'; readonly path: string; readonly sentBytes: number }
+  | { readonly kind: 'failed'; readonly reason: Reason }
+
+export interface Upload {
+  readonly url: string
+  readonly headers: Record<string, string>
+  readonly withCookies: boolean
+  readonly blob: Blob
+  readonly signal: AbortSignal
+  readonly onProgress: (sentBytes: number) => void
+}
+
+/** Each change is atomic, and on the disk when it resolves. */
+export interface Device {
+  rows(): Promise<Row[]>
+  read(path: string): Promise<{ readonly row: Row; readonly blob: Blob } | undefined>
+  /** Does nothing if the path has a row. */
+  add(row: Row, blob: Blob): Promise<void>
+  /** Does nothing if the path has no row. A result of `undefined` deletes the file. */
+  change(path: string, change: (row: Row) => Row | undefined): Promise<void>
+  /** Deletes everything, unless `check` throws. */
+  clear(check: (rows: readonly Row[]) => void): Promise<void>
+  /** Runs `send` while no other tab does. */
+  alone(send: () => Promise<void>, signal: AbortSignal): Promise<void>
+  tell(news: News): void
+  put(upload: Upload): Promise<{ readonly status: number; readonly text: string }>
+  close(): void
+}
+
+export type OpenDevice = (storage: string, onNews: (news: News) => void) => Promise<Device>
+
+export function diskError(cause: unknown): StoreError {
+  if (isStoreError(cause)) return cause
+  const { name, code } = Object(cause) as { name?: unknown; code?: unknown }
+  return name === 'QuotaExceededError' || code === 'ENOSPC' || code === 'EDQUOT'
+    ? new StoreError('ERR_QUOTA', 'The disk has no room for the file. Free some space.', { cause })
+    : new StoreError('ERR_IO', 'A file could not be read or written. See the cause.', { cause })
+}

@@ -1,0 +1,324 @@
+/**
+ * The files of a device. A file is unsent until the storage has it, and only then joins the cache,
+ * which drops the least recently used. No bytes are handed out unless they match the reference.
+ */
+import { StoreError } from '../../core/errors.ts'
+import { live, type Live } from '../../support/live.ts'
+import { OptionReader } from '../../support/option-reader.ts'
+import {
+  diskError,
+  type Device,
+  type News,
+  type OpenDevice,
+  type Reason,
+  type Row
+} from './device.ts'
+import { decrypt, encrypt, hashOf, randomHex, storedBytes } from './pieces.ts'
+import {
+  checkedReference,
+  countedBytes,
+  safeType,
+  segmentOf,
+  type FileReference
+} from './reference.ts'
+import { Remote } from './remote.ts'
+import { backoffMs, pause, Sender, unsentOf } from './sender.ts'
+import type { Files, FilesOptions, FileView, Uploads } from './types.ts'
+
+type Settings = FilesOptions & { readonly fileBytesMax: number; readonly cacheBytesMax: number }
+
+export async function openFilesOn(openDevice: OpenDevice, options: FilesOptions): Promise<Files> {
+  const settings = settingsOf(options)
+  let files: DeviceFiles | undefined
+  try {
+    const device = await openDevice(settings.storage, news => files?.hear(news))
+    files = new DeviceFiles(device, settings, await device.rows())
+    return files
+  } catch (error) {
+    throw diskError(error)
+  }
+}
+
+function settingsOf(options: FilesOptions): Settings {
+  const names = ['storage', 'url', 'user', 'peer', 'headers', 'fileBytesMax', 'cacheBytesMax']
+  const reader = new OptionReader('openFiles options', options, names)
+  for (const name of ['storage', 'url', 'user']) reader.text(name, '', 4096, reader.get(name) ?? '')
+  if (reader.get('peer') !== undefined && reader.parts('peer', ['sync']) === undefined)
+    reader.problem('ERR_OPTIONS', 'peer must be a peer')
+  if (!['undefined', 'function'].includes(typeof reader.get('headers')))
+    reader.problem('ERR_OPTIONS', 'headers must be a function')
+  const fileBytesMax = reader.integer('fileBytesMax', 2 ** 30, 1, 2 ** 32 - 2 ** 20)
+  const cacheBytesMax = reader.integer('cacheBytesMax', 2 ** 28, 0, Number.MAX_SAFE_INTEGER)
+  reader.finish()
+  segmentOf(options.user, 'user')
+  return { ...options, fileBytesMax, cacheBytesMax }
+}
+
+class DeviceFiles implements Files {
+  readonly #device: Device
+  readonly #settings: Settings
+  readonly #remote: Remote
+  readonly #sender: Sender
+  readonly #closed = new AbortController()
+  readonly #uploads: Live<Uploads>
+  #unsent: readonly Row[]
+  /** What the sending tab has told last. */
+  #attempt: News | undefined
+  #current: Uploads = { unsent: [], error: undefined }
+  #onShow: ((uploads: Uploads) => void) | undefined
+
+  constructor(device: Device, settings: Settings, rows: readonly Row[]) {
+    this.#device = device
+    this.#settings = settings
+    this.#remote = new Remote(settings, device.put)
+    this.#unsent = unsentOf(rows)
+    this.#show()
+    const { subscribe } = live(this.#current, set => (this.#onShow = set)(this.#current))
+    this.#uploads = { subscribe, snapshot: () => this.#current }
+    this.#sender = new Sender({
+      device,
+      remote: this.#remote,
+      peer: settings.peer,
+      closed: this.#closed.signal,
+      announce: news => this.#announce(news),
+      trimCache: () => this.#trimCache(settings.cacheBytesMax)
+    })
+  }
+
+  add(group: string, blob: Blob, options?: { readonly encrypt?: boolean }): Promise<FileReference> {
+    return this.#changing(async () => {
+      const reader = new OptionReader('add options', options, ['encrypt'])
+      const key = reader.boolean('encrypt', false) ? randomHex(32) : undefined
+      reader.finish()
+      if (typeof blob?.arrayBuffer !== 'function' || typeof blob.size !== 'number')
+        throw new StoreError('ERR_VALUE_TYPE', 'A file must be a Blob or a File.')
+      this.#mustFit(blob.size)
+      const path = `${segmentOf(this.#settings.user, 'user')}/${segmentOf(group, 'group')}/${randomHex(16)}`
+      const stored = key === undefined ? blob : await encrypt(blob, key)
+      const hash = await hashOf(stored)
+      await this.#store(
+        { path, bytes: stored.size, hash, usedAt: Date.now(), isSent: false, isKept: false },
+        stored
+      )
+      return { path, size: blob.size, type: safeType(blob.type), hash, ...(key && { key }) }
+    })
+  }
+
+  get(given: FileReference, options?: { readonly signal?: AbortSignal }): Promise<Blob> {
+    return this.#whileOpen(async () => {
+      const reader = new OptionReader('get options', options, ['signal'])
+      const [file, signal] = [checkedReference(given), reader.signal('signal')]
+      reader.finish()
+      const stored = await this.#obtain(file, false, signal)
+      const blob = file.key === undefined ? stored : await decrypt(stored, file.key)
+      return blob.slice(0, blob.size, file.type)
+    })
+  }
+
+  live(file: FileReference): Live<FileView> {
+    const follow = async (set: (view: FileView) => void, left: AbortSignal): Promise<void> => {
+      const signal = AbortSignal.any([left, this.#closed.signal])
+      for (let failures = 0; !left.aborted; failures++) {
+        const view = await this.get(file, { signal }).then(
+          (blob): FileView => ({ state: 'ready', blob }),
+          (error: unknown) => failedView(diskError(error))
+        )
+        set(view)
+        if (view.state === 'ready' || view.state === 'failed') return
+        await pause(signal, backoffMs(failures))
+      }
+    }
+    return live<FileView>({ state: 'loading' }, (set, left) => void follow(set, left))
+  }
+
+  keep(file: FileReference): Promise<void> {
+    return this.#whileOpen(async () => void (await this.#obtain(checkedReference(file), true)))
+  }
+
+  release(file: { readonly path: string }): Promise<void> {
+    return this.#whileOpen(async () => {
+      await this.#device.change(file.path, row => ({ ...row, isKept: false }))
+      await this.#trimCache(this.#settings.cacheBytesMax)
+    })
+  }
+
+  uploads(): Live<Uploads> {
+    return this.#uploads
+  }
+
+  retry(file: { readonly path: string }): Promise<void> {
+    return this.#changing(() =>
+      this.#device.change(file.path, row => ({ ...row, refusal: undefined }))
+    )
+  }
+
+  discard(file: { readonly path: string }): Promise<void> {
+    return this.#changing(() => this.#device.change(file.path, () => undefined))
+  }
+
+  forget(options?: { readonly force?: boolean }): Promise<void> {
+    return this.#whileOpen(async () => {
+      await this.#device.clear(rows => {
+        const { length } = unsentOf(rows)
+        if (length > 0 && options?.force !== true)
+          throw new StoreError(
+            'ERR_UNSENT_WRITES',
+            `Only this device has ${length} of its files. Let them upload, or pass force: true.`,
+            { details: { files: length } }
+          )
+      })
+      this.#announce({ kind: 'forgotten' })
+      await this.#sender.ended
+    })
+  }
+
+  async close(): Promise<void> {
+    this.#closed.abort()
+    await this.#sender.ended
+    this.#device.close()
+  }
+
+  hear(news: News): void {
+    this.#attempt = news
+    if (news.kind === 'forgotten') {
+      this.#unsent = []
+      void this.close()
+    }
+    if (news.kind === 'changed') {
+      this.#sender.wake()
+      // The sender reads the same rows, and tells of a failure.
+      this.#refresh().catch(() => {})
+    } else this.#show()
+  }
+
+  #announce(news: News): void {
+    if (this.#closed.signal.aborted) return
+    this.#device.tell(news)
+    this.hear(news)
+  }
+
+  async #refresh(): Promise<void> {
+    this.#unsent = unsentOf(await this.#device.rows())
+    this.#show()
+  }
+
+  #show(): void {
+    const attempt = this.#attempt
+    const errorOf = ({ code, message }: Reason): StoreError => new StoreError(code, message)
+    const unsent = this.#unsent.map(({ path, bytes, refusal }) => ({
+      path,
+      bytes,
+      sentBytes: attempt?.kind === 'progress' && attempt.path === path ? attempt.sentBytes : 0,
+      refusal: refusal && errorOf(refusal)
+    }))
+    this.#current = {
+      unsent,
+      error: attempt?.kind === 'failed' ? errorOf(attempt.reason) : undefined
+    }
+    this.#onShow?.(this.#current)
+  }
+
+  /** The stored bytes of a file, from the device if they are whole there. */
+  async #obtain(file: FileReference, isKept: boolean, signal?: AbortSignal): Promise<Blob> {
+    const { path, hash } = file
+    const [bytes, usedAt] = [storedBytes(file), Date.now()]
+    const matches = async (blob: Blob): Promise<boolean> =>
+      blob.size === bytes && (await hashOf(blob)) === hash
+    const found = await this.#device.read(path).catch(() => undefined)
+    // Reading must work on a full disk. Only keeping needs a write.
+    const unlessKept = (error: unknown): void => {
+      if (isKept) throw error
+    }
+    if (found !== undefined && (await matches(found.blob).catch(() => false))) {
+      await this.#device
+        .change(path, row => ({
+          ...row,
+          isKept: isKept || row.isKept,
+          ...(row.isSent && { usedAt })
+        }))
+        .catch(unlessKept)
+      return found.blob
+    }
+    this.#mustFit(file.size)
+    const ended = AbortSignal.any([this.#closed.signal, ...(signal ? [signal] : [])])
+    const blob = await this.#remote.download(path, bytes, ended)
+    if (!(await matches(blob)))
+      throw new StoreError(
+        'ERR_VALUE_MALFORMED',
+        'The stored file does not match its reference. Restore it from a backup.'
+      )
+    const { cacheBytesMax } = this.#settings
+    const row = {
+      path,
+      bytes,
+      hash,
+      usedAt,
+      isSent: true,
+      isKept: isKept || found?.row.isKept === true
+    }
+    const cache = async (): Promise<void> => {
+      await this.#device.change(path, damaged => (damaged.isSent ? undefined : damaged))
+      await this.#store(row, blob)
+      await this.#trimCache(cacheBytesMax)
+    }
+    if (row.isKept || countedBytes(bytes) <= cacheBytesMax) await cache().catch(unlessKept)
+    return blob
+  }
+
+  /** On a full disk, the cache makes room for a file that must stay. */
+  async #store(row: Row, blob: Blob): Promise<void> {
+    this.#mustBeOpen()
+    try {
+      await this.#device.add(row, blob)
+    } catch (error) {
+      if (diskError(error).code !== 'ERR_QUOTA' || (row.isSent && !row.isKept)) throw error
+      await this.#trimCache(0)
+      await this.#device.add(row, blob)
+    }
+  }
+
+  async #trimCache(bytesMax: number): Promise<void> {
+    const isCached = (row: Row): boolean => row.isSent && !row.isKept
+    const cached = (await this.#device.rows()).filter(isCached).sort((a, b) => b.usedAt - a.usedAt)
+    let total = 0
+    for (const { path, bytes } of cached) {
+      total += countedBytes(bytes)
+      if (total > bytesMax)
+        await this.#device.change(path, row => (isCached(row) ? undefined : row))
+    }
+  }
+
+  #mustFit(size: number): void {
+    const { fileBytesMax } = this.#settings
+    if (size > fileBytesMax)
+      throw new StoreError(
+        'ERR_VALUE_TOO_LARGE',
+        `The file has ${size} bytes, and fileBytesMax is ${fileBytesMax}.`
+      )
+  }
+
+  #mustBeOpen(): void {
+    if (this.#closed.signal.aborted)
+      throw new StoreError('ERR_CLOSED', 'These files were closed or forgotten. Open them again.')
+  }
+
+  #changing<Result>(work: () => Promise<Result>): Promise<Result> {
+    return this.#whileOpen(async () => {
+      const result = await work()
+      await this.#refresh()
+      this.#announce({ kind: 'changed' })
+      return result
+    })
+  }
+
+  async #whileOpen<Result>(work: () => Promise<Result>): Promise<Result> {
+    this.#mustBeOpen()
+    return work().catch((error: unknown) => Promise.reject(diskError(error)))
+  }
+}
+
+function failedView(error: StoreError): FileView {
+  if (error.code === 'ERR_NOT_FOUND') return { state: 'not uploaded yet', error }
+  const isPassing = error.code === 'ERR_NETWORK' || error.code === 'ERR_NOT_ADMITTED'
+  return { state: isPassing ? 'waiting for the network' : 'failed', error }
+}

@@ -1,0 +1,93 @@
+/**
+ * Files in a folder that one process uses. Each has its bytes in `blobs/`, and its row in `rows/`.
+ * The row is written last and deleted first, so every row has its bytes.
+ */
+import { createHash } from 'node:crypto'
+import { openAsBlob } from 'node:fs'
+import { readFile, rename, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Device, Row, Upload } from './device.ts'
+import { pieceBytes } from './pieces.ts'
+import { deleteOldDrafts, namesIn, writeWhole } from './whole-file.ts'
+
+export async function openNodejsDevice(folder: string): Promise<Device> {
+  const nameOf = (path: string): string => createHash('sha256').update(path).digest('hex')
+  const fileOf = (kind: 'rows' | 'blobs', path: string): string => join(folder, kind, nameOf(path))
+  const rows = new Map<string, Row>()
+  const names = new Set(await namesIn(join(folder, 'rows')))
+  for (const name of names) {
+    const row = JSON.parse(await readFile(join(folder, 'rows', name), 'utf8')) as Row
+    rows.set(row.path, row)
+  }
+  for (const name of await namesIn(join(folder, 'blobs')))
+    if (!names.has(name) && /^[\da-f]{64}$/.test(name)) await rm(join(folder, 'blobs', name))
+  await deleteOldDrafts(folder)
+
+  let last: Promise<unknown> = Promise.resolve()
+  const inTurn = <Result>(work: () => Promise<Result>): Promise<Result> => {
+    const result = last.then(work)
+    last = result.catch(() => {})
+    return result
+  }
+  const save = async (row: Row): Promise<void> => {
+    await writeWhole(folder, fileOf('rows', row.path), [JSON.stringify(row)], rename)
+    rows.set(row.path, row)
+  }
+  const remove = async (path: string): Promise<void> => {
+    await rm(fileOf('rows', path), { force: true })
+    rows.delete(path)
+    await rm(fileOf('blobs', path), { force: true })
+  }
+  return {
+    rows: async () => [...rows.values()],
+    read: path =>
+      inTurn(async () => {
+        const row = rows.get(path)
+        return row && { row, blob: await openAsBlob(fileOf('blobs', path)) }
+      }),
+    add: (row, blob) =>
+      inTurn(async () => {
+        if (rows.has(row.path)) return
+        await writeWhole(folder, fileOf('blobs', row.path), piecesOf(blob), rename)
+        await save(row)
+      }),
+    change: (path, change) =>
+      inTurn(async () => {
+        const before = rows.get(path)
+        const after = before && change(before)
+        await (after ? save(after) : remove(path))
+      }),
+    clear: check =>
+      inTurn(async () => {
+        check([...rows.values()])
+        for (const path of rows.keys()) await remove(path)
+      }),
+    alone: send => send(),
+    tell: () => {},
+    put,
+    close: () => {}
+  }
+}
+
+async function* piecesOf(
+  blob: Blob,
+  onProgress?: Upload['onProgress']
+): AsyncGenerator<Uint8Array> {
+  for (let start = 0; start < blob.size; start += pieceBytes) {
+    yield new Uint8Array(await blob.slice(start, start + pieceBytes).arrayBuffer())
+    onProgress?.(Math.min(start + pieceBytes, blob.size))
+  }
+}
+
+async function put({ url, headers, blob, signal, onProgress }: Upload): ReturnType<Device['put']> {
+  const streamed = { body: piecesOf(blob, onProgress) as unknown as BodyInit, duplex: 'half' }
+  const response = await fetch(url, {
+    method: 'PUT',
+    headers: { ...headers, 'content-length': String(blob.size) },
+    // Otherwise `fetch` keeps a copy of the body, to send it again.
+    redirect: 'error',
+    signal,
+    ...streamed
+  })
+  return { status: response.status, text: await response.text() }
+}

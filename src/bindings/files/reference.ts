@@ -1,0 +1,69 @@
+/** What an entry holds in place of a file, and the paths under which files are stored. */
+import { fromHex, toHex } from '../../core/bytes/bytes.ts'
+import { StoreError } from '../../core/errors.ts'
+import { textOf, utf8 } from '../../support/text.ts'
+
+/** Plain JSON of about 200 bytes. Keep it whole, as in a register. */
+export type FileReference = {
+  /** Names the user, the group and the file. */
+  readonly path: string
+  /** The bytes of the file as it was added. */
+  readonly size: number
+  /** Its media type if no browser runs scripts in it, and else `application/octet-stream`. */
+  readonly type: string
+  /** The hash of the stored bytes. */
+  readonly hash: string
+  /** Only an encrypted file has it. Whoever has the reference can read the file. */
+  readonly key?: string
+}
+
+const nameBytesMax = 80
+const PATH = /^[a-z\d_-]{1,240}\/[a-z\d_-]{1,240}\/[\da-f]{32}$/
+const SAFE_TYPE =
+  /^(image\/(png|jpeg|gif|webp|avif|heic)|(audio|video)\/(mp4|mpeg|ogg|webm|wav)|text\/plain)$/
+
+/** Every file counts as at least this against a bound, so that their number is bounded too. */
+export const countedBytes = (bytes: number): number => Math.max(bytes, 64 * 1024)
+
+/** A blob of HTML or SVG would run its scripts in the origin of the page. */
+export function safeType(type: string): string {
+  return SAFE_TYPE.test(type) ? type : 'application/octet-stream'
+}
+
+export const isPath = (path: string): boolean => PATH.test(path)
+export const isHash = (text: unknown): text is string =>
+  typeof text === 'string' && /^[\da-f]{64}$/.test(text)
+
+/** A name as a part of a path: `board:42` is `board_3a42`. No file system mistakes two of these. */
+export function segmentOf(name: unknown, what: string): string {
+  const bytes = typeof name === 'string' && name.isWellFormed() ? [...utf8(name)] : []
+  if (bytes.length === 0 || bytes.length > nameBytesMax)
+    throw new StoreError('ERR_OPTIONS', `${what} must be a text of 1..${nameBytesMax} bytes.`)
+  return String.fromCharCode(...bytes).replace(
+    /[^a-z\d-]/g,
+    byte => `_${toHex(Uint8Array.of(byte.charCodeAt(0)))}`
+  )
+}
+
+/** The name of which `segment` is the only spelling, if there is one. */
+export function nameOf(segment: string): string | undefined {
+  const bytes = fromHex(segment.replace(/_(..)|./g, (all, hex?: string) => hex ?? toHex(utf8(all))))
+  const name = bytes !== undefined && bytes.length <= nameBytesMax ? textOf(bytes) : undefined
+  return name && segmentOf(name, 'A name') === segment ? name : undefined
+}
+
+/** A reference comes from another user's entry, so nothing in it is trusted. */
+export function checkedReference(given: unknown): FileReference {
+  const { path, size, type, hash, key } = Object(given) as Record<string, unknown>
+  const isSize = typeof size === 'number' && Number.isSafeInteger(size) && size >= 0
+  const isKey = key === undefined || isHash(key)
+  if (typeof path !== 'string' || !isPath(path) || !isSize || !isHash(hash) || !isKey)
+    throw new StoreError('ERR_VALUE_TYPE', 'This is no reference that files.add has returned.')
+  return {
+    path,
+    size,
+    hash,
+    type: safeType(typeof type === 'string' ? type : ''),
+    ...(key && { key })
+  }
+}

@@ -1,0 +1,143 @@
+/**
+ * A device's requests to the handler and the storage. A device asks before it uploads, so a file
+ * that is refused, or is stored already, costs no bytes.
+ */
+import { isStoreError, StoreError, type ErrorCode } from '../../core/errors.ts'
+import type { Device, Row } from './device.ts'
+import type { FilesOptions } from './types.ts'
+
+/** The handler's answer to `POST`. Without `url`, the bytes go to the handler itself. */
+export interface Permit {
+  readonly isStored: boolean
+  readonly url?: string
+  readonly headers?: Record<string, string>
+}
+
+/** A request ends when no byte has moved for so long. */
+const silenceMs = 60_000
+const CODES: Readonly<Record<number, ErrorCode>> = {
+  401: 'ERR_NOT_ADMITTED',
+  403: 'ERR_FORBIDDEN',
+  404: 'ERR_NOT_FOUND',
+  413: 'ERR_VALUE_TOO_LARGE',
+  422: 'ERR_VALUE_MALFORMED',
+  507: 'ERR_QUOTA'
+}
+
+export class Remote {
+  readonly #options: Pick<FilesOptions, 'url' | 'headers'>
+  readonly #put: Device['put']
+
+  constructor(options: Pick<FilesOptions, 'url' | 'headers'>, put: Device['put']) {
+    this.#options = options
+    this.#put = put
+  }
+
+  ask(row: Row, ended: AbortSignal): Promise<Permit> {
+    return watched(ended, async signal => {
+      const response = await this.#fetch('POST', this.#uploadUrl(row), signal)
+      const permit = (await response.json()) as Partial<Permit>
+      if (typeof permit.isStored !== 'boolean') throw new Error('This is no answer of the handler.')
+      return permit as Permit
+    })
+  }
+
+  async upload(
+    row: Row,
+    blob: Blob,
+    permit: Permit,
+    ended: AbortSignal,
+    onProgress: (sentBytes: number) => void
+  ): Promise<void> {
+    const isToHandler = permit.url === undefined
+    await watched(ended, async (signal, moved) => {
+      const { status, text } = await this.#put({
+        url: permit.url ?? this.#uploadUrl(row),
+        headers: (isToHandler ? await this.#options.headers?.() : permit.headers) ?? {},
+        withCookies: isToHandler,
+        blob,
+        signal,
+        onProgress: sentBytes => {
+          moved()
+          onProgress(sentBytes)
+        }
+      })
+      if (status < 300) return
+      // S3 answers 403 to a URL that has expired, and the next attempt gets a new one.
+      throw isToHandler ? errorOf(status, text) : new Error(`The storage answered ${status}.`)
+    })
+    // The device may now drop its only copy, and a login page also answers 200.
+    if (!(await this.ask(row, ended)).isStored)
+      throw new StoreError('ERR_NETWORK', 'The upload was answered, but the storage lacks it.')
+  }
+
+  /** Takes at most `bytes` bytes. */
+  download(path: string, bytes: number, ended: AbortSignal): Promise<Blob> {
+    return watched(ended, async (signal, moved) => {
+      let response = await this.#fetch('GET', this.#urlOf(path), signal)
+      if (response.headers.get('content-type') === 'application/json') {
+        const { url } = (await response.json()) as { url: string }
+        response = await fetch(url, { signal, cache: 'no-store' })
+        if (response.status === 404) throw errorOf(404, await response.text())
+      }
+      if (!response.ok || response.headers.get('content-type')?.startsWith('text/html') === true)
+        throw new Error(`The storage answered ${response.status}, and not with a file.`)
+      let received = 0
+      const counted = new TransformStream<Uint8Array, Uint8Array>({
+        transform: (part, next) => {
+          moved()
+          received += part.length
+          if (received > bytes) next.terminate()
+          else next.enqueue(part)
+        }
+      })
+      return new Response(response.body?.pipeThrough(counted)).blob()
+    })
+  }
+
+  #urlOf(path: string): string {
+    return `${this.#options.url.replace(/\/$/, '')}/${path}`
+  }
+
+  #uploadUrl({ path, bytes, hash }: Row): string {
+    return `${this.#urlOf(path)}?bytes=${bytes}&hash=${hash}`
+  }
+
+  async #fetch(method: string, url: string, signal: AbortSignal): Promise<Response> {
+    const headers = (await this.#options.headers?.()) ?? {}
+    const response = await fetch(url, { method, headers, signal, credentials: 'include' })
+    if (!response.ok) throw errorOf(response.status, await response.text())
+    return response
+  }
+}
+
+function errorOf(status: number, text: string): StoreError {
+  const told = /"message":"([^"\\]{1,500})"/.exec(text)?.[1]
+  const message = told ?? `The request for the file was answered with ${status}.`
+  return new StoreError(CODES[status] ?? 'ERR_NETWORK', message, { details: { status } })
+}
+
+/** Ends a request that stands still, and gives every failure a code. */
+async function watched<Result>(
+  ended: AbortSignal,
+  request: (signal: AbortSignal, moved: () => void) => Promise<Result>
+): Promise<Result> {
+  const silent = new AbortController()
+  let timer: ReturnType<typeof setTimeout> | undefined
+  const moved = (): void => {
+    clearTimeout(timer)
+    if (!silent.signal.aborted) timer = setTimeout(() => silent.abort(), silenceMs)
+  }
+  moved()
+  try {
+    return await request(AbortSignal.any([ended, silent.signal]), moved)
+  } catch (cause) {
+    if (isStoreError(cause)) throw cause
+    if (ended.aborted) throw new StoreError('ERR_ABORTED', 'The request for the file was aborted.')
+    const message = 'The storage of files cannot be reached. Check the connection, url and CORS.'
+    throw new StoreError('ERR_NETWORK', message, { cause })
+  } finally {
+    clearTimeout(timer)
+    silent.abort()
+  }
+}

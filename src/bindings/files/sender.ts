@@ -1,0 +1,126 @@
+/** Uploads the unsent files, oldest first and one at a time, in one tab at a time. */
+import type { ErrorCode } from '../../core/errors.ts'
+import { diskError, type Device, type News, type Row } from './device.ts'
+import type { Remote } from './remote.ts'
+import type { FilesOptions } from './types.ts'
+
+/** Trying again does not mend these. A login that has expired is not among them. */
+const REFUSALS: readonly ErrorCode[] = [
+  'ERR_FORBIDDEN',
+  'ERR_VALUE_TOO_LARGE',
+  'ERR_VALUE_MALFORMED',
+  'ERR_QUOTA',
+  'ERR_IO'
+]
+/** Files still arrive while the cluster is down. */
+const writesWaitMs = 30_000
+const attemptsInARow = 3
+
+export interface Sending {
+  readonly device: Device
+  readonly remote: Remote
+  readonly peer: FilesOptions['peer']
+  readonly closed: AbortSignal
+  readonly announce: (news: News) => void
+  readonly trimCache: () => Promise<void>
+}
+
+export class Sender {
+  readonly ended: Promise<void>
+  readonly #parts: Sending
+  #woken = new AbortController()
+  #failures = 0
+
+  constructor(parts: Sending) {
+    this.#parts = parts
+    parts.closed.addEventListener('abort', () => this.wake())
+    this.ended = this.#run()
+  }
+
+  wake(): void {
+    this.#woken.abort()
+  }
+
+  async #run(): Promise<void> {
+    const { device, closed, announce } = this.#parts
+    while (!closed.aborted) {
+      const { signal } = (this.#woken = new AbortController())
+      try {
+        await device.alone(() => this.#sendAll(), closed)
+        await pause(signal)
+      } catch (error) {
+        const { code, message } = diskError(error)
+        announce({ kind: 'failed', reason: { code, message } })
+        await pause(signal, backoffMs(this.#failures++))
+      }
+    }
+  }
+
+  async #sendAll(): Promise<void> {
+    const { device, announce, trimCache } = this.#parts
+    const waiting = unsentOf(await device.rows()).filter(row => row.refusal === undefined)
+    // A proxy may cut off every upload of one large file, which must not hold up the others.
+    const first = Math.floor(this.#failures / attemptsInARow) % Math.max(waiting.length, 1)
+    for (const { path } of [...waiting.slice(first), ...waiting.slice(0, first)]) {
+      const result = await this.#send(path).then(
+        (): Partial<Row> => ({ isSent: true }),
+        (error: unknown): Partial<Row> => {
+          const { code, message } = diskError(error)
+          if (!REFUSALS.includes(code)) throw error
+          return { refusal: { code, message } }
+        }
+      )
+      this.#failures = 0
+      await device.change(path, row => ({ ...row, ...result }))
+      await trimCache()
+      announce({ kind: 'changed' })
+    }
+  }
+
+  async #send(path: string): Promise<void> {
+    const { device, remote, closed, announce } = this.#parts
+    const found = await device.read(path)
+    if (found === undefined) return
+    const permit = await remote.ask(found.row, closed)
+    if (permit.isStored) return
+    await this.#afterWrites()
+    await remote.upload(found.row, found.blob, permit, closed, sentBytes =>
+      announce({ kind: 'progress', path, sentBytes })
+    )
+  }
+
+  /** On a thin link, one photo would hold up all edits. */
+  async #afterWrites(): Promise<void> {
+    const { peer, closed } = this.#parts
+    if (peer === undefined) return
+    const sent = new AbortController()
+    const unsubscribe = peer.sync().subscribe(state => {
+      if (state === 'on the server' || state === 'refused') sent.abort()
+    })
+    await pause(AbortSignal.any([sent.signal, closed]), writesWaitMs)
+    unsubscribe()
+  }
+}
+
+export function unsentOf(rows: readonly Row[]): Row[] {
+  return rows.filter(row => !row.isSent).sort((a, b) => a.usedAt - b.usedAt)
+}
+
+/** Grows to about 15 seconds, and differs between devices. */
+export function backoffMs(failures: number): number {
+  return Math.min(250 * 2 ** failures, 15_000) * (0.75 + Math.random() / 2)
+}
+
+/** Resolves when `signal` aborts, or after `ms`. */
+export function pause(signal: AbortSignal, ms?: number): Promise<void> {
+  return new Promise(resolve => {
+    if (signal.aborted) return resolve()
+    const end = (): void => {
+      clearTimeout(timer)
+      signal.removeEventListener('abort', end)
+      resolve()
+    }
+    const timer = ms === undefined ? undefined : setTimeout(end, ms)
+    signal.addEventListener('abort', end)
+  })
+}

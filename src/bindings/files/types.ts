@@ -1,0 +1,120 @@
+/** The public types of `dynamesh/files`. */
+import type { StoreError } from '../../core/errors.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { Live } from '../../support/live.ts'
+import type { FileReference } from './reference.ts'
+
+/** The options of `openFiles`. */
+export interface FilesOptions {
+  /** Names the database in a browser, and a folder under Node.js. Give each user their own. */
+  readonly storage: string
+  /** Where `filesHandler` is mounted, such as `'/files'`. */
+  readonly url: string
+  /** The user, as the handler's `login` names them. */
+  readonly user: string
+  /** An upload waits up to 30 seconds for this peer's unsent writes. @default none */
+  readonly peer?: Pick<Peer, 'sync'> | undefined
+  /** Gives headers for each request to the handler, such as a token. @default only cookies */
+  readonly headers?: (() => Record<string, string> | Promise<Record<string, string>>) | undefined
+  /** The largest file that `add` takes and `get` downloads. @default 1 GiB */
+  readonly fileBytesMax?: number | undefined
+  /** Bounds the cached files. Unsent and kept files do not count. @default 256 MiB */
+  readonly cacheBytesMax?: number | undefined
+}
+
+/** A file that only this device has. */
+export interface UnsentFile {
+  /** As in its reference. */
+  readonly path: string
+  /** The bytes to send. */
+  readonly bytes: number
+  /** How many of them the current attempt has sent. */
+  readonly sentBytes: number
+  /** Why the server has refused it. The file then waits for `retry` or `discard`. */
+  readonly refusal: StoreError | undefined
+}
+
+/** What a device has still to send. */
+export interface Uploads {
+  /** The oldest first. */
+  readonly unsent: readonly UnsentFile[]
+  /** Why the last attempt failed, such as `ERR_NETWORK`. Another attempt follows by itself. */
+  readonly error: StoreError | undefined
+}
+
+/** A file for a page to show. */
+export interface FileView {
+  /** Only `'ready'` and `'failed'` are final. A deleted file is `'not uploaded yet'` too. */
+  readonly state: 'loading' | 'ready' | 'not uploaded yet' | 'waiting for the network' | 'failed'
+  /** The file, when it is ready. */
+  readonly blob?: Blob
+  /** Why it is not ready. */
+  readonly error?: StoreError
+}
+
+/** The files of one user on one device. All tabs that open the same `storage` share them. */
+export interface Files {
+  /**
+   * Resolves when the file is on this device's disk, also offline. The upload follows. Throws
+   * `ERR_QUOTA` if the disk is full, and `ERR_VALUE_TOO_LARGE`.
+   *
+   * @example const photo = await files.add('board:42', new Blob(['…']), { encrypt: true })
+   */
+  add(group: string, blob: Blob, options?: { readonly encrypt?: boolean }): Promise<FileReference>
+  /**
+   * The bytes, from this device or else from the storage. Throws `ERR_NOT_FOUND` if they are not
+   * uploaded yet, `ERR_NETWORK`, `ERR_FORBIDDEN`, and `ERR_VALUE_MALFORMED` for wrong bytes.
+   *
+   * @example const blob = await files.get(photo)
+   */
+  get(file: FileReference, options?: { readonly signal?: AbortSignal }): Promise<Blob>
+  /**
+   * Like `get`, as a live value that tries again until the file is there.
+   *
+   * @example files.live(photo).subscribe(({ state, blob }) => render(blob ?? state))
+   */
+  live(file: FileReference): Live<FileView>
+  /**
+   * Gets the file, and keeps it on this device until `release`.
+   *
+   * @example await files.keep(photo)
+   */
+  keep(file: FileReference): Promise<void>
+  /**
+   * Lets the cache drop a kept file again.
+   *
+   * @example await files.release(photo)
+   */
+  release(file: { readonly path: string }): Promise<void>
+  /**
+   * The unsent files of all tabs, with their progress and refusals.
+   *
+   * @example files.uploads().subscribe(({ unsent }) => render(unsent.length))
+   */
+  uploads(): Live<Uploads>
+  /**
+   * Sends a refused file again.
+   *
+   * @example await files.retry(photo)
+   */
+  retry(file: { readonly path: string }): Promise<void>
+  /**
+   * Deletes a file from this device. An unsent one is lost.
+   *
+   * @example await files.discard(photo)
+   */
+  discard(file: { readonly path: string }): Promise<void>
+  /**
+   * Deletes all files from this device, and closes them in all tabs. Throws `ERR_UNSENT_WRITES`
+   * while some are unsent, unless `force` is set.
+   *
+   * @example await files.forget()
+   */
+  forget(options?: { readonly force?: boolean }): Promise<void>
+  /**
+   * Stops sending. Unsent files stay for another tab, or for the next start.
+   *
+   * @example await files.close()
+   */
+  close(): Promise<void>
+}

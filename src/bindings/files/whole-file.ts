@@ -1,0 +1,47 @@
+/** Writes a file under Node.js, so that a crash leaves all of it or nothing. */
+import { createWriteStream } from 'node:fs'
+import { readdir, rm, stat } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { pipeline } from 'node:stream/promises'
+import { makeFolder, syncFolder } from '../../adapters/filesystem/make-folder.ts'
+import { pieceBytes, randomHex } from './pieces.ts'
+
+const dayMs = 86_400_000
+
+/** Flushes the parts to a draft in `root`, and then has `publish` link or rename it to `target`. */
+export async function writeWhole(
+  root: string,
+  target: string,
+  parts: AsyncIterable<Uint8Array> | Iterable<string>,
+  publish: (draft: string, target: string) => Promise<void>
+): Promise<void> {
+  const draft = join(root, '.drafts', randomHex(16))
+  await makeFolder(dirname(draft))
+  try {
+    const options = { flush: true, mode: 0o600, highWaterMark: pieceBytes }
+    await pipeline(parts, createWriteStream(draft, options))
+    await makeFolder(dirname(target))
+    await publish(draft, target)
+    await syncFolder(dirname(target))
+  } finally {
+    await rm(draft, { force: true })
+  }
+}
+
+/** Deletes what crashes have left. A younger draft may be that of another process. */
+export async function deleteOldDrafts(root: string): Promise<void> {
+  for (const name of await namesIn(join(root, '.drafts'))) {
+    const draft = join(root, '.drafts', name)
+    const found = await stat(draft).catch(unlessMissing)
+    if (found && Date.now() - found.mtimeMs > dayMs) await rm(draft, { force: true })
+  }
+}
+
+export async function namesIn(folder: string): Promise<string[]> {
+  return (await readdir(folder).catch(unlessMissing)) ?? []
+}
+
+export function unlessMissing(error: unknown): undefined {
+  if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+  return undefined
+}

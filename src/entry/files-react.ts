@@ -1,0 +1,8 @@
+/**
+ * `dynamesh/files/react`: a hook that shows a file. It needs `react`.
+ *
+ * @packageDocumentation
+ */
+'use client'
+
+export { type ShownFile, useFile } from '../bindings/files/use-file.ts'

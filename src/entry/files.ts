@@ -1,0 +1,20 @@
+/**
+ * `dynamesh/files` in a browser: files that are added offline, and uploaded later.
+ *
+ * @packageDocumentation
+ */
+import { openBrowserDevice } from '../bindings/files/browser-device.ts'
+import { openFilesOn } from '../bindings/files/files.ts'
+import type { Files, FilesOptions } from '../bindings/files/types.ts'
+
+export type { FileReference } from '../bindings/files/reference.ts'
+export type { Files, FilesOptions, FileView, UnsentFile, Uploads } from '../bindings/files/types.ts'
+
+/**
+ * Opens the files of this device, and goes on uploading those that are unsent.
+ *
+ * @example const files = await openFiles({ storage: 'files-ada', url: '/files', user: 'ada', peer })
+ */
+export function openFiles(options: FilesOptions): Promise<Files> {
+  return openFilesOn(openBrowserDevice, options)
+}

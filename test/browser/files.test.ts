@@ -1,0 +1,44 @@
+/** Files in IndexedDB. Their server is away, because no login can be had. */
+import { createElement } from 'react'
+import { createRoot } from 'react-dom/client'
+import { expect, onTestFinished, test } from 'vitest'
+import { useFile, type ShownFile } from '../../src/entry/files-react.ts'
+import { openFiles, type Files } from '../../src/entry/files.ts'
+import { until } from '../setup/until.ts'
+
+async function open(storage: string): Promise<Files> {
+  const files = await openFiles({
+    storage,
+    url: '/files',
+    user: 'ada',
+    headers: () => Promise.reject(new Error('offline'))
+  })
+  onTestFinished(() => files.close())
+  return files
+}
+
+test('tabs share the unsent files, and signing out ends them in all', async () => {
+  const storage = crypto.randomUUID()
+  const [one, other] = [await open(storage), await open(storage)]
+  const note = await one.add('board:1', new Blob(['hello']), { encrypt: true })
+  await one.close()
+  await until(() => other.uploads().snapshot().unsent[0]?.path === note.path)
+  expect(await (await other.get(note)).text()).toBe('hello')
+  await expect(other.forget()).rejects.toMatchObject({ code: 'ERR_UNSENT_WRITES' })
+  await (await open(storage)).forget({ force: true })
+  await until(() => other.uploads().snapshot().unsent.length === 0)
+  await expect(other.get(note)).rejects.toMatchObject({ code: 'ERR_CLOSED' })
+  await expect((await open(storage)).get(note)).rejects.toMatchObject({ code: 'ERR_NETWORK' })
+})
+
+test('useFile gives a URL, and releases it', async () => {
+  const files = await open(crypto.randomUUID())
+  const note = await files.add('board:1', new Blob(['hello']))
+  let shown: ShownFile | undefined
+  const root = createRoot(document.createElement('div'))
+  root.render(createElement(() => (shown = useFile(files, note)).state))
+  const url = await until(() => shown?.url)
+  expect(await (await fetch(url)).text()).toBe('hello')
+  root.unmount()
+  await expect(fetch(url)).rejects.toThrow()
+})
