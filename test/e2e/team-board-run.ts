@@ -13,7 +13,7 @@ import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright'
 import { expect } from 'vitest'
 import { startBrowser } from '../setup/launch.ts'
 import { endWithThisProcess } from '../setup/own-children.ts'
-import { DeviceLink } from './device-link.ts'
+import { DeviceLink } from '../setup/device-link.ts'
 
 export const patient = { timeout: 90_000, interval: 250 }
 const main = fileURLToPath(new URL('../../web/examples/team-board/server/main.ts', import.meta.url))

@@ -85,6 +85,10 @@ const runs: Readonly<Record<string, LongRun>> = {
     script: 'feed/run.ts',
     shows: 'a back end that is killed, and loses an owner, ends with a true copy of a list'
   },
+  files: {
+    script: 'files/run.ts',
+    shows: 'photos that are taken offline arrive in a folder or in S3'
+  },
   'add-release': {
     script: '../package/releases/add-release.ts',
     shows: 'writes the fixtures that make this commit a release',

@@ -1,0 +1,58 @@
+/** An app with a list of jobs, each of which has a photo. */
+import { createPeer, register, type Peer } from '../../../src/entry/browser.ts'
+import { openFiles, type FileReference, type Files } from '../../../src/entry/files.ts'
+
+let peer: Peer
+let files: Files
+const jobs = () => peer.collection('jobs', { of: register<FileReference | null>(null) })
+const unsent = (): number => files.uploads().snapshot().unsent.length
+const chosen = (): File => document.querySelector('input')?.files?.[0] as File
+const secondsOf = async (work: () => Promise<unknown>): Promise<number> => {
+  const start = performance.now()
+  await work()
+  return (performance.now() - start) / 1000
+}
+
+const app = {
+  async start(url: string, join: readonly string[], secret: string): Promise<void> {
+    peer = await createPeer({ cluster: 'work', storage: 'work', secret, join })
+    files = await openFiles({ storage: 'ada', url, user: 'ada', peer })
+    jobs()
+      .live()
+      .subscribe(() => {})
+    document.body.append(Object.assign(document.createElement('input'), { type: 'file' }))
+  },
+  unsent,
+  sizeOf: async (file: FileReference): Promise<number> => (await files.get(file)).size,
+  listed: async (): Promise<number> => (await jobs().entries()).entries.length,
+  /** Returns the SHA-256 of the photo. */
+  async addPhoto(id: string): Promise<string> {
+    const bytes = new Uint8Array(4_000_000)
+    for (let at = 0; at < bytes.length; at += 50_000)
+      crypto.getRandomValues(bytes.subarray(at, at + 50_000))
+    await jobs().put(id, await files.add('board:1', new Blob([bytes], { type: 'image/jpeg' })))
+    return btoa(
+      String.fromCharCode(...new Uint8Array(await crypto.subtle.digest('SHA-256', bytes)))
+    )
+  },
+  plainSeconds: (url: string): Promise<number> =>
+    secondsOf(async () => {
+      if (!(await fetch(url, { method: 'PUT', body: chosen() })).ok) throw new Error('refused')
+    }),
+  async largeSeconds(): Promise<{ add: number; upload: number; get: number }> {
+    let file: FileReference | undefined
+    const add = await secondsOf(async () => (file = await files.add('board:2', chosen())))
+    const upload = await secondsOf(
+      () =>
+        new Promise<void>(
+          resolve => void files.uploads().subscribe(() => unsent() === 0 && resolve())
+        )
+    )
+    return { add, upload, get: await secondsOf(() => files.get(file as FileReference)) }
+  },
+  addChosen: (): Promise<unknown> =>
+    files.add('board:2', chosen()).catch((error: unknown) => (error as { code: string }).code)
+}
+
+export type App = typeof app
+Object.assign(globalThis, { app })

@@ -1,0 +1,237 @@
+/**
+ * `npm run long -- files [--weed PROGRAM] [--only photos,large,disk]`: photos that are taken
+ * offline arrive, a large file passes, and a full disk is told.
+ * With `--weed`, the storage is the S3 server of SeaweedFS, and otherwise a folder.
+ */
+import assert from 'node:assert/strict'
+import { fork, type ChildProcess } from 'node:child_process'
+import { createHash, randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { appendFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { AwsClient } from 'aws4fetch'
+import { chromium, type BrowserContext, type Page } from 'playwright'
+import { s3Storage } from '../../../src/entry/files-server.ts'
+import { openFiles, type FileReference } from '../../../src/entry/nodejs-files.ts'
+import { createPeer, register } from '../../../src/entry/nodejs.ts'
+import { DeviceLink } from '../../setup/device-link.ts'
+import { launchOptions } from '../../setup/launch.ts'
+import { endWithThisProcess } from '../../setup/own-children.ts'
+import { serveTabPage } from '../../setup/tab-page.ts'
+import type { App } from './page.ts'
+import { freePort, startSeaweed } from './seaweed.ts'
+import { waitFor } from './waiting.ts'
+
+declare const app: App
+
+const { weed, only } = parseArgs({
+  options: { weed: { type: 'string' }, only: { type: 'string', default: 'photos,large,disk' } }
+}).values
+const folder = mkdtempSync(join(tmpdir(), 'dynamesh-files-'))
+const site = await serveTabPage(new URL('page.ts', import.meta.url))
+const { origin, host } = new URL(site.url)
+const s3 = weed === undefined ? undefined : await startSeaweed(weed, folder, origin)
+process.on('exit', () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }))
+const [port, secret, link] = [
+  await freePort(),
+  randomBytes(32).toString('base64url'),
+  new DeviceLink()
+]
+const url = `http://127.0.0.1:${port}`
+const edge = await createPeer({
+  cluster: 'work',
+  secret,
+  storage: join(folder, 'edge'),
+  listen: ['/ip4/127.0.0.1/tcp/0/ws']
+})
+const jobs = edge.collection('jobs', {
+  of: register<FileReference | null>(null)
+})
+const proxy = [`--proxy-server=${await link.open()}`, `--proxy-bypass-list=<-loopback>;${host}`]
+
+async function startServer(): Promise<ChildProcess> {
+  const child = fork(new URL('server.ts', import.meta.url), [
+    JSON.stringify({ port, origin, folder, s3 })
+  ])
+  endWithThisProcess(child)
+  await once(child, 'message')
+  return child
+}
+
+async function startBrowser(profile: string, flags: readonly string[]) {
+  const context = await chromium.launchPersistentContext(
+    join(folder, profile),
+    launchOptions(flags)
+  )
+  return { context, page: await openTab(context) }
+}
+
+async function openTab(context: BrowserContext): Promise<Page> {
+  const page = await context.newPage()
+  await page.goto(site.url)
+  await page.evaluate(given => app.start(...given), [url, edge.status().addresses, secret] as const)
+  return page
+}
+
+async function photosArrive(): Promise<void> {
+  for (let job = 0; job < 50; job++) await jobs.put(`job-${job}`, null)
+  const before = await startBrowser('phone', proxy)
+  await waitFor('the list', () =>
+    before.page.evaluate(async () => (await app.listed().catch(() => 0)) === 50)
+  )
+  link.cut(true)
+  const hashes = new Map<string, string>()
+  for (let photo = 0; photo < 100; photo++)
+    hashes.set(
+      `photo-${photo}`,
+      await before.page.evaluate(id => app.addPhoto(id), `photo-${photo}`)
+    )
+  await before.context.close()
+  const { context, page: firstTab } = await startBrowser('phone', proxy)
+  const page = await openTab(context)
+  const unsentAtMost = (count: number) =>
+    waitFor(`${count} unsent files`, async () => (await page.evaluate(() => app.unsent())) <= count)
+  assert.deepEqual(await page.evaluate(async () => [await app.listed(), app.unsent()]), [150, 100])
+  console.log('Offline after a restart: 150 jobs are listed, and 100 photos are unsent.')
+
+  link.cut(false)
+  await unsentAtMost(99)
+  assert.equal((await jobs.keys()).length, 150, 'the edits arrive first')
+  for (const left of [85, 65, 45, 25]) {
+    await unsentAtMost(left)
+    if (left === 45) await firstTab.close()
+    if (left === 65) {
+      server.kill('SIGKILL')
+      await once(server, 'exit')
+      server = await startServer()
+    } else for (const isCut of [true, false]) link.cut(isCut)
+  }
+  await unsentAtMost(0)
+  link.cut(true)
+  assert.equal(await page.evaluate(() => app.listed()), 150)
+  await context.close()
+  const reader = await openFiles({
+    storage: join(folder, 'reader'),
+    url,
+    user: 'bob',
+    cacheBytesMax: 0
+  })
+  for (const [id, hash] of hashes) {
+    const blob = await reader.get((await jobs.get(id)).value as FileReference)
+    assert.equal(
+      createHash('sha256')
+        .update(await blob.bytes())
+        .digest('base64'),
+      hash
+    )
+  }
+  await reader.close()
+  console.log(
+    'The edits came first. After 3 cuts, a killed server and a closed tab, all photos are equal.'
+  )
+}
+
+async function signedUrlsAreNarrow(storage: ReturnType<typeof s3Storage>): Promise<void> {
+  assert('sign' in storage.upload)
+  const path = `bob/other/${'a'.repeat(32)}`
+  const { url, headers } = await storage.upload.sign({ path, bytes: 3, hash: '' })
+  const put = async (body: string, more = {}) =>
+    (await fetch(url, { method: 'PUT', body, headers: { ...headers, ...more } })).status
+  const statuses = [
+    await put('four'),
+    await put('abc', { 'content-type': 'text/html' }),
+    await put('abc'),
+    await put('xyz')
+  ]
+  assert.deepEqual(statuses, [403, 403, 200, 412])
+  assert.equal((await storage.sizes('ada')).size, 100)
+  await storage.deleteGroup('board_3a1')
+  assert.deepEqual([(await storage.sizes('ada')).size, await storage.has(path)], [0, true])
+  console.log(
+    'A signed URL takes no other size, type or second file. deleteGroup deletes one group.'
+  )
+}
+
+function residentMb(pid: number | undefined): number {
+  return Math.round(
+    Number(/RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) / 1000
+  )
+}
+
+async function largeFilePasses(): Promise<void> {
+  const large = join(folder, 'large')
+  for (let part = 0; part < 50; part++) appendFileSync(large, randomBytes(10_000_000))
+  const { context, page } = await startBrowser('desk', [])
+  await page.setInputFiles('input', large)
+  const session = await context.browser()?.newBrowserCDPSession()
+  const { processInfo = [] } = (await session?.send('SystemInfo.getProcessInfo')) ?? {}
+  const sumOf = (kind: string) =>
+    processInfo.filter(({ type }) => type === kind).reduce((sum, { id }) => sum + residentMb(id), 0)
+  const memory = () => [residentMb(server.pid), sumOf('renderer'), sumOf('browser')]
+  const plainUrl =
+    s3 &&
+    (
+      await new AwsClient({ ...s3, service: 's3', region: 'us-east-1' }).sign(
+        `${s3.bucketUrl}/plain`,
+        { method: 'PUT', aws: { signQuery: true } }
+      )
+    ).url
+  const samples = [memory()]
+  const timer = setInterval(() => samples.push(memory()), 100)
+  for (let round = 0; round < 2; round++) {
+    const plain = await page.evaluate(to => app.plainSeconds(to), plainUrl ?? `${url}/plain`)
+    console.log('500 MB, seconds:', { plain, ...(await page.evaluate(() => app.largeSeconds())) })
+  }
+  clearInterval(timer)
+  for (const [index, name] of ['server', 'page', 'browser'].entries())
+    console.log(
+      `MB of the ${name}: ${samples[0]?.[index]} before, ${Math.max(...samples.map(each => each[index] ?? 0))} at most`
+    )
+  await context.close()
+}
+
+async function chosenFileIsCopied(): Promise<void> {
+  const original = join(folder, 'original')
+  appendFileSync(original, randomBytes(3_000_000))
+  link.cut(true)
+  const before = await startBrowser('camera', proxy)
+  await before.page.setInputFiles('input', original)
+  const file = (await before.page.evaluate(() => app.addChosen())) as FileReference
+  rmSync(original)
+  assert.equal(await before.page.evaluate(given => app.sizeOf(given), file), 3_000_000)
+  await before.context.close()
+  const { context, page } = await startBrowser('camera', proxy)
+  assert.equal(await page.evaluate(given => app.sizeOf(given), file), 3_000_000)
+  await context.close()
+  console.log('A chosen file is read offline after its original is deleted.')
+}
+
+async function fullDiskIsTold(): Promise<void> {
+  const context = await chromium.launchPersistentContext(join(folder, 'full'), launchOptions())
+  // Chromium remembers the free space, so the quota is set before a database is opened.
+  const session = await context.newCDPSession(await context.newPage())
+  await session.send('Storage.overrideQuotaForOrigin', { origin, quotaSize: 10_000_000 })
+  const page = await openTab(context)
+  const add = async (bytes: number): Promise<unknown> => {
+    await page.setInputFiles('input', {
+      name: 'scan',
+      mimeType: 'image/png',
+      buffer: randomBytes(bytes)
+    })
+    return page.evaluate(() => app.addChosen())
+  }
+  assert.equal(await add(12_000_000), 'ERR_QUOTA')
+  assert.equal(typeof (await add(1000)), 'object')
+  await context.close()
+  console.log('On a full disk, add throws ERR_QUOTA, and a smaller file is still taken.')
+}
+
+let server = await startServer()
+if (only.includes('photos')) await photosArrive()
+if (only.includes('photos') && s3) await signedUrlsAreNarrow(s3Storage(s3))
+if (only.includes('large')) await largeFilePasses()
+if (only.includes('disk')) await chosenFileIsCopied().then(fullDiskIsTold)
+await edge.stop()
+process.exit(0)
