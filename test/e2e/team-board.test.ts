@@ -53,6 +53,17 @@ test('they write a description together, and comments load page by page', async 
   await expect.poll(comments, patient).toEqual(['<i>Looks good</i>', ...samples(9)])
 })
 
+test('a picture that one attaches is previewed by the other', async () => {
+  const buffer = await ada.page.screenshot({ clip: { x: 0, y: 0, width: 40, height: 30 } })
+  await ada.page
+    .getByLabel('Attach files')
+    .setInputFiles({ name: 'sketch.png', mimeType: 'image/png', buffer })
+  const preview = ben.page.getByRole('link', { name: 'sketch.png' }).locator('img')
+  await expect
+    .poll(() => preview.evaluate((image: HTMLImageElement) => image.naturalWidth), patient)
+    .toBe(40)
+})
+
 test('"My cards" follows an assignment, and an unshared board is gone', async () => {
   await ben.click('Close')
   await ben.page.locator('dialog').waitFor({ state: 'detached' })

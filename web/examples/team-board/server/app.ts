@@ -14,9 +14,10 @@ interface AppOptions {
   /** The addresses of the edge peers. */
   readonly join: readonly string[]
   readonly pageFolder: string
+  readonly files: RequestHandler
 }
 
-export function createApp({ key, sharing, join, pageFolder }: AppOptions): Express {
+export function createApp({ key, sharing, join, pageFolder, files }: AppOptions): Express {
   const { logIn, logOut, userOf } = loginsWith(key)
   const api = express.Router().use(ownPageOnly, express.json({ limit: '2kb' }))
 
@@ -35,6 +36,7 @@ export function createApp({ key, sharing, join, pageFolder }: AppOptions): Expre
   return express()
     .get('/dynamesh.json', (_request, response) => void response.json({ join }))
     .use('/api', api, tellError)
+    .use('/files', files)
     .use(express.static(pageFolder))
 }
 

@@ -12,6 +12,7 @@ import { cluster } from '../model.ts'
 import { createApp } from './app.ts'
 import { buildPage } from './build-page.ts'
 import { startEdgePeers } from './edge-peers.ts'
+import { fileRoutes } from './file-routes.ts'
 import { patience } from './patience.ts'
 import { serveRules } from './rules.ts'
 import { addSampleBoard } from './sample-board.ts'
@@ -47,6 +48,7 @@ const app = createApp({
   key,
   sharing,
   join: edges.map(({ address }) => address),
+  files: fileRoutes(peer, key, join(folder, 'files')),
   pageFolder: join(folder, 'page')
 })
 const server = app.listen(Number(flags.port), '127.0.0.1')

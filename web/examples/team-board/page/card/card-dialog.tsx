@@ -8,11 +8,13 @@ import type { DataTypeCollection, Entry } from 'dynamesh'
 import { move } from 'dynamesh/order'
 import { deleteDoc } from 'dynamesh/yjs'
 import { accountOf } from '../../accounts.ts'
+import { attachmentsOf } from '../../attachments.ts'
 import { columns, descriptionOf, labels, type Card } from '../../model.ts'
 import { Dialog } from '../parts/dialog.tsx'
 import { useDevice } from '../state/device.ts'
 import { attempt, isNotKnownYet } from '../state/problem.ts'
 import { goTo } from '../state/route.ts'
+import { Attachments } from './attachments.tsx'
 import { CardNumber } from './card-number.tsx'
 import { Choice } from './choice.tsx'
 import { Comments } from './comments.tsx'
@@ -39,12 +41,14 @@ export function CardDialog({
   const remove = (): void => {
     attempt(cards.delete(id))
     attempt(actions.send('removeComments', { board, card: id }))
-    // Offline, the text stays on the servers.
-    attempt(
-      deleteDoc(peer, descriptionOf(board, id)).catch(
-        (error: unknown) => isNotKnownYet(error) || Promise.reject(error as Error)
+    // Offline, the text and the attachments that the device has never read stay on the servers.
+    for (const deletion of [
+      attachmentsOf(peer, board, id).clear(),
+      deleteDoc(peer, descriptionOf(board, id))
+    ])
+      attempt(
+        deletion.catch((error: unknown) => isNotKnownYet(error) || Promise.reject(error as Error))
       )
-    )
     goTo(board)
   }
   return (
@@ -81,6 +85,7 @@ export function CardDialog({
         />
       </div>
       <Description board={board} card={id} />
+      <Attachments board={board} card={id} />
       <Comments board={board} card={id} />
       <details className='danger'>
         <summary>Delete this card…</summary>

@@ -19,6 +19,7 @@ import { Navigation } from './navigation.tsx'
 import { RefusedActions } from './refused-actions.tsx'
 import { RefusedEdits } from './refused-edits.tsx'
 import { TopBar } from './top-bar.tsx'
+import { Uploads } from './uploads.tsx'
 
 const MyCards = lazy(async () => ({ default: (await import('./my-cards.tsx')).MyCards }))
 
@@ -63,6 +64,7 @@ function Workspace() {
         <Problem />
         <RefusedEdits />
         <RefusedActions />
+        <Uploads />
         <Suspense>
           {open === myCards && <MyCards boards={boards} />}
           {board !== undefined && (

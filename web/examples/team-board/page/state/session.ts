@@ -4,6 +4,7 @@
  */
 import type { Peer } from 'dynamesh'
 import { useMemo, useSyncExternalStore } from 'react'
+import { filesOf } from './files.ts'
 
 export interface Session {
   readonly user: string
@@ -33,9 +34,11 @@ export async function logIn(user: string): Promise<void> {
 
 /** Also deletes the user's data from this device. */
 export async function logOut(user: string, peer: Peer): Promise<void> {
-  if ((await peer.outbox()).length > 0)
+  const files = await filesOf({ peer, user })
+  if ((await peer.outbox()).length > 0 || files.uploads().snapshot().unsent.length > 0)
     throw new Error('Some of your edits are not on the server. Logging out would lose them.')
   await ask(user, 'DELETE', 'login')
+  await files.forget()
   await peer.forget()
   remember(undefined)
 }
