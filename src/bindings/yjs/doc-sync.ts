@@ -97,6 +97,7 @@ export class DocSync implements SyncedDoc {
     }))
     const saver = (this.#saver = new Saver(parts, {
       isOffline: () => progress.state === 'waiting for the network',
+      contextOf: (item, requestId) => reader.contextOf(item, requestId),
       ended: error => this.#saveEnded(error)
     }))
     const listing = (this.#listing = new Listing(parts, reader, saver))

@@ -4,7 +4,9 @@
  * they come from the disk while the device is offline, and have its unsent edits.
  */
 import { applyUpdate, getState, transact } from 'yjs'
+import { equalBytes } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
+import type { Context } from '../../store/api/keys.ts'
 import type { RangeChange, Source, WatchChange } from '../../store/api/requests.ts'
 import { allEditions, counts, editionsOf, type Editions } from './editions.ts'
 import { hasCode, listenerThrew } from './failures.ts'
@@ -102,6 +104,16 @@ export class Reader {
   /** True if the `Doc` may have the edits of this record. */
   hasMet({ writer, number }: ItemName): boolean {
     return number <= (this.#reached.get(writer) ?? -1)
+  }
+
+  /** The context of an item of the log, if it is shown with this write and no other. */
+  contextOf(key: Uint8Array, requestId: string): Context | undefined {
+    const entry = this.stored
+      .flatMap(({ entries }) => entries)
+      .find(each => equalBytes(each.key, key))
+    return entry?.siblings.every(sibling => sibling.requestId === requestId) === true
+      ? entry.context
+      : undefined
   }
 
   /** A watch that is refused ends. The grant may come back, so it is begun again. */

@@ -31,10 +31,14 @@ export interface Put {
   readonly expiresAt?: number
   /** That of an attempt which may have been stored, so that the next one counts once. */
   requestId?: string | undefined
+  /** That of the last put that has succeeded. */
+  storedAs?: string
 }
 
 export interface SaverEvents {
   isOffline(): boolean
+  /** The context of an item that the log shows with this write alone. */
+  contextOf(key: Uint8Array, requestId: string): Context | undefined
   /** A put has ended, well or not. */
   ended(error: unknown): void
 }
@@ -79,7 +83,10 @@ export class Saver {
     this.#edits = []
     const open = this.#open
     if (open !== undefined && this.#hasRoom(open.put, open.savesLeft, update)) {
-      open.put.value = joined(merged([open.put.value, update]))
+      const { key, value, context, storedAs = '' } = open.put
+      open.put.value = joined(merged([value, update]))
+      // A put's context names the last eight writes, at 40 bytes each. That of the log names one.
+      open.put.context = this.#events.contextOf(key, storedAs) ?? context
       open.put.requestId = undefined
       open.savesLeft -= 1
       return void this.put(open.put)
@@ -135,6 +142,7 @@ export class Saver {
   #stored(put: Put, result: PutResult): PutResult {
     const { peer, key, failures } = this.#parts
     put.context = result.context
+    put.storedAs = result.requestId
     // This value has all edits of the item's earlier ones, so the user sees one refused write.
     for (const write of peer.refused().snapshot()) {
       const isEarlier = write.error.details['requestId'] !== result.requestId

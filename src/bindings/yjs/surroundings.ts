@@ -22,7 +22,7 @@ export const realSurroundings: Surroundings = {
   },
   randomBytes: count => crypto.getRandomValues(new Uint8Array(count)),
   partBytesMax: 512 * 1024,
-  savesPerItem: 32,
+  savesPerItem: 16,
   recordsPerCompaction: 100
 }
 
