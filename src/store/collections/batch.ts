@@ -22,7 +22,10 @@ import { entryKey } from './collection-reads.ts'
 import { changedValue, mustBeChange, type Collections, type EntryWriting } from './collection.ts'
 import type { Writer } from './data-types/actors.ts'
 import type { Editor } from './editor.ts'
-import { isAtOwners, jsonCopy } from './formats.ts'
+import { isAtOwners } from './formats.ts'
+import { json } from './json-codec.ts'
+
+const copies = json<unknown>()
 
 type Siblings = readonly SiblingInfo[]
 
@@ -173,9 +176,10 @@ class CollectedBatch {
       case 'put': {
         const expiresAtMs = this.#expiryOf(options) ?? 0
         // The caller may change its value before the key has been read.
-        const [bytes, copy] = encode === undefined ? [undefined, jsonCopy(given)] : [encode(given)]
-        const stored = bytes && (format.sealed?.(bytes) ?? valueBytes(bytes))
-        const valueAfter: Step['valueAfter'] = siblings => stored ?? bytesOf(siblings, copy)
+        const bytes = encode === undefined ? copies.encode(given) : encode(given)
+        const stored = encode && (format.sealed?.(bytes) ?? valueBytes(bytes))
+        const valueAfter: Step['valueAfter'] = siblings =>
+          stored ?? bytesOf(siblings, copies.decode(bytes))
         return this.#add(
           { key, patience: shown === undefined ? 'if-known' : 'never' },
           { valueAfter, expiresAtMs }

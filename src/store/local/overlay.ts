@@ -14,6 +14,11 @@ export interface OwnWrites {
 
 export interface Overlay extends OwnWrites {
   /**
+   * Is set while the watches are told of a large batch, step by step. They make no patch until it
+   * resolves, so that a live value changes once.
+   */
+  readonly showing?: Promise<unknown> | undefined
+  /**
    * The owners have answered with this record, or with an empty one that the key is absent. The
    * confirmed state has it already.
    */

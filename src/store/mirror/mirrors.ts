@@ -4,7 +4,7 @@
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError, type StoreError } from '../../core/errors.ts'
-import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
+import { partsOf } from '../../core/ring/two-part-key.ts'
 import { abortable } from '../runtime/iterators.ts'
 import type { Link } from '../service/link.ts'
 import { PendingEdits } from './edits.ts'
@@ -163,14 +163,16 @@ export class Mirrors {
    */
   #of(key: Uint8Array): readonly (readonly [Mirror, name: string])[] {
     if (this.#mirrors.size === 0) return []
-    const [whole, list] = [toMapKey(key), partsOf(key)?.[0]]
-    const prefixes = list === undefined ? [whole] : [toMapKey(listPrefix(list)), whole]
-    return prefixes
-      .flatMap(prefix => this.#mirrors.get(prefix) ?? [])
-      .flatMap(mirror => {
+    const [whole, item] = [toMapKey(key), partsOf(key)?.[1]]
+    const prefixes = item === undefined ? [whole] : [whole.slice(0, -item.length), whole]
+    // A batch asks for 10,000 keys in one step, and `flatMap` takes several times as long.
+    const found: [Mirror, string][] = []
+    for (const prefix of prefixes)
+      for (const mirror of this.#mirrors.get(prefix) ?? []) {
         const name = nameIn(mirror.subject, whole)
-        return name === undefined ? [] : [[mirror, name] as const]
-      })
+        if (name !== undefined) found.push([mirror, name])
+      }
+    return found
   }
 }
 

@@ -14,6 +14,7 @@ import { waits } from '../../protocol/partition/routing.ts'
 import { aborted } from '../engine/calls.ts'
 import type { Run } from '../engine/run.ts'
 import type { CheckedRequestOptions } from '../input/options.ts'
+import { writesPerStep } from '../runtime/time-slice.ts'
 import type { OutboxEntry } from './entry.ts'
 import type { Invariants } from './invariants.ts'
 import { provisionalDot } from './provisional.ts'
@@ -161,14 +162,18 @@ export class Callers {
       )
   }
 
+  /** Of the thousands of callers of a batch, the next check answers those that one step cannot. */
   answerAllDue(): void {
+    let answered = 0
     for (const [number, callers] of [...this.#byEntry]) {
+      if (answered === 2 * writesPerStep) return
       const own = callers.filter(({ entry, isAnswered }) => entry.number === number && !isAnswered)
       try {
         for (const caller of own) this.#answerIfDue(caller)
       } catch (error) {
         return this.#invariants.rethrowUnlessBroken(error)
       }
+      if (own.some(({ isAnswered }) => isAnswered)) answered++
       if (callers.every(({ isAnswered }) => isAnswered)) this.#byEntry.delete(number)
     }
   }

@@ -4,11 +4,14 @@
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { InFlightMap } from '../../core/containers/in-flight-map.ts'
+import { none } from '../../core/containers/short-list.ts'
 import { commitBytesMax } from '../../core/limits.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
 import { intactRows } from '../disk/intact-rows.ts'
+import { inSteps, writesPerStep } from '../runtime/time-slice.ts'
+import { pause } from '../runtime/wait.ts'
 import { decodeEntry, encodeEntry, entryKey } from './entry-row.ts'
 import type { OutboxEntry } from './entry.ts'
 import type { Invariants } from './invariants.ts'
@@ -121,8 +124,8 @@ export class OutboxRows {
 
   /** Like {@link update}, for rows that are written all or not at all. */
   updateTogether(entries: readonly OutboxEntry[]): void {
-    const earlier = new Set(entries.map(({ number }) => this.#groups.get(number) ?? []))
-    const group = [...new Set([...[...earlier].flat(), ...entries])]
+    const earlier = [...new Set(entries.map(({ number }) => this.#groups.get(number) ?? none))].flat()
+    const group = earlier.length === 0 ? entries : [...new Set([...earlier, ...entries])]
     for (const entry of entries) this.update(entry)
     for (const { number } of group)
       if (this.#changed.get(number) === undefined) this.#groups.delete(number)
@@ -177,8 +180,12 @@ export class OutboxRows {
         const failure = groups.length === 0 ? undefined : await this.#write(groups.flat())
         const failures = failure === undefined ? [] : await this.#writeEach(groups, failure)
         this.#writing.clear()
-        for (const [index, changes] of groups.entries())
-          for (const { entry } of changes) this.#parts.written(entry, failures[index])
+        for (const [index, changes] of groups.entries()) {
+          const tell = ({ entry }: RowUpdate): void => this.#parts.written(entry, failures[index])
+          // A batch that was not stored leaves the screen in one step.
+          if (failures[index] !== undefined || changes.length <= writesPerStep) changes.forEach(tell)
+          else await inSteps(this.#parts.clock, changes, tell)
+        }
         const saves = this.#saves
         this.#saves = saves.filter(({ entry }) => this.#changed.get(entry.number) !== undefined)
         for (const { entry, resolve } of saves)
@@ -250,6 +257,8 @@ export class OutboxRows {
   }
 
   async #write(changes: readonly RowUpdate[]): Promise<StoreError | undefined> {
+    // The rows of a large batch have taken one step to encode, and take another to store.
+    if (changes.length > writesPerStep) await pause(this.#parts.clock, 0)
     if (this.#parts.invariants.broken !== undefined) return this.#parts.invariants.broken
     try {
       await this.#parts.storage.write(changes.flatMap(({ operations }) => operations))

@@ -32,6 +32,7 @@ import { hasServers } from '../engine/servers.ts'
 import type { CheckedRequestOptions } from '../input/options.ts'
 import type { Answer } from '../local/local-view.ts'
 import type { Overlay } from '../local/overlay.ts'
+import { inSteps, writesPerStep } from '../runtime/time-slice.ts'
 import { lacksBackupDot, noteBackupDots } from './backup-dots.ts'
 import { Callers, type Caller } from './callers.ts'
 import { Entries } from './entries.ts'
@@ -83,6 +84,7 @@ export class Outbox implements Overlay, SendingOutbox {
   readonly isDevice: boolean
   readonly offlineKeys: OfflineKeys
   view: OutboxView | undefined
+  showing: Promise<unknown> | undefined
   /**
    * True once the peer has begun to stop. Its page may be ending, so nobody may hear of a failure
    * any more.
@@ -257,9 +259,20 @@ export class Outbox implements Overlay, SendingOutbox {
       this.#enter(entry, state, replaced[index] ?? [])
       return this.#callers.wait(entry, entry.request, options, false)
     })
+    // To encode so many rows is a step of its own.
+    if (entries.length > writesPerStep) this.#rows.expect()
     this.#rows.updateTogether(entries)
-    for (const entry of entries) this.#show(entry)
+    this.#showAll(entries)
     return outcomes
+  }
+
+  #showAll(entries: readonly OutboxEntry[]): void {
+    const shown = inSteps(this.#parts.clock, entries, entry => this.#show(entry))
+    if (shown === undefined) return
+    const showing = Promise.allSettled([this.showing, shown]).then(() => {
+      if (this.showing === showing) this.showing = undefined
+    })
+    this.showing = showing
   }
 
   #hasTooManySiblings(entry: OutboxEntry): boolean {

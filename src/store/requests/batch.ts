@@ -19,8 +19,8 @@ import { aborted } from '../engine/calls.ts'
 import type { ContextToken } from '../input/call-input.ts'
 import type { CheckedRequestOptions } from '../input/options.ts'
 import type { OutboxEntry, Write } from '../outbox/entry.ts'
-import { TimeSlice } from '../runtime/time-slice.ts'
-import { untilAborted } from '../runtime/wait.ts'
+import { inSteps, TimeSlice, writesPerStep } from '../runtime/time-slice.ts'
+import { pause, untilAborted } from '../runtime/wait.ts'
 import type { Patience } from './edit-basis.ts'
 import type { Reading } from './reads.ts'
 import { putError } from './results.ts'
@@ -67,8 +67,10 @@ export class Batches {
   ): Promise<BatchResult> {
     const { run, outbox } = this.#parts
     const { signal } = request
-    for (const { key } of call.keys) run.tickets?.mustGrant('write', key)
+    const checking = inSteps(run.clock, call.keys, ({ key }) => run.tickets?.mustGrant('write', key))
+    if (checking !== undefined) await checking
     const { writes, unsent, isAtOwners } = await this.#made(call, request)
+    if (writes.length > writesPerStep) await pause(run.clock, 0)
     if (signal?.aborted === true) throw aborted(undefined, signal)
     // Nothing of a batch is sent before all of it is stored, so one write tells of them all.
     if (isAtOwners) return { durable: false }
@@ -77,7 +79,6 @@ export class Batches {
       throw madeToFailedEdit()
     const outcomes = outbox.putAll(writes, { ...request, signal: undefined })
     endTurns()
-    call.back('entered').catch(() => undefined)
     const durable = Promise.all(outcomes.map(outcome => outcome.then(isDurable))).catch(
       (error: unknown) => {
         throw withoutRequestId(error)
@@ -85,6 +86,8 @@ export class Batches {
     )
     // After an abort the writes go on, and nobody waits for them.
     durable.catch(() => undefined)
+    if (outbox.showing !== undefined) await outbox.showing
+    call.back('entered').catch(() => undefined)
     const all = await untilAborted([signal], () => durable)
     if (all === undefined) throw abortedLate(signal)
     for (const { key } of writes) this.#parts.wrote(key)

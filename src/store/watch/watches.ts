@@ -223,8 +223,9 @@ export class Watches {
     try {
       while (!state.hasLeft && !shared.ended.signal.aborted) {
         reader.changeFlag.clear()
-        const patch = reader.take()
-        if (patch === undefined) await reader.changeFlag.wait()
+        const { showing } = this.#peer.view.overlay
+        const patch = showing === undefined ? reader.take() : undefined
+        if (patch === undefined) await (showing ?? reader.changeFlag.wait())
         else yield patch
       }
       if ('error' in shared.failure) throw shared.failure.error
