@@ -19,6 +19,7 @@ export type {
 export type {
   Batch,
   BatchCollection,
+  BatchEntryOptions,
   BatchOptions,
   BatchPutOptions,
   BatchResult

@@ -60,7 +60,7 @@ export function dynameshOptions<Value, const Options extends RowOptions = RowOpt
     set(state)
   })
 
-  const table: SyncedTable = { shape, listOf, runs }
+  const table: SyncedTable = { shape, listOf, runs, latest: new Map() }
   const write = (mutations: Mutations): Promise<void> =>
     writeInOrder(source.peer as Peer, mutations)
   const accept = ({
@@ -135,7 +135,10 @@ function writeInOrder(peer: Peer, mutations: Mutations): Promise<void> {
       // then, or still had its picture of an earlier edit.
       await Promise.allSettled(earlier)
       await Promise.all(written.flatMap(({ runs }) => Array.from(runs, run => run.caughtUp())))
-      for (const table of written) if (table.lastWrite === writing) table.lastWrite = undefined
+      for (const table of written.filter(({ lastWrite }) => lastWrite === writing)) {
+        table.lastWrite = undefined
+        table.latest.clear()
+      }
     }
   }
   const writing = write()

@@ -3,6 +3,7 @@
  * stores, retries and reports them.
  */
 import type { PendingMutation } from '@tanstack/db'
+import { isStoreError } from '../../core/errors.ts'
 import { batchWritesMax } from '../../core/limits.ts'
 import type { Batch, BatchOptions } from '../../store/api/batch.ts'
 import type { Collection } from '../../store/api/collections.ts'
@@ -16,29 +17,85 @@ export type Mutation = Pick<PendingMutation<AnyRow>, 'type' | 'original' | 'modi
 /** What it takes to write the rows of one table. */
 export interface Table {
   readonly shape: RowShape
+  /** The last mutation of each row, among those of the open transactions. */
+  readonly latest: Map<string, Mutation>
   listOf(group: string | undefined): Collection<unknown>
 }
 
+type Mutations = readonly (readonly [Table, Mutation])[]
+
+/** A peer takes only so many calls at a time. */
+const callsAtOnce = 128
+
+/**
+ * If a row fails, the other inserts and updates are made all the same, and its error is thrown. The
+ * deletes are not made then, because the row may be the only other copy of one of them.
+ */
 export async function writeAll(
   peer: Pick<Peer, 'batch'>,
-  mutations: readonly (readonly [Table, Mutation])[],
+  mutations: Mutations,
   options: BatchOptions
 ): Promise<void> {
-  const isDelete = ([, { type }]: (typeof mutations)[number]): number => Number(type === 'delete')
-  const sorted = mutations.toSorted((a, b) => isDelete(a) - isDelete(b))
-  // A transaction may have more mutations than a batch takes. Its deletes still come last.
-  for (let from = 0; from < sorted.length; from += batchWritesMax)
-    await peer.batch(batch => {
-      for (const [table, mutation] of sorted.slice(from, from + batchWritesMax))
-        add(batch, table, mutation)
-    }, options)
+  const errors: unknown[] = []
+  const write = async (some: Mutations): Promise<void> => {
+    try {
+      await peer.batch(batch => {
+        for (const [table, mutation] of some) addIfDue(batch, table, mutation)
+      }, options)
+    } catch (error) {
+      const isUnwritten = !isStoreError(error) || error.outcome === 'none'
+      if (isUnwritten && some.length > 1) await writeEach(some)
+      else errors.push(error)
+    }
+  }
+  const writeEach = async (some: Mutations): Promise<void> => {
+    const [others, deletes] = deletesApart(some)
+    const alone = (each: Mutations[number]): Promise<void> => write([each])
+    for (const page of pagesOf(others, callsAtOnce)) await Promise.all(page.map(alone))
+    if (errors.length === 0)
+      for (const page of pagesOf(deletes, callsAtOnce)) await Promise.all(page.map(alone))
+  }
+  for (const [table, mutation] of mutations)
+    table.latest.set(table.shape.keyOf(mutation.modified), mutation)
+  for (const page of pagesOf(deletesApart(mutations).flat(), batchWritesMax))
+    await write(errors.length === 0 ? page : deletesApart(page)[0])
+  if (errors.length > 0) throw errors[0]
+}
+
+function deletesApart(mutations: Mutations): readonly [others: Mutations, deletes: Mutations] {
+  return [
+    mutations.filter(([, { type }]) => type !== 'delete'),
+    mutations.filter(([, { type }]) => type === 'delete')
+  ]
+}
+
+function* pagesOf(mutations: Mutations, size: number): Generator<Mutations> {
+  for (let from = 0; from < mutations.length; from += size) yield mutations.slice(from, from + size)
+}
+
+/**
+ * A mutation that is not in the first batch of its transaction may come after a later edit of its
+ * row, and must not undo that. So only the fields of an update are left that the row still has.
+ */
+function addIfDue(batch: Batch, table: Table, mutation: Mutation): void {
+  const latest = table.latest.get(table.shape.keyOf(mutation.modified)) ?? mutation
+  if (latest === mutation) return add(batch, table, mutation)
+  if (mutation.type !== 'update' || latest.type !== 'update') return
+  const { original, modified } = mutation
+  const fields = Object.entries(modified).map(([name, value]) => [
+    name,
+    isSameData(value, latest.modified[name]) ? value : (original as AnyRow)[name]
+  ])
+  add(batch, table, { ...mutation, modified: Object.fromEntries(fields) as AnyRow })
 }
 
 function add(batch: Batch, { shape, listOf }: Table, { type, original, modified }: Mutation): void {
   const [list, { id }] = [listOf(shape.groupOf(modified)), modified]
   if (type === 'delete') return batch.delete(list, id)
   const after = shape.valueOf(modified)
-  if (type === 'insert') return batch.put(list, id, after)
+  // With a codec, an insert replaces nothing, so it is merged with another one of the same id.
+  if (type === 'insert')
+    return batch.put(list, id, after, list.type === undefined ? { context: null } : undefined)
   // The row that was edited may be older than the entry, because TanStack DB holds changes back
   // while a write is under way.
   const before = shape.valueOf(original)

@@ -70,7 +70,7 @@ export class Edits {
     const { reader, saver, listing, progress } = this.#others
     if (this.mayBeUnsent && listing.isListed && progress.state !== 'on the server') {
       if (!reader.isCurrent) this.#secure()
-      else if (!this.#isRenewed) listing.renew()
+      else if (!this.#isRenewed) listing.renewInTurn()
     }
     saver.flush()
   }

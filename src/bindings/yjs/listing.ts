@@ -3,7 +3,7 @@
  * which editions count (`editions.ts`). A document is there for as long as its key has a value.
  */
 import { equalBytes } from '../../core/bytes/bytes.ts'
-import type { PutResult, WatchChange } from '../../store/api/requests.ts'
+import type { PutResult, UpdateChange, WatchChange } from '../../store/api/requests.ts'
 import { editionsOf, hasEdition, listIn, valueOf } from './editions.ts'
 import type { DocParts } from './parts.ts'
 import type { Reader } from './reader.ts'
@@ -25,7 +25,7 @@ export class Listing {
    * `'refused'`: the owners have not taken that write.
    */
   #stage: 'unlisted' | 'written' | 'listed' | 'deleted' | 'refused' = 'unlisted'
-  #merging: Promise<void> | undefined
+  #merging: Promise<unknown> | undefined
 
   constructor(parts: DocParts, reader: Reader, saver: Saver) {
     this.#parts = parts
@@ -73,6 +73,24 @@ export class Listing {
     if (this.#stage !== 'written') this.#write()
   }
 
+  /**
+   * Like {@link renew}, but after this device's calls for the key. A user types, presses "delete",
+   * and the editor closes before the watch shows that delete. The document must not come back.
+   */
+  renewInTurn(): void {
+    const { peer, key } = this.#parts
+    const renewed: UpdateChange = (values, siblings) => {
+      if (values.length === 0) return undefined
+      const value = this.#valueOver({ values, siblings }, [])
+      if (value === undefined) throw new RangeError('The key has several values of another kind.')
+      return value
+    }
+    const shown = this.#reader.key
+    if (shown === undefined || this.#valueOver(shown, []) === undefined) return
+    const renewing = peer.update(key, renewed, { until: 'saved here' })
+    this.#merging = Promise.allSettled([this.#merging, renewing])
+  }
+
   /** Resolves when the key has been put in order. It never fails. */
   async idle(): Promise<void> {
     await this.#merging
@@ -105,22 +123,28 @@ export class Listing {
     } else await peer.delete(key, own.context, { until: 'saved here' })
   }
 
+  #putOver(shown: Shown, records: Reader['stored']): Put | undefined {
+    const [{ siblings, context }, value] = [shown, this.#valueOver(shown, records)]
+    return value && { key: this.#parts.key, context, value, expiresAt: expiryOf(siblings) }
+  }
+
   /**
-   * The write that replaces these values and says the same, with this sync's edition. There is none
-   * for several values that this binding has not made, because it changes no such value.
+   * The value that replaces these and says the same, with this sync's edition. There is none for
+   * several values that this binding has not made, because it changes no such value.
    */
-  #putOver({ values, siblings, context }: Shown, records: Reader['stored']): Put | undefined {
-    const { key, items } = this.#parts
+  #valueOver(
+    { values, siblings }: Omit<Shown, 'context'>,
+    records: Reader['stored']
+  ): Uint8Array | undefined {
+    const { items } = this.#parts
     const { counted, deletedUntil } = editionsOf(siblings, records)
     const [foreign = emptyUpdate, ...more] = values.filter(
       value => listIn(value) === undefined && !equalBytes(value, emptyUpdate)
     )
     if (more.length > 0) return undefined
-    const value =
-      counted === 'all'
-        ? foreign
-        : valueOf(this.#inUse([...new Set([...counted, items.edition])]), deletedUntil)
-    return { key, context, value, expiresAt: expiryOf(siblings) }
+    return counted === 'all'
+      ? foreign
+      : valueOf(this.#inUse([...new Set([...counted, items.edition])]), deletedUntil)
   }
 
   #inUse(editions: readonly number[]): readonly number[] {

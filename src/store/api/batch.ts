@@ -9,6 +9,16 @@ export type BatchOptions = Pick<WriteOptions, 'until' | 'timeoutMs' | 'signal'>
 /** The options of one put or update in a batch. */
 export type BatchPutOptions = Pick<PutOptions, 'expiresAt'>
 
+/** The options of the put of an entry in a batch. */
+export interface BatchEntryOptions extends BatchPutOptions {
+  /**
+   * Only for a collection with a codec: the value replaces what this context has seen, and `null`
+   * replaces nothing.
+   * @default none: it replaces the values that the batch reads
+   */
+  readonly context?: ContextInput | undefined
+}
+
 /** Either kind of collection, as `peer.collection` or `in` has returned it. */
 export type BatchCollection<Value> = CollectionReads<Value> & Pick<Collection<Value>, 'update'>
 
@@ -31,7 +41,7 @@ export interface Batch {
     collection: BatchCollection<Value>,
     id: string,
     value: NoInfer<Value>,
-    options?: BatchPutOptions
+    options?: BatchEntryOptions
   ): void
   /**
    * Writes a value of a key that supersedes what `context` has seen.

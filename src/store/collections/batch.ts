@@ -9,11 +9,12 @@ import { keptExpiryMs } from '../../core/versions/overdue.ts'
 import { contextInput, keyBytes, mustFit, valueBytes } from '../../support/key-input.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { kindOf } from '../../support/text.ts'
-import type { Batch, BatchResult } from '../api/batch.ts'
+import type { Batch, BatchEntryOptions, BatchResult } from '../api/batch.ts'
 import type { SiblingInfo, UpdateChange } from '../api/requests.ts'
 import { checkRequestOptions } from '../input/options.ts'
 import type { PendingEdits } from '../mirror/edits.ts'
 import type { BatchAnswer, BatchKey, BatchQuestion } from '../requests/batch.ts'
+import type { Patience } from '../requests/edit-basis.ts'
 import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
 import { preparing } from '../service/failing-early.ts'
 import type { Link } from '../service/link.ts'
@@ -169,21 +170,24 @@ class CollectedBatch {
       return format.write(siblings, value, writer, isKept)
     }
     // The user has acted on what a screen shows, so such a write does not wait for the owners.
-    const shown = this.#parts.edits.shown(key)
-    const patience =
-      shown?.siblings.some(({ value }) => value !== undefined) === true ? 'never' : 'always'
+    const patience = (): Patience =>
+      this.#parts.edits.shown(key)?.siblings.some(({ value }) => value !== undefined) === true
+        ? 'never'
+        : 'always'
     switch (kind) {
       case 'put': {
-        const expiresAtMs = this.#expiryOf(options) ?? 0
+        const expiresAtMs = this.#expiryOf(options, encode && 'batch put') ?? 0
+        const { context } = (options ?? {}) as BatchEntryOptions
         // The caller may change its value before the key has been read.
         const bytes = encode === undefined ? copies.encode(given) : encode(given)
         const stored = encode && (format.sealed?.(bytes) ?? valueBytes(bytes))
         const valueAfter: Step['valueAfter'] = siblings =>
           stored ?? bytesOf(siblings, copies.decode(bytes))
-        return this.#add(
-          { key, patience: shown === undefined ? 'if-known' : 'never' },
-          { valueAfter, expiresAtMs }
-        )
+        const asked: BatchKey =
+          context === undefined
+            ? { key, patience: this.#parts.edits.isShown(key) ? 'never' : 'if-known' }
+            : { key, context: contextInput(context) }
+        return this.#add(asked, { valueAfter, expiresAtMs })
       }
       case 'update': {
         mustBeChange(given)
@@ -199,7 +203,7 @@ class CollectedBatch {
             siblings.every(isAtOwners)
           return isStored && expiresAtMs === undefined ? 'unchanged' : bytes
         }
-        return this.#add({ key, patience }, { valueAfter, expiresAtMs })
+        return this.#add({ key, patience: patience() }, { valueAfter, expiresAtMs })
       }
       case 'delete': {
         const valueAfter: Step['valueAfter'] = siblings => {
@@ -207,7 +211,7 @@ class CollectedBatch {
           if (error?.code === 'ERR_DECRYPTION') throw error
           return undefined
         }
-        return this.#add({ key, patience }, { valueAfter })
+        return this.#add({ key, patience: patience() }, { valueAfter })
       }
     }
   }
@@ -256,8 +260,11 @@ class CollectedBatch {
     else known.steps.push(step)
   }
 
-  #expiryOf(options: unknown): number | undefined {
-    return checkRequestOptions(this.#parts.link.options, 'batch write', options).expiresAtMs
+  #expiryOf(
+    options: unknown,
+    kind: 'batch write' | 'batch put' = 'batch write'
+  ): number | undefined {
+    return checkRequestOptions(this.#parts.link.options, kind, options).expiresAtMs
   }
 }
 

@@ -310,7 +310,8 @@ export const requestOptions = {
   delete: ['w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'force', 'until'],
   update: ['r', 'w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'expiresAt', 'until'],
   batch: ['timeoutMs', 'signal', 'until'],
-  'batch write': ['expiresAt']
+  'batch write': ['expiresAt'],
+  'batch put': ['expiresAt', 'context']
 } as const
 
 /**

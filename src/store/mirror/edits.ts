@@ -97,7 +97,7 @@ export class PendingEdits {
     const isAnyUnfinished =
       this.#announced.has(toMapKey(key)) || queue.some(({ isFinal }) => !isFinal)
     const all = this.#mirrorsOf(key).flatMap(([mirror, name]): ShownEntry[] => {
-      if (![...mirror.readers].some(reader => reader.showsEdits)) return []
+      if (!showsEdits(mirror)) return []
       const { state, items, subject } = mirror
       const edit = onTopOf(mirror, queue)
       const siblings = (edit?.item ?? items.get(name))?.siblings
@@ -121,6 +121,11 @@ export class PendingEdits {
     const rank = ({ isKnown, isEditable, edit }: ShownEntry): number =>
       Number(isKnown) * 4 + Number(isEditable) * 2 + Number(edit === undefined)
     return all.toSorted((a, b) => rank(b) - rank(a))[0]
+  }
+
+  /** True if {@link shown} has an answer. */
+  isShown(key: Uint8Array): boolean {
+    return this.#mirrorsOf(key).some(([mirror]) => showsEdits(mirror))
   }
 
   /** What is shown in place of a mirror's item, if anything. */
@@ -225,6 +230,11 @@ export class PendingEdits {
     else this.#queues.delete(key)
     this.show(edit)
   }
+}
+
+function showsEdits({ readers }: Mirror): boolean {
+  for (const reader of readers) if (reader.showsEdits) return true
+  return false
 }
 
 function onTopOf(mirror: Mirror, queue: readonly PendingEdit[]): PendingEdit | undefined {

@@ -124,7 +124,9 @@ export class OutboxRows {
 
   /** Like {@link update}, for rows that are written all or not at all. */
   updateTogether(entries: readonly OutboxEntry[]): void {
-    const earlier = [...new Set(entries.map(({ number }) => this.#groups.get(number) ?? none))].flat()
+    const earlier = [
+      ...new Set(entries.map(({ number }) => this.#groups.get(number) ?? none))
+    ].flat()
     const group = earlier.length === 0 ? entries : [...new Set([...earlier, ...entries])]
     for (const entry of entries) this.update(entry)
     for (const { number } of group)
@@ -183,7 +185,8 @@ export class OutboxRows {
         for (const [index, changes] of groups.entries()) {
           const tell = ({ entry }: RowUpdate): void => this.#parts.written(entry, failures[index])
           // A batch that was not stored leaves the screen in one step.
-          if (failures[index] !== undefined || changes.length <= writesPerStep) changes.forEach(tell)
+          if (failures[index] !== undefined || changes.length <= writesPerStep)
+            changes.forEach(tell)
           else await inSteps(this.#parts.clock, changes, tell)
         }
         const saves = this.#saves

@@ -67,7 +67,9 @@ export class Batches {
   ): Promise<BatchResult> {
     const { run, outbox } = this.#parts
     const { signal } = request
-    const checking = inSteps(run.clock, call.keys, ({ key }) => run.tickets?.mustGrant('write', key))
+    const checking = inSteps(run.clock, call.keys, ({ key }) =>
+      run.tickets?.mustGrant('write', key)
+    )
     if (checking !== undefined) await checking
     const { writes, unsent, isAtOwners } = await this.#made(call, request)
     if (writes.length > writesPerStep) await pause(run.clock, 0)
@@ -77,7 +79,12 @@ export class Batches {
     if (!outbox.takesBatch) return this.#direct(writes, request)
     if (unsent.some(({ stage }) => stage === 'refused' || stage === 'withdrawn'))
       throw madeToFailedEdit()
-    const outcomes = outbox.putAll(writes, { ...request, signal: undefined })
+    const [first, options] = [writes[0], { ...request, signal: undefined }]
+    // A single write is an ordinary one. If it is refused while its call waits, nothing stays.
+    const outcomes =
+      first !== undefined && writes.length === 1
+        ? [this.#writes.answer(first.key, outbox.put(first, options, {}), options)]
+        : outbox.putAll(writes, options)
     endTurns()
     const durable = Promise.all(outcomes.map(outcome => outcome.then(isDurable))).catch(
       (error: unknown) => {

@@ -17,7 +17,7 @@ import { isUpdate } from '../../../src/bindings/yjs/updates.ts'
 import { documentOf, logOf } from '../../../src/core/document-log.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { itemKey } from '../../../src/core/ring/two-part-key.ts'
-import type { KeyInput, RangeEntry } from '../../../src/entry/public.ts'
+import type { KeyInput, Peer, RangeEntry } from '../../../src/entry/public.ts'
 import { deleteDoc, syncDoc } from '../../../src/entry/yjs.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { keyBytes } from '../../../src/support/key-input.ts'
@@ -364,6 +364,34 @@ describe('a log of 0.2.0', () => {
     await typeSlowly(cluster, note, 'new')
     await cluster.run(10_000)
     expect([await storedText(cluster, ada), (await itemsOf(cluster)).length]).toEqual(['new', 1])
+  })
+})
+
+describe('a document that is closed while its last letter is on its way', () => {
+  async function withUnsentLetter() {
+    const { cluster, device } = await withDevice()
+    const note = await openNote(cluster, device)
+    await typeSlowly(cluster, note, 'abc')
+    await cluster.run(1000)
+    cluster.network.quality = { ...cluster.network.quality, delayMinMs: 200, delayMaxMs: 200 }
+    note.type('d')
+    return { cluster, device, note }
+  }
+  const deleteKey = (peer: Peer) => peer.delete('note', null, { force: true })
+
+  test('stays deleted if its user has just deleted it', async () => {
+    const { cluster, device, note } = await withUnsentLetter()
+    await cluster.ask(device, peer => Promise.all([deleteKey(peer), note.synced.stop()]))
+    await cluster.run(5000)
+    expect(await storedText(cluster, ada)).toBe('')
+  })
+
+  test('outlasts the delete of another user', async () => {
+    const { cluster, device, note } = await withUnsentLetter()
+    await cluster.ask(ada, deleteKey)
+    await cluster.ask(device, note.synced.stop)
+    await cluster.run(5000)
+    expect(await storedText(cluster, ada)).toBe('abcd')
   })
 })
 

@@ -51,6 +51,14 @@ export const batchBugs: readonly PlantedBug[] = [
     foundBy
   },
   {
+    name: 'large-batch-shown-in-parts',
+    breaks: 'a live value shows a part of a large batch',
+    file: outbox,
+    find: 'this.showing = showing',
+    replace: 'void showing',
+    foundBy
+  },
+  {
     name: 'place-lost-at-reload',
     breaks: 'after a reload, an order overtakes its lines',
     file: 'store/outbox/entry-row.ts',

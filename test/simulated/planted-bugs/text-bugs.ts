@@ -62,6 +62,14 @@ export const textBugs: readonly PlantedBug[] = [
     foundBy
   },
   {
+    name: 'closing-undoes-own-delete',
+    breaks: 'a document comes back that its user has deleted just after the last letter',
+    file: 'bindings/yjs/edits.ts',
+    find: 'listing.renewInTurn()',
+    replace: 'listing.renew()',
+    foundBy: 'simulated/bindings/yjs.test.ts'
+  },
+  {
     name: 'an-item-for-each-letter',
     breaks: 'typing costs a key for each letter',
     file: 'bindings/yjs/saver.ts',

@@ -112,6 +112,14 @@ describe('a client', () => {
     expect(await idsOn(scene, 'home')).toEqual(['tax'])
   })
 
+  test('keeps nothing of a single write that is refused while its call waits', async () => {
+    const { cluster, device } = await begin(1)
+    await expect(
+      cluster.ask(device, peer => peer.batch(batch => batch.put(board(peer, 'work'), 'b', 'b')))
+    ).rejects.toMatchObject({ code: 'ERR_LIST_FULL', outcome: 'none' })
+    expect(await cluster.ask(device, peer => peer.outbox())).toEqual([])
+  })
+
   test('stores nothing of a batch with a write that does not fit', async () => {
     const { cluster, device } = await begin()
     const faults: Record<string, (batch: Batch, peer: Peer) => unknown> = {
@@ -166,6 +174,31 @@ describe('a client', () => {
       })
     )
     expect(Math.max(...commits)).toBeGreaterThanOrEqual(1500)
+  })
+
+  test('takes several tasks for a large batch, and shows it in one change', async () => {
+    const { cluster, device } = await begin()
+    const [sizes, stored] = [new Set<number>(), [] as number[]]
+    const peer = await cluster.ask(device, async running => running)
+    board(peer, 'home')
+      .live()
+      .subscribe(({ entries, isKnown }) => isKnown && sizes.add(entries.length))
+    await cutOff(cluster, device)
+    // Each task that the clock begins meanwhile sees how far the batch has come.
+    const look = (): void => {
+      stored.push(peer.status().hints[0]?.count ?? 0)
+      if (stored.length < 100) cluster.time.after(0, look)
+    }
+    await cluster.ask(device, () =>
+      peer.batch(batch => {
+        look()
+        for (let index = 0; index < 2100; index++) batch.put(board(peer, 'home'), `${index}`, 'x')
+      })
+    )
+    expect([[...new Set(stored)], [...sizes]]).toEqual([
+      [0, 1024, 2048, 2100],
+      [1, 2101]
+    ])
   })
 
   test.each([true, false])(

@@ -402,7 +402,7 @@ describe('writing', () => {
     )
   })
 
-  test('of a transaction over two tables, each table writes all of its rows or none', async () => {
+  test('of a transaction over two tables, the rows that fit are written when another fails', async () => {
     const { ada, rows, titles } = await begin()
     const notes = await loaded(
       createCollection(dynameshOptions(ada.collection('notes', { of: text() }), { field: 'text' }))
@@ -421,7 +421,47 @@ describe('writing', () => {
     })
     both.when('settled').catch(() => undefined)
     await expect(both.commit()).rejects.toMatchObject({ code: 'ERR_VALUE_TYPE' })
-    expect([titles(), notes.toArray.map(note => note.text)]).toEqual(['Milk Tea', ['green']])
+    expect([titles(), notes.toArray.map(note => note.text)]).toEqual(['Milk Soap Tea', ['green']])
+  })
+
+  test('the rows that are written after another has failed undo no later edit', async () => {
+    const { ada, rows, stored } = await begin()
+    const failing = createTransaction({
+      mutationFn: ({ transaction }) => rows.utils.acceptMutations(transaction)
+    })
+    failing.mutate(() => {
+      rows.insert([
+        { id: 'bad', ...task('Bad'), likes: 0.5 },
+        { id: 'soap', ...task('Soap') }
+      ])
+      rows.update('tea', draft => void Object.assign(draft, { title: 'Old', done: true }))
+    })
+    const later = ['tea', 'soap'].map(id => rows.update(id, draft => void (draft.title = 'New')))
+    await expect(failing.when('settled')).rejects.toMatchObject({ code: 'ERR_VALUE_TYPE' })
+    await Promise.allSettled(later.map(edit => edit.when('settled')))
+    await until(() => ada.sync({ list: 'tasks' }).snapshot() !== 'saving')
+    await eventually(async () =>
+      expect([await stored('tea'), await stored('soap')]).toEqual([
+        { ...task('New'), done: true },
+        task('New')
+      ])
+    )
+  })
+
+  test('with a codec, an insert is merged with one of the same id that the table lacks', async () => {
+    const { ada, ben } = await twoUsers()
+    const wordsOf = (peer: Peer) =>
+      peer.collection('words', { codec: json<string>(), merge: words => words.toSorted().join() })
+    const rows = await loaded(createCollection(dynameshOptions(wordsOf(ada), { field: 'word' })))
+    const insert = createTransaction({
+      autoCommit: false,
+      mutationFn: ({ transaction }) => rows.utils.acceptMutations(transaction)
+    })
+    insert.mutate(() => rows.insert({ id: 'one', word: 'ada' }))
+    await wordsOf(ben).put('one', null, 'ben')
+    await wordsOf(ada).get('one')
+    await insert.commit()
+    expect((await wordsOf(ben).get('one')).value).toBe('ada,ben')
   })
 
   test('tables that accept a transaction together write it in one batch', async () => {
