@@ -30,6 +30,8 @@ const smallBytes = 1024
  */
 const waitMs = { shortest: 100, longest: 4000, afterFailure: 10_000 } as const
 const deletesAtOnce = 128
+/** How often a sync that has ended looks whether its writes are sent, at the shortest wait. */
+const looksAfterEnd = 20
 
 export interface CompactorEvents {
   /** True if the records are the owners', and a snapshot of this sync would count. */
@@ -222,16 +224,21 @@ export class Compactor {
     return (await peer.get(key)).siblings.some(sibling => sibling.requestId === requestId)
   }
 
-  /** False if a write of the key is refused, or is still unsent when the sync has ended. */
+  /**
+   * False if a write of the key is refused, or is still unsent a moment after the sync has ended.
+   * The end itself may write the document's key, and must not make every compaction fail.
+   */
   async #leavesOutbox(key: Uint8Array): Promise<boolean> {
     const { peer, surroundings, signal } = this.#parts
-    for (;;) {
+    for (let looksLeft = looksAfterEnd; ;) {
       const unsent = (await peer.outbox()).find(({ keys }) =>
         keys.some(each => equalBytes(each, key))
       )
       if (unsent === undefined) return true
-      if (unsent.state === 'refused' || signal.aborted) return false
-      await pause(surroundings, retryMs, signal)
+      if (unsent.state === 'refused' || (signal.aborted && looksLeft-- === 0)) return false
+      await (signal.aborted
+        ? pause(surroundings, waitMs.shortest, new AbortController().signal)
+        : pause(surroundings, retryMs, signal))
     }
   }
 

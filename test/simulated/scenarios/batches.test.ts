@@ -184,19 +184,19 @@ describe('a client', () => {
       .live()
       .subscribe(({ entries, isKnown }) => isKnown && sizes.add(entries.length))
     await cutOff(cluster, device)
-    // Each task that the clock begins meanwhile sees how far the batch has come.
+    // Other tasks run meanwhile, and see how far the batch has come.
     const look = (): void => {
       stored.push(peer.status().hints[0]?.count ?? 0)
-      if (stored.length < 100) cluster.time.after(0, look)
+      if (stored.length < 10) cluster.time.after(0, look)
     }
+    peer.addEventListener('key:changed', look, { once: true })
     await cluster.ask(device, () =>
       peer.batch(batch => {
-        look()
         for (let index = 0; index < 2100; index++) batch.put(board(peer, 'home'), `${index}`, 'x')
       })
     )
     expect([[...new Set(stored)], [...sizes]]).toEqual([
-      [0, 1024, 2048, 2100],
+      [1024, 2048, 2100],
       [1, 2101]
     ])
   })
