@@ -37,7 +37,8 @@ function appProject(blocks: AppFiles): string {
   for (const name of ['package.json', 'dist'])
     cpSync(join(projectFolder, name), join(ours, name), { recursive: true })
   symlinkSync(modules, join(ours, 'node_modules'), 'junction')
-  for (const name of ['vitest', 'jsdom', 'react', 'react-dom', '@testing-library', '@tanstack'])
+  const frameworks = ['react', 'react-dom', 'svelte', '@sveltejs', 'vue', '@vitejs']
+  for (const name of ['vitest', 'jsdom', '@testing-library', '@tanstack', ...frameworks])
     symlinkSync(join(modules, name), join(folder, 'node_modules', name), 'junction')
   writeFileSync(
     join(folder, 'package.json'),

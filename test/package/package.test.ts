@@ -378,7 +378,7 @@ describe('the code of the pages', () => {
 
   test('the first code finds its data when it runs again', () => {
     expect(run(project.folder, process.execPath, ['first.mjs']).stdout.trim()).toBe(
-      `[ '["bread 1","bread 2"]' ]`
+      `[ 'bread 1', 'bread 2' ]`
     )
     expect(existsSync(join(project.folder, 'shop-data'))).toBe(true)
   })
@@ -560,7 +560,7 @@ describe('the browser code of the README', () => {
     expect(complaints).toEqual([])
   })
 
-  test('and a tab shows the cart that the Node.js code of the README wrote', async () => {
+  test('and a tab shows the cart that the first program for Node.js wrote', async () => {
     expect(run(project.folder, process.execPath, ['first.mjs'])).toMatchObject({ exitCode: 0 })
     const started = await startEdge('--data', 'shop-data')
     try {
@@ -584,7 +584,7 @@ describe('the browser code of the README', () => {
       stdout: 'world'
     })
     const { stdout } = run(project.folder, dynamesh, ['keys'])
-    expect(stdout.split('\n')).toEqual(expect.arrayContaining(['["cart","42"]', 'hello']))
+    expect(stdout.split('\n')).toEqual(expect.arrayContaining(['["cart","milk"]', 'hello']))
   })
 
   /**

@@ -7,6 +7,8 @@ import { basename, dirname, join, normalize } from 'node:path/posix'
 import { describe, expect, test } from 'vitest'
 import { allCommands } from '../../src/cli/program.ts'
 import { errorCodes } from '../../src/core/errors.ts'
+import { llmsIndex } from '../../web/site/llms.ts'
+import { sidebar } from '../../web/site/sidebar.ts'
 import { projectFiles, projectFolder, readText, sourceFiles } from '../setup/project.ts'
 import { pages } from '../setup/readme-blocks.ts'
 import { protoFile, withMessages } from './wire-proto.ts'
@@ -66,7 +68,7 @@ test('README.md is read in a few minutes', () => {
 
 describe('links', () => {
   test('every link leads to a file that is published too, and to a heading that it has', () => {
-    const published = [...pages, ...projectFiles('docs/**/*.png')]
+    const published = [...pages, ...projectFiles('docs/**/*.png', 'docs/llms.txt')]
     const links = pages.flatMap(page => linksOf(page).map(link => ({ page, ...link })))
     expect(links.length).toBeGreaterThan(100)
     expect(
@@ -88,7 +90,7 @@ describe('links', () => {
   })
 
   test.each([
-    ['the tutorial', 'Tutorial', /^# Tutorial/],
+    ['what a ticket is', 'Concepts', /\*\*ticket\*\*/],
     ['what ERR_NOT_KNOWN_YET means', 'Errors', /^### ERR_NOT_KNOWN_YET\n\n.+\n\n\*\*Remedy/m],
     ['how many grants a ticket holds', 'Limits', /^\| `grantsMax` \| [\d,]+ \|/m],
     ['how to replace a dead server', 'Recovery', /^## Replacing a dead server/m],
@@ -107,6 +109,19 @@ describe('links', () => {
     const named = files.flatMap(file => matchesIn(readText(file), /\b(docs\/[\w/-]+\.md)/g))
     expect(named.length).toBeGreaterThan(10)
     expect(named.filter(page => !pages.includes(page))).toEqual([])
+  })
+})
+
+describe('the site', () => {
+  test('has every page of the manual in its sidebar, once', () => {
+    const listed = Object.values(sidebar).flatMap(section => section.map(([, path]) => path))
+    expect(listed.toSorted(), 'correct web/site/sidebar.ts').toEqual(
+      pages.filter(page => !page.startsWith('src/')).toSorted()
+    )
+  })
+
+  test('llms.txt has the first sentence of each page', () => {
+    expect(readText('docs/llms.txt'), 'run npm run tables').toBe(llmsIndex('docs', readText))
   })
 })
 

@@ -6,6 +6,7 @@
 export const secondTier: readonly string[] = [
   // The tarball is packed and installed, and every snippet of the manual is run.
   'test/package/package.test.ts',
+  'test/package/frameworks-guides.test.ts',
   // The demo page and the examples in Chromium.
   'test/e2e/approvals.test.ts',
   'test/e2e/browse.test.ts',

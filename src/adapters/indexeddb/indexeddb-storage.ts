@@ -8,7 +8,7 @@
  * - A corrupt row is never returned: `ERR_RECORD_CORRUPT` names its key, and it is kept aside once
  *   the caller overwrites it.
  * - Where the browser has no room left, large rows can still be deleted. Small ones often cannot:
- *   see `docs/design/browser-storage.md`.
+ *   see `README.md` in this folder.
  * - A database of the first format is rebuilt when it is opened (`first-database.ts`).
  * - When the browser closes the connection, the storage opens a new one and retries pending
  *   operations once.

@@ -66,12 +66,11 @@ test('two users and a public page: each has only what is theirs, one is revoked 
     storage: join(folder, `${index}`),
     listen: ['/ip4/127.0.0.1/tcp/0/ws']
   }))
-  const server = await startPeer({
-    ...as('operator'),
-    weight: 0,
-    durable: false,
-    join: edges.map(addressOf)
-  })
+  const { startBackEnd } = await documented<{
+    startBackEnd: (key: string, join: readonly string[]) => Promise<Peer>
+  }>('back-end.js')
+  const server = await startBackEnd(key, edges.map(addressOf))
+  onTestFinished(() => server.stop())
   await server.put('news', null, 'Open on Sundays', { w: 3 })
 
   const sessions = new Map([

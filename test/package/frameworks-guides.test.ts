@@ -1,0 +1,34 @@
+/**
+ * The components of the guides on React, Svelte and Vue work, in the real jsdom against the built
+ * package.
+ */
+import { test } from 'vitest'
+import { readText } from '../setup/project.ts'
+import { readmeBlocks } from '../setup/readme-blocks.ts'
+import { expectAppTestsPass } from './app-tests.ts'
+
+const guides = ['docs/guides/react.md', 'docs/guides/svelte-and-vue.md']
+
+const config = `
+  import { svelte } from '@sveltejs/vite-plugin-svelte'
+  import vue from '@vitejs/plugin-vue'
+  export default {
+    plugins: [svelte({ configFile: false }), vue()],
+    resolve: { alias: [{ find: /^svelte$/, replacement: import.meta.dirname + '/node_modules/svelte/src/index-client.js' }] },
+    test: { environment: 'jsdom', setupFiles: ['./test-setup.js'] }
+  }`
+
+test('each component shows what another user writes, and passes its own edits on', () => {
+  const blocks = readmeBlocks()
+    .filter(({ page, file }) => guides.includes(page) || file === 'test-setup.js')
+    .map(({ file, text }) => ({
+      file,
+      // jsdom has neither IndexedDB nor a network, so the peer is a device of a test cluster.
+      text: text.replace(/await createPeer\(\{[^}]*\}\)/, 'globalThis.device')
+    }))
+  expectAppTestsPass([
+    ...blocks,
+    { file: 'vitest.config.js', text: config },
+    { file: 'frameworks.test.jsx', text: readText('test/package/frameworks-guides.jsx') }
+  ])
+})

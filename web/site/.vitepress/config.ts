@@ -1,0 +1,75 @@
+/**
+ * The manual as a site. Its pages are the repository's own Markdown files, at their own paths, so
+ * that each link works in both places. The search index is built with it, and nothing is fetched
+ * from another host.
+ */
+import { cpSync, globSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { defineConfig, type MarkdownRenderer } from 'vitepress'
+import { llmsIndex } from '../llms.ts'
+import { sidebar } from '../sidebar.ts'
+
+const root = join(import.meta.dirname, '../../..')
+const read = (path: string): string => readFileSync(join(root, path), 'utf8')
+const linkTo = (path: string): string => (path === 'README.md' ? '/' : `/${path}`)
+
+export default defineConfig({
+  title: 'dynamesh',
+  description: 'A database for web apps that work offline',
+  srcDir: root,
+  srcExclude: ['!(docs|src)/**/*.md'],
+  outDir: join(root, '.cache/site'),
+  cacheDir: join(root, '.cache/vitepress'),
+  rewrites: { 'README.md': 'index.md' },
+  head: [
+    ['link', { rel: 'icon', href: `data:image/svg+xml,${encodeURIComponent(read('web/favicon.svg'))}` }]
+  ],
+  // The repository's own configuration is that of the demo page.
+  vite: { configFile: false, build: { chunkSizeWarningLimit: 2000 } },
+  markdown: { anchor: { slugify }, config: adaptToRepository },
+  themeConfig: {
+    search: { provider: 'local' },
+    outline: [2, 3],
+    sidebar: Object.entries(sidebar).map(([text, pages]) => ({
+      text,
+      items: pages.map(([label, path]) => ({ text: label, link: linkTo(path) }))
+    }))
+  },
+  buildEnd: ({ outDir }) => {
+    const sources = ['*.md', 'docs/**/*.md', 'docs/llms.txt', 'src/**/README.md']
+    for (const path of globSync(sources, { cwd: root })) cpSync(join(root, path), join(outDir, path))
+    writeFileSync(join(outDir, 'llms.txt'), llmsIndex('.', read))
+  }
+})
+
+/** The anchor that a repository view gives a heading. */
+function slugify(heading: string): string {
+  return heading
+    .toLowerCase()
+    .replace(/[^\p{L}\p{N} _-]/gu, '')
+    .replaceAll(' ', '-')
+}
+
+function adaptToRepository(markdown: MarkdownRenderer): void {
+  const { rules } = markdown.renderer
+  const { escapeHtml } = markdown.utils
+
+  // The front page is `README.md` in the repository, and `index.md` here.
+  markdown.core.ruler.before('normalize', 'front-page', state => {
+    const { relativePath = '' } = state.env as { readonly relativePath?: string }
+    const up = '../'.repeat(relativePath.split('/').length - 1)
+    state.src = state.src.replaceAll(`](${up}README.md`, `](${up}index.md`)
+  })
+
+  // Vue would evaluate `{{` in a piece of code.
+  rules['code_inline'] = (tokens, index) =>
+    `<code v-pre>${escapeHtml(tokens[index]?.content ?? '')}</code>`
+
+  // A block names its file after its language.
+  const { fence } = rules
+  rules['fence'] = (tokens, index, ...rest) => {
+    const file = tokens[index]?.info.split(' ')[1]
+    const caption = file === undefined ? '' : `<p class="file-name">${escapeHtml(file)}</p>`
+    return caption + (fence?.(tokens, index, ...rest) ?? '')
+  }
+}

@@ -1,0 +1,28 @@
+/** The manual's index for coding assistants, in the format of https://llmstxt.org. */
+import { relative } from 'node:path/posix'
+import { sidebar } from './sidebar.ts'
+
+/** The text of an `llms.txt` that lies in `folder`. `read` gives the text of a page. */
+export function llmsIndex(folder: string, read: (path: string) => string): string {
+  const sections = Object.entries(sidebar).map(([title, pages]) => {
+    const lines = pages.map(
+      ([label, path]) => `- [${label}](${relative(folder, path)}): ${firstSentenceOf(read(path))}`
+    )
+    return `## ${title}\n\n${lines.join('\n')}`
+  })
+  return `${['# dynamesh', `> ${openingOf(read('README.md'))}`, ...sections].join('\n\n')}\n`
+}
+
+/** A page's first paragraph of prose, on one line and without links. */
+function openingOf(page: string): string {
+  const paragraphs = page.replace(/^```[\s\S]*?^```$/gm, '').split(/\n{2,}/)
+  return (paragraphs.find(paragraph => !/^[#|<!-]/.test(paragraph)) ?? '')
+    .replace(/\[([^\]]*)\]\([^)]*\)/g, '$1')
+    .replace(/\s+/g, ' ')
+    .trim()
+}
+
+const firstSentenceOf = (page: string): string =>
+  openingOf(page)
+    .replace(/(?<=[.?]) .*/, '')
+    .replace(/:$/, '.')

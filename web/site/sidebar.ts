@@ -1,0 +1,76 @@
+/** The pages of the manual in reading order, for the site's sidebar and for `llms.txt`. */
+
+type Page = readonly [label: string, path: string]
+
+export const sidebar: Readonly<Record<string, readonly Page[]>> = {
+  Start: [
+    ['Overview', 'README.md'],
+    ['Concepts', 'docs/concepts.md'],
+    ['Installing', 'docs/guides/installing.md'],
+    ['The team board', 'docs/guides/team-board.md']
+  ],
+  Data: [
+    ['Collections and schemas', 'docs/guides/collections.md'],
+    ['Batches', 'docs/guides/batches.md'],
+    ['Order', 'docs/guides/order.md'],
+    ['Shared text', 'docs/guides/shared-text.md'],
+    ['Keys and lists', 'docs/guides/keys-and-lists.md'],
+    ['Encryption', 'docs/guides/encryption.md']
+  ],
+  Pages: [
+    ['React', 'docs/guides/react.md'],
+    ['Svelte and Vue', 'docs/guides/svelte-and-vue.md'],
+    ['Queries', 'docs/guides/queries.md'],
+    ['Presence', 'docs/guides/presence.md'],
+    ['Is my edit saved?', 'docs/guides/saving.md'],
+    ['Working offline', 'docs/guides/offline.md'],
+    ['Tabs and workers', 'docs/guides/tabs.md']
+  ],
+  Users: [
+    ['Users and tickets', 'docs/guides/users-and-tickets.md'],
+    ['Sharing and quotas', 'docs/guides/sharing.md'],
+    ['Signing out', 'docs/guides/backups-and-sign-out.md']
+  ],
+  'Back ends': [
+    ['Actions', 'docs/guides/actions.md'],
+    ['Unique names', 'docs/guides/agree.md'],
+    ['Derived lists', 'docs/guides/derived-lists.md'],
+    ['Following changes', 'docs/guides/changes.md'],
+    ['HTTP', 'docs/guides/http.md'],
+    ['LevelDB', 'docs/guides/leveldb.md']
+  ],
+  Testing: [
+    ['Testing an app', 'docs/guides/testing.md'],
+    ['Simulation', 'docs/guides/simulation.md'],
+    ['Browsing data', 'docs/guides/browsing.md']
+  ],
+  Operating: [
+    ['Running servers', 'docs/operating/servers.md'],
+    ['Networking', 'docs/operating/networking.md'],
+    ['Membership', 'docs/operating/membership.md'],
+    ['Backups and recovery', 'docs/operating/recovery.md'],
+    ['Monitoring', 'docs/operating/monitoring.md'],
+    ['Upgrading', 'docs/upgrading.md'],
+    ['Changes', 'CHANGELOG.md']
+  ],
+  Reference: [
+    ['Calls', 'docs/reference/calls.md'],
+    ['Options', 'docs/reference/options.md'],
+    ['Data types', 'docs/reference/data-types.md'],
+    ['Events', 'docs/reference/events.md'],
+    ['Errors', 'docs/reference/errors.md'],
+    ['Limits', 'docs/reference/limits.md'],
+    ['Command line', 'docs/reference/command-line.md'],
+    ['File formats', 'docs/reference/files.md']
+  ],
+  Understanding: [
+    ['Guarantees', 'docs/design/guarantees.md'],
+    ['Threat model', 'docs/design/threat-model.md'],
+    ['Performance', 'docs/performance.md'],
+    ['The ring', 'docs/design/ring.md'],
+    ['The Dynamo paper', 'docs/design/dynamo-paper.md'],
+    ['Architecture', 'docs/design/architecture.md'],
+    ['Stored formats', 'docs/design/stored-formats.md'],
+    ['Contributing', 'docs/contributing.md']
+  ]
+}
