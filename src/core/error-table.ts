@@ -33,8 +33,10 @@ export interface ErrorTable {
    */
   ERR_VALUE_TYPE: 'InvalidArgumentError'
   /**
-   * A value, or a visitor's name and state, has more bytes than it may have.
-   * @remedy Split it into the items of a list, or store it elsewhere and keep its address here.
+   * A value, or a visitor's name and state, has more bytes than it may have. Or a file has more
+   * than `fileBytesMax`.
+   * @remedy Store a photo or another file with `dynamesh/files`, and keep its reference in the
+   * entry. Make a long array the entries of a collection.
    */
   ERR_VALUE_TOO_LARGE: 'LimitError'
   /**
@@ -58,6 +60,13 @@ export interface ErrorTable {
    * @remedy Look at `cause`. Read the key as bytes with `peer.get`, and then replace or delete it.
    */
   ERR_VALUE_MALFORMED: 'CorruptionError'
+  /**
+   * This device has edited a Yjs document that was deleted at the same time. The edits are stored,
+   * but the text that they build on is gone.
+   * @remedy Offer `details.text`, which has the typed letters, to the user. Then delete
+   * `details.keys` with `force: true`.
+   */
+  ERR_DOCUMENT_DELETED: 'NotFoundError'
   /**
    * None of the collection's keys opens a value, or the value was altered or is not encrypted.
    * @remedy Add the missing key to the list. To give the entry up, call `peer.delete` with

@@ -14,6 +14,7 @@ export const sidebar: Readonly<Record<string, readonly Page[]>> = {
     ['Batches', 'docs/guides/batches.md'],
     ['Order', 'docs/guides/order.md'],
     ['Shared text', 'docs/guides/shared-text.md'],
+    ['Photos and other files', 'docs/guides/attachments.md'],
     ['Keys and lists', 'docs/guides/keys-and-lists.md'],
     ['Encryption', 'docs/guides/encryption.md']
   ],

@@ -15,6 +15,7 @@ import { deviceBugs } from './device-bugs.ts'
 import { editBugs } from './edit-bugs.ts'
 import { outboxBugs } from './outbox-bugs.ts'
 import { presenceBugs } from './presence-bugs.ts'
+import { textBugs } from './text-bugs.ts'
 import { ruleBugs } from './rule-bugs.ts'
 import { viewBugs } from './view-bugs.ts'
 
@@ -42,6 +43,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...deviceBugs,
   ...editBugs,
   ...presenceBugs,
+  ...textBugs,
   ...ruleBugs,
   ...viewBugs,
   ...outboxBugs,

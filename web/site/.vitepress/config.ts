@@ -22,7 +22,10 @@ export default defineConfig({
   cacheDir: join(root, '.cache/vitepress'),
   rewrites: { 'README.md': 'index.md' },
   head: [
-    ['link', { rel: 'icon', href: `data:image/svg+xml,${encodeURIComponent(read('web/favicon.svg'))}` }]
+    [
+      'link',
+      { rel: 'icon', href: `data:image/svg+xml,${encodeURIComponent(read('web/favicon.svg'))}` }
+    ]
   ],
   // The repository's own configuration is that of the demo page.
   vite: { configFile: false, build: { chunkSizeWarningLimit: 2000 } },
@@ -37,7 +40,8 @@ export default defineConfig({
   },
   buildEnd: ({ outDir }) => {
     const sources = ['*.md', 'docs/**/*.md', 'docs/llms.txt', 'src/**/README.md']
-    for (const path of globSync(sources, { cwd: root })) cpSync(join(root, path), join(outDir, path))
+    for (const path of globSync(sources, { cwd: root }))
+      cpSync(join(root, path), join(outDir, path))
     writeFileSync(join(outDir, 'llms.txt'), llmsIndex('.', read))
   }
 })
