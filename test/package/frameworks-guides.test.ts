@@ -14,7 +14,7 @@ const config = `
   import vue from '@vitejs/plugin-vue'
   export default {
     plugins: [svelte({ configFile: false }), vue()],
-    resolve: { alias: [{ find: /^svelte$/, replacement: import.meta.dirname + '/node_modules/svelte/src/index-client.js' }] },
+    resolve: { conditions: ['browser'] },
     test: { environment: 'jsdom', setupFiles: ['./test-setup.js'] }
   }`
 
