@@ -7,6 +7,7 @@ import { createPeer, createSecret } from '../../src/entry/nodejs.ts'
 import { launchOptions, startBrowser } from '../setup/launch.ts'
 import { long } from '../setup/sample.ts'
 import type { DemoRun, Tab } from './page-demo.ts'
+import { brokenWords } from './broken-words.ts'
 import { buildPage, openTab, startDemo } from './page-demo.ts'
 
 const patient = { timeout: 60_000, interval: 250 }
@@ -353,6 +354,20 @@ describe('accessibility', () => {
       width
     )
     await page.setViewportSize({ width: 1440, height: 900 })
+  })
+
+  test('a phone shows the key and the shared list before the ring, and breaks no word', async () => {
+    const { page } = left
+    await page.setViewportSize({ width: 375, height: 740 })
+    const tops = await Promise.all(
+      ['.guide', '#key-panel', '.shared-list', '.ring-panel', '.members-panel'].map(
+        async panel => (await page.locator(panel).boundingBox())?.y ?? Number.NaN
+      )
+    )
+    const broken = await brokenWords(page)
+    await page.setViewportSize({ width: 1440, height: 900 })
+    expect(tops).toEqual(tops.filter(Number.isFinite).toSorted((a, b) => a - b))
+    expect(broken).toEqual([])
   })
 })
 

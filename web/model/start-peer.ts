@@ -52,6 +52,6 @@ function checkAddresses({ join }: Invitation): void {
     /^\/(ip4\/127\.|ip6\/::1\/|dns\d?\/localhost\/)/.test(address)
   if (join.some(isUsable)) return
   throw new InvitationError(
-    'All addresses to join by are ws://, which a page from https:// may not open. Give the edge peer a certificate (wss), or open this page from http://localhost.'
+    'All addresses to join by are ws://, which a page from https:// may not open. Give the server a certificate (wss), or open this page from http://localhost.'
   )
 }

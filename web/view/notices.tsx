@@ -23,7 +23,7 @@ export function Notices() {
       {!status.networkCut && status.state === 'isolated' && (
         <Notice tone='alone'>
           <strong>No other peer can be reached.</strong> The tab keeps trying. Is{' '}
-          <code>npm start</code> (or the edge peer) still running?{' '}
+          <code>npm start</code> (or the server) still running?{' '}
           {[...new Set(status.joinFailures.map(({ message }) => message))].join(' ')}
         </Notice>
       )}
@@ -39,7 +39,7 @@ export function Notices() {
       {typeof RTCPeerConnection === 'undefined' && (
         <Notice tone='plain'>
           <strong>This browser has no WebRTC,</strong> or it is blocked: other tabs are reached
-          through an edge peer (relayed).
+          through a server (relayed).
         </Notice>
       )}
       {ring.warnings.map(warning => (
