@@ -6,12 +6,14 @@
 export const secondTier: readonly string[] = [
   // The tarball is packed and installed, and every snippet of the manual is run.
   'test/package/package.test.ts',
+  'test/package/frameworks-guides.test.ts',
   // The demo page and the examples in Chromium.
   'test/e2e/approvals.test.ts',
   'test/e2e/browse.test.ts',
   'test/e2e/page-words.test.ts',
   'test/e2e/page.test.ts',
   'test/e2e/real-input.test.ts',
+  'test/e2e/site.test.ts',
   'test/e2e/team-board-large.test.ts',
   'test/e2e/team-board-start.test.ts',
   'test/e2e/team-board.test.ts',
