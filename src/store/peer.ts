@@ -115,13 +115,14 @@ export class PublicPeer extends EventTarget implements Peer {
     this.#clearings = new Clearings(link)
     const { edits } = this.#mirrors
     const editor = new Editor(link, edits, this.#clearings)
+    const notices = new Notices(link)
     this.#collections = new Collections({
       peer: this,
       random: link.random,
       mirrors: this.#mirrors,
       editor,
       clearings: this.#clearings,
-      notices: new Notices(link),
+      notices,
       mustRun: () => link.mustRun()
     })
     this.#batchParts = {
@@ -129,7 +130,8 @@ export class PublicPeer extends EventTarget implements Peer {
       collections: this.#collections,
       editor,
       edits,
-      clearings: this.#clearings
+      clearings: this.#clearings,
+      notices
     }
     link.attach(this)
   }

@@ -80,7 +80,12 @@ export type CallOutcome = GetOutcome | RangeOutcome | PutOutcome | EvictOutcome
 
 /** Events for the store and other observers. The protocol itself does not depend on them. */
 export type ProtocolEvent =
-  | { readonly type: 'key-changed'; readonly key: Uint8Array; readonly record: StoredRecord }
+  | {
+      readonly type: 'key-changed'
+      readonly key: Uint8Array
+      readonly record: StoredRecord
+      readonly before: StoredRecord | undefined
+    }
   /** This peer's copy is gone; `record` is what it held. */
   | { readonly type: 'key-dropped'; readonly key: Uint8Array; readonly record: StoredRecord }
   /** A followed key or list may have changed. `name` is its `watchName`. */

@@ -430,7 +430,12 @@ export class Replica extends Machine<ReplicaParts> {
     if (row === slot.row) return
     this.parts.copyChanged(slot.key)
     if (row !== undefined)
-      this.io.report({ type: 'key-changed', key: slot.key, record: row.record })
+      this.io.report({
+        type: 'key-changed',
+        key: slot.key,
+        record: row.record,
+        before: slot.row?.record
+      })
     else if (slot.row !== undefined)
       this.io.report({ type: 'key-dropped', key: slot.key, record: slot.row.record })
   }

@@ -123,8 +123,8 @@ export interface PeerEvents {
    */
   'storage:full': { readonly message: string }
   /**
-   * A list that this device had whole was evicted to make room, and is no longer all there offline.
-   * `keepOffline` prevents that. `list` is `undefined` for a name that is no text.
+   * A list that this device had whole, or is watching, was evicted to make room. It is not all
+   * there offline. `keepOffline` prevents that. `list` is `undefined` for a name that is no text.
    */
   'list:dropped': { readonly list: string | undefined }
   /**

@@ -27,7 +27,7 @@ export interface OfflineList {
 export interface OfflineState {
   /** False until the device has looked at its disk. */
   readonly isKnown: boolean
-  /** True when every list is ready. */
+  /** True when there are offline lists, and each is ready. */
   readonly isReady: boolean
   /** The lists, in the order in which they were asked for. */
   readonly lists: readonly OfflineList[]

@@ -20,6 +20,7 @@ import type { Link } from '../service/link.ts'
 import type { Clearings } from './clearing.ts'
 import { entryKey } from './collection-reads.ts'
 import { changedValue, mustBeChange, type Collections, type EntryWriting } from './collection.ts'
+import type { Notices } from './notices.ts'
 import type { Writer } from './data-types/actors.ts'
 import type { Editor } from './editor.ts'
 import { isAtOwners, jsonCopy } from './formats.ts'
@@ -46,6 +47,7 @@ export interface BatchParts {
   readonly editor: Editor
   readonly edits: PendingEdits
   readonly clearings: Clearings
+  readonly notices: Notices
 }
 
 export async function writeBatch(
@@ -185,7 +187,9 @@ class CollectedBatch {
         mustBeChange(given)
         const expiresAtMs = this.#expiryOf(options)
         const valueAfter: Step['valueAfter'] = (siblings, isKept) => {
-          const value = changedValue(format, given as (value: unknown) => unknown, siblings)
+          const value = changedValue(format, given as (value: unknown) => unknown, siblings, () =>
+            this.#parts.notices.changeNotReturned(list)
+          )
           if (value === undefined) return 'unchanged'
           const bytes = bytesOf(siblings, value, isKept)
           // Written again, a value that the owners have would win over a concurrent delete.

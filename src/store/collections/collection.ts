@@ -296,13 +296,13 @@ export function changedValue<Value>(
   format: Format<Value>,
   change: Updater<Value>,
   siblings: readonly SiblingInfo[],
-  notReturned?: () => void
+  notReturned: () => void
 ): Value | undefined {
   const { value, error } = format.read(siblings)
   // The write would supersede the sibling that could not be read.
   if (error !== undefined) throw error
   const next = change(value)
-  if (next === undefined && wasChanged(value, () => format.read(siblings).value)) notReturned?.()
+  if (next === undefined && wasChanged(value, () => format.read(siblings).value)) notReturned()
   if (next instanceof Promise)
     throw new StoreError(
       'ERR_VALUE_NOT_SERIALIZABLE',

@@ -32,7 +32,7 @@ interface Audience {
   readonly reclaimer: SpaceReclaimer
   readonly expiry: Expiry
   /** Whoever keeps copies beside the replica. */
-  readonly copies: { replicaStored(key: Uint8Array): void }
+  readonly copies: { replicaStored(change: Extract<ProtocolEvent, { type: 'key-changed' }>): void }
   readonly describe: Describer
 }
 
@@ -89,7 +89,7 @@ export function reporter(
   return event => {
     switch (event.type) {
       case 'key-changed':
-        copies.replicaStored(event.key)
+        copies.replicaStored(event)
         expiry.stored(event.record)
         return keyChanged(event.key)
       case 'key-dropped':

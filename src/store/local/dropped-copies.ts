@@ -39,7 +39,7 @@ export class DroppedCopies {
   /** Large values have rows of their own, so `record` lacks them, and they must be read first. */
   async #keepLarge(key: Uint8Array, record: StoredRecord): Promise<void> {
     const { kept, stored } = this.#view
-    const whole = kept.hasRoom(valueBytes(record)) ? await stored.replica(key) : undefined
+    const whole = kept.hasRoom(key, valueBytes(record)) ? await stored.replica(key) : undefined
     if (whole?.siblings.length === record.siblings.length) await kept.keepDropped(key, whole)
     else kept.invalidateListOf(key)
   }

@@ -62,7 +62,7 @@ export class KeptCopies {
   onFailure: ((error: unknown) => void) | undefined
   /** Is called when a list has lost an item, for whatever reason. */
   onLoss: (() => void) | undefined
-  /** Is called when a list that was kept whole is evicted. */
+  /** Is called when a list that was kept whole is evicted, and once for one that is watched. */
   onListDropped: ((list: Uint8Array) => void) | undefined
   readonly #storage: Storage
   readonly #clock: Clock
@@ -85,6 +85,8 @@ export class KeptCopies {
   /** For each list, the count of losses after its latest one. */
   readonly #lastLosses = new Map<string, { readonly list: Uint8Array; readonly losses: number }>()
   #forgottenLosses = 0
+  /** The watched lists for which {@link onListDropped} has been called. */
+  readonly #droppedWhileWatched = new Set<string>()
 
   /** `bytesMax` 0 keeps nothing. Nothing is evicted for it until {@link load} has ended. */
   constructor(storage: Storage, clock: Clock, bytesMax: number | Promise<number>) {
@@ -116,6 +118,7 @@ export class KeptCopies {
 
   /** The key or list with this name has left one of the sets that were given to {@link need}. */
   release(name: string): void {
+    this.#droppedWhileWatched.delete(name)
     this.#index.release(name)
   }
 
@@ -323,13 +326,15 @@ export class KeptCopies {
   async keepDropped(key: Uint8Array, record: WholeRecord): Promise<void> {
     const known = this.#index.get(toMapKey(key))
     if (known?.content === 'absence' && wasDeletedBy(record, known.usedMs)) return
-    const isWorthKeeping = !isDeleted(record) && this.hasRoom(valueBytes(record))
+    const isWorthKeeping = !isDeleted(record) && this.hasRoom(key, valueBytes(record))
     if (isWorthKeeping || this.has(key)) await this.add(key, record)
     else if (!isDeleted(record)) this.invalidateListOf(key)
   }
 
-  /** True if `bytes` fit without evicting a copy. */
-  hasRoom(bytes: number): boolean {
+  /** True if `bytes` fit without evicting a copy. For an offline list, room is made. */
+  hasRoom(key: Uint8Array, bytes: number): boolean {
+    const [list] = partsOf(key) ?? []
+    if (list !== undefined && this.#index.needs.offlineLists.has(toMapKey(list))) return true
     return this.#index.bytes + bytes + keptRowExtraBytes <= this.#bytesMax
   }
 
@@ -497,9 +502,13 @@ export class KeptCopies {
   /** There is no room for the value of this key. */
   #dropItem(key: Uint8Array): void {
     const [list] = partsOf(key) ?? []
-    const wasWhole = list !== undefined && this.isWhole(list)
+    if (list === undefined) return
+    const name = toMapKey(list)
+    const isWatched = this.#index.needs.watchedLists.has(name)
+    const isNews = this.isWhole(list) || (isWatched && !this.#droppedWhileWatched.has(name))
+    if (isWatched) this.#droppedWhileWatched.add(name)
     this.invalidateListOf(key)
-    if (wasWhole) this.onListDropped?.(list)
+    if (isNews) this.onListDropped?.(list)
   }
 
   /** Evicts at least `bytes` bytes, or everything but the offline lists if there is less. */

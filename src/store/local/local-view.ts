@@ -66,6 +66,12 @@ export interface Answer {
   readonly isHere: boolean | undefined
 }
 
+interface ReplicaChange {
+  readonly key: Uint8Array
+  readonly record: StoredRecord
+  readonly before: StoredRecord | undefined
+}
+
 const noWatches: readonly ViewWatch[] = []
 
 export class LocalView {
@@ -80,7 +86,7 @@ export class LocalView {
    * the watch of a key has.
    */
   readonly onCurrent = new Set<(key?: Uint8Array) => void>()
-  readonly #parts: Pick<Run, 'protocol' | 'storage'>
+  readonly #parts: Pick<Run, 'protocol' | 'storage' | 'options'>
   /**
    * The keys that are being read from the disk. If owners answer for such a key meanwhile, the disk
    * is read again. Otherwise the caller could get an older value than another caller has just got.
@@ -88,7 +94,7 @@ export class LocalView {
   readonly #diskReads = new Map<string, { readers: number; answers: number }>()
 
   constructor(
-    parts: Pick<Run, 'protocol' | 'storage' | 'clock'>,
+    parts: Pick<Run, 'protocol' | 'storage' | 'clock' | 'options'>,
     kept: KeptCopies,
     overlay: Overlay
   ) {
@@ -145,7 +151,7 @@ export class LocalView {
       found && {
         ...found,
         isWhole:
-          this.replicaHasList(range.list) ||
+          this.isReplicaWhole(range.list) ||
           (found.isWhole && isCovered(this.kept.spans(range.list), pageSpan(range, found.next)))
       }
     )
@@ -165,9 +171,13 @@ export class LocalView {
     return keys
   }
 
-  /** True if the replica here has the whole list. */
-  replicaHasList(list: Uint8Array): boolean {
-    return this.#parts.protocol.holds(itemKey(list, Uint8Array.of(0)))
+  /**
+   * True if the replica here counts as the whole list. That of a device does not: a device is often
+   * away, and then gets new writes before those that it has missed. So it goes by its span marks.
+   */
+  isReplicaWhole(list: Uint8Array): boolean {
+    const anyItem = itemKey(list, Uint8Array.of(0))
+    return this.#parts.protocol.holds(anyItem) && !this.#mayMissWrites(anyItem)
   }
 
   /**
@@ -195,7 +205,7 @@ export class LocalView {
    */
   noteArrival(
     key: Uint8Array,
-    record: WholeRecord,
+    record: StoredRecord,
     isInReplica: boolean,
     current?: readonly Span[]
   ): void {
@@ -256,7 +266,8 @@ export class LocalView {
   }
 
   /** The replica has stored a change of the key. */
-  replicaStored(key: Uint8Array): void {
+  replicaStored({ key, record, before = emptyRecord }: ReplicaChange): void {
+    if (!hasValue(before) && this.#mayMissWrites(key)) this.noteArrival(key, record, false)
     // The replica takes the place of the kept copy only once it has all of its writes. One that
     // lags may get one write and still lack another, which the user has seen and would then lose.
     if (this.kept.mayHave(key) && this.#parts.protocol.holds(key))
@@ -272,7 +283,8 @@ export class LocalView {
     items: readonly { readonly key: Uint8Array; readonly record: StoredRecord }[]
   ): Promise<readonly boolean[]> {
     const list = items[0] && partsOf(items[0].key)?.[0]
-    if (list === undefined || !this.replicaHasList(list)) return []
+    if (list === undefined || !this.#parts.protocol.holds(itemKey(list, Uint8Array.of(0))))
+      return []
     try {
       const rows = await this.#parts.storage.read(items.map(({ key }) => rowKey(key)))
       return items.map(({ record }, index) =>
@@ -282,6 +294,11 @@ export class LocalView {
       if (!isStoreError(error)) throw error
       return []
     }
+  }
+
+  #mayMissWrites(key: Uint8Array): boolean {
+    const { options, protocol } = this.#parts
+    return !options.durable && protocol.owners(key).some(owner => owner !== protocol.peerId)
   }
 
   #inMemory(key: Uint8Array): WholeRecord | undefined {

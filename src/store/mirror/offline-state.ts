@@ -34,7 +34,7 @@ function stateOf(news: OfflineNews): OfflineState {
     ...news,
     lists,
     isKnown: true,
-    isReady: lists.every(({ isReady }) => isReady),
+    isReady: lists.length > 0 && lists.every(({ isReady }) => isReady),
     error: lists.find(({ error }) => error !== undefined)?.error
   }
 }

@@ -27,6 +27,11 @@ export interface RangeReading extends StoredRange, Pick<Reading, 'from' | 'r' | 
   readonly replied: readonly string[]
 }
 
+interface AskedRange extends CheckedRange {
+  /** Ends the page with the first reply that is full, so that a broken link costs no more. */
+  readonly isOneReply?: boolean
+}
+
 type Bounds = Pick<RangeCall, 'from' | 'before'>
 
 interface OwnItem {
@@ -54,7 +59,7 @@ export class Ranges {
     this.#reads = reads
   }
 
-  async read(range: CheckedRange, asked: CheckedRequestOptions): Promise<RangeReading> {
+  async read(range: AskedRange, asked: CheckedRequestOptions): Promise<RangeReading> {
     this.#parts.tickets?.mustGrant('list', listPrefix(range.list))
     const markComplete = this.#view.pages.begin(range)
     const reading = await this.#read(range, asked)
@@ -66,7 +71,7 @@ export class Ranges {
    * Skips deleted items. Pages grow with the number skipped, because a list used as a queue starts
    * with a long run of tombstones.
    */
-  async #read(range: CheckedRange, asked: CheckedRequestOptions): Promise<RangeReading> {
+  async #read(range: AskedRange, asked: CheckedRequestOptions): Promise<RangeReading> {
     const isQuorumExplicit = mustBeMet(asked, 'r')
     const anyItem = itemKey(range.list, ZERO)
     const request = isQuorumExplicit ? asked : { ...asked, r: this.#reads.quorum(anyItem, asked.r) }
@@ -159,6 +164,8 @@ export class Ranges {
         return page(outcome, isLast ? undefined : nextAfter(itemOf(key), range.reverse))
       }
       if (isEnd) return page(outcome, undefined)
+      if (endsWithReply(range, items.length, entries.length < limit))
+        return page(outcome, startOf(range, bounds))
       passed += entries.length
     }
   }
@@ -215,6 +222,11 @@ export class Ranges {
 const ZERO = Uint8Array.of(0)
 /** Extra time for the local read when waiting for the owners used up the caller's timeout. */
 const localReadMs = 500
+
+/** `isFull` is true for a reply that was cut short by its bytes. */
+function endsWithReply({ isOneReply }: AskedRange, items: number, isFull: boolean): boolean {
+  return isOneReply === true && items > 0 && isFull
+}
 
 function inOrder(names: Iterable<string>, { reverse }: CheckedRange): readonly string[] {
   return reverse ? [...names].sort().reverse() : [...names].sort()

@@ -25,7 +25,7 @@ export interface FetchedListParts {
 export class FetchedList {
   readonly list: Uint8Array
   readonly #parts: FetchedListParts
-  /** Is set while the list is being fetched or followed. */
+  /** Is set from {@link start} until the list is given up. */
   #following: AbortController | undefined
   #watch: ListWatch | undefined
   #error: StoreError | undefined
@@ -45,6 +45,11 @@ export class FetchedList {
 
   get isReady(): boolean {
     return this.#mark === 'on the disk'
+  }
+
+  /** True while the list is whole here, and it is not known yet whether the disk has all of it. */
+  get isBeingWritten(): boolean {
+    return this.#mark === 'being written'
   }
 
   get news(): ListNews {
@@ -67,9 +72,10 @@ export class FetchedList {
     void this.#follow(this.#following.signal)
   }
 
+  /** The list stays safe from eviction: while a peer stops, its last reads still need room. */
   stop(): void {
     this.#following?.abort()
-    this.#following = this.#watch = undefined
+    this.#watch = undefined
   }
 
   /** Stops fetching a list that does not fit, and tells the application. */
@@ -79,6 +85,7 @@ export class FetchedList {
       `The list ${JSON.stringify(textOf(this.list) ?? '')} cannot be kept offline: ${why}. ` +
       'Keep fewer lists offline, free some space, or raise keptBytesMax and storageBytesMax.'
     this.stop()
+    this.#following = undefined
     this.#error = new StoreError('ERR_QUOTA', message)
     options.logger.warn('a list cannot be kept offline', { message })
     events.emit('error', { code: 'ERR_QUOTA', message, outcome: 'none' })

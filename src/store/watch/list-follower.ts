@@ -7,7 +7,9 @@
  *
  * Of any other list only the windows are in memory. The feed then begins now, ranges are read to
  * fill the windows, and changes of other items are passed over. No check covers a part of a list,
- * so the windows are read again whenever the feed has lost its owner.
+ * so the windows are read again whenever the feed has lost its owner. The exception is a window
+ * that was not full yet, which on a bad link would never be: the feed goes on from its cursor, and
+ * only the rest is read.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -111,6 +113,11 @@ export class ListFollower implements WindowFeed {
   /** True from the first page of a reset that has several, until the feed has caught up. */
   #hasPartOfDownload = false
   /**
+   * The spans that were followed when the feed was lost while a window was being filled. They are
+   * followed again once the next feed has caught up from the cursor.
+   */
+  #interrupted: readonly Span[] = []
+  /**
    * Followed stretches that must be read again, because owners without a feed have said that
    * something has changed.
    */
@@ -137,8 +144,10 @@ export class ListFollower implements WindowFeed {
     return this.isFilling || this.#session?.unlisted !== undefined
   }
 
-  get hasPartOfDownload(): boolean {
-    return this.followsWholeList && this.#hasPartOfDownload
+  get downloaded(): readonly Span[] {
+    if (this.followsWholeList) return this.#hasPartOfDownload ? [this.#all] : []
+    if (this.#interrupted.length > 0) return this.#interrupted
+    return this.#parts.missingSpan() === undefined ? [] : this.watched.followed
   }
 
   get hasLostCopies(): boolean {
@@ -169,6 +178,7 @@ export class ListFollower implements WindowFeed {
   trimmed(): void {
     const wasWhole = this.followsWholeList
     this.followsWholeList = false
+    this.#interrupted = []
     this.#ownersCheck = undefined
     this.#compareChecks()
     if (wasWhole && !this.isLive) this.#endSession()
@@ -218,6 +228,7 @@ export class ListFollower implements WindowFeed {
     // A damaged row has taken the cursor with it by now.
     this.#cursor = watched.hasFailedToLoad ? undefined : peer.view.kept.cursor(watched.list)
     this.followsWholeList = true
+    this.#interrupted = []
     changed()
   }
 
@@ -225,19 +236,21 @@ export class ListFollower implements WindowFeed {
     const { peer, watched, signal } = this.#parts
     if (signal.aborted) return
     const ended = new AbortController()
+    const isFromNow = !this.followsWholeList && this.#interrupted.length === 0
     const feed = followList(peer, watched.list, {
-      cursor: this.followsWholeList ? this.#cursor : 'now',
+      cursor: isFromNow ? 'now' : this.#cursor,
       signal: ended.signal
     })
     const last = this.followsWholeList ? this.#lastItemOf(this.#cursor) : undefined
     const unlisted = last && this.#namesAfter(this.#nameOf(last))
     const session: FeedSession = { ended, feed, lastAnswer: undefined, unlisted }
-    if (!this.followsWholeList) this.#isDiskIntact = this.#guardDisk()
+    if (isFromNow) this.#isDiskIntact = this.#guardDisk()
     this.#session = session
     for await (const page of feed) {
       const hasLostOwner =
         session.lastAnswer !== undefined &&
         (page.owner !== session.lastAnswer.owner || !isFromOwner(page))
+      if (!this.followsWholeList && page.reset) this.#cursor = undefined
       if (!this.followsWholeList && (page.reset || hasLostOwner)) break
       await this.#apply(session, page)
     }
@@ -250,6 +263,7 @@ export class ListFollower implements WindowFeed {
     this.#session = undefined
     this.#fill = undefined
     this.#ownersCheck = undefined
+    this.#interrupted = this.followsWholeList || !this.#cursor?.length ? [] : this.downloaded
     this.watched.followed = []
     this.#outdated = []
     this.#compareChecks()
@@ -280,11 +294,19 @@ export class ListFollower implements WindowFeed {
     if (session !== this.#session) return
     const isWhole = this.#bringsWholeList(page, endsReset)
     if (isWhole) this.watched.follow(this.#all)
+    this.#followInterrupted(page)
     if (isInReset || isWhole) this.#hasPartOfDownload = !isWhole
     const agrees = this.#compareChecks()
     this.#setLive(page.isCurrent && (this.isLive || agrees || endsReset) && !this.#isCutOff())
     if (isInReset || (isWhole && !this.isLive)) changed()
     this.fillWindows()
+  }
+
+  #followInterrupted({ isCurrent, check }: FeedPage): void {
+    if (this.#interrupted.length === 0 || (!isCurrent && check === undefined)) return
+    for (const span of this.#interrupted) this.watched.follow(span)
+    this.#interrupted = []
+    this.#markComplete(this.watched.followed)
   }
 
   /**
@@ -431,6 +453,7 @@ export class ListFollower implements WindowFeed {
     this.#isFilling = true
     signal.addEventListener('abort', ended.set)
     while (this.#session?.lastAnswer !== undefined && !this.followsWholeList) {
+      if (this.#interrupted.length > 0) break
       const [outdated, ...others] = intersection(this.#outdated, this.watched.followed)
       const next =
         outdated === undefined

@@ -57,7 +57,10 @@ export class OfflineLists {
   #attach(): void {
     const { view, run } = this.#peer
     view.kept.onLoss = () => (this.#lists.size > 0 ? this.#reviewSoon() : undefined)
-    view.kept.onListDropped = list => run.events.emit('list:dropped', { list: textOf(list) })
+    view.kept.onListDropped = list => {
+      run.options.logger.warn('a list is not kept, for lack of room', { list: textOf(list) })
+      run.events.emit('list:dropped', { list: textOf(list) })
+    }
     this.#hasReadRow = false
     const known = [...this.#lists.values()].map(({ list }) => list)
     this.change(known, []).catch((error: unknown) => {
@@ -117,7 +120,8 @@ export class OfflineLists {
     const { view, run } = this.#peer
     const { kept } = view
     const bytesMax = kept.offlineBytesMax
-    this.#makeFit(bytesMax)
+    // A browser may offer less than yesterday. That must not cost a user in the basement her lists.
+    if (run.connectivity.isOnline) this.#makeFit(bytesMax)
     const lists = [...this.#lists.values()]
     const hasLost = lists.filter(list => list.review()).length > 0
     const bytes = this.#bytes()
@@ -127,6 +131,8 @@ export class OfflineLists {
       kept.evict(bytesMax - bytes - (storage.bytesMax - storage.bytes))
     for (const [name, { isFollowed }] of this.#lists) if (!isFollowed) kept.release(name)
     kept.evictBeyondBound()
+    // After a reload, "ready for offline" must not go out for a moment.
+    if (this.#news === undefined && lists.some(({ isBeingWritten }) => isBeingWritten)) return
     const news = { lists: lists.map(list => list.news), bytes, bytesMax }
     if (isSameData(news, this.#news)) return
     this.#news = news

@@ -32,8 +32,8 @@ export interface WindowFeed {
   readonly isLive: boolean
   /** True while items are arriving that do not make a whole range yet. */
   readonly isDownloading: boolean
-  /** True while some pages of a long list have arrived, and others have not. */
-  readonly hasPartOfDownload: boolean
+  /** While some pages of a download have arrived and others have not: the spans of those pages. */
+  readonly downloaded: readonly Span[]
 }
 
 export class RangeWindow {
@@ -133,7 +133,7 @@ export class RangeWindow {
     )
       return undefined
     const isKnown = this.#isKnown(visibleSpan)
-    const hasFirstPages = this.#feed.hasPartOfDownload && watched.countIn(visibleSpan) > 0
+    const hasFirstPages = watched.countIn(this.#firstItems(this.#feed.downloaded, 1)) > 0
     if (isFirst && !isKnown && !hasFirstPages) return this.#unknownPatch()
     if (this.#awaitsReplacements(visibleSpan)) return undefined
     this.#moveTo(visibleSpan)
@@ -195,8 +195,9 @@ export class RangeWindow {
    * "no items" for a list that has not been read yet.
    */
   #isKnown(visibleSpan: Span): boolean {
-    const { watched, isDownloading, hasPartOfDownload } = this.#feed
-    const isLoading = isDownloading || (hasPartOfDownload && this.#peer.run.connectivity.isOnline)
+    const { watched, isDownloading, downloaded } = this.#feed
+    const isLoading =
+      isDownloading || (downloaded.length > 0 && this.#peer.run.connectivity.isOnline)
     if (isCovered(watched.complete, visibleSpan)) return true
     if (watched.countIn(visibleSpan) > 0 && (watched.hasStoredItems || !isLoading)) return true
     for (const key of this.#peer.view.overlay.keys(watched.list))
@@ -267,7 +268,7 @@ export class RangeWindow {
     return {
       from: isCurrent ? 'owners' : 'kept',
       isWhole:
-        isCovered(watched.complete, visibleSpan) || this.#peer.view.replicaHasList(watched.list),
+        isCovered(watched.complete, visibleSpan) || this.#peer.view.isReplicaWhole(watched.list),
       next: edge === end ? undefined : itemNamed(watched.list, edge),
       isKnown: true,
       isFirstLoad,

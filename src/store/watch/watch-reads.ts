@@ -53,7 +53,10 @@ export class WatchReads {
 
   range(range: CheckedRange, r: number, isEnough: IsEnough): Promise<RangeReading | undefined> {
     return this.#read(r, isEnough, request =>
-      new Ranges(this.#peer.run, this.#peer.view, this.#peer.reads).read(range, request)
+      new Ranges(this.#peer.run, this.#peer.view, this.#peer.reads).read(
+        { ...range, isOneReply: true },
+        request
+      )
     )
   }
 

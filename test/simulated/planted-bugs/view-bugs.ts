@@ -4,6 +4,7 @@ import type { PlantedBug } from './planted-bugs.ts'
 const foundBy = 'simulated/scenarios/local-view.test.ts'
 const onDisk = 'nodejs/store/kept-copies.test.ts'
 
+const keepingOffline = 'simulated/scenarios/keeping-offline.test.ts'
 const wholeLists = 'simulated/scenarios/whole-lists.test.ts'
 
 export const viewBugs: readonly PlantedBug[] = [
@@ -37,7 +38,31 @@ export const viewBugs: readonly PlantedBug[] = [
     file: 'protocol/feed/cursor.ts',
     find: 'last.length > 0 &&',
     replace: 'last.length < 0 &&',
-    foundBy: 'simulated/scenarios/keeping-offline.test.ts'
+    foundBy: keepingOffline
+  },
+  {
+    name: 'window-starts-over',
+    breaks: 'a long window is read from its start after each break',
+    file: 'store/watch/list-follower.ts',
+    find: '? [] : this.downloaded',
+    replace: '? [] : this.#outdated',
+    foundBy: keepingOffline
+  },
+  {
+    name: 'replica-of-a-device-is-whole',
+    breaks: 'a device that owns a list has missed some items, and calls it whole',
+    file: 'store/local/local-view.ts',
+    find: 'return !options.durable &&',
+    replace: 'return options.durable &&',
+    foundBy: keepingOffline
+  },
+  {
+    name: 'stopping-peer-evicts',
+    breaks: 'the last read of a peer that stops pushes an offline list out',
+    file: 'store/watch/fetched-list.ts',
+    find: 'this.#following?.abort()',
+    replace: 'this.#following = void this.#following?.abort()',
+    foundBy: keepingOffline
   },
   {
     name: 'page-is-merged',

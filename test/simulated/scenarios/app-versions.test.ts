@@ -1,6 +1,6 @@
 /** Two versions of an app on one list, and what an app is told about its own mistakes. */
 import { expect, test, vi } from 'vitest'
-import { flag, record, set, storedAs, text, type Peer } from '../../../src/entry/nodejs.ts'
+import { counter, flag, record, set, storedAs, text, type Peer } from '../../../src/entry/nodejs.ts'
 import { checkJoinList } from '../../../src/store/input/options.ts'
 import { ada, clusterOf } from '../../setup/cast.ts'
 
@@ -19,6 +19,24 @@ test('old and new tabs edit the same field under two names', () =>
     await old.update('1', draft => draft && { ...draft, notes: `not ${draft.notes}` })
     expect((await current.get('1')).value).toEqual({ findings: 'not fine', done: true })
     expect(() => record({ a: text(), b: storedAs('a', text()) })).toThrow('stored as a')
+  }))
+
+test('a field that is renamed twice keeps its count, also for an app that skips a version', () =>
+  withPeer(async peer => {
+    const old = peer.collection('stock', { of: record({ count: counter() }) })
+    const current = peer.collection('stock', {
+      of: record({ pieces: storedAs('count', counter()), spare: counter() }),
+      version: 3,
+      upgrade: (item, version) => ({ ...item, spare: version < 2 ? 10 : item.spare })
+    })
+    const shown = old.liveEntry('1')
+    const close = shown.subscribe(() => undefined)
+    await old.put('1', { count: 1 })
+    await current.update('1', item => item && { ...item, pieces: item.pieces + 2 })
+    await old.update('1', item => item && { count: item.count + 4 })
+    expect((await current.get('1')).value).toEqual({ pieces: 7, spare: 10 })
+    expect(shown.snapshot()).toMatchObject({ value: { count: 7 }, newerVersion: 3 })
+    close()
   }))
 
 test('an old app is told once that a newer one exists, and still writes', () =>
@@ -57,6 +75,8 @@ test('an update that changes its argument and returns nothing is told so', () =>
     expect(told).toEqual([])
     expect(await tags.update('1', all => void (all as string[]).push('b'))).toBeUndefined()
     expect(told).toEqual(['ERR_USAGE'])
+    await peer.batch(batch => batch.update(tags, '1', all => void (all as string[]).push('b')))
+    expect(told).toEqual(['ERR_USAGE', 'ERR_USAGE'])
   }))
 
 test('a wrong option is blamed on the call that the app made', () =>
@@ -64,6 +84,24 @@ test('a wrong option is blamed on the call that the app made', () =>
     const list = peer.collection('tags', { of: set() }).live({ where: 1 } as object)
     list.subscribe(() => undefined)
     expect(list.snapshot().error?.message).toContain('live options')
+    const [tags, wrong] = [peer.collection('tags', { of: set() }), { where: 1 } as object]
+    const calls: readonly (readonly [name: string, call: () => unknown])[] = [
+      ['get', () => tags.get('1', wrong)],
+      ['put', () => tags.put('1', [], wrong)],
+      ['update', () => tags.update('1', () => [], wrong)],
+      ['delete', () => tags.delete('1', wrong)],
+      ['entries', () => tags.entries(wrong)],
+      ['entries', () => tags.entries({ limit: -1 })],
+      ['keys', () => tags.keys(wrong)],
+      ['watch', () => tags.watch(wrong)],
+      ['watch', () => tags.watch('1', wrong)],
+      ['changes', () => tags.changes(wrong)],
+      ['clear', () => tags.clear(wrong)],
+      ['range', () => peer.range('tags', wrong)],
+      ['watchRange', () => peer.watchRange('tags', wrong)]
+    ]
+    for (const [name, call] of calls)
+      await expect.soft(Promise.resolve().then(call), name).rejects.toThrow(`${name} options`)
   }))
 
 test('in a page, a path to join by is a URL of its origin', () => {

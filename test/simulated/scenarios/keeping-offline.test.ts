@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { text, type OfflineState, type Peer } from '../../../src/entry/nodejs.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
-import { ada, clusterOf, cutOff } from '../../setup/cast.ts'
+import { ada, addTab, clusterOf, cutOff } from '../../setup/cast.ts'
 
 const listOf = (peer: Peer, name: string) => peer.collection(name, { of: text() })
 const large = 'x'.repeat(20_000)
@@ -141,4 +141,190 @@ test('a reader of changes that stops after each page of a reset gets each entry 
       }
     })
   expect([ids.length, new Set(ids).size, saved.resets]).toEqual([40, 40, 1])
+})
+
+test('a long window is shown as it comes, and goes on after each break of its link', async () => {
+  const { cluster, device } = await withDevice(10_000_000)
+  await fill(cluster, ada, 'parts', 100, large)
+  let replies = 0
+  cluster.observer = {
+    sent: (_from, to, { type }) =>
+      void (replies += Number(to === device && type === 'fetched-range'))
+  }
+  cluster.network.lines.set(device, { bytesPerMs: 10_000, distanceMs: 200 })
+  const list = await cluster.ask(device, async peer => listOf(peer, 'parts').live({ limit: 90 }))
+  list.subscribe(() => undefined)
+  const shown = () => list.snapshot().entries
+  for (const count of [30, 60]) {
+    await cluster.runUntil(() => shown().length >= count, 60_000)
+    expect(list.snapshot().isWhole).toBe(false)
+    await cutOff(cluster, device)
+    await cluster.ask(ada, peer => listOf(peer, 'parts').delete(`${100 + count / 30}`))
+    await cluster.ask(ada, peer => listOf(peer, 'parts').put(`100-${count}`, 'new'))
+    cluster.heal()
+  }
+  await cluster.run(60_000)
+  const owned = await cluster.ask(ada, peer => listOf(peer, 'parts').keys({ limit: 90 }))
+  expect(shown().map(({ id }) => id)).toEqual(owned)
+  expect(list.snapshot()).toMatchObject({ isWhole: true, from: 'owners' })
+  // Eight make the window, and each break costs one.
+  expect(replies).toBeLessThanOrEqual(10)
+})
+
+test('a download goes on after its server has restarted, and gets what has changed behind it', async () => {
+  const { cluster, device } = await withDevice(10_000_000)
+  await fill(cluster, ada, 'parts', 60, large)
+  let firstPages = 0
+  cluster.observer = {
+    sent: (_from, _to, message) => {
+      if (message.type === 'follow-list' && message.task === 'read' && !message.after) firstPages++
+    }
+  }
+  cluster.network.lines.set(device, { bytesPerMs: 10_000, distanceMs: 200 })
+  const state = await cluster.ask(device, async peer => {
+    await peer.keepOffline('parts')
+    return peer.offline()
+  })
+  state.subscribe(() => undefined)
+  await cluster.runUntil(() => (state.snapshot().lists[0]?.entries ?? 0) >= 20, 60_000)
+  await cluster.stop(device)
+  await cluster.restart(ada)
+  for (const id of ['100', '101']) await cluster.ask(ada, peer => listOf(peer, 'parts').delete(id))
+  await cluster.ask(ada, peer => listOf(peer, 'parts').put('0', 'new'))
+  cluster.start(device)
+  await cluster.run(30_000)
+  expect([firstPages, await countOffline(cluster, device, 'parts')]).toEqual([1, 59])
+})
+
+test('a watched list that never fits is told once', async () => {
+  const { cluster, device } = await withDevice(100_000)
+  await fill(cluster, ada, 'photos', 30, large)
+  const dropped: unknown[] = []
+  await cluster.ask(device, async peer => {
+    peer.addEventListener('list:dropped', ({ detail }) => void dropped.push(detail.list))
+    listOf(peer, 'photos')
+      .live()
+      .subscribe(() => undefined)
+  })
+  await cluster.run(5000)
+  expect(dropped).toEqual(['photos'])
+})
+
+test('a device is ready only for lists that it has, and at once after a reload', async () => {
+  const { cluster, device } = await withDevice(100_000)
+  await fill(cluster, ada, 'jobs', 3, large)
+  expect(await stateOf(cluster, device)).toMatchObject({ isKnown: true, isReady: false })
+  await cluster.ask(device, peer => peer.keepOffline('jobs'))
+  await cluster.run(3000)
+  await cutOff(cluster, device)
+  await cluster.stop(device)
+  // The browser offers less now.
+  const { parts } = cluster.peer(device)
+  parts.profile = { ...parts.profile, keptBytesMax: 10_000 }
+  cluster.start(device)
+  const told = new Set<boolean>()
+  await cluster.ask(device, async peer =>
+    peer.offline().subscribe(({ isKnown, isReady }) => isKnown && told.add(isReady))
+  )
+  await cluster.run(3000)
+  expect([...told]).toEqual([true])
+  expect(await countOffline(cluster, device, 'jobs')).toBe(3)
+  cluster.heal()
+  await cluster.run(30_000)
+  expect(await stateOf(cluster, device)).toMatchObject({ error: { code: 'ERR_QUOTA' } })
+})
+
+test('a read that ends while its peer stops evicts no offline list', async () => {
+  const { cluster, device } = await withDevice(100_000)
+  await fill(cluster, ada, 'jobs', 3, large)
+  await fill(cluster, ada, 'photos', 10, large)
+  await cluster.ask(device, peer => peer.keepOffline('jobs'))
+  await cluster.run(3000)
+  cluster.network.lines.set(device, { bytesPerMs: 10_000, distanceMs: 200 })
+  const reading = cluster.peer(device).call(peer => listOf(peer, 'photos').entries())
+  await cluster.run(50)
+  await cluster.stop(device)
+  expect(await reading).toMatchObject({ from: 'owners' })
+  cluster.partition([device], [ada])
+  cluster.start(device)
+  expect(await countOffline(cluster, device, 'jobs')).toBe(3)
+})
+
+test('a wish may be repeated and taken back beside a screen, and a read of the same list', async () => {
+  const { cluster, device } = await withDevice(100_000)
+  await fill(cluster, ada, 'jobs', 2, 'boiler')
+  const list = await cluster.ask(device, async peer => {
+    const jobs = listOf(peer, 'jobs')
+    await Promise.all([peer.keepOffline(jobs), jobs.entries(), peer.keepOffline([jobs, 'jobs'])])
+    return jobs.live()
+  })
+  const close = list.subscribe(() => undefined)
+  await cluster.ask(device, peer => peer.stopKeepingOffline('jobs'))
+  await fill(cluster, ada, 'jobs', 3, 'pump')
+  await cluster.run(1000)
+  expect(list.snapshot().entries).toHaveLength(3)
+  await cluster.ask(device, peer =>
+    Promise.all([
+      peer.keepOffline('jobs'),
+      peer.stopKeepingOffline('jobs'),
+      peer.keepOffline('jobs')
+    ])
+  )
+  close()
+  await fill(cluster, ada, 'jobs', 4, 'valve')
+  expect(await stateOf(cluster, device)).toMatchObject({
+    lists: [{ entries: 4, isReady: true, isCurrent: true }]
+  })
+})
+
+test('an offline list that is used as a queue fits for ever, and may be emptied in an absence', async () => {
+  const { cluster, device } = await withDevice(5000)
+  await cluster.ask(device, peer => peer.keepOffline('jobs'))
+  for (let job = 0; job < 60; job++) {
+    await cluster.ask(ada, peer => listOf(peer, 'jobs').put(`${job}`, 'boiler'))
+    await cluster.run(200)
+    if (job > 2) await cluster.ask(ada, peer => listOf(peer, 'jobs').delete(`${job}`))
+  }
+  expect(await stateOf(cluster, device)).toMatchObject({ isReady: true, lists: [{ entries: 3 }] })
+  await cluster.stop(device)
+  await cluster.ask(ada, peer => listOf(peer, 'jobs').clear())
+  cluster.start(device)
+  await cluster.run(10_000)
+  expect(await countOffline(cluster, device, 'jobs')).toBe(0)
+})
+
+test('an entry that a read finds deleted is gone offline, and its list stays whole', async () => {
+  const { cluster, device } = await withDevice(100_000)
+  await fill(cluster, ada, 'jobs', 5, 'boiler')
+  await cluster.ask(device, peer => listOf(peer, 'jobs').entries())
+  await cluster.ask(ada, peer => listOf(peer, 'jobs').delete('102'))
+  await cluster.ask(device, peer => listOf(peer, 'jobs').get('102'))
+  expect(await countOffline(cluster, device, 'jobs')).toBe(4)
+})
+
+test('a device that owns a list does not call it whole while it lacks what it has missed', async () => {
+  const cluster = await clusterOf(1)
+  const device = await addTab(cluster, 1)
+  const chat = (peer: Peer) => listOf(peer, 'chat')
+  await fill(cluster, ada, 'chat', 3, 'hello')
+  await cluster.ask(device, peer => chat(peer).entries())
+  await cluster.ask(ada, peer => chat(peer).put('101', 'an edit makes no hole'))
+  await cutOff(cluster, device)
+  expect(await cluster.ask(device, peer => chat(peer).entries())).toMatchObject({ isWhole: true })
+  await cluster.ask(ada, peer => chat(peer).put('103', 'missed'))
+  // The link is back for a moment, in which only new writes get through.
+  cluster.withholds = ({ to, message }) => to === device && message.type === 'handoff'
+  cluster.heal()
+  await cluster.runUntil(
+    () => cluster.peer(ada).ringPeer?.routing.isReachable(device) === true,
+    60_000
+  )
+  await cluster.ask(ada, peer => chat(peer).put('104', 'new'))
+  await cluster.runUntil(() => cluster.copy(device, 'chat/104') !== undefined, 1000)
+  await cutOff(cluster, device)
+  for (const reloads of [false, true]) {
+    if (reloads) await cluster.restart(device)
+    const { entries, isWhole } = await cluster.ask(device, peer => chat(peer).entries())
+    expect([entries.map(({ id }) => id).join(), isWhole]).toEqual(['100,101,102,104', false])
+  }
 })
