@@ -68,6 +68,9 @@ const unusedKinds: readonly FaultKind[] = [
   'long-absence'
 ]
 
+/** After these a server may lack what it once had, or what all servers had. */
+const takingKinds: readonly FaultKind[] = [...damagingKinds, 'join', 'crash-at-join', 'leave']
+
 export function drawDeviceRun(random: Prng, input: RunInput): DeviceRunProfile {
   const shape = random.fork('shape')
   const [drawnServers, drawnDevices] = [1 + shape.below(3), 2 + shape.below(2)]
@@ -86,6 +89,7 @@ export function drawDeviceRun(random: Prng, input: RunInput): DeviceRunProfile {
     if (isLie(kind) || unusedKinds.includes(kind) || (forgets && !isBearable('outliving', kind)))
       return false
     if (kind === 'device-away' || kind === 'night') return forgets
+    if (habits.reads === true && takingKinds.includes(kind)) return false
     // Tickets and expiries are times of the wall clock.
     if (clockKinds.includes(kind))
       return !habits.lists.includes('offers') && devices.every(({ role }) => role === 'member')

@@ -23,6 +23,8 @@ import { checkEnding } from './ending.ts'
 import type { Edit } from './edits.ts'
 import { Errands } from './errands.ts'
 import { entryBy, grantsOf } from './login.ts'
+import { readersKeptBytesMax } from './read-lists.ts'
+import { Reading } from './reading.ts'
 import { Scene } from './scene.ts'
 import { tabActions } from './tab-faults.ts'
 import { User } from './user.ts'
@@ -45,6 +47,7 @@ class DeviceRun {
   readonly #values: ValueChecks
   readonly #checks: EditChecks
   readonly #errands: Errands
+  readonly #reading: Reading | undefined
   readonly #faults: Faults
   readonly #devices: Device[] = []
   readonly #users: User[] = []
@@ -60,6 +63,8 @@ class DeviceRun {
     this.#values = new ValueChecks(this.#scene)
     this.#checks = new EditChecks(this.#scene, this.#values)
     this.#errands = new Errands(this.#scene, this.#random.fork('errands'))
+    if (this.#profile.habits.reads === true)
+      this.#reading = new Reading(this.#scene, this.#random.fork('reading'), this.#devices)
     this.#faults = this.#createFaults()
     this.#scene.faults = this.#faults
   }
@@ -70,10 +75,13 @@ class DeviceRun {
       for (let server = 0; server < this.#profile.servers; server++) this.#cluster.add()
       await this.#cluster.comeUp()
       this.#options.prepare?.(this.#cluster)
+      await this.#reading?.fill()
       for (const profile of this.#profile.devices) this.#addDevice(profile)
       await this.#cluster.run(2000)
       this.#faults.start()
+      this.#reading?.start()
       await this.#play()
+      this.#reading?.stop()
       for (const device of this.#devices) device.mend()
       for (const peer of this.#cluster.peers) this.#cluster.peer(peer).clock.wake()
       this.#faults.stop()
@@ -86,6 +94,7 @@ class DeviceRun {
           .map(({ peer }) => peer)
           .find(isServer)
       )
+      await this.#reading?.checkEnding()
     } catch (error) {
       scene.problems.push(
         `the run broke: ${error instanceof Error ? (error.stack ?? error.message) : 'unknown'}`
@@ -144,6 +153,7 @@ class DeviceRun {
       hasTabs: profile.tabs !== undefined,
       settleMs,
       isEntrance: false,
+      ...(this.#reading && { keptBytesMax: readersKeptBytesMax }),
       ...this.#entry(terms)
     })
     const random = this.#random.fork(`app of ${name}`)
@@ -193,6 +203,7 @@ class DeviceRun {
       sent: (from, _to, message) => {
         cluster.peer(from).clock.wake()
         this.#errands.sent(from, message)
+        this.#reading?.sent(from, message)
       },
       reported: (_peer, { type }) => {
         if (type === 'tombstone-reaped') this.#forgotten.reaped += 1

@@ -33,6 +33,8 @@ export interface Habits {
   readonly renews?: boolean
   /** True if they also move cards by batches, and write orders (`errands.ts`). */
   readonly hasErrands?: boolean
+  /** True if they also read long lists, on devices with a small cache (`reading.ts`). */
+  readonly reads?: boolean
 }
 
 const allFields: readonly Field[] = ['registers', 'count', 'amount', 'tags', 'goods']
@@ -95,10 +97,19 @@ const withErrands: Habits = {
   hasErrands: true
 }
 
+const withReading: Habits = {
+  ...usual,
+  lists: ['carts', 'notes'],
+  deletesPerCent: 5,
+  faults: ['offline', 'offline', 'reload', 'app-closed'],
+  reads: true
+}
+
 const tags = ['new', 'sale']
 const goods = ['eggs', 'milk']
 
 export function drawHabits(random: Prng): Habits {
+  if (random.fork('readers').below(6) === 0) return withReading
   if (random.fork('errands').below(5) === 0) return withErrands
   if (random.fork('jobs').below(10) === 0) return withJobs
   return random.fork('renewals').below(10) === 0 ? withRenewals : oneOf(random, themes)

@@ -23,6 +23,10 @@ export const checkers = {
   UNSAVED: 'an own edit is not on the disk at once',
   TORN: 'a batch is stored in part',
   OVERTAKEN: 'a write is sent before one that it must follow',
+  HOLE: 'a list with a hole is called whole',
+  ABSENT: 'an entry that was always there is called absent',
+  EVICTED: 'an offline list is not there offline',
+  RESTARTED: 'a download starts over',
   OVERDUE: 'an overdue value is shown or edited',
   REFUSED: 'an edit fails or is refused without cause',
   STUCK: 'a device never comes to rest'

@@ -17,6 +17,42 @@ function lineOf(name: string): Pick<PlantedBug, 'file' | 'find' | 'replace'> {
 
 const ofDevices: readonly PlantedBug[] = [
   {
+    name: 'window-with-a-hole',
+    breaks: 'a window calls whatever the disk has of its range whole',
+    file: 'store/watch/range-window.ts',
+    find: 'isCovered(watched.complete, visibleSpan) ||',
+    replace: 'isCovered(watched.loaded, visibleSpan) ||',
+    check: 'HOLE'
+  },
+  {
+    name: 'range-with-a-hole',
+    breaks: 'offline, a range with a hole before its newest item is called whole',
+    ...lineOf('new-item-outdates-nothing'),
+    check: 'HOLE'
+  },
+  {
+    name: 'unread-item-is-absent',
+    breaks: 'offline, an item counts as absent because another part of its list was read',
+    file: 'store/local/kept-copies.ts',
+    find: '.some(span => isIn(span, toMapKey(key)))',
+    replace: '.some(span => isIn(span, span.from))',
+    check: 'ABSENT'
+  },
+  {
+    name: 'offline-list-is-evicted',
+    breaks: 'an offline list is no safer than any watched list',
+    file: 'store/watch/offline-lists.ts',
+    find: '?.isFollowed === true',
+    replace: '?.isFollowed === false',
+    check: 'EVICTED'
+  },
+  {
+    name: 'reload-loses-the-download',
+    breaks: 'a download that was broken begins with its first page again',
+    ...lineOf('download-starts-over'),
+    check: 'RESTARTED'
+  },
+  {
     name: 'counter-adds-its-total',
     breaks: 'an edit of a counter counts the additions of others again',
     file: 'store/collections/data-types/data-types.ts',

@@ -1,0 +1,149 @@
+/**
+ * The lists that users only read (`reading.ts`), and what `isWhole` promises of the chat. A server
+ * adds one message after the other, under random ids. So a range that is whole as of one moment,
+ * and shows message 30, shows every earlier message of that range.
+ */
+import { isStoreError } from '../../core/errors.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import type { Prng } from '../../core/prng.ts'
+import type { DataTypeCollection, Entries, Item } from '../../store/api/collections.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { text } from '../../store/collections/data-types/data-types.ts'
+import { oneOf } from './habits.ts'
+import type { Scene } from './scene.ts'
+
+export interface ChatRange {
+  readonly from?: string
+  readonly to?: string
+  readonly limit?: number
+  readonly reverse?: boolean
+}
+
+interface ChatMessage {
+  readonly id: string
+  readonly writtenAtMs: number
+  /** From then on every server has it. */
+  spreadAtMs: number
+}
+
+export const manualEntries = 14
+export const manualEntriesPerPage = 4
+/** Room for the manual and the chat, and not for the photos too. The manual is the largest list. */
+export const readersKeptBytesMax = 1_500_000
+const firstMessages = 10
+/** A read of several pages takes a while, and a feed may be this far behind a read. */
+const momentMs = 3000
+
+/** They are groups of `notes`, so that the users' grants cover them. */
+export function listsOf(
+  peer: Peer
+): Record<'manual' | 'chat' | 'photos', DataTypeCollection<string>> {
+  const notes = peer.collection('notes', { of: text() })
+  return { manual: notes.in('manual'), chat: notes.in('chat'), photos: notes.in('photos') }
+}
+
+export class ReadLists {
+  readonly #scene: Scene
+  readonly #random: Prng
+  readonly #messages: ChatMessage[] = []
+  #servers: readonly PeerId[] = []
+
+  constructor(scene: Scene, random: Prng) {
+    this.#scene = scene
+    this.#random = random
+  }
+
+  get newestId(): string {
+    return (this.#messages.at(-1) as ChatMessage).id
+  }
+
+  /** A message that was there at every contact of every device. */
+  anyFirstId(): string {
+    return oneOf(this.#random, this.#messages.slice(0, firstMessages)).id
+  }
+
+  anyRange(): ChatRange {
+    const [limit, reverse] = [1 + this.#random.below(12), this.#random.below(2) === 0]
+    const bound = this.#anyId()
+    return oneOf(this.#random, [{}, {}, { from: bound }, { to: bound }, { limit, reverse }])
+  }
+
+  async fill(): Promise<void> {
+    const { cluster } = this.#scene
+    this.#servers = [...cluster.peers]
+    while (this.#messages.length < firstMessages) this.#newMessage().spreadAtMs = -Infinity
+    // The network may lose messages already.
+    const options = { timeoutMs: 60_000 }
+    await cluster.ask(oneOf(this.#random, this.#servers), async peer => {
+      const { manual, chat, photos } = listsOf(peer)
+      for (let entry = 0; entry < manualEntries; entry++)
+        await manual.put(String(entry).padStart(2, '0'), 'm'.repeat(66_000), options)
+      for (const { id } of this.#messages) await chat.put(id, 'c'.repeat(40_000), options)
+      for (let photo = 0; photo < 8; photo++)
+        await photos.put(`${photo}`, 'p'.repeat(100_000), options)
+    })
+    await cluster.run(2000)
+  }
+
+  /** A message is owed to readers only once all servers have it. */
+  addMessage(): void {
+    const { cluster } = this.#scene
+    const server = cluster.peer(oneOf(this.#random, this.#servers))
+    if (!server.isRunning) return
+    const message = this.#newMessage()
+    const write = async (peer: Peer): Promise<void> => {
+      await listsOf(peer).chat.put(message.id, 'hello')
+      cluster.time.after(momentMs / 10, () => this.#noteSpread(message))
+    }
+    cluster.time.watch(
+      server.call(write).catch((error: unknown) => {
+        if (!isStoreError(error)) throw error
+      })
+    )
+  }
+
+  judge(who: string, range: ChatRange, { entries, next, from, isWhole }: Entries<string>): void {
+    if (!isWhole) return
+    const shown = new Set(entries.map(({ id }) => id))
+    const edge = next === undefined ? undefined : entries.at(-1)?.id
+    const isInRange = (id: string): boolean =>
+      id >= (range.from ?? id) &&
+      (range.to === undefined || id < range.to) &&
+      (edge === undefined || (range.reverse === true ? id >= edge : id <= edge))
+    const newest = this.#messages.findLast(({ id }) => shown.has(id))
+    const owedBeforeMs = (newest?.writtenAtMs ?? 0) - momentMs
+    const hole = this.#messages.find(
+      ({ id, spreadAtMs }) => spreadAtMs < owedBeforeMs && isInRange(id) && !shown.has(id)
+    )
+    this.#scene.count(`whole from ${from}`)
+    if (hole !== undefined)
+      this.#scene.found(
+        'HOLE',
+        `${who} ${JSON.stringify(range)} of the chat is whole from "${from}" with ` +
+          `${newest?.id ?? 'nothing'}, and lacks the earlier ${hole.id}`
+      )
+  }
+
+  judgeMessage(who: string, id: string, { value }: Item<string>): void {
+    const isFirst = this.#messages.findIndex(message => message.id === id) < firstMessages
+    if (isFirst && value === undefined)
+      this.#scene.found('ABSENT', `${who} is told that the chat has no ${id}`)
+  }
+
+  #noteSpread(message: ChatMessage): void {
+    const { cluster } = this.#scene
+    if (this.#servers.every(server => cluster.copy(server, `notes:chat/${message.id}`)))
+      message.spreadAtMs = this.#scene.nowMs
+  }
+
+  #newMessage(): ChatMessage {
+    const id = `${this.#anyId()}-${this.#messages.length}`
+    const message = { id, writtenAtMs: this.#scene.nowMs, spreadAtMs: Infinity }
+    this.#messages.push(message)
+    return message
+  }
+
+  #anyId(): string {
+    return `${100 + this.#random.below(900)}`
+  }
+}

@@ -1,0 +1,221 @@
+/**
+ * Users who read more than their devices can keep: a manual that must be there offline, a chat that
+ * a server adds to, and photos that fill the cache. Downloads of the manual are broken on purpose.
+ */
+import { toMapKey } from '../../core/bytes/bytes.ts'
+import { isStoreError } from '../../core/errors.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import type { Prng } from '../../core/prng.ts'
+import type { Message } from '../../protocol/wire/messages.ts'
+import type { Entries } from '../../store/api/collections.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { AppTab, Page } from './app-tab.ts'
+import { lists } from './app.ts'
+import type { Device } from './device.ts'
+import { oneOf } from './habits.ts'
+import type { Scene } from './scene.ts'
+import {
+  listsOf,
+  manualEntries,
+  manualEntriesPerPage,
+  ReadLists,
+  type ChatRange
+} from './read-lists.ts'
+
+/** What is known of one device since its data was last put back. */
+interface Reader {
+  hasWished: boolean
+  wasReady: boolean
+  /** The last entry of the manual after which it has asked for a page. */
+  furthest: number
+}
+
+const actEveryMs = 600
+/** Time for a device to notice that it is offline, and to choose a leading tab. */
+const settlesMs = 20_000
+
+export class Reading {
+  readonly #scene: Scene
+  readonly #random: Prng
+  readonly #devices: readonly Device[]
+  readonly #lists: ReadLists
+  readonly #readers = new Map<Device, Reader>()
+  /** How each tab closes the list that it shows. */
+  readonly #shown = new Map<AppTab, () => void>()
+  #isOver = false
+
+  constructor(scene: Scene, random: Prng, devices: readonly Device[]) {
+    this.#scene = scene
+    this.#random = random
+    this.#devices = devices
+    this.#lists = new ReadLists(scene, random.fork('lists'))
+  }
+
+  /** To be called before there are devices. */
+  fill(): Promise<void> {
+    return this.#lists.fill()
+  }
+
+  start(): void {
+    for (const device of this.#devices) {
+      device.onRestore.push(() => this.#readers.delete(device))
+      for (const tab of device.tabs) {
+        tab.onOpen.push(page => this.#listen(device, page))
+        if (tab.page !== undefined) this.#listen(device, tab.page)
+      }
+    }
+    this.#think()
+  }
+
+  stop(): void {
+    this.#isOver = true
+  }
+
+  /** A device asks for a page of the manual only when the page before it is on its disk. */
+  sent(from: PeerId, message: Message): void {
+    if (message.type !== 'follow-list' || message.task !== 'read') return
+    const device = this.#devices.find(({ name }) => name === from)
+    if (device === undefined || !toMapKey(message.list).includes('manual')) return
+    const reader = this.#readerOf(device)
+    const after = message.after === undefined ? -1 : Number(toMapKey(message.after))
+    // A leading tab that has lost its lock finds out a page too late.
+    if (after < reader.furthest - manualEntriesPerPage && !this.#scene.hadFailingDisk(from))
+      this.#scene.found(
+        'RESTARTED',
+        `${from} had the manual up to entry ${reader.furthest}, and asks for ${after + 1} again`
+      )
+    if (after === reader.furthest && after >= 0) this.#scene.count('download resumed')
+    if (after > reader.furthest && this.#random.below(2) === 0) this.#interrupt(device)
+    reader.furthest = Math.max(reader.furthest, after)
+  }
+
+  /** When all is at rest, each device is cut off and reloaded. It must still have the manual. */
+  async checkEnding(): Promise<void> {
+    const { cluster, problems } = this.#scene
+    if (problems.length > 0) return
+    for (const device of this.#devices.filter(({ isOpen }) => isOpen)) {
+      const { hasWished, wasReady } = this.#readerOf(device)
+      if (hasWished && !wasReady && !this.#scene.hadFailingDisk(device.name))
+        this.#scene.found('STUCK', `${device.name} never says that it is ready for offline`)
+      device.beginOutage('offline')
+      device.close('crash', () => device.start())
+    }
+    await cluster.run(settlesMs)
+    for (const device of this.#devices)
+      for (const tab of device.tabs) {
+        this.#ask(tab, peer => this.#readManual(device, peer))
+        this.#ask(tab, peer => this.#readChat(tab, peer, {}))
+        this.#ask(tab, peer => this.#readMessage(tab, peer, this.#lists.anyFirstId()))
+      }
+    await cluster.run(settlesMs)
+  }
+
+  #think(): void {
+    this.#scene.cluster.time.after(this.#random.below(actEveryMs), () => {
+      if (this.#isOver) return
+      const device = oneOf(this.#random, this.#devices)
+      this.#act(device, oneOf(this.#random, device.tabs))
+      if (this.#random.below(3) === 0) this.#lists.addMessage()
+      this.#think()
+    })
+  }
+
+  #act(device: Device, tab: AppTab): void {
+    const page = tab.usablePage
+    if (page === undefined) return
+    const reader = this.#readerOf(device)
+    const { manual, chat, photos } = listsOf(page.peer)
+    this.#shown.get(tab)?.()
+    this.#shown.delete(tab)
+    // The app's own lists are among them, so the checks of its screens see any loss.
+    if (!reader.hasWished)
+      return this.#ask(tab, async peer => {
+        await peer.keepOffline([...lists, manual])
+        reader.hasWished = true
+      })
+    const range = this.#lists.anyRange()
+    const show = (close: () => void): void =>
+      void this.#shown.set(tab, () => (page.isAlive ? close() : undefined))
+    const judge = (shown: Entries<string>): void =>
+      page.isAlive ? this.#lists.judge(`${tab.name}'s window`, range, shown) : undefined
+    const acts = [
+      () => show(chat.live(range).subscribe(judge)),
+      () => show(chat.live(range).subscribe(judge)),
+      () => this.#ask(tab, peer => this.#readChat(tab, peer, range)),
+      () => this.#ask(tab, peer => this.#readChat(tab, peer, range)),
+      () => this.#ask(tab, peer => this.#readMessage(tab, peer, this.#lists.newestId)),
+      () => this.#ask(tab, peer => this.#readMessage(tab, peer, this.#lists.anyFirstId())),
+      () => device.outage === 'offline' && this.#ask(tab, peer => this.#readManual(device, peer)),
+      () =>
+        this.#random.below(2) === 0
+          ? show(photos.live().subscribe(() => undefined))
+          : this.#ask(tab, () => photos.entries({ limit: 1 + this.#random.below(8) }))
+    ]
+    oneOf(this.#random, acts)()
+  }
+
+  #listen(device: Device, page: Page): void {
+    const { manual } = listsOf(page.peer)
+    page.peer.offline().subscribe(({ isReady }) => {
+      if (isReady && page.isAlive) this.#readerOf(device).wasReady = true
+    })
+    page.peer.addEventListener('list:dropped', ({ detail: { list } }) => {
+      this.#scene.count('list dropped')
+      if (list === manual.list && page.isAlive)
+        this.#scene.found('EVICTED', `${device.name} has dropped the manual`)
+    })
+  }
+
+  async #readManual(device: Device, peer: Peer): Promise<void> {
+    if (!this.#readerOf(device).wasReady) return
+    const { entries, isWhole } = await listsOf(peer)
+      .manual.entries()
+      .catch((error: unknown) => {
+        if (!isStoreError(error) || error.code !== 'ERR_NOT_KNOWN_YET') throw error
+        return { entries: [], isWhole: false }
+      })
+    if (this.#scene.hadFailingDisk(device.name)) return
+    this.#scene.count('offline list judged')
+    if (entries.length < manualEntries || !isWhole)
+      this.#scene.found(
+        'EVICTED',
+        `${device.name} was ready for offline, and has ${entries.length} of the manual's ` +
+          `${manualEntries} entries${isWhole ? '' : ', as a part'}`
+      )
+  }
+
+  async #readChat(tab: AppTab, peer: Peer, range: ChatRange): Promise<void> {
+    this.#lists.judge(`${tab.name}'s range`, range, await listsOf(peer).chat.entries(range))
+  }
+
+  async #readMessage(tab: AppTab, peer: Peer, id: string): Promise<void> {
+    this.#lists.judgeMessage(tab.name, id, await listsOf(peer).chat.get(id))
+  }
+
+  /** A call may fail for want of a network, a grant or a leading tab. */
+  #ask({ usablePage }: AppTab, call: (peer: Peer) => Promise<unknown>): void {
+    if (usablePage === undefined) return
+    this.#scene.cluster.time.watch(
+      call(usablePage.peer).catch((error: unknown) => {
+        if (!isStoreError(error) || error.code === 'ERR_INTERNAL') throw error
+      })
+    )
+  }
+
+  #interrupt(device: Device): void {
+    const { time } = this.#scene.cluster
+    const [forMs, isReload] = [this.#random.below(3000), this.#random.below(2) === 0]
+    time.after(this.#random.below(100), () => {
+      if (this.#isOver || !device.isOpen || device.outage !== undefined) return
+      this.#scene.note(device.name, () => `its download breaks by a ${isReload ? 'crash' : 'cut'}`)
+      if (isReload) device.close('crash', () => time.after(forMs, () => device.start()))
+      else time.after(forMs, device.beginOutage('offline'))
+    })
+  }
+
+  #readerOf(device: Device): Reader {
+    const reader = this.#readers.get(device) ?? { hasWished: false, wasReady: false, furthest: -1 }
+    this.#readers.set(device, reader)
+    return reader
+  }
+}
