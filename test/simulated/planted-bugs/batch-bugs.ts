@@ -2,6 +2,7 @@
 import type { PlantedBug } from './planted-bugs.ts'
 
 const foundBy = 'simulated/scenarios/batches.test.ts'
+const tableTest = 'unit/bindings/tanstack.test.ts'
 const outbox = 'store/outbox/outbox.ts'
 const sender = 'store/outbox/sender.ts'
 const sendOrder = 'store/outbox/send-order.ts'
@@ -97,6 +98,80 @@ export const batchBugs: readonly PlantedBug[] = [
     find: '[entry] : [entry, ...deletes]',
     replace: '[entry] : [entry]',
     foundBy
+  },
+  {
+    name: 'batch-takes-large-value',
+    breaks: 'a batch is stored although one of its values is too large',
+    file: 'store/collections/batch.ts',
+    find: 'mustFit(bytes)',
+    replace: 'mustFit(0)',
+    foundBy
+  },
+  {
+    name: 'batch-has-no-bound',
+    breaks: 'a batch takes any number of writes',
+    file: 'store/collections/batch.ts',
+    find: '++this.#steps > batchWritesMax',
+    replace: '++this.#steps < 0',
+    foundBy
+  },
+  {
+    name: 'waiting-delete-not-listed',
+    breaks: 'the deletes of a refused move are not listed with it',
+    file: outbox,
+    find: 'if (!each.mayBeStoredElsewhere) this.refused',
+    replace: 'if (each.mayBeStoredElsewhere) this.refused',
+    foundBy
+  },
+  {
+    name: 'replacing-edit-keeps-place',
+    breaks: 'an order that was begun offline overtakes its lines',
+    file: outbox,
+    find: 'entry.place = this.entries.at',
+    replace: 'entry.place = replaced[0]?.place ?? this.entries.at',
+    foundBy
+  },
+  {
+    name: 'refused-write-holds-all-back',
+    breaks: 'a refused write stops the writes of every other list',
+    file: outbox,
+    find: "this.#storeAndShow(entry)\n    // These callers'",
+    replace:
+      "this.#storeAndShow(entry)\n    this.entries.at.waiting.order.add(entry)\n    // These callers'",
+    foundBy
+  },
+  {
+    name: 'table-queues-in-memory',
+    breaks: 'a transaction waits in memory for the one before it',
+    file: 'bindings/tanstack/options.ts',
+    find: 'const writing = write()',
+    replace:
+      'const writing = earlier.length > 0 ? Promise.allSettled(earlier).then(write) : write()',
+    foundBy: tableTest
+  },
+  {
+    name: 'typing-holds-table-still',
+    breaks: 'a table shows no changes of others while its user types',
+    file: 'bindings/tanstack/options.ts',
+    find: "earlier.length > 0 ? 'saved here'",
+    replace: "earlier.length < 0 ? 'saved here'",
+    foundBy: tableTest
+  },
+  {
+    name: 'bad-row-drops-the-others',
+    breaks: 'one bad row of an import loses all others, unlike in 0.2.0',
+    file: 'bindings/tanstack/writes.ts',
+    find: 'isUnwritten && some.length > 1',
+    replace: 'isUnwritten && some.length < 0',
+    foundBy: tableTest
+  },
+  {
+    name: 'failed-move-deletes-row',
+    breaks: 'a row is deleted although its insert into another table has failed',
+    file: 'bindings/tanstack/writes.ts',
+    find: 'if (errors.length === 0)\n',
+    replace: 'if (errors.length >= 0)\n',
+    foundBy: tableTest
   },
   {
     name: 'saved-here-waits-for-owners',

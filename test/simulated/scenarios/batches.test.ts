@@ -112,6 +112,16 @@ describe('a client', () => {
     expect(await idsOn(scene, 'home')).toEqual(['tax'])
   })
 
+  test('sends the writes of other lists at once after one was refused', async () => {
+    const scene = await begin(1)
+    await scene.cluster.ask(scene.device, async peer => {
+      await board(peer, 'work').put('b', 'b', savedHere)
+      await board(peer, 'other').put('x', 'x', savedHere)
+    })
+    await scene.cluster.run(2000)
+    expect([await idsOn(scene, 'work'), await idsOn(scene, 'other')]).toEqual([['a'], ['x']])
+  })
+
   test('keeps nothing of a single write that is refused while its call waits', async () => {
     const { cluster, device } = await begin(1)
     await expect(
