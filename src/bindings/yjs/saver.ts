@@ -85,7 +85,7 @@ export class Saver {
     if (open !== undefined && this.#hasRoom(open.put, open.savesLeft, update)) {
       const { key, value, context, storedAs = '' } = open.put
       open.put.value = joined(merged([value, update]))
-      // A put's context names the last eight writes, at 40 bytes each. That of the log names one.
+      // A put's context names up to eight writes, at 40 bytes each. That of the log has fewer.
       open.put.context = this.#events.contextOf(key, storedAs) ?? context
       open.put.requestId = undefined
       open.savesLeft -= 1
