@@ -26,23 +26,36 @@ export function mustBeListener(listener: unknown): void {
     throw new StoreError('ERR_OPTIONS', 'subscribe needs a function.')
 }
 
-/** Runs `follow` from the first subscriber on. Its signal aborts when the last one has gone. */
+/**
+ * Runs `follow` from the first subscriber on. Its signal aborts when the last one has gone.
+ *
+ * With `read`, a snapshot is computed on demand, and can be ahead of what the listeners have heard.
+ * React may so draw `'saving'` between two `set('on the server')`. The second one is then no
+ * repetition, and without it the screen would say `'saving'` for good.
+ */
 export function live<Value>(
   first: Value,
-  follow: (set: (value: Value) => void, signal: AbortSignal) => void
+  follow: (set: (value: Value) => void, signal: AbortSignal) => void,
+  read?: () => Value
 ): Live<Value> {
   const listeners = new Set<() => Promise<void>>()
   let current = first
+  let hasShownOther = false
   let following: AbortController | undefined
   return {
-    snapshot: () => current,
+    snapshot: () => {
+      const value = read === undefined ? current : read()
+      hasShownOther ||= value !== current
+      return value
+    },
     subscribe: listener => {
       mustBeListener(listener)
       if (following === undefined) {
         following = new AbortController()
         const { signal } = following
         follow(value => {
-          if (signal.aborted || value === current) return
+          if (signal.aborted || (value === current && !hasShownOther)) return
+          hasShownOther = false
           current = value
           for (const tell of listeners) void tell()
         }, signal)

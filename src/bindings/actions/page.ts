@@ -153,7 +153,7 @@ export class PageActions implements Actions {
   }
 
   #liveOf<Value>(read: () => Value, source?: Live<unknown>): Live<Value> {
-    const { subscribe } = live(read(), (set, signal) => {
+    const follow = (set: (value: Value) => void, signal: AbortSignal): void => {
       const listener = (): void => set(read())
       this.#listeners.add(listener)
       const unsubscribe = source?.subscribe(listener)
@@ -162,8 +162,8 @@ export class PageActions implements Actions {
         this.#listeners.delete(listener)
         unsubscribe?.()
       })
-    })
-    return { subscribe, snapshot: read }
+    }
+    return live(read(), follow, read)
   }
 }
 

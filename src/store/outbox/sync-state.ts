@@ -98,13 +98,14 @@ export class SyncStates {
     const { key, list } = asked
     const name = toMapKey(key ?? (list === undefined ? new Uint8Array(0) : listPrefix(list)))
     const scope = { name, isKey: key !== undefined, id: scopesOf(asked)[0] }
-    const { subscribe } = live<SyncState>('saving', (set, signal) => {
+    const read = (): SyncState => this.#state(scope)
+    const follow = (set: (state: SyncState) => void, signal: AbortSignal): void => {
       this.#subscribers.set(set, scope)
       signal.addEventListener('abort', () => this.#subscribers.delete(set))
-      set(this.#state(scope))
+      set(read())
       this.#schedule()
-    })
-    return { subscribe, snapshot: () => this.#state(scope) }
+    }
+    return live('saving', follow, read)
   }
 
   /**

@@ -149,6 +149,22 @@ test('the sync state counts an action that is on the server and has no answer', 
   expect(await answer).toMatchObject({ code: 'ERR_CLOSED' })
 })
 
+test('a screen that draws the sync state at any moment hears when it is out of date', async () => {
+  serve()
+  const { actions } = await logIn('ada')
+  const sync = actions.sync()
+  // As React does: it reads the snapshot when it is told, and whenever it draws for another reason.
+  let drawn = sync.snapshot()
+  const draw = (): void => void (drawn = sync.snapshot())
+  sync.subscribe(draw)
+  const id = await actions.send('add', {})
+  await actions.answer(id)
+  // The answered action is being removed from the inbox, which is a write.
+  for (let turn = 0; turn < 100 && drawn !== 'saving'; turn++) await Promise.resolve().then(draw)
+  expect(drawn).toBe('saving')
+  await expect.poll(() => drawn, patient).toBe('on the server')
+})
+
 test('of two approvals one is refused, and stays listed until it is dismissed', async () => {
   serve()
   const users = await Promise.all(['ada', 'ben'].map(logIn))
