@@ -28,7 +28,19 @@ test('tabs share the unsent files, and signing out ends them in all', async () =
   await (await open(storage)).forget({ force: true })
   await until(() => other.uploads().snapshot().unsent.length === 0)
   await expect(other.get(note)).rejects.toMatchObject({ code: 'ERR_CLOSED' })
+  expect((await indexedDB.databases()).filter(({ name }) => name?.includes(storage))).toEqual([])
   await expect((await open(storage)).get(note)).rejects.toMatchObject({ code: 'ERR_NETWORK' })
+})
+
+test('a file that one tab adds while another signs out is refused, or is kept', async () => {
+  for (let round = 0; round < 10; round++) {
+    const storage = crypto.randomUUID()
+    const [one, other] = [await open(storage), await open(storage)]
+    const adding = one.add('board:1', new Blob(['hello']))
+    for (let turn = 0; turn < round; turn++) await indexedDB.databases()
+    const outcomes = await Promise.allSettled([adding, other.forget()])
+    expect(outcomes.map(({ status }) => status).toSorted()).toEqual(['fulfilled', 'rejected'])
+  }
 })
 
 test('useFile gives a URL, and releases it', async () => {

@@ -1,7 +1,7 @@
 /** Files in an IndexedDB database of their own, so that they take no room from a peer's bounds. */
-import { openDB, type DBSchema, type IDBPDatabase, type IDBPTransaction } from 'idb'
+import { deleteDB, openDB, type DBSchema, type IDBPDatabase, type IDBPTransaction } from 'idb'
 import { StoreError } from '../../core/errors.ts'
-import type { Device, News, Row, Upload } from './device.ts'
+import { closedError, type Device, type News, type Row, type Upload } from './device.ts'
 
 /** Blobs lie apart, because changing a row would otherwise write its blob again. */
 interface Schema extends DBSchema {
@@ -9,6 +9,8 @@ interface Schema extends DBSchema {
   blobs: { key: string; value: Blob }
 }
 type Writing = IDBPTransaction<Schema, ['rows', 'blobs'], 'readwrite'>
+
+const copiedBytesMax = 64 * 2 ** 20
 
 export async function openBrowserDevice(
   storage: string,
@@ -21,23 +23,32 @@ export async function openBrowserDevice(
     )
   const name = `dynamesh-files:${storage}`
   let opened: Promise<IDBPDatabase<Schema>> | undefined
+  let isClosed = false
   // The browser may close a database at any time. The next call then opens it again.
-  const database = (): Promise<IDBPDatabase<Schema>> =>
-    (opened ??= openDB<Schema>(name, 1, {
+  const database = async (): Promise<IDBPDatabase<Schema>> => {
+    if (isClosed) throw closedError()
+    return (opened ??= openDB<Schema>(name, 1, {
       upgrade: created => {
         created.createObjectStore('rows', { keyPath: 'path' })
         created.createObjectStore('blobs')
       },
-      blocking: disconnect,
-      terminated: disconnect
+      blocking: (_version, next) => {
+        close()
+        if (next === null) onNews({ kind: 'forgotten' })
+      },
+      terminated: () => (opened = undefined)
     }).catch((error: unknown) => {
       opened = undefined
       throw error
     }))
-  const disconnect = (): void => {
-    opened?.then(open => open.close()).catch(() => {})
-    opened = undefined
   }
+  const close = (): void => {
+    isClosed = true
+    opened?.then(open => open.close()).catch(() => {})
+  }
+  // No tab may add a file between the check of `clear` and the end of the database.
+  const locked = async (mode: LockMode, work: () => Promise<void>): Promise<void> =>
+    navigator.locks.request(`dynamesh-files-adding:${storage}`, { mode }, work)
   const write = async (work: (writing: Writing) => Promise<unknown>): Promise<void> => {
     const writing = (await database()).transaction(['rows', 'blobs'], 'readwrite', {
       durability: 'strict'
@@ -60,12 +71,16 @@ export async function openBrowserDevice(
       ])
       return row && blob && { row, blob }
     },
-    add: (row, blob) =>
-      write(async writing => {
-        const [rows, blobs] = [writing.objectStore('rows'), writing.objectStore('blobs')]
-        if ((await rows.count(row.path)) === 0)
-          await Promise.all([rows.put(row), blobs.put(blob, row.path)])
-      }),
+    add: async (row, given) => {
+      const blob = row.isSent ? given : await copyOf(given)
+      await locked('shared', () =>
+        write(async writing => {
+          const [rows, blobs] = [writing.objectStore('rows'), writing.objectStore('blobs')]
+          if ((await rows.count(row.path)) === 0)
+            await Promise.all([rows.put(row), blobs.put(blob, row.path)])
+        })
+      )
+    },
     change: (path, change) =>
       write(async writing => {
         const [rows, blobs] = [writing.objectStore('rows'), writing.objectStore('blobs')]
@@ -74,10 +89,10 @@ export async function openBrowserDevice(
         await (after ? rows.put(after) : Promise.all([rows.delete(path), blobs.delete(path)]))
       }),
     clear: check =>
-      write(async writing => {
-        const [rows, blobs] = [writing.objectStore('rows'), writing.objectStore('blobs')]
-        check(await rows.getAll())
-        await Promise.all([rows.clear(), blobs.clear()])
+      locked('exclusive', async () => {
+        check(await (await database()).getAll('rows'))
+        close()
+        await deleteDB(name)
       }),
     alone: async (send, signal) => navigator.locks.request(name, { signal }, send),
     tell: news => channel.postMessage(news),
@@ -85,9 +100,17 @@ export async function openBrowserDevice(
     close: () => {
       removeEventListener('online', onOnline)
       channel.close()
-      disconnect()
+      close()
     }
   }
+}
+
+/**
+ * In a private window, Chromium stores only the path of a file that the user has chosen. A copy is
+ * held in memory, so a large file relies on the database, which copies it in any other window.
+ */
+async function copyOf(blob: Blob): Promise<Blob> {
+  return blob.size > copiedBytesMax ? blob : new Response(blob.stream()).blob()
 }
 
 /** `fetch` tells no progress of an upload. */

@@ -53,6 +53,10 @@ export interface Device {
 
 export type OpenDevice = (storage: string, onNews: (news: News) => void) => Promise<Device>
 
+export function closedError(): StoreError {
+  return new StoreError('ERR_CLOSED', 'These files were closed or forgotten. Open them again.')
+}
+
 export function diskError(cause: unknown): StoreError {
   if (isStoreError(cause)) return cause
   const { name, code } = Object(cause) as { name?: unknown; code?: unknown }

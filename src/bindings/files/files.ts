@@ -6,6 +6,7 @@ import { StoreError } from '../../core/errors.ts'
 import { live, type Live } from '../../support/live.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import {
+  closedError,
   diskError,
   type Device,
   type News,
@@ -13,6 +14,7 @@ import {
   type Reason,
   type Row
 } from './device.ts'
+import { DownloadQueue } from './download-queue.ts'
 import { decrypt, encrypt, hashOf, randomHex, storedBytes } from './pieces.ts'
 import {
   checkedReference,
@@ -59,6 +61,7 @@ class DeviceFiles implements Files {
   readonly #settings: Settings
   readonly #remote: Remote
   readonly #sender: Sender
+  readonly #downloads = new DownloadQueue()
   readonly #closed = new AbortController()
   readonly #uploads: Live<Uploads>
   #unsent: readonly Row[]
@@ -73,8 +76,8 @@ class DeviceFiles implements Files {
     this.#remote = new Remote(settings, device.put)
     this.#unsent = unsentOf(rows)
     this.#show()
-    const { subscribe } = live(this.#current, set => (this.#onShow = set)(this.#current))
-    this.#uploads = { subscribe, snapshot: () => this.#current }
+    const read = (): Uploads => this.#current
+    this.#uploads = live(read(), set => (this.#onShow = set)(read()), read)
     this.#sender = new Sender({
       device,
       remote: this.#remote,
@@ -220,49 +223,50 @@ class DeviceFiles implements Files {
 
   /** The stored bytes of a file, from the device if they are whole there. */
   async #obtain(file: FileReference, isKept: boolean, signal?: AbortSignal): Promise<Blob> {
-    const { path, hash } = file
-    const [bytes, usedAt] = [storedBytes(file), Date.now()]
-    const matches = async (blob: Blob): Promise<boolean> =>
-      blob.size === bytes && (await hashOf(blob)) === hash
-    const found = await this.#device.read(path).catch(() => undefined)
-    // Reading must work on a full disk. Only keeping needs a write.
-    const unlessKept = (error: unknown): void => {
-      if (isKept) throw error
-    }
-    if (found !== undefined && (await matches(found.blob).catch(() => false))) {
-      await this.#device
-        .change(path, row => ({
-          ...row,
-          isKept: isKept || row.isKept,
-          ...(row.isSent && { usedAt })
-        }))
-        .catch(unlessKept)
-      return found.blob
-    }
-    this.#mustFit(file.size)
     const ended = AbortSignal.any([this.#closed.signal, ...(signal ? [signal] : [])])
-    const blob = await this.#remote.download(path, bytes, ended)
-    if (!(await matches(blob)))
+    // While this call waits for its turn, another may download the same file.
+    const inTurn = async (): Promise<Blob> =>
+      (await this.#fromDevice(file, isKept)) ?? this.#fromStorage(file, isKept, ended)
+    return (await this.#fromDevice(file, isKept)) ?? this.#downloads.run(file.path, ended, inTurn)
+  }
+
+  async #fromDevice(file: FileReference, isKept: boolean): Promise<Blob | undefined> {
+    const found = await this.#device.read(file.path).catch(() => undefined)
+    if (found === undefined || !(await matches(found.blob, file).catch(() => false)))
+      return undefined
+    const used = this.#device.change(file.path, row => ({
+      ...row,
+      isKept: isKept || row.isKept,
+      ...(row.isSent && { usedAt: Date.now() })
+    }))
+    // Reading must work on a full disk. Only keeping needs a write.
+    await (isKept ? used : used.catch(() => {}))
+    return found.blob
+  }
+
+  async #fromStorage(file: FileReference, isKept: boolean, ended: AbortSignal): Promise<Blob> {
+    this.#mustFit(file.size)
+    const blob = await this.#remote.download(file.path, storedBytes(file), ended)
+    if (!(await matches(blob, file)))
       throw new StoreError(
         'ERR_VALUE_MALFORMED',
         'The stored file does not match its reference. Restore it from a backup.'
       )
-    const { cacheBytesMax } = this.#settings
-    const row = {
-      path,
-      bytes,
-      hash,
-      usedAt,
-      isSent: true,
-      isKept: isKept || found?.row.isKept === true
-    }
-    const cache = async (): Promise<void> => {
-      await this.#device.change(path, damaged => (damaged.isSent ? undefined : damaged))
-      await this.#store(row, blob)
-      await this.#trimCache(cacheBytesMax)
-    }
-    if (row.isKept || countedBytes(bytes) <= cacheBytesMax) await cache().catch(unlessKept)
+    const cached = this.#cache(file, blob, isKept)
+    await (isKept ? cached : cached.catch(() => {}))
     return blob
+  }
+
+  async #cache({ path, hash }: FileReference, blob: Blob, isKept: boolean): Promise<void> {
+    const { cacheBytesMax } = this.#settings
+    const row = { path, bytes: blob.size, hash, usedAt: Date.now(), isSent: true, isKept }
+    await this.#device.change(path, damaged => {
+      row.isKept ||= damaged.isKept
+      return damaged.isSent ? undefined : damaged
+    })
+    if (!row.isKept && countedBytes(blob.size) > cacheBytesMax) return
+    await this.#store(row, blob)
+    await this.#trimCache(cacheBytesMax)
   }
 
   /** On a full disk, the cache makes room for a file that must stay. */
@@ -298,14 +302,14 @@ class DeviceFiles implements Files {
   }
 
   #mustBeOpen(): void {
-    if (this.#closed.signal.aborted)
-      throw new StoreError('ERR_CLOSED', 'These files were closed or forgotten. Open them again.')
+    if (this.#closed.signal.aborted) throw closedError()
   }
 
   #changing<Result>(work: () => Promise<Result>): Promise<Result> {
     return this.#whileOpen(async () => {
       const result = await work()
-      await this.#refresh()
+      // The change is on the disk, so the call must not fail any more.
+      await this.#refresh().catch(() => {})
       this.#announce({ kind: 'changed' })
       return result
     })
@@ -315,6 +319,10 @@ class DeviceFiles implements Files {
     this.#mustBeOpen()
     return work().catch((error: unknown) => Promise.reject(diskError(error)))
   }
+}
+
+async function matches(blob: Blob, file: FileReference): Promise<boolean> {
+  return blob.size === storedBytes(file) && (await hashOf(blob)) === file.hash
 }
 
 function failedView(error: StoreError): FileView {

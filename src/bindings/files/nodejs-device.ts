@@ -8,7 +8,7 @@ import { readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Device, Row, Upload } from './device.ts'
 import { pieceBytes } from './pieces.ts'
-import { deleteOldDrafts, namesIn, writeWhole } from './whole-file.ts'
+import { deleteIfOld, deleteOldDrafts, namesIn, writeWhole } from './whole-file.ts'
 
 export async function openNodejsDevice(folder: string): Promise<Device> {
   const nameOf = (path: string): string => createHash('sha256').update(path).digest('hex')
@@ -20,7 +20,8 @@ export async function openNodejsDevice(folder: string): Promise<Device> {
     rows.set(row.path, row)
   }
   for (const name of await namesIn(join(folder, 'blobs')))
-    if (!names.has(name) && /^[\da-f]{64}$/.test(name)) await rm(join(folder, 'blobs', name))
+    if (!names.has(name) && /^[\da-f]{64}$/.test(name))
+      await deleteIfOld(join(folder, 'blobs', name))
   await deleteOldDrafts(folder)
 
   let last: Promise<unknown> = Promise.resolve()

@@ -20,14 +20,16 @@ export type FileReference = {
 const nameBytesMax = 80
 const PATH = /^[a-z\d_-]{1,240}\/[a-z\d_-]{1,240}\/[\da-f]{32}$/
 const SAFE_TYPE =
-  /^(image\/(png|jpeg|gif|webp|avif|heic)|(audio|video)\/(mp4|mpeg|ogg|webm|wav)|text\/plain)$/
+  /^(image\/(png|jpeg|gif|webp|avif|hei[cf])|(audio|video)\/(mp4|mpeg|ogg|webm|wav|aac|x-m4a|quicktime)|text\/plain)$/
 
 /** Every file counts as at least this against a bound, so that their number is bounded too. */
 export const countedBytes = (bytes: number): number => Math.max(bytes, 64 * 1024)
 
 /** A blob of HTML or SVG would run its scripts in the origin of the page. */
 export function safeType(type: string): string {
-  return SAFE_TYPE.test(type) ? type : 'application/octet-stream'
+  // A recorder gives `audio/webm;codecs=opus`.
+  const [bare = ''] = type.split(';')
+  return SAFE_TYPE.test(bare) ? bare : 'application/octet-stream'
 }
 
 export const isPath = (path: string): boolean => PATH.test(path)

@@ -53,7 +53,11 @@ export class Remote {
     await watched(ended, async (signal, moved) => {
       const { status, text } = await this.#put({
         url: permit.url ?? this.#uploadUrl(row),
-        headers: (isToHandler ? await this.#options.headers?.() : permit.headers) ?? {},
+        // With the blob's own type, a parser such as `express.json` would take the body.
+        headers: {
+          ...(isToHandler ? await this.#options.headers?.() : permit.headers),
+          'content-type': 'application/octet-stream'
+        },
         withCookies: isToHandler,
         blob,
         signal,
@@ -63,8 +67,7 @@ export class Remote {
         }
       })
       if (status < 300) return
-      // S3 answers 403 to a URL that has expired, and the next attempt gets a new one.
-      throw isToHandler ? errorOf(status, text) : new Error(`The storage answered ${status}.`)
+      throw isToHandler ? errorOf(status, text) : errorOfS3(status, text)
     })
     // The device may now drop its only copy, and a login page also answers 200.
     if (!(await this.ask(row, ended)).isStored)
@@ -79,9 +82,10 @@ export class Remote {
         const { url } = (await response.json()) as { url: string }
         response = await fetch(url, { signal, cache: 'no-store' })
         if (response.status === 404) throw errorOf(404, await response.text())
+        if (!response.ok) throw errorOfS3(response.status, await response.text())
       }
-      if (!response.ok || response.headers.get('content-type')?.startsWith('text/html') === true)
-        throw new Error(`The storage answered ${response.status}, and not with a file.`)
+      if (response.headers.get('content-type')?.startsWith('text/html') === true)
+        throw new Error('The storage answered with a page, and not with a file.')
       let received = 0
       const counted = new TransformStream<Uint8Array, Uint8Array>({
         transform: (part, next) => {
@@ -117,6 +121,13 @@ function errorOf(status: number, text: string): StoreError {
   return new StoreError(CODES[status] ?? 'ERR_NETWORK', message, { details: { status } })
 }
 
+/** No answer of S3 is a refusal: a URL may have expired, and the next attempt gets a new one. */
+function errorOfS3(status: number, text: string): StoreError {
+  const code = /<Code>(\w{1,64})<\/Code>/.exec(text)?.[1] ?? 'an error'
+  const message = `S3 answered ${status} with ${code}. If that lasts, check the server's key and clock.`
+  return new StoreError('ERR_NETWORK', message, { details: { status } })
+}
+
 /** Ends a request that stands still, and gives every failure a code. */
 async function watched<Result>(
   ended: AbortSignal,
@@ -130,7 +141,13 @@ async function watched<Result>(
   }
   moved()
   try {
-    return await request(AbortSignal.any([ended, silent.signal]), moved)
+    const signal = AbortSignal.any([ended, silent.signal])
+    signal.throwIfAborted()
+    // The app's `headers` heeds no signal, and may wait for a token that never comes.
+    return await new Promise<Result>((resolve, reject) => {
+      signal.addEventListener('abort', () => reject(signal.reason as Error))
+      request(signal, moved).then(resolve, reject)
+    })
   } catch (cause) {
     if (isStoreError(cause)) throw cause
     if (ended.aborted) throw new StoreError('ERR_ABORTED', 'The request for the file was aborted.')

@@ -1,5 +1,5 @@
 /** Uploads the unsent files, oldest first and one at a time, in one tab at a time. */
-import type { ErrorCode } from '../../core/errors.ts'
+import { StoreError, type ErrorCode } from '../../core/errors.ts'
 import { diskError, type Device, type News, type Row } from './device.ts'
 import type { Remote } from './remote.ts'
 import type { FilesOptions } from './types.ts'
@@ -30,6 +30,7 @@ export class Sender {
   readonly #parts: Sending
   #woken = new AbortController()
   #failures = 0
+  #upload: { readonly path: string; readonly discarded: AbortController } | undefined
 
   constructor(parts: Sending) {
     this.#parts = parts
@@ -39,6 +40,12 @@ export class Sender {
 
   wake(): void {
     this.#woken.abort()
+    const upload = this.#upload
+    if (upload === undefined) return
+    this.#parts.device
+      .read(upload.path)
+      .then(found => found ?? upload.discarded.abort())
+      .catch(() => {})
   }
 
   async #run(): Promise<void> {
@@ -79,27 +86,50 @@ export class Sender {
 
   async #send(path: string): Promise<void> {
     const { device, remote, closed, announce } = this.#parts
-    const found = await device.read(path)
-    if (found === undefined) return
-    const permit = await remote.ask(found.row, closed)
-    if (permit.isStored) return
-    await this.#afterWrites()
-    await remote.upload(found.row, found.blob, permit, closed, sentBytes =>
-      announce({ kind: 'progress', path, sentBytes })
-    )
+    const discarded = new AbortController()
+    const ended = AbortSignal.any([closed, discarded.signal])
+    this.#upload = { path, discarded }
+    try {
+      const found = await device.read(path)
+      if (found === undefined) return
+      const permit = await remote.ask(found.row, ended)
+      if (permit.isStored) return
+      await mustBeReadable(found.row, found.blob)
+      await this.#afterWrites(ended)
+      await remote.upload(found.row, found.blob, permit, ended, sentBytes =>
+        announce({ kind: 'progress', path, sentBytes })
+      )
+    } catch (error) {
+      if (!discarded.signal.aborted) throw error
+    } finally {
+      this.#upload = undefined
+    }
   }
 
   /** On a thin link, one photo would hold up all edits. */
-  async #afterWrites(): Promise<void> {
-    const { peer, closed } = this.#parts
+  async #afterWrites(ended: AbortSignal): Promise<void> {
+    const { peer } = this.#parts
     if (peer === undefined) return
     const sent = new AbortController()
     const unsubscribe = peer.sync().subscribe(state => {
       if (state === 'on the server' || state === 'refused') sent.abort()
     })
-    await pause(AbortSignal.any([sent.signal, closed]), writesWaitMs)
+    await pause(AbortSignal.any([sent.signal, ended]), writesWaitMs)
     unsubscribe()
   }
+}
+
+/**
+ * A cleaning program can delete the file that holds a blob. Its upload would then look like a
+ * broken network, for good.
+ */
+async function mustBeReadable({ bytes }: Row, blob: Blob): Promise<void> {
+  const last = await blob
+    .slice(-1)
+    .arrayBuffer()
+    .catch(() => undefined)
+  if (last === undefined || blob.size !== bytes)
+    throw new StoreError('ERR_IO', 'The bytes are no longer on this device. Add the file again.')
 }
 
 export function unsentOf(rows: readonly Row[]): Row[] {

@@ -14,11 +14,14 @@ export interface ShownFile extends FileView {
  *
  * @example const { url, state } = useFile(files, photo)
  */
-export function useFile(files: Files | undefined, file: FileReference | undefined): ShownFile {
+export function useFile(
+  files: Files | undefined,
+  file: FileReference | null | undefined
+): ShownFile {
   const name = JSON.stringify(file)
   const [last, setLast] = useState<{ files: Files; name: string; shown: ShownFile }>()
   useEffect(() => {
-    if (files === undefined || file === undefined) return undefined
+    if (files === undefined || file === undefined || file === null) return undefined
     let url: string | undefined
     const unsubscribe = files.live(file).subscribe(view => {
       url = view.blob && URL.createObjectURL(view.blob)

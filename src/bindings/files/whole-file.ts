@@ -28,13 +28,15 @@ export async function writeWhole(
   }
 }
 
-/** Deletes what crashes have left. A younger draft may be that of another process. */
 export async function deleteOldDrafts(root: string): Promise<void> {
-  for (const name of await namesIn(join(root, '.drafts'))) {
-    const draft = join(root, '.drafts', name)
-    const found = await stat(draft).catch(unlessMissing)
-    if (found && Date.now() - found.mtimeMs > dayMs) await rm(draft, { force: true })
-  }
+  for (const name of await namesIn(join(root, '.drafts')))
+    await deleteIfOld(join(root, '.drafts', name))
+}
+
+/** Deletes what a crash has left. Another process may still be at work on a younger file. */
+export async function deleteIfOld(file: string): Promise<void> {
+  const found = await stat(file).catch(unlessMissing)
+  if (found && Date.now() - found.mtimeMs > dayMs) await rm(file, { force: true })
 }
 
 export async function namesIn(folder: string): Promise<string[]> {

@@ -1,83 +1,13 @@
 /** Devices under Node.js with the handler and a folder, over real sockets. */
 import { randomBytes } from 'node:crypto'
-import { once } from 'node:events'
-import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
+import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { hashOf } from '../../../src/bindings/files/pieces.ts'
-import {
-  filesHandler,
-  folderStorage,
-  type FilesHandlerOptions
-} from '../../../src/entry/files-server.ts'
-import { nodejsListener } from '../../../src/entry/http.ts'
-import { openFiles, type Files, type FilesOptions } from '../../../src/entry/nodejs-files.ts'
 import type { SyncState } from '../../../src/store/api/sync.ts'
 import { live } from '../../../src/support/live.ts'
 import { until } from '../../setup/until.ts'
-
-const blobOf = (bytes: number, type = 'image/png'): Blob => new Blob([randomBytes(bytes)], { type })
-const bytesOf = async (blob: Blob): Promise<Buffer> => Buffer.from(await blob.arrayBuffer())
-const areEqual = async (a: Blob, b: Blob) => (await bytesOf(a)).equals(await bytesOf(b))
-const sent = (files: Files) => until(() => files.uploads().snapshot().unsent.length === 0)
-const refusal = (files: Files) => until(() => files.uploads().snapshot().unsent[0]?.refusal)
-const code = (code: string) => ({ code })
-
-async function serve(options: Partial<FilesHandlerOptions> = {}) {
-  const root = mkdtempSync(join(tmpdir(), 'dynamesh-files-'))
-  const state = {
-    away: new Set<string>(),
-    methods: [] as string[],
-    mayWrite: true,
-    isPortal: false,
-    proxyBytesMax: Infinity
-  }
-  const handle = filesHandler({
-    storage: folderStorage(join(root, 'server')),
-    login: ({ headers }) => {
-      const user = headers.get('x-user')
-      return user === null
-        ? undefined
-        : { user, grants: [{ prefix: 'board', read: true, write: state.mayWrite }] }
-    },
-    ...options
-  })
-  const listener = nodejsListener(handle)
-  const server = createServer((request, response) => {
-    if (state.away.has(String(request.headers['x-user']))) return void response.destroy()
-    if (Number(request.headers['content-length']) > state.proxyBytesMax)
-      return void response.destroy()
-    state.methods.push(request.method ?? '')
-    if (state.isPortal && request.method === 'PUT')
-      request.resume().on('end', () => response.end('Log in'))
-    else listener(request, response)
-  })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
-  const opened: Files[] = []
-  onTestFinished(async () => {
-    await Promise.all(opened.map(files => files.close()))
-    server.close().closeAllConnections()
-    rmSync(root, { recursive: true })
-  })
-  const open = async (user: string, more: Partial<FilesOptions> = {}): Promise<Files> => {
-    const files = await openFiles({
-      storage: join(root, user),
-      url,
-      user,
-      headers: () => ({ 'x-user': user }),
-      ...more
-    })
-    opened.push(files)
-    return files
-  }
-  const stored = () =>
-    globSync(['server/*/*/*', 'server/.drafts/*'], { cwd: root }).map(path => join(root, path))
-  return { root, state, handle, open, stored }
-}
+import { areEqual, blobOf, bytesOf, code, refusal, sent, serve } from './file-server.ts'
 
 test('a file that is added offline survives a restart, is sent once, and is shown when it arrives', async () => {
   const { state, open } = await serve()
@@ -119,7 +49,8 @@ test('an upload waits for the writes of the peer', async () => {
 
 test('a file whose upload always breaks off holds up no other', async () => {
   const { state, open, stored } = await serve()
-  state.proxyBytesMax = 100
+  state.before = ({ headers }, response, next) =>
+    Number(headers['content-length']) > 100 ? response.destroy() : next()
   const ada = await open('ada')
   const large = await ada.add('board:1', blobOf(1000))
   await ada.add('board:1', blobOf(10))
@@ -129,12 +60,13 @@ test('a file whose upload always breaks off holds up no other', async () => {
 })
 
 test('an upload that something else answers with 200 stays unsent', async () => {
-  const { state, open, stored } = await serve()
-  state.isPortal = true
+  const { state, pass, open, stored } = await serve()
+  state.before = (request, response, next) =>
+    request.method === 'PUT' ? request.resume().on('end', () => response.end('Log in')) : next()
   const ada = await open('ada')
   await ada.add('board:1', blobOf(10))
   await until(() => ada.uploads().snapshot().error)
-  state.isPortal = false
+  state.before = pass
   await sent(ada)
   expect(stored()).toHaveLength(1)
 })

@@ -6,7 +6,6 @@ import { Readable } from 'node:stream'
 import { syncFolder } from '../../../adapters/filesystem/make-folder.ts'
 import { StoreError } from '../../../core/errors.ts'
 import { Refusal } from '../../http/failures.ts'
-import { diskError } from '../device.ts'
 import { pieceBytes } from '../pieces.ts'
 import { nameOf } from '../reference.ts'
 import { deleteOldDrafts, namesIn, unlessMissing, writeWhole } from '../whole-file.ts'
@@ -45,10 +44,8 @@ export function folderStorage(folder: string): FileStorage {
       return parts && (Readable.toWeb(parts, { strategy }) as ReadableStream<Uint8Array>)
     },
     upload: {
-      write: (file, body) =>
-        writeWhole(root, join(root, file.path), checked(file, body), linkOnce).catch(
-          (error: unknown) => Promise.reject(diskError(error))
-        )
+      // A full disk is a fault of the server: `onError` hears of it, and the device tries again.
+      write: (file, body) => writeWhole(root, join(root, file.path), checked(file, body), linkOnce)
     },
     deleteGroup: async group => {
       for (const user of await namesIn(root))

@@ -52,6 +52,8 @@ const app = createApp({
   pageFolder: join(folder, 'page')
 })
 const server = app.listen(Number(flags.port), '127.0.0.1')
+// By default Node.js ends a request after five minutes, which a large file on a thin link needs.
+server.requestTimeout = 3_600_000
 await once(server, 'listening')
 for (const { address, pid } of edges)
   process.stdout.write(`An edge peer runs as process ${pid} at ${address}\n`)
