@@ -23,6 +23,7 @@ const app = {
     document.body.append(Object.assign(document.createElement('input'), { type: 'file' }))
   },
   unsent,
+  refusal: () => files.uploads().snapshot().unsent[0]?.refusal?.code,
   sizeOf: async (file: FileReference): Promise<number> => (await files.get(file)).size,
   listed: async (): Promise<number> => (await jobs().entries()).entries.length,
   /** Returns the SHA-256 of the photo. */
@@ -35,10 +36,15 @@ const app = {
       String.fromCharCode(...new Uint8Array(await crypto.subtle.digest('SHA-256', bytes)))
     )
   },
-  plainSeconds: (url: string): Promise<number> =>
-    secondsOf(async () => {
-      if (!(await fetch(url, { method: 'PUT', body: chosen() })).ok) throw new Error('refused')
+  plainSeconds: async (putUrl: string, getUrl: string) => ({
+    upload: await secondsOf(async () => {
+      if (!(await fetch(putUrl, { method: 'PUT', body: chosen() })).ok) throw new Error('refused')
     }),
+    get: await secondsOf(async () => {
+      const { size } = await (await fetch(getUrl, { cache: 'no-store' })).blob()
+      if (size !== chosen().size) throw new Error('cut off')
+    })
+  }),
   async largeSeconds(): Promise<{ add: number; upload: number; get: number }> {
     let file: FileReference | undefined
     const add = await secondsOf(async () => (file = await files.add('board:2', chosen())))
@@ -48,6 +54,7 @@ const app = {
           resolve => void files.uploads().subscribe(() => unsent() === 0 && resolve())
         )
     )
+    await files.discard(file as FileReference)
     return { add, upload, get: await secondsOf(() => files.get(file as FileReference)) }
   },
   addChosen: (): Promise<unknown> =>

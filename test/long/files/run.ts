@@ -7,7 +7,7 @@ import assert from 'node:assert/strict'
 import { fork, type ChildProcess } from 'node:child_process'
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { appendFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { appendFileSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -88,13 +88,16 @@ async function photosArrive(): Promise<void> {
       `photo-${photo}`,
       await before.page.evaluate(id => app.addPhoto(id), `photo-${photo}`)
     )
-  await before.context.close()
+  // A crash, straight after the last photo.
+  const closed = before.context.waitForEvent('close')
+  for (const id of await processesOf(before.context, 'browser')) process.kill(id, 'SIGKILL')
+  await closed
   const { context, page: firstTab } = await startBrowser('phone', proxy)
   const page = await openTab(context)
   const unsentAtMost = (count: number) =>
     waitFor(`${count} unsent files`, async () => (await page.evaluate(() => app.unsent())) <= count)
   assert.deepEqual(await page.evaluate(async () => [await app.listed(), app.unsent()]), [150, 100])
-  console.log('Offline after a restart: 150 jobs are listed, and 100 photos are unsent.')
+  console.log('Offline after a crash: 150 jobs are listed, and 100 photos are unsent.')
 
   link.cut(false)
   await unsentAtMost(99)
@@ -160,52 +163,94 @@ function residentMb(pid: number | undefined): number {
   )
 }
 
+async function processesOf(context: BrowserContext, kind: string): Promise<number[]> {
+  const session = await context.browser()?.newBrowserCDPSession()
+  const { processInfo = [] } = (await session?.send('SystemInfo.getProcessInfo')) ?? {}
+  return processInfo.filter(({ type }) => type === kind).map(({ id }) => id)
+}
+
+async function plainUrl(method: string): Promise<string> {
+  if (s3 === undefined) return `${url}/plain`
+  const client = new AwsClient({ ...s3, service: 's3', region: 'us-east-1' })
+  return (await client.sign(`${s3.bucketUrl}/plain`, { method, aws: { signQuery: true } })).url
+}
+
+/** Times are printed and not checked, because they depend on what else the machine does. */
 async function largeFilePasses(): Promise<void> {
   const large = join(folder, 'large')
   for (let part = 0; part < 50; part++) appendFileSync(large, randomBytes(10_000_000))
   const { context, page } = await startBrowser('desk', [])
   await page.setInputFiles('input', large)
-  const session = await context.browser()?.newBrowserCDPSession()
-  const { processInfo = [] } = (await session?.send('SystemInfo.getProcessInfo')) ?? {}
-  const sumOf = (kind: string) =>
-    processInfo.filter(({ type }) => type === kind).reduce((sum, { id }) => sum + residentMb(id), 0)
-  const memory = () => [residentMb(server.pid), sumOf('renderer'), sumOf('browser')]
-  const plainUrl =
-    s3 &&
-    (
-      await new AwsClient({ ...s3, service: 's3', region: 'us-east-1' }).sign(
-        `${s3.bucketUrl}/plain`,
-        { method: 'PUT', aws: { signQuery: true } }
-      )
-    ).url
+  const watched = {
+    server: [server.pid],
+    page: await processesOf(context, 'renderer'),
+    browser: await processesOf(context, 'browser')
+  }
+  const memory = () =>
+    Object.values(watched).map(ids => ids.reduce<number>((sum, id) => sum + residentMb(id), 0))
+  const plainUrls = [await plainUrl('PUT'), await plainUrl('GET')] as const
+  const own = () => page.evaluate(() => app.largeSeconds())
+  // Memory is watched before the rival has taken any.
   const samples = [memory()]
   const timer = setInterval(() => samples.push(memory()), 100)
-  for (let round = 0; round < 2; round++) {
-    const plain = await page.evaluate(to => app.plainSeconds(to), plainUrl ?? `${url}/plain`)
-    console.log('500 MB, seconds:', { plain, ...(await page.evaluate(() => app.largeSeconds())) })
-  }
+  const rounds = [await own()]
   clearInterval(timer)
-  for (const [index, name] of ['server', 'page', 'browser'].entries())
-    console.log(
-      `MB of the ${name}: ${samples[0]?.[index]} before, ${Math.max(...samples.map(each => each[index] ?? 0))} at most`
-    )
+  for (const [index, name] of Object.keys(watched).entries()) {
+    const [first = 0, ...later] = samples.map(each => each[index] ?? 0)
+    console.log(`MB of the ${name}: ${first} before, ${Math.max(...later)} at most`)
+    if (name !== 'browser') assert(Math.max(...later) < first + 200, `the ${name} holds the file`)
+  }
+  const plain: { upload: number; get: number }[] = []
+  for (let round = 0; round < 3; round++) {
+    plain.push(await page.evaluate(to => app.plainSeconds(...to), plainUrls))
+    if (round < 2) rounds.push(await own())
+  }
+  console.log('500 MB, seconds:', { files: rounds, fetch: plain })
+  for (const way of ['upload', 'get'] as const) {
+    const [best, rival] = [rounds, plain].map(all => Math.min(...all.map(each => each[way])))
+    console.log(`${way}: ${((rival ?? 0) / (best ?? 0)).toFixed(2)} of the rate of a plain fetch`)
+  }
   await context.close()
 }
 
+/** A private window has no disk, and Chromium would there keep only the original's path. */
 async function chosenFileIsCopied(): Promise<void> {
   const original = join(folder, 'original')
-  appendFileSync(original, randomBytes(3_000_000))
+  const choose = async (page: Page): Promise<FileReference> => {
+    writeFileSync(original, randomBytes(3_000_000))
+    await page.setInputFiles('input', original)
+    const file = (await page.evaluate(() => app.addChosen())) as FileReference
+    for (const spoil of [() => writeFileSync(original, 'edited'), () => rmSync(original)]) {
+      spoil()
+      assert.equal(await page.evaluate(given => app.sizeOf(given), file), 3_000_000)
+    }
+    return file
+  }
   link.cut(true)
   const before = await startBrowser('camera', proxy)
-  await before.page.setInputFiles('input', original)
-  const file = (await before.page.evaluate(() => app.addChosen())) as FileReference
-  rmSync(original)
-  assert.equal(await before.page.evaluate(given => app.sizeOf(given), file), 3_000_000)
+  const file = await choose(before.page)
   await before.context.close()
   const { context, page } = await startBrowser('camera', proxy)
   assert.equal(await page.evaluate(given => app.sizeOf(given), file), 3_000_000)
+  console.log('A chosen file is read offline after its original is changed and deleted.')
+
+  for (const blob of globSync(join(folder, 'camera/Default/IndexedDB/*.blob/**'), {
+    withFileTypes: true
+  }))
+    if (blob.isFile()) rmSync(join(blob.parentPath, blob.name))
+  link.cut(false)
+  await waitFor(
+    'the loss to be told',
+    async () => (await page.evaluate(() => app.refusal())) === 'ERR_IO'
+  )
   await context.close()
-  console.log('A chosen file is read offline after its original is deleted.')
+  console.log("An unsent file that is deleted from the browser's profile is told as ERR_IO.")
+
+  link.cut(true)
+  const browser = await chromium.launch(launchOptions(proxy))
+  await choose(await openTab(await browser.newContext()))
+  await browser.close()
+  console.log('A chosen file outlasts its original in a private window too.')
 }
 
 async function fullDiskIsTold(): Promise<void> {

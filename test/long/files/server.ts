@@ -1,5 +1,5 @@
 /** The file server, as a process that can be killed. `/plain` is the rival: a bare upload. */
-import { createWriteStream } from 'node:fs'
+import { createReadStream, createWriteStream } from 'node:fs'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
@@ -30,7 +30,8 @@ createServer((request, response) => {
   response
     .setHeader('access-control-allow-origin', origin)
     .setHeader('access-control-allow-methods', 'PUT')
-  void pipeline(request, createWriteStream(join(folder, 'plain'), { flush: true })).then(() =>
-    response.end()
-  )
+  const file = join(folder, 'plain')
+  if (request.method === 'GET') void pipeline(createReadStream(file), response)
+  else if (request.method !== 'PUT') response.end()
+  else void pipeline(request, createWriteStream(file, { flush: true })).then(() => response.end())
 }).listen(port, '127.0.0.1', () => process.send?.('ready'))
