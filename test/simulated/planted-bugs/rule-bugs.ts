@@ -2,6 +2,7 @@
 import type { PlantedBug } from './planted-bugs.ts'
 
 const foundBy = 'simulated/rules/rules.test.ts'
+const foundByTrap = 'simulated/rules/traps.test.ts'
 
 export const ruleBugs: readonly PlantedBug[] = [
   {
@@ -67,6 +68,86 @@ export const ruleBugs: readonly PlantedBug[] = [
     file: 'bindings/actions/answers.ts',
     find: 'value.changed.length === 0',
     replace: 'value.changed.length >= 0',
+    foundBy
+  },
+  {
+    name: 'action-applied-by-new-name',
+    breaks: 'a page that renames a running action gets the steps of another',
+    file: 'bindings/actions/action-run.ts',
+    find: "this.stage = 'apply'\n    const definition = definitions.get(name)",
+    replace: "this.stage = 'apply'\n    const definition = definitions.get(this.action.name)",
+    foundBy: foundByTrap
+  },
+  {
+    name: 'action-step-deletes-first',
+    breaks: 'the entry forgets its steps, so a late repetition undoes a removal',
+    file: 'bindings/actions/action-run.ts',
+    find: 'collection.update(id, change, options)',
+    replace: 'collection.delete(id).then(() => collection.update(id, change, options))',
+    foundBy: foundByTrap
+  },
+  {
+    name: 'inbox-trimmed-at-each-answer',
+    breaks: 'a backlog uploads its inbox once for each answer',
+    file: 'bindings/actions/page.ts',
+    find: 'accepted.length >= this.#state.waiting.length',
+    replace: 'accepted.length > 0',
+    foundBy: foundByTrap
+  },
+  {
+    name: 'inbox-never-trimmed',
+    breaks: 'answered actions fill the inbox',
+    file: 'bindings/actions/page.ts',
+    find: 'accepted.length >= this.#state.waiting.length',
+    replace: 'false',
+    foundBy: foundByTrap
+  },
+  {
+    name: 'inbox-trimmed-of-waiting',
+    breaks: 'trimming drops actions that have no answer',
+    file: 'bindings/actions/page.ts',
+    find: 'new Set(accepted.map(({ id }) => id))',
+    replace: 'new Set(stored.map(({ id }) => id))',
+    foundBy: foundByTrap
+  },
+  {
+    name: 'inbox-trimmed-of-refusals',
+    breaks: 'a refusal is gone before it is dismissed',
+    file: 'bindings/actions/page.ts',
+    find: 'answer !== undefined && answer.refusal === undefined',
+    replace: 'answer !== undefined',
+    foundBy: foundByTrap
+  },
+  {
+    name: 'inbox-grant-covers-more',
+    breaks: 'a device writes inboxes whose ids continue its own',
+    file: 'support/action-keys.ts',
+    find: 'sender], exact: true, read',
+    replace: 'sender], read',
+    foundBy: 'unit/bindings/actions.test.ts'
+  },
+  {
+    name: 'action-mail-key-changes',
+    breaks: 'a repeated step sends its email again',
+    file: 'bindings/actions/action-run.ts',
+    find: 'once: step => stepOf(step)',
+    replace: 'once: step => stepOf(step, surroundings.monotonicMs())',
+    foundBy
+  },
+  {
+    name: 'action-decided-without-end',
+    breaks: 'an action whose decide keeps throwing holds up its device',
+    file: 'bindings/actions/action-run.ts',
+    find: 'attempts.decideFailures += 1',
+    replace: 'attempts.decideFailures += 0',
+    foundBy
+  },
+  {
+    name: 'unknown-action-refused-at-once',
+    breaks: 'an action is refused while the back end that knows it is starting',
+    file: 'bindings/actions/action-run.ts',
+    find: 'const unknownWaitMs = 300_000',
+    replace: 'const unknownWaitMs = 0',
     foundBy
   },
   {

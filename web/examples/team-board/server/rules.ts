@@ -128,6 +128,8 @@ function actionsFor(peer: Peer, sharing: Sharing) {
         plan && update(numbersOf(peer, plan.board), plan.card, () => plan.number)
     }),
 
+    // Elsewhere `apply` must mark an entry as removed, because a late repetition can undo a delete.
+    // Here that leaves at worst a comment whose card is gone.
     removeComments: defineAction({
       input: ofCard,
       decide: async (input, deciding) => ((await isMember(input.board, deciding)) ? input : null),

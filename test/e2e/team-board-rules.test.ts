@@ -1,0 +1,34 @@
+/** The team board's rules, for users who send actions that the page does not offer them. */
+import { createKey } from 'dynamesh'
+import { actionsOf } from 'dynamesh/actions'
+import { testCluster } from 'dynamesh/testing'
+import { expect, onTestFinished, test } from 'vitest'
+import { allBoards, membersOf, newId } from '../../web/examples/team-board/model.ts'
+import { serveRules, type BoardActions } from '../../web/examples/team-board/server/rules.ts'
+import { Sharing } from '../../web/examples/team-board/server/sharing.ts'
+
+test('only the owner of a board shares and unshares it', async () => {
+  const testing = await testCluster()
+  onTestFinished(() => testing.stop())
+  serveRules(testing.server, new Sharing(testing.server, createKey()))
+  const logIn = async (user: string) =>
+    actionsOf<BoardActions>(await testing.device({ user, grants: [] }), user)
+  const [ada, ben, cyd] = [await logIn('ada'), await logIn('ben'), await logIn('cyd')]
+  const board = newId()
+  const share = async (sender: typeof ada, member: string, isMember: boolean) =>
+    (await sender.answer(await sender.send('share', { board, member, isMember }))).refusal?.reason
+  const create = async (sender: typeof ada) =>
+    (await sender.answer(await sender.send('createBoard', { id: board, name: 'Plan' }))).refusal
+      ?.reason
+
+  expect([await create(ada), await share(ada, 'ben', true)]).toEqual([undefined, undefined])
+  expect([
+    await share(ben, 'cyd', true),
+    await share(ben, 'ada', false),
+    await share(cyd, 'cyd', true),
+    await share(cyd, 'ben', false)
+  ]).toEqual(Array(4).fill('Only the owner of a board can share it.'))
+  expect(await create(cyd)).toBe('This board exists already.')
+  const { value } = await allBoards(testing.server).get(board)
+  expect(value && [value.owner, membersOf(value)]).toEqual(['ada', ['ada', 'ben']])
+})
