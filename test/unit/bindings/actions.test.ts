@@ -160,7 +160,8 @@ test('a screen that draws the sync state at any moment hears when it is out of d
   const id = await actions.send('add', {})
   await actions.answer(id)
   // The answered action is being removed from the inbox, which is a write.
-  for (let turn = 0; turn < 100 && drawn !== 'saving'; turn++) await Promise.resolve().then(draw)
+  for (let turn = 0; turn < 100 && sync.snapshot() !== 'saving'; turn++) await Promise.resolve()
+  draw()
   expect(drawn).toBe('saving')
   await expect.poll(() => drawn, patient).toBe('on the server')
 })
