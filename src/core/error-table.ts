@@ -288,7 +288,7 @@ export interface ErrorTable {
    */
   ERR_WIRE_TRAILING_BYTES: 'ProtocolError'
   /**
-   * The other peer shares no wire version with this one, for example because it runs 0.1.0. Or it
+   * The other peer shares no wire version with this one, as one of an old release does. Or it
    * does not know a message or a command.
    * @remedy Upgrade the older of the two. Both keep their data.
    */

@@ -176,7 +176,7 @@ export const settleMsBrowser = 60_000
 export const tombstoneGraceMsDefault: number = 24 * 3_600_000
 /** Minimum `tombstoneGraceMs`: messages in flight must have arrived by then. */
 export const tombstoneGraceMsMin = 60_000
-/** Items that one `range` or `watchRange` returns; `next` says that there are more. */
+/** Items that one `range` returns; `next` says that there are more. */
 export const rangeLimitMax = 10_000
 /**
  * Entries for which a page or process remembers its last edit. Its next edit of another entry
@@ -652,7 +652,7 @@ export const clientsMax = 4096
  */
 export const tunnelsMax = 2048
 /**
- * Clients of other edge peers that use the keys of one peer; past it further ones dial that peer
+ * Clients of other servers that use the keys of one peer; past it further ones dial that peer
  * themselves.
  */
 export const forwardedClientsMax = 65_536

@@ -68,7 +68,10 @@ test('README.md is read in a few minutes', () => {
 
 describe('links', () => {
   test('every link leads to a file that is published too, and to a heading that it has', () => {
-    const published = [...pages, ...projectFiles('docs/**/*.png', 'docs/llms.txt')]
+    const published = [
+      ...pages,
+      ...projectFiles('docs/**/*.png', 'docs/llms.txt', 'src/cli/deploy/*')
+    ]
     const links = pages.flatMap(page => linksOf(page).map(link => ({ page, ...link })))
     expect(links.length).toBeGreaterThan(100)
     expect(
@@ -170,12 +173,6 @@ describe('names', () => {
       new Set(matchesIn(readText('test/long/run.ts'), /^ {2}'?([\w-]+)'?: \{/gm))
     )
   })
-})
-
-test.each(['nginx.conf', 'Caddyfile'])('the page on networking shows %s as it is shipped', name => {
-  expect(readText('docs/operating/networking.md')).toContain(
-    readText(`src/cli/deploy/${name}`).replace(/^(#.*\n)+/, '')
-  )
 })
 
 test('the messages in wire.proto match the message table', () => {

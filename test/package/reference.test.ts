@@ -20,12 +20,13 @@ import {
   requiredTagOf
 } from './reference/declarations.ts'
 import { referencePages, regenerated } from './reference/generated-parts.ts'
+import { allLimitsTable, shownLimits } from './reference/limit-tables.ts'
 
 test.each(referencePages)('%s says what the sources say', page => {
   expect(readText(page), 'run npm run tables').toBe(regenerated(readText(page)))
 })
 
-test('every call, option, event, error code, limit and command is in the reference', async () => {
+test('every call, option, event, error code and command is in the reference, and every limit has a meaning', async () => {
   const missing = (page: string, texts: readonly string[]): readonly string[] => {
     const written = readText(`docs/reference/${page}.md`)
     expect(texts.length).toBeGreaterThan(10)
@@ -36,6 +37,7 @@ test('every call, option, event, error code, limit and command is in the referen
   const rowsOf = (names: readonly string[]): readonly string[] =>
     names.map(name => `| \`${name}\` |`)
   const calls = [...methodsOf('Peer'), ...methodsOf('DataTypeCollection')].map(name => `${name}(`)
+  const allLimits = allLimitsTable()
   const codes = errorCodes().map(({ code }) => `### ${code}\n`)
   const commands = (await allCommands()).map(({ name }) => `### dynamesh ${name}\n`)
   expect([
@@ -43,7 +45,8 @@ test('every call, option, event, error code, limit and command is in the referen
     ...missing('options', rowsOf(allMembersOf('PeerOptions').map(nameOf))),
     ...missing('events', rowsOf(allMembersOf('PeerEvents').map(nameOf))),
     ...missing('errors', codes),
-    ...missing('limits', rowsOf(Object.keys(limits))),
+    ...missing('limits', rowsOf(shownLimits)),
+    ...rowsOf(Object.keys(limits)).filter(row => !allLimits.includes(row)),
     ...missing('command-line', commands)
   ]).toEqual([])
 })

@@ -1,31 +1,278 @@
+/** Each claim of the threat model is shown by a test. */
 import { expect, test } from 'vitest'
 import { readText } from '../setup/project.ts'
 
-test('each line about trust names a test that exists, and every kind of attacker has some', () => {
+type Claim = readonly [claim: string, file: string, partOfTitle: string]
+
+/** The claims about each attacker, as the page has them. The files are below `test/`. */
+const claims: Readonly<Record<string, readonly Claim[]>> = {
+  'A stranger': [
+    [
+      'cannot get in without the secret',
+      'nodejs/cli/secret.test.ts',
+      'admits only peers and clients that have it'
+    ],
+    [
+      'cannot get in with a stolen, foreign, expired or postdated ticket',
+      'nodejs/store/tickets.test.ts',
+      'a hello is refused with the reason'
+    ],
+    [
+      'cannot lock newcomers out with idle sockets',
+      'nodejs/adapters/network-strangers.test.ts',
+      'that has begun its handshake outlasts any number of silent sockets'
+    ],
+    [
+      'cannot reach a cluster without a secret through a proxy that shows itself',
+      'nodejs/adapters/network-without-secret.test.ts',
+      'a peer that comes by a proxy reads a value only where the cluster has a secret'
+    ]
+  ],
+  'A client with a ticket': [
+    [
+      'cannot use the messages of replicas, answer requests, or move the cluster time',
+      'simulated/scenarios/hostile-client.test.ts',
+      'no message of the table lets a client without grants read, store or change anything'
+    ],
+    [
+      'cannot read or write beyond its grants',
+      'simulated/scenarios/hostile-client.test.ts',
+      'every peer refuses reads, ranges, watches and forwarded puts beyond the grants'
+    ],
+    [
+      'cannot store data with a grant for a room, or go beyond an exact grant',
+      'simulated/scenarios/hostile-client.test.ts',
+      'no request reads or stores beyond'
+    ],
+    [
+      'cannot enter another room with a grant for one',
+      'simulated/scenarios/grant-scope.test.ts',
+      'opens the rooms that it names, and no key or list'
+    ],
+    [
+      'cannot get in by claiming to be of an old release',
+      'unit/protocol/hello.test.ts',
+      'of wire version 1 is refused with the name of its release'
+    ],
+    [
+      'cannot watch after its grant has ended',
+      'simulated/scenarios/hostile-client.test.ts',
+      'a watch ends with the grant that it was taken under'
+    ],
+    [
+      'cannot read through a grant to write',
+      'simulated/scenarios/hostile-client.test.ts',
+      'a grant to write shows no value, and no version of another writer'
+    ],
+    [
+      'cannot write under the dot of another peer',
+      'simulated/scenarios/hostile-client.test.ts',
+      'owners take from a client only its own dots, under its grants'
+    ],
+    [
+      'can replace any value of a key that it may write, unread; cannot cover later ones by its context',
+      'simulated/scenarios/hostile-client.test.ts',
+      'a forged context of a client covers no later write'
+    ],
+    [
+      'can fill such a key with siblings, up to the limit',
+      'simulated/scenarios/hostile-client.test.ts',
+      'a client cannot hand off more siblings than a put may leave'
+    ],
+    [
+      'can add one sibling beyond that at each owner, by calling its put an offline write',
+      'simulated/scenarios/hostile-client.test.ts',
+      'a client that calls all its puts offline writes gets one sibling more than a put may leave'
+    ],
+    [
+      'cannot become an owner or evict one',
+      'simulated/scenarios/hostile-client.test.ts',
+      'a client gains no weight and evicts nobody, by hello, by gossip or through a member'
+    ],
+    [
+      'can list the members; cannot see other clients or their grants',
+      'simulated/scenarios/clients.test.ts',
+      'clients are in no view, learn nothing of each other, and leave nothing behind'
+    ],
+    [
+      'cannot be reached through a relay',
+      'nodejs/adapters/network-relay.test.ts',
+      'a relay gives a client no reservation'
+    ],
+    [
+      'cannot gossip',
+      'nodejs/adapters/network-clients.test.ts',
+      'a client that asks for gossip hears it'
+    ],
+    [
+      'cannot use up the connections for members',
+      'nodejs/adapters/network-clients.test.ts',
+      'further connections of a client take no place of a member'
+    ],
+    [
+      'cannot stay after its ticket expires',
+      'simulated/scenarios/clients.test.ts',
+      'an expired ticket ends connections and requests, not membership'
+    ],
+    [
+      'cannot have a server revoked by naming its id',
+      'simulated/scenarios/revocation.test.ts',
+      'onlyClient revokes no member'
+    ],
+    [
+      'cannot return once revoked',
+      'simulated/scenarios/revocation.test.ts',
+      'a revoked client stays out after restarts'
+    ],
+    [
+      'cannot keep a grant for more than three seconds after `expireTickets`',
+      'simulated/scenarios/cutoffs.test.ts',
+      'a device that keeps its ticket is locked out at all members'
+    ],
+    [
+      'cannot get that grant back with its earlier ticket',
+      'simulated/scenarios/cutoffs.test.ts',
+      'a device cannot go back to its earlier ticket'
+    ],
+    [
+      'cannot slow others, or fill the links between servers, with requests past its quota',
+      'simulated/scenarios/quotas.test.ts',
+      'a client at ten times its quota is refused at its gateway'
+    ],
+    [
+      'cannot write or watch more than its ticket allows, also by dialling again',
+      'simulated/scenarios/quotas.test.ts',
+      'a server holds a client to its bytes and watches whatever the client sends'
+    ],
+    [
+      'cannot add to a list that its grant calls full',
+      'simulated/scenarios/quotas.test.ts',
+      'a full list refuses new items'
+    ],
+    [
+      'cannot do more over HTTP than with a ticket of the same grants',
+      'nodejs/http/access.test.ts',
+      'allow over HTTP exactly what they allow the holder of a ticket'
+    ],
+    [
+      'cannot store a page that the HTTP handler then serves as one',
+      'nodejs/http/keys.test.ts',
+      'a stored page is served as a download'
+    ],
+    [
+      "cannot put style into another user's editor by the colour of its cursor",
+      'simulated/bindings/yjs-visitors.test.ts',
+      'a colour that is more than a colour is left out'
+    ],
+    [
+      'cannot make that editor throw by its cursor',
+      'simulated/bindings/yjs-visitors.test.ts',
+      'a cursor or a selection that Yjs cannot resolve is null'
+    ]
+  ],
+  'A server, or another replica': [
+    [
+      "cannot end a client's tickets",
+      'simulated/scenarios/cutoffs.test.ts',
+      'only an operator ends tickets, and only those of clients'
+    ],
+    [
+      'can read key names and plain values; cannot read encrypted ones',
+      'nodejs/store/express-app.test.ts',
+      'two users and a public page'
+    ],
+    [
+      'cannot alter or move an encrypted value unnoticed',
+      'simulated/scenarios/encrypted.test.ts',
+      'do not open when a byte is changed'
+    ],
+    [
+      'can supersede or invent any value, and [more](#members-that-lie)',
+      'simulated/simulation/lies.test.ts',
+      'a lying replica can supersede data'
+    ],
+    [
+      'cannot block later writes, exceed a limit, or crash a peer',
+      'simulated/simulation/lies.test.ts',
+      'blocks no write, exceeds no bound, breaks no peer'
+    ],
+    [
+      'cannot revoke, or evict a server',
+      'simulated/scenarios/revocation.test.ts',
+      'a replica can neither revoke nor evict a durable member'
+    ],
+    [
+      'cannot keep its partitions once revoked',
+      'simulated/scenarios/revocation.test.ts',
+      'a revoked replica is cut off within 10 s'
+    ]
+  ],
+  'A relay': [
+    [
+      'can cut the connections that it carries',
+      'nodejs/adapters/network-relay.test.ts',
+      'loses its address with the relay'
+    ],
+    [
+      'cannot use a hello as its own',
+      'nodejs/store/hello-seal.test.ts',
+      'is invalid when another peer replays it, or when it was altered'
+    ]
+  ],
+  'A page of another site': [
+    ["cannot read from the demo's server", 'nodejs/cli/page-server.test.ts', 'reveals nothing to'],
+    [
+      "cannot connect to a cluster without a secret on the visitor's machine",
+      'nodejs/store/tickets.test.ts',
+      'a page of another site cannot open a WebSocket to a local cluster'
+    ],
+    [
+      "cannot use a visitor's cookie at the HTTP handler",
+      'nodejs/http/access.test.ts',
+      'of another site gets nothing'
+    ]
+  ],
+  'Another user of the machine': [
+    [
+      'cannot use the HTTP port without its token',
+      'nodejs/cli/http-port.test.ts',
+      'takes each token of the file and no other'
+    ],
+    [
+      'cannot read the key or the data folder, or find a key in the list of processes',
+      'nodejs/cli/authority.test.ts',
+      'an operator makes a key, admits an edge peer and revokes a client'
+    ],
+    [
+      'can use a cluster that has neither secret nor authority',
+      'nodejs/store/secret.test.ts',
+      'listens on this machine only'
+    ]
+  ]
+}
+
+test('the page has these claims, and no others', () => {
   const section =
     readText('docs/design/threat-model.md')
       .split('\n## ')
       .find(text => text.startsWith('Who is trusted with what')) ?? ''
-  const rows = [...section.matchAll(/^\| (.*) \|$/gm)]
-    .slice(2)
-    .map(([, row = '']) => row.split(' | '))
-  for (const [, , file = '', name = '?'] of rows) {
-    const names = [
-      ...readText(`test/${file.replaceAll('`', '')}`).matchAll(/(?:\btest|\))\(\s*(['"])(.*?)\1,/g)
-    ].map(match => match[2] ?? '')
+  const written = section
+    .split('\n### ')
+    .slice(1)
+    .map(text => text.split('\n- ').map(line => line.replace(/\s+/g, ' ').trim()))
+  expect(written).toEqual(
+    Object.entries(claims).map(([attacker, rows]) => [attacker, ...rows.map(([claim]) => claim)])
+  )
+})
+
+test('each claim names one test that exists', () => {
+  for (const [, file, name] of Object.values(claims).flat()) {
+    const names = [...readText(`test/${file}`).matchAll(/(?:\btest|\))\(\s*(['"])(.*?)\1,/g)].map(
+      match => match[2] ?? ''
+    )
     expect(
       names.filter(each => each.includes(name)),
       `${file}: ${name}`
     ).toHaveLength(1)
   }
-  expect(new Set(rows.map(([attacker]) => attacker))).toEqual(
-    new Set([
-      'stranger',
-      'client',
-      'replica',
-      'relay',
-      'page of another site',
-      'another user of the machine'
-    ])
-  )
 })

@@ -62,6 +62,7 @@ export const sidebar: Readonly<Record<string, readonly Page[]>> = {
     ['Errors', 'docs/reference/errors.md'],
     ['Limits', 'docs/reference/limits.md'],
     ['Command line', 'docs/reference/command-line.md'],
+    ['HTTP routes', 'docs/reference/http.md'],
     ['File formats', 'docs/reference/files.md']
   ],
   Understanding: [

@@ -19,9 +19,9 @@ const demoFolderDefault = './dynamesh-demo'
 
 export const demoCommand: Command = {
   name: 'demo',
-  summary: 'Run edge peers and the page on this machine.',
+  summary: 'Run servers and the page on this machine.',
   description: [
-    'Starts edge peers as processes of their own and serves the page, in which every tab is a peer too. Runs until Ctrl-C, stops cleanly, and starts again with its data at the same addresses. A peer that dies is started again: try kill -9.'
+    'Starts servers as processes of their own and serves the page, in which every tab is a peer too. Runs until Ctrl-C, stops cleanly, and starts again with its data at the same addresses. A peer that dies is started again: try kill -9.'
   ],
   arguments: [],
   flags: {
@@ -30,7 +30,7 @@ export const demoCommand: Command = {
       value: 'COUNT',
       min: 1,
       max: peersMax,
-      help: 'Edge peers. Default: 3.'
+      help: 'Servers. Default: 3.'
     },
     data: {
       kind: 'text',
@@ -49,7 +49,7 @@ export const demoCommand: Command = {
     ...commonFlags
   },
   examples: [
-    ['dynamesh demo', 'three edge peers and the page'],
+    ['dynamesh demo', 'three servers and the page'],
     ['dynamesh demo --peers 5 --open', 'five, and the page in the browser'],
     ['dynamesh demo --data /tmp/demo --port 9000', 'elsewhere']
   ],

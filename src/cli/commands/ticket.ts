@@ -67,10 +67,7 @@ export const ticketCommand: Command = {
     ...commonFlags
   },
   examples: [
-    [
-      'dynamesh ticket 12D3Koo… --cluster shop --key-file shop.key --role replica',
-      'for an edge peer'
-    ],
+    ['dynamesh ticket 12D3Koo… --cluster shop --key-file shop.key --role replica', 'for a server'],
     [
       'dynamesh ticket 12D3Koo… --cluster shop --key-file shop.key --read user:42 --write user:42',
       'for one user'

@@ -22,8 +22,7 @@ export interface TicketGrant {
    */
   readonly prefix: string | readonly string[]
   /**
-   * Covers only the key or item that `prefix` names, and no list. Servers and pages of 0.2.0 and
-   * earlier refuse the ticket.
+   * Covers only the key or item that `prefix` names, and no list.
    * @default false
    */
   readonly exact?: boolean | undefined

@@ -31,7 +31,7 @@ export interface PeerOptions {
   /** True lets anyone who can reach a peer read and write everything. @default false */
   readonly open?: boolean | undefined
   /**
-   * Where to find the cluster: URLs of edge peers or of servers with a `dynamesh.json`
+   * Where to find the cluster: URLs of servers, or of sites with a `dynamesh.json`
    * (`https://shop.example`), or multiaddrs (`/ip4/127.0.0.1/tcp/4001/ws/p2p/12D3Koo…`).
    * @default none; in a browser, the last ones given for this storage
    */
@@ -100,7 +100,7 @@ export interface PeerOptions {
    * STUN and TURN servers for WebRTC, e.g. `[{ urls: 'stun:edge.example' }]`. For credentials that
    * expire, give a function that fetches the list. It is called for a new WebRTC connection, at
    * most once a minute.
-   * @default none: browsers in different networks talk through an edge peer
+   * @default none: browsers in different networks talk through a server
    */
   readonly iceServers?:
     | readonly IceServer[]

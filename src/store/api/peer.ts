@@ -133,7 +133,7 @@ export interface Peer extends EventTarget, DeviceCalls, OfflineCalls, OutboxCall
   /**
    * Yields a range of a list now, and again whenever an item in it is added, changed or deleted, or
    * `from` changes. Like {@link watch}, it starts with what this device keeps if the owners do not
-   * answer. Each change of the list reads the range again, up to `limit` items.
+   * answer. Only the items that have changed travel.
    *
    * @throws `ERR_OPTIONS`, `ERR_KEY_*` for the list and the bounds, `ERR_CLOSED`
    *

@@ -34,7 +34,7 @@ export interface RangeOptions extends GetOptions {
   readonly from?: KeyPart | undefined
   /** Exclusive upper bound. @default the end of the list */
   readonly to?: KeyPart | undefined
-  /** Maximum number of items, 1..10,000. @default 100 */
+  /** Maximum number of items. For a `range` it is 10,000 at most. @default 100 */
   readonly limit?: number | undefined
   /**
    * Ends the page early, with the item that brings its values to this many bytes. With 1,000,000,

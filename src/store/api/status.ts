@@ -146,8 +146,8 @@ export interface PeerStatus {
 export interface Link {
   readonly peer: string
   /**
-   * `relayed`: through an edge peer or a TURN server. `on-demand`: in a large cluster, dialled when
-   * there is something to send.
+   * `relayed`: through one of your servers, or by TURN. `on-demand`: in a large cluster, dialled
+   * when there is something to send.
    */
   readonly way: 'direct' | 'relayed' | 'on-demand' | 'none'
   /** Why it is not reached directly; `undefined` if it is, and until a first attempt has failed. */

@@ -36,10 +36,10 @@ describe('the description', () => {
     expect(described).toEqual(real)
   })
 
-  test('and the guide has the same routes', () => {
-    const rows = [...readText('docs/guides/http.md').matchAll(/^\| `(\/.*?)` \| (.*?) \|/gm)].map(
-      ([, path, methods]) => [path, methods]
-    )
+  test('and the reference has the same routes', () => {
+    const rows = [
+      ...readText('docs/reference/http.md').matchAll(/^\| `(\/.*?)` \| (.*?) \|/gm)
+    ].map(([, path, methods]) => [path, methods])
     expect(rows).toEqual(
       Object.entries(routes).map(([path, operations]) => [
         path,

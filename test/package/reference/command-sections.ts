@@ -13,6 +13,8 @@ type NamedFlag = readonly [name: string, flag: Flag]
 const commands = await allCommands()
 /** A flag counts as shared when this many commands take it with the same help. */
 const sharedFrom = 3
+/** `--help` has the other examples. */
+const examplesMax = 2
 
 const flagsOf = (command: Command): readonly NamedFlag[] => Object.entries(command.flags)
 const takersOf = ([name, { help }]: NamedFlag): readonly Command[] =>
@@ -57,7 +59,13 @@ function commandSection(command: Command): readonly string[] {
     shared.length === 0
       ? ''
       : `[Shared flags](#shared-flags): ${shared.map(([name]) => code(`--${name}`)).join(', ')}.`,
-    fenced('sh', command.examples.map(([line, what]) => `# ${what}\n${line}`).join('\n'))
+    fenced(
+      'sh',
+      command.examples
+        .slice(0, examplesMax)
+        .map(([line, what]) => `# ${what}\n${line}`)
+        .join('\n')
+    )
   ]
 }
 

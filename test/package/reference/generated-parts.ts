@@ -13,7 +13,7 @@ import {
   sharedFlagsTable
 } from './command-sections.ts'
 import { errorSections } from './error-sections.ts'
-import { internalBoundsTable, limitSections } from './limit-tables.ts'
+import { limitSections } from './limit-tables.ts'
 import { eventsTable, fieldsTable, optionsTable, requestOptionsTable } from './option-tables.ts'
 
 export const referencePages: readonly string[] = projectFiles('docs/reference/*.md')
@@ -39,7 +39,7 @@ const parts: Readonly<Record<string, (type: string, receiver: string) => string>
   events: eventsTable,
   errors: errorSections,
   limits: limitSections,
-  'internal-bounds': internalBoundsTable,
+
   'command-list': commandsTable,
   'shared-flags': sharedFlagsTable,
   'exit-codes': exitCodesTable,

@@ -1,7 +1,4 @@
-/**
- * Every limit with its value and its comment. Those that applications meet come first, by subject;
- * the rest of `limits.ts` follows.
- */
+/** The limits that applications meet, by subject, each with its value and its comment. */
 import * as coreLimits from '../../../src/core/limits.ts'
 import { clockSkewMsMax, ticketBytesMax } from '../../../src/core/members/ticket.ts'
 import { secretLengthMax } from '../../../src/store/input/secret.ts'
@@ -110,12 +107,12 @@ export function limitSections(): string {
   )
 }
 
-export function internalBoundsTable(): string {
-  const shown = new Set<string>(Object.values(subjects).flat())
-  return limitTable(
-    [...symbols.keys()].filter(name => isLimit(name)).filter(name => !shown.has(name))
-  )
-}
+/** The limits that the reference shows. */
+export const shownLimits: readonly string[] = Object.values(subjects).flat()
+
+/** A table of all limits. It cannot be made while one of them has no comment. */
+export const allLimitsTable = (): string =>
+  limitTable([...symbols.keys()].filter(name => isLimit(name)))
 
 const isLimit = (name: string): name is Limit => Object.hasOwn(limits, name)
 

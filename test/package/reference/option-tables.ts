@@ -14,7 +14,7 @@ export function optionsTable(type: string): string {
 const requestOptions = {
   RequestOptions: 'all',
   GetOptions: '`get`, `range`, `update`',
-  RangeOptions: '`range`, `watchRange`',
+  RangeOptions: '`range`',
   WriteOptions: '`put`, `update`, `delete`',
   PutOptions: '`put`, `update`',
   DeleteOptions: '`delete`'

@@ -42,6 +42,8 @@ export default defineConfig({
     const sources = ['*.md', 'docs/**/*.md', 'docs/llms.txt', 'src/**/README.md']
     for (const path of globSync(sources, { cwd: root }))
       cpSync(join(root, path), join(outDir, path))
+    for (const path of globSync('src/cli/deploy/*', { cwd: root }))
+      cpSync(join(root, path), join(outDir, `${path}.txt`))
     writeFileSync(join(outDir, 'llms.txt'), llmsIndex('.', read))
   }
 })
@@ -58,11 +60,14 @@ function adaptToRepository(markdown: MarkdownRenderer): void {
   const { rules } = markdown.renderer
   const { escapeHtml } = markdown.utils
 
-  // The front page is `README.md` in the repository, and `index.md` here.
+  // The front page is `README.md` in the repository, and `index.md` here. The files to deploy get
+  // a name under which a browser shows them.
   markdown.core.ruler.before('normalize', 'front-page', state => {
     const { relativePath = '' } = state.env as { readonly relativePath?: string }
     const up = '../'.repeat(relativePath.split('/').length - 1)
-    state.src = state.src.replaceAll(`](${up}README.md`, `](${up}index.md`)
+    state.src = state.src
+      .replaceAll(`](${up}README.md`, `](${up}index.md`)
+      .replace(/\]\([./]*src\/cli\/deploy\/[^)]+/g, '$&.txt')
   })
 
   // Vue would evaluate `{{` in a piece of code.
