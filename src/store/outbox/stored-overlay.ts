@@ -7,15 +7,20 @@ import type { RefusalReason } from './entry-state.ts'
 import { decodeEntry } from './entry-row.ts'
 
 /**
- * Delivered writes that the kept copies have are left out, because only a running peer can tell
- * their age.
+ * Delivered writes are shown too, because a page may end before it has stored their kept copies.
+ * One from more than half a grace period ago may have been deleted and reaped, and is not shown.
  */
-export async function storedOverlay(rows: Pick<Storage, 'scan'>): Promise<OwnWrites> {
-  const entries = new Entries(() => true)
+export async function storedOverlay(
+  rows: Pick<Storage, 'scan'>,
+  wallMs: number,
+  tombstoneGraceMs: number
+): Promise<OwnWrites> {
+  const entries = new Entries(
+    ({ receipt }) => Math.abs(wallMs - (receipt?.wallMs ?? 0)) >= tombstoneGraceMs / 2
+  )
   for await (const row of rows.scan({ prefix: prefixes.outbox })) {
     const entry = decodeEntry(row)
-    if (entry !== undefined && (entry.stage !== 'delivered' || entry.standsInForKeptCopy))
-      entries.add(entry)
+    if (entry !== undefined) entries.add(entry)
   }
   return entries
 }

@@ -145,7 +145,11 @@ export class EarlyReads {
 
   async #ownWrites(): Promise<OwnWrites> {
     for await (const _row of this.#rows.scan({ prefix: prefixes.outbox, limit: 1 }))
-      return (await this.#loadOutbox()).storedOverlay(this.#rows)
+      return (await this.#loadOutbox()).storedOverlay(
+        this.#rows,
+        this.#clock.wallMs(),
+        this.run.tombstoneGraceMs
+      )
     return noWrites
   }
 

@@ -15,6 +15,7 @@ export interface LastRun {
   readonly mirror: PeerStateCopy
   readonly seal: ContextSeal
   readonly grants: readonly Grant[]
+  readonly tombstoneGraceMs: number
 }
 
 interface LastRunRow {
@@ -23,12 +24,13 @@ interface LastRunRow {
   readonly seal: readonly [tag: number, key: readonly number[]]
   /** The prefixes that the peer may read. @default all keys */
   readonly readable?: readonly (readonly number[])[]
+  readonly tombstoneGraceMs: number
 }
 
 export function lastRunRow(
   runName: string,
   running: PeerStateCopy,
-  { seal, tickets }: Run
+  { seal, tickets, protocol }: Run
 ): StorageOperation {
   const mirror: PeerStateCopy = {
     ...running,
@@ -55,7 +57,8 @@ export function lastRunRow(
     runName,
     mirror,
     seal: [seal.tag, [...seal.key]],
-    ...(readable && { readable })
+    ...(readable && { readable }),
+    tombstoneGraceMs: protocol.tombstoneGraceMs
   }
   return { type: 'put', key: lastRunKey, value: utf8(JSON.stringify(row)) }
 }
@@ -75,6 +78,7 @@ export async function readLastRun(
   return {
     mirror: row.mirror,
     grants,
+    tombstoneGraceMs: row.tombstoneGraceMs,
     seal: sealWithKey(row.mirror.status.cluster, row.seal[0], Uint8Array.from(row.seal[1]))
   }
 }

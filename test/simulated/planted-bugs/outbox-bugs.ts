@@ -15,6 +15,14 @@ export const outboxBugs: readonly PlantedBug[] = [
     foundBy
   },
   {
+    name: 'early-read-leaves-out-delivered',
+    breaks: 'a page that starts offline shows the value from before its last edit',
+    file: 'store/outbox/stored-overlay.ts',
+    find: '>= tombstoneGraceMs / 2',
+    replace: '>= 0',
+    foundBy
+  },
+  {
     name: 'new-id-after-reload',
     breaks: 'an entry that may have been sent is a new write after a reload',
     file: 'store/outbox/entry-row.ts',

@@ -613,6 +613,22 @@ test('the value that a repeated write had replaced does not come back when that 
   expect(await texts(cluster, device, 'u:k')).toEqual([])
 })
 
+test('a page that starts shows a delivered write, unless it may have been reaped', async () => {
+  const graceMs = 60_000
+  const { cluster, device } = await (
+    kinds['a client'] as (options: ClusterOptions) => Promise<Scene>
+  )({ tombstoneGraceMs: graceMs })
+  await cluster.ask(device, peer => peer.put('u:k', null, 'mine'))
+  await cluster.run(1000)
+  const { storage, clock } = cluster.peer(device)
+  const isShownAfter = async (ms: number): Promise<boolean> => {
+    const wallMs = clock.wallMs() + ms
+    const early = await cluster.ask(device, () => storedOverlay(storage, wallMs, graceMs))
+    return early.has(encodeUtf8('u:k'))
+  }
+  expect([await isShownAfter(0), await isShownAfter(graceMs / 2)]).toEqual([true, false])
+})
+
 test.each(['goes on', 'is reloaded'])(
   'a repeated write stays on a page that %s, until a read tells what became of it',
   async page => {
@@ -632,7 +648,7 @@ test.each(['goes on', 'is reloaded'])(
     if (page === 'is reloaded') await cluster.restart(device)
     expect(await texts(cluster, device, 'u:k')).toEqual(['mine'])
     const { storage } = cluster.peer(device)
-    const early = await cluster.ask(device, () => storedOverlay(storage))
+    const early = await cluster.ask(device, () => storedOverlay(storage, Infinity, 120_000))
     expect(early.has(encodeUtf8('u:k'))).toBe(true)
     cluster.heal()
     expect(await cluster.runUntil(() => storage.rows(prefixes.outbox).length === 0)).toBe(true)
