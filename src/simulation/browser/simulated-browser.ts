@@ -19,13 +19,20 @@ import { SimulatedOrigin, type Recipient } from './simulated-origin.ts'
 /** A write is lost if its tab ends this soon after it. Later the browser commits it anyway. */
 const handOverMs = 2
 
+/** A leader's peer, as the network sees it. */
+interface OnlineTerm {
+  readonly tab: Recipient
+  /** Puts the peer back on the network, unless it has stopped. */
+  dialAgain(): void
+}
+
 export class SimulatedBrowser {
   readonly host: SimulatedPeer
   readonly run: PeerRun
   readonly origin: SimulatedOrigin
   /** Counts the openings of the database. */
   #epoch = 0
-  #online: { readonly tab: Recipient } | undefined
+  #online: OnlineTerm | undefined
 
   constructor(host: SimulatedPeer, run: PeerRun, random: Prng) {
     this.host = host
@@ -100,29 +107,46 @@ export class SimulatedBrowser {
 
   /** The device's `network` for one term of a leader. */
   networkFor(tab: Recipient, network: JoiningNetwork): JoiningNetwork {
-    const term = { tab }
-    const isOnline = (): boolean => this.#online === term
-    const leave = (): void => (isOnline() ? this.#goOffline(true) : undefined)
     let started: NetworkHandlers | undefined
     let isCut = false
+    let isStopped = false
+    const term: OnlineTerm = {
+      tab,
+      dialAgain: () => {
+        if (isCut || isStopped || tab.isOver || started === undefined) return
+        this.#online = term
+        void network.start(started)
+      }
+    }
+    // A leader that hung while it started may connect after its successor. A server then has two
+    // connections of one peer, and goes on with the one that is left.
+    let displaced: OnlineTerm | undefined
+    const isOnline = (): boolean => this.#online === term
+    const leave = (): void => {
+      if (!isOnline()) return
+      this.#goOffline(true)
+      displaced?.dialAgain()
+    }
     return {
       ...network,
       start: async handlers => {
         if (tab.isOver) return
-        if (this.#online !== undefined) this.#goOffline(false)
+        displaced = this.#online
+        if (displaced !== undefined) this.#goOffline(false)
         this.#online = term
         started = handledIn(tab, handlers)
         await network.start(started)
       },
-      stop: async () => leave(),
+      stop: async () => {
+        isStopped = true
+        leave()
+      },
       // A leader that abandons its peer cuts for good, so a cut must not outlast the term.
       cut: cuts => {
         const comesBack = isCut && !cuts && this.#online === undefined
         isCut = cuts
         if (cuts) leave()
-        if (!comesBack || started === undefined) return
-        this.#online = term
-        void network.start(started)
+        if (comesBack) term.dialAgain()
       },
       send: (to, lane, encode) => isOnline() && network.send(to, lane, encode),
       publish: bytes => (isOnline() ? network.publish(bytes) : undefined),

@@ -36,13 +36,26 @@ export class AppTab {
   readonly #scene: Scene
   readonly #random: Prng
 
-  constructor(scene: Scene, checks: ValueChecks, author: Author, random: Prng) {
+  constructor(
+    scene: Scene,
+    checks: ValueChecks,
+    author: Author,
+    random: Prng,
+    haveTabsChangedSince: (sinceMs: number) => boolean
+  ) {
     this.#scene = scene
     this.#random = random
     this.author = author
     this.screens = drawSubjects(random, scene).map(
       subject =>
-        new Screen(scene, checks, author, subject, () => this.inBrowser?.halt !== undefined)
+        new Screen(
+          scene,
+          checks,
+          author,
+          subject,
+          () => this.inBrowser?.halt !== undefined,
+          haveTabsChangedSince
+        )
     )
   }
 

@@ -73,7 +73,8 @@ export class Device {
         scene,
         checks,
         { device: name, tab },
-        index === 0 ? random : random.fork(tab)
+        index === 0 ? random : random.fork(tab),
+        sinceMs => this.haveTabsChangedSince(sinceMs)
       )
     })
     this.sharing =

@@ -57,6 +57,7 @@ export class Screen {
   #unsubscribe: (() => void) | undefined
   #openedAtMs = 0
   readonly #isHalted: () => boolean
+  readonly #haveTabsChangedSince: (sinceMs: number) => boolean
 
   /** `isHalted` is true while its tab is frozen or hangs. */
   constructor(
@@ -64,10 +65,12 @@ export class Screen {
     checks: ValueChecks,
     { device, tab }: Author,
     subject: Subject,
-    isHalted: () => boolean
+    isHalted: () => boolean,
+    haveTabsChangedSince: (sinceMs: number) => boolean
   ) {
     const { list, id, limit } = subject
     this.#isHalted = isHalted
+    this.#haveTabsChangedSince = haveTabsChangedSince
     this.#scene = scene
     this.#checks = checks
     this.#device = device
@@ -218,7 +221,8 @@ export class Screen {
       edit => this.#outlastsLeader(edit) || !this.#isUnstored(shown.get(edit))
     )
     const undeleted = back.filter(edit => !this.#isUnstored(gone.get(edit)))
-    if (lost.length + undeleted.length > 0) this.#judgeSoon(place, edits, lost, undeleted)
+    if (lost.length + undeleted.length > 0 && !this.#repeatsOldEdit(place))
+      this.#judgeSoon(place, edits, lost, undeleted)
     for (const edit of missing) {
       shown.delete(edit)
       if (lost.includes(edit) && this.#checks.mayBeGone(edit) && !this.#isShaky(edit))
@@ -266,6 +270,28 @@ export class Screen {
         scene.found('UNDELETED', `${shows} ${namesOf(undeleted)} again`, place, undeleted)
     }
     scene.cluster.time.after(newsWithinMs, judge)
+  }
+
+  /**
+   * Ann's tab is frozen before it hears the answer to an edit, and Ben writes the entry anew. Her
+   * tab wakes while no server answers, and repeats the edit. Only the servers know that it has
+   * counted, so until they say so the device shows it as new (`docs/design/guarantees.md`).
+   */
+  #repeatsOldEdit(place: Place): boolean {
+    const scene = this.#scene
+    const edits = scene.edits.at(place)
+    return edits.some(
+      ({ device, fate, calledAtMs }) =>
+        device === this.#device &&
+        fate === 'under way' &&
+        this.#haveTabsChangedSince(calledAtMs) &&
+        edits.some(
+          later =>
+            later.device !== device &&
+            later.calledAtMs > calledAtMs &&
+            later.confirmedAtMs < scene.nowMs
+        )
+    )
   }
 
   /** True for an edit of this tab that the next leader has, or will get from this tab again. */
