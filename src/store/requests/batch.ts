@@ -19,8 +19,8 @@ import { aborted } from '../engine/calls.ts'
 import type { ContextToken } from '../input/call-input.ts'
 import type { CheckedRequestOptions } from '../input/options.ts'
 import type { OutboxEntry, Write } from '../outbox/entry.ts'
-import { TimeSlice } from '../runtime/time-slice.ts'
-import { untilAborted } from '../runtime/wait.ts'
+import { inSteps, TimeSlice, writesPerStep } from '../runtime/time-slice.ts'
+import { pause, untilAborted } from '../runtime/wait.ts'
 import type { Patience } from './edit-basis.ts'
 import type { Reading } from './reads.ts'
 import { putError } from './results.ts'
@@ -67,17 +67,25 @@ export class Batches {
   ): Promise<BatchResult> {
     const { run, outbox } = this.#parts
     const { signal } = request
-    for (const { key } of call.keys) run.tickets?.mustGrant('write', key)
+    const checking = inSteps(run.clock, call.keys, ({ key }) =>
+      run.tickets?.mustGrant('write', key)
+    )
+    if (checking !== undefined) await checking
     const { writes, unsent, isAtOwners } = await this.#made(call, request)
+    if (writes.length > writesPerStep) await pause(run.clock, 0)
     if (signal?.aborted === true) throw aborted(undefined, signal)
     // Nothing of a batch is sent before all of it is stored, so one write tells of them all.
     if (isAtOwners) return { durable: false }
     if (!outbox.takesBatch) return this.#direct(writes, request)
     if (unsent.some(({ stage }) => stage === 'refused' || stage === 'withdrawn'))
       throw madeToFailedEdit()
-    const outcomes = outbox.putAll(writes, { ...request, signal: undefined })
+    const [first, options] = [writes[0], { ...request, signal: undefined }]
+    // A single write is an ordinary one. If it is refused while its call waits, nothing stays.
+    const outcomes =
+      first !== undefined && writes.length === 1
+        ? [this.#writes.answer(first.key, outbox.put(first, options, {}), options)]
+        : outbox.putAll(writes, options)
     endTurns()
-    call.back('entered').catch(() => undefined)
     const durable = Promise.all(outcomes.map(outcome => outcome.then(isDurable))).catch(
       (error: unknown) => {
         throw withoutRequestId(error)
@@ -85,6 +93,8 @@ export class Batches {
     )
     // After an abort the writes go on, and nobody waits for them.
     durable.catch(() => undefined)
+    if (outbox.showing !== undefined) await outbox.showing
+    call.back('entered').catch(() => undefined)
     const all = await untilAborted([signal], () => durable)
     if (all === undefined) throw abortedLate(signal)
     for (const { key } of writes) this.#parts.wrote(key)
