@@ -22,6 +22,7 @@ export default defineConfig({
   cacheDir: join(root, '.cache/vitepress'),
   rewrites: { 'README.md': 'index.md' },
   head: [
+    ['style', {}, read('web/site/manual.css')],
     [
       'link',
       { rel: 'icon', href: `data:image/svg+xml,${encodeURIComponent(read('web/favicon.svg'))}` }
