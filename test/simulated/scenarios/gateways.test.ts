@@ -66,7 +66,8 @@ test.each(['crashes', 'falls silent'])(
     await cluster.run(15_000)
     await added
     for (const list of [0, 1, 2]) await writer.add(list)
-    await cluster.run(2000)
+    // A feed that was asking the silent gateway waits for that request to time out.
+    await cluster.runUntil(() => [...reader.shown, ...writer.shown].every(n => n === 2), 6000)
     expect(
       cluster.network.connectionsOf(reader.client).some(peer => !gateways.includes(peer))
     ).toBe(true)
