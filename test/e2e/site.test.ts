@@ -28,7 +28,7 @@ test('the site finds a page by search, fits a phone, and has llms.txt', long, as
   const site = server.resolvedUrls?.local[0] ?? ''
   await page.goto(site, { waitUntil: 'load' })
 
-  await page.locator('#app[data-v-app]').waitFor()
+  await page.waitForFunction(() => '__vue_app__' in (document.querySelector('#app') ?? {}))
   await page.getByRole('button', { name: 'Search' }).click()
   await page.getByRole('searchbox').fill('dead server')
   await page.locator('.result', { hasText: 'Replacing a dead server' }).first().click()

@@ -22,6 +22,7 @@ export default defineConfig({
   cacheDir: join(root, '.cache/vitepress'),
   rewrites: { 'README.md': 'index.md' },
   head: [
+    ['style', {}, read('web/site/manual.css')],
     [
       'link',
       { rel: 'icon', href: `data:image/svg+xml,${encodeURIComponent(read('web/favicon.svg'))}` }
@@ -42,6 +43,8 @@ export default defineConfig({
     const sources = ['*.md', 'docs/**/*.md', 'docs/llms.txt', 'src/**/README.md']
     for (const path of globSync(sources, { cwd: root }))
       cpSync(join(root, path), join(outDir, path))
+    for (const path of globSync('src/cli/deploy/*', { cwd: root }))
+      cpSync(join(root, path), join(outDir, `${path}.txt`))
     writeFileSync(join(outDir, 'llms.txt'), llmsIndex('.', read))
   }
 })
@@ -58,11 +61,14 @@ function adaptToRepository(markdown: MarkdownRenderer): void {
   const { rules } = markdown.renderer
   const { escapeHtml } = markdown.utils
 
-  // The front page is `README.md` in the repository, and `index.md` here.
+  // The front page is `README.md` in the repository, and `index.md` here. The files to deploy get
+  // a name under which a browser shows them.
   markdown.core.ruler.before('normalize', 'front-page', state => {
     const { relativePath = '' } = state.env as { readonly relativePath?: string }
     const up = '../'.repeat(relativePath.split('/').length - 1)
-    state.src = state.src.replaceAll(`](${up}README.md`, `](${up}index.md`)
+    state.src = state.src
+      .replaceAll(`](${up}README.md`, `](${up}index.md`)
+      .replace(/\]\([./]*src\/cli\/deploy\/[^)]+/g, '$&.txt')
   })
 
   // Vue would evaluate `{{` in a piece of code.
