@@ -42,7 +42,8 @@ class NotesRun {
       'an expired login': () => this.#expiredLogin(),
       'a stale copy': () => this.#staleCopy(),
       'a deleted key': () => this.#deletedKey(),
-      'a small note is deleted': () => this.#editMeetsDelete(0, this.#pick([true, false])),
+      'a small open note is deleted': () => this.#editMeetsDelete(0, false),
+      'a small closed note is deleted': () => this.#editMeetsDelete(0, true),
       'a large open note is deleted': () => this.#editMeetsDelete(140_000, false),
       'a large closed note is deleted': () => this.#editMeetsDelete(140_000, true),
       'a paragraph': () => this.#paragraph()
