@@ -236,7 +236,7 @@ export class Screen {
 
   /**
    * The news that an edit has failed, or was refused, may follow its disappearance by a moment, or
-   * by as long as a slow disk takes or its tab is halted.
+   * by as long as a slow disk takes or a tab is halted.
    */
   #judgeSoon(
     place: Place,
@@ -248,7 +248,7 @@ export class Screen {
     const shows = `${this.name} (${this.#picture?.isCurrent === true ? 'current' : 'kept'}) shows`
     let wasHalted = false
     const judge = (): void => {
-      wasHalted ||= this.#isHalted()
+      wasHalted ||= this.#isHalted() || this.#haveTabsChangedSince(scene.nowMs - newsWithinMs)
       const lost = missing.filter(edit => !this.#mayDisappear(edit))
       const undeleted = back.filter(edit => !this.#mayReappear(edit))
       const isOpen = (edit: Edit): boolean =>

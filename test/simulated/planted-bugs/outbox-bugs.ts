@@ -23,6 +23,14 @@ export const outboxBugs: readonly PlantedBug[] = [
     foundBy
   },
   {
+    name: 'later-writes-prove-nothing',
+    breaks: 'a tab that hung repeats a put over its own later one',
+    file: 'store/requests/update.ts',
+    find: '[request.requestId, ...(request.laterWrites ?? [])]',
+    replace: '[request.requestId]',
+    foundBy: 'simulated/scenarios/tabs.test.ts'
+  },
+  {
     name: 'new-id-after-reload',
     breaks: 'an entry that may have been sent is a new write after a reload',
     file: 'store/outbox/entry-row.ts',

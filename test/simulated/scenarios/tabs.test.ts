@@ -101,6 +101,31 @@ test.each([0, 1, 5, 20, 200])(
   }
 )
 
+test.each([10, 22, 25, 40])(
+  'a tab that hangs %d ms after two puts does not write the first again',
+  async afterMs => {
+    const { cluster, server, host, tabs } = await twoTabs()
+    const { tab, carts } = tabs.follower
+    await cluster.ask(server, peer => cartsOf(peer).put('old', ['jam']))
+    // The leader stores a draft of the first put, and asks the tab again when the server answers.
+    cluster.network.isolate(host.peer, true)
+    carts.live().subscribe(() => undefined)
+    await cluster.run(1000)
+    const calls = Promise.all([carts.put('old', ['tea']), carts.put('old', ['eggs'])])
+    await cluster.run(afterMs)
+    tab.suspend('hangs')
+    await cluster.run(1000)
+    cluster.network.reconnect(host.peer)
+    await cluster.run(10_000)
+    tab.resume()
+    await cluster.run(10_000)
+    await calls
+    const { value = [] } = await cluster.ask(server, peer => cartsOf(peer).get('old'))
+    // The jam stays if the puts were made without having seen it.
+    expect(value.filter(good => good !== 'jam')).toEqual(['eggs'])
+  }
+)
+
 test('an edit that is made while the network is cut arrives when the cut ends', async () => {
   const { cluster, server, tabs } = await twoTabs()
   const leader = await tabs.leader.tab.created
