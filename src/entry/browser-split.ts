@@ -37,7 +37,11 @@ rowMigration.provide(() => import('../store/disk/migration/migration.ts'))
  * @example const peer = await createPeer({ cluster: 'shop', storage: 'shop-data' })
  */
 export function createPeer(options: PeerOptions): Promise<Peer> {
-  return startInBrowser(options, importEngine, () => import('../store/outbox/stored-overlay.ts'))
+  return startInBrowser(options, {
+    engine: importEngine,
+    member: importMember,
+    outbox: () => import('../store/outbox/stored-overlay.ts')
+  })
 }
 
 /**
@@ -50,8 +54,10 @@ export function createPeer(options: PeerOptions): Promise<Peer> {
 export function browserPlatform(): Platform {
   // If the engine does not load, the parts that need it say so when they are called.
   importEngine().catch(() => undefined)
-  return platformBefore(() => loaded)
+  return platformBefore(page => loaded?.engineParts(page, importMember))
 }
+
+const importMember: Engine.LoadMember = () => import('../platforms/browser/browser-member.ts')
 
 let loaded: typeof Engine | undefined
 

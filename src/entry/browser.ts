@@ -12,6 +12,7 @@ import * as firstDatabase from '../adapters/indexeddb/first-database.ts'
 import * as migration from '../store/disk/migration/migration.ts'
 import * as storedOutbox from '../store/outbox/stored-overlay.ts'
 import * as engine from '../platforms/browser/browser-engine.ts'
+import * as member from '../platforms/browser/browser-member.ts'
 import { startInBrowser } from '../platforms/browser/browser-start.ts'
 import type { Platform } from '../store/runtime/platform.ts'
 
@@ -28,11 +29,11 @@ rowMigration.provide(async () => migration)
  * @example const peer = await createPeer({ cluster: 'shop', storage: 'shop-data' })
  */
 export function createPeer(options: PeerOptions): Promise<Peer> {
-  return startInBrowser(
-    options,
-    async () => engine,
-    async () => storedOutbox
-  )
+  return startInBrowser(options, {
+    engine: async () => engine,
+    member: async () => member,
+    outbox: async () => storedOutbox
+  })
 }
 
 /**
@@ -41,5 +42,5 @@ export function createPeer(options: PeerOptions): Promise<Peer> {
  * @deprecated `createPeer` makes its own. For a storage, use `tabStorage` or `memoryStorage`.
  */
 export function browserPlatform(): Platform {
-  return engine.browserPlatform()
+  return engine.browserPlatform(async () => member)
 }

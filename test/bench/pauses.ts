@@ -21,7 +21,7 @@ import { emptyView } from '../../src/core/members/membership-view.ts'
 import { issueTicket, memberTerms } from '../../src/core/members/ticket.ts'
 import { prng } from '../../src/core/prng.ts'
 import { emptyContext } from '../../src/core/versions/causal-context.ts'
-import { RingPeer } from '../../src/protocol/ring-peer.ts'
+import { MemberPeer } from '../../src/protocol/roles/member-peer.ts'
 
 const { values } = parseArgs({
   options: { members: { type: 'string', default: '60' }, joining: { type: 'string', default: '5' } }
@@ -55,7 +55,7 @@ function recordOf(number: number, status: MemberStatus, sequence = 1): MemberRec
 }
 
 const self = identityOf(0)
-const peer = new RingPeer({
+const peer = new MemberPeer({
   configuration,
   signer: {
     ...self,

@@ -41,7 +41,9 @@ async function openTab(): Promise<Tab> {
     announce: [],
     relay: false,
     join: [relayAddress],
-    transports: browserTransports,
+    transports: browserTransports(
+      () => import('../../src/adapters/libp2p/member-transports.browser.ts')
+    ),
     clock,
     random
   })

@@ -63,7 +63,8 @@ const folderOrder: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'presence',
     'absence',
     'anti-entropy',
-    'inspection'
+    'inspection',
+    'roles'
   ],
   store: [
     'runtime',

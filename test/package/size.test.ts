@@ -5,10 +5,25 @@
 import { expect, test } from 'vitest'
 import { budgetBytes, bundleSize, sizedApp } from '../setup/bundle-size.ts'
 
-test('an app draws after at most 90 kB of the store, dependencies included', async () => {
-  const { first, all } = await bundleSize(sizedApp, 'with dependencies')
+const app = await bundleSize(sizedApp, 'with dependencies')
+
+test('an app draws after at most 90 kB of the store, dependencies included', () => {
+  const { first, all } = app
   expect(first).toBeLessThanOrEqual(budgetBytes.firstDraw)
   expect(all).toBeGreaterThan(2 * first)
+})
+
+test('a client loads nothing that only members need', () => {
+  const having = (part: RegExp): readonly string[] =>
+    app.clientFiles.filter(file => part.test(file))
+  expect(having(/protocol\/roles\/client-peer/)).toHaveLength(1)
+  expect(having(/@libp2p\/(webrtc|circuit-relay-v2|gossipsub|identify)\//)).toEqual([])
+  expect(having(/libp2p\/(mesh|gossip|relay)/)).toEqual([])
+  expect(having(/src\/core\/merkle\/(merkle-trie|trie-node)/)).toEqual([])
+  expect(having(/src\/protocol\/(handoff\/|inspection\/|roles\/member)/)).toEqual([])
+  expect(
+    having(/src\/protocol\/.*(-server|\/replica|put-coordinator|anti-entropy|key-index)\.ts/)
+  ).toEqual([])
 })
 
 test('our code in dynamesh/core has at most 12 kB without the deprecated table of limits', async () => {

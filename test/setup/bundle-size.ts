@@ -12,6 +12,10 @@ export interface Size {
   readonly first: number
   /** With the chunks that are loaded on demand. */
   readonly all: number
+  /** What a client has loaded when it runs: the first chunks and the engine. */
+  readonly client: number
+  /** The files that those chunks are made of. */
+  readonly clientFiles: readonly string[]
 }
 
 export const sizedApp = 'test/setup/sized-app.ts'
@@ -32,10 +36,24 @@ export async function bundleSize(file: string, what: 'ours' | 'with dependencies
     }
   })) as Rolldown.RolldownOutput
   const chunks = output.filter(file => file.type === 'chunk')
-  const first = new Set(chunks.filter(({ isEntry }) => isEntry))
-  for (const { imports } of first)
-    for (const chunk of chunks) if (imports.includes(chunk.fileName)) first.add(chunk)
+  const loadedBy = (roots: readonly Rolldown.OutputChunk[]): readonly Rolldown.OutputChunk[] => {
+    const loaded = new Set(roots)
+    for (const { imports } of loaded)
+      for (const chunk of chunks) if (imports.includes(chunk.fileName)) loaded.add(chunk)
+    return [...loaded]
+  }
+  const first = loadedBy(chunks.filter(({ isEntry }) => isEntry))
+  const client = loadedBy([...first, ...chunks.filter(({ name }) => name === 'browser-engine')])
   const bytes = (some: readonly Rolldown.OutputChunk[]): number =>
     some.reduce((sum, { code }) => sum + gzipSync(code, { level: 9 }).length, 0)
-  return { first: bytes([...first]), all: bytes(chunks) }
+  return {
+    first: bytes(first),
+    all: bytes(chunks),
+    client: bytes(client),
+    clientFiles: client.flatMap(({ modules }) =>
+      Object.entries(modules).flatMap(([id, { renderedLength }]) =>
+        renderedLength > 0 ? [id.replaceAll('\\', '/')] : []
+      )
+    )
+  }
 }

@@ -9,7 +9,7 @@ import { spawn } from '../../src/protocol/machine/task.ts'
 import type { ClusterConfiguration } from '../../src/protocol/membership/hello.ts'
 import type { MembershipParts } from '../../src/protocol/membership/membership.ts'
 import type { Compared } from '../../src/protocol/partition/comparison.ts'
-import { RingPeer } from '../../src/protocol/ring-peer.ts'
+import { MemberPeer } from '../../src/protocol/roles/member-peer.ts'
 import type { Message } from '../../src/protocol/wire/messages.ts'
 import type { Prefix } from '../../src/protocol/wire/trie-lists.ts'
 import {
@@ -39,7 +39,7 @@ export function peerOf(
   self: PeerId,
   members: readonly PeerId[],
   configuration: ClusterConfiguration
-): RingPeer {
+): MemberPeer {
   const records = members.map(peerId =>
     signMember(
       { ...own, peerId, addresses: [], ending: 0 },
@@ -47,7 +47,7 @@ export function peerOf(
       simulatedSigner(peerId)
     )
   )
-  const peer = new RingPeer({
+  const peer = new MemberPeer({
     configuration,
     signer: simulatedSigner(self),
     verifier: simulatedVerifier,
@@ -74,7 +74,7 @@ export function loneParts(io: Io): MembershipParts {
     neighbourhood: { neighbours: new Set<PeerId>() },
     clientViews: { takesTurn: () => true },
     recognition: { ignores: () => false },
-    departure: { heard: nothing },
+    member: undefined,
     gate: { isClient: false, clients: new Map(), accepts: () => true, isOperator: () => true }
   }
   return {
@@ -89,8 +89,8 @@ export function loneParts(io: Io): MembershipParts {
 
 /** One peer compares itself with another. `carry` takes each message from one to the other. */
 export function compare(
-  mine: RingPeer,
-  theirs: RingPeer,
+  mine: MemberPeer,
+  theirs: MemberPeer,
   prefixes: readonly Prefix[],
   carry: (message: Message) => Message
 ): Compared {

@@ -6,11 +6,8 @@
  * that cannot be bound is an error that names it, and relays are asked later.
  */
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
-import type { GossipSub } from '@libp2p/gossipsub'
-import { identify } from '@libp2p/identify'
-import type { Connection, Libp2p, StreamHandler, Transport } from '@libp2p/interface'
-import { peerIdFromString } from '@libp2p/peer-id'
-import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
+import type { Connection, Libp2p, StreamHandler } from '@libp2p/interface'
+import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p, type Libp2pOptions } from 'libp2p'
 import { StoreError } from '../../core/errors.ts'
 import { shownAddress } from '../../core/text/shown-address.ts'
@@ -20,22 +17,18 @@ import type { Logger } from '../../ports/logger.ts'
 import { patientDialMs } from './dialling/dial-plan.ts'
 import { joiningNoise } from './patches/encrypter.ts'
 import { laneProtocols } from './sessions/frame.ts'
-import { gossipService } from './gossip.ts'
-import { addressUpdateStopper, withoutLastHeartbeat } from './patches/leftover-timers.ts'
+import { addressUpdateStopper } from './patches/leftover-timers.ts'
 import { checkYamux, sturdyYamux } from './patches/muxer.ts'
 import { requiredPart, requiredParts } from './patches/private-parts.ts'
-import { relayServer } from './relay-server.ts'
 import { handshakeMs } from './admission/strangers.ts'
-import type { TransportNeeds, TransportSet } from './transport-set.ts'
+import type { Mesh, TransportManager, TransportNeeds, TransportSet } from './transport-set.ts'
 
 export interface HostOptions extends TransportNeeds {
   readonly announce: readonly string[]
-  readonly relay: boolean
-  readonly topic: string
   readonly transports: TransportSet
   readonly connectionsMax: number
-  /** True for peers that may receive gossip. */
-  isAdmitted(peer: PeerId): boolean
+  /** The services of the mesh. A client has none. */
+  readonly services: Mesh['services']
   isClient(peer: PeerId): boolean
   /** Resolves once the other end of a connection is admitted; rejects when it is not. */
   admission(connection: Connection): Promise<void>
@@ -46,45 +39,21 @@ export interface HostOptions extends TransportNeeds {
 /** A host that is started but does not listen yet. */
 export interface Host {
   readonly libp2p: Libp2p
-  readonly gossip: GossipSub
-  /** Asks an admitted peer for its protocols: whether it gossips, and relays. */
-  identify(connection: Connection): void
+  readonly manager: TransportManager
   /**
    * Listens on each address; rejects with `ERR_LISTEN` at the first that cannot be bound. Where any
    * port will do, one of the `earlier` addresses is tried first.
    */
   listen(addresses: readonly string[], earlier: readonly string[]): Promise<void>
-  /** Asks a connected relay for a reservation and listens through it. */
-  reserve(relay: PeerId, address: string): Promise<void>
-  /** True while a relay's reservation holds. */
-  isReserved(relay: PeerId): boolean
-  isConnectedDirectly(peer: PeerId): boolean
-  /** True while there is a WebRTC connection to the peer. */
-  isConnectedByWebRtc(peer: PeerId): boolean
-}
-
-/** The part of libp2p's transport manager that is used, which a host only gives to its services. */
-interface TransportManager {
-  listen(addresses: Multiaddr[]): Promise<void>
-  getTransports(): readonly Transport[]
-  listenTransportForMultiaddr(address: Multiaddr): unknown
-}
-
-/** The part of the relay transport that makes reservations. */
-interface ReservationStore {
-  addRelay(relay: ReturnType<typeof peerIdFromString>, type: 'configured'): Promise<unknown>
-  hasReservation(relay: ReturnType<typeof peerIdFromString>): boolean
 }
 
 const dialsWaitingMax = 500
 
 export async function startHost(options: HostOptions): Promise<Host> {
-  const gossip = gossipService(options.topic, options.isAdmitted, options.isClient)
   const libp2p = await createLibp2p({
     ...(await settings(options)),
     services: {
-      identify: identify({ runOnConnectionOpen: false }),
-      gossip: components => withoutLastHeartbeat(gossip(components)),
+      ...options.services,
       addressUpdateStopper,
       checkYamux,
       transports: (components: {
@@ -96,30 +65,15 @@ export async function startHost(options: HostOptions): Promise<Host> {
           components.transportManager
         )
         guard(requiredPart<Registrar>(requiredParts.registrar, components.registrar), options)
-        return { manager, reservations: reservationStore(manager) }
-      },
-      ...(options.relay ? { relay: relayServer } : {})
+        return { manager }
+      }
     }
   })
-  const { manager, reservations } = libp2p.services.transports
+  const { manager } = libp2p.services.transports
   return {
     libp2p,
-    gossip: libp2p.services.gossip as GossipSub,
-    identify: connection => {
-      // A peer that does not answer is not used for gossip or relaying.
-      libp2p.services.identify.identify(connection).catch(() => undefined)
-    },
-    listen: (addresses, earlier) => listenOnAll(manager, addresses, earlier, options.logger),
-    reserve: reservation(manager, reservations),
-    isReserved: relay => reservations.hasReservation(peerIdFromString(relay)),
-    isConnectedDirectly: peer =>
-      libp2p
-        .getConnections(peerIdFromString(peer))
-        .some(connection => connection.direct && connection.status === 'open'),
-    isConnectedByWebRtc: peer =>
-      libp2p
-        .getConnections(peerIdFromString(peer))
-        .some(connection => connection.remoteAddr.getComponents()[0]?.name === 'webrtc')
+    manager,
+    listen: (addresses, earlier) => listenOnAll(manager, addresses, earlier, options.logger)
   }
 }
 
@@ -233,29 +187,4 @@ function reasonOf(error: unknown): string {
   if (text.includes('EACCES')) return 'this user may not use that port'
   if (text.includes('EADDRNOTAVAIL')) return 'this machine does not have that address'
   return text.split('\n').find(line => line.trim() !== '') ?? text
-}
-
-/**
- * Listening a second time on the same relay would leave the first listener behind, so a renewal
- * goes to the reservations directly.
- */
-function reservation(manager: TransportManager, store: ReservationStore): Host['reserve'] {
-  const listened = new Set<PeerId>()
-  return async (relay, address) => {
-    if (listened.has(relay))
-      return void (await store.addRelay(peerIdFromString(relay), 'configured'))
-    await manager.listen([multiaddr(`${address}/p2p-circuit`)])
-    listened.add(relay)
-  }
-}
-
-function reservationStore(manager: TransportManager): ReservationStore {
-  const transport = manager
-    .getTransports()
-    .find(each => each.listenFilter([multiaddr('/p2p-circuit')]).length > 0)
-  const { reservationStore } = requiredPart<{ readonly reservationStore: unknown }>(
-    requiredParts.relayTransport,
-    transport
-  )
-  return requiredPart<ReservationStore>(requiredParts.reservationStore, reservationStore)
 }

@@ -1,14 +1,16 @@
 /**
  * The network over libp2p: puts the parts together.
  *
- *     host        libp2p with its transports, identify, gossipsub, relay service
- *     session     one connection: hello exchange and lanes          session-table   which session of a peer is used
- *     supervisor  which peers to dial, again and again              relay           being reachable through others
+ *     host           libp2p with its transports
+ *     session        one connection: hello exchange and lanes
+ *     session-table  which session of a peer is used
+ *     supervisor     which peers to dial, again and again
+ *     mesh           only for a member: gossip, and being reachable through relays
  *
  * It promises what the port promises, which is little: a message may be lost. It never invents,
  * changes or merges one.
  */
-import type { Connection, IdentifyResult, Stream } from '@libp2p/interface'
+import type { Connection, Stream } from '@libp2p/interface'
 import type { Writer } from '../../core/bytes/codec.ts'
 import { StoreError } from '../../core/errors.ts'
 import { toHex } from '../../core/bytes/bytes.ts'
@@ -37,17 +39,15 @@ import { DistantPeers } from './dialling/distant-peers.ts'
 import { PeerEntrance } from './admission/entrance.ts'
 import { foreignBytesError, hasForeignBytes } from './patches/foreign-bytes.ts'
 import { laneProtocols } from './sessions/frame.ts'
-import { gossipTopic, joinGossip } from './gossip.ts'
 import { sessionBytes, type Hello } from './sessions/hello.ts'
 import { startHost, type Host } from './host.ts'
 import { trustMuxer } from './patches/muxer.ts'
 import { ownAddresses } from './own-addresses.ts'
 import { reachOf, type Reach } from './reach.ts'
-import { RelayReservations } from './relay.ts'
 import { Session, type SessionEvents } from './sessions/session.ts'
 import { SessionTable } from './sessions/session-table.ts'
 import { Strangers } from './admission/strangers.ts'
-import type { TransportSet } from './transport-set.ts'
+import type { Mesh, TransportSet } from './transport-set.ts'
 
 export interface Libp2pNetworkOptions {
   /** 32 secret bytes that the peer's key pair is derived from. */
@@ -123,14 +123,13 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   readonly #options: Libp2pNetworkOptions
   readonly #jitter: Prng
   readonly #run: { readonly startedMs: number; readonly session: string }
-  readonly #topic: string
   readonly #sessions = new Map<string, Session>()
   readonly #table: SessionTable
   readonly #supervisor: ConnectionSupervisor
-  readonly #relays: RelayReservations
   readonly #dialler: Dialler
   readonly #distant: DistantPeers
   #host: Host | undefined
+  #mesh: Mesh | undefined
   #handlers: NetworkHandlers | undefined
   #stopping: Promise<void> | undefined
   readonly #strangers: Strangers
@@ -149,7 +148,6 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       startedMs: Math.max(0, Math.floor(options.clock.wallMs())),
       session: toHex(options.random.bytes(sessionBytes))
     }
-    this.#topic = gossipTopic(options.cluster)
     this.#strangers = new Strangers(options.clock)
     this.#table = new SessionTable(this.peerId, options.clock, {
       connected: peer => this.#connected(peer),
@@ -158,7 +156,6 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     this.#dialler = this.#createDialler()
     this.#supervisor = this.#createSupervisor()
     this.#distant = this.#createDistant()
-    this.#relays = this.#createRelays()
     this.join(options.join)
   }
 
@@ -166,7 +163,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     if (this.#handlers !== undefined)
       throw new StoreError('ERR_INTERNAL', 'A network is started once.')
     this.#handlers = handlers
-    const { seed, relay, transports, logger, iceServers = async () => [] } = this.#options
+    const { seed, transports, logger, iceServers = async () => [] } = this.#options
     const entrance = new PeerEntrance(
       this.#options,
       this.#strangers,
@@ -178,18 +175,28 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     const admission = async ({ id }: Connection): Promise<void> =>
       this.#sessions.get(id)?.ready ?? Promise.reject(notInUse())
     const isClient = (peer: PeerId): boolean => handlers.clients?.has(peer) === true
-    const judges = { isCut, isClient, isAdmitted, admission, entrance }
+    const judges = { isCut, isClient, admission, entrance }
+    const role = handlers.isClient === true ? 'client' : 'member'
+    if (role === 'member')
+      this.#mesh = await transports.loadMesh({
+        ...this.#options,
+        isAdmitted,
+        isClient,
+        fraction: () => this.#jitter.fraction(),
+        gossiped: (from, bytes) => this.#gossiped(from, bytes),
+        reserved: () => this.#updateAddresses()
+      })
     const host = await startHost({
       seed,
       listen: this.#options.listen,
       announce: entrance.announce,
-      relay,
       transports,
       logger,
       connectionsMax,
       iceServers,
       webSocketPaths: this.#dialler.webSocketPaths,
-      topic: this.#topic,
+      role,
+      services: this.#mesh?.services ?? {},
       ...judges
     })
     this.#host = host
@@ -229,12 +236,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   }
 
   publish(bytes: Uint8Array): void {
-    if (this.#host === undefined || this.#isCut || this.#stopping !== undefined) return
-    this.#host.gossip
-      .publish(this.#topic, bytes)
-      .catch((error: unknown) =>
-        this.#options.logger?.debug('gossip was not sent', { reason: String(error) })
-      )
+    if (!this.#isCut && this.#stopping === undefined) this.#mesh?.publish(bytes)
   }
 
   want(peers: readonly WantedPeer[]): void {
@@ -305,7 +307,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     this.#supervisor.stop()
     this.#dialler.entrances.stop()
     this.#dialler.obstacles.stop()
-    this.#relays.stop()
+    this.#mesh?.stop()
     this.#cancelReview()
     this.#cancelResume()
     await Promise.all([...this.#sessions.values()].map(session => session.close()))
@@ -316,7 +318,6 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     const { libp2p } = host
     libp2p.addEventListener('connection:open', event => this.#connectionOpened(event.detail))
     libp2p.addEventListener('connection:close', event => this.#connectionClosed(event.detail))
-    libp2p.addEventListener('peer:identify', event => this.#identified(event.detail))
     libp2p.addEventListener('self:peer:update', () => this.#updateAddresses())
     for (const lane of ['request', 'bulk'] as const) {
       const options = {
@@ -330,7 +331,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
         options
       )
     }
-    joinGossip(host.gossip, this.#topic, (from, bytes) => this.#gossiped(from, bytes))
+    this.#mesh?.start(libp2p, host.manager)
   }
 
   #connectionOpened(connection: Connection): void {
@@ -358,7 +359,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   #connectionClosed(connection: Connection): void {
     this.#sessions.get(connection.id)?.abort(undefined)
     if (this.#stopping !== undefined) return
-    this.#relays.review()
+    this.#mesh?.review()
     this.#updateAddresses()
   }
 
@@ -375,11 +376,8 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     this.#table.opened(session)
     if (this.#table.current(session.peer) === session)
       void this.#dialler.obstacles.connected(session.peer, connection)
-    // A client neither gossips nor is relayed to, so there is nothing to find out. Gossip begins
-    // only with a peer that was identified.
-    const hasClient =
-      this.#handlers?.isClient === true || this.#handlers?.clients?.has(session.peer) === true
-    if (!hasClient) this.#host?.identify(connection)
+    // A client neither gossips nor is relayed to.
+    if (this.#handlers?.clients?.has(session.peer) !== true) this.#mesh?.meet(connection)
   }
 
   #sessionEvents(connection: Connection): SessionEvents {
@@ -465,21 +463,6 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     return this.#handlers.gossip(from, bytes)
   }
 
-  #identified(result: IdentifyResult): void {
-    const { connection, peerId, protocols } = result
-    if (
-      !this.#options.listen.includes('/p2p-circuit') ||
-      !connection.direct ||
-      connection.direction === 'inbound'
-    )
-      return
-    this.#relays.identified(
-      peerId.toString() as PeerId,
-      connection.remoteAddr.toString(),
-      protocols
-    )
-  }
-
   #updateAddresses(): void {
     if (this.#host === undefined || this.#stopping !== undefined) return
     const addresses = ownAddresses(this.peerId, this.#host.libp2p.getMultiaddrs().map(String))
@@ -504,7 +487,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       // A laptop that wakes fires no event, but its wall clock has gone on.
       if (clock.wallMs() - dueMs > reviewEveryMs) this.#resumed()
       this.#distant.letGo(this.#connections)
-      this.#relays.review()
+      this.#mesh?.review()
       this.#updateAddresses()
       this.#reviewLater()
     })
@@ -538,7 +521,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       dialler: this.#dialler,
       connectionsMax: this.#connectionsMax,
       addresses: peer => this.#handlers?.distant(peer),
-      isRelay: peer => this.#host?.isReserved(peer) === true,
+      isRelay: peer => this.#mesh?.isRelay(peer) === true,
       unreachable: peer => this.#handlers?.unreachable(peer)
     })
   }
@@ -557,19 +540,6 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       reach: peer => this.#reach(peer),
       isOurself: refusal => this.#refused(this.peerId, refusal),
       join: addresses => this.join(addresses)
-    })
-  }
-
-  #createRelays(): RelayReservations {
-    return new RelayReservations({
-      clock: this.#options.clock,
-      logger: this.#options.logger,
-      fraction: () => this.#jitter.fraction(),
-      reserve: async (relay, address) =>
-        this.#host?.reserve(relay, address).then(() => this.#updateAddresses()),
-      isReserved: peer => this.#host?.isReserved(peer) ?? false,
-      isConnected: peer => this.#host?.isConnectedDirectly(peer) ?? false,
-      isNameless: peer => this.#host?.isConnectedByWebRtc(peer) ?? false
     })
   }
 

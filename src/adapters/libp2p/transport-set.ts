@@ -2,9 +2,12 @@
  * What differs between platforms: the transports to use, how many connections they support, and how
  * to wait for the end of a turn.
  */
-import type { TopologyFilter } from '@libp2p/interface'
+import type { Connection, Libp2p, Transport } from '@libp2p/interface'
 import type { ICryptoInterface } from '@libp2p/noise'
+import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Libp2pOptions } from 'libp2p'
+import type { PeerId } from '../../core/identifiers.ts'
+import type { Clock } from '../../ports/clock.ts'
 import type { ParsedAddress } from './addresses.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type { IceServer, Obstacle } from '../../ports/network.ts'
@@ -34,6 +37,8 @@ export interface TransportNeeds {
   readonly seed: Uint8Array
   /** The addresses that it will listen on. They decide which transports are loaded at the start. */
   readonly listen: readonly string[]
+  /** A client only dials. */
+  readonly role: 'client' | 'member'
   readonly entrance: Entrance
   readonly iceServers: () => Promise<readonly IceServer[]>
   /**
@@ -49,6 +54,8 @@ export interface TransportSet {
   readonly platform: 'nodejs' | 'browser'
   /** Loads the transports that work here; one that is missing is logged and left out. */
   load(needs: TransportNeeds): Promise<readonly TransportFactory[]>
+  /** Not called for a client. */
+  loadMesh(needs: MeshNeeds): Promise<Mesh>
   /**
    * Ciphers for the connections that are not encrypted by the platform. They must not decrypt in
    * place.
@@ -76,17 +83,41 @@ export interface TransportSet {
   afterTurn(run: () => void): void
 }
 
-/**
- * Disables libp2p's relay discovery: it would race with `relay.ts`, and both reservations would
- * fail. The filter reports every peer as already seen.
- */
-const noDiscovery: TopologyFilter = { has: () => true, add: () => {}, remove: () => {} }
+/** The part of libp2p's transport manager that is used, which a host only gives to its services. */
+export interface TransportManager {
+  listen(addresses: Multiaddr[]): Promise<void>
+  getTransports(): readonly Transport[]
+  listenTransportForMultiaddr(address: Multiaddr): unknown
+}
 
-/**
- * No reservation may wait in libp2p's queue: it empties the queue when one succeeds, and those that
- * waited never settle.
- */
-export const relayClientOptions = {
-  discoveryFilter: noDiscovery,
-  reservationConcurrency: Number.POSITIVE_INFINITY
-} as const
+export interface MeshNeeds {
+  readonly cluster: string
+  readonly listen: readonly string[]
+  /** Forward connections for others. */
+  readonly relay: boolean
+  readonly clock: Clock
+  readonly logger?: Logger
+  readonly fraction: () => number
+  /** True for peers that may receive gossip. */
+  readonly isAdmitted: (peer: PeerId) => boolean
+  readonly isClient: (peer: PeerId) => boolean
+  /** Judges a message that `from` has forwarded. */
+  readonly gossiped: (from: PeerId, bytes: Uint8Array) => 'accept' | 'ignore' | 'reject'
+  /** A relay has given this peer a further address. */
+  readonly reserved: () => void
+}
+
+/** Gossip and relays among members: see `mesh.ts`. */
+export interface Mesh {
+  /** What the host must be made with. */
+  readonly services: NonNullable<Libp2pOptions['services']>
+  start(libp2p: Libp2p, manager: TransportManager): void
+  /** Asks an admitted member whether it gossips, and relays. Gossip with it begins only then. */
+  meet(connection: Connection): void
+  publish(bytes: Uint8Array): void
+  /** True while this peer has a reservation there. */
+  isRelay(peer: PeerId): boolean
+  /** Forgets relays that are gone, and asks others. */
+  review(): void
+  stop(): void
+}

@@ -2,32 +2,41 @@
  * The transports of a browser tab: WebSockets to edge peers, WebRTC to other tabs, relays to find
  * them.
  */
-import { circuitRelayTransport } from '@libp2p/circuit-relay-v2'
-import { webRTC, webRTCDirect } from '@libp2p/webrtc'
 import { connectionsMaxBrowser } from '../../core/limits.ts'
 import type { Obstacle } from '../../ports/network.ts'
 import { afterTurn } from '../system/after-turn.ts'
 import { isLoopbackAddress, isPrivateAddress, type ParsedAddress } from './addresses.ts'
-import { rtcOptions } from './ice.ts'
-import { relayClientOptions, type TransportSet } from './transport-set.ts'
+import type * as MemberTransports from './member-transports.browser.ts'
+import { transportOnDemand } from './transport-on-demand.ts'
+import type { TransportFactory, TransportSet } from './transport-set.ts'
 import { sturdyWebSockets } from './patches/web-sockets.ts'
 
-/** Transports for browsers. */
-export const browserTransports: TransportSet = {
-  platform: 'browser',
-  connectionsMax: connectionsMaxBrowser,
-  barrier,
-  onResume,
-  onOffline,
-  isOffline: () => !navigator.onLine,
-  afterTurn,
-  load: async ({ iceServers, webSocketPaths }) => [
-    sturdyWebSockets(webSocketPaths),
-    circuitRelayTransport(relayClientOptions),
-    ...(typeof RTCPeerConnection === 'undefined'
-      ? []
-      : [webRTC(rtcOptions(iceServers)), webRTCDirect()])
-  ]
+/** A client calls `loadMembers` only for an edge peer that it cannot reach by a WebSocket. */
+export function browserTransports(
+  loadMembers: () => Promise<typeof MemberTransports>
+): TransportSet {
+  return {
+    platform: 'browser',
+    connectionsMax: connectionsMaxBrowser,
+    barrier,
+    onResume,
+    onOffline,
+    isOffline: () => !navigator.onLine,
+    afterTurn,
+    loadMesh: async needs => (await loadMembers()).createMesh(needs),
+    load: async ({ role, iceServers, webSocketPaths }) => {
+      const others = async (): Promise<readonly TransportFactory[]> =>
+        (await loadMembers()).memberTransports(iceServers)
+      return [
+        sturdyWebSockets(webSocketPaths),
+        ...(role === 'member' ? await others() : [transportOnDemand(isBeyondWebSockets, others)])
+      ]
+    }
+  }
+}
+
+function isBeyondWebSockets(address: string): boolean {
+  return /\/(webrtc(-direct)?|p2p-circuit)(\/|$)/.test(address)
 }
 
 /**

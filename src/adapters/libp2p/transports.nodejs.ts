@@ -2,21 +2,15 @@
  * The transports of a Node.js peer: TCP, WebSockets, relays, and WebRTC where its native module is
  * installed.
  */
-import { circuitRelayTransport } from '@libp2p/circuit-relay-v2'
-import { transportSymbol, type Transport } from '@libp2p/interface'
 import { tcp } from '@libp2p/tcp'
-import { StoreError } from '../../core/errors.ts'
 import { connectionsMaxNodejs } from '../../core/limits.ts'
 import { allowUnrefOfChannels } from './patches/broadcast-channel.nodejs.ts'
 import { guardedTcp, guardedWebRtc, guardedWebSockets } from './admission/guards.nodejs.ts'
 import { rtcConfiguration, rtcOptions } from './ice.ts'
 import { nodejsNoiseCrypto } from './patches/noise-crypto.nodejs.ts'
-import {
-  relayClientOptions,
-  type TransportFactory,
-  type TransportNeeds,
-  type TransportSet
-} from './transport-set.ts'
+import { createMesh, relayTransport } from './mesh.ts'
+import { transportOnDemand } from './transport-on-demand.ts'
+import type { TransportFactory, TransportNeeds, TransportSet } from './transport-set.ts'
 import { sturdyWebSockets } from './patches/web-sockets.ts'
 
 /** Transports for Node.js. */
@@ -26,13 +20,14 @@ export const nodejsTransports: TransportSet = {
   connectionsMax: connectionsMaxNodejs,
   barrier: () => undefined,
   afterTurn: run => void setImmediate(run),
+  loadMesh: async needs => createMesh(needs),
   load: async needs => {
     const { entrance, listen, webSocketPaths } = needs
     allowUnrefOfChannels()
     return [
       guardedWebSockets(sturdyWebSockets(webSocketPaths), entrance),
       guardedTcp(tcp(), entrance),
-      circuitRelayTransport(relayClientOptions),
+      relayTransport(),
       ...(listen.some(isWebRtc) ? await loadWebRtc(needs) : [webRtcOnDemand(needs)])
     ]
   }
@@ -74,25 +69,5 @@ function isWebRtc(address: string): boolean {
  * never need it.
  */
 function webRtcOnDemand(needs: TransportNeeds): TransportFactory {
-  return components => {
-    let transports: Promise<readonly Transport[]> | undefined
-    return {
-      [transportSymbol]: true,
-      [Symbol.toStringTag]: 'dynamesh/webrtc-on-demand',
-      dialFilter: addresses => addresses.filter(address => isWebRtc(address.toString())),
-      listenFilter: () => [],
-      createListener: () => {
-        throw new StoreError('ERR_LISTEN', 'This peer was not started with a WebRTC address.')
-      },
-      dial: async (address, options) => {
-        transports ??= loadWebRtc(needs).then(factories =>
-          factories.map(create => create(components))
-        )
-        const transport = (await transports).find(each => each.dialFilter([address]).length > 0)
-        if (transport === undefined)
-          throw new StoreError('ERR_CONFIG', 'WebRTC cannot dial this address here.')
-        return transport.dial(address, options)
-      }
-    }
-  }
+  return transportOnDemand(isWebRtc, () => loadWebRtc(needs))
 }

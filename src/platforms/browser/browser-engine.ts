@@ -1,6 +1,6 @@
 /**
  * The part of `dynamesh` in a browser that is loaded on demand: the protocol, the storage and
- * libp2p.
+ * libp2p, as far as a client needs them. `browser-member.ts` has the rest.
  */
 import { clusterKey } from '../../adapters/identity/cluster-key.ts'
 import { ed25519Identity, ed25519Verifier } from '../../adapters/identity/ed25519-identity.ts'
@@ -19,12 +19,18 @@ import { startPeer } from '../../store/service/start.ts'
 import type { CheckedPeerOptions } from '../../store/input/options.ts'
 import type { OtherTabs, Platform } from '../../store/runtime/platform.ts'
 import { lead, type Leader, type Term } from '../../store/tabs/leader.ts'
+import type * as Member from './browser-member.ts'
 import { pageParts, type EngineParts, type PageParts } from './page-platform.ts'
 
+export type LoadMember = () => Promise<typeof Member>
+
 /** The platform of a browser tab. */
-export function browserPlatform(clock?: ReturnType<typeof workerClock>): Platform {
+export function browserPlatform(
+  loadMember: LoadMember,
+  clock?: ReturnType<typeof workerClock>
+): Platform {
   const page = pageParts(clock)
-  return { ...page, ...engineParts(page), offeredBytes }
+  return { ...page, ...engineParts(page, loadMember), offeredBytes }
 }
 
 /** Some private windows and web views give no estimate. */
@@ -36,12 +42,13 @@ async function offeredBytes(): Promise<number | undefined> {
   }
 }
 
-export function engineParts({ clock, random }: PageParts): EngineParts {
+export function engineParts({ clock, random }: PageParts, loadMember: LoadMember): EngineParts {
   return {
     verifier: ed25519Verifier,
     identity: ed25519Identity,
     network: settings =>
-      libp2pNetwork({ ...settings, transports: browserTransports, clock, random }),
+      libp2pNetwork({ ...settings, transports: browserTransports(loadMember), clock, random }),
+    loadMemberPeer: async () => (await loadMember()).MemberPeer,
     clusterKey,
     isLocal,
     checkAddress: address =>
@@ -60,6 +67,7 @@ function isTcp(address: string): boolean {
  * derivation is done now, not in a takeover.
  */
 export function prepareToLead(
+  loadMember: LoadMember,
   location: string,
   clock: ReturnType<typeof workerClock>,
   options: PeerOptions,
@@ -67,11 +75,11 @@ export function prepareToLead(
 ): (term: Term) => Promise<Leader> {
   const keys = new Map(secrets.map(secret => [secret, clusterKey(secret, cluster)]))
   const platform: Platform = {
-    ...browserPlatform(clock),
+    ...browserPlatform(loadMember, clock),
     clusterKey: secret => keys.get(secret) ?? clusterKey(secret, cluster),
     // In the first release each further tab had a database of its own, which may still hold writes.
     // The shared one has the number 1.
-    otherTabs: otherTabs(options, 2)
+    otherTabs: otherTabs(loadMember, options, 2)
   }
   return term =>
     lead(
@@ -82,15 +90,19 @@ export function prepareToLead(
 }
 
 /** Runs a peer for this tab alone. */
-export async function ownPeer(options: PeerOptions): Promise<Peer> {
+export async function ownPeer(loadMember: LoadMember, options: PeerOptions): Promise<Peer> {
   supplyMissingChannel()
   return new PublicPeer(
-    await startPeer({ ...browserPlatform(), otherTabs: otherTabs(options, 1) }, options)
+    await startPeer(
+      { ...browserPlatform(loadMember), otherTabs: otherTabs(loadMember, options, 1) },
+      options
+    )
   )
 }
 
 /** The databases of tabs, from the one with the number `first` on. */
 function otherTabs(
+  loadMember: LoadMember,
   { storage, storageBytesMax }: PeerOptions,
   first: number
 ): OtherTabs | undefined {
@@ -99,6 +111,6 @@ function otherTabs(
   return {
     clock: systemClock(),
     storages: lockWaitMs => storagesOfTabs(storage, { ...limits, lockWaitMs }, first),
-    platform: () => browserPlatform()
+    platform: () => browserPlatform(loadMember)
   }
 }

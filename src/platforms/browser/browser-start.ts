@@ -15,11 +15,14 @@ import { Tab, type TabPlatform } from '../../store/tabs/tab.ts'
 import { browserDefaults } from './browser-defaults.ts'
 import type * as Engine from './browser-engine.ts'
 
-export async function startInBrowser(
-  given: PeerOptions,
-  importEngine: () => Promise<typeof Engine>,
-  loadOutbox: TabPlatform['loadOutbox']
-): Promise<Peer> {
+/** The parts of the code that a page may fetch later. */
+export interface Scripts {
+  readonly engine: () => Promise<typeof Engine>
+  readonly member: Engine.LoadMember
+  readonly outbox: TabPlatform['loadOutbox']
+}
+
+export async function startInBrowser(given: PeerOptions, scripts: Scripts): Promise<Peer> {
   // Every browser says true or false. jsdom says nothing, and a peer in memory works there.
   if ('isSecureContext' in globalThis && !globalThis.isSecureContext) {
     throw new StoreError(
@@ -30,13 +33,19 @@ export async function startInBrowser(
   }
   const checked = checkPeerOptions({ defaults: browserDefaults }, given)
   const options = { ...given }
-  const engine = (): Promise<typeof Engine> => importEngine().catch(notLoaded)
+  const member: Engine.LoadMember = () => scripts.member().catch(notLoaded)
+  const engine = async (): Promise<typeof Engine> => {
+    // Without an authority every peer is a member. With one, the ticket decides.
+    const isMember = checked.authorities.length === 0
+    const [loaded] = await Promise.all([scripts.engine().catch(notLoaded), isMember && member()])
+    return loaded
+  }
   if (
     typeof checked.storage !== 'string' ||
     checked.storage === 'memory' ||
     options.tabs === 'each'
   )
-    return (await engine()).ownPeer(options)
+    return (await engine()).ownPeer(member, options)
   if (globalThis.navigator?.locks === undefined)
     throw new StoreError(
       'ERR_IDB_UNAVAILABLE',
@@ -45,7 +54,7 @@ export async function startInBrowser(
   const name = `dynamesh:${checked.storage}`
   const clock = workerClock()
   const load: TabPlatform['load'] = async () =>
-    (await engine()).prepareToLead(name, clock, options, checked)
+    (await engine()).prepareToLead(member, name, clock, options, checked)
   const platform: TabPlatform = {
     name,
     version: libraryVersion,
@@ -53,7 +62,7 @@ export async function startInBrowser(
     clock,
     random: systemRandom(),
     rows: readOnlyRows(name),
-    loadOutbox,
+    loadOutbox: scripts.outbox,
     load: 'ServiceWorkerGlobalScope' in globalThis ? undefined : load,
     persist: canAskToPersist() ? async () => void (await navigator.storage.persist()) : undefined,
     onLeaving: leaving => {

@@ -33,19 +33,20 @@ export function pageParts(clock: ReturnType<typeof workerClock> = workerClock())
 }
 
 /**
- * A whole platform, whose other parts come from an engine that may still be loading. `engine`
- * answers it once it is there.
+ * A whole platform, whose other parts come from an engine that may still be loading. `engineParts`
+ * answers them once it is there.
  */
 export function platformBefore(
-  engine: () => { engineParts(page: PageParts): EngineParts } | undefined
+  engineParts: (page: PageParts) => EngineParts | undefined
 ): Platform {
   const page = pageParts()
-  const parts = (): EngineParts => engine()?.engineParts(page) ?? notLoadedYet()
+  const parts = (): EngineParts => engineParts(page) ?? notLoadedYet()
   return {
     ...page,
     verifier: { verify: (...signed) => parts().verifier.verify(...signed) },
     identity: seed => parts().identity(seed),
     network: settings => parts().network(settings),
+    loadMemberPeer: () => parts().loadMemberPeer(),
     clusterKey: (secret, cluster) => parts().clusterKey(secret, cluster),
     isLocal: address => parts().isLocal(address),
     checkAddress: address => parts().checkAddress(address)

@@ -11,6 +11,7 @@ import { memoryStorage } from '../../adapters/memory/memory-storage.ts'
 import { systemClock } from '../../adapters/system/system-clock.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
 import { Inspector } from '../../protocol/inspection/inspector.ts'
+import { MemberPeer } from '../../protocol/roles/member-peer.ts'
 import { rowMigration } from '../../store/disk/row-format.ts'
 import type { Platform } from '../../store/runtime/platform.ts'
 
@@ -39,6 +40,7 @@ export function nodejsPlatform(): Platform {
     },
     network: settings =>
       libp2pNetwork({ ...settings, transports: nodejsTransports, clock, random }),
+    loadMemberPeer: async () => MemberPeer,
     clusterKey: nodejsClusterKey,
     inspector: ringPeer => new Inspector(ringPeer),
     isLocal,

@@ -11,6 +11,7 @@ import { systemClock } from '../../adapters/system/system-clock.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
 import { StoreError } from '../../core/errors.ts'
 import { isKeyId, type PeerId } from '../../core/identifiers.ts'
+import { MemberPeer } from '../../protocol/roles/member-peer.ts'
 import { issuedTicket } from '../../store/access/issuing.ts'
 import type { TicketGrant, TicketOptions } from '../../store/api/access.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
@@ -148,6 +149,7 @@ function memoryPlatform(): Platform {
     },
     clock: systemClock(),
     random: systemRandom(),
+    loadMemberPeer: async () => MemberPeer,
     verifier: ed25519Verifier,
     identity: ed25519Identity,
     storage: () => memoryStorage(),

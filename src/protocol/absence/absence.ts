@@ -4,7 +4,7 @@
  * A peer that was out of the ring meanwhile still holds the deleted values. Owners refuse them, but
  * the peer must not show them either. So each peer notes up to which cluster time it knows all
  * deletes. Every hello tells the cluster time. If that is later by nearly the grace period, the
- * peer rejoins (`rejoin.ts`).
+ * peer rejoins (`rejoin.ts`). A client holds no copies, so it only counts the absence.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { BatchOperation } from '../machine/effect.ts'
@@ -13,10 +13,10 @@ import type { Task } from '../machine/task.ts'
 import { contactKey, decodeNote, encodeNote, type ContactNote } from '../membership/contact-note.ts'
 import type { PutCoordinator } from '../requests/put-coordinator.ts'
 import type { MessageOf } from '../wire/messages.ts'
-import { discardKey } from './discard.ts'
-import { Rejoin, type RejoinParts } from './rejoin.ts'
+import type { Rejoin, RejoinParts } from './rejoin.ts'
 import { Vouchers } from './vouchers.ts'
 import { ceilingAt } from '../../core/ceiling.ts'
+import { discardKey } from '../machine/storage-layout.ts'
 
 /**
  * How often the note is looked at, the most time in contact that a crash can lose, and the time for
@@ -24,8 +24,16 @@ import { ceilingAt } from '../../core/ceiling.ts'
  */
 const absenceMs = { look: 5000, note: 300_000, margin: 2000 } as const
 
-export interface AbsenceParts extends RejoinParts {
-  readonly coordinator: PutCoordinator
+export interface AbsenceParts extends Pick<
+  RejoinParts,
+  'io' | 'routing' | 'membership' | 'detector' | 'time'
+> {
+  readonly member:
+    | (Pick<RejoinParts, 'gaps' | 'graves' | 'transfer'> & {
+        readonly coordinator: PutCoordinator
+        rejoinAfterAbsence(toldMs: number, isResumed: boolean): Rejoin
+      })
+    | undefined
 }
 
 export class Absence extends Machine<AbsenceParts> {
@@ -89,8 +97,11 @@ export class Absence extends Machine<AbsenceParts> {
   }
 
   pinged(from: PeerId, { id, timeMs, missed }: MessageOf<'ping'>): void {
-    const { routing, membership, gaps, graves, detector, time } = this.parts
+    const { routing, membership, member, detector, time } = this.parts
     if (timeMs > 0) this.#told(timeMs)
+    // Nobody pings a client.
+    if (member === undefined) return
+    const { gaps, graves } = member
     const mayVouch = !routing.isClosed() && membership.status === 'up'
     const seen = missed.filter(peer => detector.isConnected(peer))
     const nowMs = time.at(this.io.now)
@@ -178,8 +189,14 @@ export class Absence extends Machine<AbsenceParts> {
     // Back in the ring, it would acknowledge writes and then stop with them.
     if (this.parts.membership.status === 'left') return
     this.count += 1
-    this.rejoin = new Rejoin(this.parts, toldMs, this.#wasInDoubt)
-    this.parts.time.stop()
+    const { member, time } = this.parts
+    if (member === undefined) {
+      // After a suspension, nobody has told the time yet.
+      if (toldMs > time.latestMs) time.follow(toldMs)
+      return this.decided()
+    }
+    this.rejoin = member.rejoinAfterAbsence(toldMs, this.#wasInDoubt)
+    time.stop()
     this.#writeNote()
     this.rejoin.begin()
   }
@@ -189,18 +206,19 @@ export class Absence extends Machine<AbsenceParts> {
    * last.
    */
   #look(): void {
-    const { time, coordinator, transfer } = this.parts
+    const { time, member } = this.parts
     this.#noteAlone()
-    if (!transfer.isRunning) this.vouchers.prune()
+    if (member?.transfer.isRunning !== true) this.vouchers.prune()
     const before = this.#noted
     const timeMs = time.at(this.io.now)
     const isStale =
       before === undefined || timeMs - before.timeMs >= Math.min(this.#settleMs, absenceMs.note)
     if ((isStale || !time.isShared) && this.#heardFrom !== undefined)
       this.io.send(this.#heardFrom, { type: 'ping', id: this.io.nextId(), timeMs, missed: [] })
-    if (!isStale && (coordinator.lastMs < before.confirmedMs || !this.#hasSettled)) return
+    const { lastMs, openSinceMs } = member?.coordinator ?? { lastMs: 0, openSinceMs: timeMs }
+    if (!isStale && (lastMs < before.confirmedMs || !this.#hasSettled)) return
     if (this.#hasSettled)
-      this.confirmedMs = Math.max(coordinator.openSinceMs - absenceMs.margin, this.confirmedMs)
+      this.confirmedMs = Math.max(openSinceMs - absenceMs.margin, this.confirmedMs)
     this.#writeNote()
   }
 

@@ -14,14 +14,19 @@ import { Machine } from '../machine/io.ts'
 import { spawn, wait, type Task } from '../machine/task.ts'
 import { keepers } from '../membership/wanted-peers.ts'
 import { otherMembers } from '../partition/routing.ts'
-import type { AbsenceParts } from './absence.ts'
+import type { PutCoordinator } from '../requests/put-coordinator.ts'
+import type { RejoinParts } from './rejoin.ts'
 
 const askEveryMs = 1000
 /** Time for settling devices to notice that the last owner is leaving, and to become its heirs. */
 const heirsMs = 5000
 export const partingMs = 30_000
 
-export class Departure extends Machine<AbsenceParts> {
+export interface DepartureParts extends RejoinParts {
+  readonly coordinator: PutCoordinator
+}
+
+export class Departure extends Machine<DepartureParts> {
   /** True from the call until the announcement. */
   isUnderWay = false
   /** True once all reachable members know that this peer is leaving. */

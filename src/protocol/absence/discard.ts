@@ -11,14 +11,11 @@ import { epochOf } from '../../core/identifiers.ts'
 import type { CompletionParts } from '../handoff/completion.ts'
 import { hintsStored } from '../handoff/hint-book.ts'
 import type { Effect, ScannedRow } from '../machine/effect.ts'
-import { keyOfRow, metaKey, prefixes, type LocalRow } from '../machine/storage-layout.ts'
+import { keyOfRow, prefixes, type LocalRow } from '../machine/storage-layout.ts'
 import type { Task } from '../machine/task.ts'
 import { ownersOf, partitionOfKey } from '../partition/routing.ts'
 import type { RowChange } from '../replica/row-operation.ts'
 import { updateAll } from '../replica/row-walk.ts'
-
-/** Meta row in which earlier releases noted a discard that was under way. */
-export const discardKey: Uint8Array = metaKey('discard')
 
 /** The copies in `partitions` whose epoch is below `keptFrom`. */
 interface Extent {

@@ -75,7 +75,9 @@ export interface GateParts {
   readonly membership: Membership
   readonly revocations: { has(peer: PeerId): boolean }
   readonly cutoffs: { ends(peer: PeerId, terms: TicketTerms): boolean }
-  readonly quotas: { takes(client: PeerId, request: ClientRequest, nowMs: number): boolean }
+  readonly member:
+    | { readonly quotas: { takes(client: PeerId, request: ClientRequest, nowMs: number): boolean } }
+    | undefined
   readonly recognition: { answer(from: PeerId, question: MessageOf<'recognise'>): void }
   readonly clocks: { tell(peer: PeerId, askedMs: number): void }
   readonly absence: { pinged(from: PeerId, ping: MessageOf<'ping'>): void }
@@ -289,7 +291,7 @@ export class Gate extends Machine<GateParts> {
       this.parts.membership.answerClient(from, message)
     else if (message.type === 'recognise') this.parts.recognition.answer(from, message)
     else if (message.type === 'clock') this.parts.clocks.tell(from, message.askedMs)
-    else if (!this.parts.quotas.takes(from, message, this.nowMs)) {
+    else if (this.parts.member?.quotas.takes(from, message, this.nowMs) !== true) {
       this.io.count('refused.ERR_OVERLOADED')
       this.io.send(from, refusalOf(message, 'overloaded'))
     } else if (isGranted(this.#grantsOf(from), message)) return message

@@ -14,39 +14,29 @@ import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { mendsMax } from '../../core/limits.ts'
 import { storedFormat } from '../../core/stored-format.ts'
 import type { Absence } from '../absence/absence.ts'
-import type { CompletionParts } from '../handoff/completion.ts'
-import { settledRingKey } from '../handoff/transfer.ts'
 import type { BatchOperation } from '../machine/effect.ts'
-import { Machine } from '../machine/io.ts'
+import { Machine, type Io } from '../machine/io.ts'
 import {
   encodeNumber,
-  encodeRow,
   epochLeaseKey,
   formatKey,
-  keyOfRow,
-  parseHintKey,
   prefixes,
-  rowKey
+  indexedRow
 } from '../machine/storage-layout.ts'
 import { spawn, type Task } from '../machine/task.ts'
 import { contactKey } from '../membership/contact-note.ts'
+import type { Membership } from '../membership/membership.ts'
 import { takeMintingId } from '../membership/minting-id.ts'
-import { indexHeaderBytes } from '../partition/index-rows.ts'
-import { indexedRow } from '../partition/key-index.ts'
-import { ownersOf } from '../partition/routing.ts'
 import type { EpochLease } from '../replica/epoch-lease.ts'
-import type { Graves } from '../replica/graves.ts'
-import { parseTombstoneKey, tombstoneOperations } from '../replica/tombstone-index.ts'
-import { parseValueKey } from './value-key.ts'
+import type { DamagedCopies } from './damaged-copies.ts'
 
-export interface DamagedRowsParts extends CompletionParts {
-  readonly lease: EpochLease
+export interface DamagedRowsParts {
+  readonly io: Io
   readonly absence: Absence
-  readonly logs: { broke(): void }
-  readonly graves: Graves
+  readonly membership: Membership
   /** Rows of the store that never change: the peer's key pair and its cluster. */
   readonly fixedRows: readonly BatchOperation[]
-  copyLost(key: Uint8Array): void
+  readonly member: { readonly damagedCopies: DamagedCopies; readonly lease: EpochLease } | undefined
 }
 
 export class DamagedRows extends Machine<DamagedRowsParts> {
@@ -65,94 +55,41 @@ export class DamagedRows extends Machine<DamagedRowsParts> {
   }
 
   *#mend(storageKey: Uint8Array): Task<unknown> {
-    const { values, index, membership } = this.parts
+    const { membership, member } = this.parts
     const gone: BatchOperation = { type: 'delete', key: storageKey }
     switch (storageKey[0]) {
-      case prefixes.row[0]:
-        this.parts.copyLost(keyOfRow(storageKey))
-        return yield* this.#mendCopy(gone, keyOfRow(storageKey))
-      case prefixes.value[0]:
-        return yield* values.lose(parseValueKey(storageKey))
-      case prefixes.index[0]:
-        return yield* this.#mendCopy(gone, storageKey.subarray(indexHeaderBytes))
-      case prefixes.expiry[0]:
-      case prefixes.tombstone[0]:
-        return yield* this.#mendCopy(gone, parseTombstoneKey(storageKey)?.key ?? storageKey)
-      case prefixes.hint[0]:
-        return yield* this.#mendHint(gone)
-      case prefixes.sum[0]:
-        return index.sums.mend(storageKey) || (yield* this.io.write([gone]))
       case prefixes.member[0]:
         return yield* this.io.write([membership.rowAt(storageKey) ?? gone])
-      case prefixes.log[0]:
-        this.parts.logs.broke()
-        return yield* this.io.write([gone])
       case prefixes.grave[0]:
       case prefixes.edit[0]:
       case prefixes.outbox[0]:
       case prefixes.kept[0]:
       case prefixes.cursor[0]:
         return yield* this.io.write([gone])
+      case prefixes.row[0]:
+      case prefixes.value[0]:
+      case prefixes.index[0]:
+      case prefixes.expiry[0]:
+      case prefixes.tombstone[0]:
+      case prefixes.hint[0]:
+      case prefixes.sum[0]:
+      case prefixes.log[0]:
+        return yield* member?.damagedCopies.mend(gone) ?? this.io.write([gone])
       default:
         return yield* this.#mendMeta(gone)
     }
   }
 
-  /** Writes a copy again with its index and tombstone rows. */
-  #mendCopy(gone: BatchOperation, key: Uint8Array): Task<boolean> {
-    const { replica, hints, routing } = this.parts
-    return replica.update(key, row => {
-      if (row === undefined)
-        return { row, operations: [gone, { type: 'delete', key: rowKey(key) }], isReindexed: true }
-      // A transfer may have skipped the damaged row. Then the copy is neither owned nor owed.
-      const owners = ownersOf(routing, key)
-      const owed =
-        owners.includes(routing.self) || hints.holds(key)
-          ? []
-          : hints.store(owners, key, row.record)
-      const copy: BatchOperation = { type: 'put', key: rowKey(key), value: encodeRow(row) }
-      return {
-        row,
-        operations: [gone, copy, ...tombstoneOperations(key, undefined, row), ...owed],
-        isReindexed: true
-      }
-    })
-  }
-
-  /**
-   * The target of a hint that is not in memory is uncertain, so the copy is owed to all owners.
-   * Without a copy, the hint's key may be the damaged part. Then a new transfer pass finds the
-   * copy; after a crash, the next start makes that pass.
-   */
-  *#mendHint(gone: BatchOperation): Task {
-    const { replica, hints, routing, transfer } = this.parts
-    const { target, key } = parseHintKey(gone.key) ?? { target: routing.self, key: gone.key }
-    const copy = { isFound: false }
-    const isDurable = yield* replica.update(key, row => {
-      if (row === undefined)
-        return { row, operations: [gone, { type: 'delete', key: settledRingKey }] }
-      copy.isFound = true
-      const targets =
-        hints.find(target, key) === undefined
-          ? ownersOf(routing, key).filter(owner => owner !== routing.self)
-          : [target]
-      return { row, operations: [gone, ...hints.store(targets, key, row.record)] }
-    })
-    if (isDurable && !copy.isFound) transfer.restart()
-  }
-
   *#mendMeta({ key }: BatchOperation): Task {
-    const { lease, absence, membership, transfer, index, graves, fixedRows } = this.parts
-    if (equalBytes(key, epochLeaseKey)) return lease.renew()
+    const { absence, membership, member, fixedRows } = this.parts
+    if (equalBytes(key, epochLeaseKey)) return member?.lease.renew()
     if (equalBytes(key, contactKey)) return absence.noteAgain()
     const rows: readonly BatchOperation[] = [
       { type: 'put', key: formatKey, value: encodeNumber(storedFormat) },
       membership.identityRow(),
-      transfer.settledRow(),
-      index.sums.summedRow(),
       indexedRow,
       takeMintingId,
-      graves.timesRow(),
+      ...(member?.damagedCopies.metaRows() ?? []),
       ...fixedRows
     ]
     const row = rows.find(each => equalBytes(each.key, key))

@@ -15,7 +15,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { equalSums, type TrieSum } from '../../core/merkle/trie-sum.ts'
 import type { BatchOperation } from '../machine/effect.ts'
 import { Machine, storageRetryMs } from '../machine/io.ts'
-import { metaKey } from '../machine/storage-layout.ts'
+import { settledRingKey } from '../machine/storage-layout.ts'
 import { all, spawn, type Task } from '../machine/task.ts'
 import { ownersInBoth, type Rings } from '../membership/rings.ts'
 import { indexedKeys, indexRange } from '../partition/index-rows.ts'
@@ -24,8 +24,6 @@ import { updateAll } from '../replica/row-walk.ts'
 import type { Gaps } from './gaps.ts'
 import type { Sender, SenderParts } from './sender.ts'
 
-/** Meta row with the digest of the settled ring. */
-export const settledRingKey: Uint8Array = metaKey('settled-ring')
 const unsettled: BatchOperation = { type: 'delete', key: settledRingKey }
 
 export interface TransferParts extends SenderParts {

@@ -19,6 +19,7 @@ import type { Dot } from '../../core/versions/dot.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 import { readRecord, recordBytesGuess, writeRecord } from '../../core/versions/record-codec.ts'
 import { borrowWriter, finishBorrowed } from '../../core/bytes/scratch.ts'
+import type { BatchOperation } from './effect.ts'
 
 export const prefixes: {
   readonly [
@@ -86,6 +87,22 @@ export function firstFormatSpareKey(name: string): Uint8Array {
 
 /** Meta row with the number of the rows' format, from format 3 on. */
 export const formatKey: Uint8Array = metaKey('format')
+
+/** Meta row in which earlier releases noted a discard that was under way. */
+export const discardKey: Uint8Array = metaKey('discard')
+
+/** Meta row with the digest of the settled ring. */
+export const settledRingKey: Uint8Array = metaKey('settled-ring')
+
+/** Meta row that is there when every record has its index row. */
+export const indexedKey: Uint8Array = metaKey('indexed')
+export const indexedRow: BatchOperation = { type: 'put', key: indexedKey, value: Uint8Array.of(1) }
+
+/**
+ * Meta row that says that a partition without a row is empty. It is absent in a new storage and
+ * after an index rebuild.
+ */
+export const summedKey: Uint8Array = metaKey('summed')
 
 /** Meta row of the first epoch that was never leased. */
 export const epochLeaseKey: Uint8Array = metaKey('epoch-lease')

@@ -93,7 +93,7 @@ export interface MembershipParts {
   readonly neighbourhood: Pick<Neighbourhood, 'neighbours'>
   readonly clientViews: { takesTurn(neighbour: PeerId): boolean }
   readonly recognition: { ignores(record: MemberRecord): boolean }
-  readonly departure: { heard(from: PeerId): void }
+  readonly member: { readonly departure: { heard(from: PeerId): void } } | undefined
   readonly gate: {
     readonly isClient: boolean
     readonly clients: ReadonlyMap<PeerId, unknown>
@@ -417,7 +417,7 @@ export class Membership extends Machine<MembershipParts> {
       // No member begins an exchange with a transient client. If its first reply was lost, the
       // client would wait for ever.
       if (this.shared === this.#view && this.#view.get(from) === undefined) this.compare(from)
-      if (this.#own.status === 'left') this.parts.departure.heard(from)
+      if (this.#own.status === 'left') this.parts.member?.departure.heard(from)
       else if (this.#view.get(from)?.status === 'left') this.#parting.add(from)
       this.#tellParting()
       this.#knowsMembers()

@@ -23,15 +23,12 @@ import type { Position } from '../../core/ring/position.ts'
 import { recordHashBytes } from '../../core/versions/record-hash.ts'
 import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
 import { Machine, storageRetryMs, type Io } from '../machine/io.ts'
-import { metaKey, prefixes, type LocalRow } from '../machine/storage-layout.ts'
+import { prefixes, type LocalRow } from '../machine/storage-layout.ts'
 import { all, Semaphore, spawn, wait, type Task } from '../machine/task.ts'
 import { indexHeaderBytes, indexOperation, indexRange, isIndexRow } from './index-rows.ts'
 import { PartitionSums, type StoredSums } from './partition-sums.ts'
 import { positionOf } from './routing.ts'
 
-/** Meta row that is there when every record has its index row. */
-export const indexedKey: Uint8Array = metaKey('indexed')
-export const indexedRow: BatchOperation = { type: 'put', key: indexedKey, value: Uint8Array.of(1) }
 /** Partitions that one write looks at to make room. */
 const trimStepMax = 8
 /** Pause between two partitions that are loaded in the background. */

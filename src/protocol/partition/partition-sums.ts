@@ -9,19 +9,13 @@
  *
  * Batches may fail, but must become durable in the order in which they were issued.
  */
-import { noSum, type TrieSum } from '../../core/merkle/trie-sum.ts'
 import { sumRowsMax } from '../../core/limits.ts'
 import type { MerkleTrie } from '../../core/merkle/merkle-trie.ts'
+import { noSum, type TrieSum } from '../../core/merkle/trie-sum.ts'
 import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
 import { Machine, storageRetryMs, Timer } from '../machine/io.ts'
-import { metaKey, prefixes } from '../machine/storage-layout.ts'
+import { prefixes, summedKey } from '../machine/storage-layout.ts'
 import { spawn, type Task } from '../machine/task.ts'
-
-/**
- * Meta row that says that a partition without a row is empty. It is absent in a new storage and
- * after an index rebuild.
- */
-export const summedKey: Uint8Array = metaKey('summed')
 
 /** How long a partition is without writes before its sum is written. */
 export const quietMs = 15_000

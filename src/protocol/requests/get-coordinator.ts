@@ -68,7 +68,7 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
     super.finish()
     // Owners take only its own writes from a client.
     if (this.parts.gate.isClient) return
-    const { routing, replica } = this.parts
+    const { routing, partBytesMax } = this.parts
     const { key } = this.asked
     // The current owners: a peer that has lost the key since it replied would refuse the repair.
     const owners = routing.ring().owners(this.partition)
@@ -76,7 +76,7 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
       this.#merged,
       this.#copies,
       owners,
-      replica.partBytesMax
+      partBytesMax
     )) {
       const lane = records.length === 1 ? 'request' : 'bulk'
       for (const record of records)
@@ -148,7 +148,7 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
     // After the answer, values are needed only for a repair. A large one is left to anti-entropy.
     if (
       this.isSettled &&
-      valueBytes(this.#merged) > firstReplyBytesMax(this.parts.replica.partBytesMax, false)
+      valueBytes(this.#merged) > firstReplyBytesMax(this.parts.partBytesMax, false)
     )
       return false
     const from = this.#firstMissing()

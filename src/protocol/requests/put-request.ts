@@ -14,9 +14,11 @@ import { Machine, Timer } from '../machine/io.ts'
 import { nextCoordinator, ownersOf, partitionOfKey, waits } from '../partition/routing.ts'
 import type { PutCall, PutStatus } from '../wire/messages.ts'
 import { nothingWritten } from '../wire/refusals.ts'
-import type { PutAnswer, PutCoordinatorParts } from './put-coordinator.ts'
+import type { PutAnswer, PutCoordinator } from './put-coordinator.ts'
+import type { RequestParts } from './quorum-request.ts'
 
-export interface PutRequestParts extends PutCoordinatorParts {
+export interface PutRequestParts extends RequestParts {
+  readonly member: { readonly coordinator: PutCoordinator } | undefined
   readonly settling: { readonly isUnderWay: boolean }
   readonly neighbourhood: { isBehindGateway(peer: PeerId): boolean }
   /** The open puts of this peer's callers, by the number of the call. */
@@ -95,18 +97,19 @@ export class PutRequest extends Machine<PutRequestParts> {
   /** Hands the put to the next coordinator. */
   #next(): void {
     if (this.#state !== 'waiting') return
-    const { routing, coordinator } = this.parts
+    const { routing, member } = this.parts
     const chosen = this.#chooseCoordinator()
     if (chosen === undefined) return this.#exhausted()
     this.#tried.add(chosen)
     if (chosen !== routing.self) return this.#forward(chosen)
+    if (member === undefined) return this.#next()
     this.#state = 'coordinating'
     const answered = (answer: PutAnswer): void => {
       if (this.#state === 'ended') return
       this.#state = 'waiting'
       this.#answered(chosen, answer)
     }
-    coordinator.start(
+    member.coordinator.start(
       chosen,
       { ...this.put, timeoutMs: Math.max(Math.round(this.#deadlineMs - this.nowMs), 1) },
       answered
@@ -118,11 +121,11 @@ export class PutRequest extends Machine<PutRequestParts> {
    * any other that is as durable.
    */
   #chooseCoordinator(): PeerId | undefined {
-    const { routing, coordinator, affinity, puts } = this.parts
+    const { routing, member, affinity, puts } = this.parts
     const partition = partitionOfKey(routing.ring(), this.put.key)
     if (this.put.notHere === 'ever' || (this.put.notHere !== undefined && this.#isUncertain))
       this.#tried.add(routing.self)
-    const isUnfit = routing.isClosed() || coordinator.isStalled
+    const isUnfit = routing.isClosed() || member?.coordinator.isStalled === true
     const other = isUnfit
       ? nextCoordinator(
           routing,

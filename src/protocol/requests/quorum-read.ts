@@ -16,7 +16,6 @@ import type { StoredRecord } from '../../core/versions/record.ts'
 import type { CallOutcome, QuorumOutcome } from '../machine/effect.ts'
 import type { Membership } from '../membership/membership.ts'
 import { firstReachable, waits } from '../partition/routing.ts'
-import type { Replica } from '../replica/replica.ts'
 import type { Message, MessageOf } from '../wire/messages.ts'
 import { quorumIn, QuorumRequest, type RequestParts } from './quorum-request.ts'
 import type { Witness } from '../machine/witness.ts'
@@ -30,7 +29,8 @@ export interface ReadCall {
 
 export interface ReadParts extends RequestParts {
   readonly membership: Pick<Membership, 'compare'>
-  readonly replica: Replica
+  readonly partBytesMax: number
+  readonly member: { readonly spares: { release(peer: PeerId): void } } | undefined
   readonly reserves: { mayHaveRefused(siblings: number): boolean }
   readonly witness: Witness
   readonly equivocations: Equivocations
@@ -297,7 +297,7 @@ export abstract class QuorumRead<
     const id = this.sentAtMs.has(peer) ? this.expect<ReadReply['type']>(this) : this.#id
     this.tally = askAgain(this.tally, peer)
     this.#open.set(peer, { id, isOwner: this.owners.includes(peer) })
-    this.parts.spares.release(peer)
+    this.parts.member?.spares.release(peer)
     this.send(peer, this.request(id, peer))
   }
 

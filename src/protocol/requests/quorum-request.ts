@@ -11,7 +11,6 @@ import { ownersInBoth } from '../membership/rings.ts'
 import type { Rpc, Waiter } from '../membership/rpc.ts'
 import { waits, type Routing } from '../partition/routing.ts'
 import type { Message, Reply } from '../wire/messages.ts'
-import type { SpareCopies } from './spare-copies.ts'
 
 export interface RequestParts {
   readonly io: Io
@@ -19,7 +18,6 @@ export interface RequestParts {
   readonly gate: { readonly isClient: boolean }
   readonly routing: Routing
   readonly detector: FailureDetector
-  readonly spares: SpareCopies
 }
 
 export abstract class QuorumRequest<Parts extends RequestParts> extends Machine<Parts> {

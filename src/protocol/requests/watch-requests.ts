@@ -9,7 +9,7 @@ import { Machine, Timer } from '../machine/io.ts'
 import { firstReachable } from '../partition/routing.ts'
 import { fetchOf, type MessageOf } from '../wire/messages.ts'
 import type { RequestParts } from './quorum-request.ts'
-import { watchedPartition, watchName, watchNamesOf, type Watched } from './watch-server.ts'
+import { watchedPartition, watchName, watchNamesOf, type Watched } from './watched.ts'
 
 /**
  * Time until the lease is renewed. After a change it is short, and limits a hot key to ten reads a

@@ -3,25 +3,20 @@
  * list. The watcher is notified while it knows another version. A new lease has a new version, so a
  * watcher whose lease was lost reads again.
  */
-import { toMapKey } from '../../core/bytes/bytes.ts'
 import { Counts } from '../../core/containers/counts.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { watchersMax } from '../../core/limits.ts'
-import type { Ring } from '../../core/ring/ring.ts'
-import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
 import type { Gate } from '../access/gate.ts'
 import { Machine, Timer } from '../machine/io.ts'
-import { partitionOfKey, partitionOfList, type Routing } from '../partition/routing.ts'
+import type { Routing } from '../partition/routing.ts'
 import type { MessageOf } from '../wire/messages.ts'
 import { refusalOf } from '../wire/refusals.ts'
+import { watchedPartition, watchName, watchNamesOf } from './watched.ts'
 
 /**
  * First pause before a notification is repeated. It doubles, until the watcher renews its lease.
  */
 const repeatMs = 1000
-
-/** A key, or the prefix of a list's keys. */
-export type Watched = Pick<MessageOf<'fetch'>, 'key' | 'isList'>
 
 interface Watcher {
   readonly from: PeerId
@@ -126,19 +121,4 @@ export class WatchServer extends Machine<{ readonly routing: Routing; readonly g
     })
     watcher.timer.at(Math.min(this.nowMs + repeatMs * 2 ** watcher.notices++, untilMs))
   }
-}
-
-export function watchName({ key, isList }: Watched): string {
-  return (isList ? 'l' : 'k') + toMapKey(key)
-}
-
-/** The watches that a change of this key concerns: its own, and its list's. */
-export function watchNamesOf(key: Uint8Array): readonly string[] {
-  const [list] = partsOf(key) ?? []
-  const own = watchName({ key, isList: false })
-  return list === undefined ? [own] : [own, watchName({ key: listPrefix(list), isList: true })]
-}
-
-export function watchedPartition(ring: Ring, { key, isList }: Watched): number {
-  return isList ? partitionOfList(ring, key) : partitionOfKey(ring, key)
 }

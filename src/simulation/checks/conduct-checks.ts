@@ -258,7 +258,7 @@ export class ConductChecks {
       return (
         sloppy ||
         kind !== 'get' ||
-        ringPeer?.gaps.isIn(partitionOfKey(ringPeer.ring(), bytesOfKey(key))) !== true
+        ringPeer?.member?.gaps.isIn(partitionOfKey(ringPeer.ring(), bytesOfKey(key))) !== true
       )
     }
     const isEnough = (owners: readonly PeerId[]): boolean => {

@@ -43,7 +43,7 @@ function viewDivergences(cluster: Cluster): readonly string[] {
   if (views.size > 1) found.push(`there are ${views.size} views of the members`)
   if (rings.size > 1) found.push(`there are ${rings.size} rings`)
   for (const peer of peers)
-    if (peer.hints.waiting().length > 0)
+    if (peer.member !== undefined && peer.hints.waiting().length > 0)
       found.push(
         `${peer.self} has ${peer.hints
           .waiting()

@@ -50,7 +50,7 @@ export class LastWriteChecks {
     const { ringPeer, startedAtMs } = this.#cluster.peer(coordinator)
     // A retry through another owner is answered with the first attempt's dot.
     if (
-      ringPeer?.operations.mintingId !== replicaOf(dot.actor) ||
+      ringPeer?.member?.operations.mintingId !== replicaOf(dot.actor) ||
       !this.#cluster.owners(key, coordinator).includes(coordinator)
     )
       return

@@ -65,7 +65,7 @@ async function watched(cluster: Cluster): Promise<readonly string[]> {
           name === 'storage'
             ? cluster.peer(peer).storage.underWay
             : {
-                puts: ringPeer.coordinator.open,
+                puts: ringPeer.member?.coordinator.open ?? new Map(),
                 calls: ringPeer.puts,
                 gets: ringPeer.reads.byCall
               }[name].size
@@ -86,6 +86,7 @@ async function watched(cluster: Cluster): Promise<readonly string[]> {
 }
 
 function overfull(peer: PeerId, ringPeer: RingPeer): readonly string[] {
+  if (ringPeer.member === undefined) return []
   const [remembered, cached] = [ringPeer.coordinator.remembered.size, ringPeer.replica.cached]
   const found: string[] = []
   if (remembered > rememberedRequestsMax)

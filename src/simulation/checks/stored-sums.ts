@@ -5,8 +5,8 @@
 import { MerkleTrie } from '../../core/merkle/merkle-trie.ts'
 import { positionBytes } from '../../core/ring/position.ts'
 import { equalSums, noSum } from '../../core/merkle/trie-sum.ts'
-import { partitionOfSumKey, sumOfRow, summedKey } from '../../protocol/partition/partition-sums.ts'
-import { prefixes } from '../../protocol/machine/storage-layout.ts'
+import { partitionOfSumKey, sumOfRow } from '../../protocol/partition/partition-sums.ts'
+import { prefixes, summedKey } from '../../protocol/machine/storage-layout.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { SimulatedStorage } from '../cluster/simulated-storage.ts'
 

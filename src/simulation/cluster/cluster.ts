@@ -330,7 +330,8 @@ export class Cluster {
     return (
       !this.running().some(
         ({ ringPeer }) =>
-          ringPeer !== undefined && (ringPeer.settling.isUnderWay || ringPeer.spares.isHolding)
+          ringPeer !== undefined &&
+          (ringPeer.settling.isUnderWay || ringPeer.member?.spares.isHolding === true)
       ) && this.#isAtRest()
     )
   }
@@ -348,7 +349,7 @@ export class Cluster {
           peer.view.digest === digest &&
           peer.status === 'up' &&
           !peer.isMoving &&
-          peer.hints.waiting().length === 0
+          (peer.member?.hints.waiting().length ?? 0) === 0
       ) &&
       active.every(a =>
         active.every(

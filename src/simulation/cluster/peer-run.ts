@@ -15,6 +15,7 @@ import type { Storage } from '../../ports/storage.ts'
 import type { Effect, PutOutcome } from '../../protocol/machine/effect.ts'
 import type { Message } from '../../protocol/wire/messages.ts'
 import { Inspector } from '../../protocol/inspection/inspector.ts'
+import { MemberPeer } from '../../protocol/roles/member-peer.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -170,6 +171,7 @@ export class PeerRun {
       identity: () => simulatedSigner(peer),
       storage: () => this.#storage(),
       network: () => this.#network(),
+      loadMemberPeer: async () => MemberPeer,
       clusterKey: async secret => simulatedSigner(`key${secret}` as PeerId),
       inspector: ringPeer =>
         this.#host.parts.profile.durable === false ? undefined : new Inspector(ringPeer),
@@ -189,11 +191,12 @@ export class PeerRun {
       hides: this.#host.parts.hides,
       starts: ringPeer => {
         this.ringPeer = ringPeer
+        ringPeer.reserves.siblingsMax =
+          this.#host.parts.profile.heldSiblingsMax ?? ringPeer.reserves.siblingsMax
+        if (ringPeer.member === undefined) return
         ringPeer.hints.bytesMax = this.#host.parts.profile.hintBytesMax ?? ringPeer.hints.bytesMax
         ringPeer.graves.bytesMax =
           this.#host.parts.profile.gravesBytesMax ?? ringPeer.graves.bytesMax
-        ringPeer.reserves.siblingsMax =
-          this.#host.parts.profile.heldSiblingsMax ?? ringPeer.reserves.siblingsMax
       },
       performs: effect => !this.isOver && this.#host.survives() && this.#performs(effect),
       threw: error => observer.threw(peer, error)

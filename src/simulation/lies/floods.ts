@@ -17,7 +17,7 @@ export async function hintFlood(scene: LieScene): Promise<void> {
   for (let sent = 0; sent < count; sent++)
     liar.replicate(outsider, keys[sent % keys.length] ?? key, liar.record(1, value), [second])
   await cluster.run(1000)
-  const bytes = cluster.peer(outsider).ringPeer?.hints.targets.get(second)?.bytes ?? 0
+  const bytes = cluster.peer(outsider).ringPeer?.member?.hints.targets.get(second)?.bytes ?? 0
   scene.expect(
     bytes <= smallLimits.hintBytesMax,
     `${outsider} keeps more than ${smallLimits.hintBytesMax} bytes of hints for a peer`

@@ -168,7 +168,7 @@ export class LieScene {
       const { heldSiblingsMax } = smallLimits
       if (event.record.siblings.length > heldSiblingsMax)
         this.found(`${peer} keeps more than ${heldSiblingsMax} siblings of a key`)
-      if ((this.cluster.peer(peer).ringPeer?.index.keys ?? 0) > smallLimits.keysMax)
+      if ((this.cluster.peer(peer).ringPeer?.member?.index.keys ?? 0) > smallLimits.keysMax)
         this.found(`${peer} keeps more than keysMax keys`)
     }
   }

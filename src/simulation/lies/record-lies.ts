@@ -47,7 +47,7 @@ async function forgedEpochs(scene: LieScene): Promise<void> {
   const { cluster, liar } = scene
   const { key, first } = await scene.target()
   const { ringPeer } = cluster.peer(first)
-  if (ringPeer === undefined) return
+  if (ringPeer?.member === undefined) return
   const before = ringPeer.lease.next
   const actors = Array.from({ length: 2 * epochLeaseSize }, (_, index) =>
     actorOf(ringPeer.operations.mintingId, Math.max(before - epochLeaseSize, 0) + index)

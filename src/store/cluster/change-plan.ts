@@ -9,6 +9,7 @@ import { membersMax, nameBytesMax, weightMax } from '../../core/limits.ts'
 import { memberNamed, type Named } from '../../core/members/member-name.ts'
 import { isGone } from '../../core/members/member-record.ts'
 import { createRing, type Ring, type RingMember } from '../../core/ring/ring.ts'
+import type { KeyIndex } from '../../protocol/partition/key-index.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { ChangePlan, MoveSize } from '../api/members.ts'
 import { OptionReader } from '../../support/option-reader.ts'
@@ -20,7 +21,7 @@ const newWeightDefault = 4
 /** What a plan needs of a peer. A tab that does not run the peer has it too. */
 interface Planner extends Pick<RingPeer, 'self' | 'ring'> {
   readonly view: { all(): readonly Named[] }
-  readonly index: Pick<RingPeer['index'], 'keys' | 'isComplete' | 'sizeOf'>
+  readonly member: { readonly index: Pick<KeyIndex, 'keys' | 'isComplete' | 'sizeOf'> } | undefined
   rings(): { readonly serving: Ring }
 }
 
@@ -135,10 +136,9 @@ function newMember(newcomer: unknown, index: number): RingMember {
 function sizeOf({ ringPeer, bytes }: PlanParts, { moves }: RingChange): MoveSize | undefined {
   const ring = ringPeer.ring()
   const owned = ring.partitionsOf(ringPeer.self)
-  if (owned.length === 0) return undefined
-  const mean =
-    owned.reduce((keys, partition) => keys + ringPeer.index.sizeOf(partition), 0) / owned.length
-  const counts = ringPeer.index
+  const counts = ringPeer.member?.index
+  if (counts === undefined || owned.length === 0) return undefined
+  const mean = owned.reduce((keys, partition) => keys + counts.sizeOf(partition), 0) / owned.length
   const known = (partition: number): number | undefined =>
     counts.isComplete && ring.isOwner(ringPeer.self, partition)
       ? counts.sizeOf(partition)
@@ -146,7 +146,7 @@ function sizeOf({ ringPeer, bytes }: PlanParts, { moves }: RingChange): MoveSize
   const keys = Math.round(
     moves.reduce((sum, { partition, to }) => sum + to.length * (known(partition) ?? mean), 0)
   )
-  const stored = ringPeer.index.keys
+  const stored = counts.keys
   return {
     keys,
     bytes: stored === 0 ? 0 : Math.round((keys * bytes) / stored),

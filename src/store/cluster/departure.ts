@@ -50,7 +50,7 @@ export function depart(
   events.addEventListener('member:left', event => (event.detail.self ? resolve() : undefined), {
     signal: over.signal
   })
-  driver.begin(() => ringPeer.departure.begin(heirs), reject)
+  driver.begin(() => ringPeer.leave(heirs), reject)
   return {
     left: signal => (signal === undefined ? promise : unlessAborted(promise, signal)),
     close: () =>

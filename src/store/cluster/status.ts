@@ -39,6 +39,9 @@ interface Life extends Pick<PeerStatus, 'startedEmpty' | 'networkCut'> {
   readonly phase: 'running' | 'storage-lost' | 'stopped'
 }
 
+const nothingMoves = { partitions: 0, partitionsDone: 0, bytes: 0, bytesDone: 0 } as const
+const noMoves = { give: nothingMoves, take: nothingMoves } as const
+
 export function statusOf(
   run: Run,
   unsent: Unsent,
@@ -57,11 +60,11 @@ export function statusOf(
     links: links(ringPeer, network),
     joinFailures: joinFailures(connectivity.addresses, network),
     storage: storage.status(),
-    keys: ringPeer.index.keys + unsent.newKeys,
+    keys: protocol.keys + unsent.newKeys,
     hints: hintsOf(run, unsent),
     ringDigest: ringPeer.ring().digest,
     warnings: ringPeer.ring().warnings,
-    moves: ringPeer.moves.progress,
+    moves: ringPeer.member?.moves.progress ?? noMoves,
     backgroundRecordsPerSecond: ringPeer.admission.recordsPerSecond,
     members: ringPeer.view.all().filter(({ status }) => !isGone(status)).length,
     misconduct: ringPeer.witness.reports.map(misconductOf),
@@ -73,7 +76,9 @@ export function statusOf(
 
 /** An unsent write is owed to each owner of its key, as a hinted copy is owed to one. */
 function hintsOf({ ringPeer }: Run, unsent: Unsent): readonly HintInfo[] {
-  const hints = new Map<string, HintInfo>(ringPeer.hints.waiting().map(hint => [hint.target, hint]))
+  const hints = new Map<string, HintInfo>(
+    ringPeer.member?.hints.waiting().map(hint => [hint.target, hint])
+  )
   for (const [partition, more] of unsent.byPartition) {
     for (const target of ringPeer.ring().owners(partition)) {
       const { count = 0, bytes = 0 } = hints.get(target) ?? {}

@@ -9,7 +9,7 @@ import { transferHintsMax } from '../../core/limits.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import { copiesIn, readBackup, type BackupEntry, type BackupHead } from './backup-format.ts'
 import type { BackupSource, ImportOptions, ImportResult } from '../api/device.ts'
-import type { Run } from '../engine/run.ts'
+import { isMemberRun, type Run } from '../engine/run.ts'
 import {
   gravesDelivered,
   restoreGraves,
@@ -23,7 +23,7 @@ export async function importBackup(
   source: BackupSource,
   { stale, signal }: ImportOptions
 ): Promise<ImportResult> {
-  if (parts.protocol.isClient)
+  if (!isMemberRun(parts))
     throw new StoreError(
       'ERR_FORBIDDEN',
       'Owners take only its own writes from a client. Import the backup through a server.'

@@ -31,9 +31,9 @@ import {
   memberKey,
   metaKey,
   prefixes,
-  spareKey
+  spareKey,
+  settledRingKey
 } from '../../protocol/machine/storage-layout.ts'
-import { settledRingKey } from '../../protocol/handoff/transfer.ts'
 import { firstIntact, intactRows, intactValues, readOrDamaged } from './intact-rows.ts'
 import { formatKeys, formatOf, markFormat, migrateFrom } from './row-format.ts'
 import { distrustIndex, ensureIndexed, storedSums } from './stored-index.ts'
@@ -202,6 +202,11 @@ export async function someRows(storage: Storage, prefix: Uint8Array): Promise<nu
   let rows = 0
   for await (const _row of storage.scan({ prefix, limit: 2 })) rows += 1
   return rows
+}
+
+/** True if the replica is not empty, or may not be. */
+export async function hasCopies(storage: Storage, { hintRows }: StorageState): Promise<boolean> {
+  return hintRows.length > 0 || (await someRows(storage, prefixes.row).catch(() => 1)) > 0
 }
 
 /** Reads which peer a storage belongs to and how much it holds. Writes nothing. */

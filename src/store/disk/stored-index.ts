@@ -6,9 +6,13 @@ import { isStoreError } from '../../core/errors.ts'
 import { scanPageRows } from '../../core/limits.ts'
 import type { Storage, StorageOperation, StorageRow } from '../../ports/storage.ts'
 import { indexRowOf } from '../../protocol/partition/index-rows.ts'
-import { indexedKey, indexedRow } from '../../protocol/partition/key-index.ts'
-import { summedKey, type StoredSums } from '../../protocol/partition/partition-sums.ts'
-import { prefixes } from '../../protocol/machine/storage-layout.ts'
+import type { StoredSums } from '../../protocol/partition/partition-sums.ts'
+import {
+  prefixes,
+  indexedKey,
+  indexedRow,
+  summedKey
+} from '../../protocol/machine/storage-layout.ts'
 import { tombstoneRowsOf } from '../../protocol/replica/tombstone-index.ts'
 import { intactRows, readOrDamaged } from './intact-rows.ts'
 

@@ -10,23 +10,37 @@ import { isGone } from '../../core/members/member-record.ts'
 import { prng } from '../../core/prng.ts'
 import { gravesBytesMaxDefault, membersMax, partBytesMaxDefault } from '../../core/limits.ts'
 import type { Identity } from '../../ports/identity.ts'
+import type { Storage } from '../../ports/storage.ts'
 import type { ClusterConfiguration } from '../../protocol/membership/hello.ts'
 import { mintingIdOf } from '../../protocol/membership/minting-id.ts'
 import { startOfRun } from '../../protocol/membership/settling.ts'
-import { RingPeer, type RingPeerOptions } from '../../protocol/ring-peer.ts'
+import type { RingPeer, RingPeerOptions } from '../../protocol/ring-peer.ts'
+import { ClientPeer } from '../../protocol/roles/client-peer.ts'
 import type { TicketHolder } from '../access/ticket-holder.ts'
 import { expiryMark } from '../../protocol/replica/tombstone-index.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 import type { Inspection, Platform } from '../runtime/platform.ts'
 import { utf8 } from '../../support/text.ts'
-import { ownTicket, type StorageState } from '../disk/storage-state.ts'
+import { hasCopies, ownTicket, type StorageState } from '../disk/storage-state.ts'
 import { ForwardingNetwork } from './forwarding/forwarding-network.ts'
 import { freshIceServers } from './fresh-ice-servers.ts'
 import type { Run } from './run.ts'
 import { entryPeersOf } from './connectivity.ts'
 
-export function createRingPeer(
+/** A client has copies only if it once was a member, or wrote offline with release 817c4ac. */
+export async function loadRole(
   platform: Platform,
+  storage: Storage,
+  state: StorageState,
+  isClient: boolean
+): Promise<Role> {
+  return isClient && !(await hasCopies(storage, state)) ? ClientPeer : platform.loadMemberPeer()
+}
+
+type Role = new (options: RingPeerOptions) => RingPeer
+
+export function createRingPeer(
+  { platform, Role }: { readonly platform: Platform; readonly Role: Role },
   options: CheckedPeerOptions,
   configuration: ClusterConfiguration,
   state: StorageState,
@@ -55,7 +69,7 @@ export function createRingPeer(
   )
   const mustJoin =
     (state.isNew || own?.status !== 'up' || (own.weight === 0 && start.weight > 0)) && hasOthers
-  const ringPeer = new RingPeer({
+  const ringPeer = new Role({
     configuration,
     signer: { ...identity, ...(ticket === undefined ? {} : { ticket }) },
     verifier: platform.verifier,
@@ -97,7 +111,7 @@ export function createRingPeer(
     ),
     ...sharedWork(platform.inspection)
   })
-  ringPeer.inspector = platform.inspector?.(ringPeer)
+  if (ringPeer.member !== undefined) ringPeer.inspector = platform.inspector?.(ringPeer)
   platform.inspection?.starts(ringPeer)
   return ringPeer
 }

@@ -8,12 +8,12 @@ import { otherMembers } from '../../protocol/partition/routing.ts'
 import { renewed } from '../../protocol/replica/buried-writes.ts'
 import type { Grave, KeyCopy, Revocation } from '../../protocol/wire/messages.ts'
 import { pause } from '../runtime/wait.ts'
-import type { Run } from './run.ts'
+import type { MemberRun } from './run.ts'
 
 const lookEveryMs = 20
 
 export async function restoreRevocations(
-  run: Run,
+  run: MemberRun,
   revocations: readonly Revocation[],
   signal: AbortSignal | undefined
 ): Promise<void> {
@@ -26,7 +26,7 @@ export async function restoreRevocations(
 }
 
 export async function restoreGraves(
-  run: Run,
+  run: MemberRun,
   graves: readonly Grave[],
   signal: AbortSignal | undefined
 ): Promise<void> {
@@ -39,7 +39,7 @@ export async function restoreGraves(
  * the rest in the background.
  */
 export async function gravesDelivered(
-  { ringPeer, driver, clock, options }: Run,
+  { ringPeer, driver, clock, options }: MemberRun,
   signal: AbortSignal | undefined
 ): Promise<void> {
   const isOwed = (): boolean =>
@@ -55,7 +55,7 @@ export async function gravesDelivered(
  * back.
  */
 export async function unburied(
-  run: Run,
+  run: MemberRun,
   copies: readonly KeyCopy[],
   signal: AbortSignal | undefined
 ): Promise<readonly KeyCopy[]> {
@@ -67,7 +67,7 @@ export async function unburied(
 }
 
 async function finished<Result>(
-  { calls, driver, ringPeer }: Run,
+  { calls, driver, ringPeer }: MemberRun,
   task: Task<Result>,
   signal: AbortSignal | undefined
 ): Promise<Result> {

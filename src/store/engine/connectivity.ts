@@ -314,7 +314,8 @@ export class Connectivity {
   async firstReadable(): Promise<void> {
     const { ringPeer, options } = this.#parts
     await this.#until(
-      () => (this.isOnline || ringPeer.index.keys > 0) && canRead(ringPeer, options.r),
+      () =>
+        (this.isOnline || (ringPeer.member?.index.keys ?? 0) > 0) && canRead(ringPeer, options.r),
       options.timeoutMs
     )
   }

@@ -214,7 +214,7 @@ export class Driver {
 
   #send({ to, lane, message }: Extract<Effect, { kind: 'send' }>): void {
     const { peer, network, metrics } = this.#parts
-    peer.inspector?.traffic?.sent(message)
+    peer.member?.inspector?.traffic?.sent(message)
     if (to === peer.self) {
       this.#queued.push(() => peer.receive(to, message))
       return
@@ -299,7 +299,7 @@ export class Driver {
     const written = (): void => {
       for (const effect of then) this.#parts.peer.io.emit(effect)
       done?.()
-      this.#parts.peer.written()
+      this.#parts.peer.member?.written()
     }
     this.writes.begun += 1
     this.#callStorage(

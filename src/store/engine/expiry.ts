@@ -162,7 +162,7 @@ export class Expiry {
   #dropIfStale(key: Uint8Array, atMs: number, rowName: Uint8Array): void {
     const { driver, ringPeer } = this.#parts
     driver.step(() =>
-      ringPeer.replica.change(key, {
+      ringPeer.member?.replica.change(key, {
         from: undefined,
         apply: row => ({
           row,

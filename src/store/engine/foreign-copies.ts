@@ -5,7 +5,7 @@
 import { StoreError } from '../../core/errors.ts'
 import { all, spawn, wait, type Task } from '../../protocol/machine/task.ts'
 import { ownersOf } from '../../protocol/partition/routing.ts'
-import type { Run } from './run.ts'
+import type { MemberRun } from './run.ts'
 import { pause } from '../runtime/wait.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 
@@ -26,7 +26,7 @@ interface Copy {
 }
 
 export async function mergeAll(
-  parts: Run,
+  parts: MemberRun,
   entries: readonly Copy[],
   signal: AbortSignal | undefined
 ): Promise<void> {
@@ -42,7 +42,10 @@ export async function mergeAll(
   if (code !== undefined) throw new StoreError(code, `${refusals[code]}, and try again.`)
 }
 
-function* merge({ ringPeer }: Run, { key, record }: Copy): Task<keyof typeof refusals | undefined> {
+function* merge(
+  { ringPeer }: MemberRun,
+  { key, record }: Copy
+): Task<keyof typeof refusals | undefined> {
   const { self, hints, operations } = ringPeer
   const owners = ownersOf(ringPeer, key)
   const targets = owners.filter(
@@ -66,7 +69,7 @@ function* merge({ ringPeer }: Run, { key, record }: Copy): Task<keyof typeof ref
 
 /** Keeps the import from running ahead of the reachable owners, as long as they make progress. */
 export async function delivered(
-  { ringPeer, clock, options }: Run,
+  { ringPeer, clock, options }: MemberRun,
   hintsMax: number,
   signal: AbortSignal | undefined
 ): Promise<void> {

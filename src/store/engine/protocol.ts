@@ -9,9 +9,9 @@ import { partsOf } from '../../core/ring/two-part-key.ts'
 import type { StorageOperation } from '../../ports/storage.ts'
 import type { Position } from '../../protocol/feed/cursor.ts'
 import { Follower } from '../../protocol/feed/follower.ts'
-import { leaveMintingId } from '../../protocol/membership/minting-id.ts'
+import { leaveMintingId, takeMintingId } from '../../protocol/membership/minting-id.ts'
 import { ownersOf, partitionOfKey } from '../../protocol/partition/routing.ts'
-import type { Watched } from '../../protocol/requests/watch-server.ts'
+import type { Watched } from '../../protocol/requests/watched.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { PutCall } from '../../protocol/wire/messages.ts'
 import { countedOwners, writeQuorum } from './counted-peers.ts'
@@ -108,12 +108,12 @@ export class Protocol {
 
   /** The number of keys in this peer's replica. */
   get keys(): number {
-    return this.#peer.index.keys
+    return this.#peer.member?.index.keys ?? 0
   }
 
   /** Bytes of values in one part of a record. */
   get partBytesMax(): number {
-    return this.#peer.replica.partBytesMax
+    return this.#peer.partBytesMax
   }
 
   partitionOf(key: Uint8Array): number {
@@ -136,12 +136,13 @@ export class Protocol {
 
   /** True while this peer owes its copy of the key to an owner. */
   hasHint(key: Uint8Array): boolean {
-    return this.#peer.hints.holds(key)
+    return this.#peer.member?.hints.holds(key) === true
   }
 
   /** True for a key whose copy is in this peer's replica, or is about to be. */
   holds(key: Uint8Array): boolean {
-    const peer = this.#peer
+    const peer = this.#peer.member
+    if (peer === undefined) return false
     const { serving, next } = peer.rings()
     const partition = partitionOfKey(next, key)
     const isOwner = next.isOwner(peer.self, partition) && serving.isOwner(peer.self, partition)
@@ -236,7 +237,7 @@ export class Protocol {
 
   /** Sends what was held back, because the network is about to end. */
   releaseSpares(): void {
-    this.#driver.step(() => this.#peer.spares.releaseAll())
+    this.#driver.step(() => this.#peer.member?.spares.releaseAll())
   }
 
   /**
@@ -244,14 +245,16 @@ export class Protocol {
    * idle.
    */
   stop(): Promise<void> {
-    this.#driver.step(() => this.#peer.index.sums.rest())
+    this.#driver.step(() => this.#peer.member?.index.sums.rest())
     return this.#driver.stop()
   }
 
   /** The last write of a run: it lets the next one mint its dots under the same id. */
   mintingIdRow(): StorageOperation {
+    const { member } = this.#peer
+    if (member === undefined) return takeMintingId
     return leaveMintingId(
-      { mintingId: this.#peer.operations.mintingId, member: this.#peer.membership.record },
+      { mintingId: member.operations.mintingId, member: this.#peer.membership.record },
       this.#startedWallMs
     )
   }

@@ -8,7 +8,7 @@ import { RecentMap } from '../../core/containers/recent-map.ts'
 import { membersMax } from '../../core/limits.ts'
 import type { ProtocolEvent } from '../../protocol/machine/effect.ts'
 import type { MoveProgress } from '../../protocol/machine/move-progress.ts'
-import { watchNamesOf } from '../../protocol/requests/watch-server.ts'
+import { watchNamesOf } from '../../protocol/requests/watched.ts'
 import type { Expiry } from './expiry.ts'
 import type { SpaceReclaimer } from '../disk/space-reclaimer.ts'
 import type { Metrics } from '../../ports/metrics.ts'
@@ -59,7 +59,8 @@ export function reporter(
     events.emit('members:changed', info)
   }
   const isPassingBy = (): boolean =>
-    ringPeer.membership.record !== undefined && isPassing(ringPeer.membership.record)
+    ringPeer.member === undefined ||
+    (ringPeer.membership.record !== undefined && isPassing(ringPeer.membership.record))
   let hasLeft = false
   const memberChanged = (peer: PeerId): void => {
     const status = ringPeer.view.get(peer)?.status

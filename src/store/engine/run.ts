@@ -5,6 +5,7 @@ import type { Metrics } from '../../ports/metrics.ts'
 import type { Random } from '../../ports/random.ts'
 import type { Storage } from '../../ports/storage.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
+import type { MemberPeer } from '../../protocol/roles/member-peer.ts'
 import type { TicketHolder } from '../access/ticket-holder.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 import type { JoiningNetwork, Platform } from '../runtime/platform.ts'
@@ -42,4 +43,13 @@ export interface Run {
   readonly tickets: TicketHolder | undefined
   /** Seals the contexts that callers get. */
   readonly seal: ContextSeal
+}
+
+export interface MemberRun extends Run {
+  readonly ringPeer: MemberPeer
+}
+
+/** False for a client, which cannot take copies. */
+export function isMemberRun(run: Run): run is MemberRun {
+  return run.ringPeer.member !== undefined && !run.protocol.isClient
 }

@@ -12,6 +12,7 @@ import {
   partitionOfKey
 } from '../../protocol/partition/routing.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
+import type { MemberPeer } from '../../protocol/roles/member-peer.ts'
 import type { SyncState } from '../api/sync.ts'
 import { peerState } from '../cluster/peer-view.ts'
 import type { Run } from '../engine/run.ts'
@@ -44,7 +45,8 @@ export function* hintedCopies(
   { ringPeer, options }: Run,
   scope: (name: string) => boolean
 ): Generator<readonly [Uint8Array, SyncState]> {
-  for (const server of options.durable ? [] : serversOf(ringPeer)) {
+  if (options.durable || ringPeer.member === undefined) return
+  for (const server of serversOf(ringPeer)) {
     for (const [name, { key }] of ringPeer.hints.targets.get(server)?.hints ?? []) {
       if (!scope(name)) continue
       const owners = ownersOf(ringPeer, key).filter(owner => ringPeer.isDurable(owner))
@@ -69,9 +71,10 @@ function serversOf(ringPeer: RingPeer): readonly PeerId[] {
 /**
  * True while a settling device may hold writes from before it met the cluster, which have no hints.
  */
-function mayHaveUnhintedWrites({ settling, transfer }: RingPeer): boolean {
+function mayHaveUnhintedWrites({ member }: RingPeer): boolean {
   return (
-    settling.isUnderWay && [...transfer.pass.owed.values()].some(({ sums }) => sums.length === 0)
+    member?.settling.isUnderWay === true &&
+    [...member.transfer.pass.owed.values()].some(({ sums }) => sums.length === 0)
   )
 }
 
@@ -81,7 +84,7 @@ export function mayBeUnsent(
   key: Uint8Array
 ): boolean {
   const isLoneDevice = !options.durable && otherMembers(ringPeer).length === 0
-  return ringPeer.hints.holds(key) || !isInCharge(ringPeer, key) || isLoneDevice
+  return ringPeer.member?.hints.holds(key) === true || !isInCharge(ringPeer, key) || isLoneDevice
 }
 
 /**
@@ -94,6 +97,7 @@ export function unsentKeys(
   counted: ReadonlySet<string> = new Set(),
   doomed: readonly PeerId[] = []
 ): number {
+  if (ringPeer.member === undefined) return 0
   const { index, hints, coordinator } = ringPeer
   const ring = ringPeer.ring()
   const otherOwners = Array.from({ length: ring.partitions }, (_, partition) =>
@@ -125,7 +129,7 @@ export function unsentKeys(
  * Other owners that have all of this peer's copies of a partition, except those with a hint. Beside
  * a durable owner no tab counts.
  */
-function ownersWithCopies(ringPeer: RingPeer, partition: number): readonly PeerId[] {
+function ownersWithCopies(ringPeer: MemberPeer, partition: number): readonly PeerId[] {
   const { self, transfer, absence } = ringPeer
   const owners = ringPeer.ring().owners(partition)
   const others = owners.filter(owner => owner !== self)

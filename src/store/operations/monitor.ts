@@ -58,7 +58,7 @@ export class Monitor {
     this.requests = new RequestTimes(runOf(peer).clock)
     const attach = (): void => {
       this.#waiting = undefined
-      const { inspector } = runOf(peer).ringPeer
+      const inspector = runOf(peer).ringPeer.member?.inspector
       if (inspector !== undefined) inspector.traffic = this.requests
     }
     attach()
@@ -194,10 +194,10 @@ function ringMetrics(ringPeer: RingPeer): readonly string[] {
   ]
 }
 
-function hintMetrics({ hints }: RingPeer, nowMs: number): readonly string[] {
+function hintMetrics({ member }: RingPeer, nowMs: number): readonly string[] {
   const counts = hintAges.map(() => 0)
   let [oldestSeconds, bytes] = [0, 0]
-  for (const target of hints.targets.values()) {
+  for (const target of member?.hints.targets.values() ?? []) {
     bytes += target.bytes
     for (const { sinceMs } of target.hints.values()) {
       const seconds = (nowMs - sinceMs) / 1000

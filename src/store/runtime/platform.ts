@@ -12,6 +12,7 @@ import type { IceServer, Network, Obstacle } from '../../ports/network.ts'
 import type { Random } from '../../ports/random.ts'
 import type { Storage } from '../../ports/storage.ts'
 import type { Effect } from '../../protocol/machine/effect.ts'
+import type { MemberPeer } from '../../protocol/roles/member-peer.ts'
 import type { RingPeer, RingPeerOptions } from '../../protocol/ring-peer.ts'
 import type { Message } from '../../protocol/wire/messages.ts'
 
@@ -108,6 +109,8 @@ export interface Platform {
   identity(seed: Uint8Array): Identity
   storage(name: string, bytesMax: number | undefined): Storage
   network(settings: NetworkSettings): JoiningNetwork
+  /** The owners' side of the protocol. A page fetches it only for a peer that needs it. */
+  loadMemberPeer(): Promise<typeof MemberPeer>
   /** Derives the cluster key from a secret. */
   clusterKey(secret: string, cluster: string): Promise<Identity>
   /** True for a loopback address, or an address via relays reached over loopback. */
@@ -122,7 +125,7 @@ export interface Platform {
   /** How many bytes the platform offers to a storage with a name. It never rejects. */
   readonly offeredBytes?: () => Promise<number | undefined>
   /** Makes the part that serves operators. A page does without it. */
-  readonly inspector?: (ringPeer: RingPeer) => RingPeer['inspector']
+  readonly inspector?: (member: MemberPeer) => MemberPeer['inspector']
   /** @default none */
   readonly otherTabs?: OtherTabs | undefined
   /** @default none */

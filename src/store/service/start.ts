@@ -46,7 +46,7 @@ import {
   type RememberedPeer,
   type StorageState
 } from '../disk/storage-state.ts'
-import { createNetwork, createRingPeer, sealOf } from '../engine/assembly.ts'
+import { createNetwork, createRingPeer, loadRole, sealOf } from '../engine/assembly.ts'
 import { Protocol } from '../engine/protocol.ts'
 import { reporter, type Watchers } from '../engine/reporter.ts'
 import type { Run } from '../engine/run.ts'
@@ -251,7 +251,15 @@ async function startOn(
     tickets?.isClient === true
       ? { ...given, weight: 0, durable: false, relay: false, listen: [], announce: [] }
       : given
-  const ringPeer = createRingPeer(platform, options, configuration, state, issuers, tickets)
+  const Role = await loadRole(platform, storage, state, tickets?.isClient === true)
+  const ringPeer = createRingPeer(
+    { platform, Role },
+    options,
+    configuration,
+    state,
+    issuers,
+    tickets
+  )
   const { usable: join, problems } = sortAddresses(platform, [
     ...new Set([...options.join, ...added])
   ])

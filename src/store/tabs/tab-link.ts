@@ -154,7 +154,7 @@ export class TabLink implements Link {
     }
     const ringPeer = {
       self,
-      index,
+      member: { index },
       view: { all: () => members },
       ring: () => ring,
       rings: () => ({ serving })

@@ -8,7 +8,7 @@
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { emptyRecord, type WholeRecord } from '../../core/versions/record.ts'
 import { hasAll } from '../../protocol/requests/quorum-read.ts'
-import { watchName, type Watched } from '../../protocol/requests/watch-server.ts'
+import { watchName, type Watched } from '../../protocol/requests/watched.ts'
 import type { Source } from '../api/requests.ts'
 import type { ViewWatch } from '../local/local-view.ts'
 import { keyChange } from '../requests/sealed-results.ts'

@@ -5,7 +5,7 @@
 import { Writer } from '../../../src/core/bytes/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import type { MerkleTrie } from '../../../src/core/merkle/merkle-trie.ts'
-import type { RingPeer } from '../../../src/protocol/ring-peer.ts'
+import type { MemberPeer } from '../../../src/protocol/roles/member-peer.ts'
 import { readMessage, writeMessage } from '../../../src/protocol/wire/messages.ts'
 import { compare, peerOf } from '../../setup/peer-of.ts'
 import { partitions } from './sample.ts'
@@ -56,7 +56,7 @@ function asked(
   return { ...cost, found: lacking.reduce((sum, each) => sum + each.sum.count, 0) }
 }
 
-function peerWith(self: PeerId, trie: MerkleTrie): RingPeer {
+function peerWith(self: PeerId, trie: MerkleTrie): MemberPeer {
   const peer = peerOf(self, names, { cluster: 'bench', partitions, replicas: 2 })
   Object.defineProperty(peer.index, 'trie', { value: trie })
   return peer

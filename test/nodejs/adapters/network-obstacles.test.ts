@@ -36,9 +36,13 @@ test.each([
 ])('an https page says %s of a peer at %j', (reason, addresses) => {
   vi.stubGlobal('location', { protocol: 'https:' })
   onTestFinished(() => void vi.unstubAllGlobals())
-  expect(dialObstacle(addresses, address => browserTransports.barrier(address, false)).reason).toBe(
-    reason
-  )
+  expect(
+    dialObstacle(addresses, address =>
+      browserTransports(
+        () => import('../../../src/adapters/libp2p/member-transports.browser.ts')
+      ).barrier(address, false)
+    ).reason
+  ).toBe(reason)
 })
 
 test('a refusal is given in the words of the other peer', async () => {

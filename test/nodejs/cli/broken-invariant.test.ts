@@ -13,13 +13,13 @@ const source = (file: string): string => join(projectFolder, 'src', file)
 function planted(condition: string): string {
   return `
     import { assert } from '${pathToFileURL(source('core/errors.ts')).href}'
-    import { RingPeer } from '${pathToFileURL(source('protocol/ring-peer.ts')).href}'
+    import { MemberPeer } from '${pathToFileURL(source('protocol/roles/member-peer.ts')).href}'
     let isReady = false
     const write = process.stdout.write.bind(process.stdout)
     process.stdout.write = (...text) => (isReady = true) && write(...text)
     for (const name of ['start', 'wake']) {
-      const step = RingPeer.prototype[name]
-      RingPeer.prototype[name] = function () {
+      const step = MemberPeer.prototype[name]
+      MemberPeer.prototype[name] = function () {
         assert(!(${condition}), 'planted')
         step.call(this)
       }

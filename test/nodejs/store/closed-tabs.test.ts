@@ -7,8 +7,7 @@ import {
   type Storage
 } from '../../../src/entry/nodejs.ts'
 import type { ScanRange } from '../../../src/ports/storage.ts'
-import { summedKey } from '../../../src/protocol/partition/partition-sums.ts'
-import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import { prefixes, summedKey } from '../../../src/protocol/machine/storage-layout.ts'
 import type { RingPeer } from '../../../src/protocol/ring-peer.ts'
 import { readMessage } from '../../../src/protocol/wire/messages.ts'
 import { someRows } from '../../../src/store/disk/storage-state.ts'
@@ -130,7 +129,7 @@ test('a device that is slow to count its keys still sends them', long, async () 
       // Only the index is scanned in full.
       if (range.prefix[0] === prefixes.index[0]) {
         isCounting = true
-        keysAtFirst ??= sender?.index.keys
+        keysAtFirst ??= sender?.member?.index.keys
         await counted.promise
       }
       yield* left.scan(range)

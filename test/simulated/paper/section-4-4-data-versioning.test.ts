@@ -43,7 +43,7 @@ class Figure {
     this.#cluster = cluster
     this.#names = new Map(
       Object.entries(names).map(([name, peer]) => [
-        cluster.peer(peer).ringPeer?.operations.mintingId ?? '',
+        cluster.peer(peer).ringPeer?.member?.operations.mintingId ?? '',
         name
       ])
     )

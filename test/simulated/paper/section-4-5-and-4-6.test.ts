@@ -110,7 +110,7 @@ describe('4.5 Execution of get () and put () operations', () => {
     const written = await cluster.put(ada, 'k', 'v')
     expect(
       written.dot?.actor.startsWith(
-        cluster.peer(written.coordinator ?? ada).ringPeer?.operations.mintingId ?? '?'
+        cluster.peer(written.coordinator ?? ada).ringPeer?.member?.operations.mintingId ?? '?'
       )
     ).toBe(true)
   })
@@ -196,7 +196,7 @@ describe('4.6 Handling Failures: Hinted Handoff', () => {
     cluster.crash(ada)
     await cluster.run(10_000)
     expect((await cluster.put(ben, key, 'v', { quorum: 3 })).hinted).toEqual([dee])
-    expect(cluster.peer(dee).ringPeer?.hints.waiting()).toEqual([
+    expect(cluster.peer(dee).ringPeer?.member?.hints.waiting()).toEqual([
       expect.objectContaining({ target: ada, count: 1 })
     ])
     cluster.start(ada)

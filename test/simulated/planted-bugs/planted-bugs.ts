@@ -730,7 +730,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'hints-forgotten-at-start',
     breaks: 'a peer that restarts does not know its hints',
-    file: 'protocol/ring-peer.ts',
+    file: 'protocol/roles/member-peer.ts',
     find: 'for (const row of options.hintRows) this.hints.restore(row)',
     replace: ''
   },
@@ -1014,7 +1014,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'old-disk-keeps-its-id',
     breaks: 'a peer with a rolled-back disk mints dots under its old replica id',
-    file: 'protocol/ring-peer.ts',
+    file: 'protocol/roles/member-peer.ts',
     find: 'options.mintingId ?? own.replica',
     replace: 'own.replica'
   },

@@ -8,9 +8,8 @@ import { isWhole } from '../../../src/core/versions/record-values.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { antiEntropyMs } from '../../../src/protocol/anti-entropy/anti-entropy.ts'
 import { indexOperation } from '../../../src/protocol/partition/index-rows.ts'
-import { indexedKey } from '../../../src/protocol/partition/key-index.ts'
 import type { Message } from '../../../src/protocol/wire/messages.ts'
-import { prefixes, rowKey } from '../../../src/protocol/machine/storage-layout.ts'
+import { prefixes, rowKey, indexedKey } from '../../../src/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import { bytesOf } from '../../setup/message-arbitraries.ts'
@@ -87,7 +86,7 @@ describe('anti-entropy', () => {
     expect(await cluster.settle()).toBe(true)
     expect(await converged(cluster, keys)).toBe(true)
     for (const key of keys) expect(cluster.copyValues(ben, key)).toEqual([`value of ${key}`])
-    expect(cluster.peer(ben).ringPeer?.index.keys).toBe(keys.length)
+    expect(cluster.peer(ben).ringPeer?.member?.index.keys).toBe(keys.length)
   })
 
   test('brings a stale replica up to date, and sends values only to peers that lack them', async () => {
@@ -191,7 +190,7 @@ describe('anti-entropy', () => {
     cluster.start(ben)
     await cluster.settle()
     expect(storage.rows(prefixes.index)).toHaveLength(30)
-    expect(cluster.peer(ben).ringPeer?.index.keys).toBe(30)
+    expect(cluster.peer(ben).ringPeer?.member?.index.keys).toBe(30)
     const seen = watch(cluster)
     await cluster.run(60_000)
     expect(seen.given).toEqual([])
@@ -313,7 +312,9 @@ describe('a copy that is handed off', () => {
     for (const peer of cluster.peers) {
       const { storage } = cluster.peer(peer)
       expect(storage.rows(prefixes.index).length).toBe(storage.rows(prefixes.row).length)
-      expect(cluster.peer(peer).ringPeer?.index.keys).toBe(storage.rows(prefixes.row).length)
+      expect(cluster.peer(peer).ringPeer?.member?.index.keys).toBe(
+        storage.rows(prefixes.row).length
+      )
     }
   })
 })

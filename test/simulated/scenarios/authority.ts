@@ -1,6 +1,7 @@
 /** A simulated cluster with an authority: ada is the operator, the other members are replicas. */
 import { isStoreError } from '../../../src/core/errors.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { MemberPeer } from '../../../src/protocol/roles/member-peer.ts'
 import type { RingPeer } from '../../../src/protocol/ring-peer.ts'
 import type { Message } from '../../../src/protocol/wire/messages.ts'
 import { Cluster, type ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
@@ -55,6 +56,12 @@ export class GuardedCluster extends Cluster {
     )
     await this.run(2000)
     return client
+  }
+
+  member(peer: PeerId): MemberPeer {
+    const { member } = this.inside(peer)
+    if (member === undefined) throw new Error(`${peer} is a client`)
+    return member
   }
 
   inside(peer: PeerId): RingPeer {

@@ -7,7 +7,6 @@ import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { contactKey } from '../../../src/protocol/membership/contact-note.ts'
 import { indexOperation } from '../../../src/protocol/partition/index-rows.ts'
-import { indexedKey } from '../../../src/protocol/partition/key-index.ts'
 import { replicaIdKey } from '../../../src/protocol/membership/membership.ts'
 import {
   epochLeaseKey,
@@ -16,9 +15,10 @@ import {
   metaKey,
   prefixes,
   rowKey,
-  spareKey
+  spareKey,
+  settledRingKey,
+  indexedKey
 } from '../../../src/protocol/machine/storage-layout.ts'
-import { settledRingKey } from '../../../src/protocol/handoff/transfer.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import { ada, ben, clusterOf, cyd, dee, hintsLeft, holders } from '../../setup/cast.ts'
@@ -202,7 +202,7 @@ describe('a damaged index row', () => {
     await cluster.run(1000)
     expect(damagedAt(cluster, ben)).toBe(0)
     expect(cluster.peer(ben).storage.rows(prefixes.index)).toHaveLength(1)
-    expect(cluster.peer(ben).ringPeer?.index.keys).toBe(1)
+    expect(cluster.peer(ben).ringPeer?.member?.index.keys).toBe(1)
   })
 
   test('and a damaged copy of the same key count as absent together, and are refilled', async () => {

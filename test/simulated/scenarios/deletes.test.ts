@@ -111,7 +111,7 @@ describe('a tombstone', () => {
     await cluster.run(15_000)
     for (const peer of cluster.peers) expect(traces(cluster, peer, 'k')).toEqual([])
     expect(await cluster.get(ben, 'k', { quorum: 3 })).toMatchObject({ status: 'ok', values: [] })
-    expect(cluster.peer(ada).ringPeer?.index.keys).toBe(0)
+    expect(cluster.peer(ada).ringPeer?.member?.index.keys).toBe(0)
   })
 
   test('is reaped in a cluster of one peer too', async () => {

@@ -257,6 +257,7 @@ test('a copy that an owner has dropped is no delete: a reader keeps it if anothe
     const reader = await new FeedReader(cluster).start(ada)
     await cluster.ask(ada, async peer => {
       const { driver, ringPeer } = runOf(peer)
+      if (ringPeer.member === undefined) throw new Error('it is a client')
       driver.step(() => spawn(ringPeer.replica.update(keyOf('a'), () => ({ row: undefined }))))
     })
     await cluster.run(200)

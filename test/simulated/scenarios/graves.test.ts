@@ -228,7 +228,7 @@ describe('graves', () => {
     const cluster = await forgetful(3, { replicas: 2 })
     await writeAll(cluster)
     await deleteWithout(cluster, [])
-    expect(cluster.running().map(({ ringPeer }) => ringPeer?.index.keys)).toEqual([0, 0, 0])
+    expect(cluster.running().map(({ ringPeer }) => ringPeer?.member?.index.keys)).toEqual([0, 0, 0])
     const joined = cluster.add()
     await cluster.settle()
     const ownedBy = (peer: PeerId): number =>

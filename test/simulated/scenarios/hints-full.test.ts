@@ -19,7 +19,7 @@ test('a hint beyond the byte limit is refused and does not count, and earlier hi
   }
   cluster.crash(cyd)
   await cluster.run(20_000)
-  cluster.peer(dee).ringPeer?.hints.restore(large)
+  cluster.peer(dee).ringPeer?.member?.hints.restore(large)
   expect(await cluster.put(ada, first, value, { quorum: 3 })).toMatchObject({
     status: 'ok',
     hinted: [dee]

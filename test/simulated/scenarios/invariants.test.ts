@@ -27,7 +27,7 @@ async function watchedCluster() {
 test('a coordinator that breaks an invariant stores and sends nothing of that step, and stops', async () => {
   const { cluster, stopped, errors, afterwards } = await watchedCluster()
   // The write is minted and on its way to the other owners when its batch is put together.
-  cluster.inside(ada).logs.rowOf = () => {
+  cluster.member(ada).logs.rowOf = () => {
     assert(false, 'planted')
   }
   expect(await cluster.code(ada, peer => peer.put('cart', null, 'milk'))).toBe('ERR_INTERNAL')
@@ -52,7 +52,7 @@ test('a coordinator that breaks an invariant stores and sends nothing of that st
 test('an owner that breaks an invariant does not acknowledge the write that has just become durable', async () => {
   const { cluster, stopped, errors, afterwards } = await watchedCluster()
   // Its log is told of a change that it has never numbered.
-  const { logs } = cluster.inside(ada)
+  const { logs } = cluster.member(ada)
   const { written } = logs
   logs.written = (key, before, after) => written(key, before, after, Number.MAX_SAFE_INTEGER)
   expect(await cluster.code(ben, peer => peer.put('cart', null, 'milk', { w: 3 }))).toBe(

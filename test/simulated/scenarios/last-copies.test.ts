@@ -33,7 +33,7 @@ test('a coordinator that is not an owner keeps a hint for every owner, even a re
     new Set(
       cluster
         .peer(ada)
-        .ringPeer?.hints.waiting()
+        .ringPeer?.member?.hints.waiting()
         .map(({ target }) => target)
     )
   ).toEqual(new Set(owners))

@@ -265,7 +265,7 @@ describe('leaving', () => {
     cluster.peer(dee).leave()
     await cluster.run(120_000)
     expect(cluster.departed.has(dee)).toBe(false)
-    const waiting = cluster.peer(dee).ringPeer?.hints.waiting() ?? []
+    const waiting = cluster.peer(dee).ringPeer?.member?.hints.waiting() ?? []
     expect(waiting.map(({ target }) => target)).toEqual([ada])
     await expectNothingLost(cluster, ben)
     cluster.peer(ada).storage.isFull = false

@@ -2,12 +2,12 @@
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import type { MoveProgress } from '../../../src/protocol/machine/move-progress.ts'
-import { settledRingKey } from '../../../src/protocol/handoff/transfer.ts'
 import type { Cluster, ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
 import { inTurn } from '../../setup/in-turn.ts'
 import { long } from '../../setup/sample.ts'
 import { ada, ben, clusterOf, cyd, dee, eve } from '../../setup/cast.ts'
 import { expectRest, filledCluster, watchMovement, type Movement } from './movement.ts'
+import { settledRingKey } from '../../../src/protocol/machine/storage-layout.ts'
 
 const keys = Array.from({ length: 400 }, (_, index) => `key-${index}`)
 
@@ -186,7 +186,7 @@ describe('progress', () => {
     const cluster = await filled(5, { disks: { writeMs: 40 } })
     const newcomer = cluster.add()
     const underWay = (): MoveProgress['take'] | undefined =>
-      cluster.peer(newcomer).ringPeer?.moves.progress.take
+      cluster.peer(newcomer).ringPeer?.member?.moves.progress.take
     expect(
       await cluster.runUntil(
         () => (underWay()?.partitionsDone ?? 0) > 2 && (underWay()?.bytes ?? 0) > 0

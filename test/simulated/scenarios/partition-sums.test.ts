@@ -4,8 +4,8 @@
  */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
-import { quietMs, sumOfRow, summedKey } from '../../../src/protocol/partition/partition-sums.ts'
-import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import { quietMs, sumOfRow } from '../../../src/protocol/partition/partition-sums.ts'
+import { prefixes, summedKey } from '../../../src/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import { wrongSums } from '../../../src/simulation/checks/stored-sums.ts'
@@ -60,7 +60,7 @@ describe('the sums on disk', () => {
     const scans = indexScans(cluster, ben)
     cluster.start(ben)
     await cluster.run(100)
-    expect(cluster.peer(ben).ringPeer?.index.keys).toBe(keys.length)
+    expect(cluster.peer(ben).ringPeer?.member?.index.keys).toBe(keys.length)
     expect(scans.count).toBe(0)
   })
 
@@ -78,7 +78,7 @@ describe('the sums on disk', () => {
     cluster.start(ben)
     await cluster.run(100)
     expect(scans.count).toBe(1)
-    expect(cluster.peer(ben).ringPeer?.index.keys).toBe(keys.length)
+    expect(cluster.peer(ben).ringPeer?.member?.index.keys).toBe(keys.length)
   })
 
   test('of a storage that an earlier version wrote are made from its index rows', async () => {
@@ -93,7 +93,7 @@ describe('the sums on disk', () => {
     expect(storage.get(summedKey)).toBeDefined()
     expect(rowsOf(cluster, ben).sums).toBeGreaterThan(0)
     expect(wrongSums(cluster)).toEqual([])
-    expect(cluster.peer(ben).ringPeer?.index.keys).toBe(keys.length)
+    expect(cluster.peer(ben).ringPeer?.member?.index.keys).toBe(keys.length)
   })
 
   test('that are corrupt are rebuilt, while the peer runs and at its start', async () => {
@@ -136,7 +136,7 @@ describe('a crash before any effect', () => {
       expect(await converged(cluster)).toBe(true)
       await cluster.run(quietMs * 2)
       expect(wrongSums(cluster)).toEqual([])
-      expect(cluster.peer(ben).ringPeer?.index.keys).toBe(keys.length)
+      expect(cluster.peer(ben).ringPeer?.member?.index.keys).toBe(keys.length)
     }
     expect(crashes).toBeGreaterThan(30)
   }, 60_000)
@@ -186,7 +186,7 @@ describe('an exchange', () => {
     await cluster.settle()
     expect(await converged(cluster)).toBe(true)
     expect(scans.count).toBeGreaterThan(0)
-    expect(cluster.peer(ben).ringPeer?.index.keys).toBe(keys.length)
+    expect(cluster.peer(ben).ringPeer?.member?.index.keys).toBe(keys.length)
     await cluster.run(quietMs * 2)
     expect(wrongSums(cluster)).toEqual([])
   })

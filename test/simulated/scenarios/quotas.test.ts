@@ -89,7 +89,7 @@ test('a client at ten times its quota is refused at its gateway, its neighbour n
   // What was refused has not crossed the links between the servers.
   expect(behind.length).toBeGreaterThan(0)
   for (const member of behind) {
-    const { quotas, io } = cluster.inside(member)
+    const { quotas, io } = cluster.member(member)
     expect(quotas.rates(io.now.ms).find(({ peer }) => peer === heavy)).toMatchObject({ refused: 0 })
   }
   const { clients } = await cluster.ask(ada, peer =>
@@ -225,7 +225,7 @@ test('a full list refuses new items, and takes changes and deletes; a device kee
 test('the default limits take 5,000 puts a second for a minute, and 10,000 at once', async () => {
   const cluster = await guardedCluster(1)
   const client = await cluster.client(own('k'))
-  const { quotas, io } = cluster.inside(ada)
+  const { quotas, io } = cluster.member(ada)
   const request = put(1, encodeUtf8('k'), 1000) as Parameters<typeof quotas.takes>[1]
   const times = [...numbers(10_000).map(() => 0), ...numbers(300_000).map(index => index / 5)]
   expect(times.every(ms => quotas.takes(client, request, io.now.ms + ms))).toBe(true)

@@ -335,11 +335,11 @@ test('the offline writes that a client of 817c4ac kept as hints are delivered, o
     }
     const ignore = (): void => undefined
     driver.step(() =>
-      ringPeer.operations.mint(
+      ringPeer.member?.operations.mint(
         client,
         { ...write, isUpdate: false, expiresAtMs: 0, madeAtMs: 0, series: [] },
         {
-          hints: record => ringPeer.hints.store([ada], key, record),
+          hints: record => ringPeer.member?.hints.store([ada], key, record),
           minted: () => [],
           refused: ignore,
           fail: ignore

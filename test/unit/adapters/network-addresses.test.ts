@@ -182,9 +182,12 @@ describe('a browser', () => {
     [`/dns4/printer.local/tcp/1/ws/p2p/${tab}`, false, false]
   ])('with %s, in a cluster within this network: %s, may dial: %s', (text, isLocal, expected) => {
     const address = parseAddress(text)
-    expect(address !== undefined && browserTransports.barrier(address, isLocal) === undefined).toBe(
-      expected
-    )
+    expect(
+      address !== undefined &&
+        browserTransports(
+          () => import('../../../src/adapters/libp2p/member-transports.browser.ts')
+        ).barrier(address, isLocal) === undefined
+    ).toBe(expected)
   })
 })
 

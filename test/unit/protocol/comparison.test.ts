@@ -8,7 +8,7 @@ import type { PeerId } from '../../../src/core/identifiers.ts'
 import { md5, sha256 } from '../../../src/core/bytes/hash.ts'
 import type { Compared } from '../../../src/protocol/partition/comparison.ts'
 import { sharedPartitions } from '../../../src/protocol/partition/routing.ts'
-import type { RingPeer } from '../../../src/protocol/ring-peer.ts'
+import type { MemberPeer } from '../../../src/protocol/roles/member-peer.ts'
 import { readMessage, type Message, type TrieNode } from '../../../src/protocol/wire/messages.ts'
 import { placeBits, type Prefix } from '../../../src/protocol/wire/trie-lists.ts'
 import { bytesOf } from '../../setup/message-arbitraries.ts'
@@ -33,14 +33,14 @@ function placeOf(index: number): number {
 }
 
 class Pair {
-  readonly sides: readonly [RingPeer, RingPeer]
+  readonly sides: readonly [MemberPeer, MemberPeer]
   readonly shared: ReadonlySet<number>
   messages = 0
   bytes = 0
 
   constructor(versions: Versions, partitions: number, members = 2) {
     const names = peerNames(members)
-    const sideOf = (side: 0 | 1): RingPeer => {
+    const sideOf = (side: 0 | 1): MemberPeer => {
       const peer = peerOf(names[side] as PeerId, names, {
         cluster: 'comparing',
         partitions,

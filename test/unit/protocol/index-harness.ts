@@ -17,10 +17,9 @@ import { KeyIndex, type IndexChange } from '../../../src/protocol/partition/key-
 import {
   partitionOfSumKey,
   sumOfRow,
-  summedKey,
   type StoredSums
 } from '../../../src/protocol/partition/partition-sums.ts'
-import { prefixes, type LocalRow } from '../../../src/protocol/machine/storage-layout.ts'
+import { prefixes, type LocalRow, summedKey } from '../../../src/protocol/machine/storage-layout.ts'
 
 interface PendingWrite {
   readonly batch: readonly BatchOperation[]

@@ -15,7 +15,7 @@ import { partitionOfKey } from '../../../src/protocol/partition/routing.ts'
 import { encodeNumber, encodeRow } from '../../../src/protocol/machine/storage-layout.ts'
 import { tombstoneKey } from '../../../src/protocol/replica/tombstone-index.ts'
 import { TombstoneReaper } from '../../../src/protocol/anti-entropy/tombstone-reaper.ts'
-import type { RingPeer } from '../../../src/protocol/ring-peer.ts'
+import type { MemberPeer } from '../../../src/protocol/roles/member-peer.ts'
 import { rowOf } from './index-harness.ts'
 import { now, peerNames, peerOf } from '../../setup/peer-of.ts'
 
@@ -28,7 +28,7 @@ const [teller, self] = ring.owners(partitionOfKey(ring, key)) as [PeerId, PeerId
 const row = rowOf(1)
 
 /** An owner that reaps, its replica and what it remembers. */
-function owner(): Pick<RingPeer, 'io' | 'replica' | 'reaped'> & {
+function owner(): Pick<MemberPeer, 'io' | 'replica' | 'reaped'> & {
   readonly reaper: TombstoneReaper
 } {
   const peer = peerOf(self, members, configuration)

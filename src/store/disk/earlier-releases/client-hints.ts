@@ -11,7 +11,9 @@ export interface RunningPeer {
 }
 
 export function hintedKeys({ ringPeer }: RunningPeer): readonly Uint8Array[] {
-  const hints = [...ringPeer.hints.targets.values()].flatMap(target => [...target.hints.values()])
+  const hints = [...(ringPeer.member?.hints.targets.values() ?? [])].flatMap(target => [
+    ...target.hints.values()
+  ])
   return [...new Map(hints.map(({ key }) => [toMapKey(key), key])).values()]
 }
 
@@ -20,6 +22,7 @@ export function dropHints(
   { ringPeer, driver }: RunningPeer,
   keys: readonly Uint8Array[]
 ): Promise<unknown> {
+  if (ringPeer.member === undefined) return Promise.resolve()
   const dropAll = all(keys, key => ringPeer.hints.giveUp(key))
   return new Promise((resolve, reject) => driver.begin(() => spawn(dropAll, resolve), reject))
 }

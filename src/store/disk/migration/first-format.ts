@@ -24,8 +24,6 @@ import {
   type StoredRecord
 } from '../../../core/versions/record.ts'
 import type { Storage, StorageOperation, StorageRow } from '../../../ports/storage.ts'
-import { discardKey } from '../../../protocol/absence/discard.ts'
-import { settledRingKey } from '../../../protocol/handoff/transfer.ts'
 import {
   decodeRow,
   encodeRow,
@@ -37,7 +35,9 @@ import {
   prefixes,
   rowKey,
   spareKey,
-  type LocalRow
+  type LocalRow,
+  discardKey,
+  settledRingKey
 } from '../../../protocol/machine/storage-layout.ts'
 import { contactKey } from '../../../protocol/membership/contact-note.ts'
 import { mintingIdKey } from '../../../protocol/membership/minting-id.ts'

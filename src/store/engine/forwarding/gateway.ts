@@ -68,7 +68,9 @@ export class Gateway {
    * between servers.
    */
   #isWithinQuota(client: PeerId, envelope: Envelope): boolean {
-    const { quotas, wireVersions } = this.#parts.ringPeer
+    const { member } = this.#parts.ringPeer
+    if (member === undefined) return false
+    const { quotas, wireVersions } = member
     const [request, nowMs] = [requestIn(envelope), this.#parts.clock.monotonicMs()]
     if (request === undefined) return quotas.takesUpkeep(client, nowMs, envelope.bytes.length)
     if (quotas.takes(client, request, nowMs, envelope.bytes.length)) return true

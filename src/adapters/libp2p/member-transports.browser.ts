@@ -1,0 +1,15 @@
+/** What a tab that is a member needs beside WebSockets: WebRTC to other tabs, and relays. */
+import { webRTC, webRTCDirect } from '@libp2p/webrtc'
+import { rtcOptions } from './ice.ts'
+import { relayTransport } from './mesh.ts'
+import type { TransportFactory, TransportNeeds } from './transport-set.ts'
+
+export { createMesh } from './mesh.ts'
+
+export function memberTransports(
+  iceServers: TransportNeeds['iceServers']
+): readonly TransportFactory[] {
+  return typeof RTCPeerConnection === 'undefined'
+    ? [relayTransport()]
+    : [relayTransport(), webRTC(rtcOptions(iceServers)), webRTCDirect()]
+}

@@ -1,0 +1,146 @@
+/**
+ * What members need of libp2p to reach each other: identify, gossip and relays. A client only dials
+ * edge peers, so it runs without this, and its page does not load it.
+ */
+import { circuitRelayTransport } from '@libp2p/circuit-relay-v2'
+import type { GossipSub } from '@libp2p/gossipsub'
+import { identify, type Identify } from '@libp2p/identify'
+import type { Connection, IdentifyResult, Libp2p, TopologyFilter } from '@libp2p/interface'
+import { peerIdFromString } from '@libp2p/peer-id'
+import { multiaddr } from '@multiformats/multiaddr'
+import type { PeerId } from '../../core/identifiers.ts'
+import { gossipService, gossipTopic, joinGossip } from './gossip.ts'
+import { withoutLastHeartbeat } from './patches/leftover-timers.ts'
+import { requiredPart, requiredParts } from './patches/private-parts.ts'
+import { relayServer } from './relay-server.ts'
+import { RelayReservations, type RelayOptions } from './relay.ts'
+import type { Mesh, MeshNeeds, TransportFactory, TransportManager } from './transport-set.ts'
+
+/** The part of the relay transport that makes reservations. */
+interface ReservationStore {
+  addRelay(relay: ReturnType<typeof peerIdFromString>, type: 'configured'): Promise<unknown>
+  hasReservation(relay: ReturnType<typeof peerIdFromString>): boolean
+}
+
+/**
+ * Disables libp2p's relay discovery: it would race with `relay.ts`, and both reservations would
+ * fail. The filter reports every peer as already seen.
+ */
+const noDiscovery: TopologyFilter = { has: () => true, add: () => {}, remove: () => {} }
+
+/** Dials through relays, and listens there. */
+export function relayTransport(): TransportFactory {
+  // No reservation may wait in libp2p's queue: it empties the queue when one succeeds, and those
+  // that waited never settle.
+  return circuitRelayTransport({
+    discoveryFilter: noDiscovery,
+    reservationConcurrency: Number.POSITIVE_INFINITY
+  })
+}
+
+export function createMesh(needs: MeshNeeds): Mesh {
+  return new MemberMesh(needs)
+}
+
+class MemberMesh implements Mesh {
+  readonly services: Mesh['services']
+  readonly #needs: MeshNeeds
+  readonly #topic: string
+  #started:
+    | {
+        readonly gossip: GossipSub
+        readonly identify: Identify
+        readonly store: ReservationStore
+        readonly relays: RelayReservations
+      }
+    | undefined
+
+  constructor(needs: MeshNeeds) {
+    this.#needs = needs
+    this.#topic = gossipTopic(needs.cluster)
+    const gossip = gossipService(this.#topic, needs.isAdmitted, needs.isClient)
+    this.services = {
+      identify: identify({ runOnConnectionOpen: false }),
+      gossip: components => withoutLastHeartbeat(gossip(components)),
+      ...(needs.relay ? { relay: relayServer } : {})
+    }
+  }
+
+  start(libp2p: Libp2p, manager: TransportManager): void {
+    const { gossip, identify } = libp2p.services as { gossip: GossipSub; identify: Identify }
+    const store = reservationStore(manager)
+    const reserve = reservation(manager, store)
+    const connections = (peer: PeerId): Connection[] =>
+      libp2p.getConnections(peerIdFromString(peer))
+    const relays = new RelayReservations({
+      clock: this.#needs.clock,
+      logger: this.#needs.logger,
+      fraction: this.#needs.fraction,
+      reserve: (relay, address) => reserve(relay, address).then(this.#needs.reserved),
+      isReserved: peer => this.isRelay(peer),
+      isConnected: peer => connections(peer).some(each => each.direct && each.status === 'open'),
+      isNameless: peer =>
+        connections(peer).some(each => each.remoteAddr.getComponents()[0]?.name === 'webrtc')
+    })
+    this.#started = { gossip, identify, store, relays }
+    libp2p.addEventListener('peer:identify', event => this.#identified(event.detail))
+    joinGossip(gossip, this.#topic, this.#needs.gossiped)
+  }
+
+  meet(connection: Connection): void {
+    // A peer that does not answer is not used for gossip or relaying.
+    this.#started?.identify.identify(connection).catch(() => undefined)
+  }
+
+  publish(bytes: Uint8Array): void {
+    this.#started?.gossip
+      .publish(this.#topic, bytes)
+      .catch((error: unknown) =>
+        this.#needs.logger?.debug('gossip was not sent', { reason: String(error) })
+      )
+  }
+
+  isRelay(peer: PeerId): boolean {
+    return this.#started?.store.hasReservation(peerIdFromString(peer)) === true
+  }
+
+  review(): void {
+    this.#started?.relays.review()
+  }
+
+  stop(): void {
+    this.#started?.relays.stop()
+  }
+
+  #identified({ connection, peerId, protocols }: IdentifyResult): void {
+    const wantsRelays = this.#needs.listen.includes('/p2p-circuit')
+    if (!wantsRelays || !connection.direct || connection.direction === 'inbound') return
+    const address = connection.remoteAddr.toString()
+    this.#started?.relays.identified(peerId.toString() as PeerId, address, protocols)
+  }
+}
+
+/**
+ * Listening a second time on the same relay would leave the first listener behind, so a renewal
+ * goes to the reservations directly.
+ */
+function reservation(manager: TransportManager, store: ReservationStore): RelayOptions['reserve'] {
+  const listened = new Set<PeerId>()
+  return async (relay, address) => {
+    if (listened.has(relay))
+      return void (await store.addRelay(peerIdFromString(relay), 'configured'))
+    await manager.listen([multiaddr(`${address}/p2p-circuit`)])
+    listened.add(relay)
+  }
+}
+
+function reservationStore(manager: TransportManager): ReservationStore {
+  const transport = manager
+    .getTransports()
+    .find(each => each.listenFilter([multiaddr('/p2p-circuit')]).length > 0)
+  const { reservationStore } = requiredPart<{ readonly reservationStore: unknown }>(
+    requiredParts.relayTransport,
+    transport
+  )
+  return requiredPart<ReservationStore>(requiredParts.reservationStore, reservationStore)
+}

@@ -1,0 +1,101 @@
+/** Repairs the rows of a member's replica that `damaged-rows.ts` was told of. */
+import type { CompletionParts } from '../handoff/completion.ts'
+import type { BatchOperation } from '../machine/effect.ts'
+import { Machine } from '../machine/io.ts'
+import {
+  encodeRow,
+  keyOfRow,
+  parseHintKey,
+  prefixes,
+  rowKey,
+  settledRingKey
+} from '../machine/storage-layout.ts'
+import type { Task } from '../machine/task.ts'
+import { indexHeaderBytes } from '../partition/index-rows.ts'
+import { ownersOf } from '../partition/routing.ts'
+import type { Graves } from '../replica/graves.ts'
+import { parseTombstoneKey, tombstoneOperations } from '../replica/tombstone-index.ts'
+import { parseValueKey } from './value-key.ts'
+
+export interface DamagedCopiesParts extends CompletionParts {
+  readonly logs: { broke(): void }
+  readonly graves: Graves
+  copyLost(key: Uint8Array): void
+}
+
+export class DamagedCopies extends Machine<DamagedCopiesParts> {
+  /** `gone` deletes the damaged row. */
+  *mend(gone: BatchOperation): Task<unknown> {
+    const { values, index } = this.parts
+    const storageKey = gone.key
+    switch (storageKey[0]) {
+      case prefixes.row[0]:
+        this.parts.copyLost(keyOfRow(storageKey))
+        return yield* this.#mendCopy(gone, keyOfRow(storageKey))
+      case prefixes.value[0]:
+        return yield* values.lose(parseValueKey(storageKey))
+      case prefixes.index[0]:
+        return yield* this.#mendCopy(gone, storageKey.subarray(indexHeaderBytes))
+      case prefixes.expiry[0]:
+      case prefixes.tombstone[0]:
+        return yield* this.#mendCopy(gone, parseTombstoneKey(storageKey)?.key ?? storageKey)
+      case prefixes.hint[0]:
+        return yield* this.#mendHint(gone)
+      case prefixes.sum[0]:
+        return index.sums.mend(storageKey) || (yield* this.io.write([gone]))
+      // The log of a list.
+      default:
+        this.parts.logs.broke()
+        return yield* this.io.write([gone])
+    }
+  }
+
+  /** The meta rows of the replica, as they are in memory. */
+  metaRows(): readonly BatchOperation[] {
+    const { transfer, index, graves } = this.parts
+    return [transfer.settledRow(), index.sums.summedRow(), graves.timesRow()]
+  }
+
+  /** Writes a copy again with its index and tombstone rows. */
+  #mendCopy(gone: BatchOperation, key: Uint8Array): Task<boolean> {
+    const { replica, hints, routing } = this.parts
+    return replica.update(key, row => {
+      if (row === undefined)
+        return { row, operations: [gone, { type: 'delete', key: rowKey(key) }], isReindexed: true }
+      // A transfer may have skipped the damaged row. Then the copy is neither owned nor owed.
+      const owners = ownersOf(routing, key)
+      const owed =
+        owners.includes(routing.self) || hints.holds(key)
+          ? []
+          : hints.store(owners, key, row.record)
+      const copy: BatchOperation = { type: 'put', key: rowKey(key), value: encodeRow(row) }
+      return {
+        row,
+        operations: [gone, copy, ...tombstoneOperations(key, undefined, row), ...owed],
+        isReindexed: true
+      }
+    })
+  }
+
+  /**
+   * The target of a hint that is not in memory is uncertain, so the copy is owed to all owners.
+   * Without a copy, the hint's key may be the damaged part. Then a new transfer pass finds the
+   * copy; after a crash, the next start makes that pass.
+   */
+  *#mendHint(gone: BatchOperation): Task {
+    const { replica, hints, routing, transfer } = this.parts
+    const { target, key } = parseHintKey(gone.key) ?? { target: routing.self, key: gone.key }
+    const copy = { isFound: false }
+    const isDurable = yield* replica.update(key, row => {
+      if (row === undefined)
+        return { row, operations: [gone, { type: 'delete', key: settledRingKey }] }
+      copy.isFound = true
+      const targets =
+        hints.find(target, key) === undefined
+          ? ownersOf(routing, key).filter(owner => owner !== routing.self)
+          : [target]
+      return { row, operations: [gone, ...hints.store(targets, key, row.record)] }
+    })
+    if (isDurable && !copy.isFound) transfer.restart()
+  }
+}

@@ -1,0 +1,40 @@
+/**
+ * A peer that holds no copies and is in no member's view. It only makes requests, so it has nothing
+ * to be given when it joins, to doubt after an absence, or to hand over when it leaves.
+ */
+import { scrub } from '../anti-entropy/scrub.ts'
+import { spawn } from '../machine/task.ts'
+import { CommonPeer } from './common-peer.ts'
+
+export class ClientPeer extends CommonPeer {
+  readonly member: undefined = undefined
+
+  start(): void {
+    spawn(this.clocks.load())
+    this.detector.start()
+    spawn(this.absence.run())
+    this.membership.start()
+    this.revocations.start()
+    this.cutoffs.start()
+    spawn(scrub(this.io, this.damaged))
+    this.damaged.found(this.damagedAtStart)
+    this.io.report({ type: 'indexed' })
+  }
+
+  leave(): void {
+    this.membership.setStatus('left', () => this.io.report({ type: 'left', isHeard: false }))
+  }
+
+  /** Members send such messages only to members. */
+  protected serve(): void {
+    this.io.count('refused.ERR_FORBIDDEN')
+  }
+
+  viewsAgreed(): void {
+    if (this.status === 'joining') this.membership.setStatus('up')
+  }
+
+  rolledBack(): void {
+    this.io.report({ type: 'rolled-back' })
+  }
+}

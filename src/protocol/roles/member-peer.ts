@@ -1,0 +1,318 @@
+/**
+ * A peer that can hold copies. It adds the owners' side of the protocol: the replica, coordinating
+ * puts, serving reads and feeds, handoff and anti-entropy. The page of a client does not load it.
+ */
+import type { PeerId, ReplicaId } from '../../core/identifiers.ts'
+import { Departure } from '../absence/departure.ts'
+import { GraveExchange } from '../absence/grave-exchange.ts'
+import { Rejoin } from '../absence/rejoin.ts'
+import { Quotas } from '../access/quotas.ts'
+import { AntiEntropy } from '../anti-entropy/anti-entropy.ts'
+import { DamagedCopies } from '../anti-entropy/damaged-copies.ts'
+import { scrub } from '../anti-entropy/scrub.ts'
+import { TombstoneReaper } from '../anti-entropy/tombstone-reaper.ts'
+import { FeedServer } from '../feed/feed-server.ts'
+import { ListLogs } from '../feed/list-logs.ts'
+import { ListSizes } from '../feed/list-sizes.ts'
+import { LivePages } from '../feed/live-pages.ts'
+import { Completion } from '../handoff/completion.ts'
+import { Gaps } from '../handoff/gaps.ts'
+import { HintedHandoff } from '../handoff/hinted-handoff.ts'
+import { MoveTally } from '../handoff/move-tally.ts'
+import { receiveHandoff } from '../handoff/receiver.ts'
+import { Sender } from '../handoff/sender.ts'
+import { Transfer } from '../handoff/transfer.ts'
+import type { Inspector } from '../inspection/inspector.ts'
+import { spawn } from '../machine/task.ts'
+import { ComparisonServer } from '../partition/comparison-server.ts'
+import { Comparisons } from '../partition/comparison.ts'
+import { KeyIndex } from '../partition/key-index.ts'
+import { partitionOfKey } from '../partition/routing.ts'
+import { EpochLease } from '../replica/epoch-lease.ts'
+import { Graves } from '../replica/graves.ts'
+import { ReapedKeys } from '../replica/reaped-keys.ts'
+import { ReplicaOperations } from '../replica/replica-operation.ts'
+import { Replica } from '../replica/replica.ts'
+import { ValueReader } from '../replica/value-rows.ts'
+import { PutCoordinator } from '../requests/put-coordinator.ts'
+import { RangeServer } from '../requests/range-server.ts'
+import { ReplicaServer } from '../requests/replica-server.ts'
+import { SpareCopies } from '../requests/spare-copies.ts'
+import { WatchServer } from '../requests/watch-server.ts'
+import type { Message, Reply } from '../wire/messages.ts'
+import { refusalOf } from '../wire/refusals.ts'
+import {
+  CommonPeer,
+  type OpenRequest,
+  type OwnerMessage,
+  type RingPeerOptions
+} from './common-peer.ts'
+
+export class MemberPeer extends CommonPeer {
+  readonly member: MemberPeer = this
+  readonly quotas: Quotas = new Quotas(this)
+  readonly index: KeyIndex
+  readonly comparisons: Comparisons
+  readonly comparisonServer: ComparisonServer
+  readonly replica: Replica
+  readonly values: ValueReader
+  readonly lease: EpochLease
+  readonly reaped: ReapedKeys
+  readonly operations: ReplicaOperations
+  readonly hints: HintedHandoff
+  readonly moves: MoveTally
+  readonly sender: Sender
+  readonly gaps: Gaps
+  readonly transfer: Transfer
+  readonly entryPeers: readonly string[]
+  readonly completion: Completion
+  readonly coordinator: PutCoordinator
+  readonly spares: SpareCopies
+  readonly logs: ListLogs
+  readonly listSizes: ListSizes
+  readonly livePages: LivePages
+  readonly graves: Graves
+  readonly graveExchange: GraveExchange
+  readonly departure: Departure
+  readonly damagedCopies: DamagedCopies
+  /** Set by platforms that serve operators. */
+  inspector: Inspector | undefined
+  readonly #server: ReplicaServer
+  readonly #rangeServer: RangeServer
+  readonly #watchServer: WatchServer
+  readonly #feedServer: FeedServer
+  readonly #reaper: TombstoneReaper
+
+  constructor(options: RingPeerOptions) {
+    super(options)
+    const { own } = options
+    this.index = new KeyIndex(this.io, options.configuration.partitions, options.sums)
+    this.comparisons = new Comparisons(this)
+    this.comparisonServer = new ComparisonServer(this)
+    this.replica = new Replica(this, this.partBytesMax)
+    this.values = new ValueReader(this)
+    this.lease = new EpochLease(this, options.epochLease)
+    this.reaped = new ReapedKeys(this)
+    this.graves = new Graves(this, options.gravesBytesMax)
+    this.graveExchange = new GraveExchange(this)
+    this.operations = new ReplicaOperations(this, options.mintingId ?? own.replica, options.keysMax)
+    this.hints = new HintedHandoff(this)
+    this.moves = new MoveTally(this)
+    this.sender = new Sender(this)
+    this.gaps = new Gaps(this)
+    this.transfer = new Transfer(this, options.settledRing)
+    this.entryPeers = options.entryPeers ?? []
+    this.completion = new Completion(this)
+    this.coordinator = new PutCoordinator(this)
+    this.spares = new SpareCopies(this)
+    this.logs = new ListLogs(this, options.epochLease)
+    this.listSizes = new ListSizes(this)
+    this.livePages = new LivePages(this)
+    this.departure = new Departure(this)
+    this.damagedCopies = new DamagedCopies(this)
+    this.#server = new ReplicaServer(this)
+    this.#rangeServer = new RangeServer(this)
+    this.#watchServer = new WatchServer(this)
+    this.#feedServer = new FeedServer(this)
+    this.#reaper = new TombstoneReaper(this)
+    for (const row of options.hintRows) this.hints.restore(row)
+  }
+
+  start(): void {
+    spawn(this.clocks.load())
+    this.detector.start()
+    this.lease.renew()
+    spawn(this.absence.run())
+    this.graves.start()
+    this.membership.start()
+    this.transfer.start()
+    this.revocations.start()
+    this.#feedServer.start(this.status === 'up' && this.view.size > 1)
+    this.cutoffs.start()
+    new AntiEntropy(this).start()
+    for (const task of [
+      this.logs.run(),
+      this.index.run(),
+      this.#reaper.run(),
+      scrub(this.io, this.damaged)
+    ])
+      spawn(task)
+    this.damaged.found(this.damagedAtStart)
+  }
+
+  leave(heirs: readonly PeerId[]): void {
+    this.departure.begin(heirs)
+  }
+
+  protected override dispatch(from: PeerId, message: Exclude<Message, Reply>): void {
+    this.inspector?.received(message)
+    super.dispatch(from, message)
+  }
+
+  protected serve(from: PeerId, message: OwnerMessage): void {
+    const isServing = !this.isClosed() && this.status !== 'left'
+    switch (message.type) {
+      case 'transfer-done':
+        return this.completion.given(from, message)
+      case 'transfer-query':
+        return isServing ? this.completion.queried(from, message) : undefined
+      case 'compare-graves':
+        return this.graveExchange.compared(from, message)
+      case 'fetch-graves':
+        return spawn(this.graveExchange.give(from, message))
+      case 'reap':
+        return spawn(this.#reaper.answer(from, message))
+      default:
+        if (!isServing)
+          return this.io.send(
+            from,
+            refusalOf(message, message.type === 'forward-put' ? 'not-owner' : 'failed')
+          )
+    }
+    switch (message.type) {
+      case 'forward-put':
+        return this.#server.coordinate(from, message)
+      case 'replicate':
+        return this.#server.replicate(from, message)
+      case 'fetch':
+        return message.waitMs > 0
+          ? this.#watchServer.renew(from, message)
+          : this.#server.fetch(from, message)
+      case 'fetch-range':
+        return this.#rangeServer.fetch(from, message)
+      case 'follow-list':
+        return this.#feedServer.follow(from, message)
+      case 'handoff':
+        return spawn(receiveHandoff(this, from, message))
+      case 'inspect':
+        return this.inspector === undefined
+          ? this.io.send(from, refusalOf(message, 'failed'))
+          : spawn(this.inspector.answer(from, message))
+      case 'compare':
+        return spawn(this.comparisonServer.answer(from, message))
+    }
+  }
+
+  override disconnected(peer: PeerId): void {
+    super.disconnected(peer)
+    this.livePages.disconnected(peer)
+  }
+
+  override wake(): void {
+    super.wake()
+    this.hints.pump()
+    this.departure.check()
+  }
+
+  /** A write became durable: new hints can be delivered, and a join or a leave may be complete. */
+  written(): void {
+    if (this.hints.hasNews) this.hints.pump()
+    this.completion.answerQueries()
+    this.departure.check()
+  }
+
+  // Events of one machine that concern others.
+
+  override reachabilityChanged(peer: PeerId, reachable: boolean): void {
+    super.reachabilityChanged(peer, reachable)
+    this.hints.pump()
+  }
+
+  protected override peerReachable(peer: PeerId): void {
+    super.peerReachable(peer)
+    this.sender.reachable(peer)
+    this.completion.queryAgain()
+  }
+
+  protected override peerUnreachable(peer: PeerId): void {
+    this.transfer.unreachable(peer)
+    this.#watchServer.unreachable(peer)
+    super.peerUnreachable(peer)
+  }
+
+  protected override ringsChanged(): void {
+    for (const machine of [
+      this.comparisons,
+      this.moves,
+      this.comparisonServer,
+      this.graveExchange,
+      this.gaps,
+      this.transfer
+    ])
+      machine.ringChanged()
+    this.transfer.settle()
+    super.ringsChanged()
+    this.completion.queryAgain()
+    this.hints.pump()
+  }
+
+  protected override reviewFeeds(): void {
+    this.livePages.review()
+    super.reviewFeeds()
+  }
+
+  protected override *openRequests(): Iterable<OpenRequest> {
+    yield* this.coordinator.open.values()
+    yield* super.openRequests()
+  }
+
+  viewsAgreed(): void {
+    this.settling.check()
+    if (this.absence.rejoin !== undefined) this.absence.rejoin.knowsMembers = true
+    if (!this.isClosed()) this.completion.begin()
+  }
+
+  completed(): void {
+    this.departure.isDismissed ||= this.departure.isUnderWay
+    this.departure.check()
+    if (this.status !== 'joining' || this.isClosed()) return
+    this.membership.setStatus('up')
+  }
+
+  /** The disk is an older state of itself. It has lost dots and copies, and nothing tells which. */
+  rolledBack(replica: ReplicaId): void {
+    this.operations.mintingId = replica
+    this.io.report({ type: 'rolled-back' })
+    this.gaps.doubtAll('rollback')
+    this.transfer.unsettle()
+  }
+
+  /** The disk has lost a copy, or one of its values. */
+  copyLost(key: Uint8Array): void {
+    this.logs.doubt(key)
+    this.gaps.lost(partitionOfKey(this.ring(), key))
+    // If this peer stops before the copy is back, the next start asks for it.
+    this.transfer.unsettle()
+  }
+
+  gravesChanged(): void {
+    this.graveExchange.gravesChanged()
+    this.gravesConfirmed()
+  }
+
+  /** A join or a leave may have waited for graves. */
+  gravesConfirmed(): void {
+    this.completion.answerQueries()
+    this.departure.check()
+  }
+
+  copyChanged(key: Uint8Array): void {
+    this.listSizes.written(key)
+    this.#watchServer.changed(key)
+    this.watches.changed(key)
+  }
+
+  /** This peer was away for so long that it doubts its copies. */
+  rejoinAfterAbsence(toldMs: number, isResumed: boolean): Rejoin {
+    return new Rejoin(this, toldMs, isResumed)
+  }
+
+  /** Also true while copies still move to or from this peer. */
+  override get isMoving(): boolean {
+    return super.isMoving || this.transfer.isRunning || this.gaps.isFilling
+  }
+
+  get isSteady(): boolean {
+    return this.status === 'up' && !this.isMoving && !this.isClosed()
+  }
+}
