@@ -5,7 +5,7 @@
 import { toHex } from '../../core/bytes/bytes.ts'
 import { contextSeal } from '../../core/versions/context-token.ts'
 import type { ContextSeal } from '../../core/versions/context-seal.ts'
-import type { ReplicaId } from '../../core/identifiers.ts'
+import type { PeerId, ReplicaId } from '../../core/identifiers.ts'
 import { isGone } from '../../core/members/member-record.ts'
 import { prng } from '../../core/prng.ts'
 import { gravesBytesMaxDefault, membersMax, partBytesMaxDefault } from '../../core/limits.ts'
@@ -52,21 +52,15 @@ export function createRingPeer(
   const ticket = tickets?.held?.ticket ?? ownTicket(configuration.cluster, identity.peerId, issuers)
   const { weight, durable, zone, keysMax, evictAfterMs, tombstoneGraceMs } = options
   const own = state.view.get(identity.peerId)
-  // A peer that is new, or was not up when it stopped, lacks its keys. Known members or `join`
-  // peers may have them.
-  const othersAreThere = state.view
-    .all()
-    .some(
-      ({ peerId, status, weight: share }) =>
-        peerId !== identity.peerId && share > 0 && !isGone(status)
-    )
-  const hasOthers = options.join.length > 0 || othersAreThere
+  const hasOthers = options.join.length > 0 || knowsOwners(state, identity.peerId)
   // No view has a client's records, so each of its runs is a first one.
   const start = startOfRun(
     isClient ? undefined : own,
     { weight, durable, settleMs: isClient ? 0 : options.settleMs },
     hasOthers
   )
+  // A peer that is new, or was not up when it stopped, lacks its keys. Known members or `join`
+  // peers may have them.
   const mustJoin =
     (state.isNew || own?.status !== 'up' || (own.weight === 0 && start.weight > 0)) && hasOthers
   const ringPeer = new Role({
@@ -111,9 +105,19 @@ export function createRingPeer(
     ),
     ...sharedWork(platform.inspection)
   })
-  if (ringPeer.member !== undefined) ringPeer.inspector = platform.inspector?.(ringPeer)
-  platform.inspection?.starts(ringPeer)
+  attachObservers(platform, ringPeer)
   return ringPeer
+}
+
+function attachObservers({ inspector, inspection }: Platform, ringPeer: RingPeer): void {
+  if (ringPeer.member !== undefined) ringPeer.inspector = inspector?.(ringPeer)
+  inspection?.starts(ringPeer)
+}
+
+function knowsOwners({ view }: StorageState, self: PeerId): boolean {
+  return view
+    .all()
+    .some(({ peerId, status, weight }) => peerId !== self && weight > 0 && !isGone(status))
 }
 
 export function createNetwork(

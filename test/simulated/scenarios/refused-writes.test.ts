@@ -4,7 +4,7 @@ import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { deviceActorsMax } from '../../../src/core/limits.ts'
 import { nothingSeen } from '../../../src/core/versions/record.ts'
-import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import { encodeNumber, hintKey, prefixes } from '../../../src/protocol/machine/storage-layout.ts'
 import type { PeerEvents } from '../../../src/store/api/events.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
 import type { RefusedWrite } from '../../../src/store/api/sync.ts'
@@ -315,6 +315,10 @@ test('a refused edit counts when it is retried after its device has edited the e
 test('the offline writes that a client of 817c4ac kept as hints are delivered, or told as refused', async () => {
   const { cluster, client, grant, refused, heal } = await begin()
   await cutOff(cluster, client)
+  // Only a client that finds a hint or a copy at its start has the code that stores more of them.
+  const hint = { key: hintKey(ada, encodeUtf8('own:note')), value: encodeNumber(1) }
+  cluster.peer(client).storage.tamper({ type: 'put', ...hint })
+  await cluster.restart(client)
   const writes = [
     ['own:note', 'one'],
     ['own:note', 'two'],
