@@ -30,3 +30,8 @@ export function transportOnDemand(
     }
   }
 }
+
+/** True for an address that only WebRTC or a relay leads to. */
+export function needsMemberTransport(address: string): boolean {
+  return /\/(webrtc(-direct)?|p2p-circuit)(\/|$)/.test(address)
+}

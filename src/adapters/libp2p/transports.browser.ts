@@ -7,7 +7,7 @@ import type { Obstacle } from '../../ports/network.ts'
 import { afterTurn } from '../system/after-turn.ts'
 import { isLoopbackAddress, isPrivateAddress, type ParsedAddress } from './addresses.ts'
 import type * as MemberTransports from './member-transports.browser.ts'
-import { transportOnDemand } from './transport-on-demand.ts'
+import { needsMemberTransport, transportOnDemand } from './transport-on-demand.ts'
 import type { TransportFactory, TransportSet } from './transport-set.ts'
 import { sturdyWebSockets } from './patches/web-sockets.ts'
 
@@ -29,14 +29,10 @@ export function browserTransports(
         (await loadMembers()).memberTransports(iceServers)
       return [
         sturdyWebSockets(webSocketPaths),
-        ...(role === 'member' ? await others() : [transportOnDemand(isBeyondWebSockets, others)])
+        ...(role === 'member' ? await others() : [transportOnDemand(needsMemberTransport, others)])
       ]
     }
   }
-}
-
-function isBeyondWebSockets(address: string): boolean {
-  return /\/(webrtc(-direct)?|p2p-circuit)(\/|$)/.test(address)
 }
 
 /**

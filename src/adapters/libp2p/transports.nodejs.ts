@@ -9,7 +9,7 @@ import { guardedTcp, guardedWebRtc, guardedWebSockets } from './admission/guards
 import { rtcConfiguration, rtcOptions } from './ice.ts'
 import { nodejsNoiseCrypto } from './patches/noise-crypto.nodejs.ts'
 import { createMesh, relayTransport } from './mesh.ts'
-import { transportOnDemand } from './transport-on-demand.ts'
+import { needsMemberTransport, transportOnDemand } from './transport-on-demand.ts'
 import type { TransportFactory, TransportNeeds, TransportSet } from './transport-set.ts'
 import { sturdyWebSockets } from './patches/web-sockets.ts'
 
@@ -22,15 +22,25 @@ export const nodejsTransports: TransportSet = {
   afterTurn: run => void setImmediate(run),
   loadMesh: async needs => createMesh(needs),
   load: async needs => {
-    const { entrance, listen, webSocketPaths } = needs
+    const { entrance, webSocketPaths } = needs
     allowUnrefOfChannels()
     return [
       guardedWebSockets(sturdyWebSockets(webSocketPaths), entrance),
       guardedTcp(tcp(), entrance),
-      relayTransport(),
-      ...(listen.some(isWebRtc) ? await loadWebRtc(needs) : [webRtcOnDemand(needs)])
+      ...(await beyondSockets(needs))
     ]
   }
+}
+
+/** Loading WebRTC takes hundreds of milliseconds, and most peers never need it. */
+async function beyondSockets(needs: TransportNeeds): Promise<readonly TransportFactory[]> {
+  if (needs.role === 'client') {
+    const both = async () => [relayTransport(), ...(await loadWebRtc(needs))]
+    return [transportOnDemand(needsMemberTransport, both)]
+  }
+  return needs.listen.some(isWebRtc)
+    ? [relayTransport(), ...(await loadWebRtc(needs))]
+    : [relayTransport(), transportOnDemand(isWebRtc, () => loadWebRtc(needs))]
 }
 
 /**
@@ -62,12 +72,4 @@ async function loadWebRtc({
 
 function isWebRtc(address: string): boolean {
   return /\/webrtc(-direct)?(\/|$)/.test(address)
-}
-
-/**
- * For a peer that only dials. Loading WebRTC takes hundreds of milliseconds, and most edge peers
- * never need it.
- */
-function webRtcOnDemand(needs: TransportNeeds): TransportFactory {
-  return transportOnDemand(isWebRtc, () => loadWebRtc(needs))
 }

@@ -2,8 +2,10 @@
  * A peer that holds no copies and is in no member's view. It only makes requests, so it has nothing
  * to be given when it joins, to doubt after an absence, or to hand over when it leaves.
  */
+import type { PeerId } from '../../core/identifiers.ts'
 import { scrub } from '../anti-entropy/scrub.ts'
 import { spawn } from '../machine/task.ts'
+import { otherMembers } from '../partition/routing.ts'
 import { CommonPeer } from './common-peer.ts'
 
 export class ClientPeer extends CommonPeer {
@@ -21,8 +23,18 @@ export class ClientPeer extends CommonPeer {
     this.io.report({ type: 'indexed' })
   }
 
+  /** As for a member, leaving ends only in contact with the cluster. */
   leave(): void {
+    if (this.status === 'left') return
+    this.membership.setStatus('leaving')
+    const members = otherMembers(this)
+    if (members.length > 0 && !members.some(member => this.isReachable(member))) return
     this.membership.setStatus('left', () => this.io.report({ type: 'left', isHeard: false }))
+  }
+
+  protected override peerReachable(peer: PeerId): void {
+    super.peerReachable(peer)
+    if (this.isLeaving()) this.leave()
   }
 
   /** Members send such messages only to members. */

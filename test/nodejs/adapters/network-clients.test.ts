@@ -81,3 +81,15 @@ test('a peer that knows that it is a client is sent no gossip', async () => {
   })
   expect(atClient).not.toHaveBeenCalled()
 })
+
+test('a client, which has no mesh, still reaches an edge peer that listens only at a relay', async () => {
+  const relay = await run({ relay: true }, {})
+  const hidden = await run({ listen: ['/p2p-circuit'], join: relay.addresses() }, {})
+  await until(() => hidden.addresses().length > 0)
+  const client = await run(
+    { listen: [], join: [...relay.addresses(), ...hidden.addresses()] },
+    { isClient: true }
+  )
+  await until(() => client.connections().some(({ peer }) => peer === hidden.peerId))
+  expect(client.connections().find(({ peer }) => peer === hidden.peerId)?.relayed).toBe(true)
+})
