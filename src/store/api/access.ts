@@ -135,6 +135,6 @@ export interface ExpireTicketsResult {
    * this peer next meets a member.
    */
   readonly confirmed: boolean
-  /** What else must be done. In this release it is always empty. */
+  /** What else must be done. It is always empty. */
   readonly warnings: readonly string[]
 }
