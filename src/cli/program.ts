@@ -19,6 +19,7 @@ import { BrokenPipe, processTerminal, type Terminal } from './terminal/terminal.
  * until it begins.
  */
 const commands: ReadonlyMap<string, () => Promise<Command>> = new Map([
+  ['create', async () => (await import('./commands/create.ts')).createCommand],
   ['start', async () => (await import('./commands/start.ts')).startCommand],
   ['get', async () => (await import('./commands/get.ts')).getCommand],
   ['put', async () => (await import('./commands/put.ts')).putCommand],

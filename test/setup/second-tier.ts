@@ -17,6 +17,7 @@ export const secondTier: readonly string[] = [
   'test/e2e/team-board-large.test.ts',
   'test/e2e/team-board-start.test.ts',
   'test/e2e/team-board.test.ts',
+  'test/e2e/tutorial.test.ts',
   'test/e2e/typing.test.ts',
   // The network behind proxies, and over a week.
   'test/nodejs/adapters/network-proxy.test.ts',

@@ -1,0 +1,35 @@
+/** `dynamesh create`: writes the starter app into a new folder. */
+import { createApp } from '../create/create-app.ts'
+import type { Command } from '../invocation/command.ts'
+import { commonFlags } from '../invocation/shared-flags.ts'
+import { exitCode } from '../outcome/exit-code.ts'
+import { printable, printableJson } from '../terminal/escape.ts'
+import { namedPath } from '../terminal/named-file.ts'
+
+export const createCommand: Command = {
+  name: 'create',
+  summary: 'Write a small, whole app into a new folder.',
+  description: [
+    'Writes a React page, an app server with a sample login, and a test. FOLDER must be new or empty, and its name becomes that of the cluster.',
+    'The app gets its own copy of this dynamesh, in vendor/dynamesh.tgz, which npm makes. docs/tutorial.md explains the app.'
+  ],
+  arguments: [{ name: 'FOLDER', required: true }],
+  flags: commonFlags,
+  examples: [
+    ['dynamesh create my-app', 'then, in my-app: npm install && npm run dev'],
+    ['dynamesh create .', 'in the current folder, if it is empty']
+  ],
+  run: async (invocation, terminal) => {
+    const given = invocation.argument('FOLDER') ?? ''
+    const folder = namedPath(terminal, given)
+    const cluster = await createApp(folder, terminal.interrupted)
+    const word = /^[\w./~-]+$/.test(given) ? given : JSON.stringify(given)
+    await terminal.print(
+      invocation.switch('json')
+        ? printableJson({ folder, cluster })
+        : `The app is in ${printable(folder)}. To run it:\n\n` +
+            `  cd ${printable(word)}\n  npm install\n  npm run dev`
+    )
+    return exitCode.ok
+  }
+}

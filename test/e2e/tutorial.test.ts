@@ -1,0 +1,183 @@
+/**
+ * Follows `docs/tutorial.md` in Chromium, with the page's own commands and code. The tests are its
+ * steps, so each needs those before it.
+ */
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { Browser } from 'playwright'
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { freePorts } from '../../src/cli/start/listen.ts'
+import { followCode, Shell, stepsOf, type Step } from '../setup/followed-page.ts'
+import { startBrowser } from '../setup/launch.ts'
+import { projectFolder } from '../setup/project.ts'
+import { poll } from '../setup/scrape.ts'
+import { TaskWindow } from '../setup/task-window.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'dynamesh-tutorial-'))
+const app = join(folder, 'my-app')
+const steps = stepsOf('docs/tutorial.md')
+const followed = new Set<Step>()
+const [devPort = 0, previewPort = 0] = await freePorts('127.0.0.1', 2)
+const url = `http://localhost:${devPort}`
+let server: Shell | undefined
+let browser: Browser
+let ada: TaskWindow
+let ben: TaskWindow
+
+function blocksOf(number: number, isShell: boolean): readonly Step[] {
+  const blocks = steps.filter(
+    ({ heading, language }) => heading.startsWith(`${number}.`) && (language === 'sh') === isShell
+  )
+  for (const block of blocks) followed.add(block)
+  return blocks
+}
+
+const commandsOf = (number: number): string => blocksOf(number, true)[0]?.text ?? 'false'
+
+async function serve(commands: string, from = app, port = devPort): Promise<void> {
+  const started = (server = new Shell(from, commands, { PORT: String(port) }))
+  await poll('the server', () => started.hasPrinted(`localhost:${port}`), 600_000)
+}
+
+/** Vite reloads a page when its server is back. */
+async function reloading(cause: () => unknown): Promise<void> {
+  const loads = [ada, ben].map(({ page }) => page.waitForEvent('load'))
+  await Promise.all([cause(), ...loads])
+}
+
+async function logIn(user: string): Promise<TaskWindow> {
+  const window = new TaskWindow(await browser.newPage())
+  await window.page.goto(url, { waitUntil: 'commit' })
+  await window.page.getByRole('link', { name: `Log in as ${user}` }).click()
+  return window
+}
+
+beforeAll(async () => {
+  symlinkSync(projectFolder, join(folder, 'dynamesh'))
+  await serve(commandsOf(1), folder)
+  browser = await startBrowser()
+}, 600_000)
+
+afterEach(({ task }) => {
+  if (task.result?.state === 'fail') console.log(server?.output)
+})
+
+afterAll(async () => {
+  await Promise.all([browser?.close(), server?.stop('SIGKILL')])
+  rmSync(folder, { recursive: true, force: true })
+})
+
+test('two windows share tasks and photos', async () => {
+  followCode(app, blocksOf(2, false))
+  ada = await logIn('ada')
+  await ada.add('Buy tea')
+  ben = await logIn('ben')
+  await ben.attachPhoto('Buy tea')
+  await ada.seesPhoto()
+  await ada.sees('on the server')
+})
+
+test('an edit of a component is shown without a reload', async () => {
+  await ada.page.getByLabel('New task').fill('half a thought')
+  const file = join(app, 'page/app.tsx')
+  writeFileSync(file, readFileSync(file, 'utf8').replace('<h1>Tasks', '<h1>Our tasks'))
+  await ada.sees('Our tasks')
+  expect(await ada.page.getByLabel('New task').inputValue()).toBe('half a thought')
+})
+
+test('offline edits merge, and only one user gets the task', async () => {
+  await server?.stop()
+  await ada.task('Buy tea').getByLabel('Done').check()
+  await ada.press('Buy tea', 'Take')
+  await ben.task('Buy tea').getByLabel('Title').fill('Buy green tea')
+  await ben.press('Buy green tea', 'Take')
+  for (const window of [ada, ben]) await window.sees('waiting for the network')
+
+  await reloading(() => serve(commandsOf(3)))
+  for (const window of [ada, ben]) await window.seesDone('Buy green tea')
+  const taken = await ada.page.getByText('taken by').innerText()
+  await ben.sees(taken)
+  const [winner, loser] = taken === 'taken by ada' ? [ada, ben] : [ben, ada]
+  await loser.sees('That task is taken already.')
+  await loser.page.getByRole('button', { name: 'Dismiss' }).click()
+  for (const window of [winner, loser]) await window.sees('on the server')
+})
+
+test('a new counter adds up offline votes', async () => {
+  // An edit of the model restarts the server and reloads the pages, in either order. A vote between
+  // the two would race with the second reload.
+  await server?.stop()
+  followCode(app, blocksOf(4, false))
+  await reloading(() => serve('npm run dev'))
+  for (const window of [ada, ben]) await window.sees('Votes: 0')
+  await server?.stop()
+  for (const window of [ada, ben]) {
+    await window.press('Buy green tea', 'Votes: 0')
+    await window.sees('waiting for the network')
+  }
+  await reloading(() => serve('npm run dev'))
+  for (const window of [ada, ben]) await window.sees('Votes: 2')
+  expect([...ada.complaints, ...ben.complaints]).toEqual([])
+})
+
+test('a user without the grant cannot write, and is told', async () => {
+  await reloading(() => followCode(app, blocksOf(5, false)))
+  await ben.sees('Votes: 2')
+  await ben.add('Buy coffee')
+  await ben.sees(/grant/)
+  await ben.task('Buy coffee').waitFor({ state: 'detached' })
+  expect(await ada.task('Buy coffee').count()).toBe(0)
+})
+
+test('the new rule refuses a task that is done', async () => {
+  await reloading(() => followCode(app, blocksOf(6, false)))
+  await ada.add('Bake a cake')
+  await ada.task('Bake a cake').getByLabel('Done').check()
+  await ben.seesDone('Bake a cake')
+  await ben.press('Bake a cake', 'Take')
+  await ben.sees('That task is done.')
+  expect(await new Shell(app, commandsOf(6)).succeeds()).toContain('1 passed')
+})
+
+test('the routes refuse who is not logged in, and the key is not served', async () => {
+  const status = async (path: string, headers: Record<string, string>, method = 'GET') =>
+    (await fetch(`${url}${path}`, { method, headers })).status
+  const cookie = 'sample-user=ben'
+  expect(await status('/api/ticket/any', { 'x-user': 'ada' }, 'POST')).toBe(401)
+  expect(await status('/api/ticket/any', { 'x-user': 'ada', cookie }, 'POST')).toBe(401)
+  expect(await status('/api/ticket/any', { cookie }, 'POST')).toBe(401)
+  expect(await status(`/@fs${app}/data/key`, {})).toBe(403)
+})
+
+test('the sample login does not reach production', async () => {
+  const proxied = await fetch(`${url}/login`, { headers: { 'x-forwarded-for': '127.0.0.1' } })
+  expect(proxied.status).toBe(403)
+  for (const [command, said] of [
+    ['npm start', 'There is no login yet'],
+    ['NODE_ENV=production node server/dev.ts', 'This server lets anybody log in']
+  ] as const) {
+    const refused = new Shell(app, command)
+    expect(await refused.ended).toBe(1)
+    expect(refused.output).toContain(said)
+  }
+})
+
+test('the built app opens without its server', async () => {
+  await ben.page.close()
+  await server?.stop()
+  await serve(commandsOf(7), app, previewPort)
+  await ada.page.goto(`http://localhost:${previewPort}`)
+  await ada.seesDone('Bake a cake')
+  await ada.isInstalled()
+  await server?.stop()
+  await ada.page.reload()
+  await ada.seesDone('Bake a cake')
+  await ada.add('Wash up')
+  await ada.sees('waiting for the network')
+  expect(ada.complaints).toEqual([])
+})
+
+test('no block of the page was left out', () => {
+  expect(steps.filter(step => !followed.has(step))).toEqual([])
+})

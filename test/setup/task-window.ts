@@ -1,0 +1,54 @@
+/** A browser window with the starter app. */
+import { join } from 'node:path'
+import type { Locator, Page } from 'playwright'
+import { projectFolder } from './project.ts'
+
+export class TaskWindow {
+  readonly page: Page
+  /** Uncaught exceptions, and what a content security policy has blocked. */
+  readonly complaints: string[] = []
+
+  constructor(page: Page) {
+    this.page = page
+    page.setDefaultTimeout(90_000)
+    page.on('pageerror', error => this.complaints.push(error.message))
+    page.on('console', line => {
+      if (line.text().includes('Content Security Policy')) this.complaints.push(line.text())
+    })
+  }
+
+  /** React keeps the attribute `value` equal to the text of a field. */
+  task(title: string): Locator {
+    return this.page.getByRole('listitem').filter({ has: this.page.locator(`[value="${title}"]`) })
+  }
+
+  async add(title: string): Promise<void> {
+    await this.page.getByLabel('New task').fill(title)
+    await this.page.getByRole('button', { name: 'Add' }).click()
+  }
+
+  async press(title: string, name: string): Promise<void> {
+    await this.task(title).getByRole('button', { name }).click()
+  }
+
+  async attachPhoto(title: string): Promise<void> {
+    await this.task(title).getByLabel('Photo').setInputFiles(join(projectFolder, 'docs/demo.png'))
+  }
+
+  async sees(text: string | RegExp): Promise<void> {
+    await this.page.getByText(text).waitFor()
+  }
+
+  async seesDone(title: string): Promise<void> {
+    await this.task(title).getByRole('checkbox', { checked: true }).waitFor()
+  }
+
+  async seesPhoto(): Promise<void> {
+    await this.page.waitForFunction(() => (document.querySelector('img')?.naturalWidth ?? 0) > 0)
+  }
+
+  /** Resolves when the service worker has all files of the page. */
+  async isInstalled(): Promise<void> {
+    await this.page.evaluate(() => navigator.serviceWorker.ready.then(() => undefined))
+  }
+}

@@ -1,0 +1,23 @@
+/** The app's data, for both the page and the server. */
+import { flag, record, register, text, type Peer } from 'dynamesh'
+import type { FileReference } from 'dynamesh/files'
+
+export const cluster = 'my-app'
+
+export interface Task {
+  title: string
+  done: boolean
+  photo: FileReference | null
+}
+
+/** Each field merges by itself, so one user can rename a task while another ticks it off. */
+const task = record({
+  title: text(),
+  done: flag(),
+  photo: register<FileReference | null>(null)
+})
+
+export const tasksOf = (peer: Peer) => peer.collection('tasks', { of: task })
+
+/** Who has taken each task, by the task's id. Only the action `take` writes it. */
+export const takersOf = (peer: Peer) => peer.collection('takers', { of: text() })

@@ -1,0 +1,49 @@
+/** Finds out who is logged in, and opens that user's data in this browser. */
+import { createPeer } from 'dynamesh'
+import { actionsOf } from 'dynamesh/actions'
+import { openFiles } from 'dynamesh/files'
+import { cluster, takersOf, tasksOf } from '../model.ts'
+import type { AppActions } from '../server/rules.ts'
+
+export type Device = Awaited<ReturnType<typeof openDevice>>
+
+export async function openDevice() {
+  const { user, authority } = await loadSession()
+  const storage = `${cluster}-${user}`
+  const headers = { 'x-user': encodeURIComponent(user) }
+  const peer = await createPeer({
+    cluster,
+    authority,
+    storage,
+    join: '/mesh',
+    async ticket({ peerId, signal }) {
+      const response = await fetch(`/api/ticket/${peerId}`, { method: 'POST', headers, signal })
+      // Unsent edits stay in this browser, and are sent after the user's next login.
+      if (response.status === 401) location.assign('/login')
+      if (!response.ok) throw new Error(`The ticket route answered ${response.status}.`)
+      return response.text()
+    }
+  })
+  return {
+    user,
+    peer,
+    tasks: tasksOf(peer),
+    takers: takersOf(peer),
+    actions: actionsOf<AppActions>(peer, user),
+    files: await openFiles({ storage, url: '/files', user, peer, headers: () => headers })
+  }
+}
+
+/** The browser remembers the last answer, so that the app opens offline. */
+async function loadSession(): Promise<{ user: string; authority: string }> {
+  const signal = AbortSignal.timeout(localStorage.getItem(cluster) === null ? 60_000 : 2000)
+  const response = await fetch('/api/session', { signal }).catch(() => undefined)
+  if (response?.status === 401) {
+    location.assign('/login')
+    return new Promise(() => {})
+  }
+  if (response?.ok) localStorage.setItem(cluster, await response.text())
+  const session = localStorage.getItem(cluster)
+  if (session === null) throw new Error('The first visit needs the server.')
+  return JSON.parse(session) as { user: string; authority: string }
+}

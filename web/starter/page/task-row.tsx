@@ -1,0 +1,46 @@
+/** One task: edits that merge, an action that the server decides, and a photo. */
+import { useFile } from 'dynamesh/files/react'
+import { useActions, useEntry } from 'dynamesh/react'
+import type { Task } from '../model.ts'
+import type { Device } from './device.ts'
+
+export function TaskRow({ device, id, task }: { device: Device; id: string; task: Task }) {
+  const { tasks, takers, actions, files } = device
+  const taker = useEntry(takers, id).value
+  const isAsking = useActions(actions).waiting.some(({ input }) => input.id === id)
+  const photo = useFile(files, task.photo ?? undefined)
+
+  const edit = (fields: Partial<Task>) => tasks.update(id, old => old && { ...old, ...fields })
+  const attach = async (file?: File) => file && edit({ photo: await files.add('tasks', file) })
+
+  return (
+    <li>
+      <input
+        type='checkbox'
+        aria-label='Done'
+        checked={task.done}
+        onChange={event => edit({ done: event.target.checked })}
+      />
+      <input
+        aria-label='Title'
+        value={task.title}
+        onChange={event => edit({ title: event.target.value })}
+      />
+      {taker ? (
+        <span>taken by {taker}</span>
+      ) : (
+        <button disabled={isAsking} onClick={() => actions.send('take', { id })}>
+          {isAsking ? 'Asking' : 'Take'}
+        </button>
+      )}
+      <label>
+        Photo
+        <input type='file' accept='image/*' onChange={event => attach(event.target.files?.[0])} />
+      </label>
+      <button onClick={() => tasks.delete(id)}>Delete</button>
+      {task.photo && (
+        <figure>{photo.url ? <img src={photo.url} alt={task.title} /> : photo.state}</figure>
+      )}
+    </li>
+  )
+}

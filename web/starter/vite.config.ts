@@ -1,0 +1,36 @@
+/** Builds the page and its service worker into `dist/`. */
+import react from '@vitejs/plugin-react'
+import { defineConfig, type Plugin } from 'vite'
+
+/** Tells the service worker which files to keep. Its text changes with each build, so it updates. */
+const listFiles: Plugin = {
+  name: 'list-files',
+  enforce: 'post',
+  generateBundle(_options, bundle) {
+    const worker = bundle['service-worker.js']
+    const files = Object.keys(bundle).filter(name => name.startsWith('assets/'))
+    const build = { id: crypto.randomUUID(), paths: ['/', ...files.map(name => `/${name}`)] }
+    if (worker?.type === 'chunk')
+      worker.code = `self.build = ${JSON.stringify(build)};${worker.code}`
+  }
+}
+
+export default defineConfig({
+  root: 'page',
+  plugins: [react(), listFiles],
+  // A browser keeps its data for each port. Vite serves only what the page imports, and not the key.
+  server: { port: Number(process.env['PORT'] ?? 5173), strictPort: true, fs: { allow: ['.'] } },
+  preview: { port: Number(process.env['PORT'] ?? 4173) },
+  build: {
+    outDir: '../dist',
+    emptyOutDir: true,
+    chunkSizeWarningLimit: 1200, // the network code, which loads after the page is drawn
+    rolldownOptions: {
+      input: { index: 'page/index.html', worker: 'page/service-worker.ts' },
+      output: {
+        entryFileNames: ({ name }) =>
+          name === 'worker' ? 'service-worker.js' : 'assets/[name]-[hash].js'
+      }
+    }
+  }
+})
