@@ -99,6 +99,11 @@ const runs: Readonly<Record<string, LongRun>> = {
     shows: 'npm and pnpm install the package, and it runs under Bun, Deno and jsdom',
     needsBuild: true
   },
+  production: {
+    script: 'operating/production.ts',
+    shows: 'the starter goes to three servers behind HTTPS, and back from a backup; needs root',
+    needsBuild: true
+  },
   deployment: {
     script: 'operating/deployment.ts',
     shows: 'the alerts, systemd unit and container recipe work with the real tools; needs root'

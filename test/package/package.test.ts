@@ -61,8 +61,9 @@ describe('the tarball', () => {
   test('holds what is needed and nothing else', () => {
     const strangers = project.packed.filter(
       path =>
-        !/^(dist\/|docs\/|src\/cli\/deploy\/|package\.json$|CHANGELOG\.md$|LICENSE$)/.test(path) &&
-        !pages.includes(path)
+        !/^(dist\/|docs\/|web\/starter\/|src\/cli\/deploy\/|package\.json$|CHANGELOG\.md$|LICENSE$)/.test(
+          path
+        ) && !pages.includes(path)
     )
     expect(strangers).toEqual([])
     for (const path of [
@@ -70,6 +71,7 @@ describe('the tarball', () => {
       'CHANGELOG.md',
       'LICENSE',
       'src/cli/deploy/alerts.yml',
+      'web/starter/.gitignore.template',
       'dist/cli/main.js',
       'dist/web/index.html',
       'dist/entry/browser-split.d.ts'

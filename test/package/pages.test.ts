@@ -132,7 +132,8 @@ describe('names', () => {
   test('every source file and test folder that a page names exists', () => {
     const fileNames = new Set(sourceFiles('src').map(file => basename(file)))
     const isThere = (name: string, page: string): boolean =>
-      ['', 'src', 'test', dirname(page)].some(folder => exists(folder, name)) || fileNames.has(name)
+      ['', 'src', 'test', 'web/starter', dirname(page)].some(folder => exists(folder, name)) ||
+      fileNames.has(name)
     expect(wrongNames(/`([\w./-]+\.(?:ts|tsx|proto))`/g, isThere)).toEqual([])
     expect(wrongNames(/[` ](test\/[\w./-]+)/g, isThere)).toEqual([])
   })
@@ -154,8 +155,10 @@ describe('names', () => {
   })
 
   test('every script that a page names exists', () => {
-    const { scripts } = JSON.parse(readText('package.json')) as { scripts: Record<string, string> }
-    expect(wrongNames(/npm run ([\w:-]+)/g, name => Object.hasOwn(scripts, name))).toEqual([])
+    const scripts = ['package.json', 'web/starter/package.json.template'].flatMap(file =>
+      Object.keys((JSON.parse(readText(file)) as { scripts: object }).scripts)
+    )
+    expect(wrongNames(/npm run ([\w:-]+)/g, name => scripts.includes(name))).toEqual([])
   })
 
   test('the pages name all benchmarks and long runs, and no others', () => {

@@ -6,6 +6,8 @@ export const sidebar: Readonly<Record<string, readonly Page[]>> = {
   Start: [
     ['Overview', 'README.md'],
     ['Concepts', 'docs/concepts.md'],
+    ['Tutorial', 'docs/tutorial.md'],
+    ['Going to production', 'docs/going-to-production.md'],
     ['Installing', 'docs/guides/installing.md'],
     ['The team board', 'docs/guides/team-board.md']
   ],

@@ -8,7 +8,7 @@ export function TaskRow({ device, id, task }: { device: Device; id: string; task
   const { tasks, takers, actions, files } = device
   const taker = useEntry(takers, id).value
   const isAsking = useActions(actions).waiting.some(({ input }) => input.id === id)
-  const photo = useFile(files, task.photo ?? undefined)
+  const photo = useFile(files, task.photo)
 
   const edit = (fields: Partial<Task>) => tasks.update(id, old => old && { ...old, ...fields })
   const attach = async (file?: File) => file && edit({ photo: await files.add('tasks', file) })

@@ -1,0 +1,42 @@
+/** What `dynamesh create` refuses. `test/e2e/tutorial.test.ts` runs the app that it writes. */
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { appName } from '../../../src/cli/create/create-app.ts'
+import { readText } from '../../setup/project.ts'
+import { runCommand } from '../../setup/test-terminal.ts'
+
+test.each([
+  ['a folder that is not empty', '.', 64, 'is not empty'],
+  ['a file', '.notes', 74, 'is no folder'],
+  ['an empty name', '', 64, 'A path is empty']
+])('%s is refused, and nothing is written', async (_what, name, code, said) => {
+  const folder = mkdtempSync(join(tmpdir(), 'dynamesh-create-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  writeFileSync(join(folder, '.notes'), 'mine')
+  const result = await runCommand(['create', name], { folder })
+  expect(result).toMatchObject({ code, stderr: expect.stringContaining(said) })
+  expect(readdirSync(folder)).toEqual(['.notes'])
+})
+
+test.each([
+  ["Ada's <Shop> 2", 'ada-s-shop-2'],
+  ['商店', 'app'],
+  ['x'.repeat(200), 'x'.repeat(40)]
+])('the name of the folder %j becomes one that fits npm, code and a cluster', (folder, name) => {
+  expect(appName(folder)).toBe(name)
+})
+
+test('the starter asks for the versions that this project is tested with', () => {
+  const versionsIn = (file: string): Record<string, string | undefined> => {
+    const manifest = JSON.parse(readText(file)) as Record<string, object>
+    return { ...manifest['dependencies'], ...manifest['devDependencies'] }
+  }
+  const ours = versionsIn('package.json')
+  expect({
+    ...ours,
+    dynamesh: 'file:vendor/dynamesh.tgz',
+    typescript: ours['@typescript/native']?.replace('npm:typescript@', '')
+  }).toMatchObject(versionsIn('web/starter/package.json.template'))
+})
