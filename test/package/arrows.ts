@@ -3,6 +3,7 @@
  */
 import { posix } from 'node:path'
 import ts from 'typescript'
+import { readText } from '../setup/project.ts'
 
 const everyLayer = [
   'core',
@@ -149,7 +150,18 @@ export function againstArrows(file: string, text: string): readonly string[] {
     .map(specifier => `${file} imports ${specifier}`)
 }
 
+/** The starter is copied to users, so it has only its own files and the packages that it names. */
+function starterMay(file: string, specifier: string): boolean {
+  if (specifier.startsWith('.'))
+    return posix.join(posix.dirname(file), specifier).startsWith('web/starter/')
+  const [name = ''] = /^(@[^/]+\/)?[^/]+/.exec(specifier) ?? []
+  return (
+    name.startsWith('node:') || readText('web/starter/package.json.template').includes(`"${name}":`)
+  )
+}
+
 function pageMay(file: string, specifier: string): boolean {
+  if (file.startsWith('web/starter/')) return starterMay(file, specifier)
   if (!specifier.startsWith('.'))
     return (file.startsWith('web/examples/') ? examplePackages : pagePackages).test(specifier)
   return posix.join(posix.dirname(file), specifier).startsWith('web/')
