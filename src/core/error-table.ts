@@ -66,7 +66,7 @@ export interface ErrorTable {
    * @remedy Offer `details.text`, which has the typed letters, to the user. Then delete
    * `details.keys` with `force: true`.
    */
-  ERR_DOCUMENT_DELETED: 'NotFoundError'
+  ERR_DELETED: 'NotFoundError'
   /**
    * None of the collection's keys opens a value, or the value was altered or is not encrypted.
    * @remedy Add the missing key to the list. To give the entry up, call `peer.delete` with

@@ -97,7 +97,7 @@ const CODES: {
   ERR_SECRET_WEAK: ['ConfigError', false],
   ERR_NETWORK: ['NetworkError', true],
   ERR_USAGE: ['UsageError', false],
-  ERR_DOCUMENT_DELETED: ['NotFoundError', false],
+  ERR_DELETED: ['NotFoundError', false],
   ERR_NOT_FOUND: ['NotFoundError', false],
   ERR_INTERNAL: ['InternalError', false]
 }

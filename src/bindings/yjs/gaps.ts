@@ -48,5 +48,5 @@ export function strandedError(
   const message =
     'Edits of this device cannot be shown, because the document that they were made to has ' +
     'been deleted. Offer details.text to the user, and then delete details.keys.'
-  return new StoreError('ERR_DOCUMENT_DELETED', message, { details: { text, keys } })
+  return new StoreError('ERR_DELETED', message, { details: { text, keys } })
 }
