@@ -42,8 +42,9 @@ class NotesRun {
       'an expired login': () => this.#expiredLogin(),
       'a stale copy': () => this.#staleCopy(),
       'a deleted key': () => this.#deletedKey(),
-      'a small open note is deleted': () => this.#editMeetsDelete(0, false),
-      'a small closed note is deleted': () => this.#editMeetsDelete(0, true),
+      // More than one item, so that the last one does not have all of the text.
+      'a small open note is deleted': () => this.#editMeetsDelete(1000, false),
+      'a small closed note is deleted': () => this.#editMeetsDelete(1000, true),
       'a large open note is deleted': () => this.#editMeetsDelete(140_000, false),
       'a large closed note is deleted': () => this.#editMeetsDelete(140_000, true),
       'a paragraph': () => this.#paragraph()
@@ -128,7 +129,7 @@ class NotesRun {
     await cluster.ask(this.#server, peer => deleteDoc(peer, this.#key))
     await this.#comeBack()
     await cluster.ask(this.#laptop, note.synced.stop)
-    if (length === 0 || !isClosed) return this.#expectStored(note.text())
+    if (length < 128 * 1024 || !isClosed) return this.#expectStored(note.text())
     const again = await this.#open(this.#laptop)
     await cluster.run(1000)
     const told = String(again.synced.status.snapshot().error?.details['text'])
