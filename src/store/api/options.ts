@@ -32,7 +32,8 @@ export interface PeerOptions {
   readonly open?: boolean | undefined
   /**
    * Where to find the cluster: URLs of edge peers or of servers with a `dynamesh.json`
-   * (`https://shop.example`), or multiaddrs (`/ip4/127.0.0.1/tcp/4001/ws/p2p/12D3Koo…`).
+   * (`https://shop.example`, or in a page just `/mesh`), or multiaddrs
+   * (`/ip4/127.0.0.1/tcp/4001/ws/p2p/12D3Koo…`).
    * @default none; in a browser, the last ones given for this storage
    */
   readonly join?: string | readonly string[] | undefined

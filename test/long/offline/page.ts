@@ -3,7 +3,7 @@ import { createPeer, text, type OfflineState, type Peer } from '../../../src/ent
 
 export interface OfflinePage {
   /** Resolves when the lists are ready, or cannot be. */
-  keep(join: string, lists: readonly string[]): Promise<Summary>
+  keep(lists: readonly string[]): Promise<Summary>
   /** Counts the entries whose value begins with their id, in lists that say that they are whole. */
   count(lists: readonly string[]): Promise<Summary & { readonly shown: number }>
 }
@@ -26,13 +26,10 @@ function stateWhen(peer: Peer, holds: (state: OfflineState) => boolean): Promise
 }
 
 const page: OfflinePage = {
-  keep: async (join, lists) => {
-    const peer = await createPeer({ ...options, join })
+  keep: async lists => {
+    const peer = await createPeer({ ...options, join: '/mesh' })
     await peer.keepOffline(lists)
-    return stateWhen(
-      peer,
-      state => state.error !== undefined || (state.isReady && state.lists.length > 0)
-    )
+    return stateWhen(peer, state => state.error !== undefined || state.isReady)
   },
   count: async lists => {
     const peer = await createPeer(options)

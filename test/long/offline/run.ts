@@ -54,13 +54,11 @@ console.log(`the server has ${entries} entries, whose ids and values take ${stor
 const served = await serveTabPage(new URL('page.ts', import.meta.url))
 const profile = mkdtempSync(join(tmpdir(), 'dynamesh-offline-'))
 
-const address = server.status().addresses[0] ?? ''
-const ready = await inBrowser('the first download', page =>
-  page.evaluate(given => (globalThis as unknown as OfflinePage).keep(...given), [
-    address,
-    lists
-  ] as const)
-)
+const ready = await inBrowser('the first download', async page => {
+  const json = { join: server.status().addresses }
+  await page.route(`${served.url}mesh/dynamesh.json`, route => route.fulfill({ json }))
+  return page.evaluate(given => (globalThis as unknown as OfflinePage).keep(given), lists)
+})
 const ratio = fetchedBytes / storedBytes
 console.log(`fetched ${fetchedBytes} bytes, ${ratio.toFixed(2)} times theirs, in ${breaks} breaks`)
 link.close()

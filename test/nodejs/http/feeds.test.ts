@@ -44,6 +44,21 @@ test('a feed gives the list and then its changes, and resumes by Last-Event-ID',
   expect((await damaged.untilCurrent()).some(({ data }) => data['reset'])).toBe(true)
 })
 
+test('a client that loses its stream after each event of a long list gets each item once', async () => {
+  const { follow, peer } = await serve()
+  for (let item = 0; item < 40; item++)
+    await peer.put(['parts', `${item}`], null, 'x'.repeat(20_000))
+  const events: StreamEvent[] = []
+  while (events.at(-1)?.data['isCurrent'] !== true && events.length < 10) {
+    const headers = { 'last-event-id': events.at(-1)?.id ?? '' }
+    const stream = await follow('/lists/parts/changes', { headers })
+    events.push((await stream.next()) as StreamEvent)
+    await stream.cancel()
+  }
+  expect(changesIn(events)).toHaveLength(40)
+  expect(events.map(({ data }) => data['reset'])).toEqual([true, false, false])
+})
+
 test("a collection's feed has values, and ends when the peer stops", async () => {
   const { follow, peer } = await serve({ collections: { todos: { of: text() } } })
   const todos = peer.collection('todos', { of: text() }).in('home')

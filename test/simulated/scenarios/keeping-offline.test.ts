@@ -250,6 +250,19 @@ test('a read that ends while its peer stops evicts no offline list', async () =>
   expect(await countOffline(cluster, device, 'jobs')).toBe(3)
 })
 
+test('a sign-out takes the wish and "ready" with it', async () => {
+  const { cluster, device } = await withDevice(100_000)
+  await fill(cluster, ada, 'jobs', 3, 'boiler')
+  await cluster.ask(device, peer => peer.keepOffline('jobs'))
+  const state = await cluster.ask(device, async peer => peer.offline())
+  state.subscribe(() => undefined)
+  await cluster.runUntil(() => state.snapshot().isReady, 3000)
+  await cluster.ask(device, peer => peer.forget())
+  expect(state.snapshot().isReady).toBe(false)
+  await cluster.restart(device)
+  expect(await stateOf(cluster, device)).toMatchObject({ isKnown: true, isReady: false, lists: [] })
+})
+
 test('a wish may be repeated and taken back beside a screen, and a read of the same list', async () => {
   const { cluster, device } = await withDevice(100_000)
   await fill(cluster, ada, 'jobs', 2, 'boiler')
