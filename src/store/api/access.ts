@@ -22,8 +22,7 @@ export interface TicketGrant {
    */
   readonly prefix: string | readonly string[]
   /**
-   * Covers only the key or item that `prefix` names, and no list. Servers and pages of 0.2.0 and
-   * earlier refuse the ticket.
+   * Covers only the key or item that `prefix` names, and no list.
    * @default false
    */
   readonly exact?: boolean | undefined
@@ -136,6 +135,6 @@ export interface ExpireTicketsResult {
    * this peer next meets a member.
    */
   readonly confirmed: boolean
-  /** What else must be done. In this release it is always empty. */
+  /** What else must be done. It is always empty. */
   readonly warnings: readonly string[]
 }
