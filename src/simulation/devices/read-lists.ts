@@ -31,6 +31,7 @@ export const manualEntriesPerPage = 4
 /** Room for the manual and the chat, and not for the photos too. The manual is the largest list. */
 export const readersKeptBytesMax = 1_500_000
 const firstMessages = 10
+const photoEntries = 8
 /** A read of several pages takes a while, and a feed may be this far behind a read. */
 const momentMs = 3000
 
@@ -73,16 +74,19 @@ export class ReadLists {
     this.#servers = [...cluster.peers]
     while (this.#messages.length < firstMessages) this.#newMessage().spreadAtMs = -Infinity
     // The network may lose messages already.
-    const options = { timeoutMs: 60_000 }
+    const options = { w: 1, timeoutMs: 60_000 }
     await cluster.ask(oneOf(this.#random, this.#servers), async peer => {
       const { manual, chat, photos } = listsOf(peer)
       for (let entry = 0; entry < manualEntries; entry++)
         await manual.put(String(entry).padStart(2, '0'), 'm'.repeat(66_000), options)
       for (const { id } of this.#messages) await chat.put(id, 'c'.repeat(40_000), options)
-      for (let photo = 0; photo < 8; photo++)
+      for (let photo = 0; photo < photoEntries; photo++)
         await photos.put(`${photo}`, 'p'.repeat(100_000), options)
     })
-    await cluster.run(2000)
+    const entries = manualEntries + firstMessages + photoEntries
+    await cluster.runUntil(() =>
+      this.#servers.every(server => cluster.keys(server).length === entries)
+    )
   }
 
   /** A message is owed to readers only once all servers have it. */

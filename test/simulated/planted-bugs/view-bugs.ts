@@ -30,7 +30,7 @@ export const viewBugs: readonly PlantedBug[] = [
     file: 'store/watch/list-follower.ts',
     find: '(isCurrent || check !== undefined)',
     replace: '(isCurrent || check !== null)',
-    foundBy: wholeLists
+    foundBy: keepingOffline
   },
   {
     name: 'download-starts-over',
