@@ -1,7 +1,7 @@
 /**
  * Byte strings as keys of a `Map`: one UTF-16 unit per byte, so that texts compare as the bytes do.
  */
-import { toMapKey } from '../../core/bytes/bytes.ts'
+import { fromMapKey, toMapKey } from '../../core/bytes/bytes.ts'
 import type { ScanRange } from '../../ports/storage.ts'
 
 /** A text that is equal exactly for equal bytes and sorts like them. */
@@ -11,9 +11,7 @@ export function keyText(bytes: Uint8Array): string {
 
 /** The bytes of a {@link keyText}. */
 export function keyBytes(text: string): Uint8Array {
-  const bytes = new Uint8Array(text.length)
-  for (let index = 0; index < text.length; index++) bytes[index] = text.charCodeAt(index)
-  return bytes
+  return fromMapKey(text)
 }
 
 /**

@@ -112,6 +112,13 @@ export function toMapKey(bytes: Uint8Array): string {
   )
 }
 
+/** The bytes of a text of {@link toMapKey}. */
+export function fromMapKey(text: string): Uint8Array {
+  const bytes = new Uint8Array(text.length)
+  for (let index = 0; index < text.length; index++) bytes[index] = text.charCodeAt(index)
+  return bytes
+}
+
 /** Bytes of an unpadded base64url text, or `undefined` when it is not canonical base64url. */
 export function fromBase64Url(text: string): Uint8Array | undefined {
   if (text.length % 4 === 1) return undefined

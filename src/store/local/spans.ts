@@ -2,7 +2,7 @@
  * A *span* is the part of a list between two keys. Spans say which items are loaded, complete or
  * followed. Keys appear here as their names ({@link toMapKey}), which compare as the bytes do.
  */
-import { concatBytes, toMapKey } from '../../core/bytes/bytes.ts'
+import { concatBytes, fromMapKey, toMapKey } from '../../core/bytes/bytes.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
 import type { CheckedRange } from '../input/options.ts'
 import { forwards } from '../runtime/sorted-rows.ts'
@@ -131,7 +131,7 @@ export function boundsOf(
 
 /** The second part of the key that has this name. */
 export function itemNamed(list: Uint8Array, name: string): Uint8Array {
-  return Uint8Array.from(name.slice(listPrefix(list).length), letter => letter.charCodeAt(0))
+  return fromMapKey(name.slice(listPrefix(list).length))
 }
 
 /** What `spans` have in common with `others`. */

@@ -16,7 +16,7 @@ import { folded } from '../../core/request-names.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import type { Context } from '../api/keys.ts'
 import type { SiblingInfo } from '../api/requests.ts'
-import type { ViewItem } from '../watch/patches.ts'
+import type { ViewItem } from './view-item.ts'
 import type { Mirror } from './mirror.ts'
 import { nameIn } from './subjects.ts'
 
@@ -177,10 +177,11 @@ export class PendingEdits {
       for (const reader of mirror.readers) if (reader.showsEdits) reader.showEdit(name)
   }
 
-  /** A mirror has got these siblings. If they have an edit, they also have those before it. */
-  noteArrival(mirror: Mirror, key: string, siblings: Siblings): void {
+  /** A mirror has got this item. If it has an edit, it also has those before it. */
+  noteArrival(mirror: Mirror, key: string, item: ViewItem): void {
     const queue = this.#queues.get(key)
     if (queue === undefined) return
+    const { siblings } = item
     const last = queue.findLastIndex(edit => edit.isAmong(siblings))
     for (const edit of queue.slice(0, last + 1)) edit.arrivedIn.add(mirror)
   }

@@ -7,10 +7,11 @@ import type { Context } from '../api/keys.ts'
 import type { SiblingInfo } from '../api/requests.ts'
 import { pause } from '../runtime/wait.ts'
 import type { Link } from '../service/link.ts'
-import type { RangeState, ViewItem } from '../watch/patches.ts'
+import type { RangeState } from '../watch/patches.ts'
 import { TimeSlice } from '../runtime/time-slice.ts'
 import { SortedRows } from '../runtime/sorted-rows.ts'
 import type { Subject } from './subjects.ts'
+import type { ReceivedItem, ViewItem } from './view-item.ts'
 
 export interface MirrorReader {
   readonly limit: number
@@ -28,8 +29,8 @@ export interface MirrorReader {
 }
 
 export interface MirrorEvents {
-  /** The running peer's view has these siblings for a key. */
-  itemReceived(key: string, siblings: readonly SiblingInfo[]): void
+  /** The running peer's view has this item for a key. */
+  itemReceived(key: string, item: ViewItem): void
   ended(): void
 }
 
@@ -38,16 +39,20 @@ export interface MirrorEvents {
  * leader does. So a change of the leading tab redraws no row.
  */
 class MirroredItem implements ViewItem {
-  readonly item: Uint8Array
-  readonly siblings: readonly SiblingInfo[]
   /** The item as it was last received, and the number of the listing that it belongs to. */
-  received: ViewItem
+  received: ReceivedItem
   listing = 0
 
-  constructor(received: ViewItem) {
-    this.item = received.item
-    this.siblings = received.siblings
+  constructor(received: ReceivedItem) {
     this.received = received
+  }
+
+  get item(): Uint8Array {
+    return this.received.item
+  }
+
+  get siblings(): readonly SiblingInfo[] {
+    return this.received.siblings
   }
 
   get context(): Context {
@@ -148,10 +153,12 @@ export class Mirror {
       // If the running peer knows nothing of the range, the items from an earlier leader go too.
       if (patch.isFirst || patch.view?.isKnown === false) this.#beginListing()
       let isOver = false
-      for (const received of patch.changed)
-        isOver = slice.isOverAfterRow(this.#put(received).siblings) || isOver
-      for (const item of patch.removed) {
-        this.#set(toMapKey(item), undefined)
+      for (const received of patch.changed) {
+        this.#put(received)
+        isOver = slice.isOverAfterRow(received.bytes) || isOver
+      }
+      for (const name of patch.removed) {
+        this.#set(name, undefined)
         isOver = slice.isOverAfterRow() || isOver
       }
       if (patch.view !== undefined) this.#show(patch.view)
@@ -167,8 +174,8 @@ export class Mirror {
     this.#isListing = true
   }
 
-  #put(received: ViewItem): MirroredItem {
-    const name = toMapKey(received.item)
+  #put(received: ReceivedItem): void {
+    const { name } = received
     const known = this.items.get(name)
     const item =
       known !== undefined && isSameVersion(known.siblings, received.siblings)
@@ -177,8 +184,7 @@ export class Mirror {
     item.received = received
     item.listing = this.#listing
     if (item !== known) this.#set(name, item)
-    this.#events.itemReceived(this.subject.prefix + name, item.siblings)
-    return item
+    this.#events.itemReceived(this.subject.prefix + name, item)
   }
 
   #set(name: string, item: MirroredItem | undefined): void {

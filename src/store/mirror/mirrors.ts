@@ -146,7 +146,7 @@ export class Mirrors {
     const others = (): readonly Mirror[] =>
       this.#mirrors.get(prefix)?.filter(each => each !== mirror) ?? []
     const mirror: Mirror = new Mirror(this.#link, subject, {
-      itemReceived: (key, siblings) => this.edits.noteArrival(mirror, key, siblings),
+      itemReceived: (key, item) => this.edits.noteArrival(mirror, key, item),
       ended: () =>
         void (others().length > 0
           ? this.#mirrors.set(prefix, others())

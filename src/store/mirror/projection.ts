@@ -3,13 +3,15 @@
  * row. Only items that have changed are decoded again, so beside that a change costs one copy of an
  * array. Many items are decoded in slices of time.
  */
+import { fromMapKey } from '../../core/bytes/bytes.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { RangeChange } from '../api/requests.ts'
-import type { RangeState, ViewItem } from '../watch/patches.ts'
+import type { RangeState } from '../watch/patches.ts'
 import type { PendingEdits } from './edits.ts'
 import type { Mirror, MirrorReader } from './mirror.ts'
 import { TimeSlice } from '../runtime/time-slice.ts'
 import { SortedRows } from '../runtime/sorted-rows.ts'
+import type { ViewItem } from './view-item.ts'
 
 /** An item may give a row, a fault that says why it cannot be read, both or neither. */
 export interface Decoded<Row, Fault> {
@@ -102,7 +104,7 @@ export class Projection<Row, Fault> implements MirrorReader {
           ? last?.next
           : next === order.end
             ? undefined
-            : Uint8Array.from(next, byte => byte.charCodeAt(0)),
+            : fromMapKey(next),
       from,
       isWhole,
       isKnown,
@@ -192,7 +194,7 @@ export class Projection<Row, Fault> implements MirrorReader {
   #decodeTouched(slice: TimeSlice): boolean {
     for (const name of this.#touched) {
       this.#touched.delete(name)
-      if (slice.isOverAfterRow(this.#decode(name)?.siblings)) return false
+      if (slice.isOverAfterRow(this.#decode(name))) return false
     }
     return true
   }
@@ -204,7 +206,7 @@ export class Projection<Row, Fault> implements MirrorReader {
     const end = items.countBefore(this.#endCursor)
     for (let index = items.countBefore(this.#decodedCursor); index < end; index++) {
       const name = items.names[index] as string
-      if (!slice.isOverAfterRow(this.#decode(name)?.siblings)) continue
+      if (!slice.isOverAfterRow(this.#decode(name))) continue
       this.#decodedCursor = subject.order.after(name)
       return false
     }
@@ -212,16 +214,16 @@ export class Projection<Row, Fault> implements MirrorReader {
     return true
   }
 
-  #decode(name: string): ViewItem | undefined {
+  /** Returns the size of what the mirror has of the item. */
+  #decode(name: string): number {
     const { mirror, edits } = this.#parts
-    if (!mirror.subject.order.isBefore(name, this.#endCursor)) return undefined
-    const item =
-      (this.showsEdits ? edits.onTop(mirror, name) : undefined) ??
-      (mirror.state && mirror.items.get(name))
+    if (!mirror.subject.order.isBefore(name, this.#endCursor)) return 0
+    const mirrored = mirror.state && mirror.items.get(name)
+    const item = (this.showsEdits ? edits.onTop(mirror, name) : undefined) ?? mirrored
     const { row, fault } =
       item === undefined ? {} : this.#decoder.decode(item, this.#rows.get(name))
     this.#rows.set(name, row)
     this.#faults.set(name, fault)
-    return item
+    return mirrored?.received.bytes ?? 0
   }
 }

@@ -6,7 +6,7 @@ import { itemKey } from '../../core/ring/two-part-key.ts'
 import type { RangeChange, RangeEntry, WatchChange } from '../api/requests.ts'
 import type { CheckedRange } from '../input/options.ts'
 import { textOf } from '../../support/text.ts'
-import type { ViewItem } from '../watch/patches.ts'
+import type { ViewItem } from './view-item.ts'
 import type { Mirrors } from './mirrors.ts'
 import { keySubject, rangeSubject } from './subjects.ts'
 

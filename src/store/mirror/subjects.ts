@@ -6,8 +6,9 @@ import { toMapKey } from '../../core/bytes/bytes.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
 import type { CheckedRange } from '../input/options.ts'
 import type { Link } from '../service/link.ts'
-import type { RangePatch } from '../watch/patches.ts'
+import { received, type ReceivedPatch } from './view-item.ts'
 import { backwards, forwards, type Order } from '../runtime/sorted-rows.ts'
+import { mapped } from '../runtime/iterators.ts'
 
 export interface Subject {
   /** What the keys of its items begin with, as a name. */
@@ -17,17 +18,18 @@ export interface Subject {
   readonly to: string
   readonly order: Order
   /** Starts the stream `id` at the running peer. */
-  patches(link: Link, id: string, limit: number, signal: AbortSignal): AsyncIterable<RangePatch>
+  patches(link: Link, id: string, limit: number, signal: AbortSignal): AsyncIterable<ReceivedPatch>
 }
 
 export function rangeSubject(range: CheckedRange): Subject {
+  const prefix = toMapKey(listPrefix(range.list))
   return {
-    prefix: toMapKey(listPrefix(range.list)),
+    prefix,
     from: range.from === undefined ? forwards.start : toMapKey(range.from),
     to: range.to === undefined ? forwards.end : toMapKey(range.to),
     order: range.reverse ? backwards : forwards,
     patches: (link, id, limit, signal) =>
-      link.call('watchList', { signal }, { ...range, limit }, id)
+      mapped(link.call('watchList', { signal }, { ...range, limit }, id), patch => received(link, prefix, patch))
   }
 }
 
@@ -42,7 +44,9 @@ export function keySubject(key: Uint8Array): Subject {
       for await (const change of link.call('watch', { signal }, key, id)) {
         const { siblings, from, isKnown, isEditable, mark } = change
         const only = {
+          name: '',
           item: new Uint8Array(0),
+          bytes: siblings.reduce((sum, { value }) => sum + (value?.length ?? 0), 0),
           siblings,
           get context() {
             return change.context

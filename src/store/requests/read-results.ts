@@ -2,14 +2,15 @@
 import { formatDot } from '../../core/versions/dot.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import { writerOf, type ReplicaId } from '../../core/identifiers.ts'
-import { maximalSiblings, type Sibling, type WholeRecord } from '../../core/versions/record.ts'
+import { isDeleted, maximalSiblings, seenOf, type Seen, type Sibling, type WholeRecord } from '../../core/versions/record.ts'
+import { isBeginning } from '../../core/versions/overdue.ts'
 import type { Context } from '../api/keys.ts'
 import type { GetResult, SiblingInfo } from '../api/requests.ts'
 import type { Reading } from './reads.ts'
 import { textOf } from '../../support/text.ts'
 
 /** Finds the member that has a replica. */
-interface Writers {
+export interface Writers {
   ofReplica(replica: ReplicaId): { readonly peerId: string } | undefined
 }
 
@@ -70,6 +71,18 @@ export function withContext<Result>(
   Object.defineProperty(result, seal, { value: () => (sealed ??= context()) })
   return Object.defineProperty(result, 'context', contextProperty) as Result & {
     readonly context: Context
+  }
+}
+
+/**
+ * What a caller has seen of a record that was read before the peer ran. The context of a value that is gone names only its beginning. That tells the peer that a put with
+ * it begins a new one (`beginning.ts`).
+ */
+export function seenEarly(record: WholeRecord): Seen {
+  const { context, writes } = seenOf(record)
+  return {
+    context,
+    writes: isDeleted(record) && writes.some(isBeginning) ? writes.filter(isBeginning) : writes
   }
 }
 

@@ -15,15 +15,7 @@ import { textOf } from '../../support/text.ts'
 import type { RangeReading } from './ranges.ts'
 import type { Reading } from './reads.ts'
 import { getError, putError, putResult } from './results.ts'
-import {
-  contents,
-  getResult,
-  siblingInfos,
-  smallTextOf,
-  withContext,
-  withLargeTexts,
-  type Shown
-} from './read-results.ts'
+import { contents, getResult, smallTextOf, withContext, withLargeTexts, type Shown } from './read-results.ts'
 
 type Sealer = Pick<Run, 'protocol' | 'seal' | 'clock'>
 
@@ -98,16 +90,6 @@ export function withSmallTexts(run: Sealer, key: Uint8Array, shown: Shown): Watc
     { key: key.slice(), ...contents(shown, run.protocol.members, smallTextOf) },
     () => sealContext(run.seal, key, seenIn(run, shown.record))
   )
-}
-
-/** An item of a list, without what a tab can make of its siblings by itself. */
-export function viewItem(
-  run: Sealer,
-  key: Uint8Array,
-  record: WholeRecord
-): Pick<RangeEntry, 'item' | 'siblings' | 'context'> {
-  const item = { item: itemOf(key).slice(), siblings: siblingInfos(record, run.protocol.members) }
-  return withContext(item, () => sealContext(run.seal, key, seenIn(run, record)))
 }
 
 export function rangeChange(

@@ -30,15 +30,19 @@ export class TimeSlice {
   }
 
   /**
-   * Counts the work on one row with these siblings, and says whether the slice is over. It is never
+   * Counts the work on one row whose values have this size, and says whether the slice is over. It is never
    * over within the first 64 KiB, so a short list is drawn in one piece even on a busy machine.
    */
-  isOverAfterRow(siblings: readonly { readonly value: Uint8Array | undefined }[] = []): boolean {
-    this.#uncheckedBytes += rowBytes
-    for (const { value } of siblings) this.#uncheckedBytes += value?.length ?? 0
+  isOverAfterRow(valueBytes = 0): boolean {
+    this.#uncheckedBytes += rowBytes + valueBytes
     if (this.#uncheckedBytes < checkEveryBytes) return false
     this.#uncheckedBytes = 0
     return this.#isOver()
+  }
+
+  /** {@link pauseIfOver} for rows, which are too many to read the clock after each. */
+  pauseAfterRow(valueBytes = 0): Promise<void> | undefined {
+    return this.isOverAfterRow(valueBytes) ? this.pauseIfOver() : undefined
   }
 
   #isOver(): boolean {

@@ -2,17 +2,11 @@
  * Reads the local view straight from the database, while no tab runs the peer yet. Results say
  * `from: 'kept'`. Nothing is written.
  */
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { grantsKey, grantsList } from '../../core/members/grants.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
 import { sealContext } from '../../core/versions/context-seal.ts'
-import { isBeginning } from '../../core/versions/overdue.ts'
-import {
-  emptyRecord,
-  isDeleted,
-  seenOf,
-  type Seen,
-  type WholeRecord
-} from '../../core/versions/record.ts'
+import { emptyRecord, type WholeRecord } from '../../core/versions/record.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { keptKey, keyOfRow, prefixes } from '../../protocol/machine/storage-layout.ts'
 import { clockLeadKey, storedLeadMs } from '../../protocol/membership/server-clocks.ts'
@@ -23,9 +17,9 @@ import { markedSpans, spanMarksOf } from '../local/kept-rows.ts'
 import type { OwnWrites } from '../local/overlay.ts'
 import { itemOf, StoredView, type StoredRange, type StoredRows } from '../local/stored-view.ts'
 import type * as Outbox from '../outbox/stored-overlay.ts'
-import { getResult } from '../requests/read-results.ts'
+import { getResult, seenEarly, type Writers } from '../requests/read-results.ts'
 import { textOf } from '../../support/text.ts'
-import { pieceMax, type KeyPatch, type RangePatch } from '../watch/patches.ts'
+import { pieceMax, readerOf, type KeyPatch, type RangePatch } from '../watch/patches.ts'
 import type { LastRun } from './last-run.ts'
 
 /**
@@ -56,6 +50,7 @@ export class EarlyReads {
   readonly #rows: StoredRows
   readonly #clock: Clock
   readonly #loadOutbox: EarlyParts['loadOutbox']
+  readonly #writers: Writers = { ofReplica: replica => this.run.mirror.members.find(({ replicaId }) => replicaId === replica) }
   #layers: Promise<readonly [own: OwnWrites, leadRow: Uint8Array | undefined]> | undefined
 
   constructor({ rows, clock, loadOutbox }: EarlyParts, run: LastRun) {
@@ -104,12 +99,13 @@ export class EarlyReads {
 
   *#pieces({ items, next, isWhole }: StoredRange): Generator<RangePatch> {
     for (let start = 0; start === 0 || start < items.length; start += pieceMax.items) {
-      const changed = items.slice(start, start + pieceMax.items).map(item => this.#entry(item))
+      const changed = items.slice(start, start + pieceMax.items).map(({ key, record }) => ({ name: toMapKey(itemOf(key)), record }))
+      const reader = readerOf(changed, this.#writers, this.run.seal, true)
       const view =
         start + changed.length < items.length
           ? undefined
           : ({ from: 'kept', isWhole, next, ...standing } as const)
-      yield { isFirst: start === 0, changed, removed: [], view }
+      yield { isFirst: start === 0, changed, removed: [], view, reader }
     }
   }
 
@@ -159,24 +155,11 @@ export class EarlyReads {
   }
 
   #result(key: Uint8Array, record: WholeRecord): GetResult {
-    const { mirror, seal } = this.run
     return getResult(
       { record, from: 'kept', replied: [], r: 0, n: 0 },
-      { ofReplica: replica => mirror.members.find(({ replicaId }) => replicaId === replica) },
-      () => sealContext(seal, key, seenEarly(record))
+      this.#writers,
+      () => sealContext(this.run.seal, key, seenEarly(record))
     )
-  }
-}
-
-/**
- * The context of a value that is gone names only its beginning. That tells the peer that a put with
- * it begins a new one (`beginning.ts`).
- */
-function seenEarly(record: WholeRecord): Seen {
-  const { context, writes } = seenOf(record)
-  return {
-    context,
-    writes: isDeleted(record) && writes.some(isBeginning) ? writes.filter(isBeginning) : writes
   }
 }
 

@@ -7,6 +7,8 @@ import { CallerGone } from '../runtime/caller-gone.ts'
 import { reply, settle, type FollowerMessage, type LeaderMessage } from './channel.ts'
 import type { Route } from './route.ts'
 import { callTable, frequentEvents, type CallName, type InputOf } from '../service/call-table.ts'
+import type { RangePatch } from '../watch/patches.ts'
+import { forAnotherTab } from './carried-patches.ts'
 
 /**
  * Ticks of silence that end a session. Fewer while an update waits for the follower, because other
@@ -82,10 +84,11 @@ export class LeaderSession {
     const { signal } = controller
     const isFrequent =
       name === 'listen' ? frequentEvents.test(String(input[0])) : callTable[name].isFrequent
-    const back = async (question: unknown): Promise<unknown> => {
+    const back = async (asked: unknown): Promise<unknown> => {
       // A listener may call `members()`, and must see what the event announced.
       if (!isFrequent) await this.#sendMirror()
       if (signal.aborted || this.#isClosed) throw new CallerGone()
+      const question = name === 'watchList' ? forAnotherTab(asked as RangePatch) : asked
       const answer = { ...Promise.withResolvers(), name }
       this.#channel.post({ type: 'back', id: ++this.#lastId, call, question })
       this.#questions.set(this.#lastId, answer)

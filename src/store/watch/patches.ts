@@ -3,14 +3,32 @@
  * again.
  */
 import type { ErrorCode } from '../../core/errors.ts'
+import type { ContextSeal } from '../../core/versions/context-seal.ts'
+import type { WholeRecord } from '../../core/versions/record.ts'
+import type { Writers } from '../requests/read-results.ts'
+import { writerOf } from '../../core/identifiers.ts'
 import type { OfflineList, OfflineState } from '../api/offline.ts'
-import type { RangeChange, RangeEntry, WatchChange } from '../api/requests.ts'
+import type { RangeChange, WatchChange } from '../api/requests.ts'
 
 /** Bounds of one patch. The tab that takes it must be able to draw before the next. */
 export const pieceMax = { items: 256, bytes: 256 * 1024 } as const
 
-/** An item as a tab needs it, to show it and to make an edit to it. */
-export type ViewItem = Pick<RangeEntry, 'item' | 'siblings' | 'context'>
+/** An item as it is shown. A tab makes siblings and a context of it only when it needs them. */
+export interface ShownItem {
+  /** The second part of its key, as a name (`toMapKey`). */
+  readonly name: string
+  /** The leading tab shares it with the running peer, so callers get only copies of its values. */
+  readonly record: WholeRecord
+}
+
+/** What a tab needs beside the records of a patch, to make results of them. */
+export interface RecordReader {
+  /** The peer ids of the members that wrote them, by replica id. */
+  readonly writers: ReadonlyMap<string, string>
+  readonly seal: Pick<ContextSeal, 'cluster' | 'tag' | 'key'>
+  /** True for records that were read from the database before the peer ran. */
+  readonly isEarly: boolean
+}
 
 /** What a tab needs to know of a view beside what applications see. */
 interface ViewStatus {
@@ -48,14 +66,31 @@ export interface RangePatch {
    * Items that are new or have changed. A full listing has them in the order of the range, and
    * later patches in any order.
    */
-  readonly changed: readonly ViewItem[]
-  /** Items that were deleted, or have left the window. */
-  readonly removed: readonly Uint8Array[]
+  readonly changed: readonly ShownItem[]
+  readonly reader: RecordReader
+  /** The names of the items that were deleted, or have left the window. */
+  readonly removed: readonly string[]
   /**
    * `undefined` while more pieces of the same change follow. Nothing of it is to be shown before
    * the last one.
    */
   readonly view: RangeState | undefined
+}
+
+export function readerOf(
+  items: readonly ShownItem[],
+  members: Writers,
+  { cluster, tag, key }: ContextSeal,
+  isEarly = false
+): RecordReader {
+  const writers = new Map<string, string>()
+  for (const { record } of items)
+    for (const { request } of record.siblings) {
+      const replica = writerOf(request)
+      const member = writers.has(replica) ? undefined : members.ofReplica(replica)
+      if (member !== undefined) writers.set(replica, member.peerId)
+    }
+  return { writers, seal: { cluster, tag, key }, isEarly }
 }
 
 /** How far an offline list has got. An error does not cross to another tab as it is. */

@@ -4,14 +4,14 @@
  * costs the same in a list of any length.
  */
 import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
+import { listPrefix } from '../../core/ring/two-part-key.ts'
 import { emptyRecord, valueBytes, type WholeRecord } from '../../core/versions/record.ts'
 import type { CheckedRange } from '../input/options.ts'
 import { isCovered, isIn, itemNamed, spanOf, splitAtHole, type Span } from '../local/spans.ts'
 import { hasValue } from '../local/stored-view.ts'
-import { viewItem } from '../requests/sealed-results.ts'
 import type { WatchedList, MissingSpan } from './watched-list.ts'
 import { ChangeFlag } from './change-flag.ts'
-import { pieceMax, type RangePatch, type RangeState, type ViewItem } from './patches.ts'
+import { pieceMax, readerOf, type RangePatch, type RangeState, type RecordReader, type ShownItem } from './patches.ts'
 import { firstWaitOf, type WatchedPeer } from './watched-peer.ts'
 
 /**
@@ -147,7 +147,7 @@ export class RangeWindow {
     )
       return undefined
     this.#state = state
-    return { isFirst, changed, removed, view: state }
+    return { isFirst, changed, removed, view: state, reader: this.#readerOf(changed) }
   }
 
   close(): void {
@@ -221,7 +221,7 @@ export class RangeWindow {
     } as const
     if (this.#state === undefined ? !isEditable : isSameState(state, this.#state)) return undefined
     this.#state = state
-    return { isFirst: false, changed: [], removed: [], view: state }
+    return { isFirst: false, changed: [], removed: [], view: state, reader: this.#readerOf([]) }
   }
 
   /** Only the far edge of a window moves. The items that it passes have entered or left. */
@@ -239,8 +239,9 @@ export class RangeWindow {
 
   #piece(visibleSpan: Span): Pick<RangePatch, 'changed' | 'removed'> {
     const { list, items } = this.#feed.watched
-    const changed: ViewItem[] = []
-    const removed: Uint8Array[] = []
+    const prefixLength = listPrefix(list).length
+    const changed: ShownItem[] = []
+    const removed: string[] = []
     let bytes = 0
     for (const name of this.#dirty) {
       if (changed.length + removed.length === pieceMax.items || bytes >= pieceMax.bytes) break
@@ -248,14 +249,19 @@ export class RangeWindow {
       const item = isIn(visibleSpan, name) ? items.all.get(name) : undefined
       const shown = item?.shown ?? emptyRecord
       if (item === undefined || !hasValue(shown)) {
-        if (this.#sent.delete(name)) removed.push(itemNamed(list, name))
+        if (this.#sent.delete(name)) removed.push(name.slice(prefixLength))
       } else if (this.#sent.get(name) !== shown) {
         this.#sent.set(name, shown)
-        changed.push(viewItem(this.#peer.run, item.key, shown))
+        changed.push({ name: name.slice(prefixLength), record: shown })
         bytes += valueBytes(shown)
       }
     }
     return { changed, removed }
+  }
+
+  #readerOf(items: readonly ShownItem[]): RecordReader {
+    const { protocol, seal } = this.#peer.run
+    return readerOf(items, protocol.members, seal)
   }
 
   #stateOf(visibleSpan: Span, isFirstLoad: boolean): RangeState {

@@ -7,7 +7,6 @@ import { expect, test } from 'vitest'
 import { StoreError } from '../../../../src/core/errors.ts'
 import { itemKey } from '../../../../src/core/ring/two-part-key.ts'
 import type { Peer } from '../../../../src/store/api/peer.ts'
-import type { SiblingInfo } from '../../../../src/store/api/requests.ts'
 import { collectionReads } from '../../../../src/store/collections/collection-reads.ts'
 import { codecFormat } from '../../../../src/store/collections/formats.ts'
 import { json } from '../../../../src/store/collections/json-codec.ts'
@@ -18,8 +17,11 @@ import { watchRange } from '../../../../src/store/mirror/raw-watches.ts'
 import { stoppedError, StopReason } from '../../../../src/store/runtime/stop-reason.ts'
 import { textOf, utf8 } from '../../../../src/support/text.ts'
 import type { Link } from '../../../../src/store/service/link.ts'
-import type { RangePatch, RangeState, ViewItem } from '../../../../src/store/watch/patches.ts'
+import type { RangePatch, RangeState, RecordReader, ShownItem } from '../../../../src/store/watch/patches.ts'
 import { settled, virtualClock } from '../../../setup/virtual-clock.ts'
+import type { Actor, RequestId } from '../../../../src/core/identifiers.ts'
+import { emptyContext } from '../../../../src/core/versions/causal-context.ts'
+import { contextSeal } from '../../../../src/core/versions/context-token.ts'
 
 const current: RangeState = {
   from: 'owners',
@@ -29,16 +31,18 @@ const current: RangeState = {
   isEditable: true,
   mark: 0
 }
-const context = new Uint8Array(1)
+const reader: RecordReader = { writers: new Map(), seal: contextSeal('test'), isEarly: false }
 
-function itemOf(id: string, value: number | string): ViewItem {
+function itemOf(name: string, value: number | string): ShownItem {
   const sibling = {
     value: utf8(String(value)),
-    dot: `a:${value}`,
-    requestId: '',
-    hybridTime: 0
-  } as SiblingInfo
-  return { item: utf8(id), siblings: [sibling], context }
+    dot: { actor: `a${value}` as Actor, counter: 1 },
+    request: '' as RequestId,
+    wallTime: 0,
+    clusterMs: 0,
+    superseded: []
+  }
+  return { name, record: { context: emptyContext, siblings: [sibling] } }
 }
 
 /** Each decoding takes `decodeMs` by the tab's clock. */
@@ -71,7 +75,7 @@ function scriptedTab(decodeMs = 0) {
     () => format
   )
   const send = (patch: Partial<RangePatch>): Promise<void> => {
-    streams.at(-1)?.enqueue({ isFirst: false, changed: [], removed: [], view: current, ...patch })
+    streams.at(-1)?.enqueue({ isFirst: false, changed: [], removed: [], view: current, reader, ...patch })
     return settled()
   }
   const fail = (error: StoreError): Promise<void> => (streams.at(-1)?.error(error), settled())
@@ -102,7 +106,7 @@ test('a list of 30,000 items is decoded in slices, and a change of it decodes on
     changed: Array.from({ length: 30_000 }, (_, index) => itemOf(String(100_000 + index), index))
   })
   expect(counts.decoded * 0.02).toBeLessThan(20)
-  await send({ changed: [itemOf('100000', -1)], removed: [utf8('129999')] })
+  await send({ changed: [itemOf('100000', -1)], removed: ['129999'] })
   await timers.advance(0)
   expect(lengths).toEqual([0, 29_999])
   const [{ entries: before }, decoded] = [live.snapshot(), counts.decoded]
@@ -215,7 +219,7 @@ test('after any patches, readers with any limits show the front of the list, and
         await send({
           isFirst,
           changed: changed.map(id => itemOf(id, version)),
-          removed: removed.map(utf8)
+          removed: removed
         })
         const all = (reverse ? ids.toReversed() : ids).flatMap(id =>
           model.has(id) ? [{ id, value: model.get(id) }] : []
