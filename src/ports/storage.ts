@@ -89,6 +89,11 @@ export interface Storage {
    */
   scan(range: ScanRange): AsyncIterable<StorageRow>
   /**
+   * The same rows as `scan`, as many at a time as were read together. A long list then costs no
+   * promise for each row. It may be omitted.
+   */
+  scanPages?(range: ScanRange): AsyncIterable<readonly StorageRow[]>
+  /**
    * Frees the disk space of deleted rows in a range of about `rowsMax` rows after the key `after`
    * (default: from the start). Returns the key to resume from, or `undefined` at the end. Omit it
    * if deleting already frees the space.

@@ -46,6 +46,7 @@ import { decodeRow, valueBytesOf } from '../rows/row-checksum.ts'
 import { RowSizes } from '../rows/row-sizes.ts'
 import { stretches, unreadableRow, type ReadStretch } from './stored-rows.ts'
 import { holdWebLock } from './web-lock.ts'
+import { readNeighbours } from './read-neighbours.ts'
 
 /** A page that is being reloaded may hold its lock a little longer. */
 const LOCK_WAIT_MS = 1000
@@ -215,17 +216,21 @@ class IndexedDbStorage implements Storage {
   }
 
   async *scan(range: ScanRange): AsyncGenerator<StorageRow, void, undefined> {
+    for await (const rows of this.scanPages(range)) {
+      for (const row of rows) {
+        this.#lifecycle.assertOpen()
+        yield row
+      }
+    }
+  }
+
+  async *scanPages(range: ScanRange): AsyncGenerator<readonly StorageRow[], void, undefined> {
     this.#lifecycle.assertOpen()
     const next: ReadStretch = wanted => {
       this.#lifecycle.assertOpen()
       return this.#whileOpen('read', database => database.stretch(wanted))
     }
-    for await (const rows of stretches(range, next)) {
-      for (const [key, row] of rows) {
-        this.#lifecycle.assertOpen()
-        yield { key, value: this.#checked(key, row) }
-      }
-    }
+    yield* stretches(range, next, (key, row) => this.#checked(key, row))
   }
 
   withoutLimit(work: () => Promise<void>): Promise<void> {
@@ -288,7 +293,7 @@ class IndexedDbStorage implements Storage {
     return this.#whileOpen('write', async database => {
       void this.#absent.refresh()
       const { sizes, unknown } = this.#sizesBefore(batches)
-      const rows = await database.read(unknown)
+      const rows = await readNeighbours(database, unknown)
       for (const [index, key] of unknown.entries())
         sizes.set(keyText(key), rowBytes(key, rows[index]))
       for (const [text, bytes] of sizes) this.#sizes.set(text, bytes)

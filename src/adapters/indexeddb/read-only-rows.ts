@@ -20,7 +20,7 @@ import {
  * A database that does not exist has no rows. A read fails if a peer writes meanwhile: then that
  * peer can be asked.
  */
-export function readOnlyRows(location: string): Pick<Storage, 'read' | 'scan'> {
+export function readOnlyRows(location: string): Pick<Storage, 'read' | 'scan' | 'scanPages'> {
   let log = Promise.resolve(NO_LOG)
   const using = async <Result>(
     read: (connection: IDBDatabase, logged: LoggedRows) => Promise<Result>
@@ -48,18 +48,19 @@ export function readOnlyRows(location: string): Pick<Storage, 'read' | 'scan'> {
     if (value === undefined) throw damagedError(location, key)
     return value
   }
+  const next: ReadStretch = wanted =>
+    using((connection, logged) =>
+      readStretch(connection, logged, wanted, keys => readRows(connection, logged, keys))
+    )
+  const scanPages: NonNullable<Storage['scanPages']> = range => stretches(range, next, checked)
   return {
     read: async keys => {
       const rows = await using((connection, logged) => readRows(connection, logged, keys))
       return keys.map((key, index) => rows?.[index] && checked(key, rows[index]))
     },
+    scanPages,
     async *scan(range) {
-      const next: ReadStretch = wanted =>
-        using((connection, logged) =>
-          readStretch(connection, logged, wanted, keys => readRows(connection, logged, keys))
-        )
-      for await (const rows of stretches(range, next))
-        for (const [key, row] of rows) yield { key, value: checked(key, row) }
+      for await (const rows of scanPages(range)) yield* rows
     }
   }
 }

@@ -11,7 +11,7 @@
  * - `large`, by key: one row each. A key has a row either here or in the other two.
  */
 import { scanPageBytes, scanPageRows } from '../../core/limits.ts'
-import type { ScanRange } from '../../ports/storage.ts'
+import type { ScanRange, StorageRow } from '../../ports/storage.ts'
 import { keyBytes, keyText, scanBounds } from '../rows/key-text.ts'
 import { isUnreadable } from './indexeddb-error.ts'
 import type { PageCache } from './page-cache.ts'
@@ -131,8 +131,8 @@ export async function readStretch(
   const [from, end] = [keyText(bounds.from), bounds.end && keyText(bounds.end)]
   const isInRange = (text: string): boolean =>
     (bounds.isBehind ? text > from : text >= from) && (end === undefined || text < end)
-  const recent: PackedRow[] = []
-  logged.forEach((row, text) => isInRange(text) && recent.push([text, row]))
+  const recent = new Map<string, Uint8Array | undefined>()
+  logged.forEach((row, text) => isInRange(text) && recent.set(text, row))
   // An array sorts after every binary key.
   const keys = IDBKeyRange.bound(bounds.from, bounds.end ?? [], bounds.isBehind, true)
   const transaction = connection.transaction(['pages', 'large'])
@@ -161,19 +161,20 @@ export async function readStretch(
     .sort(order)
   const isNear = (text: string): boolean =>
     horizon === undefined || text === horizon || order(text, horizon) < 0
-  const small = new Map([...pages.flat(), ...rowsOfPage(lastPage), ...recent])
+  const small = new Map<string, Uint8Array | undefined>()
+  for (const rows of [...pages, rowsOfPage(lastPage), recent])
+    for (const [text, row] of rows) if (isNear(text) && isInRange(text)) small.set(text, row)
   const texts = [
-    ...[...small.keys()].filter(text => small.get(text) !== undefined && isInRange(text)),
-    ...large
-  ]
-    .filter(isNear)
-    .sort(order)
+    ...[...small.keys()].filter(text => small.get(text) !== undefined),
+    ...large.filter(isNear)
+  ].sort(order)
   if (texts.splice(scanPageRows).length > 0) horizon = texts.at(-1)
   const largeRows = [
     ...(await read(texts.filter(text => small.get(text) === undefined).map(keyBytes)))
   ]
   const rows = texts.flatMap((text): StoredRow[] => {
-    const row = small.get(text)?.slice() ?? largeRows.shift()
+    // The log stays in memory. A page was read for this scan alone.
+    const row = (recent.has(text) ? small.get(text)?.slice() : small.get(text)) ?? largeRows.shift()
     return row === undefined ? [] : [[keyBytes(text), row]]
   })
   return {
@@ -185,11 +186,15 @@ export async function readStretch(
   }
 }
 
-/** All rows of a scan, some at a time. Stretches grow while they have few rows and bytes. */
+/**
+ * All rows of a scan, some at a time. Stretches grow while they have few rows and bytes. `checked`
+ * gives the value of a row, and throws for a damaged one. The rows before that one come first.
+ */
 export async function* stretches(
   range: ScanRange,
-  read: ReadStretch
-): AsyncGenerator<readonly StoredRow[], void, undefined> {
+  read: ReadStretch,
+  checked: (key: Uint8Array, row: Uint8Array) => Uint8Array
+): AsyncGenerator<readonly StorageRow[], void, undefined> {
   let left = range.limit ?? Number.POSITIVE_INFINITY
   let records = RECORDS.first
   for (let rest: ScanRange | undefined = range; rest !== undefined && left > 0;) {
@@ -200,7 +205,14 @@ export async function* stretches(
     records = Math.max(1, Math.min(Math.floor(records * growth), RECORDS.max))
     left -= rows.length
     rest = stretch?.rest
-    yield rows
+    const intact: StorageRow[] = []
+    try {
+      for (const [key, row] of rows) intact.push({ key, value: checked(key, row) })
+    } catch (error) {
+      yield intact
+      throw error
+    }
+    yield intact
   }
 }
 

@@ -115,6 +115,11 @@ export class TabStorage implements Storage {
     return this.#storage.scan(range)
   }
 
+  async *scanPages(range: ScanRange): AsyncGenerator<readonly StorageRow[], void, undefined> {
+    if (this.#storage.scanPages !== undefined) yield* this.#storage.scanPages(range)
+    else for await (const row of this.scan(range)) yield [row]
+  }
+
   withoutLimit(work: () => Promise<void>): Promise<void> {
     return this.#storage.withoutLimit?.(work) ?? work()
   }

@@ -10,31 +10,19 @@
 import type { Clock } from '../../ports/clock.ts'
 import { systemClock, timerDelayMsMax } from './system-clock.ts'
 
-/**
- * The whole worker: `[id, delayMs]` starts a timer, `[id]` cancels it, and the answer is the id.
- */
+/** The whole worker. It has one alarm, which a delay sets anew. It also rings when it is ready. */
 const WORKER_SOURCE = `
-const timers = new Map()
-onmessage = ({ data: [id, delayMs] }) => {
-  clearTimeout(timers.get(id))
-  timers.delete(id)
-  if (delayMs === undefined) return
-  timers.set(id, setTimeout(() => {
-    timers.delete(id)
-    postMessage(id)
-  }, delayMs))
+let alarm
+onmessage = ({ data: delayMs }) => {
+  clearTimeout(alarm)
+  alarm = setTimeout(() => postMessage(0), delayMs)
 }
 postMessage(0)
 `
 
-/** Id of the worker's ready message. */
-const READY = 0
-
 interface Timer {
   readonly dueMs: number
   readonly wake: () => void
-  /** Ends the page's own timer, while one is in charge. */
-  cancel: (() => void) | undefined
 }
 
 /**
@@ -45,14 +33,23 @@ export function workerClock(): Clock & { close(): void } {
   return new WorkerClock()
 }
 
+/**
+ * Most timers are cancelled before they are due, and a message to the worker costs more than their
+ * work. So the worker is told only of the next one.
+ */
 class WorkerClock implements Clock {
   readonly #page = systemClock()
-  readonly #timers = new Map<number, Timer>()
+  /** The next one comes last. Among equals, that is the one that was set first. */
+  readonly #timers: Timer[] = []
   #worker: Worker | undefined
   /** Where the worker's source can be fetched until it runs. */
   #url = ''
   #isReady = false
-  #lastId = READY
+  /** A message to oneself rings at once. Browsers do not delay it in hidden pages either. */
+  #soon: MessagePort | undefined
+  #alarmMs = Infinity
+  /** Ends the alarm, where the page's own timer is in charge. */
+  #cancelAlarm: (() => void) | undefined
 
   constructor() {
     this.#worker = this.#startWorker()
@@ -67,39 +64,55 @@ class WorkerClock implements Clock {
   }
 
   schedule(delayMs: number, wake: () => void): () => void {
-    const id = ++this.#lastId
-    const timer: Timer = { dueMs: this.monotonicMs() + delayMs, wake, cancel: undefined }
-    this.#timers.set(id, timer)
-    this.#arm(id, timer)
-    return () => this.#cancel(id)
+    const timer: Timer = { dueMs: this.monotonicMs() + Math.max(delayMs, 0), wake }
+    this.#timers.splice(this.#countLater(timer.dueMs), 0, timer)
+    this.#setAlarm()
+    return () => {
+      const at = this.#timers.indexOf(timer, this.#countLater(timer.dueMs))
+      if (at >= 0) this.#timers.splice(at, 1)
+    }
   }
 
   close(): void {
-    for (const id of this.#timers.keys()) this.#cancel(id)
+    this.#timers.length = 0
     this.#dismissWorker()
+    this.#resetAlarm()
   }
 
-  #arm(id: number, timer: Timer): void {
-    const delayMs = Math.max(0, timer.dueMs - this.monotonicMs())
-    if (this.#isReady && delayMs <= timerDelayMsMax)
-      this.#worker?.postMessage([id, Math.ceil(delayMs)])
-    else timer.cancel = this.#page.schedule(delayMs, () => this.#fire(id))
+  #countLater(ms: number): number {
+    let [low, high] = [0, this.#timers.length]
+    while (low < high) {
+      const middle = (low + high) >> 1
+      if ((this.#timers[middle] as Timer).dueMs > ms) low = middle + 1
+      else high = middle
+    }
+    return low
   }
 
-  #fire(id: number): void {
-    const timer = this.#timers.get(id)
-    if (timer === undefined) return
-    this.#timers.delete(id)
-    timer.cancel?.()
-    timer.wake()
+  #setAlarm(): void {
+    const dueMs = this.#timers.at(-1)?.dueMs ?? Infinity
+    if (dueMs >= this.#alarmMs) return
+    this.#cancelAlarm?.()
+    this.#cancelAlarm = undefined
+    this.#alarmMs = dueMs
+    const delayMs = Math.min(Math.ceil(dueMs - this.monotonicMs()), timerDelayMsMax)
+    if (!this.#isReady) this.#cancelAlarm = this.#page.schedule(delayMs, () => this.#ring())
+    else if (delayMs > 0) this.#worker?.postMessage(delayMs)
+    else this.#soon?.postMessage(undefined)
   }
 
-  #cancel(id: number): void {
-    const timer = this.#timers.get(id)
-    if (timer === undefined) return
-    this.#timers.delete(id)
-    if (timer.cancel === undefined) this.#worker?.postMessage([id])
-    else timer.cancel()
+  #resetAlarm(): void {
+    this.#cancelAlarm?.()
+    this.#alarmMs = Infinity
+    this.#setAlarm()
+  }
+
+  /** Wakes one timer, so that each has a task of its own. */
+  #ring(): void {
+    const isDue = (this.#timers.at(-1)?.dueMs ?? Infinity) <= this.monotonicMs()
+    const timer = isDue ? this.#timers.pop() : undefined
+    this.#resetAlarm()
+    timer?.wake()
   }
 
   #startWorker(): Worker | undefined {
@@ -107,8 +120,7 @@ class WorkerClock implements Clock {
     this.#url = URL.createObjectURL(new Blob([WORKER_SOURCE], { type: 'text/javascript' }))
     try {
       const worker = new Worker(this.#url, { name: 'dynamesh-clock' })
-      worker.onmessage = ({ data }: MessageEvent<number>) =>
-        data === READY ? this.#handOver() : this.#fire(data)
+      worker.onmessage = () => (this.#isReady ? this.#ring() : this.#handOver())
       worker.onerror = event => {
         event.preventDefault()
         this.#takeBack()
@@ -120,30 +132,25 @@ class WorkerClock implements Clock {
     }
   }
 
-  /** Moves the page's pending timers to the worker once it is ready. */
+  /** Moves the alarm to the worker once it is ready. */
   #handOver(): void {
+    const { port1, port2 } = new MessageChannel()
+    port1.onmessage = () => this.#ring()
+    this.#soon = port2
     this.#isReady = true
     URL.revokeObjectURL(this.#url)
-    this.#rearm()
+    this.#resetAlarm()
   }
 
-  /** Moves the pending timers back to the page if the worker is refused or fails. */
+  /** Moves the alarm back to the page if the worker is refused or fails. */
   #takeBack(): void {
     this.#dismissWorker()
-    this.#rearm()
-  }
-
-  /** In the order in which they are due, so that overdue ones do not overtake each other. */
-  #rearm(): void {
-    for (const [id, timer] of [...this.#timers].toSorted(([, a], [, b]) => a.dueMs - b.dueMs)) {
-      timer.cancel?.()
-      timer.cancel = undefined
-      this.#arm(id, timer)
-    }
+    this.#resetAlarm()
   }
 
   #dismissWorker(): void {
     this.#worker?.terminate()
+    this.#soon?.close()
     // A service worker has no object URLs.
     if (this.#url !== '') URL.revokeObjectURL(this.#url)
     this.#worker = undefined

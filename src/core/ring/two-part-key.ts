@@ -32,3 +32,10 @@ export function partsOf(
     ? undefined
     : [key.subarray(headBytes, end), key.subarray(end)]
 }
+
+/** The first part of a key that is given as a name (`toMapKey`), as a name too. */
+export function listNameOf(name: string): string | undefined {
+  if (name.charCodeAt(0) !== MARK || name.length <= headBytes) return undefined
+  const end = headBytes + (name.charCodeAt(1) << 8) + name.charCodeAt(2)
+  return end === headBytes || end >= name.length ? undefined : name.slice(headBytes, end)
+}

@@ -37,6 +37,26 @@ export async function* intactRows(
   }
 }
 
+/** The same for a range without a limit, in the pages that the storage reads. */
+export async function* intactPages(
+  storage: Pick<Storage, 'scan' | 'scanPages'>,
+  range: Omit<ScanRange, 'limit'>,
+  damaged: (key: Uint8Array) => void
+): AsyncGenerator<readonly StorageRow[], void, undefined> {
+  for (let rest = range; ;) {
+    try {
+      if (storage.scanPages !== undefined) yield* storage.scanPages(rest)
+      else for await (const row of storage.scan(rest)) yield [row]
+      return
+    } catch (error) {
+      const key = damagedKey(error)
+      if (key === undefined) throw error
+      rest = { ...range, [range.isBackwards === true ? 'before' : 'after']: key }
+      damaged(key)
+    }
+  }
+}
+
 /** Values of `keys`, in order. A damaged row is reported to `damaged` and treated as absent. */
 export function intactValues(
   storage: Pick<Storage, 'read'>,

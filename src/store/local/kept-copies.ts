@@ -11,7 +11,7 @@
  * cursor are deleted. Otherwise an offline user would see a list with a hole as `isWhole`, and the
  * feed would never send the lost item again.
  */
-import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
+import { equalBytes, fromMapKey, toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { keptRowExtraBytes, keptRowsMax } from '../../core/limits.ts'
@@ -24,11 +24,11 @@ import {
   valueBytes,
   type WholeRecord
 } from '../../core/versions/record.ts'
-import { recordHash } from '../../core/versions/record-hash.ts'
+import { recordHashBytes } from '../../core/versions/record-hash.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { keptKey, keyOfRow, prefixes } from '../../protocol/machine/storage-layout.ts'
-import { intactRows } from '../disk/intact-rows.ts'
+import { intactPages, intactRows } from '../disk/intact-rows.ts'
 import { TimeSlice } from '../runtime/time-slice.ts'
 import { KeptIndex, type IndexedCopy, type Needs } from './kept-index.ts'
 import {
@@ -38,6 +38,7 @@ import {
   encodeKept,
   wasDeletedBy,
   markedList,
+  markedListName,
   markedSpans,
   spanMarkKey,
   spanMarksOf,
@@ -161,15 +162,15 @@ export class KeptCopies {
   }
 
   /**
-   * Keys of the items of a list that are kept here, by name. Complete once {@link load} has ended.
+   * The names of the items of a list that are kept here. Complete once {@link load} has ended.
    */
-  items(list: Uint8Array): ReadonlyMap<string, Uint8Array> {
+  items(list: Uint8Array): ReadonlySet<string> {
     return this.#index.items(list)
   }
 
   /** The complete spans of a list. Each is as of a moment of its own. */
   spans(list: Uint8Array): readonly Span[] {
-    return markedSpans(list, this.items(spanMarksOf(list)).values())
+    return markedSpans(list, this.#marks(list))
   }
 
   /** True if one span mark covers the whole list. */
@@ -273,7 +274,7 @@ export class KeptCopies {
     const usedMs = this.#clock.wallMs()
     const hash = hashOf(record)
     if (known?.hash === hash && Math.abs(usedMs - known.usedMs) < usedEveryMs)
-      return this.#index.set(mapKey, known, isUnread)
+      return this.#index.set(known, isUnread)
     const value = encodeKept(usedMs, record)
     const content = contentOf(record)
     if (value === undefined || chargedBytes(key, value) > this.#bytesMax) {
@@ -281,7 +282,7 @@ export class KeptCopies {
       return this.forget(key)
     }
     const bytes = chargedBytes(key, value)
-    this.#index.set(mapKey, { key, bytes, usedMs, hash, content }, isUnread)
+    this.#index.set({ name: mapKey, bytes, usedMs, hash, content }, isUnread)
     this.#write(mapKey, { key, value })
     this.evictBeyondBound()
   }
@@ -437,19 +438,16 @@ export class KeptCopies {
   }
 
   async #load(): Promise<void> {
-    const found: (readonly [mapKey: string, entry: IndexedCopy])[] = []
+    const found: IndexedCopy[] = []
     const damaged: Uint8Array[] = []
     const slice = new TimeSlice(this.#clock)
-    for await (const row of intactRows(this.#storage, { prefix: prefixes.kept }, row =>
+    for await (const rows of intactPages(this.#storage, { prefix: prefixes.kept }, row =>
       damaged.push(keyOfRow(row))
     )) {
-      const key = keyOfRow(row.key).slice()
-      const kept = decodeKept(row.value)
-      if (kept === undefined) damaged.push(key)
-      else {
-        const { usedMs, record } = kept
-        const [bytes, hash] = [chargedBytes(key, row.value), hashOf(record)]
-        found.push([toMapKey(key), { key, bytes, usedMs, hash, content: contentOf(record) }])
+      for (const { key, value } of rows) {
+        const copy = indexedCopyOf(key.slice(prefixes.kept.length), value)
+        if (copy === undefined) damaged.push(keyOfRow(key).slice())
+        else found.push(copy)
       }
       await slice.pauseIfOver()
     }
@@ -461,10 +459,11 @@ export class KeptCopies {
     const offlineLists = await readOfflineLists(this.#storage)
     this.need({ offlineLists: new Set(offlineLists.map(list => toMapKey(list))) })
     await this.#index.addOlder(async () => {
-      for (const [mapKey, copy] of found.sort(([, a], [, b]) => a.usedMs - b.usedMs)) {
+      for (const copy of found.sort((a, b) => a.usedMs - b.usedMs)) {
         // Changes made since the scan began take precedence.
-        if (!this.#changedEarly.has(mapKey)) this.#index.set(mapKey, copy)
-        await slice.pauseIfOver()
+        if (!this.#changedEarly.has(copy.name)) this.#index.set(copy)
+        const paused = slice.pauseAfterRow()
+        if (paused !== undefined) await paused
       }
     })
     for (const [list, cursor] of cursors) {
@@ -488,15 +487,19 @@ export class KeptCopies {
   #mark(list: Uint8Array, spans: readonly Span[]): void {
     const marks = spans.map(span => spanMarkKey(boundsOf(list, span)))
     if (this.cursor(list) !== undefined) marks.push(cursorMarkKey(list))
-    for (const mark of [...this.items(spanMarksOf(list)).values()])
+    for (const mark of this.#marks(list))
       if (!marks.some(other => equalBytes(other, mark))) this.forget(mark)
     const isIntact = this.guard(list)
     for (const mark of marks) if (isIntact()) this.keep(mark, emptyRecord)
   }
 
+  #marks(list: Uint8Array): readonly Uint8Array[] {
+    return Array.from(this.items(spanMarksOf(list)), fromMapKey)
+  }
+
   #dropClaims(list: Uint8Array): void {
     this.keepCursor(list, undefined)
-    for (const mark of this.items(spanMarksOf(list)).values()) this.forget(mark)
+    for (const mark of this.#marks(list)) this.forget(mark)
   }
 
   /** There is no room for the value of this key. */
@@ -526,22 +529,23 @@ export class KeptCopies {
    * A list with a cursor goes as a whole, because it would have to be fetched again from its start.
    * The loss of a delete or an absence leaves a list complete.
    */
-  #evictOne({ key, content }: IndexedCopy): void {
+  #evictOne({ name, content }: IndexedCopy): void {
+    const key = fromMapKey(name)
     const marked = markedList(key)
     const list = marked ?? (content === 'value' ? partsOf(key)?.[0] : undefined)
     if (list !== undefined && this.cursor(list) !== undefined) {
       this.#dropItem(itemKey(list, Uint8Array.of(0)))
-      for (const item of this.items(list).values()) this.forget(item)
+      for (const item of this.items(list)) this.forget(fromMapKey(item))
     } else if (content === 'value') this.#dropItem(key)
     else if (marked !== undefined && equalBytes(key, spanMarkKey({ list: marked })))
       this.#dropItem(itemKey(marked, Uint8Array.of(0)))
-    this.#index.delete(toMapKey(key))
-    this.#write(toMapKey(key), { key, value: undefined })
+    this.#index.delete(name)
+    this.#write(name, { key, value: undefined })
   }
 
   #write(mapKey: string, row: KeptRow): void {
     if (!this.#isBounded) this.#changedEarly.add(mapKey)
-    if (markedList(row.key) !== undefined) this.#writes.writeClaim(operationOf(row))
+    if (markedListName(mapKey) !== undefined) this.#writes.writeClaim(operationOf(row))
     else this.#writes.write(mapKey, row)
   }
 
@@ -563,9 +567,18 @@ export class KeptCopies {
   }
 }
 
+/** `undefined` for a row that cannot be read. */
+function indexedCopyOf(key: Uint8Array, row: Uint8Array): IndexedCopy | undefined {
+  const kept = decodeKept(row)
+  if (kept === undefined) return undefined
+  const { usedMs, record } = kept
+  const [name, bytes] = [toMapKey(key), chargedBytes(key, row)]
+  return { name, bytes, usedMs, hash: hashOf(record), content: contentOf(record) }
+}
+
 /** Two copies with the same writes differ if only one knows which of them are hidden. */
 function hashOf(record: WholeRecord): string {
-  return `${recordHash(record)} ${maximalSiblings(record).length}`
+  return `${toMapKey(recordHashBytes(record))}${maximalSiblings(record).length}`
 }
 
 function contentOf(record: WholeRecord): IndexedCopy['content'] {

@@ -8,13 +8,14 @@
  *
  * The items of an offline list never go.
  */
-import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
-import { partsOf } from '../../core/ring/two-part-key.ts'
-import { cursorMarkKey, markedList } from './kept-rows.ts'
+import { fromMapKey, toMapKey } from '../../core/bytes/bytes.ts'
+import { listNameOf } from '../../core/ring/two-part-key.ts'
+import { cursorMarkKey, markedListName } from './kept-rows.ts'
 
 /** One kept copy. Its record is only on the disk. */
 export interface IndexedCopy {
-  readonly key: Uint8Array
+  /** Its key, as a name. */
+  readonly name: string
   readonly bytes: number
   readonly usedMs: number
   /** Hash of the record, to detect changes. */
@@ -32,13 +33,12 @@ export interface Needs {
 }
 
 interface IndexedList {
-  readonly keys: Map<string, Uint8Array>
+  readonly names: Set<string>
   /** Of the items that have a value. */
   bytes: number
 }
 
-const noItems: ReadonlyMap<string, Uint8Array> = new Map()
-const noNames: Names = new Set()
+const noNames: ReadonlySet<string> = new Set()
 
 export class KeptIndex {
   bytes = 0
@@ -68,9 +68,9 @@ export class KeptIndex {
     return this.#copies.get(name)
   }
 
-  /** The keys of a list's items by name, except those that were absent. */
-  items(list: Uint8Array): ReadonlyMap<string, Uint8Array> {
-    return this.#lists.get(toMapKey(list))?.keys ?? noItems
+  /** The names of a list's items, except those that were absent. */
+  items(list: Uint8Array): ReadonlySet<string> {
+    return this.#lists.get(toMapKey(list))?.names ?? noNames
   }
 
   /** What the values of a list are charged. */
@@ -84,7 +84,8 @@ export class KeptIndex {
   }
 
   /** Adds a copy as the most recently used one. */
-  set(name: string, copy: IndexedCopy, isUnread = false): void {
+  set(copy: IndexedCopy, isUnread = false): void {
+    const { name } = copy
     this.delete(name)
     this.#copies.set(name, copy)
     this.bytes += copy.bytes
@@ -92,9 +93,9 @@ export class KeptIndex {
     else this.#used.add(name)
     const listName = listedUnder(copy)
     if (listName === undefined) return
-    const list = this.#lists.get(listName) ?? { keys: new Map<string, Uint8Array>(), bytes: 0 }
+    const list = this.#lists.get(listName) ?? { names: new Set<string>(), bytes: 0 }
     this.#lists.set(listName, list)
-    list.keys.set(name, copy.key)
+    list.names.add(name)
     if (copy.content === 'value') list.bytes += copy.bytes
   }
 
@@ -116,9 +117,9 @@ export class KeptIndex {
     const listName = listedUnder(copy) ?? ''
     const list = this.#lists.get(listName)
     if (list === undefined) return
-    list.keys.delete(name)
+    list.names.delete(name)
     if (copy.content === 'value') list.bytes -= copy.bytes
-    if (list.keys.size === 0) this.#lists.delete(listName)
+    if (list.names.size === 0) this.#lists.delete(listName)
   }
 
   /** A key or list may be needed less than before. Its copies count as just used. */
@@ -137,7 +138,7 @@ export class KeptIndex {
       const isNeeded =
         this.needs.watchedKeys.has(name) ||
         (copy.content === 'value' &&
-          (this.#needOf(name, copy) !== undefined || isInCompleteSpan(copy.key)))
+          (this.#needOf(name, copy) !== undefined || isInCompleteSpan(fromMapKey(name))))
       if (!isNeeded) yield copy
       else if (this.#spare.delete(name)) this.#used.add(name)
     }
@@ -165,7 +166,7 @@ export class KeptIndex {
     const list = neededFor(copy)
     if (list !== undefined) {
       if (offlineLists.has(list) || watchedLists.has(list)) return list
-      if (this.#listsWithCursor.has(list) && !isCursorMark(copy.key)) return list
+      if (this.#listsWithCursor.has(list) && !isCursorMark(name)) return list
     }
     return watchedKeys.has(name) ? name : undefined
   }
@@ -177,18 +178,16 @@ export class KeptIndex {
 }
 
 /** The name of the list that a copy is found under, as an item or as a span mark. */
-function listedUnder({ key, content }: IndexedCopy): string | undefined {
-  const list = content !== 'absence' || markedList(key) ? partsOf(key)?.[0] : undefined
-  return list && toMapKey(list)
+function listedUnder({ name, content }: IndexedCopy): string | undefined {
+  return content !== 'absence' || markedListName(name) !== undefined ? listNameOf(name) : undefined
 }
 
 /** The name of the list that needs a copy, as an item with a value or as a span mark. */
-function neededFor({ key, content }: IndexedCopy): string | undefined {
-  const list = content === 'value' ? partsOf(key)?.[0] : markedList(key)
-  return list && toMapKey(list)
+function neededFor({ name, content }: IndexedCopy): string | undefined {
+  return content === 'value' ? listNameOf(name) : markedListName(name)
 }
 
-function isCursorMark(key: Uint8Array): boolean {
-  const list = markedList(key)
-  return list !== undefined && equalBytes(key, cursorMarkKey(list))
+function isCursorMark(name: string): boolean {
+  const list = markedListName(name)
+  return list !== undefined && name === toMapKey(cursorMarkKey(fromMapKey(list)))
 }

@@ -1,9 +1,9 @@
 /** The rows of kept copies, span marks and cursors (`kept-copies.ts`). */
-import { concatBytes, equalBytes } from '../../core/bytes/bytes.ts'
+import { concatBytes, equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { encodeUtf8, Reader } from '../../core/bytes/codec.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { tombstoneGraceMsMin } from '../../core/limits.ts'
-import { itemKey, listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
+import { itemKey, listNameOf, listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
 import { readWholeRecord, writeRecord } from '../../core/versions/record-codec.ts'
@@ -51,12 +51,19 @@ export function markedList(key: Uint8Array): Uint8Array | undefined {
     : undefined
 }
 
+/** {@link markedList} for names. */
+export function markedListName(name: string): string | undefined {
+  const list = listNameOf(name)
+  return list?.startsWith(SPAN_MARKS_NAME) === true ? list.slice(SPAN_MARKS_NAME.length) : undefined
+}
+
 /** The name of the list that has the span marks of `list`. No text begins with 0xff. */
 export function spanMarksOf(list: Uint8Array): Uint8Array {
   return concatBytes(SPAN_MARKS, list)
 }
 
 const SPAN_MARKS = Uint8Array.of(0xff, ...encodeUtf8('marks'))
+const SPAN_MARKS_NAME = toMapKey(SPAN_MARKS)
 
 /** `undefined` for malformed bytes: the copy counts as lost. */
 export function decodeKept(

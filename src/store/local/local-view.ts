@@ -7,7 +7,7 @@
  * through here, so reads, watches and the outbox all see the same. The pages of a feed go to their
  * watch first, which stores their records with `keep`.
  */
-import { toMapKey } from '../../core/bytes/bytes.ts'
+import { fromMapKey, toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { itemKey, partsOf } from '../../core/ring/two-part-key.ts'
 import {
@@ -165,7 +165,8 @@ export class LocalView {
     await this.kept.load()
     const span = spanOf(range)
     const keys = new Map<string, Uint8Array>()
-    for (const [name, key] of this.kept.items(range.list)) if (isIn(span, name)) keys.set(name, key)
+    for (const name of this.kept.items(range.list))
+      if (isIn(span, name)) keys.set(name, fromMapKey(name))
     for (const key of this.overlay.keys(range.list))
       if (isIn(span, toMapKey(key))) keys.set(toMapKey(key), key)
     return keys

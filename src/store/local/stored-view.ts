@@ -21,22 +21,17 @@ import {
 import { isWhole, siblingsAlone, siblingsFrom } from '../../core/versions/record-values.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Storage } from '../../ports/storage.ts'
-import {
-  decodeRow,
-  keptKey,
-  keyOfRow,
-  prefixes,
-  rowKey
-} from '../../protocol/machine/storage-layout.ts'
+import { decodeRow, keptKey, prefixes, rowKey } from '../../protocol/machine/storage-layout.ts'
 import { valueRowsOf, withStoredValues } from '../../protocol/replica/value-rows.ts'
-import { intactRows, intactValues } from '../disk/intact-rows.ts'
+import { intactPages, intactValues } from '../disk/intact-rows.ts'
 import type { CheckedRange } from '../input/options.ts'
 import { TimeSlice } from '../runtime/time-slice.ts'
 import { decodeKept, wasDeletedBy, type KeptRow } from './kept-rows.ts'
 import type { OwnWrites } from './overlay.ts'
 import { isCovered, isIn, nextAfter, pageSpan, spanOf, type Span } from './spans.ts'
+import { zipped, type RowSource } from './zipped-rows.ts'
 
-export type StoredRows = Pick<Storage, 'read' | 'scan'>
+export type StoredRows = Pick<Storage, 'read' | 'scan' | 'scanPages'>
 
 export interface StoredLayers {
   readonly rows: StoredRows
@@ -76,10 +71,6 @@ export interface RangeParts {
   readonly untilMs?: number
 }
 
-interface NamedRow extends KeptRow {
-  readonly name: string
-}
-
 export class StoredView {
   readonly #layers: StoredLayers
 
@@ -115,13 +106,14 @@ export class StoredView {
   }
 
   /**
-   * The confirmed state of a range in its order, deletes included. Keys with own writes, and
-   * `others`, come even if they have none.
+   * Gives `visit` the confirmed state of a range in its order, deletes included, until it returns
+   * false. Keys with own writes, and `others`, come even if they have none.
    */
-  async *items(
+  async walk(
     range: Omit<CheckedRange, 'limit'>,
+    visit: (item: Confirmed) => boolean,
     others: readonly Uint8Array[] = []
-  ): AsyncGenerator<Confirmed, void, undefined> {
+  ): Promise<void> {
     const { unwritten, own, clock } = this.#layers
     const span = spanOf(range)
     const unwrittenRows = new Map([...unwritten].filter(([name]) => isIn(span, name)))
@@ -136,14 +128,15 @@ export class StoredView {
       inOrder(keys, span, range.reverse)
     ]
     const slice = new TimeSlice(clock)
-    for await (const { name, key, values } of zipped(sources, range.reverse)) {
-      const found = await this.#merged(
-        key,
-        values[0],
-        unwrittenRows.has(name) ? unwrittenRows.get(name)?.value : values[1]
-      )
-      yield found ?? { key, record: emptyRecord, learnedMs: 0 }
-      await slice.pauseIfOver()
+    for await (const page of zipped(sources, range.reverse)) {
+      for (const { name, key, values } of page) {
+        const keptRow = unwrittenRows.has(name) ? unwrittenRows.get(name)?.value : values[1]
+        const merging = this.#merged(key, values[0], keptRow)
+        const found = merging instanceof Promise ? await merging : merging
+        if (!visit(found ?? { key, record: emptyRecord, learnedMs: 0 })) return
+        const paused = slice.pauseAfterRow(found && valueBytes(found.record))
+        if (paused !== undefined) await paused
+      }
     }
   }
 
@@ -162,25 +155,28 @@ export class StoredView {
     let hasWritten = false
     let bytes = 0
     let next: Uint8Array | undefined
-    for await (const { key, record: confirmed } of this.items(
-      range,
-      partialAnswers.map(({ key }) => key)
-    )) {
+    const take = ({ key, record: confirmed }: Confirmed): boolean => {
       const record = this.shown(
         key,
         mergeRecords(confirmed, partialRecords.get(toMapKey(key)) ?? emptyRecord)
       )
       hasWritten ||= own.has(key)
-      if (!hasValue(record)) continue
+      if (!hasValue(record)) return true
       const last = items.at(-1)
       const isFull = items.length === range.limit || bytes >= (range.bytesMax ?? Infinity)
       if (last !== undefined && (isFull || clock.monotonicMs() > untilMs)) {
         next = nextAfter(itemOf(last.key), range.reverse)
-        break
+        return false
       }
       items.push({ key, record })
       bytes += valueBytes(record)
+      return true
     }
+    await this.walk(
+      range,
+      take,
+      partialAnswers.map(({ key }) => key)
+    )
     const isWhole = isCovered(spans, pageSpan(range, next))
     return items.length > 0 || isWhole || hasWritten ? { items, next, isWhole } : undefined
   }
@@ -188,7 +184,7 @@ export class StoredView {
   async *#scan(
     prefix: Uint8Array,
     { list, from, to, reverse }: Omit<CheckedRange, 'limit'>
-  ): AsyncGenerator<NamedRow, void, undefined> {
+  ): RowSource {
     const rowOf = (item: Uint8Array): Uint8Array => concatBytes(prefix, itemKey(list, item))
     const bounds = { ...(from && { from: rowOf(from) }), ...(to && { before: rowOf(to) }) }
     const scanned = {
@@ -196,32 +192,25 @@ export class StoredView {
       ...bounds,
       isBackwards: reverse
     }
-    for await (const row of intactRows(this.#layers.rows, scanned, this.#layers.damaged)) {
-      const key = keyOfRow(row.key).slice()
-      yield { name: toMapKey(key), key, value: row.value }
-    }
+    for await (const rows of intactPages(this.#layers.rows, scanned, this.#layers.damaged))
+      yield rows.map(({ key: row, value }) => {
+        const key = row.slice(prefix.length)
+        return { name: toMapKey(key), key, value }
+      })
   }
 
-  async #merged(
+  /** It has to wait only for large values. */
+  #merged(
     key: Uint8Array,
     replicaRow: Uint8Array | undefined,
     keptRow: Uint8Array | undefined
-  ): Promise<Confirmed | undefined> {
+  ): Confirmed | undefined | Promise<Confirmed | undefined> {
     const kept = keptRow && decodeKept(keptRow)
     if (keptRow !== undefined && kept === undefined) this.#layers.damaged(keptKey(key))
     const copy = replicaRow && this.#decoded(key, replicaRow)
-    const replica = copy === undefined || isWhole(copy) ? copy : await this.#withValues(key, copy)
-    if (
-      replica === undefined ||
-      (kept?.record.siblings.length === 0 && wasDeletedBy(replica, kept.usedMs))
-    )
-      return kept && { key, record: kept.record, learnedMs: kept.usedMs }
-    // A replica gets a write about when it is made.
-    const learnedMs = replica.siblings.reduce(
-      (ms, { wallTime }) => Math.max(ms, wallTimeMs(wallTime)),
-      kept?.usedMs ?? 0
-    )
-    return { key, record: mergeRecords(replica, kept?.record ?? emptyRecord), learnedMs }
+    return copy === undefined || isWhole(copy)
+      ? confirmedOf(key, copy, kept)
+      : this.#withValues(key, copy).then(whole => confirmedOf(key, whole, kept))
   }
 
   #decoded(key: Uint8Array, row: Uint8Array): StoredRecord | undefined {
@@ -248,6 +237,24 @@ export class StoredView {
   }
 }
 
+function confirmedOf(
+  key: Uint8Array,
+  replica: WholeRecord | undefined,
+  kept: ReturnType<typeof decodeKept>
+): Confirmed | undefined {
+  if (
+    replica === undefined ||
+    (kept?.record.siblings.length === 0 && wasDeletedBy(replica, kept.usedMs))
+  )
+    return kept && { key, record: kept.record, learnedMs: kept.usedMs }
+  // A replica gets a write about when it is made.
+  const learnedMs = replica.siblings.reduce(
+    (ms, { wallTime }) => Math.max(ms, wallTimeMs(wallTime)),
+    kept?.usedMs ?? 0
+  )
+  return { key, record: mergeRecords(replica, kept?.record ?? emptyRecord), learnedMs }
+}
+
 export function hasValue(record: StoredRecord): boolean {
   return record.siblings.length > 0 && !isDeleted(record)
 }
@@ -256,45 +263,9 @@ export function itemOf(key: Uint8Array): Uint8Array {
   return partsOf(key)?.[1] ?? key
 }
 
-async function* inOrder(
-  keys: readonly Uint8Array[],
-  span: Span,
-  reverse: boolean
-): AsyncGenerator<NamedRow, void, undefined> {
+async function* inOrder(keys: readonly Uint8Array[], span: Span, reverse: boolean): RowSource {
   const named = new Map(keys.map(key => [toMapKey(key), key]))
   const names = [...named.keys()].filter(name => isIn(span, name)).sort()
-  for (const name of reverse ? names.reverse() : names)
-    yield { name, key: named.get(name) as Uint8Array, value: undefined }
-}
-
-/**
- * Goes through sources that are in the same order, and gives for each key the value that each
- * source has.
- */
-async function* zipped(
-  sources: readonly AsyncGenerator<NamedRow, void, undefined>[],
-  reverse: boolean
-): AsyncGenerator<
-  Omit<NamedRow, 'value'> & { readonly values: readonly (Uint8Array | undefined)[] },
-  void,
-  undefined
-> {
-  try {
-    const heads = await Promise.all(
-      sources.map(async source => (await source.next()).value ?? undefined)
-    )
-    for (;;) {
-      let first: NamedRow | undefined
-      for (const head of heads)
-        if (head !== undefined && (first === undefined || head.name < first.name !== reverse))
-          first = head
-      if (first === undefined) return
-      const { name, key } = first
-      yield { name, key, values: heads.map(head => (head?.name === name ? head.value : undefined)) }
-      for (const [index, source] of sources.entries())
-        if (heads[index]?.name === name) heads[index] = (await source.next()).value ?? undefined
-    }
-  } finally {
-    await Promise.all(sources.map(source => source.return()))
-  }
+  if (reverse) names.reverse()
+  yield names.map(name => ({ name, key: named.get(name) as Uint8Array, value: undefined }))
 }

@@ -100,11 +100,7 @@ export class Projection<Row, Fault> implements MirrorReader {
             : all,
       faults: this.#faults.all,
       next:
-        next === this.#last?.next
-          ? last?.next
-          : next === order.end
-            ? undefined
-            : fromMapKey(next),
+        next === this.#last?.next ? last?.next : next === order.end ? undefined : fromMapKey(next),
       from,
       isWhole,
       isKnown,

@@ -29,7 +29,9 @@ export function rangeSubject(range: CheckedRange): Subject {
     to: range.to === undefined ? forwards.end : toMapKey(range.to),
     order: range.reverse ? backwards : forwards,
     patches: (link, id, limit, signal) =>
-      mapped(link.call('watchList', { signal }, { ...range, limit }, id), patch => received(link, prefix, patch))
+      mapped(link.call('watchList', { signal }, { ...range, limit }, id), patch =>
+        received(link, prefix, patch)
+      )
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * An item as a tab needs it, to show it and to make an edit to it. A mirror holds only the record of
- * a list's item. Its siblings are copies that are made for each reader, and are not kept.
+ * An item as a tab needs it, to show it and to make an edit to it. A mirror holds only the record
+ * of a list's item. Its siblings are copies that are made for each reader, and are not kept.
  */
 import { fromMapKey } from '../../core/bytes/bytes.ts'
 import type { ReplicaId } from '../../core/identifiers.ts'

@@ -2,7 +2,14 @@
 import { formatDot } from '../../core/versions/dot.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import { writerOf, type ReplicaId } from '../../core/identifiers.ts'
-import { isDeleted, maximalSiblings, seenOf, type Seen, type Sibling, type WholeRecord } from '../../core/versions/record.ts'
+import {
+  isDeleted,
+  maximalSiblings,
+  seenOf,
+  type Seen,
+  type Sibling,
+  type WholeRecord
+} from '../../core/versions/record.ts'
 import { isBeginning } from '../../core/versions/overdue.ts'
 import type { Context } from '../api/keys.ts'
 import type { GetResult, SiblingInfo } from '../api/requests.ts'
@@ -75,8 +82,9 @@ export function withContext<Result>(
 }
 
 /**
- * What a caller has seen of a record that was read before the peer ran. The context of a value that is gone names only its beginning. That tells the peer that a put with
- * it begins a new one (`beginning.ts`).
+ * What a caller has seen of a record that was read before the peer ran. The context of a value that
+ * is gone names only its beginning. That tells the peer that a put with it begins a new one
+ * (`beginning.ts`).
  */
 export function seenEarly(record: WholeRecord): Seen {
   const { context, writes } = seenOf(record)

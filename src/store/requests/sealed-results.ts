@@ -15,7 +15,14 @@ import { textOf } from '../../support/text.ts'
 import type { RangeReading } from './ranges.ts'
 import type { Reading } from './reads.ts'
 import { getError, putError, putResult } from './results.ts'
-import { contents, getResult, smallTextOf, withContext, withLargeTexts, type Shown } from './read-results.ts'
+import {
+  contents,
+  getResult,
+  smallTextOf,
+  withContext,
+  withLargeTexts,
+  type Shown
+} from './read-results.ts'
 
 type Sealer = Pick<Run, 'protocol' | 'seal' | 'clock'>
 

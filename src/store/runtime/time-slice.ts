@@ -30,8 +30,9 @@ export class TimeSlice {
   }
 
   /**
-   * Counts the work on one row whose values have this size, and says whether the slice is over. It is never
-   * over within the first 64 KiB, so a short list is drawn in one piece even on a busy machine.
+   * Counts the work on one row whose values have this size, and says whether the slice is over. It
+   * is never over within the first 64 KiB, so a short list is drawn in one piece even on a busy
+   * machine.
    */
   isOverAfterRow(valueBytes = 0): boolean {
     this.#uncheckedBytes += rowBytes + valueBytes

@@ -1,6 +1,7 @@
 /**
  * The messages between tabs. They come from this origin, which can read the database anyway, so
- * they are trusted. None has the cluster's secret. Some have a ticket or the key that seals contexts, as the database has.
+ * they are trusted. None has the cluster's secret. Some have a ticket or the key that seals
+ * contexts, as the database has.
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { Channel } from '../../ports/origin.ts'

@@ -50,7 +50,9 @@ export class EarlyReads {
   readonly #rows: StoredRows
   readonly #clock: Clock
   readonly #loadOutbox: EarlyParts['loadOutbox']
-  readonly #writers: Writers = { ofReplica: replica => this.run.mirror.members.find(({ replicaId }) => replicaId === replica) }
+  readonly #writers: Writers = {
+    ofReplica: replica => this.run.mirror.members.find(({ replicaId }) => replicaId === replica)
+  }
   #layers: Promise<readonly [own: OwnWrites, leadRow: Uint8Array | undefined]> | undefined
 
   constructor({ rows, clock, loadOutbox }: EarlyParts, run: LastRun) {
@@ -99,7 +101,9 @@ export class EarlyReads {
 
   *#pieces({ items, next, isWhole }: StoredRange): Generator<RangePatch> {
     for (let start = 0; start === 0 || start < items.length; start += pieceMax.items) {
-      const changed = items.slice(start, start + pieceMax.items).map(({ key, record }) => ({ name: toMapKey(itemOf(key)), record }))
+      const changed = items
+        .slice(start, start + pieceMax.items)
+        .map(({ key, record }) => ({ name: toMapKey(itemOf(key)), record }))
       const reader = readerOf(changed, this.#writers, this.run.seal, true)
       const view =
         start + changed.length < items.length
@@ -155,10 +159,8 @@ export class EarlyReads {
   }
 
   #result(key: Uint8Array, record: WholeRecord): GetResult {
-    return getResult(
-      { record, from: 'kept', replied: [], r: 0, n: 0 },
-      this.#writers,
-      () => sealContext(this.run.seal, key, seenEarly(record))
+    return getResult({ record, from: 'kept', replied: [], r: 0, n: 0 }, this.#writers, () =>
+      sealContext(this.run.seal, key, seenEarly(record))
     )
   }
 }

@@ -11,7 +11,14 @@ import { isCovered, isIn, itemNamed, spanOf, splitAtHole, type Span } from '../l
 import { hasValue } from '../local/stored-view.ts'
 import type { WatchedList, MissingSpan } from './watched-list.ts'
 import { ChangeFlag } from './change-flag.ts'
-import { pieceMax, readerOf, type RangePatch, type RangeState, type RecordReader, type ShownItem } from './patches.ts'
+import {
+  pieceMax,
+  readerOf,
+  type RangePatch,
+  type RangeState,
+  type RecordReader,
+  type ShownItem
+} from './patches.ts'
 import { firstWaitOf, type WatchedPeer } from './watched-peer.ts'
 
 /**

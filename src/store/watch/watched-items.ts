@@ -27,6 +27,7 @@ import type { WatchedPeer } from './watched-peer.ts'
 const reviewEveryMs = 30_000
 
 export interface WatchedItem extends Confirmed {
+  readonly name: string
   /**
    * The record that the source sent last, or that the disk had. It is `undefined` if all that is
    * known of the key are single writes, such as this device's own.
@@ -37,7 +38,6 @@ export interface WatchedItem extends Confirmed {
 }
 
 type MutableItem = { -readonly [Field in keyof WatchedItem]: WatchedItem[Field] } & {
-  readonly name: string
   /** What `sourceRecord` adds to the check. */
   check: number
   /** When it is queued to be looked at again. */
@@ -79,13 +79,14 @@ export class WatchedItems {
   }
 
   /** Takes what is on the disk, unless an owner has answered meanwhile. */
-  load({ key, record, learnedMs }: Confirmed): void {
+  load({ key, record, learnedMs }: Confirmed): WatchedItem {
     const item = this.#itemOf(key)
-    if (item.sourceRecord !== undefined) return
+    if (item.sourceRecord !== undefined) return item
     item.record = mergeRecords(item.record, record)
     item.learnedMs = Math.max(item.learnedMs, learnedMs)
     this.#setSourceRecord(item, record)
     this.#show(item)
+    return item
   }
 
   /**

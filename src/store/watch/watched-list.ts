@@ -2,7 +2,6 @@
  * The part of a watched list that is in memory: its items in order, and which spans of it are
  * loaded, complete and followed.
  */
-import { toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import {
   boundsOf,
@@ -101,16 +100,16 @@ export class WatchedList {
     try {
       await view.kept.load()
       let left = count
-      for await (const item of view.stored.items({ ...boundsOf(this.list, span), reverse })) {
-        if (signal.aborted) return
-        const name = toMapKey(item.key)
-        this.items.load(item)
-        if (!hasValue(this.items.all.get(name)?.shown ?? item.record)) continue
+      await view.stored.walk({ ...boundsOf(this.list, span), reverse }, item => {
+        if (signal.aborted) return false
+        const { name, shown } = this.items.load(item)
+        if (!hasValue(shown)) return true
         this.hasStoredItems = true
-        if (--left > 0) continue
+        if (--left > 0) return true
         read = reverse ? { ...span, from: name } : { ...span, before: forwards.after(name) }
-        break
-      }
+        return false
+      })
+      if (signal.aborted) return
       for (const marked of eachWithin(view.kept.spans(this.list), withSpan(this.loaded, read)))
         this.complete = withComplete(this.complete, marked)
     } catch (error) {

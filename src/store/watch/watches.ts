@@ -3,7 +3,7 @@
  * readers in however many tabs they have.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
-import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
+import { listPrefix, listNameOf } from '../../core/ring/two-part-key.ts'
 import type { CheckedRange } from '../input/options.ts'
 import type { ViewWatch } from '../local/local-view.ts'
 import { abortable } from '../runtime/iterators.ts'
@@ -58,7 +58,7 @@ export class Watches {
 
   key(key: Uint8Array, id: string, signal: AbortSignal | undefined): AsyncIterable<KeyPatch> {
     const peer = this.#peer
-    const list = (): ListWatch | undefined => this.#listOf(key)
+    const list = (): ListWatch | undefined => this.#listOf(toMapKey(key))
     return this.#stream(id, signal, () => {
       peer.run.tickets?.mustGrant('read', key)
       if (!this.#keys.has(toMapKey(key)))
@@ -178,14 +178,13 @@ export class Watches {
 
   #watchesOf(key: Uint8Array): readonly ViewWatch[] {
     if (this.#lists.size + this.#keys.size === 0) return noWatches
-    return [this.#listOf(key), this.#keys.get(toMapKey(key))?.watch].filter(
-      watch => watch !== undefined
-    )
+    const name = toMapKey(key)
+    return [this.#listOf(name), this.#keys.get(name)?.watch].filter(watch => watch !== undefined)
   }
 
-  #listOf(key: Uint8Array): ListWatch | undefined {
-    const list = partsOf(key)?.[0]
-    return list && this.#lists.get(toMapKey(list))?.watch
+  #listOf(name: string): ListWatch | undefined {
+    const list = listNameOf(name)
+    return list === undefined ? undefined : this.#lists.get(list)?.watch
   }
 
   /**

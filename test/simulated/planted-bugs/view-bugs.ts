@@ -165,8 +165,8 @@ export const viewBugs: readonly PlantedBug[] = [
     name: 'list-evicted-in-part',
     breaks: 'the items of a list stay behind when its cursor is evicted',
     file: 'store/local/kept-copies.ts',
-    find: 'this.items(list).values()) this.forget(item)',
-    replace: 'this.items(list).values()) this.invalidateListOf(item)',
+    find: 'this.items(list)) this.forget(fromMapKey(item))',
+    replace: 'this.items(list)) this.invalidateListOf(fromMapKey(item))',
     foundBy: onDisk
   },
   {

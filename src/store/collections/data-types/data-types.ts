@@ -228,7 +228,7 @@ export function record<Fields extends Readonly<Record<string, DataType<unknown>>
     fallbackOf: name => typeOf(name)?.read(emptyNode),
     read: node =>
       Object.fromEntries(
-        types.map(([name, type]) => [name, type.read(childOf(node, childName(name, type)))])
+        types.map(([name, type], at) => [name, type.read(childOf(node, childNames[at] as string))])
       ) as {
         [Name in keyof Fields]: ValueOf<Fields[Name]>
       },

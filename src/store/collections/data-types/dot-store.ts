@@ -59,7 +59,7 @@ export function withChildren(
 ): DotNode {
   const children = new Map(node.children)
   for (const [name, child] of changed) {
-    if (child.values.length + child.children.size === 0) children.delete(name)
+    if (isEmpty(child)) children.delete(name)
     else children.set(name, child)
   }
   // A new name has gone to the end. Sorting is what takes the time, in a large map and in each node
@@ -159,15 +159,39 @@ export function storeOf(text: string): DotStore {
 
 export function nodeOf(plain: unknown, depth = 0): DotNode {
   if (depth > jsonDepthMax) malformed()
-  const [dotted, children] = list(plain, 2)
-  const values = list(dotted).map((value): Dotted => {
-    const [actor, counter, timeMs, json] = list(value, 4)
-    return [string(actor), count(counter), count(timeMs), string(json)]
-  })
-  for (const value of values) if (value[3] !== '0') parsed(value[3])
-  const below = pairs(children, child => nodeOf(child, depth + 1))
-  const node = { values, children: emptyNode.children }
-  return below.length === 0 ? node : withChildren(node, below)
+  const node = list(plain, 2)
+  const values = list(node[0])
+  for (const value of values) mustBeDotted(value)
+  return { values: values as readonly Dotted[], children: childrenOf(list(node[1]), depth + 1) }
+}
+
+function mustBeDotted(plain: unknown): void {
+  const value = list(plain, 4)
+  string(value[0])
+  count(value[1])
+  count(value[2])
+  if (value[3] !== '0') parsed(string(value[3]))
+}
+
+function childrenOf(plain: readonly unknown[], depth: number): DotNode['children'] {
+  if (plain.length === 0) return emptyNode.children
+  const children = new Map<string, DotNode>()
+  let last: string | undefined
+  let isAsWritten = true
+  for (const each of plain) {
+    const pair = list(each, 2)
+    const name = string(pair[0])
+    const child = nodeOf(pair[1], depth)
+    isAsWritten &&= (last === undefined || name > last) && !isEmpty(child)
+    children.set(name, child)
+    last = name
+  }
+  // Only another program stores names out of order, or an empty node.
+  return isAsWritten ? children : withChildren(emptyNode, [...children]).children
+}
+
+function isEmpty({ values, children }: DotNode): boolean {
+  return values.length + children.size === 0
 }
 
 export function pairs<Value>(

@@ -17,7 +17,12 @@ import { watchRange } from '../../../../src/store/mirror/raw-watches.ts'
 import { stoppedError, StopReason } from '../../../../src/store/runtime/stop-reason.ts'
 import { textOf, utf8 } from '../../../../src/support/text.ts'
 import type { Link } from '../../../../src/store/service/link.ts'
-import type { RangePatch, RangeState, RecordReader, ShownItem } from '../../../../src/store/watch/patches.ts'
+import type {
+  RangePatch,
+  RangeState,
+  RecordReader,
+  ShownItem
+} from '../../../../src/store/watch/patches.ts'
 import { settled, virtualClock } from '../../../setup/virtual-clock.ts'
 import type { Actor, RequestId } from '../../../../src/core/identifiers.ts'
 import { emptyContext } from '../../../../src/core/versions/causal-context.ts'
@@ -75,7 +80,9 @@ function scriptedTab(decodeMs = 0) {
     () => format
   )
   const send = (patch: Partial<RangePatch>): Promise<void> => {
-    streams.at(-1)?.enqueue({ isFirst: false, changed: [], removed: [], view: current, reader, ...patch })
+    streams
+      .at(-1)
+      ?.enqueue({ isFirst: false, changed: [], removed: [], view: current, reader, ...patch })
     return settled()
   }
   const fail = (error: StoreError): Promise<void> => (streams.at(-1)?.error(error), settled())

@@ -1,0 +1,42 @@
+/**
+ * Reads the rows that a commit is about to replace. A page of a feed or a batch has hundreds of
+ * keys that lie side by side, and mostly have no row yet. One stretch of a scan answers for all of
+ * them, where a read makes a request for each.
+ *
+ * It takes several transactions, so nothing may be committed meanwhile.
+ */
+import { keyBytes, keyText } from '../rows/key-text.ts'
+import type { Stretch, Wanted } from './stored-rows.ts'
+
+/** Fewer keys are read one by one. */
+const neighboursMin = 32
+/** Pages that a stretch may bring. Keys that are spread wider are read one by one, too. */
+const records = 4
+
+interface Rows {
+  read(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]>
+  stretch(wanted: Wanted): Promise<Stretch>
+}
+
+export async function readNeighbours(
+  rows: Rows,
+  keys: readonly Uint8Array[]
+): Promise<readonly (Uint8Array | undefined)[]> {
+  if (keys.length < neighboursMin) return rows.read(keys)
+  const texts = keys.map(keyText)
+  const found = new Map<string, Uint8Array | undefined>()
+  // The first byte of a key says what kind of row it is.
+  for (const kind of new Set(texts.map(text => text.slice(0, 1)))) {
+    const run = texts.filter(text => text.slice(0, 1) === kind).sort()
+    if (run.length < neighboursMin) continue
+    const [from, before] = [keyBytes(run[0] as string), keyBytes(`${run.at(-1)}\0`)]
+    const stretch = await rows.stretch({ range: { prefix: keyBytes(kind), from, before }, records })
+    const reached = stretch.rest?.after && keyText(stretch.rest.after)
+    for (const text of run) if (reached === undefined || text <= reached) found.set(text, undefined)
+    for (const [key, row] of stretch.rows) found.set(keyText(key), row)
+  }
+  const others = texts.filter(text => !found.has(text))
+  const otherRows = await rows.read(others.map(keyBytes))
+  for (const [index, text] of others.entries()) found.set(text, otherRows[index])
+  return texts.map(text => found.get(text))
+}

@@ -1,0 +1,77 @@
+/** Merges scans that are in the same order, a page at a time. */
+
+interface NamedRow {
+  readonly name: string
+  readonly key: Uint8Array
+  readonly value: Uint8Array | undefined
+}
+
+export type RowSource = AsyncGenerator<readonly NamedRow[], void, undefined>
+
+/** A key, with the value that each source has for it. */
+interface ZippedRow extends Omit<NamedRow, 'value'> {
+  readonly values: readonly (Uint8Array | undefined)[]
+}
+
+/** A page ends where a source has to be read again: its next row may come before all others. */
+export async function* zipped(
+  sources: readonly RowSource[],
+  reverse: boolean
+): AsyncGenerator<readonly ZippedRow[], void, undefined> {
+  const cursors = sources.map(source => new Cursor(source))
+  try {
+    for (;;) {
+      await Promise.all(cursors.filter(each => each.isUsedUp).map(each => each.read()))
+      const page: ZippedRow[] = []
+      while (!cursors.some(each => each.isUsedUp)) {
+        const first = firstOf(cursors, reverse)
+        if (first === undefined) return yield page
+        page.push({
+          name: first.name,
+          key: first.key,
+          values: cursors.map(each => each.take(first.name))
+        })
+      }
+      yield page
+    }
+  } finally {
+    await Promise.all(sources.map(source => source.return()))
+  }
+}
+
+function firstOf(cursors: readonly Cursor[], reverse: boolean): NamedRow | undefined {
+  let first: NamedRow | undefined
+  for (const { head } of cursors)
+    if (head !== undefined && (first === undefined || head.name < first.name !== reverse))
+      first = head
+  return first
+}
+
+class Cursor {
+  readonly #source: RowSource
+  /** `undefined` at the end of the source. */
+  #page: readonly NamedRow[] | undefined = []
+  #at = 0
+
+  constructor(source: RowSource) {
+    this.#source = source
+  }
+
+  get head(): NamedRow | undefined {
+    return this.#page?.[this.#at]
+  }
+
+  get isUsedUp(): boolean {
+    return this.#at === this.#page?.length
+  }
+
+  async read(): Promise<void> {
+    this.#page = (await this.#source.next()).value ?? undefined
+    this.#at = 0
+  }
+
+  /** The value of the next row, if it has this name. */
+  take(name: string): Uint8Array | undefined {
+    return this.head?.name === name ? this.#page?.[this.#at++]?.value : undefined
+  }
+}
