@@ -128,11 +128,9 @@ export async function readStretch(
   const bounds = scanBounds(range)
   if (bounds === undefined) return { rows: [], rest: undefined }
   const { isBackwards = false } = range
-  const [from, end] = [keyText(bounds.from), bounds.end && keyText(bounds.end)]
-  const isInRange = (text: string): boolean =>
-    (bounds.isBehind ? text > from : text >= from) && (end === undefined || text < end)
-  const recent = new Map<string, Uint8Array | undefined>()
-  logged.forEach((row, text) => isInRange(text) && recent.set(text, row))
+  const isInRange = isWithin(bounds)
+  const recent: PackedRow[] = []
+  logged.forEach((row, text) => isInRange(text) && recent.push([text, row]))
   // An array sorts after every binary key.
   const keys = IDBKeyRange.bound(bounds.from, bounds.end ?? [], bounds.isBehind, true)
   const transaction = connection.transaction(['pages', 'large'])
@@ -161,20 +159,20 @@ export async function readStretch(
     .sort(order)
   const isNear = (text: string): boolean =>
     horizon === undefined || text === horizon || order(text, horizon) < 0
-  const small = new Map<string, Uint8Array | undefined>()
-  for (const rows of [...pages, rowsOfPage(lastPage), recent])
-    for (const [text, row] of rows) if (isNear(text) && isInRange(text)) small.set(text, row)
-  const texts = [
-    ...[...small.keys()].filter(text => small.get(text) !== undefined),
-    ...large.filter(isNear)
-  ].sort(order)
+  const small = new Map([...pages, rowsOfPage(lastPage)].flat().filter(([text]) => isInRange(text)))
+  const nearRecent = recent.filter(([text]) => isNear(text)).sort(([a], [b]) => order(a, b))
+  if (nearRecent.splice(scanPageRows).length > 0) horizon = nearRecent.at(-1)?.[0]
+  // The log stays in memory, so its rows are copied. The pages were read for this scan alone.
+  for (const [text, row] of nearRecent) small.set(text, row?.slice())
+  const texts = [...[...small.keys()].filter(text => small.get(text) !== undefined), ...large]
+    .filter(isNear)
+    .sort(order)
   if (texts.splice(scanPageRows).length > 0) horizon = texts.at(-1)
   const largeRows = [
     ...(await read(texts.filter(text => small.get(text) === undefined).map(keyBytes)))
   ]
   const rows = texts.flatMap((text): StoredRow[] => {
-    // The log stays in memory. A page was read for this scan alone.
-    const row = (recent.has(text) ? small.get(text)?.slice() : small.get(text)) ?? largeRows.shift()
+    const row = small.get(text) ?? largeRows.shift()
     return row === undefined ? [] : [[keyBytes(text), row]]
   })
   return {
@@ -184,6 +182,11 @@ export async function readStretch(
         ? undefined
         : { ...range, [isBackwards ? 'before' : 'after']: keyBytes(horizon) }
   }
+}
+
+function isWithin(bounds: NonNullable<ReturnType<typeof scanBounds>>): (text: string) => boolean {
+  const [from, end] = [keyText(bounds.from), bounds.end && keyText(bounds.end)]
+  return text => (bounds.isBehind ? text > from : text >= from) && (end === undefined || text < end)
 }
 
 /**

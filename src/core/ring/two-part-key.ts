@@ -39,3 +39,8 @@ export function listNameOf(name: string): string | undefined {
   const end = headBytes + (name.charCodeAt(1) << 8) + name.charCodeAt(2)
   return end === headBytes || end >= name.length ? undefined : name.slice(headBytes, end)
 }
+
+/** {@link listPrefix} for names. */
+export function prefixName(list: string): string {
+  return String.fromCharCode(MARK, list.length >> 8, list.length & 0xff) + list
+}

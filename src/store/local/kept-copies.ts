@@ -15,7 +15,7 @@ import { equalBytes, fromMapKey, toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { keptRowExtraBytes, keptRowsMax } from '../../core/limits.ts'
-import { itemKey, partsOf } from '../../core/ring/two-part-key.ts'
+import { itemKey, listNameOf, partsOf } from '../../core/ring/two-part-key.ts'
 import {
   emptyRecord,
   isDeleted,
@@ -41,6 +41,7 @@ import {
   markedListName,
   markedSpans,
   spanMarkKey,
+  spanMarksName,
   spanMarksOf,
   type KeptRow
 } from './kept-rows.ts'
@@ -165,12 +166,12 @@ export class KeptCopies {
    * The names of the items of a list that are kept here. Complete once {@link load} has ended.
    */
   items(list: Uint8Array): ReadonlySet<string> {
-    return this.#index.items(list)
+    return this.#index.items(toMapKey(list))
   }
 
   /** The complete spans of a list. Each is as of a moment of its own. */
   spans(list: Uint8Array): readonly Span[] {
-    return markedSpans(list, this.#marks(list))
+    return this.#spansOf(toMapKey(list))
   }
 
   /** True if one span mark covers the whole list. */
@@ -212,13 +213,13 @@ export class KeptCopies {
    * is new here, the span marks around it are outdated, except those within the `current` spans.
    */
   noteArrival(key: Uint8Array, current: readonly Span[]): void {
-    const [list] = partsOf(key) ?? []
     const name = toMapKey(key)
+    const list = listNameOf(name)
     if (list === undefined || this.#index.get(name)?.content === 'value') return
     const outdate = (): void => {
-      const before = this.spans(list)
+      const before = this.#spansOf(list)
       const spans = endedBefore(before, name, current)
-      if (spans !== before) this.#mark(list, spans)
+      if (spans !== before) this.#mark(fromMapKey(list), spans)
     }
     if (this.#isLoaded || !this.mayHave(key)) return outdate()
     void Promise.all([this.find(key), this.load()]).then(([copy = emptyRecord]) =>
@@ -491,6 +492,10 @@ export class KeptCopies {
       if (!marks.some(other => equalBytes(other, mark))) this.forget(mark)
     const isIntact = this.guard(list)
     for (const mark of marks) if (isIntact()) this.keep(mark, emptyRecord)
+  }
+
+  #spansOf(listName: string): readonly Span[] {
+    return markedSpans(listName, this.#index.items(spanMarksName(listName)))
   }
 
   #marks(list: Uint8Array): readonly Uint8Array[] {

@@ -69,8 +69,8 @@ export class KeptIndex {
   }
 
   /** The names of a list's items, except those that were absent. */
-  items(list: Uint8Array): ReadonlySet<string> {
-    return this.#lists.get(toMapKey(list))?.names ?? noNames
+  items(listName: string): ReadonlySet<string> {
+    return this.#lists.get(listName)?.names ?? noNames
   }
 
   /** What the values of a list are charged. */

@@ -3,13 +3,20 @@ import { concatBytes, equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { encodeUtf8, Reader } from '../../core/bytes/codec.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { tombstoneGraceMsMin } from '../../core/limits.ts'
-import { itemKey, listNameOf, listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
+import {
+  itemKey,
+  listNameOf,
+  listPrefix,
+  partsOf,
+  prefixName
+} from '../../core/ring/two-part-key.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
 import { readWholeRecord, writeRecord } from '../../core/versions/record-codec.ts'
-import { spanOf, type Bounds, type Span } from './spans.ts'
+import type { Bounds, Span } from './spans.ts'
 import { borrowWriter, finishBorrowed } from '../../core/bytes/scratch.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
+import { forwards } from '../runtime/sorted-rows.ts'
 
 /** A change of the kept copy of a key; a deletion if it has no value. */
 export interface KeptRow {
@@ -28,19 +35,27 @@ export function wasDeletedBy({ siblings }: WholeRecord, absentMs: number): boole
 }
 
 /**
- * The span that a span mark of `list` stands for. Each of its two bounds follows three bytes, of
- * which the last two are its length.
+ * The span that the span mark with this name stands for. Each of its two bounds follows three
+ * bytes, of which the last two are its length.
  */
-function spanOfMark(list: Uint8Array, mark: Uint8Array): Span {
-  const bounds = mark.subarray(listPrefix(spanMarksOf(list)).length)
-  const fromEnd = 3 + ((bounds[1] ?? 0) << 8) + (bounds[2] ?? 0)
-  const to = bounds.subarray(fromEnd + 3)
-  return spanOf({ list, from: bounds.subarray(3, fromEnd), to: to.length === 0 ? undefined : to })
+function spanOfMark(list: string, mark: string): Span {
+  const bounds = mark.slice(prefixName(spanMarksName(list)).length)
+  const fromEnd = 3 + (bounds.charCodeAt(1) << 8) + bounds.charCodeAt(2)
+  const [prefix, to] = [prefixName(list), bounds.slice(fromEnd + 3)]
+  return {
+    from: prefix + bounds.slice(3, fromEnd),
+    before: prefix + (to === '' ? forwards.end : to)
+  }
 }
 
-/** The spans that these span marks of a list stand for. */
-export function markedSpans(list: Uint8Array, marks: Iterable<Uint8Array>): readonly Span[] {
+/** The spans that these span marks of a list stand for. All are given by name. */
+export function markedSpans(list: string, marks: Iterable<string>): readonly Span[] {
   return [...marks].map(mark => spanOfMark(list, mark)).filter(({ from, before }) => from < before)
+}
+
+/** {@link spanMarksOf} for names. */
+export function spanMarksName(list: string): string {
+  return SPAN_MARKS_NAME + list
 }
 
 /** The list that a key is a span mark of; `undefined` for any other key. */

@@ -117,14 +117,14 @@ export class EarlyReads {
     if (!grantsList(this.run.grants, listPrefix(range.list))) return undefined
     const damaged: Uint8Array[] = []
     const view = await this.#view(row => damaged.push(row))
-    const marks: Uint8Array[] = []
+    const marks: string[] = []
     for await (const { key } of intactRows(
       this.#rows,
       { prefix: keptKey(listPrefix(spanMarksOf(range.list))) },
       () => undefined
     ))
-      marks.push(keyOfRow(key).slice())
-    const found = await view.range(range, { spans: markedSpans(range.list, marks) })
+      marks.push(toMapKey(keyOfRow(key)))
+    const found = await view.range(range, { spans: markedSpans(toMapKey(range.list), marks) })
     if (found === undefined || damaged.length === 0) return found
     return found.items.length === 0 ? undefined : { ...found, isWhole: false }
   }

@@ -7,7 +7,7 @@
  * leaves no trace once its tombstone is reaped. So the write stays for now, and the key is a
  * *mismatch* until `mismatches.ts` has asked the other owners.
  */
-import { toMapKey } from '../../core/bytes/bytes.ts'
+import { fromMapKey, toMapKey } from '../../core/bytes/bytes.ts'
 import { DeadlineQueue } from '../../core/containers/deadline-queue.ts'
 import {
   emptyRecord,
@@ -37,11 +37,25 @@ export interface WatchedItem extends Confirmed {
   readonly shown: WholeRecord
 }
 
-type MutableItem = { -readonly [Field in keyof WatchedItem]: WatchedItem[Field] } & {
+class MutableItem implements WatchedItem {
+  readonly name: string
+  record: WholeRecord = emptyRecord
+  learnedMs = 0
+  sourceRecord: WholeRecord | undefined
+  shown: WholeRecord = emptyRecord
   /** What `sourceRecord` adds to the check. */
-  check: number
+  check = 0
   /** When it is queued to be looked at again. */
-  reviewAtMs: number
+  reviewAtMs = Infinity
+
+  constructor(name: string) {
+    this.name = name
+  }
+
+  /** Made when it is needed: an array of bytes takes several times the memory of a name. */
+  get key(): Uint8Array {
+    return fromMapKey(this.name)
+  }
 }
 
 export interface WatchedItemsParts {
@@ -159,8 +173,7 @@ export class WatchedItems {
     const name = toMapKey(key)
     const known = this.#items.get(name)
     if (known !== undefined) return known
-    // The key may be a slice of a whole message's buffer, which must not stay in memory for it.
-    const item = { ...unknownItem, name, key: key.slice() }
+    const item = new MutableItem(name)
     this.#items.set(name, item)
     return item
   }
@@ -260,15 +273,6 @@ export class WatchedItems {
 
 /** Many items may expire together. */
 const reviewsAtOnce = 512
-
-const unknownItem: Omit<MutableItem, 'name' | 'key'> = {
-  record: emptyRecord,
-  learnedMs: 0,
-  sourceRecord: undefined,
-  shown: emptyRecord,
-  check: 0,
-  reviewAtMs: Infinity
-}
 
 function isSameState({ siblings }: WholeRecord, { siblings: others }: WholeRecord): boolean {
   return (

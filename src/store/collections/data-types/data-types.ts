@@ -80,7 +80,8 @@ function registerOf<Value>(
   const read = (node: DotNode): Value => {
     const stored = latest(childOf(node, '=').values)
     const value = stored && parsed(stored[3])
-    return fits(value) ? (value as Value) : structuredClone(fallback)
+    if (fits(value)) return value as Value
+    return typeof fallback === 'object' ? structuredClone(fallback) : fallback
   }
   return {
     needsDots: false,
