@@ -9,6 +9,7 @@ import type { Peer } from '../store/api/peer.ts'
 import type { PeerOptions } from '../store/api/options.ts'
 import { startInBrowser } from '../platforms/browser/browser-start.ts'
 import type * as Engine from '../platforms/browser/browser-engine.ts'
+import type * as Migrations from '../platforms/browser/browser-migrations.ts'
 import { platformBefore } from '../platforms/browser/page-platform.ts'
 import type { Platform } from '../store/runtime/platform.ts'
 
@@ -16,8 +17,10 @@ export * from './public.ts'
 export { indexedDbStorage } from '../adapters/indexeddb/indexeddb-storage.ts'
 export { tabStorage } from '../adapters/indexeddb/tab-storage.ts'
 
-rebuilding.provide(() => import('../adapters/indexeddb/first-database.ts'))
-rowMigration.provide(() => import('../store/disk/migration/migration.ts'))
+const importMigrations = (): Promise<typeof Migrations> =>
+  import('../platforms/browser/browser-migrations.ts')
+rebuilding.provide(async () => (await importMigrations()).firstDatabase)
+rowMigration.provide(async () => (await importMigrations()).migration)
 
 /**
  * Starts the peer that all tabs of this origin share, or connects to the tab that runs it. Needs a

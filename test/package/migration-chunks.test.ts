@@ -8,7 +8,7 @@ import { expect, test } from 'vitest'
 import { projectFolder } from '../setup/project.ts'
 
 const isMigration = (file: string): boolean =>
-  /disk\/migration\/|indexeddb\/first-database/.test(file)
+  /disk\/migration\/|indexeddb\/first-database|browser-migrations/.test(file)
 
 async function chunksOf(
   entry: string,
@@ -29,15 +29,12 @@ async function chunksOf(
   return (built as Rolldown.RolldownOutput).output.filter(file => file.type === 'chunk')
 }
 
-test.each([
-  ['browser-split', 2],
-  ['nodejs', 1]
-])(
-  'in the entry %s the migrations are chunks of their own, which only import() loads',
-  async (entry, count) => {
+test.each(['browser-split', 'nodejs'])(
+  'in the entry %s the migrations are a chunk of their own, which only import() loads',
+  async entry => {
     const chunks = await chunksOf(entry)
     const migrations = chunks.filter(({ moduleIds }) => moduleIds.some(isMigration))
-    expect(migrations).toHaveLength(count)
+    expect(migrations).toHaveLength(1)
     for (const { moduleIds, fileName } of migrations) {
       expect(moduleIds.filter(file => !isMigration(file))).toEqual([])
       expect(chunks.flatMap(({ imports }) => imports)).not.toContain(fileName)

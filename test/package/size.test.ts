@@ -18,12 +18,16 @@ test('a client loads nothing that only members need', () => {
     app.clientFiles.filter(file => part.test(file))
   expect(having(/protocol\/roles\/client-peer/)).toHaveLength(1)
   expect(having(/@libp2p\/(webrtc|circuit-relay-v2|gossipsub|identify)\//)).toEqual([])
-  expect(having(/libp2p\/(mesh|gossip|relay)/)).toEqual([])
+  expect(having(/libp2p\/(mesh|gossip|relay)|scrypt/)).toEqual([])
   expect(having(/src\/core\/merkle\/(merkle-trie|trie-node)/)).toEqual([])
   expect(having(/src\/protocol\/(handoff\/|inspection\/|roles\/member)/)).toEqual([])
   expect(
     having(/src\/protocol\/.*(-server|\/replica|put-coordinator|anti-entropy|key-index)\.ts/)
   ).toEqual([])
+})
+
+test('the scripts of a client are so few that HTTP/1.1 fetches them side by side', () => {
+  expect(app.clientScripts).toBeLessThanOrEqual(6)
 })
 
 test('our code in dynamesh/core has at most 12 kB without the deprecated table of limits', async () => {

@@ -14,6 +14,8 @@ export interface Size {
   readonly all: number
   /** What a client has loaded when it runs: the first chunks and the engine. */
   readonly client: number
+  /** How many scripts those are. */
+  readonly clientScripts: number
   /** The files that those chunks are made of. */
   readonly clientFiles: readonly string[]
 }
@@ -50,6 +52,7 @@ export async function bundleSize(file: string, what: 'ours' | 'with dependencies
     first: bytes(first),
     all: bytes(chunks),
     client: bytes(client),
+    clientScripts: client.length,
     clientFiles: client.flatMap(({ modules }) =>
       Object.entries(modules).flatMap(([id, { renderedLength }]) =>
         renderedLength > 0 ? [id.replaceAll('\\', '/')] : []

@@ -2,7 +2,6 @@
  * The part of `dynamesh` in a browser that is loaded on demand: the protocol, the storage and
  * libp2p, as far as a client needs them. `browser-member.ts` has the rest.
  */
-import { clusterKey } from '../../adapters/identity/cluster-key.ts'
 import { ed25519Identity, ed25519Verifier } from '../../adapters/identity/ed25519-identity.ts'
 import { checkAddress, isLocal, parseAddress } from '../../adapters/libp2p/addresses.ts'
 import { libp2pNetwork } from '../../adapters/libp2p/network.ts'
@@ -19,10 +18,17 @@ import { startPeer } from '../../store/service/start.ts'
 import type { CheckedPeerOptions } from '../../store/input/options.ts'
 import type { OtherTabs, Platform } from '../../store/runtime/platform.ts'
 import { lead, type Leader, type Term } from '../../store/tabs/leader.ts'
-import type * as Member from './browser-member.ts'
 import { pageParts, type EngineParts, type PageParts } from './page-platform.ts'
+import type * as MemberTransports from '../../adapters/libp2p/member-transports.browser.ts'
+import type { MemberPeer } from '../../protocol/roles/member-peer.ts'
 
-export type LoadMember = () => Promise<typeof Member>
+/** Fetches `browser-member.ts`. */
+export type LoadMember = () => Promise<
+  typeof MemberTransports & {
+    readonly MemberPeer: typeof MemberPeer
+    readonly clusterKey: Platform['clusterKey']
+  }
+>
 
 /** The platform of a browser tab. */
 export function browserPlatform(
@@ -49,7 +55,7 @@ export function engineParts({ clock, random }: PageParts, loadMember: LoadMember
     network: settings =>
       libp2pNetwork({ ...settings, transports: browserTransports(loadMember), clock, random }),
     loadMemberPeer: async () => (await loadMember()).MemberPeer,
-    clusterKey,
+    clusterKey: async (secret, cluster) => (await loadMember()).clusterKey(secret, cluster),
     isLocal,
     checkAddress: address =>
       checkAddress(address) ??
@@ -73,9 +79,10 @@ export function prepareToLead(
   options: PeerOptions,
   { secrets, cluster }: CheckedPeerOptions
 ): (term: Term) => Promise<Leader> {
+  const { clusterKey, ...others } = browserPlatform(loadMember, clock)
   const keys = new Map(secrets.map(secret => [secret, clusterKey(secret, cluster)]))
   const platform: Platform = {
-    ...browserPlatform(loadMember, clock),
+    ...others,
     clusterKey: secret => keys.get(secret) ?? clusterKey(secret, cluster),
     // In the first release each further tab had a database of its own, which may still hold writes.
     // The shared one has the number 1.

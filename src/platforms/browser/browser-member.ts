@@ -1,6 +1,8 @@
 /**
- * The part of `dynamesh` in a browser that only a member needs: the owners' side of the protocol,
- * WebRTC, relays and gossip.
+ * The engine with what only a member needs: the owners' side of the protocol, WebRTC, relays,
+ * gossip, and the key of a secret.
  */
+export * from './browser-engine.ts'
+export { clusterKey } from '../../adapters/identity/cluster-key.ts'
 export { createMesh, memberTransports } from '../../adapters/libp2p/member-transports.browser.ts'
 export { MemberPeer } from '../../protocol/roles/member-peer.ts'

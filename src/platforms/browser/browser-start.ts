@@ -35,8 +35,8 @@ export async function startInBrowser(given: PeerOptions, scripts: Scripts): Prom
   const options = { ...given }
   const member: Engine.LoadMember = () => scripts.member().catch(notLoaded)
   const engine = async (): Promise<typeof Engine> => {
-    // Without an authority every peer is a member. With one, the ticket decides.
-    const isMember = checked.authorities.length === 0
+    // Only a peer that gets in by a ticket may be a client, which does without the member's script.
+    const isMember = checked.authorities.length === 0 || checked.secrets.length > 0
     const [loaded] = await Promise.all([scripts.engine().catch(notLoaded), isMember && member()])
     return loaded
   }
