@@ -95,9 +95,10 @@ test('writes that nobody reads go first, a watched list goes last, and a dropped
 test('a first download is shown as it comes, and goes on after a restart at another owner', async () => {
   const { cluster, device } = await withDevice(10_000_000, 3)
   await fill(cluster, ada, 'parts', 60, large)
+  const wholeLengths = new Set<number>()
   const show = async () => {
     const list = await cluster.ask(device, async peer => listOf(peer, 'parts').live())
-    list.subscribe(() => undefined)
+    list.subscribe(({ entries, isWhole }) => isWhole && wholeLengths.add(entries.length))
     return list
   }
   const [senders, pages] = [new Set<PeerId>(), { count: 0 }]
@@ -120,6 +121,7 @@ test('a first download is shown as it comes, and goes on after a restart at anot
   await cluster.run(60_000)
   expect([second.snapshot().entries.length, second.snapshot().isWhole]).toEqual([60, true])
   expect(pages.count).toBeLessThanOrEqual(1)
+  expect([...wholeLengths]).toEqual([60])
 })
 
 test('a reader of changes that stops after each page of a reset gets each entry once', async () => {
