@@ -246,8 +246,8 @@ class DeviceFiles implements Files {
 
   async #fromStorage(file: FileReference, isKept: boolean, ended: AbortSignal): Promise<Blob> {
     this.#mustFit(file.size)
-    const blob = await this.#remote.download(file.path, storedBytes(file), ended)
-    if (!(await matches(blob, file)))
+    const { blob, hash } = await this.#remote.download(file.path, storedBytes(file), ended)
+    if (blob.size !== storedBytes(file) || hash !== file.hash)
       throw new StoreError(
         'ERR_VALUE_MALFORMED',
         'The stored file does not match its reference. Restore it from a backup.'

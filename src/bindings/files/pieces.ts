@@ -21,7 +21,39 @@ export function storedBytes({ size, key }: Pick<FileReference, 'size' | 'key'>):
 }
 
 export async function hashOf(blob: Blob): Promise<string> {
-  const hashes = await mapPieces(blob, pieceBytes, sha256)
+  return hashOfAll(await mapPieces(blob, pieceBytes, sha256))
+}
+
+/** Hashes a file while it is downloaded, so that it need not be read again. */
+export class Hasher {
+  readonly #piece = new Uint8Array(pieceBytes)
+  readonly #hashes: Promise<Uint8Array>[] = []
+  #filled = 0
+
+  async add(part: Uint8Array): Promise<void> {
+    for (let rest = part; rest.length > 0;) {
+      const taken = rest.subarray(0, pieceBytes - this.#filled)
+      this.#piece.set(taken, this.#filled)
+      this.#filled += taken.length
+      rest = rest.subarray(taken.length)
+      if (this.#filled === pieceBytes) await this.#endPiece()
+    }
+  }
+
+  async hash(): Promise<string> {
+    if (this.#filled > 0) await this.#endPiece()
+    return hashOfAll(await Promise.all(this.#hashes))
+  }
+
+  /** `digest` copies its input at once. It works on one piece while the next ones arrive. */
+  async #endPiece(): Promise<void> {
+    this.#hashes.push(sha256(this.#piece.subarray(0, this.#filled)))
+    this.#filled = 0
+    await this.#hashes.at(-4)
+  }
+}
+
+async function hashOfAll(hashes: readonly Uint8Array[]): Promise<string> {
   return toHex(await sha256(new Uint8Array(concatBytes(...hashes))))
 }
 

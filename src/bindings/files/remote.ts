@@ -4,6 +4,7 @@
  */
 import { isStoreError, StoreError, type ErrorCode } from '../../core/errors.ts'
 import type { Device, Row } from './device.ts'
+import { Hasher } from './pieces.ts'
 import type { FilesOptions } from './types.ts'
 
 /** The handler's answer to `POST`. Without `url`, the bytes go to the handler itself. */
@@ -75,7 +76,7 @@ export class Remote {
   }
 
   /** Takes at most `bytes` bytes. */
-  download(path: string, bytes: number, ended: AbortSignal): Promise<Blob> {
+  download(path: string, bytes: number, ended: AbortSignal): Promise<{ blob: Blob; hash: string }> {
     return watched(ended, async (signal, moved) => {
       let response = await this.#fetch('GET', this.#urlOf(path), signal)
       if (response.headers.get('content-type') === 'application/json') {
@@ -87,15 +88,18 @@ export class Remote {
       if (response.headers.get('content-type')?.startsWith('text/html') === true)
         throw new Error('The storage answered with a page, and not with a file.')
       let received = 0
+      const hasher = new Hasher()
       const counted = new TransformStream<Uint8Array, Uint8Array>({
-        transform: (part, next) => {
+        transform: async (part, next) => {
           moved()
           received += part.length
-          if (received > bytes) next.terminate()
-          else next.enqueue(part)
+          if (received > bytes) return next.terminate()
+          await hasher.add(part)
+          next.enqueue(part)
         }
       })
-      return new Response(response.body?.pipeThrough(counted)).blob()
+      const blob = await new Response(response.body?.pipeThrough(counted)).blob()
+      return { blob, hash: await hasher.hash() }
     })
   }
 

@@ -1,6 +1,5 @@
 /** Writes a file under Node.js, so that a crash leaves all of it or nothing. */
-import { createWriteStream } from 'node:fs'
-import { readdir, rm, stat } from 'node:fs/promises'
+import { open, readdir, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { makeFolder, syncFolder } from '../../adapters/filesystem/make-folder.ts'
@@ -18,8 +17,9 @@ export async function writeWhole(
   const draft = join(root, '.drafts', randomHex(16))
   await makeFolder(dirname(draft))
   try {
-    const options = { flush: true, mode: 0o600, highWaterMark: pieceBytes }
-    await pipeline(parts, createWriteStream(draft, options))
+    // A stream that opens the draft itself could do so after a refused body has had it deleted.
+    const file = await open(draft, 'wx', 0o600)
+    await pipeline(parts, file.createWriteStream({ flush: true, highWaterMark: pieceBytes }))
     await makeFolder(dirname(target))
     await publish(draft, target)
     await syncFolder(dirname(target))

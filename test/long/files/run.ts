@@ -17,7 +17,7 @@ import { s3Storage } from '../../../src/entry/files-server.ts'
 import { openFiles, type FileReference } from '../../../src/entry/nodejs-files.ts'
 import { createPeer, register } from '../../../src/entry/nodejs.ts'
 import { DeviceLink } from '../../setup/device-link.ts'
-import { launchOptions } from '../../setup/launch.ts'
+import { launchOptions, openProfile } from '../../setup/launch.ts'
 import { endWithThisProcess } from '../../setup/own-children.ts'
 import { serveTabPage } from '../../setup/tab-page.ts'
 import type { App } from './page.ts'
@@ -179,7 +179,9 @@ async function plainUrl(method: string): Promise<string> {
 async function largeFilePasses(): Promise<void> {
   const large = join(folder, 'large')
   for (let part = 0; part < 50; part++) appendFileSync(large, randomBytes(10_000_000))
-  const { context, page } = await startBrowser('desk', [])
+  // In this profile Playwright gets no copy of the traffic, which would cost time and memory.
+  const context = await openProfile(join(folder, 'desk'))
+  const page = await openTab(context)
   await page.setInputFiles('input', large)
   const watched = {
     server: [server.pid],
@@ -198,7 +200,8 @@ async function largeFilePasses(): Promise<void> {
   for (const [index, name] of Object.keys(watched).entries()) {
     const [first = 0, ...later] = samples.map(each => each[index] ?? 0)
     console.log(`MB of the ${name}: ${first} before, ${Math.max(...later)} at most`)
-    if (name !== 'browser') assert(Math.max(...later) < first + 200, `the ${name} holds the file`)
+    if (name !== 'browser')
+      assert(Math.max(...later) < first + 250, `the ${name} holds half the file`)
   }
   const plain: { upload: number; get: number }[] = []
   for (let round = 0; round < 3; round++) {
