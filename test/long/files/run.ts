@@ -1,7 +1,8 @@
 /**
- * `npm run long -- files [--weed PROGRAM] [--only photos,large,disk]`: photos that are taken
- * offline arrive, a large file passes, and a full disk is told.
- * With `--weed`, the storage is the S3 server of SeaweedFS, and otherwise a folder.
+ * `npm run long -- files [--weed PROGRAM] [--only photos,large,disk] [--mbit N]`: photos that are
+ * taken offline arrive, a large file passes, and a full disk is told. With `--weed`, the storage is
+ * the S3 server of SeaweedFS, and otherwise a folder. With `--mbit`, the large file takes a link of
+ * that speed. Without it, processors set the pace.
  */
 import assert from 'node:assert/strict'
 import { fork, type ChildProcess } from 'node:child_process'
@@ -26,8 +27,12 @@ import { waitFor } from './waiting.ts'
 
 declare const app: App
 
-const { weed, only } = parseArgs({
-  options: { weed: { type: 'string' }, only: { type: 'string', default: 'photos,large,disk' } }
+const { weed, only, mbit } = parseArgs({
+  options: {
+    weed: { type: 'string' },
+    mbit: { type: 'string' },
+    only: { type: 'string', default: 'photos,large,disk' }
+  }
 }).values
 const folder = mkdtempSync(join(tmpdir(), 'dynamesh-files-'))
 const site = await serveTabPage(new URL('page.ts', import.meta.url))
@@ -175,6 +180,17 @@ async function plainUrl(method: string): Promise<string> {
   return (await client.sign(`${s3.bucketUrl}/plain`, { method, aws: { signQuery: true } })).url
 }
 
+async function slowDown(page: Page, bytesPerSecond: number): Promise<void> {
+  const session = await page.context().newCDPSession(page)
+  await session.send('Network.enable', { maxTotalBufferSize: 1, maxResourceBufferSize: 1 })
+  await session.send('Network.emulateNetworkConditions', {
+    offline: false,
+    latency: 0,
+    downloadThroughput: bytesPerSecond,
+    uploadThroughput: bytesPerSecond
+  })
+}
+
 /** Times are printed and not checked, because they depend on what else the machine does. */
 async function largeFilePasses(): Promise<void> {
   const large = join(folder, 'large')
@@ -183,6 +199,7 @@ async function largeFilePasses(): Promise<void> {
   const context = await openProfile(join(folder, 'desk'))
   const page = await openTab(context)
   await page.setInputFiles('input', large)
+  if (mbit !== undefined) await slowDown(page, Number(mbit) * 125_000)
   const watched = {
     server: [server.pid],
     page: await processesOf(context, 'renderer'),
@@ -210,8 +227,10 @@ async function largeFilePasses(): Promise<void> {
   }
   console.log('500 MB, seconds:', { files: rounds, fetch: plain })
   for (const way of ['upload', 'get'] as const) {
-    const [best, rival] = [rounds, plain].map(all => Math.min(...all.map(each => each[way])))
-    console.log(`${way}: ${((rival ?? 0) / (best ?? 0)).toFixed(2)} of the rate of a plain fetch`)
+    const [median, rival] = [rounds, plain].map(
+      all => all.map(each => each[way]).toSorted((a, b) => a - b)[1]
+    )
+    console.log(`${way}: ${((rival ?? 0) / (median ?? 0)).toFixed(2)} of the rate of a plain fetch`)
   }
   await context.close()
 }

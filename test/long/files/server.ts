@@ -30,8 +30,11 @@ createServer((request, response) => {
   response
     .setHeader('access-control-allow-origin', origin)
     .setHeader('access-control-allow-methods', 'PUT')
-  const file = join(folder, 'plain')
-  if (request.method === 'GET') void pipeline(createReadStream(file), response)
+  const [file, highWaterMark] = [join(folder, 'plain'), 2 ** 20]
+  if (request.method === 'GET') void pipeline(createReadStream(file, { highWaterMark }), response)
   else if (request.method !== 'PUT') response.end()
-  else void pipeline(request, createWriteStream(file, { flush: true })).then(() => response.end())
+  else
+    void pipeline(request, createWriteStream(file, { flush: true, highWaterMark })).then(() =>
+      response.end()
+    )
 }).listen(port, '127.0.0.1', () => process.send?.('ready'))
