@@ -5,28 +5,42 @@
 import { toHex } from '../../core/bytes/bytes.ts'
 import { contextSeal } from '../../core/versions/context-token.ts'
 import type { ContextSeal } from '../../core/versions/context-seal.ts'
-import type { ReplicaId } from '../../core/identifiers.ts'
+import type { PeerId, ReplicaId } from '../../core/identifiers.ts'
 import { isGone } from '../../core/members/member-record.ts'
 import { prng } from '../../core/prng.ts'
 import { gravesBytesMaxDefault, membersMax, partBytesMaxDefault } from '../../core/limits.ts'
 import type { Identity } from '../../ports/identity.ts'
+import type { Storage } from '../../ports/storage.ts'
 import type { ClusterConfiguration } from '../../protocol/membership/hello.ts'
 import { mintingIdOf } from '../../protocol/membership/minting-id.ts'
 import { startOfRun } from '../../protocol/membership/settling.ts'
-import { RingPeer, type RingPeerOptions } from '../../protocol/ring-peer.ts'
+import type { RingPeer, RingPeerOptions } from '../../protocol/ring-peer.ts'
+import { ClientPeer } from '../../protocol/roles/client-peer.ts'
 import type { TicketHolder } from '../access/ticket-holder.ts'
 import { expiryMark } from '../../protocol/replica/tombstone-index.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 import type { Inspection, Platform } from '../runtime/platform.ts'
 import { utf8 } from '../../support/text.ts'
-import { ownTicket, type StorageState } from '../disk/storage-state.ts'
+import { hasCopies, ownTicket, type StorageState } from '../disk/storage-state.ts'
 import { ForwardingNetwork } from './forwarding/forwarding-network.ts'
 import { freshIceServers } from './fresh-ice-servers.ts'
 import type { Run } from './run.ts'
 import { entryPeersOf } from './connectivity.ts'
 
-export function createRingPeer(
+/** A client has copies only if it once was a member, or wrote offline with release 817c4ac. */
+export async function loadRole(
   platform: Platform,
+  storage: Storage,
+  state: StorageState,
+  isClient: boolean
+): Promise<Role> {
+  return isClient && !(await hasCopies(storage, state)) ? ClientPeer : platform.loadMemberPeer()
+}
+
+type Role = new (options: RingPeerOptions) => RingPeer
+
+export function createRingPeer(
+  { platform, Role }: { readonly platform: Platform; readonly Role: Role },
   options: CheckedPeerOptions,
   configuration: ClusterConfiguration,
   state: StorageState,
@@ -38,24 +52,18 @@ export function createRingPeer(
   const ticket = tickets?.held?.ticket ?? ownTicket(configuration.cluster, identity.peerId, issuers)
   const { weight, durable, zone, keysMax, evictAfterMs, tombstoneGraceMs } = options
   const own = state.view.get(identity.peerId)
-  // A peer that is new, or was not up when it stopped, lacks its keys. Known members or `join`
-  // peers may have them.
-  const othersAreThere = state.view
-    .all()
-    .some(
-      ({ peerId, status, weight: share }) =>
-        peerId !== identity.peerId && share > 0 && !isGone(status)
-    )
-  const hasOthers = options.join.length > 0 || othersAreThere
+  const hasOthers = options.join.length > 0 || knowsOwners(state, identity.peerId)
   // No view has a client's records, so each of its runs is a first one.
   const start = startOfRun(
     isClient ? undefined : own,
     { weight, durable, settleMs: isClient ? 0 : options.settleMs },
     hasOthers
   )
+  // A peer that is new, or was not up when it stopped, lacks its keys. Known members or `join`
+  // peers may have them.
   const mustJoin =
     (state.isNew || own?.status !== 'up' || (own.weight === 0 && start.weight > 0)) && hasOthers
-  const ringPeer = new RingPeer({
+  const ringPeer = new Role({
     configuration,
     signer: { ...identity, ...(ticket === undefined ? {} : { ticket }) },
     verifier: platform.verifier,
@@ -97,9 +105,19 @@ export function createRingPeer(
     ),
     ...sharedWork(platform.inspection)
   })
-  ringPeer.inspector = platform.inspector?.(ringPeer)
-  platform.inspection?.starts(ringPeer)
+  attachObservers(platform, ringPeer)
   return ringPeer
+}
+
+function attachObservers({ inspector, inspection }: Platform, ringPeer: RingPeer): void {
+  if (ringPeer.member !== undefined) ringPeer.inspector = inspector?.(ringPeer)
+  inspection?.starts(ringPeer)
+}
+
+function knowsOwners({ view }: StorageState, self: PeerId): boolean {
+  return view
+    .all()
+    .some(({ peerId, status, weight }) => peerId !== self && weight > 0 && !isGone(status))
 }
 
 export function createNetwork(
