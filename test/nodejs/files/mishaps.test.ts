@@ -127,7 +127,8 @@ test('a signed URL that S3 refuses is told with the reason, and a new one is ask
           .writeHead(request.method === 'PUT' ? 403 : 404)
           .end('<Code>RequestTimeTooSkewed</Code>')
   const storage = s3Storage({ bucketUrl: bucket.url, accessKeyId: 'a', secretAccessKey: 'b' })
-  const { state, open } = await serve({ storage })
+  // A last request may find the bucket closed.
+  const { state, open } = await serve({ storage, onError: () => {} })
   const ada = await open('ada')
   await ada.add('board:1', blobOf(10))
   const error = await until(() => ada.uploads().snapshot().error)
