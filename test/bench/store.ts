@@ -2,7 +2,7 @@
  * Puts and gets per second of three peers, compared with what limits them.
  *
  *     node test/bench/store.ts [--seconds 1] [--warm-up 8] [--rounds 3] [--values 100] [--in-flight 1,16,128]
- *                              [--only client-put,put,get,engine,network,etcd-put,etcd-get] [--profile folder]
+ *                              [--only client-put,put,get,engine,network,etcd-put,etcd-get,valkey] [--profile folder]
  *
  * Three peers, each a process of its own with a folder of its own; N = 3, R = W = 2; one of them
  * writes and reads with 1, 16 and 128 requests in flight. A put is answered when two disks have it;
@@ -13,6 +13,7 @@
  *     network    requests and replies over our network between two processes, 100 bytes each: the wire's limit
  *
  *     etcd       three members, if etcd is installed: the rival
+ *     valkey     a primary and two replicas, if valkey-server is installed. An idle replica reports its flushes once a second, so it counts only with many in flight
  *
  * Read the ratios: absolute figures are those of this machine at this moment. All processes share
  * its cores.
@@ -26,6 +27,7 @@ import { engineLimit } from './store/engine-limit.ts'
 import { startPeers, startRpcServer } from './store/processes.ts'
 import { startEtcd } from './store/etcd.ts'
 import { sample as sampleOf, type Sample } from './store/sample.ts'
+import { startValkey } from './store/valkey.ts'
 
 const { values: options } = parseArgs({
   options: {
@@ -38,7 +40,7 @@ const { values: options } = parseArgs({
     rounds: { type: 'string', default: '3' },
     values: { type: 'string', default: '100' },
     'in-flight': { type: 'string', default: '1,16,128' },
-    only: { type: 'string', default: 'client-put,put,get,engine,network,etcd-put,etcd-get' },
+    only: { type: 'string', default: 'client-put,put,get,engine,network,etcd-put,etcd-get,valkey' },
     profile: { type: 'string' }
   }
 })
@@ -98,11 +100,18 @@ async function compare(durationMs: number, rounds: number, valueBytes: number): 
         name: `etcd-${call}`,
         run: (concurrency, ms) => sampleOf(concurrency, ms, etcd[call])
       })
+  const valkey = await startValkey(folder, valueBytes)
+  if (valkey !== undefined)
+    contenders.push({
+      name: 'valkey',
+      run: (concurrency, ms) => sampleOf(concurrency, ms, valkey.put)
+    })
   const wanted = contenders.filter(({ name }) => options.only.split(',').includes(name))
   try {
     print(await measure(wanted, durationMs, rounds), valueBytes)
   } finally {
     await etcd?.stop()
+    await valkey?.stop()
   }
   await engine.close()
   await client.close()
@@ -181,4 +190,7 @@ function print(samples: ReadonlyMap<string, Sample>, valueBytes: number): void {
     if (call === 'put') row('client: puts / etcd', ratio('client-put', 'etcd-put'))
     row(`${call}s / etcd`, ratio(call, `etcd-${call}`))
   }
+  if (!samples.has(`valkey ${inFlight[0]}`)) return
+  row('valkey: puts/s', rate('valkey'))
+  row('valkey / etcd', ratio('valkey', 'etcd-put'))
 }

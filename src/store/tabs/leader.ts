@@ -108,10 +108,12 @@ export class Leader {
   }
 
   #save(): void {
-    const { seal, storage, tickets } = this.link.run
-    const { state, replicaId, ringDigest } = this.link.status()
-    const version = `${replicaId} ${ringDigest} ${seal.tag} ${tickets?.changes}`
-    if (version === this.#saved || state === 'stopped' || state === 'storage-lost') return
+    const { link } = this
+    const { seal, storage, tickets } = link.run
+    const version = `${link.replicaId} ${link.ring().digest} ${seal.tag} ${tickets?.changes}`
+    if (version === this.#saved) return
+    const { state } = link.status()
+    if (state === 'stopped' || state === 'storage-lost') return
     this.#saved = version
     storage
       .write([lastRunRow(this.#term.runName, this.route.mirror, this.link.run)])
