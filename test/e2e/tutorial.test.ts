@@ -11,6 +11,7 @@ import { freePorts } from '../../src/cli/start/listen.ts'
 import { followCode, Shell, stepsOf, type Step } from '../setup/followed-page.ts'
 import { startBrowser } from '../setup/launch.ts'
 import { projectFolder } from '../setup/project.ts'
+import { long } from '../setup/sample.ts'
 import { poll } from '../setup/scrape.ts'
 import { TaskWindow } from '../setup/task-window.ts'
 
@@ -40,10 +41,18 @@ async function serve(commands: string, from = app, port = devPort): Promise<void
   await poll('the server', () => started.hasPrinted(`localhost:${port}`), 600_000)
 }
 
-/** Vite reloads a page when its server is back. */
+/** Vite reloads a page when its server is back, or has new code. */
 async function reloading(cause: () => unknown): Promise<void> {
   const loads = [ada, ben].map(({ page }) => page.waitForEvent('load'))
   await Promise.all([cause(), ...loads])
+}
+
+/** Saves all files at once, while the server runs. */
+async function edit(blocks: readonly Step[]): Promise<void> {
+  const reloads = (): number => server?.output.split('app server reloaded').length ?? 0
+  const before = reloads()
+  await reloading(() => followCode(app, blocks))
+  await poll('the app server', () => reloads() > before)
 }
 
 async function logIn(user: string): Promise<TaskWindow> {
@@ -104,12 +113,15 @@ test('offline edits merge, and only one user gets the task', async () => {
   for (const window of [winner, loser]) await window.sees('on the server')
 })
 
-test('a new counter adds up offline votes', async () => {
-  // An edit of the model restarts the server and reloads the pages, in either order. A vote between
-  // the two would race with the second reload.
-  await server?.stop()
-  followCode(app, blocksOf(4, false))
-  await reloading(() => serve('npm run dev'))
+test('a new field is shown while the server runs', async () => {
+  await edit(blocksOf(4, false))
+  for (const window of [ada, ben]) await window.sees('Votes: 0')
+  // A changed model reloads a page twice. The second time must not interrupt the next step.
+  for (const { page } of [ada, ben])
+    await poll('a new page', () => page.goto(url).then(Boolean, () => false))
+})
+
+test('the counter adds up offline votes', long, async () => {
   for (const window of [ada, ben]) await window.sees('Votes: 0')
   await server?.stop()
   for (const window of [ada, ben]) {
@@ -122,8 +134,8 @@ test('a new counter adds up offline votes', async () => {
 })
 
 test('a user without the grant cannot write, and is told', async () => {
-  await reloading(() => followCode(app, blocksOf(5, false)))
-  await ben.sees('Votes: 2')
+  await edit(blocksOf(5, false))
+  await ben.seesDone('Buy green tea')
   await ben.add('Buy coffee')
   await ben.sees(/grant/)
   await ben.task('Buy coffee').waitFor({ state: 'detached' })
@@ -131,7 +143,7 @@ test('a user without the grant cannot write, and is told', async () => {
 })
 
 test('the new rule refuses a task that is done', async () => {
-  await reloading(() => followCode(app, blocksOf(6, false)))
+  await edit(blocksOf(6, false))
   await ada.add('Bake a cake')
   await ada.task('Bake a cake').getByLabel('Done').check()
   await ben.seesDone('Bake a cake')

@@ -3,7 +3,7 @@ import { authorityOf, issueTicket, type Peer } from 'dynamesh'
 import { actionGrants, serveActions } from 'dynamesh/actions'
 import { filesHandler, folderStorage } from 'dynamesh/files/server'
 import { nodejsListener } from 'dynamesh/http'
-import express, { type Express, type Request, type Router } from 'express'
+import express, { type Request, type Router } from 'express'
 import { cluster } from '../model.ts'
 import { defineActions, grantsOf } from './rules.ts'
 
@@ -14,9 +14,7 @@ export interface Login {
   userOf(request: Request): string | undefined
 }
 
-export function startApp(peer: Peer, key: string, login: Login, uploadFolder: string): Express {
-  serveActions(peer, defineActions(peer))
-
+export function startApp(peer: Peer, key: string, login: Login, uploadFolder: string) {
   // The page names its user in a header, because another tab may have logged in as somebody else.
   // Other sites cannot send that header, so they cannot act for the user.
   function callerOf(request: Request) {
@@ -32,7 +30,7 @@ export function startApp(peer: Peer, key: string, login: Login, uploadFolder: st
     login: (_fetchRequest, request) => callerOf(request)
   })
 
-  return express()
+  const routes = express()
     .use(login.routes)
     .get('/api/session', (request, response) => {
       const user = login.userOf(request)
@@ -47,4 +45,6 @@ export function startApp(peer: Peer, key: string, login: Login, uploadFolder: st
       response.type('text').send(issueTicket(key, { cluster, peerId, grants }))
     })
     .all('/files/*path', nodejsListener(files))
+
+  return { routes, actions: serveActions(peer, defineActions(peer)) }
 }

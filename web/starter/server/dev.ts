@@ -1,10 +1,10 @@
 /** `npm run dev`: a dynamesh server, the app server and Vite, in one process and at one address. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { authorityOf, createKey, createPeer, issueTicket } from 'dynamesh'
-import { createServer, preview, type InlineConfig } from 'vite'
+import express from 'express'
+import { createServer, preview, runnerImport, type Plugin, type ViteDevServer } from 'vite'
 import { cluster } from '../model.ts'
-import { startApp } from './app.ts'
-import { sampleLogin } from './sample-login.ts'
 
 if (process.env['NODE_ENV'] === 'production')
   throw new Error('This server lets anybody log in. In production, run "npm start".')
@@ -20,22 +20,46 @@ const peer = await createPeer({
   authority: authorityOf(key),
   ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'operator' })
 })
-const app = startApp(peer, key, sampleLogin, 'data/uploads')
+
+/** Reads the app server's code anew. The port stays open meanwhile, so pages can reload. */
+async function loadApp() {
+  const app = await runnerImport<typeof import('./app.ts')>('./server/app.ts')
+  const login = await runnerImport<typeof import('./sample-login.ts')>('./server/sample-login.ts')
+  return app.module.startApp(peer, key, login.module.sampleLogin, 'data/uploads')
+}
+
+let app = await loadApp()
+let reloading = Promise.resolve()
+
+async function reload(vite: ViteDevServer) {
+  const old = app
+  app = await loadApp()
+  await old.actions.stop()
+  vite.config.logger.info('app server reloaded', { timestamp: true })
+  vite.ws.send({ type: 'full-reload' })
+}
+
+const appServer: Plugin = {
+  name: 'app-server',
+  configurePreviewServer: vite => void vite.middlewares.use(app.routes),
+  configureServer(vite) {
+    vite.middlewares.use(
+      express().use((request, response, next) => app.routes(request, response, next))
+    )
+    vite.watcher.add([resolve('server'), resolve('model.ts')]).on('change', file => {
+      if (file.startsWith(resolve('page'))) return
+      reloading = reloading
+        .then(() => reload(vite))
+        .catch((error: unknown) => vite.config.logger.error(String(error)))
+    })
+  }
+}
 
 // Pages reach the peer at /mesh, as they do in production.
 const peerPort = /\/tcp\/(\d+)/.exec(peer.status().addresses.join())?.[1] ?? ''
-const config: InlineConfig = {
-  configLoader: 'native',
-  server: { proxy: { '/mesh': { target: `http://127.0.0.1:${peerPort}`, ws: true } } },
-  plugins: [
-    {
-      name: 'app-server',
-      configureServer: vite => void vite.middlewares.use(app),
-      configurePreviewServer: vite => void vite.middlewares.use(app)
-    }
-  ]
-}
+const proxy = { '/mesh': { target: `http://127.0.0.1:${peerPort}`, ws: true } }
+const config = { plugins: [appServer], server: { proxy } }
 const vite = process.argv.includes('--preview')
   ? await preview(config)
   : await (await createServer(config)).listen()
-vite.printUrls()
+vite.config.logger.info(`Open ${vite.resolvedUrls?.local[0] ?? ''}`)

@@ -23,8 +23,7 @@ const peer = await createPeer({
   ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'operator' })
 })
 
-startApp(peer, key, login, setting('UPLOAD_FOLDER'))
-  .use(express.static('dist'))
-  .listen(Number(process.env['PORT'] ?? 3000), '127.0.0.1')
+const { routes } = startApp(peer, key, login, setting('UPLOAD_FOLDER'))
+routes.use(express.static('dist')).listen(Number(process.env['PORT'] ?? 3000), '127.0.0.1')
 
 process.once('SIGTERM', () => void peer.leave().finally(() => process.exit()))
