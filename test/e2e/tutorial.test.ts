@@ -118,7 +118,12 @@ test('a new field is shown while the server runs', async () => {
   for (const window of [ada, ben]) await window.sees('Votes: 0')
   // A changed model reloads a page twice. The second time must not interrupt the next step.
   for (const { page } of [ada, ben])
-    await poll('a new page', () => page.goto(url).then(Boolean, () => false))
+    await poll('a new page', () =>
+      page.goto(url).then(
+        () => true,
+        () => false
+      )
+    )
 })
 
 test('the counter adds up offline votes', long, async () => {

@@ -3,7 +3,14 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { authorityOf, createKey, createPeer, issueTicket } from 'dynamesh'
 import express from 'express'
-import { createServer, preview, runnerImport, type Plugin, type ViteDevServer } from 'vite'
+import {
+  createLogger,
+  createServer,
+  preview,
+  runnerImport,
+  type Plugin,
+  type ViteDevServer
+} from 'vite'
 import { cluster } from '../model.ts'
 
 if (process.env['NODE_ENV'] === 'production')
@@ -21,6 +28,11 @@ const peer = await createPeer({
   ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'operator' })
 })
 
+// Vite would print a stack trace whenever a closing page cuts its WebSocket.
+const logger = createLogger()
+const { error: logError } = logger
+logger.error = (text, options) => void (text.includes('ws proxy') || logError(text, options))
+
 /** Reads the app server's code anew. The port stays open meanwhile, so pages can reload. */
 async function loadApp() {
   const app = await runnerImport<typeof import('./app.ts')>('./server/app.ts')
@@ -35,7 +47,7 @@ async function reload(vite: ViteDevServer) {
   const old = app
   app = await loadApp()
   await old.actions.stop()
-  vite.config.logger.info('app server reloaded', { timestamp: true })
+  logger.info('app server reloaded', { timestamp: true })
   vite.ws.send({ type: 'full-reload' })
 }
 
@@ -50,7 +62,7 @@ const appServer: Plugin = {
       if (file.startsWith(resolve('page'))) return
       reloading = reloading
         .then(() => reload(vite))
-        .catch((error: unknown) => vite.config.logger.error(String(error)))
+        .catch((error: unknown) => logger.error(String(error)))
     })
   }
 }
@@ -58,8 +70,9 @@ const appServer: Plugin = {
 // Pages reach the peer at /mesh, as they do in production.
 const peerPort = /\/tcp\/(\d+)/.exec(peer.status().addresses.join())?.[1] ?? ''
 const proxy = { '/mesh': { target: `http://127.0.0.1:${peerPort}`, ws: true } }
-const config = { plugins: [appServer], server: { proxy } }
+
+const config = { plugins: [appServer], server: { proxy }, customLogger: logger }
 const vite = process.argv.includes('--preview')
   ? await preview(config)
   : await (await createServer(config)).listen()
-vite.config.logger.info(`Open ${vite.resolvedUrls?.local[0] ?? ''}`)
+logger.info(`Open ${vite.resolvedUrls?.local[0] ?? ''}`)
