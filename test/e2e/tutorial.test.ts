@@ -97,7 +97,7 @@ test('an edit of a component is shown without a reload', async () => {
 
 test('offline edits merge, and only one user gets the task', async () => {
   await server?.stop()
-  await ada.task('Buy tea').getByLabel('Done').check()
+  await ada.task('Buy tea').getByLabel('Done').click()
   await ada.press('Buy tea', 'Take')
   await ben.task('Buy tea').getByLabel('Title').fill('Buy green tea')
   await ben.press('Buy green tea', 'Take')
@@ -150,7 +150,7 @@ test('a user without the grant cannot write, and is told', async () => {
 test('the new rule refuses a task that is done', async () => {
   await edit(blocksOf(6, false))
   await ada.add('Bake a cake')
-  await ada.task('Bake a cake').getByLabel('Done').check()
+  await ada.task('Bake a cake').getByLabel('Done').click()
   await ben.seesDone('Bake a cake')
   await ben.press('Bake a cake', 'Take')
   await ben.sees('That task is done.')

@@ -1,0 +1,32 @@
+/** `dynamesh create` from a tarball and from git, by the commands of the page on installing. */
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { Shell, stepsOf } from '../setup/followed-page.ts'
+import { projectFolder } from '../setup/project.ts'
+import { long } from '../setup/sample.ts'
+
+const commands = stepsOf('docs/guides/installing.md')
+  .filter(({ heading }) => heading === 'A new app')
+  .flatMap(({ text }) => text.split('\n'))
+
+test.each([
+  ['a tarball', /\/path\/to\/dynamesh-\S+/, './dynamesh-*.tgz'],
+  ['git', /git\+URL/, `git+file://${projectFolder}`]
+])(
+  'an app that is made from %s passes its test',
+  { ...long, timeout: 900_000 },
+  async (_, from, to) => {
+    const folder = mkdtempSync(join(tmpdir(), 'dynamesh-create-'))
+    onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
+    const script = [
+      `npm pack --ignore-scripts --loglevel error ${projectFolder}`,
+      commands.find(line => from.test(line))?.replace(from, to) ?? 'false',
+      'cd my-app; npm install; npm test'
+    ]
+    const shell = new Shell(folder, script.join('\n'), { npm_config_yes: 'true' })
+    expect(await shell.succeeds()).toContain('1 passed')
+    expect(existsSync(join(folder, 'my-app/.gitignore'))).toBe(true)
+  }
+)
