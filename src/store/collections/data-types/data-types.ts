@@ -80,7 +80,8 @@ function registerOf<Value>(
   const read = (node: DotNode): Value => {
     const stored = latest(childOf(node, '=').values)
     const value = stored && parsed(stored[3])
-    return fits(value) ? (value as Value) : structuredClone(fallback)
+    if (fits(value)) return value as Value
+    return typeof fallback === 'object' ? structuredClone(fallback) : fallback
   }
   return {
     needsDots: false,
@@ -228,7 +229,7 @@ export function record<Fields extends Readonly<Record<string, DataType<unknown>>
     fallbackOf: name => typeOf(name)?.read(emptyNode),
     read: node =>
       Object.fromEntries(
-        types.map(([name, type]) => [name, type.read(childOf(node, childName(name, type)))])
+        types.map(([name, type], at) => [name, type.read(childOf(node, childNames[at] as string))])
       ) as {
         [Name in keyof Fields]: ValueOf<Fields[Name]>
       },
