@@ -11,7 +11,7 @@
  * - `large`, by key: one row each. A key has a row either here or in the other two.
  */
 import { scanPageBytes, scanPageRows } from '../../core/limits.ts'
-import type { ScanRange } from '../../ports/storage.ts'
+import type { ScanRange, StorageRow } from '../../ports/storage.ts'
 import { keyBytes, keyText, scanBounds } from '../rows/key-text.ts'
 import { isUnreadable } from './indexeddb-error.ts'
 import type { PageCache } from './page-cache.ts'
@@ -128,9 +128,7 @@ export async function readStretch(
   const bounds = scanBounds(range)
   if (bounds === undefined) return { rows: [], rest: undefined }
   const { isBackwards = false } = range
-  const [from, end] = [keyText(bounds.from), bounds.end && keyText(bounds.end)]
-  const isInRange = (text: string): boolean =>
-    (bounds.isBehind ? text > from : text >= from) && (end === undefined || text < end)
+  const isInRange = isWithin(bounds)
   const recent: PackedRow[] = []
   logged.forEach((row, text) => isInRange(text) && recent.push([text, row]))
   // An array sorts after every binary key.
@@ -161,11 +159,12 @@ export async function readStretch(
     .sort(order)
   const isNear = (text: string): boolean =>
     horizon === undefined || text === horizon || order(text, horizon) < 0
-  const small = new Map([...pages.flat(), ...rowsOfPage(lastPage), ...recent])
-  const texts = [
-    ...[...small.keys()].filter(text => small.get(text) !== undefined && isInRange(text)),
-    ...large
-  ]
+  const small = new Map([...pages, rowsOfPage(lastPage)].flat().filter(([text]) => isInRange(text)))
+  const nearRecent = recent.filter(([text]) => isNear(text)).sort(([a], [b]) => order(a, b))
+  if (nearRecent.splice(scanPageRows).length > 0) horizon = nearRecent.at(-1)?.[0]
+  // The log stays in memory, so its rows are copied. The pages were read for this scan alone.
+  for (const [text, row] of nearRecent) small.set(text, row?.slice())
+  const texts = [...[...small.keys()].filter(text => small.get(text) !== undefined), ...large]
     .filter(isNear)
     .sort(order)
   if (texts.splice(scanPageRows).length > 0) horizon = texts.at(-1)
@@ -173,7 +172,7 @@ export async function readStretch(
     ...(await read(texts.filter(text => small.get(text) === undefined).map(keyBytes)))
   ]
   const rows = texts.flatMap((text): StoredRow[] => {
-    const row = small.get(text)?.slice() ?? largeRows.shift()
+    const row = small.get(text) ?? largeRows.shift()
     return row === undefined ? [] : [[keyBytes(text), row]]
   })
   return {
@@ -185,11 +184,20 @@ export async function readStretch(
   }
 }
 
-/** All rows of a scan, some at a time. Stretches grow while they have few rows and bytes. */
+function isWithin(bounds: NonNullable<ReturnType<typeof scanBounds>>): (text: string) => boolean {
+  const [from, end] = [keyText(bounds.from), bounds.end && keyText(bounds.end)]
+  return text => (bounds.isBehind ? text > from : text >= from) && (end === undefined || text < end)
+}
+
+/**
+ * All rows of a scan, some at a time. Stretches grow while they have few rows and bytes. `checked`
+ * gives the value of a row, and throws for a damaged one. The rows before that one come first.
+ */
 export async function* stretches(
   range: ScanRange,
-  read: ReadStretch
-): AsyncGenerator<readonly StoredRow[], void, undefined> {
+  read: ReadStretch,
+  checked: (key: Uint8Array, row: Uint8Array) => Uint8Array
+): AsyncGenerator<readonly StorageRow[], void, undefined> {
   let left = range.limit ?? Number.POSITIVE_INFINITY
   let records = RECORDS.first
   for (let rest: ScanRange | undefined = range; rest !== undefined && left > 0;) {
@@ -200,7 +208,14 @@ export async function* stretches(
     records = Math.max(1, Math.min(Math.floor(records * growth), RECORDS.max))
     left -= rows.length
     rest = stretch?.rest
-    yield rows
+    const intact: StorageRow[] = []
+    try {
+      for (const [key, row] of rows) intact.push({ key, value: checked(key, row) })
+    } catch (error) {
+      yield intact
+      throw error
+    }
+    yield intact
   }
 }
 

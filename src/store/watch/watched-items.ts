@@ -7,7 +7,7 @@
  * leaves no trace once its tombstone is reaped. So the write stays for now, and the key is a
  * *mismatch* until `mismatches.ts` has asked the other owners.
  */
-import { toMapKey } from '../../core/bytes/bytes.ts'
+import { fromMapKey, toMapKey } from '../../core/bytes/bytes.ts'
 import { DeadlineQueue } from '../../core/containers/deadline-queue.ts'
 import {
   emptyRecord,
@@ -27,6 +27,7 @@ import type { WatchedPeer } from './watched-peer.ts'
 const reviewEveryMs = 30_000
 
 export interface WatchedItem extends Confirmed {
+  readonly name: string
   /**
    * The record that the source sent last, or that the disk had. It is `undefined` if all that is
    * known of the key are single writes, such as this device's own.
@@ -36,12 +37,25 @@ export interface WatchedItem extends Confirmed {
   readonly shown: WholeRecord
 }
 
-type MutableItem = { -readonly [Field in keyof WatchedItem]: WatchedItem[Field] } & {
+class MutableItem implements WatchedItem {
   readonly name: string
+  record: WholeRecord = emptyRecord
+  learnedMs = 0
+  sourceRecord: WholeRecord | undefined
+  shown: WholeRecord = emptyRecord
   /** What `sourceRecord` adds to the check. */
-  check: number
+  check = 0
   /** When it is queued to be looked at again. */
-  reviewAtMs: number
+  reviewAtMs = Infinity
+
+  constructor(name: string) {
+    this.name = name
+  }
+
+  /** Made when it is needed: an array of bytes takes several times the memory of a name. */
+  get key(): Uint8Array {
+    return fromMapKey(this.name)
+  }
 }
 
 export interface WatchedItemsParts {
@@ -79,13 +93,14 @@ export class WatchedItems {
   }
 
   /** Takes what is on the disk, unless an owner has answered meanwhile. */
-  load({ key, record, learnedMs }: Confirmed): void {
+  load({ key, record, learnedMs }: Confirmed): WatchedItem {
     const item = this.#itemOf(key)
-    if (item.sourceRecord !== undefined) return
+    if (item.sourceRecord !== undefined) return item
     item.record = mergeRecords(item.record, record)
     item.learnedMs = Math.max(item.learnedMs, learnedMs)
     this.#setSourceRecord(item, record)
     this.#show(item)
+    return item
   }
 
   /**
@@ -158,8 +173,7 @@ export class WatchedItems {
     const name = toMapKey(key)
     const known = this.#items.get(name)
     if (known !== undefined) return known
-    // The key may be a slice of a whole message's buffer, which must not stay in memory for it.
-    const item = { ...unknownItem, name, key: key.slice() }
+    const item = new MutableItem(name)
     this.#items.set(name, item)
     return item
   }
@@ -259,15 +273,6 @@ export class WatchedItems {
 
 /** Many items may expire together. */
 const reviewsAtOnce = 512
-
-const unknownItem: Omit<MutableItem, 'name' | 'key'> = {
-  record: emptyRecord,
-  learnedMs: 0,
-  sourceRecord: undefined,
-  shown: emptyRecord,
-  check: 0,
-  reviewAtMs: Infinity
-}
 
 function isSameState({ siblings }: WholeRecord, { siblings: others }: WholeRecord): boolean {
   return (
