@@ -179,7 +179,11 @@ export class Editor {
     // `patience` says when the running peer waits for the owners (`requests/edit-basis.ts`). An
     // edit that is made already gains nothing by waiting, and a reload meanwhile would lose it.
     const patience = made !== undefined ? 'never' : change.isPut ? 'if-known' : 'always'
-    const asShown = shown && onScreen && shownEdit(onScreen, shown.siblings, request)
+    // Ann puts twice, and her first put will be made again. The second, as it is shown now, would
+    // not replace that one, and could even lose to it.
+    const asShown = this.#edits.isAnyUnfinished(edit.key)
+      ? undefined
+      : shown && onScreen && shownEdit(onScreen, shown.siblings, request)
     const call = (): Promise<PutResult> =>
       this.#link.call(
         'update',

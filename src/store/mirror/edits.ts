@@ -94,8 +94,7 @@ export class PendingEdits {
   /** What this tab's live values show of a key; `undefined` if none of them would show it. */
   shown(key: Uint8Array): ShownEntry | undefined {
     const queue = this.#queues.get(toMapKey(key)) ?? []
-    const isAnyUnfinished =
-      this.#announced.has(toMapKey(key)) || queue.some(({ isFinal }) => !isFinal)
+    const isAnyUnfinished = this.isAnyUnfinished(key)
     const all = this.#mirrorsOf(key).flatMap(([mirror, name]): ShownEntry[] => {
       if (!showsEdits(mirror)) return []
       const { state, items, subject } = mirror
@@ -121,6 +120,14 @@ export class PendingEdits {
     const rank = ({ isKnown, isEditable, edit }: ShownEntry): number =>
       Number(isKnown) * 4 + Number(isEditable) * 2 + Number(edit === undefined)
     return all.toSorted((a, b) => rank(b) - rank(a))[0]
+  }
+
+  /** True if it is not settled yet what an edit of the key, or a batch with it, will write. */
+  isAnyUnfinished(key: Uint8Array): boolean {
+    const name = toMapKey(key)
+    return (
+      this.#announced.has(name) || (this.#queues.get(name) ?? []).some(({ isFinal }) => !isFinal)
+    )
   }
 
   /** True if {@link shown} has an answer. */

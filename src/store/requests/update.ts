@@ -287,8 +287,7 @@ export class Updates {
 
   /**
    * Handles a retried update that was already applied, perhaps as part of a later value. That value
-   * is rewritten unchanged to reach the quorum. As in the outbox, a later write of the same tab
-   * stands for the update.
+   * is rewritten unchanged to reach the quorum.
    */
   #retryInRecord(
     key: Uint8Array,
@@ -299,9 +298,9 @@ export class Updates {
     if (request.requestId === undefined) return undefined
     const { members } = this.#run.protocol
     // The view may have its record from a feed, which leaves out the superseded writes.
-    const earlier = [request.requestId, ...(request.laterWrites ?? [])]
-      .map(id => earlierUpdate(record, id, members) ?? earlierUpdate(confirmed, id, members))
-      .find(found => found !== undefined)
+    const earlier =
+      earlierUpdate(record, request.requestId, members) ??
+      earlierUpdate(confirmed, request.requestId, members)
     if (earlier?.current === undefined) {
       const indeterminateWrite = this.#indeterminateWrites.get(nameOf(key, request.requestId))
       return (

@@ -23,11 +23,11 @@ export const outboxBugs: readonly PlantedBug[] = [
     foundBy
   },
   {
-    name: 'later-writes-prove-nothing',
-    breaks: 'a tab that hung repeats a put over its own later one',
-    file: 'store/requests/update.ts',
-    find: '[request.requestId, ...(request.laterWrites ?? [])]',
-    replace: '[request.requestId]',
+    name: 'put-is-written-before-its-base',
+    breaks: 'a put of a tab that hung loses to the put before it',
+    file: 'store/collections/editor.ts',
+    find: 'const asShown = this.#edits.isAnyUnfinished(edit.key)',
+    replace: 'const asShown = false',
     foundBy: 'simulated/scenarios/tabs.test.ts'
   },
   {
