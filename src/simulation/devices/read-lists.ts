@@ -106,7 +106,13 @@ export class ReadLists {
     )
   }
 
-  judge(who: string, range: ChatRange, { entries, next, from, isWhole }: Entries<string>): void {
+  /** A read of several pages may miss a message that was written after it began. */
+  judge(
+    who: string,
+    range: ChatRange,
+    { entries, next, from, isWhole }: Entries<string>,
+    beganAtMs = Infinity
+  ): void {
     if (!isWhole) return
     const shown = new Set(entries.map(({ id }) => id))
     const edge = next === undefined ? undefined : entries.at(-1)?.id
@@ -115,7 +121,7 @@ export class ReadLists {
       (range.to === undefined || id < range.to) &&
       (edge === undefined || (range.reverse === true ? id >= edge : id <= edge))
     const newest = this.#messages.findLast(({ id }) => shown.has(id))
-    const owedBeforeMs = (newest?.writtenAtMs ?? 0) - momentMs
+    const owedBeforeMs = Math.min((newest?.writtenAtMs ?? 0) - momentMs, beganAtMs)
     const hole = this.#messages.find(
       ({ id, spreadAtMs }) => spreadAtMs < owedBeforeMs && isInRange(id) && !shown.has(id)
     )

@@ -137,7 +137,9 @@ export class Reading {
     const show = (close: () => void): void =>
       void this.#shown.set(tab, () => (page.isAlive ? close() : undefined))
     const judge = (shown: Entries<string>): void =>
-      page.isAlive ? this.#lists.judge(`${tab.name}'s window`, range, shown) : undefined
+      page.isAlive && !this.#hasRolledBackReplica(tab)
+        ? this.#lists.judge(`${tab.name}'s window`, range, shown)
+        : undefined
     const acts = [
       () => show(chat.live(range).subscribe(judge)),
       () => show(chat.live(range).subscribe(judge)),
@@ -185,7 +187,19 @@ export class Reading {
   }
 
   async #readChat(tab: AppTab, peer: Peer, range: ChatRange): Promise<void> {
-    this.#lists.judge(`${tab.name}'s range`, range, await listsOf(peer).chat.entries(range))
+    const { nowMs } = this.#scene
+    const read = await listsOf(peer).chat.entries(range)
+    if (!this.#hasRolledBackReplica(tab))
+      this.#lists.judge(`${tab.name}'s range`, range, read, nowMs)
+  }
+
+  /** Such an owner lacks what it had been handed, until anti-entropy brings that again. */
+  #hasRolledBackReplica({ author: { device } }: AppTab): boolean {
+    const { cluster, faults } = this.#scene
+    return (
+      cluster.owners('notes:chat/any').includes(device) &&
+      faults.events.some(({ kind, what }) => kind === 'device-restored' && what.includes(device))
+    )
   }
 
   async #readMessage(tab: AppTab, peer: Peer, id: string): Promise<void> {

@@ -62,7 +62,9 @@ export class ValueChecks {
       const by = scene.edits
         .at(place)
         .find(other => replaces(other) && other.saw.has(edit) && this.#isBinding(other))
-      if (by !== undefined)
+      // An edit that wins over the delete brings all that its device had merged into it.
+      const isCarried = edits.some(other => other.mayCarry.has(edit) && by?.saw.has(other) !== true)
+      if (by !== undefined && !isCarried)
         scene.found(
           'UNDELETED',
           `the owners end with #${edit.number}, which the ${by.kind} #${by.number} had seen`,
