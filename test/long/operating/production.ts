@@ -52,6 +52,8 @@ try {
   console.log('\n1 passed, 0 failed')
 } catch (error) {
   for (const [name, { output }] of machines.units) console.log(`${name}:\n${output.slice(-3000)}`)
+  for (const page of browser.contexts().flatMap(context => context.pages()))
+    console.log(`${page.url()}:\n${await page.innerText('body').catch(String)}`)
   throw error
 } finally {
   await Promise.all([browser.close(), machines.wipe()])
@@ -100,7 +102,6 @@ async function follow(): Promise<void> {
 
   await setUpMachines()
   await run(restore)
-  passwords = await run(turnOnHttps)
   const newcomer = await logIn('ben')
   await newcomer.sees('taken by ben')
   await newcomer.seesPhoto()
