@@ -95,9 +95,10 @@ test('writes that nobody reads go first, a watched list goes last, and a dropped
 test('a first download is shown as it comes, and goes on after a restart at another owner', async () => {
   const { cluster, device } = await withDevice(10_000_000, 3)
   await fill(cluster, ada, 'parts', 60, large)
+  const wholeLengths = new Set<number>()
   const show = async () => {
     const list = await cluster.ask(device, async peer => listOf(peer, 'parts').live())
-    list.subscribe(() => undefined)
+    list.subscribe(({ entries, isWhole }) => isWhole && wholeLengths.add(entries.length))
     return list
   }
   const [senders, pages] = [new Set<PeerId>(), { count: 0 }]
@@ -120,6 +121,7 @@ test('a first download is shown as it comes, and goes on after a restart at anot
   await cluster.run(60_000)
   expect([second.snapshot().entries.length, second.snapshot().isWhole]).toEqual([60, true])
   expect(pages.count).toBeLessThanOrEqual(1)
+  expect([...wholeLengths]).toEqual([60])
 })
 
 test('a reader of changes that stops after each page of a reset gets each entry once', async () => {
@@ -248,6 +250,19 @@ test('a read that ends while its peer stops evicts no offline list', async () =>
   cluster.partition([device], [ada])
   cluster.start(device)
   expect(await countOffline(cluster, device, 'jobs')).toBe(3)
+})
+
+test('a sign-out takes the wish and "ready" with it', async () => {
+  const { cluster, device } = await withDevice(100_000)
+  await fill(cluster, ada, 'jobs', 3, 'boiler')
+  await cluster.ask(device, peer => peer.keepOffline('jobs'))
+  const state = await cluster.ask(device, async peer => peer.offline())
+  state.subscribe(() => undefined)
+  await cluster.runUntil(() => state.snapshot().isReady, 3000)
+  await cluster.ask(device, peer => peer.forget())
+  expect(state.snapshot().isReady).toBe(false)
+  await cluster.restart(device)
+  expect(await stateOf(cluster, device)).toMatchObject({ isKnown: true, isReady: false, lists: [] })
 })
 
 test('a wish may be repeated and taken back beside a screen, and a read of the same list', async () => {
