@@ -120,11 +120,16 @@ export class LocalView {
 
   /** What is known of a key, without the network. `undefined` if that is nothing. */
   async find(key: Uint8Array): Promise<KnownKey | undefined> {
-    const stored = this.#inMemory(key) === undefined ? await this.#fromDisk(key) : undefined
+    // A whole list proves a key absent only if the disk could be read.
+    const stored =
+      this.#inMemory(key) === undefined
+        ? await this.#fromDisk(key).then(
+            found => found ?? (this.kept.isInCompleteSpan(key) ? emptyRecord : undefined),
+            () => undefined
+          )
+        : undefined
     const confirmed =
-      this.#inMemory(key) ??
-      stored ??
-      (this.overlay.has(key) || this.kept.isInCompleteSpan(key) ? emptyRecord : undefined)
+      this.#inMemory(key) ?? stored ?? (this.overlay.has(key) ? emptyRecord : undefined)
     return (
       confirmed && {
         record: this.stored.shown(key, confirmed),

@@ -87,13 +87,11 @@ export class StoredView {
     return withoutOverdue(own.onTop(key, confirmed), clock.wallMs() - leadMs())
   }
 
-  /** `undefined` for a key that is not known, also because the storage fails. */
+  /** `undefined` for a key that is not known. Rejects if the storage fails. */
   async confirmed(key: Uint8Array): Promise<Confirmed | undefined> {
     const { rows, unwritten, damaged } = this.#layers
     const unwrittenRow = unwritten.get(toMapKey(key))
-    const [replica, kept] = await intactValues(rows, [rowKey(key), keptKey(key)], damaged).catch(
-      () => []
-    )
+    const [replica, kept] = await intactValues(rows, [rowKey(key), keptKey(key)], damaged)
     return this.#merged(key, replica, unwrittenRow === undefined ? kept : unwrittenRow.value)
   }
 

@@ -65,7 +65,7 @@ export class EarlyReads {
   async get(key: Uint8Array): Promise<GetResult | undefined> {
     if (!grantsKey(this.run.grants, 'read', key)) return undefined
     const view = await this.#view(() => undefined)
-    const confirmed = await view.confirmed(key)
+    const confirmed = await view.confirmed(key).catch(() => undefined)
     const record = view.shown(key, confirmed?.record ?? emptyRecord)
     return confirmed === undefined && record.siblings.length === 0
       ? undefined

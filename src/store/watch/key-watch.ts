@@ -170,7 +170,7 @@ export class KeyWatch implements ViewWatch {
 
   async #load(): Promise<void> {
     const { peer, key } = this.#parts
-    const stored = await peer.view.stored.confirmed(key)
+    const stored = await peer.view.stored.confirmed(key).catch(() => undefined)
     if (stored === undefined) this.#items.refresh(key)
     else this.#items.load(stored)
     this.#isLoaded = true

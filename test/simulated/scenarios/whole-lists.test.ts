@@ -119,3 +119,15 @@ test('a list that is called whole has no hole, in windows, in ranges and after a
   }
   expect(wholeOffline).toBeGreaterThan(0)
 })
+
+test('a device whose disk fails does not call an entry of a whole list absent', async () => {
+  const cluster = await clusterOf(1)
+  const device = await addTab(cluster, 0)
+  await cluster.ask(ada, peer => chatOf(peer).put('first', 'hello'))
+  await cluster.ask(device, peer => chatOf(peer).entries())
+  await cutOff(cluster, device)
+  const read = (id: string) => cluster.ask(device, peer => chatOf(peer).get(id))
+  expect([(await read('first')).value, (await read('other')).value]).toEqual(['hello', undefined])
+  cluster.peer(device).storage.failuresLeft = Infinity
+  await expect(read('first')).rejects.toMatchObject({ outcome: 'none' })
+})
