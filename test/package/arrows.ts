@@ -162,6 +162,8 @@ function starterMay(file: string, specifier: string): boolean {
 
 function pageMay(file: string, specifier: string): boolean {
   if (file.startsWith('web/starter/')) return starterMay(file, specifier)
+  // The site is built by Node.js, and is no page.
+  if (file.startsWith('web/site/') && specifier.startsWith('node:')) return true
   if (!specifier.startsWith('.'))
     return (file.startsWith('web/examples/') ? examplePackages : pagePackages).test(specifier)
   return posix.join(posix.dirname(file), specifier).startsWith('web/')
