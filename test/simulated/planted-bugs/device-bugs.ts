@@ -125,7 +125,7 @@ const ofTabs: readonly PlantedBug[] = [
     file: openCalls,
     find: 'repeated.length > 0',
     replace: 'repeated.length < 0',
-    check: 'BACKWARDS'
+    foundBy: 'simulated/scenarios/tabs.test.ts'
   },
   {
     name: 'watch-stays-with-old-leader',
