@@ -93,6 +93,7 @@ describe('links', () => {
   })
 
   test.each([
+    ['the tutorial', 'Tutorial', /^# Tutorial/],
     ['what a ticket is', 'Concepts', /\*\*ticket\*\*/],
     ['what ERR_NOT_KNOWN_YET means', 'Errors', /^### ERR_NOT_KNOWN_YET\n\n.+\n\n\*\*Remedy/m],
     ['how many grants a ticket holds', 'Limits', /^\| `grantsMax` \| [\d,]+ \|/m],

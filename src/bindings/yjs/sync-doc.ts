@@ -1,5 +1,5 @@
 /**
- * The public calls for Yjs documents. `docs/guides/shared-text.md` says how a document is stored.
+ * The public calls for Yjs documents. `README.md` in this folder says how a document is stored.
  */
 import type { Doc } from 'yjs'
 import { logOf } from '../../core/document-log.ts'
