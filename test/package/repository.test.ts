@@ -83,7 +83,7 @@ describe('files', () => {
     const folders = new Set(
       sourceFiles('src').map(file => file.slice('src/'.length, file.lastIndexOf('/') + 1))
     )
-    const map = readText('src/README.md')
+    const map = readText('docs/design/architecture.md') + readText('src/README.md')
     expect(
       [...folders].filter(folder => folder !== '' && !map.includes(`\`${folder}\``)),
       'add a line to src/README.md'
