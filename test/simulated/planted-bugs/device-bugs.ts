@@ -85,6 +85,14 @@ const ofDevices: readonly PlantedBug[] = [
     check: 'UNSAVED'
   },
   {
+    name: 'unsent-write-is-not-shown',
+    breaks: 'an edit leaves the screen when its call ends, until a server has it',
+    file: 'store/outbox/entries.ts',
+    find: "return entry.stage !== 'refused'",
+    replace: "return entry.stage === 'held'",
+    check: 'BACKWARDS'
+  },
+  {
     name: 'edit-made-to-nothing',
     breaks: 'an edit does not see the value on the screen',
     file: editor,
