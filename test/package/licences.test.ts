@@ -23,7 +23,7 @@ test.each([
 
 test('the manual has the versions of LevelDB and Snappy, whose licences are beside their sources', () => {
   const [, levelDb = '', snappy = ''] =
-    /LevelDB (\d+\.\d+) and Snappy (\d+(?:\.\d+)+)/.exec(manual) ?? []
+    /LevelDB (\d+\.\d+)\s+and\s+Snappy\s+(\d+(?:\.\d+)+)/.exec(manual) ?? []
   const sources = 'dist/carried/classic-level/deps'
   const header = readText(`${sources}/snappy/linux/snappy-stubs-public.h`)
   expect(

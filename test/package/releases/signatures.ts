@@ -36,6 +36,11 @@ export interface ExportPair {
  */
 const writtenByPrograms: ReadonlySet<string> = new Set(['Storage', 'Codec', 'Logger'])
 
+/** A part of the machinery that is a union today. The compiler knows only its members' names. */
+const dividedMachinery: Readonly<Record<string, readonly string[]>> = {
+  RingPeer: ['RingPeer', 'ClientPeer', 'MemberPeer']
+}
+
 const namedKinds = ts.SymbolFlags.Interface | ts.SymbolFlags.Class | ts.SymbolFlags.TypeAlias
 
 const isDeclaredByUs = (symbol: ts.Symbol | undefined): symbol is ts.Symbol =>
@@ -122,7 +127,9 @@ class Comparison {
    */
   #isMachinery({ old, now }: Pair): boolean {
     const name = this.#nameOf(old)
-    return name !== undefined && !this.#exported.has(name) && name.name === this.#nameOf(now)?.name
+    if (name === undefined || this.#exported.has(name)) return false
+    const successors = dividedMachinery[name.name] ?? [name.name]
+    return successors.includes(this.#nameOf(now)?.name ?? '')
   }
 
   /** The text or bytes that a branded type is made of. Any other type is returned as it is. */

@@ -85,6 +85,14 @@ const ofDevices: readonly PlantedBug[] = [
     check: 'UNSAVED'
   },
   {
+    name: 'unsent-write-is-not-shown',
+    breaks: 'an edit leaves the screen when its call ends, until a server has it',
+    file: 'store/outbox/entries.ts',
+    find: "return entry.stage !== 'refused'",
+    replace: "return entry.stage === 'held'",
+    check: 'BACKWARDS'
+  },
+  {
     name: 'edit-made-to-nothing',
     breaks: 'an edit does not see the value on the screen',
     file: editor,
@@ -125,7 +133,7 @@ const ofTabs: readonly PlantedBug[] = [
     file: openCalls,
     find: 'repeated.length > 0',
     replace: 'repeated.length < 0',
-    check: 'BACKWARDS'
+    foundBy: 'simulated/scenarios/tabs.test.ts'
   },
   {
     name: 'watch-stays-with-old-leader',

@@ -126,6 +126,24 @@ test.each([10, 22, 25, 40])(
   }
 )
 
+test.each(Array.from({ length: 16 }, (_, index) => index + 1))(
+  'an edit stays on the screen if the leader crashes %d ms after it',
+  async afterMs => {
+    const { cluster, server, host, tabs } = await twoTabs()
+    const { carts, shown } = tabs.follower
+    cluster.network.clog(host.peer, server, 300)
+    const call = carts.update('ours', adding('tea'))
+    const since = shown.length - 1
+    await cluster.run(afterMs)
+    tabs.leader.tab.close('crash')
+    await cluster.run(10_000)
+    await call
+    expect(new Set(shown.slice(since))).toEqual(new Set(['milk,tea']))
+    const stored = await cluster.ask(server, peer => cartsOf(peer).get('ours'))
+    expect(stored.value).toEqual(['milk', 'tea'])
+  }
+)
+
 test('an edit that is made while the network is cut arrives when the cut ends', async () => {
   const { cluster, server, tabs } = await twoTabs()
   const leader = await tabs.leader.tab.created
