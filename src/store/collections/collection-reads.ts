@@ -19,12 +19,13 @@ import type { Peer } from '../api/peer.ts'
 import type {
   GetResult,
   RangeOptions,
+  RangeResult,
   Source,
   WatchOptions,
   WatchRangeOptions
 } from '../api/requests.ts'
 import { checkRangeWatch, checkSignal } from '../input/call-input.ts'
-import { checkRange } from '../input/options.ts'
+import { checkRange, type CheckedRange } from '../input/options.ts'
 import { keyBytes } from '../../support/key-input.ts'
 import { noContext } from '../mirror/edits.ts'
 import type { Mirrors } from '../mirror/mirrors.ts'
@@ -81,12 +82,18 @@ export function usableContext(context: ContextInput): ContextInput {
 export interface ReadParts {
   readonly peer: Peer
   readonly mirrors: Mirrors
+  /** As `peer.range`. A kept page is whole only if it is so together with the pages before it. */
+  readPage(
+    list: string,
+    options: RangeOptions,
+    firstPage: CheckedRange['firstPage']
+  ): Promise<RangeResult>
   /** Throws while the peer does not run. */
   mustRun(): void
 }
 
 export function collectionReads<Value>(
-  { peer, mirrors, mustRun }: ReadParts,
+  { peer, mirrors, readPage, mustRun }: ReadParts,
   list: string,
   formats: Formats<Value>
 ): CollectionReads<Value> & Pick<Collection<Value>, 'changes' | 'decode'> {
@@ -122,7 +129,7 @@ export function collectionReads<Value>(
     )
   }
   const entries = async (call: string, options?: EntriesOptions): Promise<Entries<Value>> => {
-    checkRange(list, options, call)
+    const first = checkRange(list, options, call)
     const read: Decoded<Entry<Value>, Unreadable>[] = []
     let [next, from, isWhole]: [Uint8Array | undefined, Source, boolean] = [
       undefined,
@@ -133,15 +140,13 @@ export function collectionReads<Value>(
       const cursor: RangeOptions | undefined = next && {
         [options?.reverse === true ? 'to' : 'from']: next
       }
-      const page = await peer.range(list, {
-        ...options,
-        limit: options?.limit ?? pageEntries,
-        ...cursor
-      })
+      const pageOptions = { ...options, limit: options?.limit ?? pageEntries, ...cursor }
+      const page = await readPage(list, pageOptions, { from: first.from, to: first.to })
       for (const item of page.entries) read.push(entryOf(item, undefined))
       next = page.next
       if (page.from === 'kept') from = 'kept'
-      isWhole &&= page.isWhole
+      // Owners that answer again give a newer page than the kept ones before it.
+      isWhole &&= page.isWhole && page.from === from
       if (options?.limit !== undefined || options?.bytesMax !== undefined) break
     } while (next !== undefined)
     return {

@@ -367,6 +367,8 @@ export interface CheckedRange {
   readonly limit: number
   readonly bytesMax?: number
   readonly reverse: boolean
+  /** The bounds of the first page, if this page is one of several that are read together. */
+  readonly firstPage?: Pick<CheckedRange, 'from' | 'to'> | undefined
 }
 
 const rangeLimitDefault = 100

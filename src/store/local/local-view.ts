@@ -24,7 +24,7 @@ import { withHiddenWritesNamed } from './hidden-writes.ts'
 import type { KeptCopies } from './kept-copies.ts'
 import type { Overlay } from './overlay.ts'
 import { ReadPages } from './read-pages.ts'
-import { isCovered, isIn, pageSpan, spanOf, type Span } from './spans.ts'
+import { isCovered, isIn, readSpan, spanOf, type Span } from './spans.ts'
 import { hasValue, StoredView, type RangeParts, type StoredRange } from './stored-view.ts'
 
 /** A watch as the view sees it. It has the confirmed state of its key or list in memory. */
@@ -152,7 +152,7 @@ export class LocalView {
         ...found,
         isWhole:
           this.isReplicaWhole(range.list) ||
-          (found.isWhole && isCovered(this.kept.spans(range.list), pageSpan(range, found.next)))
+          (found.isWhole && isCovered(this.kept.spans(range.list), readSpan(range, found.next)))
       }
     )
   }

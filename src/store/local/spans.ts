@@ -37,6 +37,14 @@ export function pageSpan(range: CheckedRange, next: Uint8Array | undefined): Spa
   return spanOf(range.reverse ? { ...range, from: next } : { ...range, to: next })
 }
 
+/**
+ * The span that a page and the earlier pages of its read have covered. Two pages may each be
+ * complete as of a moment of its own, and lack together what was added between those moments.
+ */
+export function readSpan(range: CheckedRange, next: Uint8Array | undefined): Span {
+  return pageSpan({ ...range, ...range.firstPage }, next)
+}
+
 export function isIn({ from, before }: Span, name: string): boolean {
   return from <= name && name < before
 }

@@ -28,7 +28,7 @@ import type { CheckedRange } from '../input/options.ts'
 import { TimeSlice } from '../runtime/time-slice.ts'
 import { decodeKept, wasDeletedBy, type KeptRow } from './kept-rows.ts'
 import type { OwnWrites } from './overlay.ts'
-import { isCovered, isIn, nextAfter, pageSpan, spanOf, type Span } from './spans.ts'
+import { isCovered, isIn, nextAfter, pageSpan, readSpan, spanOf, type Span } from './spans.ts'
 import { zipped, type RowSource } from './zipped-rows.ts'
 
 export type StoredRows = Pick<Storage, 'read' | 'scan' | 'scanPages'>
@@ -177,8 +177,8 @@ export class StoredView {
       take,
       partialAnswers.map(({ key }) => key)
     )
-    const isWhole = isCovered(spans, pageSpan(range, next))
-    return items.length > 0 || isWhole || hasWritten ? { items, next, isWhole } : undefined
+    const isKnown = items.length > 0 || hasWritten || isCovered(spans, pageSpan(range, next))
+    return isKnown ? { items, next, isWhole: isCovered(spans, readSpan(range, next)) } : undefined
   }
 
   async *#scan(

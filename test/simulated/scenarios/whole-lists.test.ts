@@ -119,3 +119,33 @@ test('a list that is called whole has no hole, in windows, in ranges and after a
   }
   expect(wholeOffline).toBeGreaterThan(0)
 })
+
+test.each([false, true])(
+  'pages from two moments are no whole list, though each page is whole (reverse: %s)',
+  async reverse => {
+    const cluster = await clusterOf(1)
+    const device = await addTab(cluster, 0)
+    // `entries()` reads 500 at a time. In its order, the new messages come first.
+    const idOf = (number: number): string => `${reverse ? 1000 + number : 9000 - number}`
+    const add = (first: number, length: number): Promise<unknown> =>
+      cluster.ask(ada, async peer => {
+        for (let at = first; at < first + length; at++) await chatOf(peer).put(idOf(at), 'hello')
+      })
+    const read = (range: Range): Promise<Entries<string>> =>
+      cluster.ask(device, peer => chatOf(peer).entries({ ...range, reverse }))
+    const offline = async (): Promise<readonly [number, boolean]> => {
+      await cutOff(cluster, device)
+      const { entries, isWhole } = await read({})
+      cluster.heal()
+      await cluster.run(30_000)
+      return [entries.length, isWhole]
+    }
+    await add(0, 10)
+    await read(reverse ? {} : { from: idOf(20) + '\0' })
+    await add(10, 510)
+    await read({ limit: 500 })
+    expect(await offline()).toEqual([510, false])
+    await read({})
+    expect(await offline()).toEqual([520, true])
+  }
+)

@@ -75,7 +75,12 @@ function scriptedTab(decodeMs = 0) {
   })
   const stopReason = new StopReason()
   const numbers = collectionReads(
-    { peer: { stopped: () => stopReason.live } as Peer, mirrors, mustRun: () => undefined },
+    {
+      peer: { stopped: () => stopReason.live } as Peer,
+      mirrors,
+      readPage: () => expect.unreachable(),
+      mustRun: () => undefined
+    },
     'numbers',
     () => format
   )
