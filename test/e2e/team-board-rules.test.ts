@@ -1,10 +1,14 @@
 /** The team board's rules, for users who send actions that the page does not offer them. */
 import { createKey } from 'dynamesh'
-import { actionsOf } from 'dynamesh/actions'
+import { actionsOf, serveActions, type ActionDefinition } from 'dynamesh/actions'
 import { testCluster } from 'dynamesh/testing'
 import { expect, onTestFinished, test } from 'vitest'
-import { allBoards, membersOf, newId } from '../../web/examples/team-board/model.ts'
-import { serveRules, type BoardActions } from '../../web/examples/team-board/server/rules.ts'
+import { allBoards, commentsOf, membersOf, newId } from '../../web/examples/team-board/model.ts'
+import {
+  actionsFor,
+  serveRules,
+  type BoardActions
+} from '../../web/examples/team-board/server/rules.ts'
 import { Sharing } from '../../web/examples/team-board/server/sharing.ts'
 
 test('only the owner of a board shares and unshares it', async () => {
@@ -31,4 +35,41 @@ test('only the owner of a board shares and unshares it', async () => {
   expect(await create(cyd)).toBe('This board exists already.')
   const { value } = await allBoards(testing.server).get(board)
   expect(value && [value.owner, membersOf(value)]).toEqual(['ada', ['ada', 'ben']])
+})
+
+test('late repetitions bring back no removed comment, and remove no newer one', async () => {
+  const testing = await testCluster()
+  onTestFinished(() => testing.stop())
+  const { server } = testing
+  const definitions = actionsFor(server, new Sharing(server, createKey()))
+  // As a back end would, which had stalled before each `apply`.
+  const repetitions: (() => unknown)[] = []
+  const repeated = (definition: ActionDefinition): ActionDefinition => ({
+    ...definition,
+    apply(plan, applying) {
+      repetitions.push(() => definition.apply(plan, applying))
+      return definition.apply(plan, applying)
+    }
+  })
+  serveActions(server, {
+    ...definitions,
+    comment: repeated(definitions.comment),
+    removeComments: repeated(definitions.removeComments)
+  })
+  const ada = actionsOf<BoardActions>(await testing.device({ user: 'ada', grants: [] }), 'ada')
+  const [board, card] = [newId(), newId()]
+  const comment = (text: string) =>
+    ada.send('comment', { board, card, id: newId(), text, writtenAt: new Date().toISOString() })
+  await ada.send('createBoard', { id: board, name: 'Plan' })
+  await comment('Before the card was deleted')
+  await ada.send('removeComments', { board, card })
+  await ada.answer(await comment('After it came back'))
+
+  const [oldComment, removal] = repetitions
+  for (const repeat of [removal, oldComment]) await (repeat ?? expect.unreachable())()
+  const { entries } = await commentsOf(server, board, card).entries()
+  expect(entries.flatMap(({ value }) => (value.isRemoved ? [] : value.text))).toEqual([
+    'After it came back'
+  ])
+  expect(JSON.stringify(entries.map(({ value }) => value))).not.toContain('Before')
 })

@@ -1,8 +1,8 @@
 /**
- * What is stored, and where. Members edit what lies under `board:ID`. Only the app server writes the
- * rest: a board's comments and numbers under `records:ID`, and a user's boards and cards.
+ * What is stored, and where. Members edit what lies under `board:ID`. Only the app server writes
+ * the rest: a board's comments and numbers under `records:ID`, and a user's boards and cards.
  */
-import { number, record, set, text, type Entry, type Peer, type ValueOf } from 'dynamesh'
+import { flag, number, record, set, text, type Entry, type Peer, type ValueOf } from 'dynamesh'
 import { place } from 'dynamesh/order'
 
 export const cluster = 'team-board'
@@ -11,7 +11,7 @@ export const labels = ['Bug', 'Design', 'Docs', 'Feature'] as const
 
 const board = record({ name: text(), owner: text(), shares: set() })
 const card = record({ title: text(), label: text(), assignee: text(), place: place('To do') })
-const comment = record({ author: text(), text: text(), writtenAt: text() })
+const comment = record({ author: text(), text: text(), writtenAt: text(), isRemoved: flag() })
 const myCard = record({ board: text(), card: text(), title: text(), label: text(), column: text() })
 
 export type Board = ValueOf<typeof board>

@@ -47,7 +47,7 @@ export function serveRules(peer: Peer, sharing: Sharing): void {
   })
 }
 
-function actionsFor(peer: Peer, sharing: Sharing) {
+export function actionsFor(peer: Peer, sharing: Sharing) {
   const next = (key: string) => agree<number>(peer, key, (last = 0) => last + 1)
   const isMember = async (board: string, { user, strict }: Deciding): Promise<boolean> => {
     const { value } = await allBoards(peer).get(board, strict)
@@ -108,14 +108,15 @@ function actionsFor(peer: Peer, sharing: Sharing) {
         (await isMember(input.board, deciding)) ? input : notShared,
       // The author is the user of the ticket, and is part of the id, so nobody replaces another's.
       apply: ({ board, card, id, text, writtenAt }, { update, user: author }) =>
-        update(commentsOf(peer, board, card), `${id}:${author}`, () => ({
-          author,
-          text,
-          writtenAt
-        }))
+        update(
+          commentsOf(peer, board, card),
+          `${id}:${author}`,
+          old => old ?? { author, text, writtenAt, isRemoved: false }
+        )
     }),
 
-    // These two follow direct edits, whose refusal tells the user already. So they are never refused.
+    // These two follow direct edits, whose refusal tells the user already. So they are never
+    // refused.
     numberCard: defineAction({
       input: ofCard,
       async decide({ board, card }, deciding) {
@@ -128,12 +129,21 @@ function actionsFor(peer: Peer, sharing: Sharing) {
         plan && update(numbersOf(peer, plan.board), plan.card, () => plan.number)
     }),
 
-    // Elsewhere `apply` must mark an entry as removed, because a late repetition can undo a delete.
-    // Here that leaves at worst a comment whose card is gone.
+    // A step may be repeated much later. So the plan names the comments, which spares newer ones,
+    // and `apply` marks them, because a repeated step of `comment` would undo a delete.
     removeComments: defineAction({
       input: ofCard,
-      decide: async (input, deciding) => ((await isMember(input.board, deciding)) ? input : null),
-      apply: plan => plan && commentsOf(peer, plan.board, plan.card).clear()
+      async decide({ board, card }, deciding) {
+        if (!(await isMember(board, deciding))) return null
+        const { entries } = await commentsOf(peer, board, card).entries(deciding.strict)
+        return { board, card, ids: entries.flatMap(({ id, value }) => (value.isRemoved ? [] : id)) }
+      },
+      async apply(plan, { update }) {
+        if (plan === null) return
+        const comments = commentsOf(peer, plan.board, plan.card)
+        for (const id of plan.ids)
+          await update(comments, id, old => old && { ...old, text: '', isRemoved: true })
+      }
     })
   }
 }

@@ -98,7 +98,8 @@ async function addComments(
     const comment = {
       author: accounts[number % 3]?.id ?? '',
       text: `Sample comment ${number}`,
-      writtenAt: new Date(timeMs).toISOString()
+      writtenAt: new Date(timeMs).toISOString(),
+      isRemoved: false
     }
     const id = newId(timeMs)
     await patiently(() => commentsOf(peer, board, card).put(id, comment))

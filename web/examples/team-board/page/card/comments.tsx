@@ -38,6 +38,7 @@ export function Comments({ board, card }: { board: string; card: string }) {
         : []
     )
     .filter(({ id }) => !entries.some(entry => entry.id === id))
+  const shown = entries.filter(({ value }) => !value.isRemoved)
   return (
     <section className='comments' aria-label='Comments'>
       <h3>
@@ -46,7 +47,7 @@ export function Comments({ board, card }: { board: string; card: string }) {
       </h3>
       <Ask label='Write a comment' lengthMax={2000} onAnswer={add} />
       <ul>
-        {[...waiting.toReversed(), ...entries].map(({ id, value: { author, text, writtenAt } }) => (
+        {[...waiting.toReversed(), ...shown].map(({ id, value: { author, text, writtenAt } }) => (
           <li key={id}>
             <Avatar user={author} />
             <div>
