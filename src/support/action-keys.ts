@@ -45,6 +45,10 @@ export const answersList = (sender: string): string => `${actionsName}:${answers
 /** `action` is `sender:id`, which is unique in the cluster. */
 export const decisionKey = (action: string): string => `@actions:decision:${action}`
 export const keptClaimsKey = (action: string): string => `@actions:kept:${action}`
+/** `claimHash` stands for the claim's name, which would make the key too long. */
+export const releaseKey = (action: string, claimHash: string): string =>
+  `@actions:released:${action}:${claimHash}`
+export const crashNotesKey = (action: string): string => `@actions:deciding:${action}`
 export const claimKey = (name: string): string => `@actions:claim:${name}`
 
 interface Grant {

@@ -5,13 +5,15 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { toHex } from '../../core/bytes/bytes.ts'
 import { sha256 } from '../../core/bytes/hash.ts'
-import { isStoreError, StoreError } from '../../core/errors.ts'
+import { StoreError } from '../../core/errors.ts'
 import { actionAgeMsMax, actionsBytesMax, actionStepMsMax } from '../../core/limits.ts'
 import { answersList, decisionKey } from '../../support/action-keys.ts'
 import type { Surroundings } from '../../support/surroundings.ts'
 import { utf8 } from '../../support/text.ts'
 import { majorityOf, Proposer, type ProposerParts } from '../agree/paxos.ts'
+import { BegunCalls } from './begun-calls.ts'
 import { Claims } from './claims.ts'
+import { CrashNotes, roundsWithoutNotes, unended } from './crash-notes.ts'
 import { Refusal, type ActionDefinition, type Applying, type Deciding } from './definition.ts'
 import {
   anyJson,
@@ -43,6 +45,8 @@ export interface Attempts {
   decideFailures: number
   /** Since when this back end has met names that it does not know. */
   unknownSinceMs: number | undefined
+  /** Since when it has found too many calls of `decide` that have not ended. */
+  unendedSinceMs: number | undefined
 }
 
 const decideAttemptsMax = 5
@@ -50,6 +54,7 @@ const decideAttemptsMax = 5
 const unknownWaitMs = 300_000
 const changedEntriesMax = 64
 const issuesMax = 5
+const failed = refused('failed', 'The server has failed at this. Nothing was changed.')
 
 export class ActionRun {
   readonly action: StoredAction
@@ -81,7 +86,7 @@ export class ActionRun {
     const { read, write } = majorityOf(peer)
     let own: Decision | undefined
     const decision = await this.#proposer.propose(
-      async agreed => agreed ?? (own ??= await this.#decide(attempts))
+      async (agreed, rounds) => agreed ?? (own ??= await this.#decide(attempts, rounds))
     )
     const answerKey = [answersList(this.#sender.name), this.action.id] as const
     // A changed page can send an action again when its entries have long forgotten its steps.
@@ -94,33 +99,48 @@ export class ActionRun {
     return decision
   }
 
-  async #decide(attempts: Attempts): Promise<Decision> {
+  async #decide(attempts: Attempts, rounds: number): Promise<Decision> {
     const { definitions, surroundings } = this.#parts
     const { id, name } = this.action
     if (surroundings.wallMs() - sentAtMs(id) > actionAgeMsMax)
       return refused('old', 'This was sent over 30 days ago, or the clock of the device is wrong.')
     if (name === '' || bytesOf(this.action) === undefined)
       return refused('input', 'This has no name, or an input that cannot be stored.')
-    if (attempts.decideFailures >= decideAttemptsMax)
-      return refused('failed', 'The server has failed at this. Nothing was changed.')
-    this.stage = 'decide'
+    if (attempts.decideFailures >= decideAttemptsMax) return failed
     const definition = definitions.get(name)
-    let decision: Decision
     if (definition === undefined) {
       attempts.unknownSinceMs ??= surroundings.monotonicMs()
-      if (surroundings.monotonicMs() - attempts.unknownSinceMs < unknownWaitMs) throw unknown(name)
-      decision = refused('unknown', 'The server does not know this action. Reload the page.')
-    } else {
-      try {
-        decision = await inTime(surroundings, this.#askApp(definition))
-      } catch (error) {
-        // An outage of the store is no reason to refuse what a user did.
-        if (!isStoreError(error) || !error.retryable) attempts.decideFailures += 1
-        throw error
-      }
+      if (surroundings.monotonicMs() - attempts.unknownSinceMs >= unknownWaitMs)
+        return refused('unknown', 'The server does not know this action. Reload the page.')
+      this.stage = 'decide'
+      throw unknown(name)
     }
-    this.stage = 'store'
-    return decision
+    const ask = (): Promise<Decision> => this.#tryApp(definition, attempts)
+    if (rounds <= roundsWithoutNotes) return ask()
+    const notes = new CrashNotes(this.#parts, this.#name, this.#expiresAt)
+    if (!(await notes.areTooMany())) {
+      attempts.unendedSinceMs = undefined
+      return notes.around(ask)
+    }
+    // Those calls may only be slow, until they have had the time that any call gets.
+    attempts.unendedSinceMs ??= surroundings.monotonicMs()
+    if (surroundings.monotonicMs() - attempts.unendedSinceMs > actionStepMsMax) return failed
+    this.stage = 'decide'
+    throw unended()
+  }
+
+  async #tryApp(definition: ActionDefinition, attempts: Attempts): Promise<Decision> {
+    this.stage = 'decide'
+    try {
+      const decision = await inTime(this.#parts.surroundings, this.#askApp(definition))
+      this.stage = 'store'
+      return decision
+    } catch (error) {
+      // An outage, of the store or of another service, is no reason to refuse what a user did.
+      const { retryable } = Object(error) as { readonly retryable?: unknown }
+      if (retryable !== true) attempts.decideFailures += 1
+      throw error
+    }
   }
 
   async #askApp(definition: ActionDefinition): Promise<Decision> {
@@ -129,20 +149,24 @@ export class ActionRun {
     if (checked.issues !== undefined) return refused('input', reasonFor(checked.issues))
     const claims = new Set<string>()
     const releases = new Map<string, string>()
+    const calls = new BegunCalls()
     const deciding: Deciding = {
       ...this.#facts(),
-      claim: async claim => {
-        const isHeld = await this.#claims.take(claim, this.#name)
-        if (isHeld) claims.add(claim)
-        return isHeld
-      },
-      release: async claim => {
-        const holder = await this.#claims.holderOf(claim)
-        if (holder !== undefined) releases.set(claim, holder)
-      }
+      claim: claim =>
+        calls.add(async () => {
+          const isHeld = await this.#claims.take(claim, this.#name)
+          if (isHeld) claims.add(claim)
+          return isHeld
+        }),
+      release: claim =>
+        calls.add(async () => {
+          const holder = await this.#claims.holderOf(claim)
+          if (holder !== undefined) releases.set(claim, holder)
+        })
     }
     const plan = await definition.decide(checked.value, deciding)
     if (plan instanceof Refusal) return refused('rule', plan.reason)
+    await calls.ended()
     const accepted: Accepted = { name, plan, claims: [...claims], releases: [...releases] }
     // The stored state of `agree` is one level deeper. The copy is what another back end would get.
     const bytes = anyJson.encode([accepted])
@@ -163,7 +187,7 @@ export class ActionRun {
       requestId: toHex(sha256(utf8(JSON.stringify([this.#name, ...step])))).slice(0, 32)
     })
     const updates = new Map<string, number>()
-    const steps: Promise<unknown>[] = []
+    const steps = new BegunCalls()
     const applying: Applying = {
       ...this.#facts(),
       once: step => stepOf(step),
@@ -172,18 +196,14 @@ export class ActionRun {
         const count = (updates.get(entry) ?? 0) + 1
         updates.set(entry, count)
         const options = { ...read, ...stepOf(entry, count) }
-        const step = collection.update(id, change, options).then(() => undefined)
-        // The answer waits for a step that `apply` has not awaited, and its failure is not lost.
-        step.catch(() => undefined)
-        steps.push(step)
-        return step
+        return steps.add(async () => void (await collection.update(id, change, options)))
       }
     }
     this.stage = 'apply'
     const definition = definitions.get(name)
     if (definition === undefined) throw unknown(name)
     await inTime(surroundings, definition.apply(plan, applying))
-    await Promise.all(steps)
+    await steps.ended()
     this.stage = 'store'
     for (const [claim, holder] of releases) await this.#claims.release(claim, holder)
     return [...updates.keys()]

@@ -5,12 +5,23 @@
  * An action takes its claims before it is decided, and may then be refused. So a holder counts only
  * if its agreed decision lists the claim. Decisions expire, and so the claims of an accepted action
  * are also written to a key that stays.
+ *
+ * A release is a key that stays, too. Emptying the claim would not do: a back end that has stalled
+ * in `decide` could wake up, and take the claim again for the action that has lost it.
  */
+import { toHex } from '../../core/bytes/bytes.ts'
+import { sha256 } from '../../core/bytes/hash.ts'
 import { StoreError } from '../../core/errors.ts'
 import { claimBytesMax } from '../../core/limits.ts'
-import { answersList, claimKey, decisionKey, keptClaimsKey } from '../../support/action-keys.ts'
+import {
+  answersList,
+  claimKey,
+  decisionKey,
+  keptClaimsKey,
+  releaseKey
+} from '../../support/action-keys.ts'
 import { backoffMs, pause } from '../../support/surroundings.ts'
-import { utf8Bytes } from '../../support/text.ts'
+import { utf8, utf8Bytes } from '../../support/text.ts'
 import { agreeIn } from '../agree/agree.ts'
 import { majorityOf, Proposer, type ProposerParts } from '../agree/paxos.ts'
 import { anyJson, forgottenAtMs, refused, type Decision } from './stored.ts'
@@ -49,12 +60,15 @@ export class Claims {
 
   /** It names the holder, so that a repetition does not free the claim of a later action. */
   async release(claim: string, holder: string): Promise<void> {
-    await this.#change(claim, old => (old === holder ? undefined : old))
+    const { peer, signal } = this.#parts
+    const { read, write } = majorityOf(peer)
+    await peer.update(releaseOf(claim, holder), () => '', { ...read, ...write, signal })
   }
 
   async #keeps(holder: string, claim: string): Promise<boolean> {
     const { peer, surroundings, signal } = this.#parts
     const options = { ...majorityOf(peer).read, signal }
+    if ((await peer.get(releaseOf(claim, holder), options)).values.length > 0) return false
     const at = holder.lastIndexOf(':')
     const [sender, id] = [holder.slice(0, at), holder.slice(at + 1)]
     const untilMs = surroundings.monotonicMs() + patienceMs
@@ -65,7 +79,8 @@ export class Claims {
       if (answers.length > 0 || surroundings.monotonicMs() >= untilMs) break
       await pause(surroundings, backoffMs(surroundings, look, polling), signal)
     }
-    // A holder that is still undecided is refused, or it could be accepted with a claim it has lost.
+    // A holder that is still undecided is refused, or it could be accepted with a claim it has
+    // lost.
     const expiresAt = forgottenAtMs(id, surroundings.wallMs())
     const decision = await new Proposer<Decision>(
       this.#parts,
@@ -84,4 +99,8 @@ export class Claims {
     const { peer, surroundings, signal } = this.#parts
     return agreeIn<Next>(surroundings, peer, claimKey(claim), change, { signal })
   }
+}
+
+function releaseOf(claim: string, holder: string): string {
+  return releaseKey(holder, toHex(sha256(utf8(claim))))
 }

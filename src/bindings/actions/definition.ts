@@ -31,7 +31,7 @@ export interface Deciding {
    * Asks for something that only one action may have, and resolves to false if another has it. An
    * accepted action keeps its claims until a later one releases them. A refused action keeps none.
    *
-   * @example if (!(await deciding.claim('seat/12a'))) refuse('That seat is taken.')
+   * @example const plan = (await deciding.claim('seat/12a')) ? '12a' : refuse('It is taken.')
    */
   claim(name: string): Promise<boolean>
   /**

@@ -46,7 +46,11 @@ export class SenderQueue {
   readonly #parts: QueueParts
   readonly #sender: Sender
   readonly #copies = new Map<string, Copy>()
-  readonly #attempts: Attempts = { decideFailures: 0, unknownSinceMs: undefined }
+  readonly #attempts: Attempts = {
+    decideFailures: 0,
+    unknownSinceMs: undefined,
+    unendedSinceMs: undefined
+  }
   #inbox: readonly StoredAction[] = []
   #answered = new Set<string>()
   #running: ActionRun | undefined
@@ -184,6 +188,7 @@ export class SenderQueue {
   #noteAnswer(id: string): void {
     this.#answered.add(id)
     this.#attempts.decideFailures = 0
+    this.#attempts.unendedSinceMs = undefined
     this.failures = 0
     this.stalledSinceMs = this.#parts.surroundings.monotonicMs()
   }

@@ -8,8 +8,8 @@ import type { ActionDefinitions } from './definition.ts'
 /**
  * Why an action was refused. `'rule'`: `decide` has refused it. `'input'`: its input does not fit
  * the schema. `'unknown'`: no back end has an action of that name. `'failed'`: `decide` kept
- * throwing. `'conflict'`: it stayed undecided while another action waited for its claim. `'old'`:
- * it was sent over 30 days ago, by the device's clock.
+ * throwing, or crashing back ends. `'conflict'`: it stayed undecided while another action waited
+ * for its claim. `'old'`: it was sent over 30 days ago, by the device's clock.
  */
 export type RefusalCode = 'rule' | 'input' | 'unknown' | 'failed' | 'conflict' | 'old'
 

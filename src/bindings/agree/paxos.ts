@@ -70,9 +70,12 @@ export class Proposer<Value> {
     this.#prepared = this.#prepare().catch(() => undefined)
   }
 
-  /** Calls `change` in each round, and returns the result that has been agreed. */
+  /**
+   * Calls `change` in each round, and returns the result that has been agreed. `rounds` counts
+   * those of all proposers for this key.
+   */
   async propose<Next extends Value | undefined>(
-    change: (value: Value | undefined) => Next | Promise<Next>
+    change: (value: Value | undefined, rounds: number) => Next | Promise<Next>
   ): Promise<Next> {
     const { surroundings, signal } = this.#parts
     for (let round = 1; round <= agreeRoundsMax; round++) {
@@ -81,7 +84,7 @@ export class Proposer<Value> {
       this.#prepared = undefined
       if (prepared === undefined) continue
       const { promised: ballot, value: old } = prepared.state
-      const value = await change(old as Value | undefined)
+      const value = await change(old as Value | undefined, ballot[0])
       this.hasProposed = true
       if (await this.#stands({ promised: ballot, accepted: ballot, value }, prepared.context))
         return value

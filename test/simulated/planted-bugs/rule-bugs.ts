@@ -3,6 +3,7 @@ import type { PlantedBug } from './planted-bugs.ts'
 
 const foundBy = 'simulated/rules/rules.test.ts'
 const foundByTrap = 'simulated/rules/traps.test.ts'
+const foundByMishap = 'simulated/rules/mishaps.test.ts'
 
 export const ruleBugs: readonly PlantedBug[] = [
   {
@@ -34,8 +35,8 @@ export const ruleBugs: readonly PlantedBug[] = [
     name: 'action-decided-again',
     breaks: 'a user is told of a refusal although the action was done',
     file: 'bindings/actions/action-run.ts',
-    find: 'agreed ?? (own ??= await this.#decide(attempts))',
-    replace: '(own ??= await this.#decide(attempts)) ?? agreed',
+    find: 'agreed ?? (own ??= await this.#decide(attempts, rounds))',
+    replace: '(own ??= await this.#decide(attempts, rounds)) ?? agreed',
     foundBy
   },
   {
@@ -61,6 +62,38 @@ export const ruleBugs: readonly PlantedBug[] = [
     find: 'decision.refusal === undefined && decision.claims.includes(claim)',
     replace: 'decision.refusal !== undefined || decision.claims.includes(claim)',
     foundBy
+  },
+  {
+    name: 'release-empties-claim',
+    breaks: 'a stalled attempt takes back a claim that has been released',
+    file: 'bindings/actions/claims.ts',
+    find: "await peer.update(releaseOf(claim, holder), () => '', { ...read, ...write, signal })",
+    replace: 'await this.#change(claim, old => (old === holder ? undefined : old))',
+    foundBy: foundByMishap
+  },
+  {
+    name: 'step-follows-failed-step',
+    breaks: 'a step that apply tries again counts twice',
+    file: 'bindings/actions/begun-calls.ts',
+    find: 'if (this.#failed !== undefined) return this.#failed',
+    replace: '',
+    foundBy: foundByMishap
+  },
+  {
+    name: 'crashes-are-not-counted',
+    breaks: 'one action crashes all back ends for ever',
+    file: 'bindings/actions/action-run.ts',
+    find: 'rounds <= roundsWithoutNotes',
+    replace: 'rounds <= Infinity',
+    foundBy: foundByMishap
+  },
+  {
+    name: 'slow-decide-counts-as-crash',
+    breaks: 'an action is refused because many back ends are deciding it',
+    file: 'bindings/actions/action-run.ts',
+    find: 'attempts.unendedSinceMs > actionStepMsMax',
+    replace: 'attempts.unendedSinceMs >= 0',
+    foundBy: foundByMishap
   },
   {
     name: 'answer-before-effect',
