@@ -293,6 +293,7 @@ test('a page is told when its waiting action loses its grants, and it goes on wh
   isGranted = false
   await cluster.ask(bob, peer => peer.renewTicket())
   cluster.heal()
+  await cluster.runUntil(() => page.live().snapshot().error !== undefined)
   expect(await cluster.runUntil(() => page.sync().snapshot() === 'refused')).toBe(true)
   expect(page.live().snapshot()).toMatchObject({ waiting: [], error: { code: 'ERR_FORBIDDEN' } })
   isGranted = true
