@@ -1105,8 +1105,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'empty-list-by-guess',
     breaks: 'offline, a list that was never read is shown as empty',
     file: 'store/local/stored-view.ts',
-    find: 'items.length > 0 || isWhole',
-    replace: 'items.length >= 0 || isWhole',
+    find: 'items.length > 0 || hasWritten',
+    replace: 'items.length >= 0 || hasWritten',
     foundBy: 'simulated/scenarios/offline-lists.test.ts'
   },
   {

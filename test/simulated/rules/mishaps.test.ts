@@ -288,6 +288,8 @@ test('a page is told when its waiting action loses its grants, and it goes on wh
     bob,
     async peer => new PageActions(surroundings, peer, senderOf('bob', bob))
   )
+  // The device reads its inbox.
+  await cluster.run(3000)
   cutOff(bob)
   const id = await cluster.ask(bob, () => page.send('add', null))
   isGranted = false
