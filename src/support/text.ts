@@ -1,4 +1,5 @@
 /** UTF-8 by the platform's own coder, and texts for people. */
+import { toMapKey } from '../core/bytes/bytes.ts'
 import { encodeUtf8 } from '../core/bytes/codec.ts'
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
@@ -19,6 +20,8 @@ export function ownBytes(bytes: Uint8Array): Uint8Array {
 
 /** Text of valid UTF-8, or `undefined`. */
 export function textOf(bytes: Uint8Array): string | undefined {
+  // As for `utf8`, a call of the platform costs more than the id of an entry.
+  if (bytes.length <= 64 && bytes.every(byte => byte < 0x80)) return toMapKey(bytes)
   try {
     return decoder.decode(bytes)
   } catch {
