@@ -165,7 +165,7 @@ describe('names', () => {
   test('the pages name all benchmarks and long runs, and no others', () => {
     const named = (script: string): ReadonlySet<string> =>
       new Set(
-        pages.flatMap(page =>
+        [...pages, 'test/long/README.md'].flatMap(page =>
           matchesIn(readText(page), new RegExp(String.raw`npm run ${script} -- ([a-z][\w-]*)`, 'g'))
         )
       )
@@ -173,7 +173,7 @@ describe('names', () => {
     expect(named('bench'), 'correct docs/performance.md').toEqual(
       new Set(benchmarks.filter(name => name !== 'run'))
     )
-    expect(named('long'), 'correct docs/contributing.md').toEqual(
+    expect(named('long'), 'correct test/long/README.md').toEqual(
       new Set(matchesIn(readText('test/long/run.ts'), /^ {2}'?([\w-]+)'?: \{/gm))
     )
   })

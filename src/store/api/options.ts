@@ -115,7 +115,7 @@ export interface PeerOptions {
   readonly proxies?: readonly string[] | undefined
   /**
    * Absence in milliseconds after which this peer evicts a member that is not durable (a tab that
-   * was closed).
+   * was closed). A peer without any connection evicts nobody, since it may be the one that is away.
    * @default 600,000
    */
   readonly evictAfterMs?: number | undefined

@@ -141,8 +141,8 @@ export interface GetResult {
   /**
    * Source of the result. `'owners'`: R owners or their fallbacks. `'kept'`: the owners are
    * unreachable and this is the device's local copy, whether or not it is an owner. That copy may
-   * be stale; if it has no values, there were none at the last read. A key that the device never
-   * read fails with `ERR_NOT_KNOWN_YET`.
+   * be stale; if it has no values, there were none at the last read. A key that the device has
+   * neither read nor written fails with `ERR_NOT_KNOWN_YET`.
    */
   readonly from: Source
   /** Peers that answered before the result was given. */

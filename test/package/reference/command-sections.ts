@@ -15,6 +15,8 @@ const commands = await allCommands()
 const sharedFrom = 3
 /** `--help` has the other examples. */
 const examplesMax = 2
+/** The page calls these "the cluster flags", in place of naming them for each command. */
+const clusterFlags = ['cluster', 'secret-file', 'key-file', 'open', 'partitions', 'replicas']
 
 const flagsOf = (command: Command): readonly NamedFlag[] => Object.entries(command.flags)
 const takersOf = ([name, { help }]: NamedFlag): readonly Command[] =>
@@ -49,16 +51,14 @@ export function commandSections(): string {
 
 function commandSection(command: Command): readonly string[] {
   const own = flagsOf(command).filter(flag => !isShared(flag))
-  const shared = flagsOf(command).filter(
-    flag => isShared(flag) && takersOf(flag).length < commands.length
-  )
+  const shared = flagsOf(command)
+    .filter(flag => isShared(flag) && takersOf(flag).length < commands.length)
+    .map(([name]) => name)
   return [
     `### dynamesh ${command.name}`,
     code(usageLine(command)),
     own.length === 0 ? '' : flagsTable(own),
-    shared.length === 0
-      ? ''
-      : `[Shared flags](#shared-flags): ${shared.map(([name]) => code(`--${name}`)).join(', ')}.`,
+    shared.length === 0 ? '' : `[Shared flags](#shared-flags): ${namesOf(shared)}.`,
     fenced(
       'sh',
       command.examples
@@ -67,6 +67,13 @@ function commandSection(command: Command): readonly string[] {
         .join('\n')
     )
   ]
+}
+
+function namesOf(flags: readonly string[]): string {
+  const hasAll = clusterFlags.every(name => flags.includes(name))
+  const singles = flags.filter(name => !hasAll || !clusterFlags.includes(name))
+  const names = singles.map(name => code(`--${name}`))
+  return [...names, ...(hasAll ? ['the cluster flags'] : [])].join(', ')
 }
 
 function flagsTable(flags: readonly NamedFlag[]): string {

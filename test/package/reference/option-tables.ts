@@ -34,10 +34,16 @@ export function requestOptionsTable(): string {
   )
 }
 
-export function fieldsTable(type: string): string {
+/**
+ * Leaves out the fields that `type` shares with `explained`, a type that has a table of its own.
+ */
+export function fieldsTable(type: string, explained: string): string {
+  const shared = explained === '' ? [] : allMembersOf(explained)
   return table(
     ['field', 'means'],
-    allMembersOf(type).map(field => [code(nameOf(field)), meaningOf(field)])
+    allMembersOf(type)
+      .filter(field => !shared.includes(field))
+      .map(field => [code(nameOf(field)), meaningOf(field)])
   )
 }
 
