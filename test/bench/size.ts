@@ -48,4 +48,5 @@ for (const [what, bytes, budget] of [
   console.log(
     `${what}: ${kB(bytes)} kB, budget ${kB(budget)}: ${bytes <= budget ? 'met' : 'NOT met'}`
   )
-console.log(`all that a real app loads in the end: ${kB(app.total.all)} kB, no budget`)
+console.log(`what a client loads in the end: ${kB(app.total.client)} kB, no budget`)
+console.log(`all scripts of a real app, with those of a member: ${kB(app.total.all)} kB, no budget`)

@@ -1,7 +1,7 @@
 /**
  * Chromium with no observer. Playwright has every WebSocket frame of a page reported to it, which
  * slows the peer down and leaves the baselines alone. Here no domain of the DevTools protocol is
- * enabled.
+ * enabled unless a benchmark asks for it.
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -11,16 +11,23 @@ import { chromiumFlags, ensureBrowser } from '../../setup/browser.ts'
 export interface BareTab {
   /** The awaited value of an expression, as JSON carries it. */
   evaluate(expression: string): Promise<unknown>
+  /** Any call of the DevTools protocol. */
+  send(method: string, params: object): Promise<unknown>
   close(): Promise<unknown>
 }
 
-export interface BareBrowser {
+export interface BareBrowser extends Pick<BareTab, 'send'> {
+  /** Replaces the listener of an event of the DevTools protocol. */
+  on(event: string, listener: (params: unknown) => void): void
   open(url: string): Promise<BareTab>
   close(): Promise<unknown>
 }
 
 interface Reply {
   readonly id?: number
+  /** Only an event has these two. */
+  readonly method?: string
+  readonly params?: unknown
   readonly error?: unknown
   readonly result: {
     targetId?: string
@@ -45,12 +52,14 @@ export function bareBrowser(folder: string): BareBrowser {
   const exited = once(child, 'exit')
   const [input, output] = child.stdio.slice(3) as [Writable, Readable]
   const waiting: ((reply: Reply) => void)[] = []
+  const listeners = new Map<string, (params: unknown) => void>()
   let rest = ''
   output.setEncoding('utf8').on('data', (chunk: string) => {
     const texts = (rest + chunk).split('\0')
     rest = texts.pop() ?? ''
     for (const reply of texts.map(text => JSON.parse(text) as Reply))
-      waiting[reply.id ?? -1]?.(reply)
+      if (reply.method === undefined) waiting[reply.id ?? -1]?.(reply)
+      else listeners.get(reply.method)?.(reply.params)
   })
   const send = async (
     method: string,
@@ -64,6 +73,8 @@ export function bareBrowser(folder: string): BareBrowser {
     return result
   }
   return {
+    send,
+    on: (event, listener) => void listeners.set(event, listener),
     async open(url) {
       const { targetId } = await send('Target.createTarget', { url: 'about:blank' })
       const { sessionId } = await send('Target.attachToTarget', { targetId, flatten: true })
@@ -77,6 +88,7 @@ export function bareBrowser(folder: string): BareBrowser {
               sessionId
             )
           ).result?.value,
+        send: (method, params) => send(method, params, sessionId),
         close: () => send('Target.closeTarget', { targetId })
       }
     },

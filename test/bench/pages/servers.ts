@@ -1,0 +1,130 @@
+/** The server of each contender. Only that of dynamesh encrypts, checks a login and uses a disk. */
+import { once } from 'node:events'
+import * as decoding from 'lib0/decoding'
+import * as encoding from 'lib0/encoding'
+import { createMergeableStore } from 'tinybase'
+import { createCustomPersister } from 'tinybase/persisters'
+import { createWsServer } from 'tinybase/synchronizers/synchronizer-ws-server'
+import { WebSocket, WebSocketServer } from 'ws'
+import * as sync from 'y-protocols/sync'
+import * as Y from 'yjs'
+import { authorityOf, createKey, createPeer, issueTicket } from '../../../src/entry/nodejs.ts'
+import { cluster, itemsOf } from './items.ts'
+import type { Settings } from './screen.ts'
+import type { Item, Pair } from './workload.ts'
+
+export interface Place {
+  readonly folder: string
+  readonly port: number
+  /** The port by which pages reach `port`. */
+  readonly outerPort: number
+}
+
+export interface Server {
+  readonly settings: Omit<Settings, 'size'>
+  /** Answers a request for `/data/NAME`. */
+  data?(name: string): string
+  /** What it holds, if pages send it anything. */
+  all?(): Promise<readonly Pair[]>
+  has?(id: string): Promise<boolean>
+  stop(): unknown
+}
+
+type Start = (pairs: readonly Pair[], place: Place) => Promise<Server>
+
+const dynamesh: Start = async (pairs, { folder, port, outerPort }) => {
+  const key = createKey()
+  const [authority, outer] = [authorityOf(key), `/ip4/127.0.0.1/tcp/${outerPort}/ws`]
+  const peer = await createPeer({
+    cluster,
+    authority,
+    ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'replica' }),
+    storage: folder,
+    listen: [`/ip4/127.0.0.1/tcp/${port}/ws`],
+    announce: [outer],
+    timeoutMs: 60_000
+  })
+  const items = itemsOf(peer)
+  for (let at = 0; at < pairs.length; at += 100)
+    await Promise.all(pairs.slice(at, at + 100).map(([id, item]) => items.put(id, item)))
+  const grants = [{ prefix: 'items', read: true, write: true }]
+  return {
+    settings: { authority, address: `${outer}/p2p/${peer.peerId}` },
+    data: peerId => issueTicket(key, { cluster, peerId, grants }),
+    all: async () => (await items.entries()).entries.map(({ id, value }) => [id, value]),
+    has: async id => (await items.get(id)).value !== undefined,
+    stop: () => peer.stop()
+  }
+}
+
+/** The sync messages of y-websocket. Each begins with the number 0. */
+const yjs: Start = async (pairs, { port, outerPort }) => {
+  const doc = new Y.Doc()
+  const items = doc.getMap<Y.Map<unknown>>('items')
+  doc.transact(() => {
+    for (const [id, item] of pairs) items.set(id, new Y.Map(Object.entries(item)))
+  })
+  const server = await listening(port)
+  server.on('connection', socket =>
+    socket.on('message', (message: Buffer) => {
+      const [asked, answer] = [decoding.createDecoder(message), encoding.createEncoder()]
+      // Awareness goes back to its sender, which takes it for a sign of life.
+      if (decoding.readVarUint(asked) !== 0) return socket.send(message)
+      encoding.writeVarUint(answer, 0)
+      sync.readSyncMessage(asked, answer, doc, socket)
+      if (encoding.length(answer) > 1) socket.send(encoding.toUint8Array(answer))
+    })
+  )
+  return {
+    settings: { address: `ws://127.0.0.1:${outerPort}` },
+    all: async () => Object.entries<Item>(items.toJSON()),
+    has: async id => items.has(id),
+    stop: () => server.close()
+  }
+}
+
+const tinybase: Start = async (pairs, { port, outerPort }) => {
+  const store = createMergeableStore()
+  store.setTable('items', Object.fromEntries(pairs.map(([id, item]) => [id, { ...item }])))
+  const nothing = async (): Promise<undefined> => undefined
+  const mergeableOnly = 2
+  const inMemory = createCustomPersister(
+    store,
+    nothing,
+    nothing,
+    nothing,
+    nothing,
+    undefined,
+    mergeableOnly
+  )
+  const opened = Promise.withResolvers<unknown>()
+  const server = createWsServer(
+    await listening(port),
+    () => [inMemory, opened.resolve],
+    undefined,
+    10
+  )
+  // The first visitor of a room has to wait for a timeout. So another user is there already.
+  const earlier = new WebSocket(`ws://127.0.0.1:${port}/bench`)
+  await opened.promise
+  return {
+    settings: { address: `ws://127.0.0.1:${outerPort}` },
+    all: async () => Object.entries(store.getTable('items')) as unknown as Pair[],
+    has: async id => store.hasRow('items', id),
+    stop: () => (earlier.terminate(), server.destroy())
+  }
+}
+
+const dexie: Start = async pairs => ({
+  settings: { address: '' },
+  data: () => JSON.stringify(pairs),
+  stop: () => undefined
+})
+
+export const servers: Readonly<Record<string, Start>> = { dynamesh, yjs, tinybase, dexie }
+
+async function listening(port: number): Promise<WebSocketServer> {
+  const server = new WebSocketServer({ host: '127.0.0.1', port })
+  await once(server, 'listening')
+  return server
+}

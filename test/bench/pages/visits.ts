@@ -1,0 +1,176 @@
+/** One user's visits to the page of one contender. After each, the page must have every item. */
+import { join } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
+import { freePorts } from '../../../src/cli/start/listen.ts'
+import { bareBrowser, type BareBrowser, type BareTab } from '../browser/bare-browser.ts'
+import { LongWay } from './long-way.ts'
+import { atRest, heapMb, spentOn, type Spent } from './meter.ts'
+import { servers, type Server } from './servers.ts'
+import { serveSite, type Site } from './site.ts'
+import { pairsOf, textOf, type Pair } from './workload.ts'
+
+export const figures = {
+  scriptKb: 'script until the first rows, kB gzipped',
+  trips: 'round trips until the first rows',
+  firstVisit: 'first visit, until all is shown and stored, ms',
+  heap: 'heap, MB',
+  idle: 'idle, ms a second',
+  secondTab: 'a second tab, ms of both',
+  offline: 'reopened offline, until all rows, ms',
+  longestTask: 'longest task of those visits, ms',
+  import: 'import of 5,000, ms'
+} as const
+
+export type Figures = Readonly<Record<keyof typeof figures, number>>
+
+const [importedCount, idleSeconds, patienceMs] = [5000, 20, 600_000]
+
+export async function measure(contender: string, size: number, folder: string): Promise<Figures> {
+  const start = servers[contender]
+  if (start === undefined) throw new Error(`There is no contender ${contender}.`)
+  const [way, pairs, [port = 0]] = [
+    new LongWay(),
+    pairsOf(0, size),
+    await freePorts('127.0.0.1', 1)
+  ]
+  const outerPort = await way.to(port)
+  const server = await start(pairs, { folder: join(folder, 'server'), port, outerPort })
+  const site = await serveSite(contender, { ...server.settings, size }, name => server.data?.(name))
+  const url = `http://127.0.0.1:${await way.to(site.port)}/`
+  const user = new User({ way, server, site, url, port, folder, pairs })
+  try {
+    return { ...(await user.fromFarAway()), ...(await user.dayByDay()) }
+  } finally {
+    await user.quit()
+    way.close()
+    site.close()
+    await server.stop()
+  }
+}
+
+interface Stage {
+  readonly way: LongWay
+  readonly server: Server
+  readonly site: Site
+  readonly url: string
+  /** The server's. */
+  readonly port: number
+  readonly folder: string
+  readonly pairs: readonly Pair[]
+}
+
+class User {
+  readonly #stage: Stage
+  #browser: BareBrowser | undefined
+
+  constructor(stage: Stage) {
+    this.#stage = stage
+  }
+
+  async fromFarAway(): Promise<Pick<Figures, 'scriptKb' | 'trips'>> {
+    const { way, site } = this.#stage
+    way.oneWayMs = 100
+    await this.#open(await this.#launch('far'), 'first')
+    const found = { trips: way.trips, scriptKb: site.scriptBytes / 1000 }
+    await this.quit()
+    way.oneWayMs = 0
+    return found
+  }
+
+  async dayByDay(): Promise<Omit<Figures, 'scriptKb' | 'trips'>> {
+    let browser = await this.#launch('near')
+    const first = await this.#visit(browser)
+    const heap = await heapMb(first.tab)
+    // V8 goes on collecting for some seconds.
+    await setTimeout(10_000)
+    const idle = await spentOn(browser, () => setTimeout(idleSeconds * 1000))
+    const second = await this.#visit(browser)
+
+    await this.quit()
+    this.#setOnline(false)
+    const offline = await this.#visit(await this.#launch('near'))
+
+    await this.quit()
+    this.#setOnline(true)
+    browser = await this.#launch('near')
+    const imported = await this.#import(browser, (await this.#visit(browser)).tab)
+    return {
+      firstVisit: first.cpuMs,
+      heap,
+      idle: idle.cpuMs / idleSeconds,
+      secondTab: second.cpuMs,
+      offline: offline.untilWholeMs,
+      longestTask: Math.max(...[first, second, offline].map(each => each.longestTaskMs)),
+      import: imported.cpuMs
+    }
+  }
+
+  async quit(): Promise<void> {
+    await this.#browser?.close()
+    this.#browser = undefined
+  }
+
+  async #launch(profile: string): Promise<BareBrowser> {
+    this.#browser = bareBrowser(join(this.#stage.folder, profile))
+    await atRest(await this.#browser.open('about:blank'))
+    return this.#browser
+  }
+
+  #setOnline(isOnline: boolean): void {
+    const { site, way, port } = this.#stage
+    site.isOnline = isOnline
+    if (isOnline) way.closed.delete(port)
+    else way.closed.add(port)
+  }
+
+  async #open(browser: BareBrowser, rows: 'first' | 'whole'): Promise<BareTab> {
+    const tab = await browser.open(this.#stage.url)
+    await until('the page', () => tab.evaluate(`'bench' in globalThis`))
+    const late = `new Promise((_, fail) => setTimeout(fail, ${patienceMs}, 'the rows did not come'))`
+    await tab.evaluate(`Promise.race([bench.${rows}.promise, ${late}])`)
+    return tab
+  }
+
+  async #visit(browser: BareBrowser): Promise<Spent & { readonly tab: BareTab }> {
+    const opened = Promise.withResolvers<BareTab>()
+    const spent = await spentOn(browser, async () => {
+      opened.resolve(await this.#open(browser, 'whole'))
+      await atRest(await opened.promise)
+    })
+    const tab = await opened.promise
+    mustEqual('page', await allIn(tab), this.#stage.pairs)
+    return { ...spent, tab }
+  }
+
+  async #import(browser: BareBrowser, tab: BareTab): Promise<Spent> {
+    const { server, pairs } = this.#stage
+    const added = pairsOf(pairs.length, importedCount)
+    await tab.evaluate(`void (bench.added = ${JSON.stringify(added)})`)
+    const spent = await spentOn(browser, async () => {
+      await tab.evaluate('Promise.resolve(bench.app.add(bench.added)).then(() => undefined)')
+      await until('the import', async () => (await server.has?.(added.at(-1)?.[0] ?? '')) ?? true)
+      await atRest(tab)
+    })
+    mustEqual('page', await allIn(tab), [...pairs, ...added])
+    if (server.all !== undefined) mustEqual('server', await server.all(), [...pairs, ...added])
+    return spent
+  }
+}
+
+async function allIn(tab: BareTab): Promise<readonly Pair[]> {
+  return (await tab.evaluate('bench.app.all()')) as Pair[]
+}
+
+function mustEqual(who: string, held: readonly Pair[], wanted: readonly Pair[]): void {
+  if (textOf(held) !== textOf(wanted))
+    throw new Error(
+      `The ${held.length} items of the ${who} are not the ${wanted.length} that were written.`
+    )
+}
+
+async function until(what: string, isThere: () => Promise<unknown>): Promise<void> {
+  for (let waitedMs = 0; (await isThere().catch(() => false)) !== true; waitedMs += 50) {
+    if (waitedMs > patienceMs) throw new Error(`Waited in vain for ${what}.`)
+    await setTimeout(50)
+  }
+}
