@@ -24,7 +24,7 @@ import { withHiddenWritesNamed } from './hidden-writes.ts'
 import type { KeptCopies } from './kept-copies.ts'
 import type { Overlay } from './overlay.ts'
 import { ReadPages } from './read-pages.ts'
-import { isCovered, isIn, pageSpan, spanOf, type Span } from './spans.ts'
+import { isCovered, isIn, readSpan, spanOf, type Span } from './spans.ts'
 import { hasValue, StoredView, type RangeParts, type StoredRange } from './stored-view.ts'
 
 /** A watch as the view sees it. It has the confirmed state of its key or list in memory. */
@@ -120,11 +120,16 @@ export class LocalView {
 
   /** What is known of a key, without the network. `undefined` if that is nothing. */
   async find(key: Uint8Array): Promise<KnownKey | undefined> {
-    const stored = this.#inMemory(key) === undefined ? await this.#fromDisk(key) : undefined
+    // A whole list proves a key absent only if the disk could be read.
+    const stored =
+      this.#inMemory(key) === undefined
+        ? await this.#fromDisk(key).then(
+            found => found ?? (this.kept.isInCompleteSpan(key) ? emptyRecord : undefined),
+            () => undefined
+          )
+        : undefined
     const confirmed =
-      this.#inMemory(key) ??
-      stored ??
-      (this.overlay.has(key) || this.kept.isInCompleteSpan(key) ? emptyRecord : undefined)
+      this.#inMemory(key) ?? stored ?? (this.overlay.has(key) ? emptyRecord : undefined)
     return (
       confirmed && {
         record: this.stored.shown(key, confirmed),
@@ -152,7 +157,7 @@ export class LocalView {
         ...found,
         isWhole:
           this.isReplicaWhole(range.list) ||
-          (found.isWhole && isCovered(this.kept.spans(range.list), pageSpan(range, found.next)))
+          (found.isWhole && isCovered(this.kept.spans(range.list), readSpan(range, found.next)))
       }
     )
   }

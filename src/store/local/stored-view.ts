@@ -28,7 +28,7 @@ import type { CheckedRange } from '../input/options.ts'
 import { TimeSlice } from '../runtime/time-slice.ts'
 import { decodeKept, wasDeletedBy, type KeptRow } from './kept-rows.ts'
 import type { OwnWrites } from './overlay.ts'
-import { isCovered, isIn, nextAfter, pageSpan, spanOf, type Span } from './spans.ts'
+import { isCovered, isIn, nextAfter, pageSpan, readSpan, spanOf, type Span } from './spans.ts'
 import { zipped, type RowSource } from './zipped-rows.ts'
 
 export type StoredRows = Pick<Storage, 'read' | 'scan' | 'scanPages'>
@@ -87,13 +87,11 @@ export class StoredView {
     return withoutOverdue(own.onTop(key, confirmed), clock.wallMs() - leadMs())
   }
 
-  /** `undefined` for a key that is not known, also because the storage fails. */
+  /** `undefined` for a key that is not known. Rejects if the storage fails. */
   async confirmed(key: Uint8Array): Promise<Confirmed | undefined> {
     const { rows, unwritten, damaged } = this.#layers
     const unwrittenRow = unwritten.get(toMapKey(key))
-    const [replica, kept] = await intactValues(rows, [rowKey(key), keptKey(key)], damaged).catch(
-      () => []
-    )
+    const [replica, kept] = await intactValues(rows, [rowKey(key), keptKey(key)], damaged)
     return this.#merged(key, replica, unwrittenRow === undefined ? kept : unwrittenRow.value)
   }
 
@@ -177,8 +175,8 @@ export class StoredView {
       take,
       partialAnswers.map(({ key }) => key)
     )
-    const isWhole = isCovered(spans, pageSpan(range, next))
-    return items.length > 0 || isWhole || hasWritten ? { items, next, isWhole } : undefined
+    const isKnown = items.length > 0 || hasWritten || isCovered(spans, pageSpan(range, next))
+    return isKnown ? { items, next, isWhole: isCovered(spans, readSpan(range, next)) } : undefined
   }
 
   async *#scan(
