@@ -310,13 +310,19 @@ async function runAll(chosen: readonly Step[]): Promise<void> {
   }
   if (chosen.length > 0) await take(chosen)
   else await (isRest ? takeRest(take) : takeAll(take))
-  if (failedSteps.length > 0) console.log(`\nFailed: ${failedSteps.join(', ')}`)
-  for (const failure of failures) console.log(`  ${failure.replace(`${projectFolder}/`, '')}`)
+  const failed = [
+    ...(failedSteps.length > 0 ? [`\nFailed: ${failedSteps.join(', ')}`] : []),
+    ...failures.map(failure => `  ${failure.replace(`${projectFolder}/`, '')}`)
+  ]
+    .map(line => `${line}\n`)
+    .join('')
+  process.stdout.write(failed)
   const advice = isLong || title !== undefined ? '' : '. `npm test -- --long` runs the long ones.'
   if (total.skipped > 0) console.log(`\nSkipped tests: ${total.skipped}${advice}`)
   const summary = `${total.passed} passed, ${total.failed} failed`
   await mkdir(join(projectFolder, 'test-results'), { recursive: true })
   await writeFile(join(projectFolder, 'test-results', 'summary.txt'), `${summary}\n`)
+  await writeFile(join(projectFolder, 'test-results', 'failed.txt'), failed)
   process.exitCode = total.failed > 0 ? 1 : 0
   console.log(`\n${summary}`)
 }
