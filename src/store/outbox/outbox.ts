@@ -206,7 +206,7 @@ export class Outbox implements Overlay, SendingOutbox {
     const firstAttempt = others.find(
       ({ request, follows }) => request === write.request || follows.includes(write.request)
     )
-    if (firstAttempt !== undefined && !this.#isRetryForOwners(firstAttempt, write.request))
+    if (firstAttempt !== undefined && !this.#isRetryForOwners(firstAttempt, write.request, options))
       return this.#answerRetry(firstAttempt, write.request, options)
     if (this.#hasTooManySiblings(entry))
       return Promise.resolve(unsentOutcome(this.#parts, entry, 'too-many-siblings'))
@@ -448,7 +448,7 @@ export class Outbox implements Overlay, SendingOutbox {
     for (const entry of this.entries.ofKey(key)) {
       const request = [entry.request, ...entry.follows].find(isMeant)
       if (request === undefined) continue
-      if (this.#isRetryForOwners(entry, request)) return undefined
+      if (this.#isRetryForOwners(entry, request, options)) return undefined
       return this.#answerRetry(entry, request, options)
     }
     return undefined
@@ -473,9 +473,17 @@ export class Outbox implements Overlay, SendingOutbox {
     })
   }
 
-  /** The owners know best what has become of an acknowledged write, so they answer its retry. */
-  #isRetryForOwners(entry: OutboxEntry, request: RequestId): boolean {
+  /**
+   * The owners know best what has become of an acknowledged write, so they answer its retry. A tab
+   * that repeats its call has only missed the answer, which the receipt has.
+   */
+  #isRetryForOwners(
+    entry: OutboxEntry,
+    request: RequestId,
+    { isResent }: CheckedRequestOptions
+  ): boolean {
     return (
+      isResent !== true &&
       entry.request === request &&
       entry.receipt !== undefined &&
       this.#parts.connectivity.isReaching

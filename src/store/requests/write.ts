@@ -133,8 +133,9 @@ export class Writes {
     const draft = await this.#basis.draft(key, request, read, async ({ record }) => {
       const covered = request.force ? seenIn(this.#run, record, seen) : seen
       // A retry must not cover what was written since its first attempt, and only the owners'
-      // answer can tell a retry.
-      if (covered.context.vector.size === 0 || request.named.includes('requestId')) return undefined
+      // answer can tell a retry. The same holds for a call that a tab repeats for a new leader.
+      const mayBeRetry = request.named.includes('requestId') || request.isResent === true
+      if (covered.context.vector.size === 0 || mayBeRetry) return undefined
       return {
         key,
         seen: covered,

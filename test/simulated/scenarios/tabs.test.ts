@@ -177,3 +177,25 @@ test.each([0, 1, 2, 4, 8, 30])(
     expect(found.map(({ values }) => values)).toEqual([[1], []])
   }
 )
+
+test('a repeated delete whose leader is frozen again spares the edit behind it', async () => {
+  const { cluster, server, host, tabs } = await twoTabs()
+  const { tab, carts } = tabs.leader
+  tabs.follower.tab.close('close')
+  await cluster.ask(server, peer => cartsOf(peer).put('old', ['jam']))
+  cluster.time.watch(carts.get('old'))
+  await cluster.run(3000)
+  cluster.network.clog(host.peer, server, 300)
+  // No screen shows this cart, so the delete asks the server first, and so does its repetition.
+  const calls = Promise.all([carts.delete('old'), carts.put('old', ['tea'])])
+  for (const runsMs of [100, 200]) {
+    await cluster.run(runsMs)
+    tab.suspend('frozen')
+    cluster.network.clog(host.peer, server, 3000)
+    await cluster.run(1000)
+    tab.resume()
+  }
+  await cluster.run(20_000)
+  await calls
+  expect((await cluster.ask(server, peer => cartsOf(peer).get('old'))).value).toEqual(['tea'])
+})

@@ -729,5 +729,17 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     operations: 300,
     tabs: true,
     found: 'a leading tab that stopped dropped the draft of its put'
+  },
+  {
+    seed: 4900355,
+    operations: 300,
+    tabs: true,
+    found: 'a resent update was shown on top of its delivered delete while no server answered'
+  },
+  {
+    seed: 4900787,
+    operations: 300,
+    tabs: true,
+    found: 'the draft of a resent delete deleted the edit that had followed it'
   }
 ]
