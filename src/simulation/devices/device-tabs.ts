@@ -46,6 +46,7 @@ export class DeviceTabs {
   readonly #behind = new Set<SimulatedTab>()
   #changedAtMs = 0
   #termBeganAtMs = 0
+  #latestLeader: SimulatedTab | undefined
 
   constructor(scene: Scene, device: TabbedDevice, random: Prng) {
     this.#scene = scene
@@ -57,6 +58,14 @@ export class DeviceTabs {
   haveChangedSince(sinceMs: number): boolean {
     const hangs = this.#device.tabs.some(({ inBrowser }) => inBrowser?.halt === 'hangs')
     return hangs || sinceMs < this.#changedAtMs + delaysForMs
+  }
+
+  /** True while a leading tab that has hung runs again, and does not know of its successor. */
+  get runsDeposedLeader(): boolean {
+    return this.#device.tabs.some(
+      ({ inBrowser: tab }) =>
+        tab?.isLeading === true && tab.halt === undefined && tab !== this.#latestLeader
+    )
   }
 
   /** The browser has started. It opens some tabs at once, and the others a little later. */
@@ -93,6 +102,7 @@ export class DeviceTabs {
       if (event !== 'begins') return this.#leaderLost()
       scene.count('tab leads')
       this.#termBeganAtMs = scene.nowMs
+      this.#latestLeader = inBrowser
     }
     const failed = (error: unknown): void =>
       tab.inBrowser === inBrowser ? this.#failed(tab, error) : undefined

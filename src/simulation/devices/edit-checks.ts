@@ -155,6 +155,10 @@ export class EditChecks {
   noneOverdue(device: Device, tab: AppTab): void {
     const scene = this.#scene
     if (scene.isHampered(device.name) || device.haveTabsChangedSince(scene.nowMs)) return
+    // The watches of a tab wait for the writes that it repeats.
+    const isRepeated = ({ fate, calledAtMs }: Edit): boolean =>
+      fate === 'under way' && device.haveTabsChangedSince(calledAtMs)
+    if (tab.edits.some(isRepeated)) return
     for (const place of scene.edits.placesIn('offers')) {
       for (const screen of tab.screensOf(place)) {
         const edits = screen.editsAt(place)

@@ -76,6 +76,8 @@ export class Reading {
     if (message.type !== 'follow-list' || message.task !== 'read') return
     const device = this.#devices.find(({ name }) => name === from)
     if (device === undefined || !toMapKey(message.list).includes('manual')) return
+    // Such a tab goes on with the page at which it hung. Nothing that it gets is stored.
+    if (device.sharing?.runsDeposedLeader === true) return
     const reader = this.#readerOf(device)
     const after = message.after === undefined ? -1 : Number(toMapKey(message.after))
     // A leading tab that has lost its lock finds out a page too late.

@@ -173,8 +173,12 @@ export class Screen {
     const before = this.#picture
     this.#picture = picture
     if (picture === undefined) return
-    // A disk that is full makes room by dropping what the device has kept.
-    if (before === undefined && this.#scene.hadFailingDisk(this.#device)) this.forget(0)
+    // A disk that is full makes room by dropping what the device has kept. A page that starts has
+    // only the disk, and so has a new leading tab. Its list then says that it is not whole.
+    const isFromDisk =
+      before === undefined ||
+      (before.isWhole && !picture.isWhole && this.#haveTabsChangedSince(this.#openedAtMs))
+    if (isFromDisk && this.#scene.hadFailingDisk(this.#device)) this.forget(0)
     const { list } = this.subject
     this.#scene.note(this.#tab, () => `${this.name} shows ${describePicture(picture)}`)
     // In a following tab, a list that has just been opened grows from the window of another

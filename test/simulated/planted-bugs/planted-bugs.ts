@@ -500,7 +500,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/engine/driver.ts',
     find: 'if (isStoreError(error) && goneCodes.has(code)) this.#parts.storageGone(error)',
     replace:
-      "if (isStoreError(error) && code === 'ERR_STORE_LOCKED') this.#parts.storageGone(error)"
+      "if (isStoreError(error) && code === 'ERR_STORE_LOCKED') this.#parts.storageGone(error)",
+    foundBy: 'simulated/scenarios/settling.test.ts'
   },
   {
     name: 'failed-write-stays',
