@@ -136,7 +136,7 @@ export class Driver {
     this.step(() => this.#parts.peer.receive(from, message))
   }
 
-  /** Takes an error of a storage call that was made outside the protocol. */
+  /** Takes the error of any storage call, also of one that was made outside the protocol. */
   checkGone(error: unknown): void {
     if (!this.#stopped && isStoreError(error) && goneCodes.has(error.code))
       this.#parts.storageGone(error)
@@ -356,7 +356,7 @@ export class Driver {
   #failure(error: unknown, fail: Then<StorageFailure> | undefined): Step<void> {
     const code = isStoreError(error) ? error.code : 'ERR_IO'
     this.#parts.metrics.count(`storage.failed.${code}`)
-    if (isStoreError(error) && goneCodes.has(code)) this.#parts.storageGone(error)
+    this.checkGone(error)
     return () => {
       this.#parts.peer.io.report({
         type: 'storage-failed',

@@ -139,6 +139,11 @@ export class Entries implements OwnWrites {
     return this.#byKey.size === 0 ? none : this.of(toMapKey(key))
   }
 
+  /** The unsent edits that contain this one. */
+  builtOn(entry: OutboxEntry): readonly OutboxEntry[] {
+    return this.of(entry.name).filter(other => other.isBuiltOn(entry))
+  }
+
   contains(entry: OutboxEntry): boolean {
     return this.#atStageOf(entry)?.entries.get(entry.number) === entry
   }

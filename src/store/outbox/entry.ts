@@ -176,6 +176,11 @@ export class OutboxEntry implements Write {
     return receipt !== undefined && covers(this.seen.context, receipt)
   }
 
+  /** True if this is an unsent edit that was made to the value of `earlier`, and so contains it. */
+  isBuiltOn(earlier: OutboxEntry): boolean {
+    return this.stage === 'waiting' && this.number > earlier.number && this.hasSeen(earlier)
+  }
+
   /** Takes over what an earlier write had seen, and its dot if it has one. */
   inherit({ seen, request, receipt }: OutboxEntry): void {
     const joined = joinContexts(this.seen.context, seen.context)

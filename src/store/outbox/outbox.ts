@@ -7,7 +7,7 @@
  * hide them. `README.md` in this folder follows one edit all the way.
  */
 import { toHex } from '../../core/bytes/bytes.ts'
-import { StoreError } from '../../core/errors.ts'
+import type { StoreError } from '../../core/errors.ts'
 import { requestOf, type RequestId } from '../../core/identifiers.ts'
 import {
   outboxBytesMax,
@@ -18,13 +18,7 @@ import {
 } from '../../core/limits.ts'
 import { covers } from '../../core/versions/causal-context.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
-import { writeOf } from '../../core/versions/order.ts'
-import {
-  emptyRecord,
-  isDeleted,
-  nothingSeen,
-  type WholeRecord
-} from '../../core/versions/record.ts'
+import { emptyRecord, nothingSeen, type WholeRecord } from '../../core/versions/record.ts'
 import { isRoomKey } from '../../core/room-key.ts'
 import type { Storage } from '../../ports/storage.ts'
 import type { GetOutcome, PutOutcome } from '../../protocol/machine/effect.ts'
@@ -35,25 +29,19 @@ import type { Overlay } from '../local/overlay.ts'
 import { inSteps, writesPerStep } from '../runtime/time-slice.ts'
 import { lacksBackupDot, noteBackupDots } from './backup-dots.ts'
 import { Callers, type Caller } from './callers.ts'
+import { DeliveredWrites } from './delivered-writes.ts'
 import { Entries } from './entries.ts'
 import { OutboxEntry, type Write } from './entry.ts'
-import {
-  asDraft,
-  asWithdrawn,
-  Delivered,
-  Held,
-  Receipt,
-  Refused,
-  Waiting,
-  type RefusalReason
-} from './entry-state.ts'
+import { asDraft, Delivered, Held, Receipt, Waiting } from './entry-state.ts'
+import { FailedWrites } from './failed-writes.ts'
 import { Invariants } from './invariants.ts'
 import { OfflineKeys } from './offline-keys.ts'
 import { OutboxRows } from './outbox-rows.ts'
+import type { OutboxSteps } from './outbox-steps.ts'
 import { storedHereOutcome, unsentOutcome } from './outcomes.ts'
 import { isProvisional, isUndotted, provisionalDot, withoutProvisional } from './provisional.ts'
-import { idOf, outboxFull, refusalError, tooManyUnsentSiblings } from './refusals.ts'
-import { forgetOldest, isTooYoungToBeReaped, mayHaveBeenReaped, noteArrival } from './retention.ts'
+import { outboxFull, tooManyUnsentSiblings } from './refusals.ts'
+import { forgetOldest, mayHaveBeenReaped, noteArrival } from './retention.ts'
 import { Sender, type SenderParts, type SendingOutbox } from './sender.ts'
 
 /** What the outbox tells the local view. */
@@ -83,6 +71,8 @@ export class Outbox implements Overlay, SendingOutbox {
    */
   readonly isDevice: boolean
   readonly offlineKeys: OfflineKeys
+  readonly failed: FailedWrites
+  readonly delivered: DeliveredWrites
   view: OutboxView | undefined
   showing: Promise<unknown> | undefined
   /**
@@ -127,11 +117,28 @@ export class Outbox implements Overlay, SendingOutbox {
           this.offlineKeys.update(entry)
         },
         storedHere: caller => this.#storedHere(caller),
-        failed: (entry, failure) => this.#storedNowhere(entry, failure)
+        failed: (entry, failure) => this.failed.storedNowhere(entry, failure)
       },
       this.invariants
     )
     this.#sender = new Sender(parts, this)
+    const steps: OutboxSteps = {
+      entries: this.entries,
+      rows: this.#rows,
+      callers: this.#callers,
+      sender: this.#sender,
+      invariants: this.invariants,
+      isEnding: () => this.isEnding,
+      tellNews: () => this.onNews?.(),
+      show: entry => this.#show(entry),
+      storeAndShow: entry => this.#storeAndShow(entry),
+      remove: entry => this.#remove(entry),
+      replace: (earlier, later) => this.#replace(earlier, later),
+      confirm: (key, record) => void this.view?.confirm(key, record),
+      storedHere: caller => this.#storedHere(caller)
+    }
+    this.failed = new FailedWrites(parts, steps)
+    this.delivered = new DeliveredWrites(parts, steps)
   }
 
   /** Takes up the entries of earlier runs. No other call may come before this has ended. */
@@ -144,12 +151,13 @@ export class Outbox implements Overlay, SendingOutbox {
       this.offlineKeys.update(entry)
     }
     // The last run may have ended between the rows of a refused put and those of its deletes.
-    for (const entry of [...this.entries.at.refused.entries.values()]) this.#refuseDeletesOf(entry)
+    for (const entry of [...this.entries.at.refused.entries.values()])
+      this.failed.refuseDeletesOf(entry)
     for (const entry of [...this.entries.at.delivered.entries.values()]) {
       if (entry.standsInForKeptCopy) this.#sender.verifySoon(entry)
       else if (mayHaveBeenReaped(this.#parts, entry)) this.#remove(entry)
     }
-    this.ticketChanged()
+    this.failed.ticketChanged()
     connectivity.onChange(() => {
       this.#sender.restart()
       this.#callers.answerAllDue()
@@ -500,7 +508,7 @@ export class Outbox implements Overlay, SendingOutbox {
     if (entry.receipt !== undefined)
       return Promise.resolve(this.#storedHere({ entry, request, options }))
     const outcome = this.#callers.wait(entry, request, options, false)
-    this.#waitAgainIfRefused(entry)
+    this.failed.waitAgainIfRefused(entry)
     this.#rows.update(entry)
     this.#sender.wake(entry.name, true)
     return outcome
@@ -644,7 +652,7 @@ export class Outbox implements Overlay, SendingOutbox {
     if (others.length === 1) return
     for (const other of others) {
       if (other === entry) continue
-      if (isBuiltOn(other, entry)) {
+      if (other.isBuiltOn(entry)) {
         other.inherit(entry)
         other.follows = other.follows.filter(request => request !== entry.request)
         this.#rows.update(other)
@@ -661,25 +669,6 @@ export class Outbox implements Overlay, SendingOutbox {
     for (const oldest of delivered.slice(0, -siblingsMax)) this.#remove(oldest)
   }
 
-  /** An attempt has failed for a reason that may pass. The entry usually waits for the next one. */
-  postponed(entry: OutboxEntry, outcome: PutOutcome | undefined): void {
-    if (!this.entries.contains(entry) || entry.stage !== 'waiting') return
-    // While only its own callers rely on a write, they learn of a full or broken server as they
-    // would without an outbox.
-    const isOwnersAnswer =
-      outcome !== undefined && outcome.status !== 'quorum' && outcome.status !== 'overloaded'
-    const isReliedOn =
-      entry.isAcceptedAndWaiting || this.isEnding || this.#entriesBuiltOn(entry).length > 0
-    if (isOwnersAnswer && outcome.status !== 'forbidden' && !isReliedOn)
-      return this.#withdraw(entry, outcome)
-    if (isOwnersAnswer)
-      this.#parts.options.logger.warn(
-        'the owners cannot take a write at the moment; it is tried again',
-        { status: outcome.status }
-      )
-    for (const each of this.entries.of(entry.name)) this.#callers.attemptFailed(each)
-  }
-
   reachedServer(entry: OutboxEntry, receipt: Receipt): void {
     this.entries.move(entry, new Delivered(receipt))
     if (entry.standsInForKeptCopy) this.#sender.verifySoon(entry)
@@ -694,31 +683,8 @@ export class Outbox implements Overlay, SendingOutbox {
 
   // 4. After the acknowledgement: do the owners still have the write?
 
-  /**
-   * A read or a feed has brought the owners' record of the key. The key's entries are checked
-   * against it.
-   */
   confirmed(key: Uint8Array, record: WholeRecord): void {
-    for (const entry of this.entries.ofKey(key)) {
-      if (entry.stage === 'waiting') this.#noteEcho(entry, record)
-      if (entry.state.stage !== 'delivered') continue
-      const { isSpareCopy, isUnreadRepetition } = entry.state.receipt
-      if (mayHaveBeenReaped(this.#parts, entry)) this.#remove(entry)
-      else if (!isSpareCopy && !isUnreadRepetition) continue
-      else if (!entry.isIn(record)) this.#sender.verifySoon(entry)
-      else this.foundAtOwners(entry, record)
-    }
-  }
-
-  /**
-   * A feed shows a write whose acknowledgement is missing, and then another user's write that
-   * supersedes it. That record no longer names the first write, so only the echo tells that it is
-   * superseded. The row gets the echo now, or the write would be shown again after a reload.
-   */
-  #noteEcho(entry: OutboxEntry, record: WholeRecord): void {
-    entry.noteEcho(record)
-    if (entry.isEchoedIn(record.context) && writeOf(record, entry.request) === undefined)
-      this.#rows.update(entry)
+    this.delivered.compareWith(key, record)
   }
 
   /**
@@ -732,199 +698,6 @@ export class Outbox implements Overlay, SendingOutbox {
 
   ownersAnswered(key: Uint8Array, { record, isHere }: GetOutcome): void {
     this.view?.applyAnswer(key, { record, isHere, hintedCopy: undefined })
-  }
-
-  /** The owners' record has the entry's write, or a write that has superseded it. */
-  foundAtOwners(entry: OutboxEntry, record: WholeRecord): void {
-    if (entry.state.stage !== 'delivered') return
-    const { receipt } = entry.state
-    const wasRepetition = receipt.isUnreadRepetition
-    receipt.isUnreadRepetition = receipt.isUnreadResend = false
-    this.#sender.markVerified(entry)
-    if (wasRepetition) this.#rows.update(entry)
-    if (record.siblings.some(({ request }) => request === entry.request)) {
-      if (wasRepetition) this.view?.confirm(entry.key, entry.recordWith(receipt))
-      return
-    }
-    // The write replaced a value, and has expired since. No device keeps the delete of an expiry.
-    // If a server is now restored from an old backup, only this write can take that value away
-    // again.
-    if (receipt.isSpareCopy && entry.hasExpiredIn(record)) return
-    // The write is superseded, so a spare copy of it saves nothing.
-    receipt.isSpareCopy = false
-    // A repeated write may be of any age, so its tombstone may be reaped at any time. The entry
-    // would then show the deleted value again.
-    if (wasRepetition && isDeleted(record)) this.#remove(entry)
-    else this.#rows.update(entry)
-  }
-
-  /** A fresh read lacks an acknowledged write. If the owners have lost it, it is sent again. */
-  missingAtOwners(entry: OutboxEntry, receipt: Receipt): void {
-    if (entry.stage === 'delivered') {
-      if (this.#wasDeletedAndReaped(entry, receipt)) return this.#remove(entry)
-      // This is no spare copy, so it is not sent again. It leaves the view by itself in a moment.
-      if (!receipt.isSpareCopy && receipt.isUnreadRepetition) return
-    }
-    this.#parts.metrics.count('outbox.resent')
-    const state = new Waiting(true)
-    state.isResend = true
-    state.echo = receipt.earlierEcho
-    entry.mayBeStoredElsewhere = true
-    this.entries.move(entry, state)
-    this.#storeAndShow(entry)
-  }
-
-  /**
-   * Why does a read lack a delivered write? Either the owners have lost it, and it must be sent
-   * again. Or somebody has deleted it and the tombstone is reaped, and sending would bring it back.
-   *
-   * Usually the age of the acknowledgement tells. That of a repetition does not, since the write
-   * itself may be much older. So such a write is sent once more. Owners that had lost it write it
-   * anew. If they still know it, and a read lacks it again, it was deleted.
-   */
-  #wasDeletedAndReaped(entry: OutboxEntry, receipt: Receipt): boolean {
-    if (mayHaveBeenReaped(this.#parts, entry)) return true
-    const willNotBeResent = receipt.isUnreadResend || !receipt.isSpareCopy
-    return (
-      receipt.isUnreadRepetition && willNotBeResent && !isTooYoungToBeReaped(this.#parts, entry)
-    )
-  }
-
-  // Refusals and failures.
-
-  /**
-   * A value contains the edits before it. So the entries that are built on a refused one are
-   * refused too, and stand for it from now on.
-   */
-  refused(entry: OutboxEntry, reason: RefusalReason, outcome: PutOutcome | undefined): void {
-    const { state } = entry
-    if (!this.entries.contains(entry) || state.stage !== 'waiting') return
-    const later = this.#entriesBuiltOn(entry)
-    for (const each of later) {
-      each.mayBeStoredElsewhere ||= entry.mayBeStoredElsewhere
-      if (state.isAccepted) each.accept()
-    }
-    const [next] = later
-    const failure = outcome ?? unsentOutcome(this.#parts, entry, reason)
-    if (next === undefined && !state.isAccepted) return this.#withdraw(entry, failure)
-    if (next?.isReplaceable === true && entry.isReplaceable) this.#replace(entry, next)
-    else this.#keepAsRefused(entry, new Refused(reason, state), failure)
-    for (const each of later) this.refused(each, reason, outcome)
-    this.#refuseDeletesOf(entry)
-  }
-
-  /** A card that the full board has refused must not be deleted from the board that it is on. */
-  #refuseDeletesOf({ state, batch, value }: OutboxEntry): void {
-    if (state.stage !== 'refused' || value === undefined) return
-    for (const each of [...this.entries.at.waiting.ofBatch(batch).deletes])
-      // A put that the owners have lost is sent again, and its deletes may have left by then.
-      if (!each.mayBeStoredElsewhere) this.refused(each, state.reason, undefined)
-  }
-
-  #keepAsRefused(entry: OutboxEntry, state: Refused, failure: PutOutcome): void {
-    entry.accept()
-    this.entries.move(entry, state)
-    const callers = this.#callers.take(entry)
-    this.#storeAndShow(entry)
-    // These callers' writes are part of the refused entry, and would be sent by its `retry()`.
-    for (const { request, resolve } of callers)
-      resolve({ ...failure, request, mayHaveHappened: true })
-    const { events, options, metrics } = this.#parts
-    const error = refusalError(entry, state.reason)
-    metrics.count('outbox.refused')
-    options.logger.warn('a write was refused after its call had resolved: see peer.refused()', {
-      code: error.code
-    })
-    events.emit('write:refused', { id: idOf(entry), key: entry.key.slice(), ...error })
-    this.onNews?.()
-  }
-
-  /**
-   * Sends a refused entry again, with the same bytes and id. Resolves when that is on the disk. The
-   * deletes of a batch go with the last of its refused puts, and never without those.
-   */
-  async retry(entry: OutboxEntry): Promise<void> {
-    const { puts, deletes } = this.entries.at.refused.ofBatch(entry.batch)
-    const takesAll = entry.value === undefined ? puts.size > 0 : puts.size === 1
-    const retried = takesAll ? [...puts, ...deletes] : [entry]
-    for (const each of retried) this.#waitAgainIfRefused(each)
-    this.#rows.updateTogether(retried)
-    const saved = this.#rows.save(entry)
-    for (const { name } of retried) this.#sender.wake(name, false)
-    await saved
-  }
-
-  /** The deletes of a batch are discarded with any of its puts, since they can never be made. */
-  async discard(entry: OutboxEntry): Promise<void> {
-    const { deletes } = this.entries.at.refused.ofBatch(entry.batch)
-    const discarded = entry.value === undefined ? [entry] : [entry, ...deletes]
-    for (const each of discarded) this.#remove(each)
-    this.#rows.updateTogether(discarded)
-    this.onNews?.()
-    await this.#rows.save(entry)
-  }
-
-  /**
-   * What was refused for want of a grant goes again as soon as the ticket has one. It keeps its
-   * context, so it overwrites nothing newer.
-   */
-  ticketChanged(): void {
-    for (const entry of [...this.entries.at.refused.entries.values()]) {
-      const { state, key } = entry
-      const lackedGrant =
-        state.stage === 'refused' && state.reason === 'forbidden' && !this.entries.awaitsPuts(entry)
-      if (lackedGrant && this.#parts.tickets?.grants('write', key) === true) void this.retry(entry)
-    }
-  }
-
-  #waitAgainIfRefused(entry: OutboxEntry): void {
-    if (entry.state.stage !== 'refused') return
-    this.entries.move(entry, entry.state.before)
-    this.#show(entry)
-    this.onNews?.()
-  }
-
-  /**
-   * Takes out a write that nobody relies on. Its callers hear of the failure only when its row is
-   * deleted. Otherwise a reload could send a write of which they were told that it had failed.
-   */
-  #withdraw(entry: OutboxEntry, failure: PutOutcome): void {
-    this.invariants.assert(!entry.isAcceptedAndWaiting, 'an accepted write is never withdrawn')
-    this.entries.move(entry, asWithdrawn)
-    const callers = this.#callers.take(entry)
-    this.#storeAndShow(entry)
-    void this.#rows.save(entry).then(() => {
-      const mayHaveHappened = entry.mayBeStoredElsewhere || this.#rows.hasOrAwaitsRow(entry)
-      for (const { request, resolve } of callers) resolve({ ...failure, request, mayHaveHappened })
-    })
-  }
-
-  /**
-   * Neither the disk nor the network has taken an entry, as when the user edits offline on a full
-   * disk. The entries that it was to replace still have their rows, and take their places again.
-   */
-  #storedNowhere(entry: OutboxEntry, { code, message }: StoreError): void {
-    const restored = this.#rows.takeReplaced(entry).filter(earlier => this.#rows.isStored(earlier))
-    // The write may yet count: by an attempt, by its draft, or as part of a later edit.
-    const mayYetCount =
-      entry.mayBeStoredElsewhere ||
-      restored.some(({ stage }) => stage === 'draft') ||
-      this.#entriesBuiltOn(entry).length > 0
-    const outcome = mayYetCount ? 'indeterminate' : 'none'
-    for (const caller of this.#callers.take(entry)) {
-      const details = { requestId: caller.request }
-      if (caller.row === 'stored') caller.resolve(this.#storedHere(caller))
-      else caller.reject(new StoreError(code, message, { outcome, details }))
-    }
-    if (this.#rows.isStored(entry)) return
-    for (const earlier of restored) {
-      earlier.accept()
-      if (earlier.stage === 'draft') this.entries.move(earlier, new Waiting(true))
-      else if (!this.entries.contains(earlier)) this.entries.add(earlier)
-    }
-    this.entries.move(entry, asWithdrawn)
-    this.#storeAndShow(entry)
-    this.#sender.wake(entry.name, false)
   }
 
   // Rows.
@@ -973,8 +746,8 @@ export class Outbox implements Overlay, SendingOutbox {
       waiting.awaitsCommit = false
       // Unlike a single write, a batch does not try the network in place of the disk.
       if (unstored !== undefined && this.entries.contains(entry)) {
-        this.#waitAgainIfRefused(entry)
-        return this.#storedNowhere(entry, unstored)
+        this.failed.waitAgainIfRefused(entry)
+        return this.failed.storedNowhere(entry, unstored)
       }
       this.#sender.wake(entry.name, true)
     }
@@ -996,10 +769,6 @@ export class Outbox implements Overlay, SendingOutbox {
     this.entries.remove(earlier)
     this.#rows.replace(earlier, later)
     this.#callers.transfer(earlier, later)
-  }
-
-  #entriesBuiltOn(entry: OutboxEntry): readonly OutboxEntry[] {
-    return this.entries.of(entry.name).filter(other => isBuiltOn(other, entry))
   }
 
   #remove(entry: OutboxEntry): void {
@@ -1042,11 +811,4 @@ export class Outbox implements Overlay, SendingOutbox {
   #mustNotBeBroken(): void {
     if (this.invariants.broken !== undefined) throw this.invariants.broken
   }
-}
-
-/**
- * True if `later` is an unsent edit that was made to the value of `earlier`, and so contains it.
- */
-function isBuiltOn(later: OutboxEntry, earlier: OutboxEntry): boolean {
-  return later.stage === 'waiting' && later.number > earlier.number && later.hasSeen(earlier)
 }

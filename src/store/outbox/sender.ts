@@ -54,6 +54,20 @@ const refusalTriesMax = 12
 export interface SendingOutbox {
   readonly entries: Entries
   readonly invariants: Invariants
+  readonly failed: {
+    refused(entry: OutboxEntry, reason: RefusalReason, outcome: PutOutcome | undefined): void
+    /**
+     * An attempt has failed for a reason that may pass. Without an outcome, it never left this
+     * peer.
+     */
+    postponed(entry: OutboxEntry, outcome: PutOutcome | undefined): void
+  }
+  readonly delivered: {
+    /** A fresh read of the owners has the acknowledged entry. */
+    foundAtOwners(entry: OutboxEntry, record: WholeRecord): void
+    /** A fresh read of the owners lacks the acknowledged entry. */
+    missingAtOwners(entry: OutboxEntry, receipt: Receipt): void
+  }
   /** The options of a call that waits for the entry. */
   callersOptions(entry: OutboxEntry): CheckedRequestOptions | undefined
   /**
@@ -63,11 +77,6 @@ export interface SendingOutbox {
   markSent(entry: OutboxEntry): Promise<void> | undefined
   /** `wasSent` is true if an earlier attempt may have been stored. */
   acknowledged(entry: OutboxEntry, outcome: PutOutcome, wasSent: boolean): void
-  refused(entry: OutboxEntry, reason: RefusalReason, outcome: PutOutcome | undefined): void
-  /**
-   * An attempt has failed for a reason that may pass. Without an outcome, it never left this peer.
-   */
-  postponed(entry: OutboxEntry, outcome: PutOutcome | undefined): void
   /** A durable peer has the write of a held entry. */
   reachedServer(entry: OutboxEntry, receipt: Receipt): void
   /**
@@ -75,10 +84,6 @@ export interface SendingOutbox {
    * show what the entry had replaced.
    */
   ownersAnswered(key: Uint8Array, outcome: GetOutcome): void
-  /** A fresh read of the owners has the acknowledged entry. */
-  foundAtOwners(entry: OutboxEntry, record: WholeRecord): void
-  /** A fresh read of the owners lacks the acknowledged entry. */
-  missingAtOwners(entry: OutboxEntry, receipt: Receipt): void
 }
 
 export type SenderParts = Omit<Run, 'seal'>
@@ -250,7 +255,7 @@ export class Sender {
     for (let name = this.#urgent.shift(); name !== undefined; name = this.#urgent.shift()) {
       this.#backlog.push(name)
       const entry = this.#nextEntry(name)
-      if (entry !== undefined) this.#outbox.postponed(entry, undefined)
+      if (entry !== undefined) this.#outbox.failed.postponed(entry, undefined)
     }
   }
 
@@ -281,7 +286,8 @@ export class Sender {
     } catch (error) {
       if (this.#outbox.invariants.broken !== undefined) return
       if (!isStoreError(error) || error.code === 'ERR_INTERNAL') this.#report(error)
-      if (entry.stage === 'waiting' && !this.#isStopped) this.#outbox.postponed(entry, undefined)
+      if (entry.stage === 'waiting' && !this.#isStopped)
+        this.#outbox.failed.postponed(entry, undefined)
     }
     this.#busy.delete(name)
     this.#window.ended(bytes, this.#parts.clock.monotonicMs() - sinceMs, isDone)
@@ -334,7 +340,7 @@ export class Sender {
     const reason = refusalReasons.find(each => each === status)
     if (reason !== undefined && !this.#mayRefusalPass(entry, reason))
       return this.#refuse(entry, reason, outcome)
-    this.#outbox.postponed(entry, outcome)
+    this.#outbox.failed.postponed(entry, outcome)
     return false
   }
 
@@ -359,7 +365,7 @@ export class Sender {
     if (record !== undefined && entry.isIn(record))
       this.#outbox.acknowledged(entry, foundOutcome(this.#parts, entry), true)
     else if (wasGranted || !this.#isGranted('write', entry))
-      this.#outbox.refused(entry, reason, outcome)
+      this.#outbox.failed.refused(entry, reason, outcome)
     return true
   }
 
@@ -478,8 +484,8 @@ export class Sender {
     const mayHaveIt =
       read !== undefined &&
       (entry.isIn(read.record) || read.record.context.vector.size >= contextActorsMax)
-    if (mayHaveIt) this.#outbox.foundAtOwners(entry, read.record)
-    else this.#outbox.missingAtOwners(entry, receipt)
+    if (mayHaveIt) this.#outbox.delivered.foundAtOwners(entry, read.record)
+    else this.#outbox.delivered.missingAtOwners(entry, receipt)
     return !mayHaveIt || stage === 'delivered'
   }
 

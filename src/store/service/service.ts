@@ -149,7 +149,7 @@ export function serviceOf(peer: Lifecycle) {
     decideRefused: async (_caller: Caller, id: string, decision: 'retry' | 'discard') => {
       peer.mustRun()
       const entry = refusedEntry(peer.outbox.entries, id)
-      if (entry !== undefined) await peer.outbox[decision](entry)
+      if (entry !== undefined) await peer.outbox.failed[decision](entry)
     },
     async *export(_caller: Caller) {
       const mustRun = peer.thisRun()

@@ -350,7 +350,7 @@ async function startOn(
     renewed: (ticket, readsLess) => {
       protocol.present(ticket)
       network.redial?.()
-      outbox.ticketChanged()
+      outbox.failed.ticketChanged()
       // Each watch reads again, and so finds out whether it still may.
       if (readsLess)
         for (const changed of [...watchers.values()].flatMap(each => [...each])) changed()

@@ -4,6 +4,7 @@ import type { PlantedBug } from './planted-bugs.ts'
 const foundBy = 'simulated/scenarios/batches.test.ts'
 const tableTest = 'unit/bindings/tanstack.test.ts'
 const outbox = 'store/outbox/outbox.ts'
+const failedWrites = 'store/outbox/failed-writes.ts'
 const sender = 'store/outbox/sender.ts'
 const sendOrder = 'store/outbox/send-order.ts'
 
@@ -94,7 +95,7 @@ export const batchBugs: readonly PlantedBug[] = [
   {
     name: 'delete-outlives-discarded-put',
     breaks: 'the delete of a discarded move can still be retried, and loses the card',
-    file: outbox,
+    file: failedWrites,
     find: '[entry] : [entry, ...deletes]',
     replace: '[entry] : [entry]',
     foundBy
@@ -118,7 +119,7 @@ export const batchBugs: readonly PlantedBug[] = [
   {
     name: 'waiting-delete-not-listed',
     breaks: 'the deletes of a refused move are not listed with it',
-    file: outbox,
+    file: failedWrites,
     find: 'if (!each.mayBeStoredElsewhere) this.refused',
     replace: 'if (each.mayBeStoredElsewhere) this.refused',
     foundBy
@@ -134,10 +135,10 @@ export const batchBugs: readonly PlantedBug[] = [
   {
     name: 'refused-write-holds-all-back',
     breaks: 'a refused write stops the writes of every other list',
-    file: outbox,
-    find: "this.#storeAndShow(entry)\n    // These callers'",
+    file: failedWrites,
+    find: "this.#steps.storeAndShow(entry)\n    // These callers'",
     replace:
-      "this.#storeAndShow(entry)\n    this.entries.at.waiting.order.add(entry)\n    // These callers'",
+      "this.#steps.storeAndShow(entry)\n    this.#entries.at.waiting.order.add(entry)\n    // These callers'",
     foundBy
   },
   {

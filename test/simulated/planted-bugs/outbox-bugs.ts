@@ -115,9 +115,9 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'lost-write-not-sent-again',
     breaks: 'a device gives up the last copy of its write to a server that has lost it',
-    file: 'store/outbox/outbox.ts',
-    find: 'else if (!entry.isIn(record)) this.#sender.verifySoon(entry)',
-    replace: 'else if (!entry.isIn(record)) this.#remove(entry)',
+    file: 'store/outbox/delivered-writes.ts',
+    find: 'else if (!entry.isIn(record)) this.#steps.sender.verifySoon(entry)',
+    replace: 'else if (!entry.isIn(record)) this.#steps.remove(entry)',
     foundBy
   },
   {
@@ -140,15 +140,15 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'refusal-takes-nothing-along',
     breaks: 'edits that contain a refused one are not refused with it',
-    file: 'store/outbox/outbox.ts',
-    find: 'const later = this.#entriesBuiltOn(entry)',
-    replace: 'const later = this.#entriesBuiltOn(entry).slice(0, 0)',
+    file: 'store/outbox/failed-writes.ts',
+    find: 'const later = this.#entries.builtOn(entry)',
+    replace: 'const later = this.#entries.builtOn(entry).slice(0, 0)',
     foundBy: byRefusals
   },
   {
     name: 'expired-login-discards',
     breaks: 'a week of offline work is thrown away when the login has expired',
-    file: 'store/outbox/outbox.ts',
+    file: 'store/outbox/failed-writes.ts',
     find: '!state.isAccepted) return this.#withdraw',
     replace: "(!state.isAccepted || reason === 'forbidden')) return this.#withdraw",
     foundBy: byRefusals
@@ -172,7 +172,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'repeated-write-is-given-up',
     breaks: 'a repeated write that its owners have lost counts as deleted',
-    file: 'store/outbox/outbox.ts',
+    file: 'store/outbox/delivered-writes.ts',
     find: 'willNotBeResent && !isTooYoungToBeReaped(this.#parts, entry)',
     replace: '!receipt.isUnreadResend',
     foundBy
@@ -188,7 +188,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'expired-write-is-given-up',
     breaks: 'the value that an expired write had replaced comes back with a restored server',
-    file: 'store/outbox/outbox.ts',
+    file: 'store/outbox/delivered-writes.ts',
     find: 'receipt.isSpareCopy && entry.hasExpiredIn(record)',
     replace: 'false',
     foundBy

@@ -498,9 +498,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'gone-disk-not-noticed',
     breaks: 'a peer treats the loss of its storage as single failed calls',
     file: 'store/engine/driver.ts',
-    find: 'if (isStoreError(error) && goneCodes.has(code)) this.#parts.storageGone(error)',
-    replace:
-      "if (isStoreError(error) && code === 'ERR_STORE_LOCKED') this.#parts.storageGone(error)",
+    find: 'goneCodes.has(error.code)',
+    replace: "goneCodes.has(error.code) && error.code === 'ERR_STORE_LOCKED'",
     foundBy: 'simulated/scenarios/settling.test.ts'
   },
   {

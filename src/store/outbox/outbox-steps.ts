@@ -1,0 +1,32 @@
+/** What the outbox shares with the files that handle its failed and its delivered writes. */
+import type { WholeRecord } from '../../core/versions/record.ts'
+import type { PutOutcome } from '../../protocol/machine/effect.ts'
+import type { Caller, Callers } from './callers.ts'
+import type { Entries } from './entries.ts'
+import type { OutboxEntry } from './entry.ts'
+import type { Invariants } from './invariants.ts'
+import type { OutboxRows } from './outbox-rows.ts'
+import type { Sender } from './sender.ts'
+
+export interface OutboxSteps {
+  readonly entries: Entries
+  readonly rows: OutboxRows
+  readonly callers: Callers
+  readonly sender: Sender
+  readonly invariants: Invariants
+  /** See `Outbox.isEnding`. */
+  isEnding(): boolean
+  /** Calls `Outbox.onNews`. */
+  tellNews(): void
+  /** The local view follows the entry. */
+  show(entry: OutboxEntry): void
+  /** The entry's row and the local view follow it. */
+  storeAndShow(entry: OutboxEntry): void
+  remove(entry: OutboxEntry): void
+  /** `later` has seen `earlier`, and takes its place. */
+  replace(earlier: OutboxEntry, later: OutboxEntry): void
+  /** Tells the local view that the owners have the write in this record. */
+  confirm(key: Uint8Array, record: WholeRecord): void
+  /** The outcome for a caller whose write is on this device's disk. */
+  storedHere(caller: Caller): PutOutcome
+}
