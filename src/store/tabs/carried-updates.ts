@@ -27,6 +27,8 @@ interface OpenUpdate {
    * of its own.
    */
   readonly isPlain: boolean
+  /** Aborts when its call has ended. */
+  readonly ended: AbortController
   /** Its write, which every leader gets. */
   first?: Promise<PlannedWrite>
   offer?: UpdateRound
@@ -63,6 +65,7 @@ export class CarriedUpdates {
     const update: OpenUpdate = {
       name: toMapKey(key),
       decide,
+      ended: new AbortController(),
       isPlain: mayWait && request.named.length === 0
     }
     const asked = { ...sent }
@@ -96,6 +99,7 @@ export class CarriedUpdates {
       })
     } finally {
       unsubscribe?.()
+      update.ended.abort()
       this.#open.delete(update)
     }
   }
@@ -122,7 +126,9 @@ export class CarriedUpdates {
       update.first.catch(() => undefined)
     }
     void last.then(write => {
-      this.#tab.unawaited(this.#tab.calls.run('hurry', [key, write]))
+      // If the update is refused, no later leader may get its write.
+      const { signal } = head.ended
+      this.#tab.unawaited(this.#tab.calls.run('hurry', [key, write], { signal }))
       if (write !== undefined) told.resolve(write)
     })
   }

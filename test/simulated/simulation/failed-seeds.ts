@@ -741,5 +741,11 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     operations: 300,
     tabs: true,
     found: 'the draft of a resent delete deleted the edit that had followed it'
+  },
+  {
+    seed: 4900124,
+    operations: 300,
+    tabs: true,
+    found: 'a woken tab handed over the write of an update that had been refused'
   }
 ]
