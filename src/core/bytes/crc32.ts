@@ -3,9 +3,6 @@
  * against forgery.
  */
 
-/** Shorter inputs gain nothing from reading words. */
-const wordwiseBytesMin = 256
-
 const ieee = rawCrc(0xedb88320)
 
 /** CRC-32 (IEEE 802.3, as in zip and PNG) of `bytes`, as an unsigned 32-bit integer. */
@@ -22,28 +19,32 @@ export function crc32(bytes: Uint8Array): number {
  */
 export function rawCrc(polynomial: number): (bytes: Uint8Array, initial: number) => number {
   const tables = new Int32Array(8 * 256)
-  const lookUp = (table: number, byte: number): number =>
-    tables[table * 256 + (byte & 0xff)] as number
-  const ofWord = (table: number, word: number): number =>
-    lookUp(table + 3, word) ^
-    lookUp(table + 2, word >>> 8) ^
-    lookUp(table + 1, word >>> 16) ^
-    lookUp(table, word >>> 24)
   // Each table continues the one before it by eight more bits.
   for (let at = 0; at < tables.length; at++) {
     let rest = tables[at - 256] ?? at
     for (let bit = 0; bit < 8; bit++) rest = (rest >>> 1) ^ (rest & 1 ? polynomial : 0)
     tables[at] = rest
   }
-  return (bytes, initial) => {
-    let crc = initial
-    let at = 0
-    if (bytes.length >= wordwiseBytesMin) {
-      const words = new DataView(bytes.buffer, bytes.byteOffset)
-      for (; at + 8 <= bytes.length; at += 8)
-        crc = ofWord(4, crc ^ words.getInt32(at, true)) ^ ofWord(0, words.getInt32(at + 4, true))
-    }
-    for (; at < bytes.length; at++) crc = lookUp(0, crc ^ (bytes[at] as number)) ^ (crc >>> 8)
-    return crc
-  }
+  return (bytes, initial) => continued(tables, bytes, initial)
+}
+
+function continued(tables: Int32Array, bytes: Uint8Array, initial: number): number {
+  let crc = initial
+  let at = 0
+  for (; at + 8 <= bytes.length; at += 8)
+    crc =
+      lookUp(tables, 7, crc ^ (bytes[at] as number)) ^
+      lookUp(tables, 6, (crc >>> 8) ^ (bytes[at + 1] as number)) ^
+      lookUp(tables, 5, (crc >>> 16) ^ (bytes[at + 2] as number)) ^
+      lookUp(tables, 4, (crc >>> 24) ^ (bytes[at + 3] as number)) ^
+      lookUp(tables, 3, bytes[at + 4] as number) ^
+      lookUp(tables, 2, bytes[at + 5] as number) ^
+      lookUp(tables, 1, bytes[at + 6] as number) ^
+      lookUp(tables, 0, bytes[at + 7] as number)
+  for (; at < bytes.length; at++) crc = lookUp(tables, 0, crc ^ (bytes[at] as number)) ^ (crc >>> 8)
+  return crc
+}
+
+function lookUp(tables: Int32Array, table: number, byte: number): number {
+  return tables[table * 256 + (byte & 0xff)] as number
 }
