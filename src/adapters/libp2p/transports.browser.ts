@@ -25,6 +25,9 @@ export function browserTransports(
     afterTurn,
     loadMesh: async needs => (await loadMembers()).createMesh(needs),
     load: async ({ role, iceServers, webSocketPaths }) => {
+      // The protocol has just started in this task. With the start of libp2p, it would hold a page
+      // for over 50 ms. jsdom draws nothing, and the channel would keep its process alive.
+      if ('indexedDB' in globalThis) await new Promise<void>(afterTurn)
       const others = async (): Promise<readonly TransportFactory[]> =>
         (await loadMembers()).memberTransports(iceServers)
       return [
