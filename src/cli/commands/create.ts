@@ -1,6 +1,7 @@
 /** `dynamesh create`: writes the starter app into a new folder. */
 import { createApp } from '../create/create-app.ts'
 import type { Command } from '../invocation/command.ts'
+import { shellQuoted } from '../invocation/invocation-text.ts'
 import { commonFlags } from '../invocation/shared-flags.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { printable, printableJson } from '../terminal/escape.ts'
@@ -23,13 +24,18 @@ export const createCommand: Command = {
     const given = invocation.argument('FOLDER') ?? ''
     const folder = namedPath(terminal, given)
     const cluster = await createApp(folder, terminal.interrupted)
-    const word = /^[\w./~-]+$/.test(given) ? given : JSON.stringify(given)
     await terminal.print(
       invocation.switch('json')
         ? printableJson({ folder, cluster })
         : `The app is in ${printable(folder)}. To run it:\n\n` +
-            `  cd ${printable(word)}\n  npm install\n  npm run dev`
+            `  cd ${printable(typedFolder(given))}\n  npm install\n  npm run dev`
     )
     return exitCode.ok
   }
+}
+
+/** Double quotes work on Windows too, but a POSIX shell expands some characters inside them. */
+export function typedFolder(folder: string): string {
+  if (/^[\w./~-]+$/.test(folder)) return folder
+  return /[$`!"]/.test(folder) ? shellQuoted(folder) : JSON.stringify(folder)
 }

@@ -38,9 +38,10 @@ async function mustBeEmpty(folder: string): Promise<void> {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return []
     throw new StoreError('ERR_IO', `${folder} cannot be used: ${reason(cause)}.`, { cause })
   })
-  // A fresh `git init` leaves nothing to overwrite.
-  if (names.some(name => name !== '.git'))
-    throw usageError(`${folder} is not empty. Name a new folder, or an empty one.`)
+  // A fresh `git init`, or a look with the Finder, leaves nothing to overwrite.
+  const found = names.find(name => name !== '.git' && name !== '.DS_Store')
+  if (found !== undefined)
+    throw usageError(`${folder} is not empty: it has ${found}. Name a new folder, or an empty one.`)
 }
 
 async function starterFiles(name: string): Promise<readonly (readonly [string, string])[]> {

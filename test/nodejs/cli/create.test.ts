@@ -1,23 +1,25 @@
 /** What `dynamesh create` refuses. `test/e2e/tutorial.test.ts` runs the app that it writes. */
+import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { typedFolder } from '../../../src/cli/commands/create.ts'
 import { appName } from '../../../src/cli/create/create-app.ts'
 import { readText } from '../../setup/project.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
 
 test.each([
-  ['a folder that is not empty', '.', 64, 'is not empty'],
+  ['a folder that is not empty', '.', 64, 'is not empty: it has .notes'],
   ['a file', '.notes', 74, 'is no folder'],
   ['an empty name', '', 64, 'A path is empty']
 ])('%s is refused, and nothing is written', async (_what, name, code, said) => {
   const folder = mkdtempSync(join(tmpdir(), 'dynamesh-create-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
-  writeFileSync(join(folder, '.notes'), 'mine')
+  for (const file of ['.DS_Store', '.notes']) writeFileSync(join(folder, file), 'mine')
   const result = await runCommand(['create', name], { folder })
   expect(result).toMatchObject({ code, stderr: expect.stringContaining(said) })
-  expect(readdirSync(folder)).toEqual(['.notes'])
+  expect(readdirSync(folder).toSorted()).toEqual(['.DS_Store', '.notes'])
 })
 
 test.each([
@@ -27,6 +29,14 @@ test.each([
 ])('the name of the folder %j becomes one that fits npm, code and a cluster', (folder, name) => {
   expect(appName(folder)).toBe(name)
 })
+
+test.each(['my-app', "Ada's Shop", 'cost$HOME', 'the "best" `app`'])(
+  'a shell reads the folder %j back from the cd that is printed',
+  folder => {
+    const line = `printf %s ${typedFolder(folder)}`
+    expect(execFileSync('sh', ['-c', line], { encoding: 'utf8' })).toBe(folder)
+  }
+)
 
 test('the starter asks for the versions that this project is tested with', () => {
   const versionsIn = (file: string): Record<string, string | undefined> => {
