@@ -41,6 +41,12 @@ test('the site finds a page by search, fits a phone, and has llms.txt', long, as
   )
   expect(loaded.filter(url => !url.startsWith(site))).toEqual([])
 
+  await page.goto(`${site}docs/reference/options.html`)
+  const cell = page.getByRole('cell', { name: 'required' }).first()
+  expect(await cell.evaluate(shown => getComputedStyle(shown, '::before').content)).toMatch(
+    /default/
+  )
+
   const read = (path: string): string => readFileSync(join(outDir, path), 'utf8')
   const listed = [...read('llms.txt').matchAll(/^- \[.*?\]\((.*?)\)/gm)]
   expect(listed.length).toBeGreaterThan(40)

@@ -71,6 +71,20 @@ function adaptToRepository(markdown: MarkdownRenderer): void {
       .replace(/\]\([./]*src\/cli\/deploy\/[^)]+/g, '$&.txt')
   })
 
+  // On a phone the cells of a row stand below each other, so each needs the name of its column.
+  markdown.core.ruler.push('column-names', ({ tokens }) => {
+    let names: string[] = []
+    let column = 0
+    for (const [index, token] of tokens.entries()) {
+      if (token.type === 'table_open') names = []
+      if (token.type === 'tr_open') column = 0
+      if (token.type === 'th_open') names.push(tokens[index + 1]?.content.replaceAll('`', '') ?? '')
+      if (token.type !== 'td_open') continue
+      const name = names[column++] ?? ''
+      if (column > 1 && names.length > 2 && name !== '') token.attrSet('data-column', name)
+    }
+  })
+
   // Vue would evaluate `{{` in a piece of code.
   rules['code_inline'] = (tokens, index) =>
     `<code v-pre>${escapeHtml(tokens[index]?.content ?? '')}</code>`
