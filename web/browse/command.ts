@@ -16,10 +16,7 @@ export interface NamesPage {
 
 const passKey = 'dynamesh:pass'
 
-/**
- * Moves the pass from the address into this tab's session, so that it stays neither in the history
- * nor on a shared screen.
- */
+/** Moves the pass from the address into this tab's session, so that a shared screen lacks it. */
 export function takePass(): void {
   const pass = new URLSearchParams(location.hash.slice(1)).get('pass')
   if (pass === null) return

@@ -51,6 +51,8 @@ export function ValueEditor({ keyName, open, draft }: ValueEditorProps) {
         class='input editor-text'
         rows={Math.min(12, Math.max(4, draft.text.split('\n').length + 1))}
         spellcheck={false}
+        // The browser would save the value to its disk, to restore the tab.
+        autocomplete='off'
         readOnly={isReading}
         value={draft.text}
         onInput={event => draft.edit(event.currentTarget.value)}
