@@ -85,6 +85,7 @@ test('two windows share tasks and photos', async () => {
   await ben.attachPhoto('Buy tea')
   await ada.seesPhoto()
   await ada.sees('on the server')
+  expect(server?.output).not.toMatch(/dependency scan|^\s+at /m)
 })
 
 test('an edit of a component is shown without a reload', async () => {
@@ -164,7 +165,24 @@ test('the routes refuse who is not logged in, and the key is not served', async 
   expect(await status('/api/ticket/any', { 'x-user': 'ada' }, 'POST')).toBe(401)
   expect(await status('/api/ticket/any', { 'x-user': 'ada', cookie }, 'POST')).toBe(401)
   expect(await status('/api/ticket/any', { cookie }, 'POST')).toBe(401)
+  for (const peerId of ['any', 'a:b', '%F0%9F%8D%B5'])
+    expect(await status(`/api/ticket/${peerId}`, { 'x-user': 'ben', cookie }, 'POST')).toBe(400)
   expect(await status(`/@fs${app}/data/key`, {})).toBe(403)
+})
+
+test('signing out asks about what is not saved, and leaves no task and no login', async () => {
+  const { page } = ben
+  const button = page.getByRole('button', { name: 'Sign out' })
+  await ben.sees('That task is done.')
+  page.once('dialog', dialog => void dialog.dismiss())
+  await button.click()
+  await ben.seesDone('Bake a cake')
+  page.once('dialog', dialog => void dialog.accept())
+  await button.click()
+  await ben.sees('Sample login')
+  const databases = await page.evaluate(() => indexedDB.databases())
+  expect([databases, await page.evaluate(() => localStorage.length)]).toEqual([[], 0])
+  expect((await page.request.get(`${url}/api/session`)).status()).toBe(401)
 })
 
 test('the sample login does not reach production', async () => {

@@ -1,4 +1,5 @@
 /** Builds the page and its service worker into `dist/`. */
+import { resolve } from 'node:path'
 import react from '@vitejs/plugin-react'
 import { defineConfig, type Plugin } from 'vite'
 
@@ -26,7 +27,7 @@ export default defineConfig({
     emptyOutDir: true,
     chunkSizeWarningLimit: 1200, // the network code, which loads after the page is drawn
     rolldownOptions: {
-      input: { index: 'page/index.html', worker: 'page/service-worker.ts' },
+      input: { index: resolve('page/index.html'), worker: resolve('page/service-worker.ts') },
       output: {
         entryFileNames: ({ name }) =>
           name === 'worker' ? 'service-worker.js' : 'assets/[name]-[hash].js'

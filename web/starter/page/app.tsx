@@ -1,11 +1,13 @@
 /** The list of tasks. An edit is on the screen at once, so the page keeps no copy of the data. */
 import { useEntries, useSyncState } from 'dynamesh/react'
-import type { Device } from './device.ts'
+import { signOut, type Device } from './device.ts'
 import { Problems } from './problems.tsx'
 import { TaskRow } from './task-row.tsx'
 
 export function App({ device }: { device: Device }) {
   const { entries, isKnown, error } = useEntries(device.tasks)
+  // One watch of the list is far cheaper than a `useEntry` in each row.
+  const takers = new Map(useEntries(device.takers).entries.map(({ id, value }) => [id, value]))
   const sync = useSyncState(device.actions)
 
   function add(form: FormData) {
@@ -21,6 +23,7 @@ export function App({ device }: { device: Device }) {
         <h1>Tasks</h1>
         <output>{sync}</output>
         <a href='/login'>{device.user}</a>
+        <button onClick={() => signOut(device)}>Sign out</button>
       </header>
       <Problems device={device} />
       <form action={add}>
@@ -30,7 +33,7 @@ export function App({ device }: { device: Device }) {
       {!isKnown && <p>{error?.message ?? 'Loading'}</p>}
       <ul>
         {entries.map(({ id, value }) => (
-          <TaskRow key={id} device={device} id={id} task={value} />
+          <TaskRow key={id} device={device} id={id} task={value} taker={takers.get(id)} />
         ))}
       </ul>
     </>

@@ -20,6 +20,7 @@ export async function openDevice() {
       const response = await fetch(`/api/ticket/${peerId}`, { method: 'POST', headers, signal })
       // Unsent edits stay in this browser, and are sent after the user's next login.
       if (response.status === 401) location.assign('/login')
+      if (response.status === 400) throw new Error(await response.text())
       if (!response.ok) throw new Error(`The ticket route answered ${response.status}.`)
       return response.text()
     }
@@ -32,6 +33,17 @@ export async function openDevice() {
     actions: actionsOf<AppActions>(peer, user),
     files: await openFiles({ storage, url: '/files', user, peer, headers: () => headers })
   }
+}
+
+/** Deletes the user's data from this browser. The login ends last, because delivering needs it. */
+export async function signOut({ peer, actions, files }: Device) {
+  const hasUnsent =
+    actions.sync().snapshot() !== 'on the server' || files.uploads().snapshot().unsent.length > 0
+  if (hasUnsent && !confirm('Some changes may not be on the server. Sign out anyway?')) return
+  await files.forget({ force: hasUnsent })
+  await peer.forget({ force: hasUnsent })
+  localStorage.removeItem(cluster)
+  location.assign('/logout')
 }
 
 /** The browser remembers the last answer, so that the app opens offline. */

@@ -5,7 +5,7 @@ import type { Device } from './device.ts'
 
 export function Problems({ device: { peer, actions, files } }: { device: Device }) {
   const writes = useRefused(peer)
-  const { refused } = useActions(actions)
+  const { refused, error } = useActions(actions)
   const { unsent } = useSyncExternalStore(files.uploads().subscribe, files.uploads().snapshot)
 
   // Any call that fails ends here, so the components need no `catch`.
@@ -23,6 +23,7 @@ export function Problems({ device: { peer, actions, files } }: { device: Device 
       {writes.map(write => (
         <Problem key={write.id} text={write.error.message} dismiss={() => write.discard()} />
       ))}
+      {error && <p role='alert'>{error.message}</p>}
       {refused.map(({ id, reason }) => (
         <Problem key={id} text={reason} dismiss={() => actions.dismiss(id)} />
       ))}

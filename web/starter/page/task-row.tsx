@@ -1,12 +1,18 @@
 /** One task: edits that merge, an action that the server decides, and a photo. */
 import { useFile } from 'dynamesh/files/react'
-import { useActions, useEntry } from 'dynamesh/react'
+import { useActions } from 'dynamesh/react'
 import type { Task } from '../model.ts'
 import type { Device } from './device.ts'
 
-export function TaskRow({ device, id, task }: { device: Device; id: string; task: Task }) {
-  const { tasks, takers, actions, files } = device
-  const taker = useEntry(takers, id).value
+interface Props {
+  device: Device
+  id: string
+  task: Task
+  taker: string | undefined
+}
+
+export function TaskRow({ device, id, task, taker }: Props) {
+  const { tasks, actions, files } = device
   const isAsking = useActions(actions).waiting.some(({ input }) => input.id === id)
   const photo = useFile(files, task.photo)
 

@@ -1,5 +1,5 @@
 /** The app server, in development and in production: tickets, files and actions. */
-import { authorityOf, issueTicket, type Peer } from 'dynamesh'
+import { authorityOf, isStoreError, issueTicket, type Peer } from 'dynamesh'
 import { actionGrants, serveActions } from 'dynamesh/actions'
 import { filesHandler, folderStorage } from 'dynamesh/files/server'
 import { nodejsListener } from 'dynamesh/http'
@@ -8,7 +8,7 @@ import { cluster } from '../model.ts'
 import { defineActions, grantsOf } from './rules.ts'
 
 export interface Login {
-  /** Serves `/login`, and leads back to `/` afterwards. */
+  /** Serves `/login`, which leads back to `/`, and `/logout`. */
   routes: Router
   /** The id of the user who is logged in, if there is one. */
   userOf(request: Request): string | undefined
@@ -41,8 +41,13 @@ export function startApp(peer: Peer, key: string, login: Login, uploadFolder: st
       const caller = callerOf(request)
       if (caller === undefined) return void response.sendStatus(401)
       const { peerId } = request.params
-      const grants = [...caller.grants, ...actionGrants(caller.user, peerId)]
-      response.type('text').send(issueTicket(key, { cluster, peerId, grants }))
+      try {
+        const grants = [...caller.grants, ...actionGrants(caller.user, peerId)]
+        response.type('text').send(issueTicket(key, { cluster, peerId, grants }))
+      } catch (error) {
+        if (!isStoreError(error) || error.code !== 'ERR_OPTIONS') throw error
+        response.status(400).type('text').send(error.message)
+      }
     })
     .all('/files/*path', nodejsListener(files))
 

@@ -25,7 +25,8 @@ export const sampleLogin: Login = {
     .get('/login', (_request, response) => void response.send(page))
     .get('/login/:user', (request, response) => {
       response.cookie('sample-user', request.params.user, { maxAge: 30 * 86_400_000 }).redirect('/')
-    }),
+    })
+    .get('/logout', (_request, response) => response.clearCookie('sample-user').redirect('/login')),
   userOf: request =>
     users.find(user => request.get('cookie')?.split('; ').includes(`sample-user=${user}`))
 }
