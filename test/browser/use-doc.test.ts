@@ -5,7 +5,9 @@
 import { createElement, StrictMode } from 'react'
 import { flushSync } from 'react-dom'
 import { createRoot } from 'react-dom/client'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, expectTypeOf, onTestFinished, test } from 'vitest'
+import type { Awareness } from 'y-protocols/awareness'
+import type { Doc } from 'yjs'
 import { createPeer, type KeyInput, type Peer } from '../../src/entry/browser-split.ts'
 import { useDoc, type OpenDoc } from '../../src/entry/yjs-react.ts'
 
@@ -75,4 +77,13 @@ test('a component keeps its document for as long as its key, and saves it when i
   await expect
     .poll(() => [drawn.at(-1)?.sync, drawn.at(-1)?.error?.code, told])
     .toEqual(['refused', 'ERR_VALUE_MALFORMED', ['Ben ERR_VALUE_MALFORMED']])
+})
+
+test('a test of isLoaded or of doc tells the compiler that the document is there', () => {
+  expectTypeOf(
+    ({ doc, isLoaded }: ReturnType<typeof useDoc>) => isLoaded && doc
+  ).returns.toEqualTypeOf<Doc | false>()
+  expectTypeOf(
+    ({ doc, awareness }: ReturnType<typeof useDoc>) => doc !== undefined && awareness
+  ).returns.toEqualTypeOf<Awareness | false>()
 })

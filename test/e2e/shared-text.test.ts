@@ -79,5 +79,16 @@ test('two users type into one CodeMirror, see where the other is, and lose nothi
   await otherTab.keyboard.type(' Serve.')
   await shows(ada, 'Broth: Boil water. Add salt. Stir. Serve.[Ada]')
   await says(otherTab, 'on the server')
+
+  // Ada's device has never seen the next note.
+  await ada.getByRole('button', { name: 'Go offline' }).click()
+  await ada.getByRole('button', { name: 'Next note' }).click()
+  await shows(ada, '')
+  await ada.locator('.cm-content').click()
+  await ada.keyboard.type('Bread')
+  await says(ada, 'waiting for the network')
+  await otherTab.close()
+  await ada.reload()
+  await shows(ben, 'Bread')
   expect(errors).toEqual([])
 })

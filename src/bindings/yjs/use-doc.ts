@@ -28,7 +28,10 @@ export interface OpenDoc {
   readonly doc: Doc | undefined
   /** Who has the document open, with their cursors. It comes and goes with `doc`. */
   readonly awareness: Awareness | undefined
-  /** True once the stored document has been applied. */
+  /**
+   * True once the stored document has been applied. Offline it stays false for a document that this
+   * device has never seen, such as a new one. `doc` takes edits before that, and the two merge.
+   */
   readonly isLoaded: boolean
   /** True while `doc` has what the servers have, and follows their changes. */
   readonly isCaughtUp: boolean
@@ -49,6 +52,11 @@ export interface OpenDoc {
   readonly error: StoreError | undefined
 }
 
+/** A test of `doc`, `awareness` or `isLoaded` tells the compiler that the first two are there. */
+type DocOrNone =
+  | { readonly doc: Doc; readonly awareness: Awareness }
+  | { readonly doc: undefined; readonly awareness: undefined; readonly isLoaded: false }
+
 interface Opened {
   readonly peer: Peer
   readonly name: string
@@ -63,7 +71,7 @@ const closed = {
   isDeleted: false,
   sync: undefined,
   error: undefined
-}
+} as const
 const neverChanges = () => (): void => undefined
 
 /**
@@ -77,7 +85,7 @@ export function useDoc(
   peer: Peer | undefined,
   key: KeyInput | undefined,
   { user, onError }: UseDocOptions = {}
-): OpenDoc {
+): OpenDoc & DocOrNone {
   const name = key === undefined ? undefined : toMapKey(keyBytes(key))
   const [last, setLast] = useState<Opened>()
   const stopReason = useStopped(peer)
@@ -125,5 +133,7 @@ export function useDoc(
     () => closed
   )
   const stopped = stopReason && { sync: 'refused' as const, error: stopReason }
-  return { doc: opened?.doc, awareness: opened?.awareness, ...shown, ...stopped }
+  return opened === undefined
+    ? { doc: undefined, awareness: undefined, ...closed, ...stopped }
+    : { doc: opened.doc, awareness: opened.awareness, ...shown, ...stopped }
 }

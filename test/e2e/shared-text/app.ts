@@ -11,12 +11,12 @@ const peer = await createPeer(JSON.parse(query.get('options') ?? '') as PeerOpti
 
 function Note() {
   const [id, setId] = useState('first')
-  const { doc, awareness, isLoaded, sync } = useDoc(peer, ['notes', id], {
+  const { doc, awareness, sync } = useDoc(peer, ['notes', id], {
     user: { name: query.get('user'), color: '#30bced' }
   })
   const parent = useRef<HTMLDivElement>(null)
   useEffect(() => {
-    if (doc === undefined || !isLoaded || parent.current === null) return undefined
+    if (doc === undefined || parent.current === null) return undefined
     const text = doc.getText()
     const view = new EditorView({
       parent: parent.current,
@@ -24,7 +24,7 @@ function Note() {
       extensions: [yCollab(text, awareness)]
     })
     return () => view.destroy()
-  }, [doc, awareness, isLoaded])
+  }, [doc, awareness])
   return createElement(
     'main',
     null,
