@@ -440,7 +440,8 @@ export interface ErrorTable {
   ERR_USAGE: 'UsageError'
   /**
    * On the command line, the key has no value, or the chosen sibling is a delete. Over HTTP, a
-   * route or a collection may also be missing.
+   * route or a collection may also be missing. For actions and derived lists, the message names an
+   * action or a group that the back end does not know.
    * @remedy Check the key with `dynamesh keys`. In a program, such a key has empty `values` and is
    * no error.
    */

@@ -7,6 +7,7 @@ import { grantsMax } from '../../core/limits.ts'
 import { grantsKey, grantsList, type Grant, type Right } from '../../core/members/grants.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
 import { grantOf, limitsIn } from '../../support/grant-input.ts'
+import { namedKey, namedList } from '../../support/key-names.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import type { User } from './accounts.ts'
 import { Refusal } from './failures.ts'
@@ -44,13 +45,13 @@ export function mustGrantKey(
 ): void {
   const missing = rights.find(right => !grantsKey(grants, right, key))
   if (missing !== undefined)
-    throw new StoreError('ERR_FORBIDDEN', `This login has no grant to ${missing} this key.`)
+    throw new StoreError('ERR_FORBIDDEN', `This login has no grant to ${missing} ${namedKey(key)}.`)
 }
 
 /** Throws `ERR_FORBIDDEN` unless the login may read all items of the list. */
 export function mustGrantList({ grants }: Login, list: Uint8Array): void {
   if (!grantsList(grants, listPrefix(list)))
-    throw new StoreError('ERR_FORBIDDEN', 'This login has no grant to read this list.')
+    throw new StoreError('ERR_FORBIDDEN', `This login has no grant to read ${namedList(list)}.`)
 }
 
 function checked(given: unknown): Login {

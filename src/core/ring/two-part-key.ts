@@ -17,6 +17,11 @@ export function listPrefix(list: Uint8Array): Uint8Array {
   return concatBytes(Uint8Array.of(MARK, list.length >> 8, list.length), list)
 }
 
+/** The reverse of {@link listPrefix}. */
+export function listOfPrefix(prefix: Uint8Array): Uint8Array {
+  return prefix.subarray(headBytes)
+}
+
 /** The key of an item. */
 export function itemKey(list: Uint8Array, item: Uint8Array): Uint8Array {
   return concatBytes(listPrefix(list), item)

@@ -17,10 +17,12 @@ import {
   type Right
 } from '../../core/members/grants.ts'
 import { checkTicket, type TicketTerms } from '../../core/members/ticket.ts'
+import { listOfPrefix } from '../../core/ring/two-part-key.ts'
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { metaKey } from '../../protocol/machine/storage-layout.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 import type { Platform } from '../runtime/platform.ts'
+import { namedKey, namedList } from '../../support/key-names.ts'
 import { reasonOf, textOf, utf8 } from '../../support/text.ts'
 import type { TicketInfo } from '../api/access.ts'
 import { lastRunKey } from '../disk/last-run-key.ts'
@@ -207,7 +209,8 @@ export class TicketHolder {
   /** Refuses what the owners would refuse, also offline. */
   mustGrant(right: Right | 'list', key: Uint8Array): void {
     if (this.grants(right, key)) return
-    const what = right === 'list' ? 'read this list' : `${right} this key`
+    const what =
+      right === 'list' ? `read ${namedList(listOfPrefix(key))}` : `${right} ${namedKey(key)}`
     throw new StoreError(
       'ERR_FORBIDDEN',
       `The ticket of this peer has no grant to ${what}. ` +

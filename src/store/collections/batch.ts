@@ -3,10 +3,11 @@
  * values when the running peer has read the keys (`requests/batch.ts`).
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
-import { StoreError } from '../../core/errors.ts'
+import { isStoreError, StoreError } from '../../core/errors.ts'
 import { batchBytesMax, batchWritesMax } from '../../core/limits.ts'
 import { keptExpiryMs } from '../../core/versions/overdue.ts'
 import { contextInput, keyBytes, mustFit, valueBytes } from '../../support/key-input.ts'
+import { namedKey } from '../../support/key-names.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { kindOf } from '../../support/text.ts'
 import type { Batch, BatchEntryOptions, BatchResult } from '../api/batch.ts'
@@ -119,8 +120,13 @@ class CollectedBatch {
         if (!isOpen) throw notSynchronous()
         if (++this.#steps > batchWritesMax) throw tooLarge()
         const writing = this.#parts.collections.writingOf(target)
-        if (writing === undefined) this.#addOfKey(kind, keyOf(target), input)
-        else this.#addOfEntry(kind, writing, input)
+        const key =
+          writing === undefined ? keyOf(target) : keyBytes(entryKey(writing.list, input[0]))
+        naming(key, () =>
+          writing === undefined
+            ? this.#addOfKey(kind, key, input)
+            : this.#addOfEntry(kind, key, writing, input)
+        )
       }
     try {
       const batch: Batch = { put: call('put'), update: call('update'), delete: call('delete') }
@@ -139,7 +145,7 @@ class CollectedBatch {
     const { asked, steps } = this.#edits[index] as Edit
     let [now, write]: [Siblings, PlannedWrite | undefined] = [siblings, undefined]
     for (const step of steps) {
-      const value = step.valueAfter(now, isKept)
+      const value = naming(asked.key, () => step.valueAfter(now, isKept))
       if (value === 'unchanged') continue
       const expiresAtMs = step.expiresAtMs ?? keptExpiryMs(now)
       write = { ...plan, value, expiresAtMs }
@@ -148,7 +154,7 @@ class CollectedBatch {
       now = own === undefined ? [] : [{ ...own, expiresAt: expiresAtMs || undefined }]
     }
     const bytes = write?.value?.length ?? 0
-    mustFit(bytes)
+    naming(asked.key, () => mustFit(bytes))
     this.#bytes += asked.key.length + bytes
     if (this.#bytes > batchBytesMax) throw tooLarge()
     const mayExist = 'context' in asked || siblings.some(({ value }) => value !== undefined)
@@ -161,11 +167,12 @@ class CollectedBatch {
 
   #addOfEntry(
     kind: keyof Batch,
+    key: Uint8Array,
     { list, formats, encode }: EntryWriting,
     [id, given, options]: readonly unknown[]
   ): void {
     const entry = entryKey(list, id)
-    const [key, format] = [keyBytes(entry), formats(id as string)]
+    const format = formats(id as string)
     const bytesOf = (siblings: Siblings, value: unknown, isKept?: boolean): Uint8Array => {
       const writer = this.#parts.editor.writer(entry, kind === 'put')
       this.#writers.push(writer)
@@ -269,6 +276,20 @@ class CollectedBatch {
     kind: 'batch write' | 'batch put' = 'batch write'
   ): number | undefined {
     return checkRequestOptions(this.#parts.link.options, kind, options).expiresAtMs
+  }
+}
+
+/** Among thousands of writes, an error must say which one it is about. */
+function naming<Result>(key: Uint8Array, work: () => Result): Result {
+  try {
+    return work()
+  } catch (error) {
+    if (!isStoreError(error)) throw error
+    const { code, message, details, cause } = error
+    throw new StoreError(code, `The batch has failed at ${namedKey(key)}: ${message}`, {
+      details,
+      cause
+    })
   }
 }
 

@@ -347,7 +347,12 @@ function sealedFor(
 
 /** Colons are escaped, so that `in('a:b')` and `in('a').in('b')` are different lists. */
 function groupOf(list: string, group: string): string {
-  return `${list}:${checkedId(group).replaceAll(/[\\:]/g, '\\$&')}`
+  if (typeof group !== 'string')
+    throw new StoreError(
+      'ERR_KEY_TYPE',
+      `in() needs the name of a group of ${JSON.stringify(list)} as a string, got ${kindOf(group)}.`
+    )
+  return `${list}:${group.replaceAll(/[\\:]/g, '\\$&')}`
 }
 
 function checkOptions<Options extends object>(name: unknown, options: Options): Options {

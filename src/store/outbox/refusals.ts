@@ -12,6 +12,7 @@ import { textOf } from '../../support/text.ts'
 import type { Entries } from './entries.ts'
 import type { OutboxEntry } from './entry.ts'
 import type { RefusalReason } from './entry-state.ts'
+import { namedKey } from '../../support/key-names.ts'
 
 /** A `StoreError` as plain data. */
 interface PlainError {
@@ -36,7 +37,7 @@ export interface RefusalNews {
 const reasons: { readonly [Each in RefusalReason]: readonly [code: ErrorCode, message: string] } = {
   forbidden: [
     'ERR_FORBIDDEN',
-    'The ticket of this device has no grant to write this key. ' +
+    'The ticket of this device has no grant to write it. ' +
       'The write is kept, and is sent when a ticket has the grant. ' +
       'Call discard() to give it up.'
   ],
@@ -63,10 +64,11 @@ export function idOf({ request, number }: OutboxEntry): string {
 }
 
 export function refusalError(
-  { mayBeStoredElsewhere }: OutboxEntry,
+  { key, mayBeStoredElsewhere }: OutboxEntry,
   reason: RefusalReason
 ): PlainError {
-  const [code, message] = reasons[reason]
+  const [code, why] = reasons[reason]
+  const message = `The write to ${namedKey(key)} was not accepted. ${why}`
   return { code, message, outcome: mayBeStoredElsewhere ? 'indeterminate' : 'none' }
 }
 

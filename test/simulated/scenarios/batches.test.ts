@@ -154,6 +154,31 @@ describe('a client', () => {
     expect(await idsOn({ cluster, device }, 'home')).toEqual(['tax'])
   })
 
+  test('names the entry, the key or the list that an error is about', async () => {
+    const { cluster, device } = await begin()
+    const other = (peer: Peer) => peer.collection('other', { of: text() })
+    const calls: readonly [(peer: Peer) => Promise<unknown>, string][] = [
+      [
+        peer => peer.batch(it => it.put(counts(peer), 'n', 'text' as never)),
+        'entry "n" of the list "u"'
+      ],
+      [peer => peer.batch(it => it.put(counts(peer), 'm', new Date() as never)), 'entry "m"'],
+      [peer => peer.batch(it => it.delete('u:note', null)), 'at the key "u:note"'],
+      [peer => peer.batch(it => it.put('cart', null, 'x')), 'no grant to write the key "cart"'],
+      [peer => other(peer).put('tea', 'x'), 'write the entry "tea" of the list "other"'],
+      [peer => other(peer).in('ada').entries(), 'no grant to read the list "other:ada"'],
+      [peer => peer.get('x'.repeat(500)), `the key "${'x'.repeat(100)}…"`],
+      [peer => peer.get(Uint8Array.of(0x80)), 'the key (no text)'],
+      [
+        async peer => other(peer).in(undefined as never),
+        'group of "other" as a string, got undefined'
+      ]
+    ]
+    for (const [call, said] of calls) await expect(cluster.ask(device, call)).rejects.toThrow(said)
+    const refused = await refusedOf(await refusedMove())
+    expect(refused.map(({ error }) => error.message).join()).toContain('"tax" of the list "u:work"')
+  })
+
   test('sends nothing of a batch that its disk does not take', async () => {
     const scene = await begin()
     const { cluster, device } = scene
