@@ -50,6 +50,7 @@ export class Deriver<Source, Value, Group> implements Derivation {
   readonly #compared = new WeakSet<ListCopy<Value>>()
   readonly #writing = new Set<Promise<void>>()
   readonly #counts = { writes: 0, errors: 0 }
+  #hasToldOfUnnamedGroup = false
   #settled: PromiseWithResolvers<void> | undefined
 
   constructor(
@@ -99,6 +100,8 @@ export class Deriver<Source, Value, Group> implements Derivation {
     return {
       'derive.lists': copies.length,
       'derive.lagging': copies.filter(({ isCurrent }) => !isCurrent).length,
+      'derive.sources': sizeOf([...this.#sources.all.values()].map(({ values }) => values)),
+      'derive.rows': sizeOf([...this.#targets.all.values()].map(({ values }) => values)),
       'derive.differing': this.#doubts.size,
       'derive.writes': this.#counts.writes,
       'derive.errors': this.#counts.errors
@@ -200,6 +203,7 @@ export class Deriver<Source, Value, Group> implements Derivation {
       return void this.#blocked.set(lagging, (this.#blocked.get(lagging) ?? new Set()).add(doubt))
     const target = this.#targets.all.get(group)
     const [held, wanted] = [target?.values.get(id), this.#wanted.get(group)?.get(id)]
+    if (target === undefined && wanted !== undefined) this.#tellOfUnnamed(group)
     const isRepeated = doubt.writes > 0 && isSameValue(doubt.written, wanted)
     const isRight = target === undefined || isSameValue(held, wanted)
     if (!isRight && isRepeated && doubt.cancelWait !== undefined) return
@@ -215,6 +219,20 @@ export class Deriver<Source, Value, Group> implements Derivation {
       this.#work()
     })
     this.#writing.add(writing)
+  }
+
+  /** Once is enough to show a wrong set-up, and an app may leave groups out on purpose. */
+  #tellOfUnnamed(group: string): void {
+    if (this.#hasToldOfUnnamedGroup) return
+    this.#hasToldOfUnnamedGroup = true
+    this.#parts.failed(
+      new StoreError(
+        'ERR_NOT_FOUND',
+        `rows has given a row for the group ${JSON.stringify(group)} of ` +
+          `${JSON.stringify(this.#options.into.list)}, which intoGroups does not name. Such rows ` +
+          'are left out until it does. This is told only once.'
+      )
+    )
   }
 
   /** The id of a row names its source. One that names none is nobody's row, and is deleted. */
@@ -248,6 +266,10 @@ export class Deriver<Source, Value, Group> implements Derivation {
     })
     this.#due.add(doubt)
   }
+}
+
+function sizeOf(lists: readonly ReadonlyMap<string, unknown>[]): number {
+  return lists.reduce((sum, { size }) => sum + size, 0)
 }
 
 function unsteady({ list }: { readonly list: string }): StoreError {

@@ -25,7 +25,8 @@ export interface DeriveOptions<Source, Value, Group = undefined> {
   /** The collection of the derived lists. Any entry in them that `rows` does not give is deleted. */
   readonly into: Lists<Value>
   /**
-   * The groups of `into` that are written. A row for any other group is left out.
+   * The groups of `into` that are written. A row for any other group is left out, and `onError` is
+   * told of the first.
    * @default the collection's own list
    */
   readonly intoGroups?: Groups | undefined
@@ -57,8 +58,9 @@ export interface Derivation {
    */
   settled(): Promise<void>
   /**
-   * Returns how many lists it follows, how many of them are not current, how many rows differ from
-   * their sources, and counts of writes and errors since the start.
+   * Returns how many lists it follows, how many of them are not current, how many sources and rows
+   * they have, how many rows differ from their sources, and counts of writes and errors since the
+   * start.
    *
    * @example console.log(derivation.metrics()['derive.differing'])
    */

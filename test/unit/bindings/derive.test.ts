@@ -57,8 +57,20 @@ test('rows follow their sources, the entries of their groups, and groups that co
   await boards.delete('a:b')
   await shows('ben')
   await derivation.settled()
-  expect(errors).toEqual([])
+  expect(errors).toMatchObject([{ code: 'ERR_NOT_FOUND' }])
   expect(derivation.metrics()).toMatchObject({ 'derive.lists': 4, 'derive.differing': 0 })
+})
+
+test('the first row for a group that intoGroups does not name is told', async () => {
+  const { cards, derivation, errors, shows } = await boardApp()
+  expect(errors).toEqual([])
+  for (const id of ['tea', 'jam']) await cards.put(id, { title: id, owner: 'ben' })
+  await cards.put('salt', { title: 'Salt', owner: 'ada' })
+  await shows('ada', 'Milk', 'Salt')
+  expect(errors).toMatchObject([{ message: expect.stringContaining('group "ben" of "mine"') }])
+  await expect
+    .poll(() => derivation.metrics(), patient)
+    .toMatchObject({ 'derive.sources': 4, 'derive.rows': 2 })
 })
 
 test('a row that somebody else has changed, added or made unreadable is mended', async () => {
