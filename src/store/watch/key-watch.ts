@@ -275,10 +275,21 @@ export class KeyWatch implements ViewWatch {
     this.#setFrom(list.isCurrent(key) ? 'owners' : 'kept')
   }
 
+  /** A ticket with fewer grants is a notice too. A read that is under way may take seconds to fail. */
+  readonly #noticed = (): void => {
+    const { peer, key, failed } = this.#parts
+    try {
+      peer.run.tickets?.mustGrant('read', key)
+      this.#notices.set()
+    } catch (error) {
+      failed(error)
+    }
+  }
+
   #listenForNotices(): void {
     const { peer } = this.#parts
     const name = watchName(this.#leaseSubject)
-    peer.watchers.set(name, new Set([this.#notices.set]))
+    peer.watchers.set(name, new Set([this.#noticed]))
     this.#endLease = () => {
       this.#endLease = undefined
       peer.watchers.delete(name)

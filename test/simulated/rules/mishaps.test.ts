@@ -274,31 +274,50 @@ test('a slow decide is not taken for a crash, though ten back ends are in it at 
   expect(await answerTo('slow')).toBe('accepted')
 })
 
-test('a page is told when its waiting action loses its grants, and it goes on when they are back', async () => {
-  const { stage, cluster, device, serve, sum, cutOff } = await staged()
-  serve(adding)
-  let isGranted = true
-  const bob: PeerId = cluster.admit(
-    () => ({ grants: isGranted ? actionGrants('bob', bob) : [{ prefix: 'other', read: true }] }),
-    { durable: false, isEntrance: false }
-  )
-  await cluster.run(3000)
+test.each([
+  ['has never read its inbox', 0],
+  ['has read its inbox', 3000]
+])(
+  'a page that %s is told when its waiting action loses its grants, and goes on when they are back',
+  async (_, readingMs) => {
+    const { stage, cluster, device, serve, sum, cutOff } = await staged()
+    serve(adding)
+    let isGranted = true
+    const bob: PeerId = cluster.admit(
+      () => ({ grants: isGranted ? actionGrants('bob', bob) : [{ prefix: 'other', read: true }] }),
+      { durable: false, isEntrance: false }
+    )
+    await cluster.run(3000)
+    const { surroundings } = stage.process(device) ?? expect.unreachable()
+    const page = await cluster.ask(
+      bob,
+      async peer => new PageActions(surroundings, peer, senderOf('bob', bob))
+    )
+    if (readingMs > 0) await cluster.run(readingMs)
+    cutOff(bob)
+    const id = await cluster.ask(bob, () => page.send('add', null))
+    isGranted = false
+    await cluster.ask(bob, peer => peer.renewTicket())
+    cluster.heal()
+    await cluster.runUntil(() => page.live().snapshot().error !== undefined)
+    expect(await cluster.runUntil(() => page.sync().snapshot() === 'refused')).toBe(true)
+    expect(page.live().snapshot()).toMatchObject({ waiting: [], error: { code: 'ERR_FORBIDDEN' } })
+    isGranted = true
+    await cluster.ask(bob, peer => peer.renewTicket().then(() => page.answer(id)))
+    expect(await sum()).toBe(1)
+  }
+)
+
+test('a page whose ticket has never had the grants is told so before it sends anything', async () => {
+  const { stage, cluster, device } = await staged()
+  const bob = await cluster.client({ grants: [{ prefix: 'other', read: true }] })
   const { surroundings } = stage.process(device) ?? expect.unreachable()
   const page = await cluster.ask(
     bob,
     async peer => new PageActions(surroundings, peer, senderOf('bob', bob))
   )
-  // The device reads its inbox.
-  await cluster.run(3000)
-  cutOff(bob)
-  const id = await cluster.ask(bob, () => page.send('add', null))
-  isGranted = false
-  await cluster.ask(bob, peer => peer.renewTicket())
-  cluster.heal()
-  await cluster.runUntil(() => page.live().snapshot().error !== undefined)
-  expect(await cluster.runUntil(() => page.sync().snapshot() === 'refused')).toBe(true)
-  expect(page.live().snapshot()).toMatchObject({ waiting: [], error: { code: 'ERR_FORBIDDEN' } })
-  isGranted = true
-  await cluster.ask(bob, peer => peer.renewTicket().then(() => page.answer(id)))
-  expect(await sum()).toBe(1)
+  const codes: unknown[] = []
+  page.live().subscribe(({ error }) => codes.push(error?.code))
+  await cluster.run(10_000)
+  expect(codes.slice(codes.indexOf('ERR_FORBIDDEN'))).toEqual(['ERR_FORBIDDEN'])
 })
