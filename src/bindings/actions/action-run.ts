@@ -21,6 +21,7 @@ import {
   forgottenAtMs,
   refused,
   sentAtMs,
+  unknownNoteId,
   type Accepted,
   type Decision,
   type StoredAction,
@@ -112,6 +113,7 @@ export class ActionRun {
       attempts.unknownSinceMs ??= surroundings.monotonicMs()
       if (surroundings.monotonicMs() - attempts.unknownSinceMs >= unknownWaitMs)
         return refused('unknown', 'The server does not know this action. Reload the page.')
+      await this.#noteUnknown()
       this.stage = 'decide'
       throw unknown(name)
     }
@@ -127,6 +129,15 @@ export class ActionRun {
     if (surroundings.monotonicMs() - attempts.unendedSinceMs > actionStepMsMax) return failed
     this.stage = 'decide'
     throw unended()
+  }
+
+  /** Without this note, a developer who has mistyped a name would see nothing for minutes. */
+  async #noteUnknown(): Promise<void> {
+    const { peer, surroundings, signal } = this.#parts
+    const key = [answersList(this.#sender.name), unknownNoteId(this.action.id)] as const
+    const note: StoredAnswer = { changed: [] }
+    const expiresAt = Math.ceil(surroundings.wallMs()) + unknownWaitMs
+    await peer.update(key, () => anyJson.encode(note), { expiresAt, signal })
   }
 
   async #tryApp(definition: ActionDefinition, attempts: Attempts): Promise<Decision> {

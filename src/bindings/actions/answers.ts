@@ -10,7 +10,7 @@ import type { Codec, CodecCollection, LiveEntries } from '../../store/api/collec
 import { actionsName, answersGroup } from '../../support/action-keys.ts'
 import { backoffMs, pause } from '../../support/surroundings.ts'
 import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
-import { anyJson, type StoredAnswer } from './stored.ts'
+import { anyJson, unknownNoteId, type StoredAnswer } from './stored.ts'
 import type { ActionAnswer } from './types.ts'
 
 /** A read may resolve before its value has reached the live values of a tab that does not lead. */
@@ -29,6 +29,7 @@ export class Answers {
   readonly #shown = new Set<string>()
   readonly #unread: string[] = []
   readonly #waiters = new Set<{ readonly id: string; settle(answer: ActionAnswer): void }>()
+  #listed: LiveEntries<StoredAnswer>['entries'] = []
   #wanted: ReadonlySet<string> = new Set()
   #watch: { readonly from: string; stop(): void } | undefined
   #isReading = false
@@ -49,6 +50,12 @@ export class Answers {
   /** The answer, once the screen has what its action has changed. */
   shown(id: string): StoredAnswer | undefined {
     return this.#shown.has(id) ? this.#arrived.get(id) : undefined
+  }
+
+  /** True if the action has no answer, and a back end has said that it does not know its name. */
+  isUnknown(id: string): boolean {
+    const noteId = unknownNoteId(id)
+    return !this.#arrived.has(id) && this.#listed.some(entry => entry.id === noteId)
   }
 
   /** Watches for the answers to these actions and to the awaited ones, and forgets all others. */
@@ -93,6 +100,7 @@ export class Answers {
 
   #take(state: LiveEntries<StoredAnswer>): void {
     this.error = state.error
+    this.#listed = state.entries
     for (const { id, value } of state.entries) {
       if (!this.#wanted.has(id) || this.#arrived.has(id)) continue
       this.#arrived.set(id, value)

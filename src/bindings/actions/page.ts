@@ -115,9 +115,22 @@ export class PageActions implements Actions {
     this.#show({
       waiting,
       refused,
-      error: unlessOffline(error ?? this.#answers.error)
+      error: unlessOffline(error ?? this.#answers.error) ?? this.#errorIfUnknown(waiting[0])
     })
     this.#removeAccepted(stored)
+  }
+
+  /** Actions run in order, so only the first can be held up by its name. */
+  #errorIfUnknown(first: StoredAction | undefined): StoreError | undefined {
+    if (first === undefined || !this.#answers.isUnknown(first.id)) return undefined
+    const { error } = this.#state
+    if (error?.details['id'] === first.id) return error
+    return new StoreError(
+      'ERR_NOT_FOUND',
+      `A back end does not know the action ${JSON.stringify(first.name)}. Unless a newer one ` +
+        'starts, it is refused in a few minutes. Later actions wait until then.',
+      { details: { id: first.id } }
+    )
   }
 
   #show(state: ActionsState): void {

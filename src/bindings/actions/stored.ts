@@ -49,6 +49,12 @@ export function isId(id: unknown): id is string {
   return typeof id === 'string' && /^[\da-z]{9}-[\da-f]{16}$/.test(id)
 }
 
+/**
+ * The id of the note, among the answers, which says that a back end does not know an action's name.
+ * It sorts just behind the action's own id, so the page's watch of the answers brings it.
+ */
+export const unknownNoteId = (id: string): string => `${id}:unknown`
+
 export function sentAtMs(id: string): number {
   return Number.parseInt(id.slice(0, timeDigits), 36)
 }

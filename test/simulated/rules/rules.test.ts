@@ -73,9 +73,14 @@ test('an action that is unknown, keeps failing, or is too old is refused, and th
       .refused.map(({ code }) => code)
   await cluster.run(200_000)
   expect(codes()).toEqual(['old'])
+  expect(actions.live().snapshot().error).toMatchObject({ code: 'ERR_NOT_FOUND' })
   await cluster.ask(device, () => Promise.all(sent.map(async id => actions.answer(await id))))
   expect(codes()).toEqual(['old', 'unknown', 'failed'])
   await cluster.restart(device)
   await cluster.run(3000)
-  expect(page?.live().snapshot()).toMatchObject({ waiting: [], refused: { length: 3 } })
+  expect(page?.live().snapshot()).toMatchObject({
+    waiting: [],
+    refused: { length: 3 },
+    error: undefined
+  })
 })

@@ -235,6 +235,19 @@ describe('bad input', () => {
     })
   })
 
+  test('a page is told of a name that the back end does not know, until one knows it', async () => {
+    serve()
+    const actions = actionsOf(await testing.device({ user: 'ada' }), 'ada')
+    const id = await actions.send('aprove', null)
+    await expect
+      .poll(() => actions.live().snapshot().error?.message, patient)
+      .toContain('does not know the action "aprove"')
+    const aprove = defineAction({ input: z.null(), decide: () => null, apply() {} })
+    serveActions(testing.server, { aprove })
+    expect(await actions.answer(id)).toEqual({ refusal: undefined })
+    await expect.poll(() => actions.live().snapshot().error, patient).toBeUndefined()
+  })
+
   test('send refuses what cannot be stored, and what has no room', async () => {
     const actions = actionsOf(await testing.device({ user: 'ada' }), 'ada')
     const codeOf = (name: string, input: unknown): Promise<unknown> =>
