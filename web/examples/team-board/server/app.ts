@@ -11,7 +11,7 @@ import type { Sharing } from './sharing.ts'
 interface AppOptions {
   readonly key: string
   readonly sharing: Sharing
-  /** The addresses of the edge peers. */
+  /** The addresses of the servers. */
   readonly join: readonly string[]
   readonly pageFolder: string
   readonly files: RequestHandler

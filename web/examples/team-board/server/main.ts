@@ -1,5 +1,5 @@
 /**
- * Starts the team board on this machine: three edge peers, and the app server with the page. Its
+ * Starts the team board on this machine: three servers, and the app server with the page. Its
  * data is kept between runs.
  */
 import { once } from 'node:events'

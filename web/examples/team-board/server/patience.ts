@@ -1,5 +1,5 @@
 /**
- * The steps of the start wait for the edge peers. On a busy machine `createPeer` may return before
+ * The steps of the start wait for the servers. On a busy machine `createPeer` may return before
  * it has met them, and a request may time out. Nobody is there to try again, so the start does.
  */
 import { setTimeout as pause } from 'node:timers/promises'

@@ -28,7 +28,7 @@ export function App({ session: { user, authority } }: { session: Session }) {
     cluster,
     authority,
     storage: `team-board-${user}`,
-    // The app server names the edge peers in its dynamesh.json.
+    // The app server names the servers in its dynamesh.json.
     join: location.origin,
     ticket: async ({ peerId, signal }) =>
       (await ask<{ ticket: string }>(user, 'POST', `tickets/${peerId}`, { signal })).ticket

@@ -1,0 +1,67 @@
+/** When an action is decided after the direct edits of its device, and when it overtakes them. */
+import { expect, test } from 'vitest'
+import { z } from 'zod'
+import { defineAction } from '../../../src/bindings/actions/definition.ts'
+import type { Actions } from '../../../src/bindings/actions/types.ts'
+import { text, type Peer } from '../../../src/entry/public.ts'
+import { Stage } from './stage.ts'
+
+const recipesOf = (peer: Peer) => peer.collection('recipes', { of: text() })
+
+/** What `decide` reads of the soup, after a device has done this offline. */
+async function decidedAfter(
+  work: (peer: Peer, publish: () => Promise<unknown>) => Promise<unknown>
+): Promise<readonly (string | undefined)[]> {
+  const stage = new Stage({ partitions: 8 })
+  const { cluster } = stage
+  await stage.addServers(3)
+  const read: (string | undefined)[] = []
+  stage.addBackEnd(process =>
+    stage.serve(process, {
+      publish: defineAction({
+        input: z.null(),
+        decide: async (_input, { strict }) =>
+          read.push((await recipesOf(process.peer).get('soup', strict)).value),
+        apply() {}
+      })
+    })
+  )
+  let page: Actions | undefined
+  const grants = [{ prefix: 'recipes', read: true, write: true }]
+  const device = stage.addDevice('ada', grants, (_process, actions) => (page = actions))
+  await cluster.run(5000)
+  const others = cluster.peers.filter(peer => peer !== device)
+  cluster.partition([device], others)
+  await cluster.run(30_000)
+  await cluster.ask(device, peer => work(peer, async () => page?.send('publish', null)))
+  cluster.heal()
+  await cluster.runUntil(() => read.length > 0)
+  return read
+}
+
+/** These take a round trip each, which gives an action the time to overtake the soup. */
+async function editOthers(peer: Peer): Promise<void> {
+  for (let at = 0; at < 60; at++)
+    await recipesOf(peer)
+      .in(`${at % 2}`)
+      .put(`${at}`, 'old')
+}
+
+test('an action is decided after the edits that were awaited before it', async () => {
+  const read = await decidedAfter(async (peer, publish) => {
+    await editOthers(peer)
+    await recipesOf(peer).put('soup', 'Soup')
+    await publish()
+  })
+  expect(read).toEqual(['Soup'])
+})
+
+test('an action overtakes an awaited edit that a later edit replaces before it is sent', async () => {
+  const read = await decidedAfter(async (peer, publish) => {
+    await recipesOf(peer).put('soup', 'Soup')
+    await publish()
+    await editOthers(peer)
+    await recipesOf(peer).put('soup', 'Leek soup')
+  })
+  expect(read).toEqual([undefined])
+})
