@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { ConnectionSupervisor } from '../../../src/adapters/libp2p/dialling/connection-supervisor.ts'
+import { PeerListError } from '../../../src/adapters/libp2p/dialling/peer-list.ts'
 import type { Reach } from '../../../src/adapters/libp2p/reach.ts'
 import { ed25519Identity } from '../../../src/adapters/identity/ed25519-identity.ts'
 import { StoreError } from '../../../src/core/errors.ts'
@@ -112,6 +113,17 @@ describe('the connection supervisor', () => {
     expect(world.waits().slice(0, 6)).toEqual([400, 800, 1600, 3200, 6400, 12_800])
     expect(world.waits().at(-1)).toBe(15_000)
     expect(world.dials.length).toBeGreaterThan(200)
+  })
+
+  test('asks often for the list of a server that is away, and backs off once it answers', async () => {
+    const world = started()
+    world.outcome = () => Promise.reject(new PeerListError('no-answer', 'It does not answer.'))
+    world.supervisor.join(['https://shop.example'])
+    await world.clock.advance(600_000)
+    expect(Math.max(...world.waits())).toBe(4000)
+    world.outcome = () => Promise.reject(new Error('The handshake has failed.'))
+    await world.clock.advance(60_000)
+    expect(world.waits().at(-1)).toBe(15_000)
   })
 
   test('stops dialling once connected, and starts again soon after the connection is lost', async () => {

@@ -10,6 +10,11 @@ export interface Backoff {
 
 /** Between attempts to reach a peer that should be there. */
 export const redialBackoff: Backoff = { firstMs: 400, mostMs: 15_000 }
+/**
+ * Between attempts to read a list of peers from a server that is away. A user may be waiting for
+ * it, and the request costs the server no handshake.
+ */
+export const peerListBackoff: Backoff = { firstMs: 400, mostMs: 4_000 }
 /** Between attempts to replace a relayed connection by a direct one. */
 export const upgradeBackoff: Backoff = { firstMs: 2_000, mostMs: 60_000 }
 /**

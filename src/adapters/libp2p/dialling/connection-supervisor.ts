@@ -20,12 +20,14 @@ import type { WantedPeer } from '../../../ports/network.ts'
 import { parseAddress } from '../addresses.ts'
 import {
   backoffMs,
+  peerListBackoff,
   redialBackoff,
   refusedBackoff,
   upgradeBackoff,
   type Backoff
 } from './backoff.ts'
 import { isUrl } from './join-url.ts'
+import { PeerListError } from './peer-list.ts'
 import { isBetter, reachOf, type Reach } from '../reach.ts'
 
 export interface SupervisorOptions {
@@ -354,7 +356,9 @@ export class ConnectionSupervisor {
       target.failures = 0
       if (this.#reach(target) !== 'direct') this.#later(target, upgradeBackoff)
     } catch (error) {
-      const patient = isBetter(present, 'not') ? upgradeBackoff : redialBackoff
+      const isAway = error instanceof PeerListError && error.reason === 'no-answer'
+      const unconnected = isAway ? peerListBackoff : redialBackoff
+      const patient = isBetter(present, 'not') ? upgradeBackoff : unconnected
       if (attempt.signal.reason === moved) this.#later(target, redialBackoff)
       else if (!attempt.signal.aborted || attempt.signal.reason === superseded)
         this.#later(target, this.#options.isLasting(error) ? refusedBackoff : patient)
