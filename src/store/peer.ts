@@ -85,7 +85,6 @@ import { contextInput, keyBytes, valueBytes } from '../support/key-input.ts'
 import {
   checkJoinList,
   checkRange,
-  type CheckedRange,
   checkRequestOptions,
   type CheckedRequestOptions,
   type requestOptions
@@ -124,7 +123,6 @@ export class PublicPeer extends EventTarget implements Peer {
       editor,
       clearings: this.#clearings,
       notices,
-      readPage: (list, options, firstPage) => this.#range(list, options, firstPage),
       mustRun: () => link.mustRun()
     })
     this.#batchParts = {
@@ -159,7 +157,11 @@ export class PublicPeer extends EventTarget implements Peer {
   }
 
   range(list: KeyPart, options?: RangeOptions): Promise<RangeResult> {
-    return rejecting(() => this.#range(list, options))
+    return rejecting(() => {
+      const range = checkRange(list, options)
+      const request = this.#request('range', options)
+      return this.#link.call('range', request, range, request)
+    })
   }
 
   put(
@@ -424,16 +426,6 @@ export class PublicPeer extends EventTarget implements Peer {
   override dispatchEvent(event: Event): boolean {
     this.#link.events.dispatch(event)
     return !event.defaultPrevented
-  }
-
-  #range(
-    list: KeyPart,
-    options: RangeOptions | undefined,
-    firstPage?: CheckedRange['firstPage']
-  ): Promise<RangeResult> {
-    const range = { ...checkRange(list, options), firstPage }
-    const request = this.#request('range', options)
-    return this.#link.call('range', request, range, request)
   }
 
   #request(kind: keyof typeof requestOptions, options: unknown): CheckedRequestOptions {

@@ -54,6 +54,7 @@ export class ListRoom {
       onRead()
       const { entries, next, isWhole } = await this.#peer.range(list, {
         from,
+        firstPage: {},
         limit: Math.min(missing, stepItems),
         bytesMax: stepBytes
       })

@@ -33,6 +33,7 @@ export async function pageReply(call: Call, listing: Listing): Promise<Reply> {
     const range = {
       ...options,
       [bound]: start,
+      firstPage: { from: options.from, to: options.to },
       limit: itemsMax,
       bytesMax: stepBytes,
       signal: call.request.signal
@@ -62,11 +63,13 @@ export async function pageReply(call: Call, listing: Listing): Promise<Reply> {
       readBytes < readBytesMax &&
       call.hasRoom()
   }
+  const from = steps.some(step => step.from === 'kept') ? 'kept' : 'owners'
   return jsonReply({
     entries: rows.shown,
     unreadable: rows.unreadable(listing),
     next: next === undefined ? null : call.target.with(bound, next),
-    from: steps.some(({ from }) => from === 'kept') ? 'kept' : 'owners',
-    isWhole: steps.every(({ isWhole }) => isWhole)
+    from,
+    // Owners that answer again give a newer step than the kept ones before it.
+    isWhole: steps.every(({ isWhole }) => isWhole) && steps.at(-1)?.from === from
   })
 }

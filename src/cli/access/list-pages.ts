@@ -9,7 +9,7 @@ import type { ChangesPage, RangePage } from './access.ts'
 
 const pageItems = 64
 
-/** Without a `limit`, it reads the whole range. */
+/** Without a `limit`, it reads the whole range. The range is whole if all its pages say so. */
 export async function* rangePages(
   peer: Pick<Peer, 'range'>,
   list: Uint8Array,
@@ -17,13 +17,18 @@ export async function* rangePages(
 ): AsyncIterable<RangePage> {
   const bound = options.reverse === true ? 'to' : 'from'
   let [left, next] = [options.limit ?? Infinity, options[bound]]
+  let isKept = false
   do {
     const page = await peer.range(list, {
       ...options,
       [bound]: next,
+      firstPage: { from: options.from, to: options.to },
       limit: Math.min(left, pageItems)
     })
-    yield { items: page.entries, from: page.from, isWhole: page.isWhole }
+    // Owners that answer again give a newer page than the kept ones before it.
+    const isWhole = page.isWhole && (page.from === 'kept' || !isKept)
+    isKept ||= page.from === 'kept'
+    yield { items: page.entries, from: page.from, isWhole }
     left -= page.entries.length
     next = page.next
   } while (next !== undefined && left > 0)

@@ -44,6 +44,13 @@ export interface RangeOptions extends GetOptions {
   readonly bytesMax?: number | undefined
   /** Read backwards from the end of the range. @default false */
   readonly reverse?: boolean | undefined
+  /**
+   * For a later page of one read, the bounds that its first page had. A kept page then says
+   * `isWhole` only if it is so together with the pages before it. A device may have each page as it
+   * was at another moment, and lack what was added in between.
+   * @default the page stands alone
+   */
+  readonly firstPage?: Pick<RangeOptions, 'from' | 'to'> | undefined
 }
 
 export interface WriteOptions extends RequestOptions {

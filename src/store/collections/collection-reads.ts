@@ -19,13 +19,12 @@ import type { Peer } from '../api/peer.ts'
 import type {
   GetResult,
   RangeOptions,
-  RangeResult,
   Source,
   WatchOptions,
   WatchRangeOptions
 } from '../api/requests.ts'
 import { checkRangeWatch, checkSignal } from '../input/call-input.ts'
-import { checkRange, type CheckedRange } from '../input/options.ts'
+import { checkRange } from '../input/options.ts'
 import { keyBytes } from '../../support/key-input.ts'
 import { noContext } from '../mirror/edits.ts'
 import type { Mirrors } from '../mirror/mirrors.ts'
@@ -82,18 +81,12 @@ export function usableContext(context: ContextInput): ContextInput {
 export interface ReadParts {
   readonly peer: Peer
   readonly mirrors: Mirrors
-  /** As `peer.range`. A kept page is whole only if it is so together with the pages before it. */
-  readPage(
-    list: string,
-    options: RangeOptions,
-    firstPage: CheckedRange['firstPage']
-  ): Promise<RangeResult>
   /** Throws while the peer does not run. */
   mustRun(): void
 }
 
 export function collectionReads<Value>(
-  { peer, mirrors, readPage, mustRun }: ReadParts,
+  { peer, mirrors, mustRun }: ReadParts,
   list: string,
   formats: Formats<Value>
 ): CollectionReads<Value> & Pick<Collection<Value>, 'changes' | 'decode'> {
@@ -130,6 +123,7 @@ export function collectionReads<Value>(
   }
   const entries = async (call: string, options?: EntriesOptions): Promise<Entries<Value>> => {
     const first = checkRange(list, options, call)
+    const firstPage = first.firstPage ?? { from: first.from, to: first.to }
     const read: Decoded<Entry<Value>, Unreadable>[] = []
     let [next, from, isWhole]: [Uint8Array | undefined, Source, boolean] = [
       undefined,
@@ -140,8 +134,8 @@ export function collectionReads<Value>(
       const cursor: RangeOptions | undefined = next && {
         [options?.reverse === true ? 'to' : 'from']: next
       }
-      const pageOptions = { ...options, limit: options?.limit ?? pageEntries, ...cursor }
-      const page = await readPage(list, pageOptions, { from: first.from, to: first.to })
+      const limit = options?.limit ?? pageEntries
+      const page = await peer.range(list, { ...options, limit, firstPage, ...cursor })
       for (const item of page.entries) read.push(entryOf(item, undefined))
       next = page.next
       if (page.from === 'kept') from = 'kept'

@@ -305,7 +305,18 @@ const expiresAtMsMin = 100_000_000_000
 /** Which options a request takes. */
 export const requestOptions = {
   get: ['r', 'timeoutMs', 'signal', 'sloppy'],
-  range: ['r', 'timeoutMs', 'signal', 'sloppy', 'from', 'to', 'limit', 'bytesMax', 'reverse'],
+  range: [
+    'r',
+    'timeoutMs',
+    'signal',
+    'sloppy',
+    'from',
+    'to',
+    'limit',
+    'bytesMax',
+    'reverse',
+    'firstPage'
+  ],
   put: ['w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'expiresAt', 'until'],
   delete: ['w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'force', 'until'],
   update: ['r', 'w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'expiresAt', 'until'],
@@ -380,12 +391,13 @@ const rangeLimitDefault = 100
  */
 export function checkRange(list: unknown, options: unknown, call = 'range'): CheckedRange {
   const reader = new OptionReader(`${call} options`, options, requestOptions.range)
-  const bound = (name: 'from' | 'to'): Uint8Array | undefined =>
-    reader.get(name) === undefined ? undefined : partBytes(reader.get(name))
+  const first = reader.get('firstPage')
+  const firstReader = new OptionReader('firstPage', first, ['from', 'to'])
+  firstReader.finish()
   const checked = {
     list: partBytes(list),
-    from: bound('from'),
-    to: bound('to'),
+    ...boundsIn(reader),
+    ...(first !== undefined && { firstPage: boundsIn(firstReader) }),
     limit: reader.integer('limit', rangeLimitDefault, 1, rangeLimitMax),
     ...(reader.get('bytesMax') !== undefined && {
       bytesMax: reader.integer('bytesMax', 1, 1, Number.MAX_SAFE_INTEGER)
@@ -394,6 +406,12 @@ export function checkRange(list: unknown, options: unknown, call = 'range'): Che
   }
   reader.finish()
   return checked
+}
+
+function boundsIn(reader: OptionReader): Pick<CheckedRange, 'from' | 'to'> {
+  const bound = (name: 'from' | 'to'): Uint8Array | undefined =>
+    reader.get(name) === undefined ? undefined : partBytes(reader.get(name))
+  return { from: bound('from'), to: bound('to') }
 }
 
 /**

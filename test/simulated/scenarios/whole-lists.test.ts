@@ -5,9 +5,12 @@
  * shows every earlier one of that range.
  */
 import { expect, test } from 'vitest'
+import { rangePages } from '../../../src/cli/access/list-pages.ts'
+import { httpHandler } from '../../../src/entry/http.ts'
 import { isStoreError, text } from '../../../src/entry/nodejs.ts'
 import type { Entries } from '../../../src/store/api/collections.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
+import { utf8 } from '../../../src/support/text.ts'
 import { prng } from '../../../src/core/prng.ts'
 import { ada, addTab, clusterOf, cutOff } from '../../setup/cast.ts'
 
@@ -159,5 +162,54 @@ test.each([false, true])(
     expect(await offline()).toEqual([510, false])
     await read({})
     expect(await offline()).toEqual([520, true])
+  }
+)
+
+/** Other readers of several pages, by the size of their pages. Each gives a count and `isWhole`. */
+const readers: Record<string, [number, (peer: Peer) => Promise<readonly [number, boolean]>]> = {
+  'the command list': [
+    64,
+    async peer => {
+      const pages = await Array.fromAsync(rangePages(peer, utf8('chat'), {}))
+      return [pages.flatMap(({ items }) => items).length, pages.every(({ isWhole }) => isWhole)]
+    }
+  ],
+  'a page over HTTP': [
+    32,
+    async peer => {
+      const login = () => ({ user: 'ada', grants: [{ prefix: 'chat', read: true }] })
+      const response = await httpHandler(peer, { login })(
+        new Request('http://localhost/lists/chat/items')
+      )
+      const { entries, isWhole } = (await response.json()) as Entries<string>
+      return [entries.length, isWhole]
+    }
+  ]
+}
+
+test.each(Object.entries(readers))(
+  '%s does not call pages from two moments whole',
+  async (_, [pageItems, readAll]) => {
+    const cluster = await clusterOf(1)
+    const device = await addTab(cluster, 0)
+    const add = (first: number, length: number): Promise<unknown> =>
+      cluster.ask(ada, async peer => {
+        for (let at = first; at < first + length; at++) await chatOf(peer).put(`${9000 - at}`, 'hi')
+      })
+    const read = (range: Range) => cluster.ask(device, peer => chatOf(peer).entries(range))
+    const offline = async (): Promise<readonly [number, boolean]> => {
+      await cutOff(cluster, device)
+      const result = await cluster.ask(device, readAll)
+      cluster.heal()
+      await cluster.run(30_000)
+      return result
+    }
+    await add(0, 10)
+    await read({ from: '8980\0' })
+    await add(10, pageItems + 10)
+    await read({ limit: pageItems })
+    expect(await offline()).toEqual([pageItems + 10, false])
+    await read({})
+    expect(await offline()).toEqual([pageItems + 20, true])
   }
 )

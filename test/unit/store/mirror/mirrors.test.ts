@@ -75,12 +75,7 @@ function scriptedTab(decodeMs = 0) {
   })
   const stopReason = new StopReason()
   const numbers = collectionReads(
-    {
-      peer: { stopped: () => stopReason.live } as Peer,
-      mirrors,
-      readPage: () => expect.unreachable(),
-      mustRun: () => undefined
-    },
+    { peer: { stopped: () => stopReason.live } as Peer, mirrors, mustRun: () => undefined },
     'numbers',
     () => format
   )
