@@ -170,7 +170,8 @@ const readers: Record<string, [number, (peer: Peer) => Promise<readonly [number,
   'the command list': [
     64,
     async peer => {
-      const pages = await Array.fromAsync(rangePages(peer, utf8('chat'), {}))
+      const pages = []
+      for await (const page of rangePages(peer, utf8('chat'), {})) pages.push(page)
       return [pages.flatMap(({ items }) => items).length, pages.every(({ isWhole }) => isWhole)]
     }
   ],
