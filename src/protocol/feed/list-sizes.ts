@@ -15,7 +15,7 @@ import type { Task } from '../machine/task.ts'
 import { partitionOfList } from '../partition/routing.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { ListLogs } from './list-logs.ts'
-import { servesFeed, type StandingParts } from './standing.ts'
+import { holdsList, type StandingParts } from './standing.ts'
 
 export interface ListSizesParts extends StandingParts {
   readonly logs: ListLogs
@@ -42,7 +42,7 @@ export class ListSizes extends Machine<ListSizesParts> {
     const { routing, logs, replica } = this.parts
     const prefix = prefixOf(key)
     // A fallback cannot count the list. The device keeps its write, and tries again.
-    if (!servesFeed(this.parts, partitionOfList(routing.ring(), prefix))) return 'overloaded'
+    if (!holdsList(this.parts, partitionOfList(routing.ring(), prefix))) return 'overloaded'
     const log = yield* logs.open(prefix)
     const tally = log?.tally
     const row = yield* replica.load(key)

@@ -2,6 +2,7 @@
  * Whether an owner's copies of a list are good enough to be followed. A feed reads one owner, so no
  * quorum makes up for what it lacks.
  */
+import type { PeerId } from '../../core/identifiers.ts'
 import type { MembershipView } from '../../core/members/membership-view.ts'
 import type { Gaps } from '../handoff/gaps.ts'
 import type { Io } from '../machine/io.ts'
@@ -19,9 +20,24 @@ export interface StandingParts {
  * False where an absent item may only be missing here. A joining peer that has met nobody takes
  * itself for the whole cluster.
  */
-export function servesFeed({ routing, gaps, view }: StandingParts, partition: number): boolean {
+export function holdsList({ routing, gaps, view }: StandingParts, partition: number): boolean {
   const hasMetNobody = routing.isJoining(routing.self) && view.size <= 1
   return !hasMetNobody && !routing.isClosed() && gaps.isOwner(partition) && !gaps.isIn(partition)
+}
+
+export function servesFeed(parts: StandingParts, partition: number): boolean {
+  return holdsList(parts, partition) && !leavesItToOthers(parts.routing, partition)
+}
+
+/**
+ * Cyd and Eve join together, and Cyd is up first. Until Eve is up too, Cyd owns partitions that are
+ * meant for Eve, and nobody sends him their copies. A restart forgets that gap. So an owner that is
+ * about to lose a partition leaves its feeds to an owner that stays, if there is one.
+ */
+function leavesItToOthers(routing: Routing, partition: number): boolean {
+  const { serving, next } = routing.rings()
+  const stays = (owner: PeerId): boolean => next.isOwner(owner, partition)
+  return !stays(routing.self) && serving.owners(partition).some(stays)
 }
 
 /**

@@ -179,6 +179,14 @@ export const plantedBugs: readonly PlantedBug[] = [
     foundBy: 'simulated/scenarios/feed.test.ts'
   },
   {
+    name: 'feed-of-a-passing-owner',
+    breaks: 'a server that owns a list only until another has joined serves it as empty',
+    file: 'protocol/feed/standing.ts',
+    find: '!stays(routing.self) &&',
+    replace: '!stays(routing.self) && routing.isJoining(routing.self) &&',
+    foundBy: 'simulated/scenarios/feed.test.ts'
+  },
+  {
     name: 'feed-break-unnoticed',
     breaks: 'a log with a long hole resumes a reader that has a reaped item',
     file: 'protocol/feed/list-logs.ts',

@@ -574,3 +574,26 @@ test('a peer that has crashed while it joined does not serve its empty copy of a
   await cluster.run(60_000)
   expect(reader.copy).toEqual({ a: '1' })
 })
+
+test('a new server that restarts while another joins serves no list that it never got', async () => {
+  const cluster = await clusterOf(2)
+  const lists = Array.from({ length: 24 }, (_, index) => `list ${index}`)
+  for (const each of lists) await cluster.ask(ada, peer => peer.put([each, 'a'], null, '1'))
+  const [quick, slow] = [cluster.add(), cluster.add()]
+  // The second newcomer has no room for its copies, so it goes on joining.
+  cluster.observer = {
+    sent: (_from, to, { type }) =>
+      to === slow && type === 'handoff' && (cluster.peer(slow).storage.isFull = true)
+  }
+  await cluster.run(10_000)
+  expect(cluster.peer(quick).ringPeer?.status).toBe('up')
+  await cluster.restart(quick)
+  await cluster.run(2000)
+  expect(cluster.peer(slow).ringPeer?.status).toBe('joining')
+  for (const each of lists) {
+    const page = await cluster.ask(quick, peer => firstOf(peer.changes(each)))
+    expect(page?.changes.map(({ texts }) => texts)).toEqual([['1']])
+    const read = await cluster.ask(quick, peer => peer.range(each))
+    expect(read.entries.map(({ texts }) => texts)).toEqual([['1']])
+  }
+})
