@@ -232,7 +232,8 @@ class DeviceRun {
       if (isServer && !edit.holders.has(peer)) edit.holders.set(peer, nowMs)
       if (peer !== edit.device) continue
       edit.storedAtMs = Math.min(edit.storedAtMs, nowMs)
-      if (edit.holders.size === 0)
+      // The device's row may be stored a moment after the server's, since both go side by side.
+      if (edit.holders.size === 0 || edit.storedAtMs === nowMs)
         for (const other of inRow) if (other.device !== peer) edit.mayCarry.add(other)
     }
   }

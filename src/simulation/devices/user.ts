@@ -72,6 +72,10 @@ export class User {
       known.length > 0 && random.below(4) === 0
         ? oneOf(random, known)
         : { list, id: sharedId(random.below(sharedIds)) }
+    // Nobody knows a new id before the entry has left the tab that creates it.
+    const [first] = this.#scene.edits.at(place)
+    if (first?.kind === 'create' && first.tab !== this.tab.name && first.storedAtMs === Infinity)
+      return
     for (
       let left = Math.min(random.below(4) === 0 ? 2 + random.below(3) : 1, editsMax);
       left > 0;
