@@ -47,8 +47,8 @@ export interface ActionsState<Definitions extends ActionDefinitions = ActionDefi
   /** Each stays until it is dismissed, also after a reload. */
   readonly refused: readonly RefusedAction<Definitions>[]
   /**
-   * `ERR_FORBIDDEN` while the ticket lacks the `actionGrants`, `ERR_NOT_FOUND` while an action waits
-   * for a back end that knows its name, or why the peer has stopped.
+   * `ERR_FORBIDDEN` while the ticket lacks the `actionGrants`, `ERR_NOT_FOUND` while an action
+   * waits for a back end that knows its name, or why the peer has stopped.
    */
   readonly error: StoreError | undefined
 }

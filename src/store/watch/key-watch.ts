@@ -275,7 +275,9 @@ export class KeyWatch implements ViewWatch {
     this.#setFrom(list.isCurrent(key) ? 'owners' : 'kept')
   }
 
-  /** A ticket with fewer grants is a notice too. A read that is under way may take seconds to fail. */
+  /**
+   * A ticket with fewer grants is a notice too. A read that is under way may take seconds to fail.
+   */
   readonly #noticed = (): void => {
     const { peer, key, failed } = this.#parts
     try {

@@ -39,6 +39,7 @@ export async function openDevice() {
 export async function signOut({ peer, actions, files }: Device) {
   const hasUnsent =
     actions.sync().snapshot() !== 'on the server' || files.uploads().snapshot().unsent.length > 0
+  // oxlint-disable-next-line no-alert -- The browser's own dialog keeps the starter small.
   if (hasUnsent && !confirm('Some changes may not be on the server. Sign out anyway?')) return
   await files.forget({ force: hasUnsent })
   await peer.forget({ force: hasUnsent })
