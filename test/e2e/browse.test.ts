@@ -122,6 +122,7 @@ test('the page shows lists, entries as JSON, siblings and its outbox, and only t
 
   expect(server.members().filter(({ partitionsOwned }) => partitionsOwned > 0)).toHaveLength(1)
   expect(await page.evaluate(() => indexedDB.databases())).toEqual([])
+  expect(await page.locator('#value').getAttribute('autocomplete')).toBe('off')
   expect(complaints).toEqual([])
   const statusOf = async (path: string, authorization: string): Promise<number> =>
     (await fetch(new URL(path, url), { headers: { authorization } })).status
