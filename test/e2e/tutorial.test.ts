@@ -2,11 +2,13 @@
  * Follows `docs/tutorial.md` in Chromium, with the page's own commands and code. The tests are its
  * steps, so each needs those before it.
  */
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { once } from 'node:events'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Browser } from 'playwright'
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../../src/cli/start/listen.ts'
 import { followCode, Shell, stepsOf, type Step } from '../setup/followed-page.ts'
 import { startBrowser } from '../setup/launch.ts'
@@ -201,6 +203,8 @@ test('the sample login does not reach production', async () => {
 test('the built app opens without its server', async () => {
   await ben.page.close()
   await server?.stop()
+  mkdirSync(join(app, 'page/public/icons'), { recursive: true })
+  writeFileSync(join(app, 'page/public/icons/my logo.txt'), 'logo')
   await serve(commandsOf(7), app, previewPort)
   await ada.page.goto(`http://localhost:${previewPort}`)
   await ada.seesDone('Bake a cake')
@@ -208,9 +212,21 @@ test('the built app opens without its server', async () => {
   await server?.stop()
   await ada.page.reload()
   await ada.seesDone('Bake a cake')
+  expect(await ada.page.evaluate(async () => (await fetch('/icons/my logo.txt')).text())).toBe(
+    'logo'
+  )
   await ada.add('Wash up')
   await ada.sees('waiting for the network')
   expect(ada.complaints).toEqual([])
+})
+
+test('a port that is taken ends the start, with what to do', long, async () => {
+  const holder = createServer().listen(devPort, 'localhost')
+  onTestFinished(() => void holder.close())
+  await once(holder, 'listening')
+  const started = new Shell(app, 'npm run dev', { PORT: String(devPort) })
+  expect(await started.ended).toBe(1)
+  expect(started.output).toContain('set the variable PORT')
 })
 
 test('no block of the page was left out', () => {

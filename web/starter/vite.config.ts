@@ -1,4 +1,5 @@
 /** Builds the page and its service worker into `dist/`. */
+import { globSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import react from '@vitejs/plugin-react'
 import { defineConfig, type Plugin } from 'vite'
@@ -9,8 +10,14 @@ const listFiles: Plugin = {
   enforce: 'post',
   generateBundle(_options, bundle) {
     const worker = bundle['service-worker.js']
-    const files = Object.keys(bundle).filter(name => name.startsWith('assets/'))
-    const build = { id: crypto.randomUUID(), paths: ['/', ...files.map(name => `/${name}`)] }
+    const assets = Object.keys(bundle).filter(name => name.startsWith('assets/'))
+    const publicFiles = globSync('**/*', { cwd: 'page/public' }).filter(name =>
+      statSync(`page/public/${name}`).isFile()
+    )
+    const paths = ['', ...assets, ...publicFiles].map(
+      name => new URL(`http://localhost/${name}`).pathname
+    )
+    const build = { id: crypto.randomUUID(), paths }
     if (worker?.type === 'chunk')
       worker.code = `self.build = ${JSON.stringify(build)};${worker.code}`
   }

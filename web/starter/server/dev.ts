@@ -72,7 +72,12 @@ const peerPort = /\/tcp\/(\d+)/.exec(peer.status().addresses.join())?.[1] ?? ''
 const proxy = { '/mesh': { target: `http://127.0.0.1:${peerPort}`, ws: true } }
 
 const config = { plugins: [appServer], server: { proxy }, customLogger: logger }
-const vite = process.argv.includes('--preview')
-  ? await preview(config)
-  : await (await createServer(config)).listen()
+const starting = process.argv.includes('--preview')
+  ? preview(config)
+  : createServer(config).then(server => server.listen())
+const vite = await starting.catch((error: unknown) => {
+  if (!String(error).includes('already in use')) throw error
+  logger.error(`${String(error)}. Stop what uses it, or set the variable PORT to another port.`)
+  process.exit(1)
+})
 logger.info(`Open ${vite.resolvedUrls?.local[0] ?? ''}`)
