@@ -16,7 +16,6 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
     'siblingsMax',
     'recordBytesMax',
     'heldSiblingsMax',
-    'tombstoneSiblingsMax',
     'readBytesMax',
     'contextTokenBytesMax'
   ],
@@ -31,7 +30,6 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
     'keptWriteBytesMax',
     'recentWritesMax',
     'recentWriteBytesMax',
-    'watchersMax',
     'visitorsMax',
     'visitorsOfPeerMax',
     'roomPlacesMax',
@@ -46,7 +44,6 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
     'clientTicketMsMax',
     'clockSkewMsMax',
     'clientsMax',
-    'forwardedClientsMax',
     'revocationsMax',
     'cutoffsMax',
     'cutoffGraceMs',
@@ -66,7 +63,6 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
   ],
   'The cluster': [
     'membersMax',
-    'goneMembersMax',
     'partitionsMin',
     'partitionsMax',
     'replicasMax',
@@ -86,8 +82,6 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
   Connections: [
     'connectionsMaxNodejs',
     'connectionsMaxBrowser',
-    'neighboursMaxNodejs',
-    'neighboursMaxBrowser',
     'handshakesPerSecondMax',
     'joinAddressesMax',
     'iceServersMax',
