@@ -647,7 +647,7 @@ export const upkeepPerSecondMax = 250
 /** Clients that are connected to one peer. They do not count among its other connections. */
 export const clientsMax = 4096
 /**
- * WebSockets that an edge peer passes on to others, for members behind a balancer; past it further
+ * WebSockets that a server passes on to others, for members behind a balancer; past it further
  * ones are closed.
  */
 export const tunnelsMax = 2048

@@ -25,7 +25,7 @@ export interface Invitation {
   /** Lets this tab in; missing for a cluster that has none. */
   readonly secret?: string
   readonly join: readonly string[]
-  /** Names of the edge peers, for people. */
+  /** Names of the servers, for people. */
   readonly peers: readonly NamedPeer[]
 }
 

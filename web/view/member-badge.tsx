@@ -1,5 +1,5 @@
 /**
- * A member as a badge: its colour, its two letters, square for an edge peer and round for a tab.
+ * A member as a badge: its colour, its two letters, square for a server and round for a tab.
  */
 import type { MemberLook } from '../model/member-looks.ts'
 import { lookOf, slotClass } from '../model/member-looks.ts'

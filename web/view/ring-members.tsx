@@ -1,5 +1,5 @@
 /**
- * Members around the ring: square for an edge peer, round for a tab; the rim tells the state. Each
+ * Members around the ring: square for a server, round for a tab; the rim tells the state. Each
  * can be focused and pinned.
  */
 import type { MemberInfo } from 'dynamesh'
@@ -20,7 +20,7 @@ export interface MemberPlace {
 /** With this many members or more, only the highlighted member's name is shown. */
 const namesMax = 16
 
-/** Places of the members that are part of the ring or on their way in or out, edge peers first. */
+/** Places of the members that are part of the ring or on their way in or out, servers first. */
 export function memberPlaces(
   members: readonly MemberInfo[],
   looks: ReadonlyMap<string, MemberLook>

@@ -1,6 +1,6 @@
 /**
  * What members need of libp2p to reach each other: identify, gossip and relays. A client only dials
- * edge peers, so it runs without this, and its page does not load it.
+ * servers, so it runs without this, and its page does not load it.
  */
 import { circuitRelayTransport } from '@libp2p/circuit-relay-v2'
 import type { GossipSub } from '@libp2p/gossipsub'

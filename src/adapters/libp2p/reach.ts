@@ -2,7 +2,7 @@
  * How well a peer is reached: by a stream of its own (TCP, WebSockets), by WebRTC, through a relay,
  * or not at all.
  *
- * An edge peer and a tab that find each other through a relay may be quicker over WebRTC than the
+ * A server and a tab that find each other through a relay may be quicker over WebRTC than the
  * tab's WebSocket is. It works, but a stream is several times as fast and has backpressure of its
  * own; so WebRTC counts as final only where the other end has no stream address.
  */

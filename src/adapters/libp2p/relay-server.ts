@@ -1,5 +1,5 @@
 /**
- * The relay of an edge peer. A reservation lasts exactly as long as its peer is connected.
+ * The relay of a server. A reservation lasts exactly as long as its peer is connected.
  *
  * libp2p's own reservations go by timers. One is never freed at a disconnect, so past visitors fill
  * all places. A renewal does not cancel the timer of the one before, which ends every relayed

@@ -1,5 +1,5 @@
 /**
- * The transports of a browser tab: WebSockets to edge peers, WebRTC to other tabs, relays to find
+ * The transports of a browser tab: WebSockets to servers, WebRTC to other tabs, relays to find
  * them.
  */
 import { connectionsMaxBrowser } from '../../core/limits.ts'
@@ -11,7 +11,7 @@ import { needsMemberTransport, transportOnDemand } from './transport-on-demand.t
 import type { TransportFactory, TransportSet } from './transport-set.ts'
 import { sturdyWebSockets } from './patches/web-sockets.ts'
 
-/** A client calls `loadMembers` only for an edge peer that it cannot reach by a WebSocket. */
+/** A client calls `loadMembers` only for a server that it cannot reach by a WebSocket. */
 export function browserTransports(
   loadMembers: () => Promise<typeof MemberTransports>
 ): TransportSet {

@@ -1,4 +1,4 @@
-/** `dynamesh demo`: three edge peers and the page on one machine, to see the ring work. */
+/** `dynamesh demo`: three servers and the page on one machine, to see the ring work. */
 import process from 'node:process'
 import { Demo } from '../demo/demo.ts'
 import { openBrowser } from '../demo/browser.ts'

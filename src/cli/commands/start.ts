@@ -1,5 +1,5 @@
 /**
- * `dynamesh start`: runs an edge peer until it is told to stop. The same peer as in a browser tab,
+ * `dynamesh start`: runs a server until it is told to stop. The same peer as in a browser tab,
  * with other defaults.
  */
 import process from 'node:process'

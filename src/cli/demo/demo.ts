@@ -1,5 +1,5 @@
 /**
- * A whole cluster on one machine: edge peers as processes of their own, and the server of the page.
+ * A whole cluster on one machine: servers as processes of their own, and a web server.
  * Everything a demo owns is here, so that stopping it leaves nothing behind but the data.
  */
 import { join } from 'node:path'

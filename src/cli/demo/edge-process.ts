@@ -1,5 +1,5 @@
 /**
- * One edge peer of the demo as a process of its own: started, watched, started again when it dies,
+ * One server of the demo as a process of its own: started, watched, started again when it dies,
  * stopped. It stops by itself when the demo dies, because it notices that the channel to its parent
  * is closed.
  */

@@ -1,4 +1,4 @@
-# Three edge peers and Caddy on one machine, behind https://shop.example/mesh.
+# Three servers and Caddy on one machine, behind https://shop.example/mesh.
 # docs/operating/servers.md in the package shows how to start it.
 name: shop
 
@@ -37,7 +37,7 @@ services:
     ulimits:
       nofile: 65536
 
-# The edge peers publish no port, so only the proxy and the other edge peers come from this network.
+# The servers publish no port, so only the proxy and the other servers come from this network.
 networks:
   default:
     ipam:

@@ -56,7 +56,7 @@ export function byPartitionsShared(ring: Ring, peer: PeerId): readonly PeerId[] 
 }
 
 /**
- * A tab is reachable only through edge peers, so it stays connected to two, even if it shares no
+ * A tab is reachable only through servers, so it stays connected to two, even if it shares no
  * partition with them.
  */
 function relays(view: MembershipView, self: PeerId): readonly PeerId[] {

@@ -15,7 +15,7 @@ import type { ChangePlan, MoveSize } from '../api/members.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { kindOf } from '../../support/text.ts'
 
-/** Default weight of a new member: that of an edge peer. */
+/** Default weight of a new member: that of a server. */
 const newWeightDefault = 4
 
 /** What a plan needs of a peer. A tab that does not run the peer has it too. */

@@ -8,7 +8,7 @@ import type { Link, JoinFailure } from '../api/status.ts'
 
 const noAddress: Obstacle = {
   reason: 'no-relay',
-  message: 'It has no address and no relay: it must reach an edge peer first.'
+  message: 'It has no address and no relay: it must reach a server first.'
 }
 
 export function links(ringPeer: RingPeer, network: JoiningNetwork): readonly Link[] {

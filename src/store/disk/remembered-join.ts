@@ -1,6 +1,6 @@
 /**
  * A page remembers its last `join`, because nobody can dial it. The stored member records are not
- * enough: a page dials private addresses only if `join` led to such a network, and an edge peer may
+ * enough: a page dials private addresses only if `join` led to such a network, and a server may
  * be behind a proxy or have a new identity.
  */
 import { decodeUtf8, encodeUtf8 } from '../../core/bytes/codec.ts'

@@ -1,5 +1,5 @@
 /**
- * Passes a WebSocket on to the edge peer that it is meant for. A balancer hands it to any of them,
+ * Passes a WebSocket on to the server that it is meant for. A balancer hands it to any of them,
  * and a tab that is a member must reach each. It names the peer in the query: `/mesh/?to=12D3Koo…`.
  *
  * Only bytes are passed on. The handshake is with the other peer, which also applies the limits for

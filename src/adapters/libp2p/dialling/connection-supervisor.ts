@@ -290,7 +290,7 @@ export class ConnectionSupervisor {
 
   /**
    * Upgrades get half of the slots. Where UDP is blocked they all time out, and must not delay the
-   * dial of an edge peer.
+   * dial of a server.
    */
   #hasSlot(target: Target): boolean {
     return this.#dials < dialsMax / 2 || this.#reach(target) === 'not'

@@ -44,7 +44,7 @@ export interface DiallerOptions {
   /** True when the cluster was joined by an address within this network. */
   isLocal(): boolean
   /**
-   * True for an edge peer that this peer must reach although a balancer may stand in front of it. A
+   * True for a server that this peer must reach although a balancer may stand in front of it. A
    * client needs only any one.
    */
   isBehindBalancer(peer: PeerId): boolean
@@ -81,7 +81,7 @@ class NoAnswerError extends Error {}
 export class Dialler {
   readonly entrances: JoinAddresses
   readonly obstacles: Obstacles
-  /** The paths of the URLs to join by, for each origin whose edge peer stands behind one. */
+  /** The paths of the URLs to join by, for each origin whose server stands behind one. */
   readonly webSocketPaths: Map<string, string> = new Map()
   readonly #needs: DiallerOptions
   readonly #context: DialContext
@@ -168,16 +168,16 @@ export class Dialler {
       const askedMs = clock.monotonicMs()
       list = await fetchPeerList(url, signal, clock)
       // The link is not slow if the list came soon. A WebSocket that gets no answer then more
-      // likely went to an edge peer that hangs, and a balancer gives the next one to another.
+      // likely went to a server that hangs, and a balancer gives the next one to another.
       const isHasty =
         clock.monotonicMs() - askedMs < hasty.listMs && (failures ?? 0) < hasty.attempts
       const { addresses, webSocket } = list
       if (webSocket !== undefined) this.webSocketPaths.set(webSocket.origin, webSocket.path)
       this.#listed.set(url, addresses)
-      // All edge peers may be given the same URL, also the one that it names.
+      // All servers may be given the same URL, also the one that it names.
       if (addresses.some(address => address.endsWith(this.#needs.self)))
         this.entrances.answered(url)
-      // Behind a balancer, the WebSocket may end at another edge peer than the one that has served
+      // Behind a balancer, the WebSocket may end at another server than the one that has served
       // the list.
       const place = webSocket && placeOf(webSocket.origin)
       const toAny = addresses.map(address =>
@@ -231,7 +231,7 @@ export class Dialler {
         () => reach() === 'relayed'
       )
     if (reach() !== 'not') return
-    // An edge peer behind a proxy may publish only inner addresses. They are not why it is out of
+    // A server behind a proxy may publish only inner addresses. They are not why it is out of
     // reach.
     const listed = this.#allListed().filter(address => peer !== undefined && address.endsWith(peer))
     const obstacle = this.#obstacle([...addresses, ...listed], error)
@@ -249,7 +249,7 @@ export class Dialler {
     )
   }
 
-  /** The addresses of the URLs behind which an edge peer stands. */
+  /** The addresses of the URLs behind which a server stands. */
   #places(): readonly string[] {
     return [...this.webSocketPaths.keys()].map(placeOf)
   }
@@ -311,7 +311,7 @@ export class Dialler {
 
   /** A dial through a connected relay opens no new socket, so it needs no budget. */
   #mayDialAgain({ text, multiaddr, relay }: ParsedAddress): boolean {
-    // Dials of an edge peer's former identity must not use up the budget of its new one.
+    // Dials of a server's former identity must not use up the budget of its new one.
     if (this.#allListed().includes(text) || this.#isAtPlace(text)) return true
     if (relay !== undefined && this.#context.isConnected(relay)) return true
     const [host, port] = endpointOf(multiaddr)

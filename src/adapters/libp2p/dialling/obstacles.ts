@@ -28,7 +28,7 @@ export function dialObstacle(
     ? {
         reason: 'no-relay',
         message:
-          'No relay leads to it: it was closed or is offline, or its edge peers cannot be reached.'
+          'No relay leads to it: it was closed or is offline, or its servers cannot be reached.'
       }
     : {
         reason: 'no-answer',
@@ -52,7 +52,7 @@ export function unreadList(error: unknown): Obstacle {
 }
 
 /**
- * Why no address of a list led to a connection. An edge peer that has just served the list is
+ * Why no address of a list led to a connection. A server that has just served the list is
  * running, so the fault is on the way.
  */
 export function listedObstacle(

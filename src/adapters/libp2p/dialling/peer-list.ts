@@ -3,7 +3,7 @@
  * `{ "join": ["/dns4/edge.example/tcp/443/wss"] }`.
  *
  * An entry that is only `/p2p/12D3Koo…` means WebSockets at the host, port and path of the URL. An
- * edge peer names itself like that. So it need not know the name of its proxy, and tells strangers
+ * server names itself like that. So it need not know the name of its proxy, and tells strangers
  * no inner address.
  */
 import { memberAddressesMax, peerListBytesMax } from '../../../core/limits.ts'
@@ -18,7 +18,7 @@ const fetchTimeoutMs = 10_000
 export interface PeerList {
   readonly addresses: readonly string[]
   /**
-   * Where the edge peer that served the list takes WebSockets; `undefined` if the list only names
+   * Where the server that served the list takes WebSockets; `undefined` if the list only names
    * other addresses.
    */
   readonly webSocket: { readonly origin: string; readonly path: string } | undefined
@@ -39,7 +39,7 @@ export class PeerListError extends Error implements Obstacle {
   }
 }
 
-/** What an edge peer serves on its WebSocket port. */
+/** What a server serves on its WebSocket port. */
 export function ownPeerList(
   self: string,
   announce: readonly string[],

@@ -38,7 +38,7 @@ export function sturdyWebSockets(paths: ReadonlyMap<string, string> = new Map())
       const origin = multiaddrToUri(address)
       const path = paths.get(origin)
       const peer = address.getComponents().find(({ name }) => name === 'p2p')?.value
-      // A balancer picks any edge peer, which passes the socket on to the one that is named.
+      // A balancer picks any server, which passes the socket on to the one that is named.
       const query = peer === undefined ? '' : `?to=${peer}`
       const atRoot = (): Promise<WebSocket> => opened(origin, options?.signal)
       // A proxy may also serve the list of peers below a path, and WebSockets at its root.

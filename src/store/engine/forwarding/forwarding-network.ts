@@ -2,9 +2,9 @@
  * The network as the protocol sees it: the real one, and sessions between clients and members that
  * a gateway forwards.
  *
- * A client is connected to one edge peer, its *gateway*, however many there are (the paper's load
+ * A client is connected to one server, its *gateway*, however many there are (the paper's load
  * balancer, section 4.5). The other members are distant to it: a session with one opens when the
- * client first sends something there. So an edge peer has sockets only for its share of the
+ * client first sends something there. So a server has sockets only for its share of the
  * clients, and sessions only with those that use its keys. Above this layer, a session is a
  * connection like any other.
  */

@@ -60,7 +60,7 @@ export class GatewayChoice {
     for (const [peer, cancel] of this.#suspects)
       if ((!gateways.includes(peer) || reachable.length > 0) && this.#suspects.delete(peer))
         cancel()
-    // Behind a balancer, only a new connection leads to another edge peer.
+    // Behind a balancer, only a new connection leads to another server.
     for (const peer of reachable.length > 0
       ? []
       : gateways.filter(each => !this.#suspects.has(each)))
