@@ -271,8 +271,9 @@ export class Updates {
     turn: Turn
   ): Promise<PutResult> | undefined {
     const { requestId, laterWrites = [] } = request
-    if (requestId === undefined || !this.#outbox.takes(key, request)) return undefined
-    const names = [requestId, ...laterWrites].map(id => withoutValue(folded(id)))
+    const ids = requestId === undefined ? laterWrites : [requestId, ...laterWrites]
+    if (ids.length === 0 || !this.#outbox.takes(key, request)) return undefined
+    const names = ids.map(id => withoutValue(folded(id)))
     const outcome = this.#outbox.retryOfUpdate(
       key,
       stored => stored === requestId || names.includes(withoutValue(stored)),

@@ -15,6 +15,7 @@ import type { CheckedRequestOptions } from '../input/options.ts'
 import type { Patience } from '../requests/edit-basis.ts'
 import type { PlannedWrite, ShownEdit, UpdateRound } from '../requests/update.ts'
 import { textOf } from '../../support/text.ts'
+import type { LaterWrite } from './open-calls.ts'
 import type { Tab } from './tab.ts'
 
 type Decide = (round: UpdateRound) => Promise<PlannedWrite>
@@ -69,10 +70,13 @@ export class CarriedUpdates {
       isPlain: mayWait && request.named.length === 0
     }
     const asked = { ...sent }
-    const beforeResending = (laterWrites: readonly string[]): void => {
+    const beforeResending = (later: readonly LaterWrite[]): void => {
       // A leader passes over an edit that is not on the screen, so later writes prove nothing of
-      // it.
-      Object.assign(asked, { isResent: true }, shown && { laterWrites })
+      // it. But if a later delete has run, the edit must not be made after it.
+      const laterWrites = later
+        .filter(({ deletesAll }) => deletesAll || shown !== undefined)
+        .map(write => write.requestId)
+      Object.assign(asked, { isResent: true, laterWrites })
       // An earlier leader may have written the edit, or sent its draft, without this tab's word.
       asked.requestId ??= requestId ?? draftId ?? shown?.requestId
     }

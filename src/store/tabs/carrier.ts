@@ -251,7 +251,9 @@ function writes(tab: Tab): Careful {
         ...waitOf(request),
         key: toMapKey(key),
         requestId: () => requestId,
-        beforeResending: later => Object.assign(asked, { isResent: true, laterWrites: later })
+        deletesAll: request.force,
+        beforeResending: later =>
+          Object.assign(asked, { isResent: true, laterWrites: later.map(each => each.requestId) })
       })
       return counted({ key }, deleting)
     },

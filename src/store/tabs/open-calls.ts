@@ -35,6 +35,12 @@ type BackOf<Name extends CallName> =
 
 type ResultOf<Name extends CallName> = AnswerOf<Name> extends Promise<infer Result> ? Result : void
 
+/** A write that a later call for the same key may have made. */
+export interface LaterWrite {
+  readonly requestId: string
+  readonly deletesAll: boolean
+}
+
 interface CallOptions<Back> {
   readonly signal?: AbortSignal | undefined
   /** How long the call waits for a leader. */
@@ -42,6 +48,8 @@ interface CallOptions<Back> {
   readonly bytes?: number
   /** The key that it writes, as a map key. */
   readonly key?: string
+  /** True for a delete of whatever the key has. */
+  readonly deletesAll?: boolean
   /** Makes the caller's function for one attempt. */
   readonly attempt?: () => Back
   /**
@@ -49,11 +57,8 @@ interface CallOptions<Back> {
    * leader was left alone with the call.
    */
   readonly requestId?: (isLeft: boolean) => string | undefined
-  /**
-   * Called before the call is sent again. It may change the input. `later` has the writes that
-   * later calls for its key may have made.
-   */
-  readonly beforeResending?: (later: readonly string[]) => void
+  /** Called before the call is sent again. It may change the input. */
+  readonly beforeResending?: (later: readonly LaterWrite[]) => void
   /** True for a watch. A new leader gets it only when it has answered the repeated writes. */
   readonly showsWrites?: boolean
 }
@@ -201,12 +206,15 @@ export class OpenCalls {
     )
   }
 
-  #writesAfter(call: OpenCall): readonly string[] {
+  #writesAfter(call: OpenCall): readonly LaterWrite[] {
     const calls = [...this.#calls]
     return calls
       .slice(calls.indexOf(call) + 1)
       .filter(({ isLeft, options }) => isLeft === true && options.key === call.options.key)
-      .flatMap(({ options }) => options.requestId?.(true) ?? [])
+      .flatMap(({ options }) => {
+        const requestId = options.requestId?.(true)
+        return requestId === undefined ? [] : { requestId, deletesAll: options.deletesAll === true }
+      })
   }
 
   /** An attempt that was never answered may have written, whatever a later one says. */

@@ -199,3 +199,25 @@ test('a repeated delete whose leader is frozen again spares the edit behind it',
   await calls
   expect((await cluster.ask(server, peer => cartsOf(peer).get('old'))).value).toEqual(['tea'])
 })
+
+test.each(['put', 'update'] as const)(
+  'a delete stays behind a waiting %s that the leader has passed over',
+  async how => {
+    const { cluster, server, host, tabs } = await twoTabs()
+    const { tab, carts } = tabs.follower
+    await cluster.ask(server, peer => cartsOf(peer).put('old', ['jam']))
+    cluster.time.watch(carts.get('old'))
+    await cluster.run(3000)
+    cluster.network.clog(host.peer, server, 300)
+    // No screen shows this cart, so only the tab can make the edit.
+    const edit = how === 'put' ? carts.put('old', ['tea']) : carts.update('old', adding('tea'))
+    const calls = Promise.all([edit, carts.delete('old')])
+    await cluster.run(1)
+    tab.suspend('hangs')
+    await cluster.run(10_000)
+    tab.resume()
+    await cluster.run(10_000)
+    await calls
+    expect((await cluster.ask(server, peer => cartsOf(peer).get('old'))).value).toBeUndefined()
+  }
+)
