@@ -12,7 +12,7 @@ import type { Surroundings } from '../../support/surroundings.ts'
 import { utf8 } from '../../support/text.ts'
 import { majorityOf, Proposer, type ProposerParts } from '../agree/paxos.ts'
 import { BegunCalls } from './begun-calls.ts'
-import { Claims } from './claims.ts'
+import { checkClaim, Claims, rightToRelease } from './claims.ts'
 import { CrashNotes, roundsWithoutNotes, unended } from './crash-notes.ts'
 import { Refusal, type ActionDefinition, type Applying, type Deciding } from './definition.ts'
 import {
@@ -161,18 +161,30 @@ export class ActionRun {
     const claims = new Set<string>()
     const releases = new Map<string, string>()
     const calls = new BegunCalls()
+    const take = async (claim: string): Promise<boolean> => {
+      const isHeld = await this.#claims.take(claim, this.#name)
+      if (isHeld) claims.add(claim)
+      return isHeld
+    }
     const deciding: Deciding = {
       ...this.#facts(),
       claim: claim =>
         calls.add(async () => {
-          const isHeld = await this.#claims.take(claim, this.#name)
-          if (isHeld) claims.add(claim)
-          return isHeld
+          checkClaim(claim)
+          return take(claim)
         }),
-      release: claim =>
+      release: (claim, holderId) =>
         calls.add(async () => {
-          const holder = await this.#claims.holderOf(claim)
-          if (holder !== undefined) releases.set(claim, holder)
+          checkClaim(claim)
+          if (typeof holderId !== 'string')
+            throw new StoreError(
+              'ERR_OPTIONS',
+              'release needs the id of the action that holds the claim. Let that action store its id.'
+            )
+          const holder = await this.#claims.holderOf(claim, holderId)
+          if (holder === undefined || !(await take(rightToRelease(claim, holder)))) return false
+          releases.set(claim, holder)
+          return true
         })
     }
     const plan = await definition.decide(checked.value, deciding)

@@ -8,6 +8,9 @@
  *
  * A release is a key that stays, too. Emptying the claim would not do: a back end that has stalled
  * in `decide` could wake up, and take the claim again for the action that has lost it.
+ *
+ * The right to release one holder's claim is a claim itself. Otherwise two actions could cancel one
+ * booking, and the slower one would erase the next booking.
  */
 import { toHex } from '../../core/bytes/bytes.ts'
 import { sha256 } from '../../core/bytes/hash.ts'
@@ -29,6 +32,7 @@ import { anyJson, forgottenAtMs, refused, type Decision } from './stored.ts'
 /** How long an action waits for an undecided holder. Two that wait for each other end by this. */
 const patienceMs = 10_000
 const polling = { firstMs: 10, longestMs: 1000 }
+const rightPrefix = '@actions:release:'
 
 export class Claims {
   readonly #parts: ProposerParts
@@ -47,8 +51,12 @@ export class Claims {
     }
   }
 
-  holderOf(claim: string): Promise<string | undefined> {
-    return this.#change(claim, holder => holder)
+  /** The action that holds the claim, if it has this id. */
+  async holderOf(claim: string, id: string): Promise<string | undefined> {
+    const holder = await this.#change(claim, old => old)
+    return holder?.endsWith(`:${id}`) === true && (await this.#keeps(holder, claim))
+      ? holder
+      : undefined
   }
 
   /** Called once the decision is agreed. */
@@ -94,13 +102,27 @@ export class Claims {
     claim: string,
     change: (holder: string | undefined) => Next
   ): Promise<Next> {
-    if (typeof claim !== 'string' || claim === '' || utf8Bytes(claim) > claimBytesMax)
-      throw new StoreError('ERR_OPTIONS', `A claim must be a text of 1..${claimBytesMax} bytes.`)
     const { peer, surroundings, signal } = this.#parts
     return agreeIn<Next>(surroundings, peer, claimKey(claim), change, { signal })
   }
 }
 
+export function checkClaim(claim: string): void {
+  if (typeof claim !== 'string' || claim === '' || utf8Bytes(claim) > claimBytesMax)
+    throw new StoreError('ERR_OPTIONS', `A claim must be a text of 1..${claimBytesMax} bytes.`)
+  if (claim.startsWith(rightPrefix))
+    throw new StoreError('ERR_OPTIONS', `A claim must not begin with ${rightPrefix}`)
+}
+
+/** The claim that an action needs to release this claim of this holder. */
+export function rightToRelease(claim: string, holder: string): string {
+  return rightPrefix + hashOf(releaseOf(claim, holder))
+}
+
 function releaseOf(claim: string, holder: string): string {
-  return releaseKey(holder, toHex(sha256(utf8(claim))))
+  return releaseKey(holder, hashOf(claim))
+}
+
+function hashOf(text: string): string {
+  return toHex(sha256(utf8(text)))
 }

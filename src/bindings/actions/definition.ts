@@ -35,11 +35,12 @@ export interface Deciding {
    */
   claim(name: string): Promise<boolean>
   /**
-   * Frees a claim of an earlier action, if this action is accepted, and after its steps.
+   * Frees the claim that the action with the id `holderId` holds, if this action is accepted, and
+   * after its steps. Resolves to false if that action does not hold it, or another releases it.
    *
-   * @example await deciding.release('seat/12a')
+   * @example const cancel = (booking: { id: string }) => deciding.release('seat/12a', booking.id)
    */
-  release(name: string): Promise<void>
+  release(name: string, holderId: string): Promise<boolean>
 }
 
 /** What `apply` gets beside the plan. */

@@ -72,6 +72,22 @@ export const ruleBugs: readonly PlantedBug[] = [
     foundBy: foundByMishap
   },
   {
+    name: 'release-is-not-exclusive',
+    breaks: 'two actions cancel one booking',
+    file: 'bindings/actions/action-run.ts',
+    find: ' || !(await take(rightToRelease(claim, holder)))',
+    replace: '',
+    foundBy
+  },
+  {
+    name: 'release-frees-any-holder',
+    breaks: 'a late cancellation frees the next booking',
+    file: 'bindings/actions/claims.ts',
+    find: 'holder?.endsWith(`:${id}`) === true',
+    replace: 'holder !== undefined',
+    foundBy
+  },
+  {
     name: 'step-follows-failed-step',
     breaks: 'a step that apply tries again counts twice',
     file: 'bindings/actions/begun-calls.ts',

@@ -165,6 +165,7 @@ test('an apply that never returns is run again', async () => {
 })
 
 function seats(before: () => unknown = () => undefined, after = (): void => undefined) {
+  let booking = ''
   return {
     book: defineAction({
       input: z.null(),
@@ -172,16 +173,16 @@ function seats(before: () => unknown = () => undefined, after = (): void => unde
         await before()
         return (await claim('seat').finally(after)) ? null : refuse('It is taken.')
       },
-      apply() {}
+      apply: (_plan, { id }) => void (booking = id)
     }),
     cancel: defineAction({
       input: z.null(),
-      decide: (_input, { release }) => release('seat'),
+      decide: (_input, { release }) => release('seat', booking),
       apply() {}
     }),
     cancelInHaste: defineAction({
       input: z.null(),
-      decide: (_input, { release }) => void release('seat'),
+      decide: (_input, { release }) => void release('seat', booking),
       apply() {}
     })
   }

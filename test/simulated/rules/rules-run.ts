@@ -24,6 +24,8 @@ import {
   inboxList,
   senderOf
 } from '../../../src/support/action-keys.ts'
+import { pause } from '../../../src/support/surroundings.ts'
+import { Seat } from './seat.ts'
 import { Stage, type Process } from './stage.ts'
 
 const users = ['ann', 'bob', 'eve']
@@ -86,15 +88,19 @@ class RulesRun {
   readonly #stage: Stage
   readonly #random: Prng
   readonly #problems = new Set<string>()
+  readonly #seat = new Seat(this.#problems)
   readonly #sent = new Map<string, Sent>()
   readonly #devices: Device[] = []
   readonly #backEnds: PeerId[] = []
   /** The values that `agree` has returned. Each call appends its own number to a list. */
   readonly #logs: (readonly number[])[] = []
+  /** The races for the seat double the cost of a run, so only every fourth run has them. */
+  readonly #hasSeat: boolean
   #calls = 0
 
   constructor(seed: number) {
     const random = (this.#random = prng(`rules ${seed}`))
+    this.#hasSeat = seed % 4 === 1
     const sometimes = (max: number): number => (random.below(3) === 0 ? random.below(max) : 0)
     const network = {
       delayMaxMs: 2 + random.below(20),
@@ -143,6 +149,7 @@ class RulesRun {
     const counts = {
       actions: sent.length,
       accepted: sent.filter(({ plans }) => plans.size > 0).length,
+      cancelled: this.#seat.cancellations,
       agreed: this.#logs.length,
       ...faults.counts
     }
@@ -178,6 +185,7 @@ class RulesRun {
     const chance = this.#random.below(100)
     const device = this.#pick(this.#devices)
     const backEnd = this.#stage.process(this.#pick(this.#backEnds))
+    if (this.#hasSeat && this.#random.below(8) === 0) this.#raceForSeat(device)
     if (chance < 45) for (let count = this.#pick([1, 1, 3]); count > 0; count--) this.#send(device)
     else if (chance < 55)
       for (const each of this.#devices) this.#send(each, `thing${this.#sent.size >> 3}`)
@@ -213,7 +221,9 @@ class RulesRun {
       }
     })
     const other = defineAction({ input: z.unknown(), decide: () => refuse('other'), apply() {} })
-    this.#stage.serve(process, { act, other })
+    const dawdle = (): Promise<void> =>
+      pause(surroundings, this.#pick([0, 0, 300, 1500]), new AbortController().signal)
+    this.#stage.serve(process, { act, other, ...this.#seat.definitions(peer, dawdle) })
     const options = {
       from: cardsOf(peer),
       fromGroups: boardsOf(peer),
@@ -271,7 +281,9 @@ class RulesRun {
     this.#devices.push(device)
   }
 
-  /** An action that was stored and shown stays on the screen: waiting, refused, or as its effect. */
+  /**
+   * An action that was stored and shown stays on the screen: waiting, refused, or as its effect.
+   */
   #watchScreen({ peer, isOver }: Process, actions: Actions): void {
     const counts = countsOf(peer).live()
     const shown = new Set<string>()
@@ -318,6 +330,15 @@ class RulesRun {
       told.add((await actions.answer(id)).refusal?.reason ?? 'accepted')
     }
     unawaited(hear())
+  }
+
+  /** Two devices cancel at once, and all book. */
+  #raceForSeat(waiting: Device): void {
+    for (const device of this.#devices) {
+      if (this.#stage.process(device.name) === undefined) continue
+      if (device !== waiting) unawaited(device.actions?.send('cancel', { token: 'seat' }))
+      unawaited(device.actions?.send('book', { token: 'seat' }))
+    }
   }
 
   /** All results are beginnings of one list, and each has those that were returned before it. */

@@ -47,8 +47,9 @@ const definitionsFor = (peer: Peer) => ({
   }),
   reopen: defineAction({
     input: z.string(),
-    decide: (id, { release }) => release(id).then(() => id),
-    apply: (id, { update }) => update(approvalsOf(peer), id, () => false)
+    decide: async (approval, { release }) =>
+      (await release('taxi', approval)) ? null : refuse('It is open.'),
+    apply: (_plan, { update }) => update(approvalsOf(peer), 'taxi', () => false)
   })
 })
 type App = ReturnType<typeof definitionsFor>
@@ -186,20 +187,49 @@ test('of two approvals one is refused, and stays listed until it is dismissed', 
 test('a claim is free after its action was refused, and after it was released', async () => {
   serve()
   const { actions } = await logIn('ada')
+  const refused = actions.send('approve', { id: 'taxi', isAllowed: false })
+  const early = actions.send('reopen', await refused)
+  const accepted = actions.send('approve', { id: 'taxi' })
   const sent = [
-    actions.send('approve', { id: 'taxi', isAllowed: false }),
+    refused,
+    early,
+    accepted,
     actions.send('approve', { id: 'taxi' }),
+    actions.send('reopen', await accepted),
     actions.send('approve', { id: 'taxi' }),
-    actions.send('reopen', 'taxi'),
-    actions.send('approve', { id: 'taxi' })
+    actions.send('reopen', await accepted)
   ]
   expect(await Promise.all(sent.map(each => reasonOf(actions, each)))).toEqual([
     'You may not.',
+    'It is open.',
     undefined,
     'It is not open.',
     undefined,
-    undefined
+    undefined,
+    'It is open.'
   ])
+})
+
+test('a release without its holder fails, and so does a claim of the right to release', async () => {
+  const input = z.null()
+  const definitions = {
+    // @ts-expect-error -- JavaScript can leave the holder out.
+    cancel: defineAction({ input, decide: (_input, { release }) => release('taxi'), apply() {} }),
+    block: defineAction({
+      input,
+      decide: (_, { claim }) => claim('@actions:release:0'),
+      apply() {}
+    })
+  }
+  serveActions(testing.server, definitions, { onError: each => failures.push(each) })
+  for (const name of ['cancel', 'block'])
+    await actionsOf(await testing.device({ user: name, grants: [] }), name).send(name, null)
+  await expect
+    .poll(
+      () => Object.fromEntries(failures.map(({ action, error }) => [String(action?.name), error])),
+      patient
+    )
+    .toMatchObject({ cancel: { code: 'ERR_OPTIONS' }, block: { code: 'ERR_OPTIONS' } })
 })
 
 test('a failing step is repeated with the same key, shows in the metrics, and holds up no other user', async () => {
