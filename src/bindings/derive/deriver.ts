@@ -50,7 +50,6 @@ export class Deriver<Source, Value, Group> implements Derivation {
   readonly #compared = new WeakSet<ListCopy<Value>>()
   readonly #writing = new Set<Promise<void>>()
   readonly #counts = { writes: 0, errors: 0 }
-  #hasToldOfUnnamedGroup = false
   #settled: PromiseWithResolvers<void> | undefined
 
   constructor(
@@ -97,11 +96,13 @@ export class Deriver<Source, Value, Group> implements Derivation {
 
   metrics(): Readonly<Record<string, number>> {
     const copies = this.#copies()
+    const unnamed = [...this.#wanted].filter(([group]) => !this.#targets.all.has(group))
     return {
       'derive.lists': copies.length,
       'derive.lagging': copies.filter(({ isCurrent }) => !isCurrent).length,
       'derive.sources': sizeOf([...this.#sources.all.values()].map(({ values }) => values)),
       'derive.rows': sizeOf([...this.#targets.all.values()].map(({ values }) => values)),
+      'derive.omitted': sizeOf(unnamed.map(([, rows]) => rows)),
       'derive.differing': this.#doubts.size,
       'derive.writes': this.#counts.writes,
       'derive.errors': this.#counts.errors
@@ -203,7 +204,6 @@ export class Deriver<Source, Value, Group> implements Derivation {
       return void this.#blocked.set(lagging, (this.#blocked.get(lagging) ?? new Set()).add(doubt))
     const target = this.#targets.all.get(group)
     const [held, wanted] = [target?.values.get(id), this.#wanted.get(group)?.get(id)]
-    if (target === undefined && wanted !== undefined) this.#tellOfUnnamed(group)
     const isRepeated = doubt.writes > 0 && isSameValue(doubt.written, wanted)
     const isRight = target === undefined || isSameValue(held, wanted)
     if (!isRight && isRepeated && doubt.cancelWait !== undefined) return
@@ -219,20 +219,6 @@ export class Deriver<Source, Value, Group> implements Derivation {
       this.#work()
     })
     this.#writing.add(writing)
-  }
-
-  /** Once is enough to show a wrong set-up, and an app may leave groups out on purpose. */
-  #tellOfUnnamed(group: string): void {
-    if (this.#hasToldOfUnnamedGroup) return
-    this.#hasToldOfUnnamedGroup = true
-    this.#parts.failed(
-      new StoreError(
-        'ERR_NOT_FOUND',
-        `rows has given a row for the group ${JSON.stringify(group)} of ` +
-          `${JSON.stringify(this.#options.into.list)}, which intoGroups does not name. Such rows ` +
-          'are left out until it does. This is told only once.'
-      )
-    )
   }
 
   /** The id of a row names its source. One that names none is nobody's row, and is deleted. */

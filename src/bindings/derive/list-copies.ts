@@ -58,15 +58,16 @@ export class ListCopies<Value, Group> {
   }
 
   #renamed(groups: readonly string[]): void {
-    for (const group of new Set(groups)) {
-      const copy = this.all.get(group)
+    const held = new Map(groups.map(group => [group, this.all.get(group)]))
+    for (const [group, copy] of held) {
       if (this.#names?.values.has(group) === true) this.#open(group)
       else {
         copy?.stop()
         this.all.delete(group)
       }
-      this.#events.changed(group, [...(copy?.values.keys() ?? [])])
     }
+    // Only now, or a group that is not open yet would count as empty, and lose its rows.
+    for (const [group, copy] of held) this.#events.changed(group, [...(copy?.values.keys() ?? [])])
     this.#events.named()
   }
 }

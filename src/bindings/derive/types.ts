@@ -22,11 +22,12 @@ export interface DeriveOptions<Source, Value, Group = undefined> {
   readonly from: Lists<Source>
   /** The groups of `from` that are read. @default the collection's own list */
   readonly fromGroups?: Groups<Group> | undefined
-  /** The collection of the derived lists. Any entry in them that `rows` does not give is deleted. */
+  /**
+   * The collection of the derived lists. Any entry in them that `rows` does not give is deleted.
+   */
   readonly into: Lists<Value>
   /**
-   * The groups of `into` that are written. A row for any other group is left out, and `onError` is
-   * told of the first.
+   * The groups of `into` that are written. A row for any other group is left out.
    * @default the collection's own list
    */
   readonly intoGroups?: Groups | undefined
@@ -59,8 +60,8 @@ export interface Derivation {
   settled(): Promise<void>
   /**
    * Returns how many lists it follows, how many of them are not current, how many sources and rows
-   * they have, how many rows differ from their sources, and counts of writes and errors since the
-   * start.
+   * they have, how many rows are left out or differ from their sources, and counts of writes and
+   * errors since the start.
    *
    * @example console.log(derivation.metrics()['derive.differing'])
    */

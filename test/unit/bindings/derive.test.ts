@@ -57,20 +57,43 @@ test('rows follow their sources, the entries of their groups, and groups that co
   await boards.delete('a:b')
   await shows('ben')
   await derivation.settled()
-  expect(errors).toMatchObject([{ code: 'ERR_NOT_FOUND' }])
+  expect(errors).toEqual([])
   expect(derivation.metrics()).toMatchObject({ 'derive.lists': 4, 'derive.differing': 0 })
 })
 
-test('the first row for a group that intoGroups does not name is told', async () => {
+test('the metrics count the rows for groups that intoGroups does not name', async () => {
   const { cards, derivation, errors, shows } = await boardApp()
-  expect(errors).toEqual([])
   for (const id of ['tea', 'jam']) await cards.put(id, { title: id, owner: 'ben' })
   await cards.put('salt', { title: 'Salt', owner: 'ada' })
   await shows('ada', 'Milk', 'Salt')
-  expect(errors).toMatchObject([{ message: expect.stringContaining('group "ben" of "mine"') }])
+  expect(errors).toEqual([])
   await expect
     .poll(() => derivation.metrics(), patient)
-    .toMatchObject({ 'derive.sources': 4, 'derive.rows': 2 })
+    .toMatchObject({ 'derive.sources': 4, 'derive.rows': 2, 'derive.omitted': 2 })
+})
+
+test('a start that learns the groups last writes nothing and tells of nothing', async () => {
+  const { server } = testing
+  const boards = server.collection('boards', { of: flag() })
+  const from = server.collection('cards', { of: text() })
+  const into = server.collection('titles', { of: text() })
+  for (const board of ['home', 'work']) {
+    await boards.put(board, true)
+    await from.in(board).put('milk', 'Milk')
+    await into.put(`${board}:milk`, 'Milk')
+  }
+  const late = Promise.withResolvers<void>()
+  const fromGroups: Pick<typeof boards, 'changes'> = {
+    async *changes(options) {
+      await late.promise
+      yield* boards.changes(options)
+    }
+  }
+  const derivation = derive(server, { from, fromGroups, into, rows: value => [{ value }] })
+  await expect.poll(() => derivation.metrics()['derive.rows'], patient).toBe(2)
+  late.resolve()
+  await derivation.settled()
+  expect(derivation.metrics()).toMatchObject({ 'derive.writes': 0, 'derive.errors': 0 })
 })
 
 test('a row that somebody else has changed, added or made unreadable is mended', async () => {
