@@ -149,7 +149,9 @@ export class Reader {
     )
     this.key = change
     this.keyValues = values.filter((_, index) => verdicts[index]?.error === undefined)
-    this.#shown.key = { from, isWhole: true, isEmpty: values.length === 0 }
+    // A key that only lists the document says nothing of its text, which is in the log.
+    const isEmpty = verdicts.every(({ spans, error }) => spans.length === 0 && error === undefined)
+    this.#shown.key = { from, isWhole: true, isEmpty }
     this.#report('key value', verdicts)
     this.#applyLog()
   }

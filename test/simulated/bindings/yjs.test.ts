@@ -324,6 +324,28 @@ describe('a document of 817c4ac', () => {
   })
 })
 
+test('a document whose list is kept offline is loaded there only once it has been opened', async () => {
+  const { cluster, device } = await withDevice(own('notes'))
+  const [opened, unopened] = [
+    ['notes', 'attic'],
+    ['notes', 'library']
+  ] as const
+  for (const key of [opened, unopened])
+    await cluster.ask(
+      ada,
+      (await openNote(cluster, ada, { key, doc: docWith('text') })).synced.stop
+    )
+  await cluster.ask(device, peer => peer.keepOffline('notes'))
+  expect(await storedText(cluster, device, opened)).toBe('text')
+  await cutOff(cluster, device)
+  expect(await storedText(cluster, device, opened)).toBe('text')
+  const note = await openNote(cluster, device, { key: unopened })
+  await cluster.run(30_000)
+  expect(note.synced.status.snapshot().isLoaded).toBe(false)
+  cluster.heal()
+  expect(await cluster.ask(device, () => note.synced.loaded.then(note.text))).toBe('text')
+})
+
 describe('a log of 0.2.0', () => {
   async function withOldLog(isListed: boolean) {
     const cluster = await clusterOf(1)
