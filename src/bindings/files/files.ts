@@ -134,8 +134,23 @@ class DeviceFiles implements Files {
     return live<FileView>({ state: 'loading' }, (set, left) => void follow(set, left))
   }
 
-  keep(file: FileReference): Promise<void> {
-    return this.#whileOpen(async () => void (await this.#obtain(checkedReference(file), true)))
+  keep(given: FileReference, options?: { readonly signal?: AbortSignal }): Promise<void> {
+    return this.#whileOpen(async () => {
+      const reader = new OptionReader('keep options', options, ['signal'])
+      const [file, signal] = [checkedReference(given), reader.signal('signal')]
+      reader.finish()
+      const ended = AbortSignal.any([this.#closed.signal, ...(signal ? [signal] : [])])
+      for (let failures = 0; ; failures++) {
+        try {
+          return void (await this.#obtain(file, true, signal))
+        } catch (error) {
+          if (failedView(diskError(error)).state !== 'failed')
+            await pause(ended, backoffMs(failures))
+          else if (!this.#closed.signal.aborted) throw error
+        }
+        this.#mustBeOpen()
+      }
+    })
   }
 
   release(file: { readonly path: string }): Promise<void> {

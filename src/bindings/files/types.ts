@@ -75,11 +75,13 @@ export interface Files {
    */
   live(file: FileReference): Live<FileView>
   /**
-   * Gets the file, and keeps it on this device until `release`.
+   * Gets the file, and keeps it on this device until `release`. Like `live`, it waits for the
+   * upload and for the network. `signal` ends that with `ERR_ABORTED`, and `close` with
+   * `ERR_CLOSED`.
    *
    * @example await files.keep(photo)
    */
-  keep(file: FileReference): Promise<void>
+  keep(file: FileReference, options?: { readonly signal?: AbortSignal }): Promise<void>
   /**
    * Lets the cache drop a kept file again.
    *

@@ -138,6 +138,28 @@ test('the cache drops the least recently used file, and no kept one', async () =
   await expect(bob.get(unused)).rejects.toMatchObject(code('ERR_NETWORK'))
 })
 
+test('keep waits for the upload, until its signal or close ends it', async () => {
+  const { state, open } = await serve()
+  state.away.add('ada')
+  const [ada, bob] = [await open('ada'), await open('bob', { cacheBytesMax: 0 })]
+  const [photo, lost] = [await ada.add('board:1', blobOf(10)), await ada.add('board:1', blobOf(10))]
+  await ada.discard(lost)
+  const giveUp = new AbortController()
+  const kept = bob.keep(photo)
+  const [aborted, closed] = [{ signal: giveUp.signal }, {}].map(options =>
+    bob.keep(lost, options).catch((error: unknown) => error)
+  )
+  await until(() => state.methods.filter(method => method === 'GET').length >= 3)
+  giveUp.abort()
+  expect(await aborted).toMatchObject(code('ERR_ABORTED'))
+  state.away.clear()
+  await kept
+  state.away.add('bob')
+  expect((await bob.get(photo)).size).toBe(10)
+  await bob.close()
+  expect(await closed).toMatchObject(code('ERR_CLOSED'))
+})
+
 test('a damaged copy is fetched again, wrong bytes are an error, and no blob is a page', async () => {
   const { root, open, stored } = await serve()
   const [ada, bob, blob] = [await open('ada'), await open('bob'), blobOf(100, 'image/svg+xml')]
