@@ -172,15 +172,14 @@ test('the routes refuse who is not logged in, and the key is not served', async 
   expect(await status(`/@fs${app}/data/key`, {})).toBe(403)
 })
 
-test('signing out asks about what is not saved, and leaves no task and no login', async () => {
+test('signing out does not ask about a refused action, and leaves no task and no login', async () => {
   const { page } = ben
-  const button = page.getByRole('button', { name: 'Sign out' })
   await ben.sees('That task is done.')
-  page.once('dialog', dialog => void dialog.dismiss())
-  await button.click()
-  await ben.seesDone('Bake a cake')
-  page.once('dialog', dialog => void dialog.accept())
-  await button.click()
+  // His task of step 5 may be listed as refused, and that is an edit which the server lacks.
+  const refusedEdit = page.getByRole('alert').filter({ hasText: /grant/ })
+  if ((await refusedEdit.count()) > 0) await refusedEdit.getByRole('button').click()
+  await refusedEdit.waitFor({ state: 'detached' })
+  await page.getByRole('button', { name: 'Sign out' }).click()
   await ben.sees('Sample login')
   const databases = await page.evaluate(() => indexedDB.databases())
   expect([databases, await page.evaluate(() => localStorage.length)]).toEqual([[], 0])
@@ -218,6 +217,36 @@ test('the built app opens without its server', async () => {
   await ada.add('Wash up')
   await ada.sees('waiting for the network')
   expect(ada.complaints).toEqual([])
+})
+
+test('leaving is held up while an edit is being saved, and no longer', async () => {
+  const isHeldUp = (isAdding: boolean): Promise<boolean> =>
+    ada.page.evaluate(adds => {
+      if (adds) document.querySelector<HTMLInputElement>('[type=checkbox]')?.click()
+      return !dispatchEvent(new Event('beforeunload', { cancelable: true }))
+    }, isAdding)
+  expect(await isHeldUp(true)).toBe(true)
+  await ada.sees('waiting for the network')
+  expect(await isHeldUp(false)).toBe(false)
+})
+
+test('signing out without the server asks first, and ends the login at the next visit', async () => {
+  const { page } = ada
+  const button = page.getByRole('button', { name: 'Sign out' })
+  page.once('dialog', dialog => void dialog.dismiss())
+  await button.click()
+  await ada.seesDone('Bake a cake')
+  page.once('dialog', dialog => void dialog.accept())
+  await button.click()
+  await ada.sees('Signed out.')
+  await page.reload()
+  await ada.sees('Signed out.')
+  await page.goto('about:blank')
+  await serve('node server/dev.ts --preview', app, previewPort)
+  await page.goto(`http://localhost:${previewPort}`, { waitUntil: 'commit' })
+  await ada.sees('Sample login')
+  expect(await page.evaluate(() => indexedDB.databases())).toEqual([])
+  expect((await page.request.get(`http://localhost:${previewPort}/api/session`)).status()).toBe(401)
 })
 
 test('a port that is taken ends the start, with what to do', long, async () => {

@@ -7,7 +7,10 @@ import type { AppActions } from '../server/rules.ts'
 
 export type Device = Awaited<ReturnType<typeof openDevice>>
 
+const logoutIsDue = `${cluster}-logout`
+
 export async function openDevice() {
+  if (localStorage.getItem(logoutIsDue) !== null) await logOut()
   const { user, authority } = await loadSession()
   const storage = `${cluster}-${user}`
   const headers = { 'x-user': encodeURIComponent(user) }
@@ -25,6 +28,10 @@ export async function openDevice() {
       return response.text()
     }
   })
+  // An edit needs a moment to reach the disk.
+  addEventListener('beforeunload', event => {
+    if (peer.sync().snapshot() === 'saving') event.preventDefault()
+  })
   return {
     user,
     peer,
@@ -38,13 +45,29 @@ export async function openDevice() {
 /** Deletes the user's data from this browser. The login ends last, because delivering needs it. */
 export async function signOut({ peer, actions, files }: Device) {
   const hasUnsent =
-    actions.sync().snapshot() !== 'on the server' || files.uploads().snapshot().unsent.length > 0
+    peer.sync().snapshot() !== 'on the server' ||
+    actions.live().snapshot().waiting.length > 0 ||
+    files.uploads().snapshot().unsent.length > 0
   // oxlint-disable-next-line no-alert -- The browser's own dialog keeps the starter small.
   if (hasUnsent && !confirm('Some changes may not be on the server. Sign out anyway?')) return
   await files.forget({ force: hasUnsent })
   await peer.forget({ force: hasUnsent })
   localStorage.removeItem(cluster)
+  localStorage.setItem(logoutIsDue, 'yes')
+  await logOut()
+}
+
+/** Only the server can end the login. Until it has, the app stays shut, also at the next visit. */
+async function logOut(): Promise<never> {
+  document.body.textContent = 'Signed out. The login ends as soon as the server answers.'
+  for (;;) {
+    const response = await fetch('/logout', { redirect: 'manual' }).catch(() => undefined)
+    if (response?.ok || response?.type === 'opaqueredirect') break
+    await new Promise(resolve => setTimeout(resolve, 2000))
+  }
+  localStorage.removeItem(logoutIsDue)
   location.assign('/logout')
+  return new Promise(() => {})
 }
 
 /** The browser remembers the last answer, so that the app opens offline. */
