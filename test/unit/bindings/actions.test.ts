@@ -213,8 +213,11 @@ test('a claim is free after its action was refused, and after it was released', 
 test('a release without its holder fails, and so does a claim of the right to release', async () => {
   const input = z.null()
   const definitions = {
-    // @ts-expect-error -- JavaScript can leave the holder out.
-    cancel: defineAction({ input, decide: (_input, { release }) => release('taxi'), apply() {} }),
+    cancel: defineAction({
+      input,
+      decide: (_input, { release }) => release('taxi', undefined as never),
+      apply() {}
+    }),
     block: defineAction({
       input,
       decide: (_, { claim }) => claim('@actions:release:0'),
