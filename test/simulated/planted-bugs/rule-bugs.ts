@@ -205,6 +205,6 @@ export const ruleBugs: readonly PlantedBug[] = [
     file: 'bindings/derive/deriver.ts',
     find: 'for (const id of ids) this.#doubt(group, id)',
     replace: 'void ids',
-    foundBy
+    foundBy: 'unit/bindings/derive.test.ts'
   }
 ]

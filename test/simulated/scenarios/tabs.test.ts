@@ -221,3 +221,27 @@ test.each(['put', 'update'] as const)(
     expect((await cluster.ask(server, peer => cartsOf(peer).get('old'))).value).toBeUndefined()
   }
 )
+
+test('a put that was shown on top of an unfinished put is made only by its own tab', async () => {
+  const { cluster, server, tabs } = await twoTabs()
+  const { tab, carts } = tabs.follower
+  const stored = async () => (await cluster.ask(server, peer => cartsOf(peer).get('old'))).value
+  await cluster.ask(server, peer => cartsOf(peer).put('old', ['jam']))
+  // The screen has nothing yet, so the first put is made again of the server's value. What the
+  // screen shows of the second is built on a value that is never written.
+  carts.liveEntry('old').subscribe(() => undefined)
+  const calls = Promise.all([carts.put('old', ['tea']), carts.put('old', ['eggs'])])
+  cluster.observer = {
+    sent: (_from, _to, { type }) => {
+      if (type !== 'forward-put') return
+      cluster.observer = {}
+      tab.suspend('hangs')
+    }
+  }
+  await cluster.run(10_000)
+  expect(await stored()).toEqual(['tea'])
+  tab.resume()
+  await cluster.run(10_000)
+  await calls
+  expect(await stored()).toEqual(['eggs'])
+})
