@@ -32,6 +32,10 @@ export class KeptWrites {
   readonly #rows = new Map<string, KeptRow>()
   /** By the name of their row. */
   readonly #claims = new Map<string, StorageOperation>()
+  /**
+   * Deletions of claims that the disk has failed at. Each later commit has them, until one ends.
+   */
+  #undeleted: ReadonlyMap<string, StorageOperation> = new Map()
   /** Those who wait for the commit of a row, by its name. */
   readonly #awaited = new Map<string, PromiseWithResolvers<void>>()
 
@@ -89,8 +93,9 @@ export class KeptWrites {
 
   async #commit(rows: readonly NamedRow[]): Promise<void> {
     const isLast = rows.length === this.#rows.size
-    const claims = [...this.#claims].filter(([, { type }]) => isLast || type === 'delete')
-    for (const [name] of claims) this.#claims.delete(name)
+    const due = [...this.#claims].filter(([, { type }]) => isLast || type === 'delete')
+    for (const [name] of due) this.#claims.delete(name)
+    const claims = [...new Map([...this.#undeleted, ...due])]
     const batch = [
       ...rows.map(([, row]) => operationOf(row)),
       ...claims.map(([, operation]) => operation)
@@ -98,7 +103,9 @@ export class KeptWrites {
     const isCurrent = ([name, row]: NamedRow): boolean => this.#rows.get(name) === row
     try {
       await this.#storage.write(batch)
+      this.#undeleted = new Map()
     } catch (error) {
+      this.#undeleted = new Map([...this.#undeleted, ...due.filter(isDeletion)])
       // The batch may have failed only because its puts found no room. Its deletions of claims are
       // tried again, or a list that has lost an item would still count as complete after a reload.
       const again = batch.some(({ type }) => type === 'put') ? claims : []
@@ -119,6 +126,10 @@ export class KeptWrites {
     }
     return rows
   }
+}
+
+function isDeletion([, { type }]: readonly [string, StorageOperation]): boolean {
+  return type === 'delete'
 }
 
 export function operationOf({ key, value }: KeptRow): StorageOperation {

@@ -272,3 +272,34 @@ describe('a list with a cursor', () => {
     expect(hasCursor).toEqual([false, true])
   })
 })
+
+test('a list is not whole after a reload if the disk failed when its first item was lost', async () => {
+  const disk = await opened(memoryStorage())
+  let isFailing = false
+  const storage: Storage = {
+    open: () => disk.open(),
+    close: () => disk.close(),
+    read: keys => disk.read(keys),
+    scan: range => disk.scan(range),
+    status: () => disk.status(),
+    write: batch => (isFailing ? Promise.reject(new Error('a failing disk')) : disk.write(batch))
+  }
+  const list = bytes('chat')
+  const [first, second] = [itemKey(list, bytes('1')), itemKey(list, bytes('2'))]
+  const kept = new KeptCopies(storage, virtualClock(), 1_000_000)
+  await kept.load()
+  kept.keep(first, written(1))
+  kept.keep(second, written(2))
+  kept.markComplete(list, spanOf({ list }))
+  await kept.written()
+  isFailing = true
+  kept.forgetDamaged(first)
+  await kept.written()
+  isFailing = false
+  kept.forgetDamaged(second)
+  await kept.written()
+  const reloaded = new KeptCopies(storage, virtualClock(), 1_000_000)
+  await reloaded.load()
+  expect(await reloaded.find(second)).toBeUndefined()
+  expect(reloaded.isWhole(list)).toBe(false)
+})
