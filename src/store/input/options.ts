@@ -288,7 +288,7 @@ export interface CheckedRequestOptions {
   readonly isMade?: boolean
   /** True for a write that its tab has sent before, to this leading tab or to an earlier one. */
   readonly isResent?: boolean
-  /** For a write that is sent again: the writes of its key that its tab has sent after it. */
+  /** For a write that is sent again: the writes of its tab that would stand for it. */
   readonly laterWrites?: readonly RequestId[]
   readonly signal: AbortSignal | undefined
   readonly requestId: RequestId | undefined

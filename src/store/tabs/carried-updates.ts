@@ -76,6 +76,9 @@ export class CarriedUpdates {
       const laterWrites = later
         .filter(({ deletesAll }) => deletesAll || shown !== undefined)
         .map(write => write.requestId)
+      // A tab that wakes still answers for a draft, though the leader has long written the edit as
+      // it was shown.
+      if (draftId !== undefined && shown?.requestId !== undefined) laterWrites.push(shown.requestId)
       Object.assign(asked, { isResent: true, laterWrites })
       // An earlier leader may have written the edit, or sent its draft, without this tab's word.
       asked.requestId ??= requestId ?? draftId ?? shown?.requestId

@@ -747,5 +747,11 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     operations: 300,
     tabs: true,
     found: 'a woken tab handed over the write of an update that had been refused'
+  },
+  {
+    seed: 5040387,
+    operations: 300,
+    tabs: true,
+    found: 'a put that was written as shown was repeated under the id of its late draft'
   }
 ]
