@@ -22,7 +22,7 @@ export const realSurroundings: Surroundings = {
 
 /** Resolves after a delay, or as soon as the signal has aborted. */
 export function pause(
-  surroundings: Surroundings,
+  surroundings: Pick<Surroundings, 'schedule'>,
   delayMs: number,
   signal: AbortSignal
 ): Promise<void> {

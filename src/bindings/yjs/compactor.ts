@@ -10,11 +10,11 @@ import { compareBytes, equalBytes } from '../../core/bytes/bytes.ts'
 import { keyBytes } from '../../support/key-input.ts'
 import type { ContextInput } from '../../store/api/keys.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
+import { pause } from '../../support/surroundings.ts'
 import { hasCode } from './failures.ts'
 import { inLikelyOrder, timeOf, updatesOf, type Item, type LogRecord } from './log-items.ts'
 import { retryMs, type DocParts } from './parts.ts'
 import type { Reader } from './reader.ts'
-import { pause } from './surroundings.ts'
 import { merged, stateAfter } from './updates.ts'
 
 /**

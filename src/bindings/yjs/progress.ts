@@ -1,8 +1,8 @@
 /** Follows the writes of a document from the outbox to the servers. */
 import type { OutboxWrite, SyncState } from '../../store/api/sync.ts'
 import type { Live } from '../../support/live.ts'
+import { pause } from '../../support/surroundings.ts'
 import type { DocParts } from './parts.ts'
-import { pause } from './surroundings.ts'
 
 /** As long as a put waits for the owners by default, before it resolves from the disk. */
 const answerWaitMs = 2500

@@ -8,12 +8,12 @@ import { equalBytes } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { Context } from '../../store/api/keys.ts'
 import type { RangeChange, Source, WatchChange } from '../../store/api/requests.ts'
+import { pause } from '../../support/surroundings.ts'
 import { allEditions, counts, editionsOf, type Editions } from './editions.ts'
 import { hasCode, listenerThrew } from './failures.ts'
 import { clocksOf } from './gaps.ts'
 import { inLikelyOrder, recordsOf, updatesOf, type ItemName, type LogRecord } from './log-items.ts'
 import { retryMs, type DocParts } from './parts.ts'
-import { pause } from './surroundings.ts'
 import { spansOf, type Span } from './updates.ts'
 
 /** What a watch has shown of the key or of the log. */

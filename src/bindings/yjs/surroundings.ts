@@ -25,21 +25,3 @@ export const realSurroundings: Surroundings = {
   savesPerItem: 16,
   recordsPerCompaction: 100
 }
-
-/** Resolves after a delay, or as soon as the signal has aborted. */
-export function pause(
-  surroundings: Surroundings,
-  delayMs: number,
-  signal: AbortSignal
-): Promise<void> {
-  if (signal.aborted) return Promise.resolve()
-  return new Promise(resolve => {
-    const end = (): void => {
-      cancel()
-      signal.removeEventListener('abort', end)
-      resolve()
-    }
-    const cancel = surroundings.schedule(delayMs, end)
-    signal.addEventListener('abort', end)
-  })
-}
