@@ -23,6 +23,8 @@ import type { Link } from '../service/link.ts'
 import { carrier } from './carrier.ts'
 import type { Tab } from './tab.ts'
 
+const lookAgainMs = 250
+
 export class TabLink implements Link {
   readonly options: CheckedPeerOptions
   readonly clock: Clock
@@ -92,19 +94,40 @@ export class TabLink implements Link {
   sync(scope: CheckedScope): Live<SyncState> {
     const tab = this.#tab
     const scopes = scopesOf(scope)
-    const snapshot = (): SyncState =>
+    const read = (): SyncState =>
       tab.direct?.sync(scope).snapshot() ?? tab.sync.state(scopes) ?? tab.mirror.sync
-    const { subscribe } = live<SyncState>('saving', (set, signal) => {
-      const look = (): void => set(snapshot())
+    let noteRead: ((state: SyncState) => void) | undefined
+    const follow = (set: (state: SyncState) => void, signal: AbortSignal): void => {
+      let told: SyncState | undefined
+      let cancel: (() => void) | undefined
+      const look = (): void => set(read())
+      // React draws a snapshot that says 'saving'. The peer may never tell of so short a state, and
+      // then it does not tell of its end either.
+      const lookAgain = (state: SyncState): void => {
+        if (tab.direct === undefined || state === told || signal.aborted) return
+        cancel ??= this.clock.schedule(lookAgainMs, () => {
+          cancel = undefined
+          look()
+          lookAgain(read())
+        })
+      }
+      noteRead = lookAgain
       look()
       tab.sync.listeners.add(look)
-      signal.addEventListener('abort', () => tab.sync.listeners.delete(look))
+      signal.addEventListener('abort', () => {
+        tab.sync.listeners.delete(look)
+        cancel?.()
+      })
       // This call is for the time in which this tab leads.
       const tell = async (state: SyncState): Promise<void> =>
-        tab.direct === undefined ? undefined : set(state)
+        tab.direct === undefined ? undefined : set((told = state))
       tab.unawaited(tab.calls.run('sync', [scope], { signal, attempt: () => tell }))
+    }
+    return live<SyncState>('saving', follow, () => {
+      const state = read()
+      noteRead?.(state)
+      return state
     })
-    return { subscribe, snapshot }
   }
 
   refused(): Live<readonly RefusedWrite[]> {

@@ -245,3 +245,20 @@ test('a put that was shown on top of an unfinished put is made only by its own t
   await calls
   expect(await stored()).toEqual(['eggs'])
 })
+
+test("a leading tab that has drawn a snapshot of 'saving' is told when that has ended", async () => {
+  const { cluster, host, tabs } = await twoTabs()
+  const { tab, carts } = tabs.leader
+  const sync = (await tab.created).sync()
+  let drawn = ''
+  sync.subscribe(() => (drawn = sync.snapshot()))
+  cluster.network.isolate(host.peer)
+  for (const good of ['tea', 'jam', 'salt', 'eggs']) {
+    await cluster.run(10_070)
+    cluster.time.watch(carts.update('ours', adding(good)))
+    await cluster.run(1)
+    drawn = sync.snapshot()
+    await cluster.run(5000)
+    expect(drawn).toBe('waiting for the network')
+  }
+})
