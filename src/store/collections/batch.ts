@@ -97,6 +97,8 @@ class CollectedBatch {
   readonly #writers: Writer[] = []
   #steps = 0
   #bytes = 0
+  /** Of the values that were copied while the application's function ran. */
+  #copiedBytes = 0
 
   constructor(parts: BatchParts) {
     this.#parts = parts
@@ -118,7 +120,8 @@ class CollectedBatch {
       (kind: keyof Batch) =>
       (target: unknown, ...input: readonly unknown[]): void => {
         if (!isOpen) throw notSynchronous()
-        if (++this.#steps > batchWritesMax) throw tooLarge()
+        this.#steps++
+        this.#mustFit()
         const writing = this.#parts.collections.writingOf(target)
         const key =
           writing === undefined ? keyOf(target) : keyBytes(entryKey(writing.list, input[0]))
@@ -127,11 +130,13 @@ class CollectedBatch {
             ? this.#addOfKey(kind, key, input)
             : this.#addOfEntry(kind, key, writing, input)
         )
+        this.#mustFit()
       }
     try {
       const batch: Batch = { put: call('put'), update: call('update'), delete: call('delete') }
       const result = (fill as (batch: Batch) => unknown)(batch)
-      if (!(result instanceof Promise)) return
+      // The function may have caught the error, and a part of a batch must not be written.
+      if (!(result instanceof Promise)) return this.#mustFit()
       // The caller hears of the cause. A late write of that function would only repeat it.
       result.catch(() => undefined)
       throw notSynchronous()
@@ -165,6 +170,10 @@ class CollectedBatch {
     for (const writer of this.#writers) writer.noteSuccess()
   }
 
+  #mustFit(): void {
+    if (this.#steps > batchWritesMax || this.#copiedBytes > batchBytesMax) throw tooLarge()
+  }
+
   #addOfEntry(
     kind: keyof Batch,
     key: Uint8Array,
@@ -190,8 +199,11 @@ class CollectedBatch {
         // The caller may change its value before the key has been read.
         const bytes = encode === undefined ? copies.encode(given) : encode(given)
         const stored = encode && (format.sealed?.(bytes) ?? valueBytes(bytes))
-        const valueAfter: Step['valueAfter'] = siblings =>
-          stored ?? bytesOf(siblings, copies.decode(bytes))
+        const valueAfter: Step['valueAfter'] = stored
+          ? constant(stored)
+          : siblings => bytesOf(siblings, copies.decode(bytes))
+        // A data type can store a value in fewer bytes than its JSON has. `writeAt` counts those.
+        this.#copiedBytes += stored?.length ?? bytes.length / 2
         const asked: BatchKey =
           context === undefined
             ? { key, patience: this.#parts.edits.isShown(key) ? 'never' : 'if-known' }
@@ -232,7 +244,8 @@ class CollectedBatch {
       case 'put': {
         const [context, value] = [contextInput(input[0]), valueBytes(input[1])]
         const expiresAtMs = this.#expiryOf(input[2]) ?? 0
-        return this.#add({ key, context }, { valueAfter: () => value, expiresAtMs })
+        this.#copiedBytes += value.length
+        return this.#add({ key, context }, { valueAfter: constant(value), expiresAtMs })
       }
       case 'update': {
         mustBeChange(input[0])
@@ -277,6 +290,11 @@ class CollectedBatch {
   ): number | undefined {
     return checkRequestOptions(this.#parts.link.options, kind, options).expiresAtMs
   }
+}
+
+/** A function that is made here keeps no other copy of the value alive. */
+function constant(value: Uint8Array): Step['valueAfter'] {
+  return () => value
 }
 
 /** Among thousands of writes, an error must say which one it is about. */

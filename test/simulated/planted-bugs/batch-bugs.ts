@@ -112,8 +112,8 @@ export const batchBugs: readonly PlantedBug[] = [
     name: 'batch-has-no-bound',
     breaks: 'a batch takes any number of writes',
     file: 'store/collections/batch.ts',
-    find: '++this.#steps > batchWritesMax',
-    replace: '++this.#steps < 0',
+    find: 'this.#steps > batchWritesMax',
+    replace: 'this.#steps < 0',
     foundBy
   },
   {

@@ -1,6 +1,6 @@
 /** `peer.batch`, and the order in which awaited writes reach a server. */
 import { describe, expect, test } from 'vitest'
-import { batchWritesMax, valueBytesMax } from '../../../src/core/limits.ts'
+import { batchBytesMax, batchWritesMax, valueBytesMax } from '../../../src/core/limits.ts'
 import type { Batch } from '../../../src/store/api/batch.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
 import { counter, text } from '../../../src/store/collections/data-types/data-types.ts'
@@ -152,6 +152,27 @@ describe('a client', () => {
       expect(await cluster.ask(device, peer => peer.outbox())).toEqual([])
     }
     expect(await idsOn({ cluster, device }, 'home')).toEqual(['tax'])
+  })
+
+  test('refuses too many bytes before it has copied the rest, also if the app goes on', async () => {
+    const { cluster, device } = await begin()
+    const scan = 'x'.repeat(1_000_000)
+    const puts: readonly ((batch: Batch, peer: Peer, id: string) => void)[] = [
+      (batch, _peer, id) => batch.put(`u:${id}`, null, scan),
+      (batch, peer, id) => batch.put(board(peer, 'work'), id, scan)
+    ]
+    for (const put of puts) {
+      let taken = 0
+      const fill = (peer: Peer) => (batch: Batch) =>
+        expect(() => {
+          for (; taken < 400; taken++) put(batch, peer, `${taken}`)
+        }).toThrow('A batch takes at most')
+      await expect(cluster.ask(device, peer => peer.batch(fill(peer)))).rejects.toMatchObject({
+        code: 'ERR_BATCH_TOO_LARGE',
+        outcome: 'none'
+      })
+      expect(taken * scan.length).toBeLessThanOrEqual(2 * batchBytesMax)
+    }
   })
 
   test('names the entry, the key or the list that an error is about', async () => {
