@@ -95,6 +95,7 @@ import { offlineState } from './mirror/offline-state.ts'
 import type { PlannedWrite, UpdateRound } from './requests/update.ts'
 import type { Live } from '../support/live.ts'
 import { isForgotten, unlessOrdinary, untilStopped, withReason } from './runtime/stop-reason.ts'
+import { beforeStop } from '../support/before-stop.ts'
 import { kindOf } from '../support/text.ts'
 import { preparing } from './service/failing-early.ts'
 import type { Link } from './service/link.ts'
@@ -403,7 +404,8 @@ export class PublicPeer extends EventTarget implements Peer {
   }
 
   stop(): Promise<void> {
-    return this.#link.stop()
+    const stop = (): Promise<void> => this.#link.stop()
+    return beforeStop.get(this)?.(this.#link.options)?.then(stop) ?? stop()
   }
 
   stopped(): Live<StoreError | undefined> {

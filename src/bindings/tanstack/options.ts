@@ -9,6 +9,7 @@ import { OptionReader } from '../../support/option-reader.ts'
 import { live } from '../../support/live.ts'
 import { kindOf } from '../../support/text.ts'
 import { RowShape, type AnyRow } from './rows.ts'
+import { sendBeforeStop } from './stopping.ts'
 import { SyncRun, type Group, type Groups } from './sync-run.ts'
 import type { Row, RowOptions, RowsConfig, RowsState, RowsUtils } from './types.ts'
 import { writeAll, type Mutation, type Table } from './writes.ts'
@@ -127,6 +128,7 @@ function writeInOrder(peer: Peer, mutations: Mutations): Promise<void> {
   // TanStack DB holds other people's changes back while any transaction of a table is open. If
   // each letter that a user types waited for the owners, there would always be one.
   const until = earlier.length > 0 ? 'saved here' : undefined
+  sendBeforeStop(peer)
   const write = async (): Promise<void> => {
     try {
       await writeAll(peer, mutations, { until })

@@ -502,6 +502,23 @@ describe('writing', () => {
     await eventually(async () => expect(await stored('tea')).toEqual(task('Ch')))
   })
 
+  test('a stop first sends the rows whose transactions have settled', async () => {
+    const { ada, rows, atServer } = await begin()
+    const ids = Array.from({ length: 300 }, (_, index) => `${index}`)
+    await Promise.all(ids.map(id => rows.insert({ id, ...task('Row') }).when('settled')))
+    await ada.stop()
+    expect(ada.sync().snapshot()).toBe('on the server')
+    expect(await atServer.keys()).toHaveLength(302)
+  })
+
+  test('offline, a stop does not wait, and the state says that the server lacks a row', async () => {
+    const { ada, rows } = await begin()
+    ada.cutNetwork(true)
+    await rows.insert({ id: 'soap', ...task('Soap') }).when('settled')
+    await ada.stop()
+    expect(ada.sync().snapshot()).toBe('waiting for the network')
+  })
+
   test('overlapping updates of a row, beside those of another user, count once and keep a functional query going', async () => {
     const { ben, rows, stored } = await begin()
     const liked = await loaded(

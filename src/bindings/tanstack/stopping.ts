@@ -1,0 +1,35 @@
+/**
+ * A transaction can settle before a server has it (`options.ts`). A script that awaits its
+ * transactions and stops would lose those rows, so the stop sends them first.
+ */
+import type { Peer } from '../../store/api/peer.ts'
+import { beforeStop, type BeforeStop } from '../../support/before-stop.ts'
+
+const checkEveryMs = 100
+
+export function sendBeforeStop(peer: Peer): void {
+  beforeStop.set(peer, options => {
+    if (peer.sync().snapshot() === 'on the server') return undefined
+    // A peer that has ended by other means has no outbox to ask.
+    return sent(peer, options).catch(() => {})
+  })
+}
+
+/** Waits while writes arrive, and gives up offline or when none has arrived for `timeoutMs`. */
+async function sent(peer: Peer, { timeoutMs, logger }: Parameters<BeforeStop>[0]): Promise<void> {
+  let unsent = await peer.outbox()
+  // An app that goes on writing must not keep its peer from stopping.
+  const due = new Set(unsent.map(({ id }) => id))
+  for (let [before, quietMs] = [due.size, 0]; ; quietMs += checkEveryMs) {
+    const left = unsent.filter(({ id, state }) => state === 'waiting' && due.has(id)).length
+    if (left < before) [before, quietMs] = [left, 0]
+    if (left === 0 || quietMs >= timeoutMs || peer.status().connections.length === 0) break
+    await new Promise(resolve => setTimeout(resolve, checkEveryMs))
+    unsent = await peer.outbox()
+  }
+  const writes = unsent.filter(({ state }) => state !== 'held').length
+  if (writes > 0)
+    logger.warn('the peer stops with writes of a table that no server has: see peer.outbox()', {
+      writes
+    })
+}
