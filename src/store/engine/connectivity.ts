@@ -286,7 +286,8 @@ export class Connectivity {
    * will pass by itself.
    */
   refused(peer: PeerId | undefined, refusal: Refusal): boolean {
-    const lasting = joinRefusalOf(this.#parts.options, peer, refusal)
+    const { options, ringPeer } = this.#parts
+    const lasting = joinRefusalOf(options, peer, refusal, ringPeer.membership.record?.ticket)
     if (lasting === undefined) return false
     this.#refusal = lasting
     this.#refusing.add(peer)

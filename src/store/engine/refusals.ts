@@ -4,6 +4,7 @@
  */
 import { StoreError, type ErrorCode } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
+import { termsOf } from '../../core/members/ticket.ts'
 import type { Refusal } from '../../ports/network.ts'
 import { refusalWords } from '../../protocol/access/gate.ts'
 import { adviceForVersion1 } from '../../protocol/membership/hello.ts'
@@ -17,11 +18,30 @@ const passing: ReadonlySet<string> = new Set(['ERR_OVERLOADED', 'ERR_WIRE_IDLE']
 export function joinRefusalOf(
   options: CheckedPeerOptions,
   peer: PeerId | undefined,
-  refusal: Refusal
+  refusal: Refusal,
+  ownTicket: Uint8Array | undefined
 ): JoinRefusal | undefined {
+  if (isForExactGrant(refusal, ownTicket))
+    return {
+      peer,
+      code: 'ERR_WIRE_UNSUPPORTED',
+      message:
+        `The peer ${peer ?? 'at an address to join by'} is of dynamesh 0.2.0, which cannot read ` +
+        "the exact grant in this peer's ticket. actionGrants makes such a grant too. " +
+        'Upgrade that peer, or issue a ticket without exact grants until then.'
+    }
   return passing.has(refusal.code)
     ? undefined
     : { peer, code: codeOf(refusal), message: wordsOf(options, peer, refusal) }
+}
+
+/** 0.2.0 names only the field of the ticket that it does not know. */
+function isForExactGrant({ by, message }: Refusal, ownTicket: Uint8Array | undefined): boolean {
+  return (
+    by === 'other' &&
+    message.includes('field 5 is unknown') &&
+    termsOf(ownTicket)?.grants.some(({ exact }) => exact) === true
+  )
 }
 
 function wordsOf(

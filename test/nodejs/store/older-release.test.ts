@@ -6,6 +6,7 @@ import { execFileSync } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { actionGrants } from '../../../src/entry/actions.ts'
 import { authorityOf, createKey, issueTicket } from '../../../src/entry/nodejs.ts'
 import type { Peer, PeerOptions } from '../../../src/entry/nodejs.ts'
 import { addressOf, errorOf, nextEvent, startPeer, temporaryFolder } from '../../setup/peers.ts'
@@ -77,6 +78,17 @@ test('a new peer that joins a server of 0.1.0 fails with the name of that releas
   const old = await startRelease('817c4ac', { ...asServer, listen: ['/ip4/127.0.0.1/tcp/0'] })
   const error = await errorOf(() => startPeer({ ...asServer, join: [addressOf(old)] }))
   expect(error).toMatchObject(namedRefusal)
+})
+
+test('a device whose exact grant a server of 0.2.0 cannot read names that cause', async () => {
+  const old = await startRelease('71fb5254', { ...asServer, listen: ['/ip4/127.0.0.1/tcp/0'] })
+  const ticket: PeerOptions['ticket'] = ({ peerId }) =>
+    issueTicket(key, { cluster: 'test', peerId, grants: actionGrants('ada', peerId) })
+  const error = await errorOf(() => startPeer({ ...asClient, ticket, join: [addressOf(old)] }))
+  expect(error).toMatchObject({
+    code: 'ERR_WIRE_UNSUPPORTED',
+    message: expect.stringMatching(/0\.2\.0.*exact grant.*actionGrants/)
+  })
 })
 
 test('a server and a client of 0.2.0 work beside a new server and a new client', async () => {
