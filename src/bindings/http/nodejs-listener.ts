@@ -95,19 +95,24 @@ function malformed(): Response {
  * `Readable.toWeb` would close the connection when the body is refused, before the answer is out.
  */
 function bodyOf(incoming: NodejsRequest): ReadableStream<Uint8Array> {
-  let isCancelled = false
+  // A stream that is over throws at each further call, here in a listener where nobody catches it.
+  let isOver = false
+  const end = (last: () => void): void => {
+    if (!isOver) last()
+    isOver = true
+  }
   const take = (controller: ReadableStreamDefaultController<Uint8Array>): void => {
     if (incoming.readableDidRead) return controller.error(readBefore())
     if (incoming.readableEnded) return controller.close()
     incoming.pause().on('data', (part: Uint8Array) => {
       incoming.pause()
-      if (!isCancelled) controller.enqueue(part)
+      if (!isOver) controller.enqueue(part)
     })
-    incoming.once('end', () => (isCancelled ? undefined : controller.close()))
-    incoming.once('error', error => controller.error(error))
+    incoming.once('end', () => end(() => controller.close()))
+    incoming.on('error', error => end(() => controller.error(error)))
   }
   return new ReadableStream<Uint8Array>(
-    { start: take, pull: () => void incoming.resume(), cancel: () => void (isCancelled = true) },
+    { start: take, pull: () => void incoming.resume(), cancel: () => void (isOver = true) },
     { highWaterMark: 0 }
   )
 }
@@ -118,12 +123,21 @@ async function send(
   left: AbortSignal
 ): Promise<void> {
   const answer: AnswerWriter = outgoing
-  answer.writeHead(status, Object.fromEntries(headers))
-  for await (const part of body ?? []) {
-    if (left.aborted) return
-    if (!answer.write(part)) await drained(outgoing, left)
+  const reader = body?.getReader()
+  // The body may hold a file open, and may be waiting for its next part when the client leaves.
+  const cancel = (): void => void reader?.cancel().catch(() => {})
+  left.addEventListener('abort', cancel)
+  try {
+    answer.writeHead(status, Object.fromEntries(headers))
+    while (!left.aborted) {
+      const part = (await reader?.read())?.value
+      if (left.aborted) return
+      if (part === undefined) return void outgoing.end()
+      if (!answer.write(part)) await drained(outgoing, left)
+    }
+  } finally {
+    cancel()
   }
-  outgoing.end()
 }
 
 /**

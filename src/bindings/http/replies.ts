@@ -95,6 +95,11 @@ function streamOf(
     ended.abort()
     end()
   }
+  // A stream that has failed throws if it is closed later, when its client leaves.
+  const fail = (error: unknown): never => {
+    finish()
+    throw error
+  }
   const awaitReader = (controller: ReadableStreamDefaultController): void => {
     timer = setTimeout(() => {
       finish()
@@ -119,7 +124,7 @@ function streamOf(
       },
       pull: async controller => {
         clearTimeout(timer)
-        const part = rest ?? (await parts?.next())
+        const part = rest ?? (await parts?.next().catch(fail))
         if (ended.signal.aborted) return
         if (part !== undefined) {
           rest = part.length > partBytes ? part.subarray(partBytes) : undefined

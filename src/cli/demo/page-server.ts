@@ -72,7 +72,7 @@ export async function pageServer(
   source: PageSource
 ): Promise<PageServer> {
   const listener = (request: IncomingMessage, response: ServerResponse): void =>
-    void respond(folder, source, request, response)
+    void respond(folder, source, request, response).catch(() => response.destroy())
   const servers = [createServer(listener)]
   const first = await listen(servers[0] as Server, '127.0.0.1', port)
   // Browsers may try the IPv6 address of localhost first; another program there would be mistaken
@@ -93,6 +93,8 @@ export async function pageServer(
 async function listen(server: Server, host: string, port: number): Promise<number> {
   server.listen(port, host)
   await once(server, 'listening')
+  // A failed accept must not crash the command.
+  server.on('error', () => {})
   const address = server.address()
   return typeof address === 'object' && address !== null ? address.port : port
 }

@@ -4,6 +4,7 @@ import { request, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import express from 'express'
 import { expect, onTestFinished, test } from 'vitest'
+import { responseOf } from '../../../src/bindings/http/replies.ts'
 import { valueBytesMax } from '../../../src/core/limits.ts'
 import { httpHandler, nodejsListener, type HttpOptions } from '../../../src/entry/http.ts'
 import type { Peer } from '../../../src/entry/nodejs.ts'
@@ -99,4 +100,39 @@ test('a stream ends when its client leaves, and when the peer stops', async () =
   const second = await until(() => follow().then(response => response.ok && response))
   await peer.stop()
   expect(await second.text()).toMatch(/^retry: /)
+})
+
+test('a body that waits is cancelled when its client leaves, and one that fails ends only its request', async () => {
+  const cancelled = Promise.withResolvers<void>()
+  const listener = nodejsListener(async ({ url }: Request) => {
+    const start = (body: ReadableStreamDefaultController): void => body.enqueue(Uint8Array.of(1))
+    const pull = (): void => {
+      if (url.endsWith('/failing')) throw new Error('The disk has failed.')
+    }
+    return new Response(new ReadableStream({ start, pull, cancel: () => cancelled.resolve() }))
+  })
+  const server = express().use(listener).listen(0, '127.0.0.1')
+  onTestFinished(() => server.close().closeAllConnections())
+  await once(server, 'listening')
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  await expect(fetch(`${url}/failing`).then(response => response.text())).rejects.toThrow(TypeError)
+  await (await fetch(url)).body?.cancel()
+  await cancelled.promise
+})
+
+test('an answer whose parts have failed throws nothing when its client leaves', async () => {
+  const left = new AbortController()
+  let ends = 0
+  const response = responseOf(
+    { status: 200, headers: {}, body: () => ({ next: () => Promise.reject(new Error('Broken')) }) },
+    {
+      request: new Request('http://host', { signal: left.signal }),
+      clientTimeoutMs: 60_000,
+      end: () => void ends++
+    }
+  )
+  await expect(response.text()).rejects.toThrow('Broken')
+  expect(ends).toBe(1)
+  left.abort()
+  expect(ends).toBe(1)
 })

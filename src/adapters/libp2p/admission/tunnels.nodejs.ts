@@ -64,6 +64,8 @@ async function pass(outer: Duplex, places: readonly Place[], start: Buffer): Pro
     const inner = outer.destroyed ? undefined : await connected(place)
     if (inner === undefined) continue
     const end = (): void => [inner, outer].forEach(socket => socket.destroy())
+    // `pipeline` throws if the client has left while the connection was made.
+    if (outer.destroyed) return end()
     inner.write(start)
     pipeline(outer, inner, end)
     pipeline(inner, outer, end)

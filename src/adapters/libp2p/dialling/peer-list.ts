@@ -74,7 +74,9 @@ async function readPeerList(url: URL, signal: AbortSignal): Promise<PeerList> {
   const response = await fetch(url, { cache: 'no-store', signal }).catch((cause: unknown) => {
     throw unanswered(url, cause)
   })
-  const text = await boundedText(response)
+  const text = await boundedText(response).catch((cause: unknown) => {
+    throw unanswered(url, cause)
+  })
   const answers = `${url.href} answers with status ${response.status}.`
   const checkPath =
     'Check the path, and that the proxy passes it on to the WebSocket port of a peer.'
