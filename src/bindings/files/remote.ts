@@ -3,6 +3,7 @@
  * that is refused, or is stored already, costs no bytes.
  */
 import { isStoreError, StoreError, type ErrorCode } from '../../core/errors.ts'
+import { mediaTypeOf, s3CodeOf, shortText } from './answers.ts'
 import type { Device, Row } from './device.ts'
 import { Hasher } from './pieces.ts'
 import type { FilesOptions } from './types.ts'
@@ -37,9 +38,9 @@ export class Remote {
   ask(row: Row, ended: AbortSignal): Promise<Permit> {
     return watched(ended, async signal => {
       const response = await this.#fetch('POST', this.#uploadUrl(row), signal)
-      const permit = (await response.json()) as Partial<Permit>
-      if (typeof permit.isStored !== 'boolean') throw new Error('This is no answer of the handler.')
-      return permit as Permit
+      const permit = fieldsOf(await shortText(response))
+      if (typeof permit['isStored'] !== 'boolean') throw foreignAnswer(response.status)
+      return permit as unknown as Permit
     })
   }
 
@@ -79,14 +80,12 @@ export class Remote {
   download(path: string, bytes: number, ended: AbortSignal): Promise<{ blob: Blob; hash: string }> {
     return watched(ended, async (signal, moved) => {
       let response = await this.#fetch('GET', this.#urlOf(path), signal)
-      if (response.headers.get('content-type') === 'application/json') {
-        const { url } = (await response.json()) as { url: string }
+      if (mediaTypeOf(response) === 'application/json') {
+        const { url } = fieldsOf(await shortText(response))
+        if (typeof url !== 'string') throw foreignAnswer(response.status)
         response = await fetch(url, { signal, cache: 'no-store' })
-        if (response.status === 404) throw errorOf(404, await response.text())
-        if (!response.ok) throw errorOfS3(response.status, await response.text())
+        if (!response.ok) throw errorOfS3(response.status, await shortText(response))
       }
-      if (response.headers.get('content-type')?.startsWith('text/html') === true)
-        throw new Error('The storage answered with a page, and not with a file.')
       let received = 0
       const hasher = new Hasher()
       const counted = new TransformStream<Uint8Array, Uint8Array>({
@@ -99,6 +98,12 @@ export class Remote {
         }
       })
       const blob = await new Response(response.body?.pipeThrough(counted)).blob()
+      // Only the storage's own word makes a file damaged. A page or a cut body is tried again.
+      const isFile = mediaTypeOf(response).endsWith('/octet-stream') && !response.redirected
+      const isCut = received < bytes && response.headers.get('content-length') !== `${received}`
+      if ((received !== bytes && !isFile) || mediaTypeOf(response) === 'text/html')
+        throw foreignAnswer(response.status)
+      if (isCut) throw new Error('The download broke off.')
       return { blob, hash: await hasher.hash() }
     })
   }
@@ -114,20 +119,50 @@ export class Remote {
   async #fetch(method: string, url: string, signal: AbortSignal): Promise<Response> {
     const headers = (await this.#options.headers?.()) ?? {}
     const response = await fetch(url, { method, headers, signal, credentials: 'include' })
-    if (!response.ok) throw errorOf(response.status, await response.text())
+    if (!response.ok) throw errorOf(response.status, await shortText(response))
     return response
   }
 }
 
+/** The fields of a JSON object, and none for any other text. */
+function fieldsOf(text: string): Readonly<Record<string, unknown>> {
+  try {
+    return Object(JSON.parse(text)) as Record<string, unknown>
+  } catch {
+    return {}
+  }
+}
+
 function errorOf(status: number, text: string): StoreError {
-  const told = /"message":"([^"\\]{1,500})"/.exec(text)?.[1]
-  const message = told ?? `The request for the file was answered with ${status}.`
-  return new StoreError(CODES[status] ?? 'ERR_NETWORK', message, { details: { status } })
+  const { message } = Object(fieldsOf(text)['error']) as { message?: unknown }
+  const error = (words: string): StoreError =>
+    new StoreError(CODES[status] ?? 'ERR_NETWORK', words, { details: { status } })
+  if (typeof message === 'string') return error(message.slice(0, 500))
+  if (status === 413)
+    return error(
+      'A proxy before the handler has refused the file with 413. ' +
+        'Raise its limit on bodies, such as client_max_body_size of nginx.'
+    )
+  // An app's own middleware may refuse with a bare status. A page is a proxy's or a login's.
+  const isRefusal = status === 401 || (status === 403 && !text.trimStart().startsWith('<'))
+  return isRefusal
+    ? error(`The request for the file was answered with ${status}.`)
+    : foreignAnswer(status)
+}
+
+function foreignAnswer(status: number): StoreError {
+  const message =
+    `Something else than the storage of files has answered, with ${status}. ` +
+    'If that lasts, check url, the login and the proxy.'
+  return new StoreError('ERR_NETWORK', message, { details: { status } })
 }
 
 /** No answer of S3 is a refusal: a URL may have expired, and the next attempt gets a new one. */
 function errorOfS3(status: number, text: string): StoreError {
-  const code = /<Code>(\w{1,64})<\/Code>/.exec(text)?.[1] ?? 'an error'
+  const code = s3CodeOf(text)
+  if (code === undefined) return foreignAnswer(status)
+  if (code === 'NoSuchKey')
+    return new StoreError('ERR_NOT_FOUND', 'The file is not uploaded yet, or was deleted.')
   const message = `S3 answered ${status} with ${code}. If that lasts, check the server's key and clock.`
   return new StoreError('ERR_NETWORK', message, { details: { status } })
 }

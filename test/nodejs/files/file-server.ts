@@ -17,7 +17,11 @@ import { openFiles, type Files, type FilesOptions } from '../../../src/entry/nod
 import { until } from '../../setup/until.ts'
 
 /** Stands before the handler, as a proxy does. */
-type Middleware = (request: IncomingMessage, response: ServerResponse, next: () => void) => unknown
+export type Middleware = (
+  request: IncomingMessage,
+  response: ServerResponse,
+  next: () => void
+) => unknown
 
 export const blobOf = (bytes: number, type = 'image/png'): Blob =>
   new Blob([randomBytes(bytes)], { type })

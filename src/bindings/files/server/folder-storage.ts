@@ -1,8 +1,7 @@
 /** Files in a folder of the server. A file gets its name only when it is whole and flushed. */
 import { createHash } from 'node:crypto'
-import { link, open, rm, stat } from 'node:fs/promises'
+import { link, open, rm, stat, type FileHandle } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import { Readable } from 'node:stream'
 import { syncFolder } from '../../../adapters/filesystem/make-folder.ts'
 import { StoreError } from '../../../core/errors.ts'
 import { Refusal } from '../../http/failures.ts'
@@ -39,9 +38,7 @@ export function folderStorage(folder: string): FileStorage {
     },
     read: async path => {
       const file = await open(join(root, path)).catch(unlessMissing)
-      const strategy = { highWaterMark: 1 }
-      const parts = file?.createReadStream({ highWaterMark: pieceBytes / 4 })
-      return parts && (Readable.toWeb(parts, { strategy }) as ReadableStream<Uint8Array>)
+      return file && streamOf(file)
     },
     upload: {
       // A full disk is a fault of the server: `onError` hears of it, and the device tries again.
@@ -52,6 +49,26 @@ export function folderStorage(folder: string): FileStorage {
         if (nameOf(user)) await rm(join(root, user, group), { recursive: true, force: true })
     }
   }
+}
+
+/** `Readable.toWeb` can throw after its reader has cancelled, where nobody can catch it. */
+function streamOf(file: FileHandle): ReadableStream<Uint8Array> {
+  return new ReadableStream<Uint8Array>(
+    {
+      pull: async controller => {
+        try {
+          const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(pieceBytes / 4))
+          if (bytesRead > 0) return controller.enqueue(buffer.subarray(0, bytesRead))
+          controller.close()
+        } catch (error) {
+          controller.error(error)
+        }
+        await file.close()
+      },
+      cancel: () => file.close()
+    },
+    { highWaterMark: 0 }
+  )
 }
 
 /** Unlike `rename`, `link` replaces no file. */

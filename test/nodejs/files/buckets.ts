@@ -1,0 +1,56 @@
+/** Buckets for tests: a small S3 in memory, and MinIO if `minio` is on the PATH. */
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { createServer, request as forward, type RequestListener } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, onTestFinished } from 'vitest'
+import { s3Storage, type FileStorage } from '../../../src/entry/files-server.ts'
+import { installedMinio, startMinio } from '../../setup/minio.ts'
+import { smallS3 } from '../../setup/small-s3.ts'
+import type { Middleware } from './file-server.ts'
+
+export const s3Servers: readonly string[] = ['a small S3', ...(installedMinio ? ['MinIO'] : [])]
+
+let minio: ReturnType<typeof startMinio> | undefined
+let folder: string | undefined
+afterAll(async () => {
+  await (await minio)?.stop()
+  if (folder !== undefined) rmSync(folder, { recursive: true })
+})
+
+/** An empty folder of a bucket, behind a proxy whose `before` a test can replace. */
+export async function bucketOn(
+  server: string
+): Promise<{ readonly storage: FileStorage; readonly proxy: { before?: Middleware | undefined } }> {
+  let [listener, key] = [smallS3(), { accessKeyId: 'test', secretAccessKey: 'test' }]
+  if (server === 'MinIO') {
+    folder ??= mkdtempSync(join(tmpdir(), 'dynamesh-minio-'))
+    const { options } = await (minio ??= startMinio(installedMinio ?? '', folder))
+    ;[listener, key] = [proxyTo(new URL(options.bucketUrl).origin), options]
+  }
+  const proxy: { before?: Middleware | undefined } = {}
+  const front = createServer((request, response) => {
+    const next = (): void => listener(request, response)
+    return proxy.before ? void proxy.before(request, response, next) : next()
+  })
+  await once(front.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => front.close().closeAllConnections())
+  const { port } = front.address() as AddressInfo
+  const bucketUrl = `http://127.0.0.1:${port}/files/${crypto.randomUUID()}`
+  return { storage: s3Storage({ ...key, bucketUrl }), proxy }
+}
+
+function proxyTo(origin: string): RequestListener {
+  return (request, response) => {
+    const { method, headers, url = '' } = request
+    const inner = forward(origin + url, { method, headers, agent: false }, answer =>
+      answer
+        .on('error', () => {})
+        .pipe(response.writeHead(answer.statusCode ?? 502, answer.headers))
+    )
+    request.pipe(inner.on('error', () => response.destroy()))
+    response.on('close', () => inner.destroy())
+  }
+}
