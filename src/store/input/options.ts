@@ -277,6 +277,19 @@ export function checkJoinList(addresses: unknown): readonly string[] {
   return list
 }
 
+/** Names a write call of a tab, so that it counts once (`outbox/taken-calls.ts`). */
+export interface TabCall {
+  readonly tab: string
+  /** Counts the tab's write calls. */
+  readonly number: number
+  /** The tab has had the answers to all calls before this one, and repeats none of them. */
+  readonly firstOpen: number
+  /** True if it replaces, or contains, whatever the tab's earlier calls write to its key. */
+  readonly overwrites: boolean
+  /** True if the tab has sent it before, to this leading tab or to an earlier one. */
+  readonly isRepeated: boolean
+}
+
 /** Options of one request with every default filled in. */
 export interface CheckedRequestOptions {
   readonly r: number
@@ -286,10 +299,8 @@ export interface CheckedRequestOptions {
   readonly force: boolean
   /** True for a delete that the calling tab has made to what it shows. It waits for no owner. */
   readonly isMade?: boolean
-  /** True for a write that its tab has sent before, to this leading tab or to an earlier one. */
-  readonly isResent?: boolean
-  /** For a write that is sent again: the writes of its tab that would stand for it. */
-  readonly laterWrites?: readonly RequestId[]
+  /** Set for a write that a tab has called. */
+  readonly call?: TabCall | undefined
   readonly signal: AbortSignal | undefined
   readonly requestId: RequestId | undefined
   /** 0 for never; `undefined` if the caller did not say. */

@@ -19,6 +19,7 @@ import { deltaOf, afterPut } from '../../core/versions/puts.ts'
 import { nextInSeries, seriesOf } from '../../core/versions/series.ts'
 import { asNew, type EntryState, type Receipt, type Stage, type Version } from './entry-state.ts'
 import { isProvisional, provisionalDot } from './provisional.ts'
+import type { Mark } from './taken-calls.ts'
 
 /** A finished put. */
 export interface Write {
@@ -32,6 +33,7 @@ export interface Write {
 }
 
 const noRequests: readonly RequestId[] = []
+const noMarks: readonly Mark[] = []
 
 export class OutboxEntry implements Write {
   /** The entries of one key are sent in the order of their numbers. */
@@ -56,6 +58,8 @@ export class OutboxEntry implements Write {
    * needs the entry's dot to supersede it.
    */
   mayBeStoredElsewhere = false
+  /** Of the calls of tabs that it stands for. They are stored with its row. */
+  marks = noMarks
 
   /** It is sent when no entry of an earlier place waits (`send-order.ts`). */
   place = 0

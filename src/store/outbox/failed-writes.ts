@@ -148,6 +148,7 @@ export class FailedWrites {
       'an accepted write is never withdrawn'
     )
     this.#entries.move(entry, asWithdrawn)
+    this.#steps.taken.takeBack(entry.marks)
     const callers = this.#steps.callers.take(entry)
     this.#steps.storeAndShow(entry)
     void this.#steps.rows.save(entry).then(() => {
@@ -182,6 +183,7 @@ export class FailedWrites {
       else if (!this.#entries.contains(earlier)) this.#entries.add(earlier)
     }
     this.#entries.move(entry, asWithdrawn)
+    this.#steps.taken.takeBack(entry.marks.filter(({ row }) => row !== 'stored'))
     this.#steps.storeAndShow(entry)
     this.#steps.sender.wake(entry.name, false)
   }

@@ -16,6 +16,7 @@ import { decodeEntry, encodeEntry, entryKey } from './entry-row.ts'
 import type { OutboxEntry } from './entry.ts'
 import type { Invariants } from './invariants.ts'
 import { hasProvisionalDots } from './provisional.ts'
+import type { TakenCalls } from './taken-calls.ts'
 
 /**
  * In a stream of puts: how long a first row waits for the acknowledgement, and the row of a
@@ -25,6 +26,7 @@ const delayMs = { sent: 50, delivered: 2000 } as const
 
 interface RowParts {
   readonly storage: Storage
+  readonly taken: TakenCalls
   readonly clock: Clock
   readonly invariants: Invariants
   /** False for an entry whose row is to be deleted. */
@@ -264,7 +266,10 @@ export class OutboxRows {
     if (changes.length > writesPerStep) await pause(this.#parts.clock, 0)
     if (this.#parts.invariants.broken !== undefined) return this.#parts.invariants.broken
     try {
-      await this.#parts.storage.write(changes.flatMap(({ operations }) => operations))
+      await this.#parts.taken.write(
+        changes.flatMap(({ operations }) => operations),
+        changes.flatMap(({ entry }) => entry.marks)
+      )
     } catch (cause) {
       return isStoreError(cause)
         ? cause

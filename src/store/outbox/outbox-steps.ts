@@ -7,12 +7,14 @@ import type { OutboxEntry } from './entry.ts'
 import type { Invariants } from './invariants.ts'
 import type { OutboxRows } from './outbox-rows.ts'
 import type { Sender } from './sender.ts'
+import type { TakenCalls } from './taken-calls.ts'
 
 export interface OutboxSteps {
   readonly entries: Entries
   readonly rows: OutboxRows
   readonly callers: Callers
   readonly sender: Sender
+  readonly taken: TakenCalls
   readonly invariants: Invariants
   /** See `Outbox.isEnding`. */
   isEnding(): boolean

@@ -23,7 +23,7 @@ import { isRoomKey } from '../../core/room-key.ts'
 import type { Storage } from '../../ports/storage.ts'
 import type { GetOutcome, PutOutcome } from '../../protocol/machine/effect.ts'
 import { hasServers } from '../engine/servers.ts'
-import type { CheckedRequestOptions } from '../input/options.ts'
+import type { CheckedRequestOptions, TabCall } from '../input/options.ts'
 import type { Answer } from '../local/local-view.ts'
 import type { Overlay } from '../local/overlay.ts'
 import { inSteps, writesPerStep } from '../runtime/time-slice.ts'
@@ -43,6 +43,7 @@ import { isProvisional, isUndotted, provisionalDot, withoutProvisional } from '.
 import { outboxFull, tooManyUnsentSiblings } from './refusals.ts'
 import { forgetOldest, mayHaveBeenReaped, noteArrival } from './retention.ts'
 import { Sender, type SenderParts, type SendingOutbox } from './sender.ts'
+import { TakenCalls } from './taken-calls.ts'
 
 /** What the outbox tells the local view. */
 export interface OutboxView {
@@ -73,6 +74,7 @@ export class Outbox implements Overlay, SendingOutbox {
   readonly offlineKeys: OfflineKeys
   readonly failed: FailedWrites
   readonly delivered: DeliveredWrites
+  readonly taken: TakenCalls
   view: OutboxView | undefined
   showing: Promise<unknown> | undefined
   /**
@@ -100,8 +102,10 @@ export class Outbox implements Overlay, SendingOutbox {
     this.#parts = parts
     this.isDevice = !options.durable && (protocol.isClient || options.weight > 0)
     this.offlineKeys = new OfflineKeys(parts, this.entries)
+    this.taken = new TakenCalls(storage, parts.clock)
     this.#rows = new OutboxRows({
       storage,
+      taken: this.taken,
       clock: parts.clock,
       invariants: this.invariants,
       needsRow: entry => this.#needsRow(entry),
@@ -127,6 +131,7 @@ export class Outbox implements Overlay, SendingOutbox {
       rows: this.#rows,
       callers: this.#callers,
       sender: this.#sender,
+      taken: this.taken,
       invariants: this.invariants,
       isEnding: () => this.isEnding,
       tellNews: () => this.onNews?.(),
@@ -171,6 +176,8 @@ export class Outbox implements Overlay, SendingOutbox {
     await this.#rows.flushed()
     this.#callers.stop(reason)
     this.onNews?.()
+    const marking = this.taken.stop()
+    if (marking !== undefined) await marking
   }
 
   /** An invariant is broken. Unlike `stop`, this writes no further row and resolves no call. */
@@ -210,11 +217,8 @@ export class Outbox implements Overlay, SendingOutbox {
   ): Promise<PutOutcome> {
     if (this.#stopReason !== undefined) throw this.#stopReason
     let entry = this.entryOf(write, { hasCallersRequestId: options.named.includes('requestId') })
-    const others = this.entries.of(entry.name)
-    const firstAttempt = others.find(
-      ({ request, follows }) => request === write.request || follows.includes(write.request)
-    )
-    if (firstAttempt !== undefined && !this.#isRetryForOwners(firstAttempt, write.request, options))
+    const firstAttempt = this.#entryFor(write.key, write.request)
+    if (firstAttempt !== undefined && !this.#isRetryForOwners(firstAttempt, write.request))
       return this.#answerRetry(firstAttempt, write.request, options)
     if (this.#hasTooManySiblings(entry))
       return Promise.resolve(unsentOutcome(this.#parts, entry, 'too-many-siblings'))
@@ -222,6 +226,8 @@ export class Outbox implements Overlay, SendingOutbox {
     this.mustHaveRoom(entry.bytes, replaced)
     if (replaced.length > 0 && entry.hasCallersRequestId) entry = this.#withFreshRequestId(entry)
     entry.place = this.entries.at.waiting.order.placeFor([entry.key])
+    if (options.call !== undefined)
+      entry.marks = [this.taken.markOf(options.call, write.key, write.request)]
     this.#enter(entry, new Waiting(false), replaced)
     if (draft !== undefined && this.#drafts.delete(draft)) this.#rows.replace(draft, entry)
     const outcome = this.#callers.wait(entry, write.request, options, isEdit)
@@ -246,8 +252,6 @@ export class Outbox implements Overlay, SendingOutbox {
    */
   putAll(writes: readonly Write[], options: CheckedRequestOptions): readonly Promise<PutOutcome>[] {
     if (this.#stopReason !== undefined) throw this.#stopReason
-    const repeated = options.isResent === true ? this.#answerRetries(writes, options) : []
-    if (repeated.length > 0) return repeated
     const entries = writes.map(write => this.entryOf(write))
     if (entries.some(entry => this.#hasTooManySiblings(entry))) throw tooManyUnsentSiblings()
     const { order } = this.entries.at.waiting
@@ -261,6 +265,9 @@ export class Outbox implements Overlay, SendingOutbox {
     const replaced = entries.map(entry => this.#replacedBy(entry))
     const bytes = entries.reduce((sum, entry) => sum + entry.bytes, 0)
     this.mustHaveRoom(bytes, replaced.flat(), entries.length)
+    // All rows share one commit, so any entry can bring the mark.
+    if (options.call !== undefined && entries[0] !== undefined)
+      entries[0].marks = [this.taken.markOf(options.call)]
     const outcomes = entries.map((entry, index) => {
       const state = new Waiting(true)
       state.awaitsCommit = true
@@ -302,6 +309,7 @@ export class Outbox implements Overlay, SendingOutbox {
   }
 
   #enter(entry: OutboxEntry, state: Waiting, replaced: readonly OutboxEntry[]): void {
+    for (const mark of entry.marks) mark.isTaken = true
     entry.continueSeries(replaced)
     state.isEndOfSeries = true
     this.entries.move(entry, state)
@@ -421,11 +429,12 @@ export class Outbox implements Overlay, SendingOutbox {
    * sent, and the final form takes its place. If the run ends before, the next one finds the draft
    * as an ordinary entry.
    */
-  draft(write: Write): OutboxEntry {
+  draft(write: Write, calls: readonly TabCall[]): OutboxEntry {
     const draft = this.entryOf(write)
     this.mustHaveRoom(draft.bytes)
     if (this.#stopReason !== undefined) throw this.#stopReason
     draft.place = this.entries.at.waiting.order.placeFor([draft.key])
+    draft.marks = calls.map(call => this.taken.markOf(call, write.key, write.request))
     this.entries.move(draft, asDraft)
     this.#drafts.add(draft)
     this.#rows.update(draft)
@@ -434,18 +443,51 @@ export class Outbox implements Overlay, SendingOutbox {
 
   /** Deletes a draft that no write has taken the place of. */
   async dropDraft(draft: OutboxEntry): Promise<void> {
-    if (this.#drafts.delete(draft)) await this.#rows.save(draft)
+    if (!this.#drafts.delete(draft)) return
+    this.taken.takeBack(draft.marks.filter(({ isTaken }) => !isTaken))
+    await this.#rows.save(draft)
   }
 
   /** Makes an ordinary entry of a draft that no write has taken the place of, and none will. */
   enterDraft(draft: OutboxEntry): void {
     if (this.#stopReason !== undefined || !this.#drafts.delete(draft)) return
+    for (const mark of draft.marks) mark.isTaken = true
     this.entries.move(draft, new Waiting(true))
     this.#storeAndShow(draft)
     this.#sender.wake(draft.name, false)
   }
 
+  // A tab repeats a call.
+
+  /** True if this batch was taken. One whose commit is under way is waited for, since that may fail. */
+  async hasBatch(call: TabCall): Promise<boolean> {
+    await this.taken.load()
+    if (this.taken.own(call)?.row !== 'stored') await this.#rows.flushed()
+    return this.taken.own(call) !== undefined
+  }
+
+  /** Answers a call that is not made again, because the write `request` stands for it. */
+  answerAgain(
+    key: Uint8Array,
+    request: RequestId,
+    options: CheckedRequestOptions
+  ): Promise<PutOutcome> {
+    const entry = this.#entryFor(key, request)
+    if (entry !== undefined) return this.#answerRetry(entry, request, options)
+    // Nobody knows any more who has acknowledged the write, so the answer promises the least.
+    const write = { key, seen: nothingSeen, value: undefined, request, isUpdate: false }
+    const gone = this.entryOf({ ...write, expiresAtMs: 0 })
+    return Promise.resolve(this.#storedHere({ entry: gone, request, options }))
+  }
+
   // A caller retries a write under its request id.
+
+  /** The entry that has this write, or an edit that was made to it. */
+  #entryFor(key: Uint8Array, request: RequestId): OutboxEntry | undefined {
+    return this.entries
+      .ofKey(key)
+      .find(entry => entry.request === request || entry.follows.includes(request))
+  }
 
   /** Answers the retry of an update, if an entry stands for a write that `isMeant`. */
   retryOfUpdate(
@@ -456,42 +498,15 @@ export class Outbox implements Overlay, SendingOutbox {
     for (const entry of this.entries.ofKey(key)) {
       const request = [entry.request, ...entry.follows].find(isMeant)
       if (request === undefined) continue
-      if (this.#isRetryForOwners(entry, request, options)) return undefined
+      if (this.#isRetryForOwners(entry, request)) return undefined
       return this.#answerRetry(entry, request, options)
     }
     return undefined
   }
 
-  /**
-   * A tab repeats its batch for a new leader. If the outbox has any of these writes, it has had
-   * them all. Returns the outcomes of those that it still has.
-   */
-  #answerRetries(
-    writes: readonly Write[],
-    options: CheckedRequestOptions
-  ): readonly Promise<PutOutcome>[] {
-    return writes.flatMap(({ key, request }) => {
-      const entry = this.entries
-        .ofKey(key)
-        .find(each => each.request === request || each.follows.includes(request))
-      if (entry === undefined) return []
-      return entry.state.stage === 'refused'
-        ? [Promise.resolve(unsentOutcome(this.#parts, entry, entry.state.reason))]
-        : [this.#answerRetry(entry, request, options)]
-    })
-  }
-
-  /**
-   * The owners know best what has become of an acknowledged write, so they answer its retry. A tab
-   * that repeats its call has only missed the answer, which the receipt has.
-   */
-  #isRetryForOwners(
-    entry: OutboxEntry,
-    request: RequestId,
-    { isResent }: CheckedRequestOptions
-  ): boolean {
+  /** The owners know best what has become of an acknowledged write, so they answer its retry. */
+  #isRetryForOwners(entry: OutboxEntry, request: RequestId): boolean {
     return (
-      isResent !== true &&
       entry.request === request &&
       entry.receipt !== undefined &&
       this.#parts.connectivity.isReaching
@@ -766,6 +781,8 @@ export class Outbox implements Overlay, SendingOutbox {
       'an outbox entry is replaced only by another one of its key'
     )
     if (earlier.isAcceptedAndWaiting) later.accept()
+    if (earlier.marks.length > 0)
+      later.marks = [...earlier.marks.filter(mark => this.taken.has(mark)), ...later.marks]
     this.entries.remove(earlier)
     this.#rows.replace(earlier, later)
     this.#callers.transfer(earlier, later)

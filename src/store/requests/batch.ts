@@ -5,11 +5,11 @@
  * As in an update, the caller answers with whole writes. So a tab whose leader went away can give
  * the next one the same writes again, and its batch counts once.
  */
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { outboxInFlightMax } from '../../core/limits.ts'
 import { retryIdOf } from '../../core/request-names.ts'
 import { openContext } from '../../core/versions/context-token.ts'
-import { writeOf } from '../../core/versions/order.ts'
 import { keptExpiryMs } from '../../core/versions/overdue.ts'
 import type { Seen } from '../../core/versions/record.ts'
 import type { PutOutcome } from '../../protocol/machine/effect.ts'
@@ -19,6 +19,7 @@ import { aborted } from '../engine/calls.ts'
 import type { ContextToken } from '../input/call-input.ts'
 import type { CheckedRequestOptions } from '../input/options.ts'
 import type { OutboxEntry, Write } from '../outbox/entry.ts'
+import type { Mark } from '../outbox/taken-calls.ts'
 import { inSteps, TimeSlice, writesPerStep } from '../runtime/time-slice.ts'
 import { pause, untilAborted } from '../runtime/wait.ts'
 import type { Patience } from './edit-basis.ts'
@@ -71,11 +72,12 @@ export class Batches {
       run.tickets?.mustGrant('write', key)
     )
     if (checking !== undefined) await checking
-    const { writes, unsent, isAtOwners } = await this.#made(call, request)
+    const repeated = request.call?.isRepeated === true ? request.call : undefined
+    if (repeated !== undefined && (await outbox.hasBatch(repeated))) return { durable: false }
+    const overwritten = repeated === undefined ? [] : outbox.taken.overwriting(repeated)
+    const { writes, unsent } = await this.#made(call, request, overwritten)
     if (writes.length > writesPerStep) await pause(run.clock, 0)
     if (signal?.aborted === true) throw aborted(undefined, signal)
-    // Nothing of a batch is sent before all of it is stored, so one write tells of them all.
-    if (isAtOwners) return { durable: false }
     if (!outbox.takesBatch) return this.#direct(writes, request)
     if (unsent.some(({ stage }) => stage === 'refused' || stage === 'withdrawn'))
       throw madeToFailedEdit()
@@ -98,19 +100,22 @@ export class Batches {
     const all = await untilAborted([signal], () => durable)
     if (all === undefined) throw abortedLate(signal)
     for (const { key } of writes) this.#parts.wrote(key)
+    outbox.taken.succeeded(request.call)
     return { durable: all.every(Boolean) }
   }
 
   /**
-   * `unsent` has the entries that the writes were made to. `isAtOwners` is true if a leading tab
-   * before this one has sent the batch already.
+   * `unsent` has the entries that the writes were made to. The keys that `later` calls of the tab
+   * have overwritten are left out.
    */
   async #made(
     { keys, back }: BatchCall,
-    request: CheckedRequestOptions
-  ): Promise<{ writes: Write[]; unsent: OutboxEntry[]; isAtOwners: boolean }> {
+    request: CheckedRequestOptions,
+    later: readonly Mark[]
+  ): Promise<{ writes: Write[]; unsent: OutboxEntry[] }> {
     const { run, outbox, basis } = this.#parts
-    const made = { writes: [] as Write[], unsent: [] as OutboxEntry[], isAtOwners: false }
+    const made = { writes: [] as Write[], unsent: [] as OutboxEntry[] }
+    const leftOut = new Set(later.map(({ overwritten }) => overwritten && toMapKey(overwritten)))
     const slice = new TimeSlice(run.clock)
     const release = basis.hurriedTogether(keys.map(({ key }) => key))
     const read = async (each: BatchKey): Promise<Reading | undefined> => {
@@ -127,14 +132,9 @@ export class Batches {
         const readings = await allEnded(page.map(read))
         const rounds = page.map((each, index) => this.#round(each, readings[index], request))
         for (const [index, planned] of (await back({ from, rounds })).entries()) {
-          if (planned === undefined) continue
-          const write = this.#writeOf((page[index] as BatchKey).key, planned)
-          const confirmed = readings[index]?.confirmed
-          made.isAtOwners ||=
-            request.isResent === true &&
-            confirmed !== undefined &&
-            writeOf(confirmed, write.request) !== undefined
-          made.writes.push(write)
+          const { key } = page[index] as BatchKey
+          if (planned === undefined || (leftOut.size > 0 && leftOut.has(toMapKey(key)))) continue
+          made.writes.push(this.#writeOf(key, planned))
         }
       }
       return made
@@ -181,7 +181,8 @@ export class Batches {
     const put = async (write: Write): Promise<void> => {
       const { key, seen, value, expiresAtMs } = write
       const origin = { firstId: retryIdOf(write.request) }
-      const outcome = await this.#writes.put(key, seen, value, { ...request, expiresAtMs }, origin)
+      const options = { ...request, expiresAtMs, call: undefined }
+      const outcome = await this.#writes.put(key, seen, value, options, origin)
       written++
       durable &&= outcome.durable
     }
@@ -194,6 +195,7 @@ export class Batches {
     } catch (error) {
       throw isStoreError(error) ? stoppedAfter(written, error) : error
     }
+    this.#parts.outbox.taken.succeeded(request.call)
     return { durable }
   }
 }

@@ -14,7 +14,7 @@ import { emptyRecord } from '../../core/versions/record.ts'
 import { aborted } from '../engine/calls.ts'
 import type { Run } from '../engine/run.ts'
 import { mustFit } from '../../support/key-input.ts'
-import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
+import { mustBeMet, type CheckedRequestOptions, type TabCall } from '../input/options.ts'
 import type { LocalView } from '../local/local-view.ts'
 import type { OutboxEntry, Write } from '../outbox/entry.ts'
 import type { Outbox } from '../outbox/outbox.ts'
@@ -137,7 +137,7 @@ export class EditBasis {
       .catch(() => undefined)
     if (write === undefined) return undefined
     this.#run.tickets?.mustGrant('write', key)
-    return this.#storeDraft(write)
+    return this.#storeDraft(write, request.call === undefined ? [] : [request.call])
   }
 
   /** What the view has, if the write goes through the outbox and `read` is slow. */
@@ -149,30 +149,29 @@ export class EditBasis {
     const isOver = (): boolean => true
     const isSlow =
       this.#outbox.takes(key, request) &&
-      !this.#asksOwnersFirst(request) &&
       (await atMost(this.#run.clock, unsavedMs, read.then(isOver, isOver))) !== true
     return isSlow ? this.#readView(key, request) : undefined
   }
 
   /**
-   * Enters a write ahead of its call, which then repeats it. If it cannot be entered, that call
-   * tells why.
+   * Enters a write ahead of its `calls`, which then repeat it. If it cannot be entered, those calls
+   * tell why.
    */
-  enter(write: Write): void {
+  enter(write: Write, calls: readonly TabCall[]): void {
     const isKnown = this.#outbox.entries
       .ofKey(write.key)
       .some(({ request, follows }) => [request, ...follows].includes(write.request))
     const draft =
       isKnown || this.#run.tickets?.grants('write', write.key) === false
         ? undefined
-        : this.#storeDraft(write)
+        : this.#storeDraft(write, calls)
     if (draft !== undefined) this.#outbox.enterDraft(draft)
   }
 
-  #storeDraft(write: Write): OutboxEntry | undefined {
+  #storeDraft(write: Write, calls: readonly TabCall[]): OutboxEntry | undefined {
     try {
       mustFit(write.value?.length ?? 0)
-      return this.#outbox.draft(write)
+      return this.#outbox.draft(write, calls)
     } catch {
       return undefined
     }
@@ -193,15 +192,6 @@ export class EditBasis {
     patience: Patience
   ): Promise<Reading> {
     this.#run.tickets?.mustGrant('read', key)
-    // A tab was frozen just after an edit, which was written and later replaced. It wakes, and
-    // sends the edit again. Only the owners remember that, and until they answered, every tab would
-    // show the old edit again.
-    if (this.#asksOwnersFirst(request))
-      return this.#readOnDevice(
-        key,
-        { ...request, named: [...request.named, 'requestId'] },
-        patience === 'never' ? 'if-online' : patience
-      )
     const name = toMapKey(key)
     // An update of a key that the view does not know would fail, so it waits on.
     const isGoodEnough = ({ status }: Reading): boolean => status === 'ok' || patience !== 'always'
@@ -218,10 +208,6 @@ export class EditBasis {
       )
       this.#readOnDevice(key, request, patience).then(resolve, reject)
     }).finally(() => this.#waits.delete(name))
-  }
-
-  #asksOwnersFirst({ isResent }: CheckedRequestOptions): boolean {
-    return isResent === true && this.#run.connectivity.isReaching
   }
 
   async #readOnDevice(

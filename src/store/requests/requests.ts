@@ -3,9 +3,16 @@
  * input has been checked.
  */
 import { openContext } from '../../core/versions/context-token.ts'
+import { nothingSeen } from '../../core/versions/record.ts'
+import type { PutOutcome } from '../../protocol/machine/effect.ts'
 import type { BatchResult } from '../api/batch.ts'
 import type { DeleteResult, GetResult, PutResult, RangeResult } from '../api/requests.ts'
-import { mustBeMet, type CheckedRange, type CheckedRequestOptions } from '../input/options.ts'
+import {
+  mustBeMet,
+  type CheckedRange,
+  type CheckedRequestOptions,
+  type TabCall
+} from '../input/options.ts'
 import { Ranges } from './ranges.ts'
 import type { Reads } from './reads.ts'
 import { rangeError } from './results.ts'
@@ -17,7 +24,7 @@ import { withRetryId } from './retries.ts'
 import { Turns, type Turn, type WaitLimits } from './turns.ts'
 import type { Run } from '../engine/run.ts'
 import type { LocalView } from '../local/local-view.ts'
-import { rangeChange, readResult, seenForPut, writeResult } from './sealed-results.ts'
+import { deleteResult, rangeChange, readResult, seenForPut, writeResult } from './sealed-results.ts'
 import { plannedAsWrite, Updates, type UpdateCall, type PlannedWrite } from './update.ts'
 import { Writes } from './write.ts'
 import { waitOf, type ContextToken } from '../input/call-input.ts'
@@ -106,9 +113,17 @@ export class Requests {
       isAdmitted = true
       // The writes of a key enter the outbox in the order of their calls.
       const written =
-        this.#turns.isTaken(key) && this.#outbox.takes(key, request)
-          ? this.#inTurn(key, request, turn =>
-              this.#writes.put(key, seen, value, request, { entered: turn.end })
+        request.call?.isRepeated === true ||
+        (this.#turns.isTaken(key) && this.#outbox.takes(key, request))
+          ? this.#inTurn(
+              key,
+              request,
+              this.#once(
+                key,
+                request,
+                outcome => outcome,
+                turn => this.#writes.put(key, seen, value, request, { entered: turn.end })
+              )
             )
           : this.#writes.put(key, seen, value, request)
       return writeResult(this.#run, key, seen, await written)
@@ -136,9 +151,13 @@ export class Requests {
           request,
           turn && { entered: turn.end }
         )
+      const again = (outcome: PutOutcome, existed: boolean): DeleteResult => {
+        const { durable, context } = deleteResult(this.#run, key, seen, outcome)
+        return { existed, durable: durable || !existed, context }
+      }
       // A forced delete removes what it reads, as an update does.
-      return request.force || this.#outbox.takes(key, request)
-        ? this.#inTurn(key, request, remove)
+      return request.force || request.call?.isRepeated === true || this.#outbox.takes(key, request)
+        ? this.#inTurn(key, request, this.#once(key, request, again, remove))
         : remove()
     })
   }
@@ -150,12 +169,17 @@ export class Requests {
       call.shown?.requestId !== undefined && this.#turns.isTaken(key)
         ? this.#outbox.expectWrite()
         : undefined
+    const again = (outcome: PutOutcome): PutResult =>
+      writeResult(this.#run, key, nothingSeen, outcome)
+    const once = this.#once(key, request, again, turn =>
+      this.#updates.run(key, call, request, turn)
+    )
     const update = (turn: Turn): Promise<PutResult> => {
       const end = (): void => {
         entered?.()
         turn.end()
       }
-      return this.#updates.run(key, call, request, { ...turn, end })
+      return once({ ...turn, end })
     }
     // An update that has yet to run is not on the screen, and must not cost the one before it the
     // owners' answer.
@@ -194,11 +218,11 @@ export class Requests {
 
   /**
    * The page of a caller is about to end, so the edits of the key that have been called by now wait
-   * no longer for the owners. `made` is what it has made of an offer. That is stored at once,
-   * because the page may not live to be asked for it.
+   * no longer for the owners. `made` is what its `calls` have made of an offer. That is stored at
+   * once, because the page may not live to be asked for it.
    */
-  hurry(key: Uint8Array, made: PlannedWrite | undefined): Promise<void> {
-    if (made !== undefined) this.#basis.enter(plannedAsWrite(key, made, false))
+  hurry(key: Uint8Array, made?: PlannedWrite, calls: readonly TabCall[] = []): Promise<void> {
+    if (made !== undefined) this.#basis.enter(plannedAsWrite(key, made, false), calls)
     return this.#inTurnHurryingOthers(
       key,
       0,
@@ -209,6 +233,20 @@ export class Requests {
 
   hurryAll(): void {
     this.#basis.hurryAll()
+  }
+
+  /** What a write does in its turn: `make`, unless a tab repeats a call that was taken. */
+  #once<Result>(
+    key: Uint8Array,
+    request: CheckedRequestOptions,
+    again: (outcome: PutOutcome, hasWritten: boolean) => Result,
+    make: (turn: Turn) => Promise<Result>
+  ): (turn: Turn) => Promise<Result> {
+    if (request.call?.isRepeated !== true) return make
+    return async turn => {
+      const taken = await this.#writes.repeated(key, request, turn.end)
+      return taken === undefined ? make(turn) : again(taken.outcome, taken.hasWritten)
+    }
   }
 
   /** Counts a call that reads and then writes, and tells the sync state of it. */

@@ -181,7 +181,7 @@ export class Updates {
         const merged = await this.#merge(
           key,
           { ...update, shown: undefined },
-          { ...request, requestId: undefined, expiresAtMs: undefined },
+          { ...request, requestId: undefined, expiresAtMs: undefined, call: undefined },
           turn
         )
         if (merged === undefined) return written
@@ -262,21 +262,19 @@ export class Updates {
 
   /**
    * A retry of a write that the outbox has. Running the caller's function again would count it
-   * twice. The outbox may have dropped the write for a later one of the same tab, which then stands
-   * for it.
+   * twice.
    */
   #retryInOutbox(
     key: Uint8Array,
     request: CheckedRequestOptions,
     turn: Turn
   ): Promise<PutResult> | undefined {
-    const { requestId, laterWrites = [] } = request
-    const ids = requestId === undefined ? laterWrites : [requestId, ...laterWrites]
-    if (ids.length === 0 || !this.#outbox.takes(key, request)) return undefined
-    const names = ids.map(id => withoutValue(folded(id)))
+    const { requestId } = request
+    if (requestId === undefined || !this.#outbox.takes(key, request)) return undefined
+    const name = withoutValue(folded(requestId))
     const outcome = this.#outbox.retryOfUpdate(
       key,
-      stored => stored === requestId || names.includes(withoutValue(stored)),
+      stored => stored === requestId || withoutValue(stored) === name,
       request
     )
     if (outcome === undefined) return undefined

@@ -20,7 +20,7 @@ import type { Outbox, WriteOrigin } from '../outbox/outbox.ts'
 import type { EditBasis } from './edit-basis.ts'
 import type { Reading, Reads } from './reads.ts'
 import { getError, putError } from './results.ts'
-import { deleteRequest, earlierUpdate } from './retries.ts'
+import { deleteRequest } from './retries.ts'
 import type { Run } from '../engine/run.ts'
 import { deleteResult, resultOf, seenIn } from './sealed-results.ts'
 
@@ -116,6 +116,25 @@ export class Writes {
     )
   }
 
+  /**
+   * The answer to a call that a tab repeats; `undefined` if the call has to be made. It runs in the
+   * key's turn, and ends that if there is an answer.
+   */
+  async repeated(
+    key: Uint8Array,
+    options: CheckedRequestOptions,
+    endTurn: () => void
+  ): Promise<{ readonly outcome: PutOutcome; readonly hasWritten: boolean } | undefined> {
+    await this.#outbox.taken.load()
+    const mark = options.call && this.#outbox.taken.answering(options.call, key)
+    if (mark === undefined) return undefined
+    const answer = this.#outbox.answerAgain(key, mark.request ?? this.nextRequest(), options)
+    endTurn()
+    const outcome = await answer
+    if (outcome.status !== 'ok') return this.#failed(key, outcome, options)
+    return { outcome, hasWritten: mark.request !== undefined }
+  }
+
   /** Deletes what the caller has `seen`. */
   async delete(
     key: Uint8Array,
@@ -133,9 +152,8 @@ export class Writes {
     const draft = await this.#basis.draft(key, request, read, async ({ record }) => {
       const covered = request.force ? seenIn(this.#run, record, seen) : seen
       // A retry must not cover what was written since its first attempt, and only the owners'
-      // answer can tell a retry. The same holds for a call that a tab repeats for a new leader.
-      const mayBeRetry = request.named.includes('requestId') || request.isResent === true
-      if (covered.context.vector.size === 0 || mayBeRetry) return undefined
+      // answer can tell a retry.
+      if (covered.context.vector.size === 0 || request.named.includes('requestId')) return undefined
       return {
         key,
         seen: covered,
@@ -178,14 +196,12 @@ export class Writes {
       [record, confirmed].some(
         each => writeOf(each, storedRequest(requestId, undefined)) !== undefined
       )
-    // Ann's tab deletes an entry that does not exist, creates it, and is frozen before it hears the
-    // answers. The delete has left no trace, so its repetition would delete the new entry.
-    const hasRun = (request.laterWrites ?? []).some(later =>
-      [record, confirmed].some(each => earlierUpdate(each, later, members) !== undefined)
-    )
-    const existed = isRetry || (!hasRun && (found.values.length > 0 || mayStillExist))
+    const existed = isRetry || found.values.length > 0 || mayStillExist
     if (!existed && status !== 'ok') throw getError(current, found, mustBeMet(request, 'r'))
-    if (!existed) return { existed: false, durable: true, context: found.context }
+    if (!existed) {
+      this.#outbox.taken.succeeded(request.call, key)
+      return { existed: false, durable: true, context: found.context }
+    }
     if (hasNoContext && !request.force && !isRetry) throw contextRequired()
     // A forced delete timed out, somebody wrote the key anew, and the caller retries. The retry
     // must not delete that newer value.
@@ -274,6 +290,7 @@ export class Writes {
     options: CheckedRequestOptions
   ): PutOutcome | Promise<PutOutcome> {
     this.#wrote(key)
+    this.#outbox.taken.succeeded(options.call, key, outcome.request)
     return isRepetition(options, outcome)
       ? this.#readBack(key, outcome, options).then(() => outcome)
       : outcome

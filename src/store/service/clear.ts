@@ -15,8 +15,13 @@ const pageItems = 256
 export async function clearLists(
   peer: Lifecycle,
   lists: readonly Uint8Array[],
-  request: CheckedRequestOptions
+  { call, ...request }: CheckedRequestOptions
 ): Promise<ClearResult> {
+  const { taken } = peer.outbox
+  if (call?.isRepeated === true) {
+    await taken.load()
+    if (taken.own(call) !== undefined) throw interrupted()
+  }
   const reading = checkRequestOptions(peer.run.options, 'range', {
     timeoutMs: request.timeoutMs,
     signal: request.signal
@@ -37,6 +42,8 @@ export async function clearLists(
       let next: Uint8Array | undefined
       do {
         const page = await read(list, next, pageItems)
+        // A clear takes many commits, so its mark can only say that it has begun.
+        if (call !== undefined && taken.own(call) === undefined) await taken.begin(call)
         const deletes = page.entries.map(async ({ key, context }) => {
           if ((await peer.requests.delete(key, context, request)).existed) deleted++
         })
@@ -56,6 +63,15 @@ export async function clearLists(
     ended()
   }
   return { deleted, from: isKept ? 'kept' : 'owners' }
+}
+
+function interrupted(): StoreError {
+  return new StoreError(
+    'ERR_ABORTED',
+    'The clear had begun when this tab lost touch with the tab that ran the peer. It is not ' +
+      'repeated, since that would delete what was added meanwhile. Clear again if items are left.',
+    { outcome: 'indeterminate' }
+  )
 }
 
 function stoppedAt(list: string | undefined, deleted: number, cause: StoreError): StoreError {

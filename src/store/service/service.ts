@@ -23,7 +23,8 @@ import {
   checkJoin,
   sortAddresses,
   type CheckedRange,
-  type CheckedRequestOptions as Request
+  type CheckedRequestOptions as Request,
+  type TabCall
 } from '../input/options.ts'
 import { refusalNews, refusedEntry, unsentWrites, type RefusalNews } from '../outbox/refusals.ts'
 import type { SyncNews } from '../outbox/sync-scopes.ts'
@@ -103,8 +104,8 @@ export function serviceOf(peer: Lifecycle) {
     ) => peer.requests.batch({ keys, back: caller.back }, served(request, caller)),
     clear: (caller: Caller, lists: readonly Uint8Array[], request: Request) =>
       clearLists(peer, lists, served(request, caller)),
-    hurry: (_caller: Caller, key: Uint8Array, made: PlannedWrite | undefined) =>
-      peer.requests.hurry(key, made),
+    hurry: (_caller: Caller, key: Uint8Array, made?: PlannedWrite, calls?: readonly TabCall[]) =>
+      peer.requests.hurry(key, made, calls),
     watch: ({ signal }: Caller, key: Uint8Array, id: string) => {
       peer.mustRun()
       return watches.key(key, id, signal)

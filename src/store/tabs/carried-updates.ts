@@ -11,17 +11,19 @@ import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { RequestId } from '../../core/identifiers.ts'
 import type { PutResult, SiblingInfo } from '../api/requests.ts'
 import { waitOf } from '../input/call-input.ts'
-import type { CheckedRequestOptions } from '../input/options.ts'
+import type { CheckedRequestOptions, TabCall } from '../input/options.ts'
 import type { Patience } from '../requests/edit-basis.ts'
 import type { PlannedWrite, ShownEdit, UpdateRound } from '../requests/update.ts'
+import type { InputOf } from '../service/call-table.ts'
 import { textOf } from '../../support/text.ts'
-import type { LaterWrite } from './open-calls.ts'
+import type { NumberedRequest } from './write-numbers.ts'
 import type { Tab } from './tab.ts'
 
 type Decide = (round: UpdateRound) => Promise<PlannedWrite>
 
 interface OpenUpdate {
   readonly name: string
+  readonly call: TabCall
   readonly decide: Decide
   /**
    * True if it may share the write of the update before it, because it waits too and has no options
@@ -44,13 +46,13 @@ export class CarriedUpdates {
     this.#tab = tab
   }
 
-  /** `sent` is the request as it crosses to another tab. */
+  /** `asked` is the request as it crosses to another tab. */
   async carry(
     back: Decide,
     key: Uint8Array,
     patience: Patience,
     request: CheckedRequestOptions,
-    sent: typeof request,
+    asked: NumberedRequest,
     shown: ShownEdit | undefined
   ): Promise<PutResult> {
     const { calls, platform } = this.#tab
@@ -65,21 +67,13 @@ export class CarriedUpdates {
     const mayWait = patience === 'always'
     const update: OpenUpdate = {
       name: toMapKey(key),
+      call: asked.call,
       decide,
       ended: new AbortController(),
       isPlain: mayWait && request.named.length === 0
     }
-    const asked = { ...sent }
-    const beforeResending = (later: readonly LaterWrite[]): void => {
-      // A leader passes over an edit that is not on the screen, so later writes prove nothing of
-      // it. But if a later delete has run, the edit must not be made after it.
-      const laterWrites = later
-        .filter(({ deletesAll }) => deletesAll || shown !== undefined)
-        .map(write => write.requestId)
-      // A tab that wakes still answers for a draft, though the leader has long written the edit as
-      // it was shown.
-      if (draftId !== undefined && shown?.requestId !== undefined) laterWrites.push(shown.requestId)
-      Object.assign(asked, { isResent: true, laterWrites })
+    const beforeResending = (): void => {
+      asked.call.isRepeated = true
       // An earlier leader may have written the edit, or sent its draft, without this tab's word.
       asked.requestId ??= requestId ?? draftId ?? shown?.requestId
     }
@@ -99,7 +93,6 @@ export class CarriedUpdates {
     try {
       return await calls.run('update', [key, patience, asked, shown, mayWait], {
         ...waitOf(request),
-        key: update.name,
         attempt,
         beforeResending,
         requestId: isLeft => requestId ?? draftId ?? (isLeft ? shown?.requestId : undefined)
@@ -120,6 +113,7 @@ export class CarriedUpdates {
     const { offer } = head
     let last = Promise.resolve<PlannedWrite | undefined>(undefined)
     const told = Promise.withResolvers<PlannedWrite>()
+    const calls: TabCall[] = []
     const queue = [...this.#open].filter(({ name }) => name === head.name)
     for (const update of queue.slice(queue.indexOf(head))) {
       if (offer === undefined || (update !== head && !update.isPlain)) break
@@ -127,15 +121,24 @@ export class CarriedUpdates {
       const made = before.then(write =>
         update.decide(write === undefined ? offer : after(write, offer))
       )
-      last = made.catch(() => before)
+      last = made.then(
+        write => {
+          calls.push(update.call)
+          return write
+        },
+        () => before
+      )
       update.first = made.then(() => told.promise)
       // The error of a function reaches its caller when the leader asks for the write.
       update.first.catch(() => undefined)
     }
     void last.then(write => {
+      // The next leader gets this write with the updates, and can tell whether it was taken.
+      const input: InputOf<'hurry'> = [key, write, calls]
+      const beforeResending = (): void => void input.splice(1)
       // If the update is refused, no later leader may get its write.
       const { signal } = head.ended
-      this.#tab.unawaited(this.#tab.calls.run('hurry', [key, write], { signal }))
+      this.#tab.unawaited(this.#tab.calls.run('hurry', input, { signal, beforeResending }))
       if (write !== undefined) told.resolve(write)
     })
   }

@@ -4,7 +4,7 @@
  * need: a write must count once, a listing must go on where it was, and a read may be answered from
  * the database before any tab leads.
  */
-import { toHex, toMapKey } from '../../core/bytes/bytes.ts'
+import { toHex } from '../../core/bytes/bytes.ts'
 import { isStoreError, StoreError, type WriteOutcome } from '../../core/errors.ts'
 import type { RequestId } from '../../core/identifiers.ts'
 import { joinAddressesMax } from '../../core/limits.ts'
@@ -30,6 +30,7 @@ import type { EarlyReads } from './early-reads.ts'
 import { pulled, type Push } from './pulled.ts'
 import type { KeyPatch, RangePatch } from '../watch/patches.ts'
 import type { Tab } from './tab.ts'
+import { WriteNumbers } from './write-numbers.ts'
 
 type Carry<Name extends CallName> = (
   caller: CallerOf<Name>,
@@ -203,6 +204,7 @@ function reads(tab: Tab): Careful {
 
 function writes(tab: Tab): Careful {
   const updates = new CarriedUpdates(tab)
+  const numbers = new WriteNumbers(tab.id)
   let count = Number.parseInt(toHex(tab.platform.random.bytes(4)), 16)
   /** The tab makes the id, so that it outlives the leader. */
   const idOf = ({ requestId }: CheckedRequestOptions): RequestId =>
@@ -236,39 +238,38 @@ function writes(tab: Tab): Careful {
   return {
     put: (_, key, context, value, request) => {
       const requestId = idOf(request)
-      const writing = tab.calls.run('put', [key, context, value, { ...sent(request), requestId }], {
-        ...waitOf(request),
-        bytes: value.length,
-        key: toMapKey(key),
-        requestId: () => requestId
-      })
+      const writing = numbers.during({ ...request, requestId }, false, (asked, beforeResending) =>
+        tab.calls.run('put', [key, context, value, asked], {
+          ...waitOf(request),
+          bytes: value.length,
+          requestId: () => requestId,
+          beforeResending
+        })
+      )
       return counted({ key }, writing)
     },
     delete: (_, key, context, request) => {
       const requestId = idOf(request)
-      const asked = { ...sent(request), requestId }
-      const deleting = tab.calls.run('delete', [key, context, asked], {
-        ...waitOf(request),
-        key: toMapKey(key),
-        requestId: () => requestId,
-        deletesAll: request.force,
-        beforeResending: later =>
-          Object.assign(asked, { isResent: true, laterWrites: later.map(each => each.requestId) })
-      })
+      const deleting = numbers.during(
+        { ...request, requestId },
+        request.force,
+        (asked, beforeResending) =>
+          tab.calls.run('delete', [key, context, asked], {
+            ...waitOf(request),
+            requestId: () => requestId,
+            beforeResending
+          })
+      )
       return counted({ key }, deleting)
     },
-    update: ({ back }, key, patience, request, shown) =>
-      counted(
-        { key },
-        updates.carry(
-          back,
-          key,
-          patience,
-          request,
-          sent(request),
-          shown && { ...shown, requestId: idOf(request) }
-        )
-      ),
+    update: ({ back }, key, patience, request, shown) => {
+      const named = shown && { ...shown, requestId: idOf(request) }
+      // An edit that is on the screen was made to the tab's edits before it.
+      const updating = numbers.during(request, shown !== undefined, asked =>
+        updates.carry(back, key, patience, request, asked, named)
+      )
+      return counted({ key }, updating)
+    },
     batch: ({ back }, keys, request) => {
       // Every leader gets the same writes, so that the batch counts once.
       const answers = new Map<number, Promise<BatchAnswer>>()
@@ -278,22 +279,26 @@ function writes(tab: Tab): Careful {
         answers.set(question.from, made)
         return made
       }
-      const asked = { ...sent(request) }
-      const writing = tab.calls.run('batch', [keys, asked], {
-        ...waitOf(request),
-        attempt: () => answer,
-        requestId: () => (answers.size > 0 ? '' : undefined),
-        beforeResending: () => (asked.isResent = answers.size > 0)
-      })
+      const writing = numbers.during(request, false, (asked, beforeResending) =>
+        tab.calls.run('batch', [keys, asked], {
+          ...waitOf(request),
+          attempt: () => answer,
+          requestId: () => (answers.size > 0 ? '' : undefined),
+          beforeResending
+        })
+      )
       return counted({}, writing, [...new Set(keys.flatMap(({ key }) => scopesOf({ key })))])
     },
     clear: (_, lists, request) => {
       // A clear is a write, so it must not be repeated hours later. It has no request id of its
       // own.
-      const clearing = tab.calls.run('clear', [lists, sent(request)], {
-        ...waitOf(request),
-        requestId: () => ''
-      })
+      const clearing = numbers.during(request, false, (asked, beforeResending) =>
+        tab.calls.run('clear', [lists, asked], {
+          ...waitOf(request),
+          requestId: () => '',
+          beforeResending
+        })
+      )
       return counted({ list: lists[0] as Uint8Array }, clearing, scopesOfClear(lists))
     },
     writeFailed: (_, scope) => failed(scope)

@@ -35,21 +35,11 @@ type BackOf<Name extends CallName> =
 
 type ResultOf<Name extends CallName> = AnswerOf<Name> extends Promise<infer Result> ? Result : void
 
-/** A write that a later call for the same key may have made. */
-export interface LaterWrite {
-  readonly requestId: string
-  readonly deletesAll: boolean
-}
-
 interface CallOptions<Back> {
   readonly signal?: AbortSignal | undefined
   /** How long the call waits for a leader. */
   readonly timeoutMs?: number | undefined
   readonly bytes?: number
-  /** The key that it writes, as a map key. */
-  readonly key?: string
-  /** True for a delete of whatever the key has. */
-  readonly deletesAll?: boolean
   /** Makes the caller's function for one attempt. */
   readonly attempt?: () => Back
   /**
@@ -58,7 +48,7 @@ interface CallOptions<Back> {
    */
   readonly requestId?: (isLeft: boolean) => string | undefined
   /** Called before the call is sent again. It may change the input. */
-  readonly beforeResending?: (later: readonly LaterWrite[]) => void
+  readonly beforeResending?: () => void
   /** True for a watch. A new leader gets it only when it has answered the repeated writes. */
   readonly showsWrites?: boolean
 }
@@ -190,7 +180,7 @@ export class OpenCalls {
       call.options.requestId?.(true) !== undefined
     )
       return this.#fail(call, aborted(undefined), earlier)
-    if (earlier > 0) call.options.beforeResending?.(this.#writesAfter(call))
+    if (earlier > 0) call.options.beforeResending?.()
     const isCurrent = (): boolean => this.#route === route && this.#calls.has(call)
     const answer = call.options.attempt?.()
     const back: AskedCaller['back'] = async question => {
@@ -204,17 +194,6 @@ export class OpenCalls {
       result => isCurrent() && call.resolve(result),
       (error: unknown) => isCurrent() && this.#fail(call, error, earlier)
     )
-  }
-
-  #writesAfter(call: OpenCall): readonly LaterWrite[] {
-    const calls = [...this.#calls]
-    return calls
-      .slice(calls.indexOf(call) + 1)
-      .filter(({ isLeft, options }) => isLeft === true && options.key === call.options.key)
-      .flatMap(({ options }) => {
-        const requestId = options.requestId?.(true)
-        return requestId === undefined ? [] : { requestId, deletesAll: options.deletesAll === true }
-      })
   }
 
   /** An attempt that was never answered may have written, whatever a later one says. */

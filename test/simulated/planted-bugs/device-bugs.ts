@@ -118,6 +118,47 @@ const ofDevices: readonly PlantedBug[] = [
 
 const ofTabs: readonly PlantedBug[] = [
   {
+    name: 'one-number-for-each-tab',
+    breaks: 'a call that the leader has passed over is lost behind a later call for another key',
+    file: 'store/outbox/taken-calls.ts',
+    find: 'equalBytes(overwritten, key)',
+    replace: 'equalBytes(overwritten, overwritten)',
+    foundBy: 'simulated/scenarios/repeated-calls.test.ts'
+  },
+  {
+    name: 'one-number-for-each-key',
+    breaks:
+      'an update that the leader has passed over is lost behind a put that does not replace it',
+    file: 'store/outbox/taken-calls.ts',
+    find: 'if (call.overwrites) mark',
+    replace: 'if (key !== undefined) mark',
+    foundBy: 'simulated/scenarios/repeated-calls.test.ts'
+  },
+  {
+    name: 'batch-lands-after-its-delete',
+    breaks: 'a repeated batch brings back an entry that its tab has deleted since',
+    file: 'store/requests/batch.ts',
+    find: 'leftOut.size > 0',
+    replace: 'leftOut.size < 0',
+    foundBy: 'simulated/scenarios/repeated-calls.test.ts'
+  },
+  {
+    name: 'clear-is-repeated',
+    breaks: 'a tab that wakes clears a list a second time',
+    file: 'store/service/clear.ts',
+    find: '!== undefined) throw interrupted()',
+    replace: '=== null) throw interrupted()',
+    foundBy: 'simulated/scenarios/repeated-calls.test.ts'
+  },
+  {
+    name: 'failed-write-keeps-its-mark',
+    breaks: 'a repeated call resolves although its write has failed',
+    file: 'store/outbox/failed-writes.ts',
+    find: "row !== 'stored'))",
+    replace: "row === 'stored'))",
+    foundBy: 'simulated/scenarios/repeated-calls.test.ts'
+  },
+  {
     name: 'repeated-update-is-denied',
     breaks: 'an update that the next leader has written fails as if nothing was written',
     file: openCalls,
@@ -173,7 +214,7 @@ const ofTabs: readonly PlantedBug[] = [
     file: 'store/tabs/carried-updates.ts',
     find: '??= decide(round)',
     replace:
-      '??= decide(round)).then(write => (asked.isResent ? { ...write, value: undefined } : write)',
+      '??= decide(round)).then(write => (asked.call.isRepeated ? { ...write, value: undefined } : write)',
     check: 'VANISHED'
   }
 ]

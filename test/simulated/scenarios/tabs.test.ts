@@ -1,41 +1,8 @@
 /** Tabs that share a peer, and are frozen at every moment of their edits. */
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { prng } from '../../../src/core/prng.ts'
-import { SimulatedBrowser } from '../../../src/simulation/browser/simulated-browser.ts'
-import { SimulatedTab } from '../../../src/simulation/browser/simulated-tab.ts'
-import { simulateCluster } from '../../../src/simulation/cluster/cluster.ts'
-import type { PeerRun } from '../../../src/simulation/cluster/peer-run.ts'
-import type { DataTypeCollection } from '../../../src/store/api/collections.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
-import { counter, set } from '../../../src/store/collections/data-types/data-types.ts'
-
-type Carts = DataTypeCollection<readonly string[]>
-
-const cartsOf = (peer: Peer): Carts => peer.collection('carts', { of: set() })
-const adding =
-  (good: string) =>
-  (cart: readonly string[] = []) => [...cart, good]
-
-/** A server, and a browser with two tabs that show a cart with milk in it. */
-async function twoTabs() {
-  const cluster = await simulateCluster({ peers: 1, trace: false })
-  const server = cluster.peers[0] as PeerId
-  const host = cluster.peer(cluster.add({ durable: false, settleMs: 600_000, hasTabs: true }))
-  const browser = new SimulatedBrowser(host, host.run as PeerRun, prng('browser'))
-  const open = async (name: string) => {
-    const tab = new SimulatedTab(browser, prng(name))
-    await cluster.run(3000)
-    const carts = cartsOf(await tab.created)
-    const shown: string[] = []
-    carts.liveEntry('ours').subscribe(({ value = [] }) => shown.push(value.join()))
-    return { tab, carts, shown }
-  }
-  const tabs = { leader: await open('leader'), follower: await open('follower') }
-  cluster.time.watch(tabs.leader.carts.put('ours', ['milk']))
-  await cluster.run(3000)
-  return { cluster, server, host, tabs }
-}
+import { counter } from '../../../src/store/collections/data-types/data-types.ts'
+import { adding, cartsOf, twoTabs, type Carts } from './two-tabs.ts'
 
 const emptyings = {
   delete: (carts: Carts): Promise<unknown> => carts.delete('ours'),

@@ -12,6 +12,7 @@ import { entryKey } from '../../../src/store/outbox/entry-row.ts'
 import { Refused, Waiting } from '../../../src/store/outbox/entry-state.ts'
 import { Invariants } from '../../../src/store/outbox/invariants.ts'
 import { OutboxRows } from '../../../src/store/outbox/outbox-rows.ts'
+import { TakenCalls } from '../../../src/store/outbox/taken-calls.ts'
 import { scopesOf } from '../../../src/store/outbox/sync-scopes.ts'
 
 function entryOf(number: number, key: Uint8Array): OutboxEntry {
@@ -44,9 +45,11 @@ test('the oldest undelivered entry of a list or a document is found by its scope
 test('an entry that replaces its own replacement keeps its row', async () => {
   const storage = memoryStorage()
   await storage.open()
+  const clock = { wallMs: () => 1, monotonicMs: () => 1, schedule: () => () => undefined }
   const rows = new OutboxRows({
     storage,
-    clock: { wallMs: () => 1, monotonicMs: () => 1, schedule: () => () => undefined },
+    clock,
+    taken: new TakenCalls(storage, clock),
     invariants: new Invariants(vi.fn<() => void>()),
     needsRow: () => true,
     written: () => undefined,
