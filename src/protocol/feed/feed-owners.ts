@@ -12,7 +12,7 @@ import type { Task } from '../machine/task.ts'
 import type { FailureDetector } from '../membership/failure-detector.ts'
 import { ownersInBoth } from '../membership/rings.ts'
 import type { Rpc } from '../membership/rpc.ts'
-import { partitionOfList, waits, type Routing } from '../partition/routing.ts'
+import { mayMissWrites, partitionOfList, waits, type Routing } from '../partition/routing.ts'
 import { fetchOf, type KeyCopy, type Message, type MessageOf } from '../wire/messages.ts'
 import { unpackItems } from './page-items.ts'
 
@@ -56,8 +56,8 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
 
   /**
    * The owners that can be asked now. Durable ones come first, in the order in which they
-   * coordinate puts, so that a change is there before it is acknowledged. Among its equals, this
-   * peer takes itself, and a client its gateway.
+   * coordinate puts, so that a change is there before it is acknowledged. Among its equals, a
+   * server takes itself, and a client its gateway. A browser takes itself last.
    */
   inOrder(preferred?: PeerId): readonly PeerId[] {
     return this.#ranked(preferred).filter(peer => this.#isConnected(peer))
@@ -82,6 +82,12 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
     return ownersInBoth(this.parts.routing.rings(), this.#partition).every(owner =>
       peers.includes(owner)
     )
+  }
+
+  /** True for this peer, if it is a browser whose replica may be stale without its knowing. */
+  isUnproven(peer: PeerId): boolean {
+    const { routing } = this.parts
+    return peer === routing.self && mayMissWrites(routing, this.#partition)
   }
 
   has(peer: PeerId): boolean {
@@ -168,6 +174,7 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
       peer === preferred
         ? 0
         : 1 +
+          8 * Number(this.isUnproven(peer)) +
           4 * Number(routing.isJoining(peer)) +
           2 * Number(!routing.isDurable(peer)) +
           Number(isFar(peer))

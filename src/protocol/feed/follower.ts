@@ -87,8 +87,6 @@ export class Follower extends Machine<FollowerParts> {
   /** The owner to ask first. */
   #preferred: PeerId | undefined
   #live: LivePage | undefined
-  /** True if a server has given no page since the owners were last asked from the beginning. */
-  #hasMissedServer = false
   #mustAsk = false
   #hasNews = false
   #hasEnded = false
@@ -146,7 +144,7 @@ export class Follower extends Machine<FollowerParts> {
 
   *#run(): Task {
     for (let retryMs: number = followMs.retryMin; ;) {
-      this.#mustAsk = this.#hasMissedServer = false
+      this.#mustAsk = false
       if (this.#currentAt !== undefined) this.#lapse.after(followMs.asking)
       let answer = yield* this.#askOwners()
       this.#lapse.stop()
@@ -251,18 +249,14 @@ export class Follower extends Machine<FollowerParts> {
       cursor,
       after
     })
-    const { routing } = this.parts
-    this.#hasMissedServer ||= answer === undefined && routing.isDurable(owner)
     if (answer === undefined || (cursor.length === 0 && answer.state === undefined))
       return undefined
-    // A tab that has just come back reaches its server, and has heard nothing from it yet. Without
-    // a lease, the reader soon asks again.
-    const isUnproven = this.#hasMissedServer && owner === routing.self && !routing.isDurable(owner)
-    return isUnproven ? { ...answer, mayLag: true, version: 0 } : answer
+    // Without a lease, the reader soon asks the other owners again.
+    return this.#owners.isUnproven(owner) ? { ...answer, mayLag: true, version: 0 } : answer
   }
 
-  #isTrusted({ mayLag }: OwnersPage): boolean {
-    return !mayLag || this.following.isOneOwnerEnough()
+  #isTrusted({ mayLag, owner }: OwnersPage): boolean {
+    return !mayLag || (this.following.isOneOwnerEnough() && !this.#owners.isUnproven(owner))
   }
 
   *#take(

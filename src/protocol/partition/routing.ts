@@ -65,6 +65,16 @@ export function ownersOf(routing: Routing, key: Uint8Array): readonly PeerId[] {
   return ring.owners(partitionOfKey(ring, key))
 }
 
+/**
+ * True for a browser, or any peer that is not durable, while another peer serves the partition. It
+ * is often away and cannot tell what it has missed, so its replica alone proves nothing.
+ */
+export function mayMissWrites(routing: Routing, partition: number): boolean {
+  const { self } = routing
+  const isOther = (owner: PeerId): boolean => owner !== self
+  return !routing.isDurable(self) && routing.rings().serving.owners(partition).some(isOther)
+}
+
 /** The members of the next ring without this peer. */
 export function otherMembers(routing: Routing): readonly PeerId[] {
   return routing.ring().members.flatMap(({ peerId }) => (peerId === routing.self ? [] : [peerId]))

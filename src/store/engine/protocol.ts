@@ -10,7 +10,7 @@ import type { StorageOperation } from '../../ports/storage.ts'
 import type { Position } from '../../protocol/feed/cursor.ts'
 import { Follower } from '../../protocol/feed/follower.ts'
 import { leaveMintingId, takeMintingId } from '../../protocol/membership/minting-id.ts'
-import { ownersOf, partitionOfKey } from '../../protocol/partition/routing.ts'
+import { mayMissWrites, ownersOf, partitionOfKey } from '../../protocol/partition/routing.ts'
 import type { Watched } from '../../protocol/requests/watched.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { PutCall } from '../../protocol/wire/messages.ts'
@@ -127,6 +127,15 @@ export class Protocol {
   /** The owners that count for a default quorum. */
   countedOwners(key: Uint8Array): readonly PeerId[] {
     return countedOwners(this.#peer, key)
+  }
+
+  /** True if these peers are only this browser, whose replica alone proves nothing. */
+  isUnproven(key: Uint8Array, peers: readonly string[]): boolean {
+    return (
+      peers.length === 1 &&
+      peers[0] === this.peerId &&
+      mayMissWrites(this.#peer, partitionOfKey(this.#peer.ring(), key))
+    )
   }
 
   /** W for a put that need not meet `w` exactly. */

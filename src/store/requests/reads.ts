@@ -6,7 +6,7 @@
  * because the network is slow.
  */
 import { emptyRecord, mergeRecords, type WholeRecord } from '../../core/versions/record.ts'
-import type { GetOutcome } from '../../protocol/machine/effect.ts'
+import type { GetOutcome, QuorumOutcome } from '../../protocol/machine/effect.ts'
 import { aborted } from '../engine/calls.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import type { Answer, LocalView } from '../local/local-view.ts'
@@ -58,7 +58,7 @@ export class Reads {
     // Read the hinted copy first: it may be handed off and dropped here during the read, after the
     // owner has replied without it.
     const hinted = this.#parts.protocol.hasHint(key) ? await this.hintedCopy(key) : undefined
-    const outcome = await this.#ask(key, request, known)
+    const outcome = this.judged(key, asked, await this.#ask(key, request, known))
     const reading = this.answered(
       key,
       outcome,
@@ -132,6 +132,20 @@ export class Reads {
   /** R for a read without an explicit `r`. */
   quorum(key: Uint8Array, r: number): number {
     return Math.max(Math.min(r, this.#parts.protocol.countedOwners(key).length), 1)
+  }
+
+  /**
+   * R shrinks where few owners count, and a browser could then be a quorum by itself. Its replica
+   * may have missed writes, so that answer is one of too few owners, unless the caller wants R = 1.
+   */
+  judged<Outcome extends QuorumOutcome | GetOutcome>(
+    key: Uint8Array,
+    { r }: CheckedRequestOptions,
+    outcome: Outcome
+  ): Outcome {
+    const isAlone =
+      r > 1 && outcome.status === 'ok' && this.#parts.protocol.isUnproven(key, outcome.replied)
+    return isAlone ? { ...outcome, status: 'quorum' } : outcome
   }
 
   /** The source to report. An owner that is cut off from the other owners may be stale. */

@@ -252,7 +252,9 @@ export class ListFollower implements WindowFeed {
         (page.owner !== session.lastAnswer.owner || !isFromOwner(page))
       if (!this.followsWholeList && page.reset) this.#cursor = undefined
       if (!this.followsWholeList && (page.reset || hasLostOwner)) break
-      await this.#apply(session, page)
+      // The replica of a browser may lack any item. It adds what it has, and takes nothing away.
+      const isUnproven = this.#isUnproven(page.owner)
+      await this.#apply(session, isUnproven ? { ...page, reset: false, check: undefined } : page)
     }
     if (!ended.signal.aborted) this.#endSession()
   }
@@ -277,7 +279,7 @@ export class ListFollower implements WindowFeed {
       session.unlisted = this.#namesAfter('')
       this.#isDiskIntact = this.#guardDisk()
     }
-    const isInReset = session.unlisted !== undefined && isFromOwner(page)
+    const isInReset = session.unlisted !== undefined && this.#listsItems(page)
     const endsReset = isInReset && page.last === undefined
     const isFromOwnReplica = page.owner === peer.run.protocol.peerId
     const areInReplica = isFromOwnReplica
@@ -335,7 +337,8 @@ export class ListFollower implements WindowFeed {
     const { view } = peer
     // A reset of several pages brings new items in the order of their keys, and not of their age.
     const isInOrder = session.unlisted === undefined || (page.reset && endsReset)
-    const current = this.followsWholeList ? (isInOrder ? [this.#all] : []) : watched.followed
+    const spans = this.followsWholeList ? (isInOrder ? [this.#all] : []) : watched.followed
+    const current = this.#isUnproven(page.owner) ? [] : spans
     for (const [index, { key, record }] of page.items.entries()) {
       if (index > 0) yield
       const name = toMapKey(key)
@@ -348,7 +351,7 @@ export class ListFollower implements WindowFeed {
       this.#parts.itemReceived(key, record)
       if (page.isCurrent) view.overlay.confirmed(key, record)
     }
-    if (session.unlisted !== undefined && isFromOwner(page))
+    if (session.unlisted !== undefined && this.#listsItems(page))
       yield* this.#removePassed(page, session.unlisted)
     if (endsReset) session.unlisted = undefined
     if (isFromOwner(page)) session.lastAnswer = { owner: page.owner }
@@ -361,7 +364,7 @@ export class ListFollower implements WindowFeed {
     this.#ownersCheck = page.check
     if (this.#bringsWholeList(page, endsReset)) this.#markComplete([this.#all])
     if (this.followsWholeList) this.#keepCursor()
-    else if (page.items.length > 0) this.#markComplete(this.watched.followed)
+    else if (page.items.length > 0 && !this.#isUnproven(page.owner)) this.#markComplete(this.watched.followed)
   }
 
   /** Takes out the names that a page of a reset has got past, and removes the items it lacks. */
@@ -489,7 +492,8 @@ export class ListFollower implements WindowFeed {
     const isEnough = including(session.lastAnswer?.owner)
     // If the feed is not live, its owner may be cut off from the others. That owner's reply alone
     // is then enough, or the user would see nothing.
-    const found = await reads.range(range, this.isLive ? peer.run.options.r : 1, isEnough)
+    const needsQuorum = this.isLive || this.#isUnproven(session.lastAnswer?.owner)
+    const found = await reads.range(range, needsQuorum ? peer.run.options.r : 1, isEnough)
     const isRead = found?.from === 'owners' && isEnough(found.replied)
     const read = pageSpan(range, found?.next)
     const isListed = (name: string): boolean => fill.read.has(name) || fill.paged.has(name)
@@ -534,6 +538,15 @@ export class ListFollower implements WindowFeed {
 
   #isFollowed(name: string): boolean {
     return this.watched.followed.some(span => isIn(span, name))
+  }
+
+  #isUnproven(owner: PeerId | undefined): boolean {
+    return owner !== undefined && this.#parts.peer.run.protocol.isUnproven(this.#anyItem(), [owner])
+  }
+
+  /** True if an item that a reset passes without listing it was deleted. */
+  #listsItems(page: FeedPage): boolean {
+    return isFromOwner(page) && !this.#isUnproven(page.owner)
   }
 
   #isCutOff(): boolean {
