@@ -45,6 +45,7 @@ export type { FaultSelection, RunInput } from '../simulation/run/run-profile.ts'
 export { shrink, type ShrinkOptions, type ShrunkRun } from '../simulation/run/shrink.ts'
 export {
   addTotals,
+  excusedPrefix,
   neverHappened,
   noTotals,
   type SimulationTotals,

@@ -1,5 +1,6 @@
 /** Simulation reports: totals, tables of faults and outcomes, and details of each failure. */
 import {
+  excusedPrefix,
   replayFlags,
   type SimulationResult,
   type SimulationTotals
@@ -86,10 +87,17 @@ export function totalsText(totals: SimulationTotals, failures: number, elapsedMs
       rows.map(([name, count]) => [name, String(count)])
     )
   }
-  const outcomes = Object.fromEntries(
-    Object.entries(totals.outcomes).sort(([a], [b]) => (a < b ? -1 : 1))
-  )
-  return `${head}\n\n${counts('FAULT', totals.faults)}\n\n${counts('CALLS OF CLIENTS', outcomes)}`
+  const sorted = Object.entries(totals.outcomes).sort(([a], [b]) => (a < b ? -1 : 1))
+  const outcomes = sorted.filter(([name]) => !name.startsWith(excusedPrefix))
+  const excused = sorted
+    .filter(([name]) => name.startsWith(excusedPrefix))
+    .map(([name, count]) => [name.slice(excusedPrefix.length), count] as const)
+  return [
+    head,
+    counts('FAULT', totals.faults),
+    counts('CALLS OF CLIENTS', Object.fromEntries(outcomes)),
+    excused.length === 0 ? 'No case was excused.' : counts('EXCUSED', Object.fromEntries(excused))
+  ].join('\n\n')
 }
 
 /** What went wrong in a run, and how to see it again. */

@@ -234,7 +234,7 @@ class DeviceRun {
       edit.storedAtMs = Math.min(edit.storedAtMs, nowMs)
       // The device's row may be stored a moment after the server's, since both go side by side.
       if (edit.holders.size === 0 || edit.storedAtMs === nowMs)
-        for (const other of inRow) if (other.device !== peer) edit.mayCarry.add(other)
+        for (const other of inRow) if (other.tab !== edit.tab) edit.mayCarry.add(other)
     }
   }
 

@@ -44,6 +44,7 @@ export class DeviceTabs {
   #browser: SimulatedBrowser | undefined
   /** The halted tabs in which messages of a former leader may be waiting. */
   readonly #behind = new Set<SimulatedTab>()
+  readonly #haltedAtMs = new WeakMap<SimulatedTab, number>()
   #changedAtMs = 0
   #termBeganAtMs = 0
   #latestLeader: SimulatedTab | undefined
@@ -146,6 +147,7 @@ export class DeviceTabs {
     this.#changed()
     if (inBrowser.isLeading) this.#leaderLost()
     if (inBrowser.isLeading && halt === 'hangs') this.#expectTakeover(name)
+    this.#haltedAtMs.set(inBrowser, this.#scene.nowMs)
     inBrowser.suspend(halt)
     return () => this.#resume(inBrowser)
   }
@@ -168,7 +170,12 @@ export class DeviceTabs {
       for (const screen of tab.screens) screen.mayTakeBack(nowMs, nowMs + inFlightMs)
     // The tab's watches begin anew, and a full disk may have dropped what the device had kept.
     if (this.#scene.hadFailingDisk(this.#device.host.peer))
-      for (const screen of tab.screens) screen.mayTakeBack(0, nowMs + inFlightMs)
+      for (const screen of tab.screens) screen.mayTakeBack(0, nowMs + inFlightMs, 'unstored')
+    // The messages that its peer has got meanwhile are shown, and can no longer be stored.
+    if (inBrowser.isLeading && inBrowser !== this.#latestLeader) {
+      const sinceMs = (this.#haltedAtMs.get(inBrowser) ?? nowMs) - storedWithinMs
+      for (const screen of tab.screens) screen.wokeDeposed(sinceMs, nowMs + inFlightMs)
+    }
     inBrowser.resume()
   }
 
@@ -178,11 +185,14 @@ export class DeviceTabs {
    */
   #leaderLost(): void {
     const { nowMs } = this.#scene
-    const sinceMs = this.#scene.isHampered(this.#device.host.peer) ? 0 : nowMs - storedWithinMs
+    const isHampered = this.#scene.isHampered(this.#device.host.peer)
     for (const { screens, inBrowser } of this.#device.tabs) {
       if (inBrowser?.halt !== undefined || inBrowser?.isLeading === true)
         this.#behind.add(inBrowser)
-      for (const screen of screens) screen.mayTakeBack(sinceMs, nowMs + inFlightMs)
+      for (const screen of screens) {
+        screen.mayTakeBack(nowMs - storedWithinMs, nowMs + inFlightMs)
+        if (isHampered) screen.mayTakeBack(0, nowMs + inFlightMs, 'unstored')
+      }
     }
   }
 

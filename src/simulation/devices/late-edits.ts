@@ -2,6 +2,7 @@
  * What must become of an edit whose own time is over, when others have renewed its value or begun a
  * new one.
  */
+import type { FiredFault } from '../faults/fault-schedule.ts'
 import { receivedAtMs, type Edit } from './edits.ts'
 import type { Scene } from './scene.ts'
 
@@ -56,6 +57,22 @@ export function isRevived(scene: Scene, edit: Edit, final: readonly Edit[]): boo
   const roots = lasting.flatMap(other => [other, ...other.saw]).filter(({ saw }) => saw.size === 0)
   return (
     roots.length > 0 && roots.every(followsEnd) && !lasting.some(other => isRelated(other, edit))
+  )
+}
+
+/**
+ * True for an edit whose tab was halted, or had no leader, until the value was overdue. The leader
+ * then takes it for a part of a new value, which another new value may seem to renew.
+ */
+export function wasStoredOverdue(scene: Scene, edit: Edit): boolean {
+  const { device, madeAtMs, expiresAtMs, storedAtMs } = edit
+  const isTabFault = ({ kind, what }: FiredFault): boolean =>
+    kind.startsWith('tab-') && what.includes(device)
+  return (
+    madeAtMs < expiresAtMs &&
+    expiresAtMs <= storedAtMs &&
+    storedAtMs < Infinity &&
+    scene.faults.events.some(fault => fault.atMs < storedAtMs && isTabFault(fault))
   )
 }
 

@@ -6,6 +6,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { damagingKinds, type FaultKind } from '../faults/fault-kinds.ts'
 import type { FiredFault } from '../faults/fault-schedule.ts'
+import { excusedPrefix } from '../run/totals.ts'
 import type { DeviceRunProfile } from './device-profile.ts'
 import { Edits, keyOf, receivedAtMs, replaces, seconds, type Edit, type Place } from './edits.ts'
 
@@ -33,6 +34,18 @@ export const checkers = {
 } as const
 
 export type Checker = keyof typeof checkers
+
+/**
+ * The cases that a check lets pass. Each takes two faults together, and has a row in "What can
+ * still go wrong" of `docs/design/guarantees.md`.
+ */
+export const excuses = {
+  unstored: 'a disk fails or lags, and the leading tab changes',
+  deposed: 'a replaced leading tab wakes, and its successor is cut off',
+  lateEdit: 'a tab halts until its edit is overdue, and delivers it late'
+} as const
+
+export type Excuse = keyof typeof excuses
 
 export interface FaultsSoFar {
   readonly events: readonly FiredFault[]
@@ -78,6 +91,18 @@ export class Scene {
 
   count(outcome: string): void {
     this.outcomes[outcome] = (this.outcomes[outcome] ?? 0) + 1
+  }
+
+  excuse(excuse: Excuse): void {
+    this.count(excusedPrefix + excuses[excuse])
+    this.note('', () => `is excused: ${excuses[excuse]}`)
+  }
+
+  /** How many faults of a peer may have had an effect since `sinceMs`. */
+  faultsOf(peer: PeerId, sinceMs: number): number {
+    const fromMs = sinceMs - this.profile.longestFaultMs - aftermathMs
+    return this.faults.events.filter(({ what, atMs }) => atMs > fromMs && what.includes(peer))
+      .length
   }
 
   /**

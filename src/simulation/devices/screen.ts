@@ -5,8 +5,16 @@
 import type { PeerId } from '../../core/identifiers.ts'
 import type { DataTypeCollection, LiveEntries, LiveEntry } from '../../store/api/collections.ts'
 import type { List, Value } from './app.ts'
-import { namesOf, newestOf, replaces, type Author, type Edit, type Place } from './edits.ts'
-import type { Scene } from './scene.ts'
+import {
+  namesOf,
+  newestOf,
+  receivedAtMs,
+  replaces,
+  type Author,
+  type Edit,
+  type Place
+} from './edits.ts'
+import type { Excuse, Scene } from './scene.ts'
 import { isOverdue, type ValueChecks } from './value-checks.ts'
 
 export interface Subject {
@@ -35,6 +43,11 @@ interface Memory {
   readonly gone: Map<Edit, number>
 }
 
+interface Period {
+  readonly fromMs: number
+  readonly untilMs: number
+}
+
 /**
  * A caller hears of a failure only when the write is off the disk again, which takes a few of its
  * operations.
@@ -51,7 +64,9 @@ export class Screen {
   readonly #device: PeerId
   readonly #tab: string
   /** The times in which it was told things by a leader that may not have stored them. */
-  readonly #unstored: { readonly fromMs: number; readonly untilMs: number }[] = []
+  readonly #unstored: (Period & { readonly excuse: Excuse | undefined })[] = []
+  /** The time in which its tab hung as the leader and was replaced, until it is current again. */
+  #deposed: Period | undefined
   readonly #memories = new Map<string, Memory>()
   #picture: Picture | undefined
   #unsubscribe: (() => void) | undefined
@@ -122,8 +137,13 @@ export class Screen {
   }
 
   /** The screen may undo what it shows, or takes away, in this time, except its own tab's edits. */
-  mayTakeBack(fromMs: number, untilMs: number): void {
-    this.#unstored.push({ fromMs, untilMs })
+  mayTakeBack(fromMs: number, untilMs: number, excuse?: Excuse): void {
+    this.#unstored.push({ fromMs, untilMs, excuse })
+  }
+
+  /** Its tab hung as the leader in this time, and another tab has taken over. */
+  wokeDeposed(fromMs: number, untilMs: number): void {
+    this.#deposed = { fromMs: this.#deposed?.fromMs ?? fromMs, untilMs }
   }
 
   takesNothingBack(): void {
@@ -173,12 +193,7 @@ export class Screen {
     const before = this.#picture
     this.#picture = picture
     if (picture === undefined) return
-    // A disk that is full makes room by dropping what the device has kept. A page that starts has
-    // only the disk, and so has a new leading tab. Its list then says that it is not whole.
-    const isFromDisk =
-      before === undefined ||
-      (before.isWhole && !picture.isWhole && this.#haveTabsChangedSince(this.#openedAtMs))
-    if (isFromDisk && this.#scene.hadFailingDisk(this.#device)) this.forget(0)
+    this.#noteSource(picture, before)
     const { list } = this.subject
     this.#scene.note(this.#tab, () => `${this.name} shows ${describePicture(picture)}`)
     // In a following tab, a list that has just been opened grows from the window of another
@@ -195,6 +210,23 @@ export class Screen {
         (picture.lastId === undefined || (before?.values.has(id) === true && !isGrowing))
       if (isOwed || this.covers({ list, id })) this.#compare({ list, id }, value)
     }
+  }
+
+  /** What the screen may take back depends on where its pictures come from. */
+  #noteSource(picture: Picture, before: Picture | undefined): void {
+    // A disk that is full makes room by dropping what the device has kept. A page that starts has
+    // only the disk, and so has a new leading tab. Its list then says that it is not whole.
+    const isFromDisk =
+      before === undefined ||
+      (before.isWhole && !picture.isWhole && this.#haveTabsChangedSince(this.#openedAtMs))
+    if (isFromDisk && this.#scene.hadFailingDisk(this.#device)) this.forget(0)
+    const { nowMs } = this.#scene
+    // A screen that is opened during a change of tabs begins with what the last leader has sent.
+    const isFromLastLeader = before === undefined && this.#haveTabsChangedSince(nowMs)
+    if (isFromLastLeader && this.#scene.hadFailingDisk(this.#device))
+      this.mayTakeBack(nowMs, nowMs, 'unstored')
+    if (picture.isCurrent && before?.isCurrent === false && nowMs > (this.#deposed?.untilMs ?? 0))
+      this.#deposed = undefined
   }
 
   #compare(place: Place, value: Value | undefined): void {
@@ -221,12 +253,29 @@ export class Screen {
     const back = newestOf(edits).filter(
       edit => gone.has(edit) && !isRevived(edit) && !isCarried(edit)
     )
+    const isExcused = (
+      atMs: number | undefined,
+      causes: readonly Edit[],
+      isDue: boolean
+    ): boolean => {
+      const excuse = this.#excuseFor(atMs, causes)
+      if (excuse !== undefined && isDue) scene.excuse(excuse)
+      return excuse !== undefined
+    }
     const lost = missing.filter(
-      edit => this.#outlastsLeader(edit) || !this.#isUnstored(shown.get(edit))
+      edit =>
+        this.#outlastsLeader(edit) ||
+        !(
+          this.#isUnstored(shown.get(edit)) ||
+          isExcused(shown.get(edit), [edit], !this.#mayDisappear(edit))
+        )
     )
-    const undeleted = back.filter(edit => !this.#isUnstored(gone.get(edit)))
-    if (lost.length + undeleted.length > 0 && !this.#repeatsOldEdit(place))
-      this.#judgeSoon(place, edits, lost, undeleted)
+    const undeleted = back.filter(
+      edit =>
+        !this.#isUnstored(gone.get(edit)) &&
+        !isExcused(gone.get(edit), scene.edits.replacersOf(edit), !this.#mayReappear(edit))
+    )
+    if (lost.length + undeleted.length > 0) this.#judgeSoon(place, edits, lost, undeleted)
     for (const edit of missing) {
       shown.delete(edit)
       if (lost.includes(edit) && this.#checks.mayBeGone(edit) && !this.#isShaky(edit))
@@ -276,36 +325,27 @@ export class Screen {
     scene.cluster.time.after(newsWithinMs, judge)
   }
 
-  /**
-   * Ann's tab is frozen before it hears the answer to an edit, and Ben writes the entry anew. Her
-   * tab wakes while no server answers, and repeats the edit. Only the servers know that it has
-   * counted, so until they say so the device shows it as new (`docs/design/guarantees.md`).
-   */
-  #repeatsOldEdit(place: Place): boolean {
-    const scene = this.#scene
-    const edits = scene.edits.at(place)
-    return edits.some(
-      ({ device, fate, calledAtMs }) =>
-        device === this.#device &&
-        fate === 'under way' &&
-        this.#haveTabsChangedSince(calledAtMs) &&
-        edits.some(
-          later =>
-            later.device !== device &&
-            later.calledAtMs > calledAtMs &&
-            later.confirmedAtMs < scene.nowMs
-        )
-    )
-  }
-
   /** True for an edit of this tab that the next leader has, or will get from this tab again. */
   #outlastsLeader({ tab, fate, storedAtMs }: Edit): boolean {
     const isStored = storedAtMs < Infinity && !this.#scene.hadFailingDisk(this.#device)
     return tab === this.#tab && (fate === 'under way' || isStored)
   }
 
+  /** True for what it got from a leader in its last second, which no screen need keep. */
   #isUnstored(atMs = -1): boolean {
-    return this.#unstored.some(({ fromMs, untilMs }) => fromMs <= atMs && atMs <= untilMs)
+    return this.#unstored.some(period => period.excuse === undefined && isWithin(period, atMs))
+  }
+
+  /** Why it may undo what it has shown since `atMs`, as the effect of one of these edits. */
+  #excuseFor(atMs = -1, causes: readonly Edit[] = []): Excuse | undefined {
+    const excuse = this.#unstored.find(period => isWithin(period, atMs))?.excuse
+    const deposed = this.#deposed
+    if (excuse !== undefined || deposed === undefined) return excuse
+    const cameMeanwhile = (edit: Edit): boolean =>
+      isWithin(deposed, edit.kind === 'delete' ? edit.confirmedAtMs : receivedAtMs(edit))
+    const isCutOff =
+      this.#picture?.isCurrent === false && this.#scene.faultsOf(this.#device, deposed.fromMs) > 1
+    return isCutOff && causes.some(cameMeanwhile) ? 'deposed' : undefined
   }
 
   #hasSlowDisk(): boolean {
@@ -352,6 +392,10 @@ export class Screen {
       ? true
       : this.#scene.mayBeDestroyed(edit)
   }
+}
+
+function isWithin({ fromMs, untilMs }: Period, atMs: number): boolean {
+  return fromMs <= atMs && atMs <= untilMs
 }
 
 function pictureOfEntry(

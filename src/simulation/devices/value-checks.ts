@@ -4,7 +4,7 @@
  */
 import type { Value } from './app.ts'
 import { keyOf, namesOf, newestOf, replaces, type Edit, type Place } from './edits.ts'
-import { fateOfExpired, isRevived } from './late-edits.ts'
+import { fateOfExpired, isRevived, wasStoredOverdue } from './late-edits.ts'
 import { unexplained } from './merged-value.ts'
 import type { Scene } from './scene.ts'
 
@@ -56,7 +56,9 @@ export class ValueChecks {
     if (isOverdue(edits, scene.nowMs))
       scene.found('OVERDUE', `the owners end with ${namesOf(edits)}`, place, edits)
     const revived = edits.filter(edit => isRevived(scene, edit, edits))
-    if (revived.length > 0)
+    // A value has all edits before it, so one such edit brings the others.
+    if (revived.some(edit => wasStoredOverdue(scene, edit))) scene.excuse('lateEdit')
+    else if (revived.length > 0)
       scene.found('OVERDUE', `a new value has brought back ${namesOf(revived)}`, place, revived)
     for (const edit of newestOf(edits)) {
       const by = scene.edits

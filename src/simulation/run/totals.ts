@@ -17,6 +17,9 @@ export interface SimulationTotals {
   readonly outcomes: Readonly<Record<string, number>>
 }
 
+/** Begins the outcome that counts how often a check has let a case of two faults pass. */
+export const excusedPrefix = 'excused: '
+
 export const noTotals: SimulationTotals = {
   seeds: 0,
   events: 0,

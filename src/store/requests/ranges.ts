@@ -132,8 +132,13 @@ export class Ranges {
       const ownItems = await Promise.all(
         ownLeft.slice(0, limit).map(name => this.#withHintedCopy(own.get(name) as Uint8Array))
       )
-      const answer = canAsk ? await this.#page(range, { ...bounds, limit }, inTime()) : undefined
-      const outcome = answer && this.#reads.judged(anyItem, asked, answer)
+      const outcome = canAsk
+        ? this.#reads.judged(
+            anyItem,
+            asked,
+            await this.#page(range, { ...bounds, limit }, inTime())
+          )
+        : undefined
       if (outcome?.status !== 'ok')
         return withoutQuorum(
           outcome ?? { replied: [], r: request.r, n: this.#parts.protocol.owners(anyItem).length }

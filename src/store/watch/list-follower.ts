@@ -72,8 +72,8 @@ export interface FollowerParts {
   /** What some window lacks beyond the followed spans. */
   readonly missingSpan: () => MissingSpan | undefined
   readonly belongsInMemory: (name: string) => boolean
-  /** A page has brought this record. */
-  readonly itemReceived: (key: Uint8Array, record: WholeRecord) => void
+  /** A page has brought this record. It is unproven if it is from the replica of this browser. */
+  readonly itemReceived: (key: Uint8Array, record: WholeRecord, isUnproven: boolean) => void
   /** What is current has changed. */
   readonly changed: () => void
 }
@@ -338,7 +338,8 @@ export class ListFollower implements WindowFeed {
     // A reset of several pages brings new items in the order of their keys, and not of their age.
     const isInOrder = session.unlisted === undefined || (page.reset && endsReset)
     const spans = this.followsWholeList ? (isInOrder ? [this.#all] : []) : watched.followed
-    const current = this.#isUnproven(page.owner) ? [] : spans
+    const isUnproven = this.#isUnproven(page.owner)
+    const current = isUnproven ? [] : spans
     for (const [index, { key, record }] of page.items.entries()) {
       if (index > 0) yield
       const name = toMapKey(key)
@@ -348,7 +349,7 @@ export class ListFollower implements WindowFeed {
       const confirmed = watched.items.applyAnswer(key, record, true)
       if (confirmed.siblings.length > 0 || view.kept.has(key))
         view.keep(key, confirmed, areInReplica[index] === true && hasAll(record, confirmed))
-      this.#parts.itemReceived(key, record)
+      this.#parts.itemReceived(key, record, isUnproven)
       if (page.isCurrent) view.overlay.confirmed(key, record)
     }
     if (session.unlisted !== undefined && this.#listsItems(page))
@@ -364,7 +365,8 @@ export class ListFollower implements WindowFeed {
     this.#ownersCheck = page.check
     if (this.#bringsWholeList(page, endsReset)) this.#markComplete([this.#all])
     if (this.followsWholeList) this.#keepCursor()
-    else if (page.items.length > 0 && !this.#isUnproven(page.owner)) this.#markComplete(this.watched.followed)
+    else if (page.items.length > 0 && !this.#isUnproven(page.owner))
+      this.#markComplete(this.watched.followed)
   }
 
   /** Takes out the names that a page of a reset has got past, and removes the items it lacks. */

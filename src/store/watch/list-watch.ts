@@ -62,9 +62,9 @@ export class ListWatch implements ViewWatch {
       // An app may show an item both in the list and by itself, and the watch of the key may not
       // copy from this list yet. It gets the record too. If it lagged, an edit that is made to its
       // value would briefly take the newer write off the list.
-      itemReceived: (key, record) => {
+      itemReceived: (key, record, isUnproven) => {
         for (const watch of peer.view.watchesOf(key))
-          if (watch !== this) watch.applyAnswer(key, record)
+          if (watch !== this) watch[isUnproven ? 'mergeWrites' : 'applyAnswer'](key, record)
       },
       changed: () => {
         this.#review()

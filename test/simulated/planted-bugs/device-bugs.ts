@@ -117,6 +117,31 @@ const ofDevices: readonly PlantedBug[] = [
 ]
 
 const ofTabs: readonly PlantedBug[] = [
+  // Each of these two does to everybody what the checks excuse after two faults.
+  {
+    name: 'next-leader-has-no-copies',
+    breaks: 'what a feed has brought leaves the screen when another tab takes over',
+    file: 'store/watch/list-follower.ts',
+    find: 'confirmed.siblings.length > 0 || view.kept.has(key)',
+    replace: 'confirmed.siblings.length < 0',
+    check: 'BACKWARDS'
+  },
+  {
+    name: 'new-value-revives-late-edit',
+    breaks: 'any new value brings back a late edit of the one that has expired',
+    file: 'core/versions/overdue.ts',
+    find: 'isAlive(other) && renews(other, sibling)',
+    replace: 'isAlive(other)',
+    check: 'OVERDUE'
+  },
+  {
+    name: 'own-replica-is-current',
+    breaks: 'a browser that comes back calls its stale replica current',
+    file: 'protocol/partition/routing.ts',
+    find: '!routing.isDurable(self) && routing',
+    replace: 'routing.isDurable(self) && routing',
+    foundBy: 'simulated/scenarios/stale-replicas.test.ts'
+  },
   {
     name: 'one-number-for-each-tab',
     breaks: 'a call that the leader has passed over is lost behind a later call for another key',

@@ -753,5 +753,71 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     operations: 300,
     tabs: true,
     found: 'a put that was written as shown was repeated under the id of its late draft'
+  },
+  {
+    seed: 5030574,
+    operations: 300,
+    devices: true,
+    found: 'a browser called its own stale replica whole or current'
+  },
+  {
+    seed: 5030783,
+    operations: 300,
+    devices: true,
+    found: 'a browser called its own stale replica whole or current'
+  },
+  {
+    seed: 5000584,
+    operations: 300,
+    tabs: true,
+    found: 'a browser called its own stale replica whole or current'
+  },
+  {
+    seed: 5040452,
+    operations: 300,
+    tabs: true,
+    found: 'a browser called its own stale replica whole or current'
+  },
+  {
+    seed: 4901654,
+    operations: 300,
+    tabs: true,
+    found: 'a browser called its own stale replica whole or current'
+  },
+  {
+    seed: 5040686,
+    operations: 300,
+    tabs: true,
+    found: 'the check forgot that a new screen begins with what the last leader has sent'
+  },
+  {
+    seed: 5040779,
+    operations: 300,
+    tabs: true,
+    found: 'the check forgot that a new screen begins with what the last leader has sent'
+  },
+  {
+    seed: 4901930,
+    operations: 300,
+    tabs: true,
+    found: 'the check forgot that an edit may carry those of another tab'
+  },
+  {
+    seed: 4900864,
+    operations: 300,
+    tabs: true,
+    found: 'a replaced leader woke, and its successor was cut off'
+  },
+  {
+    seed: 5010956,
+    operations: 300,
+    tabs: true,
+    found: 'a replaced leader woke, and its successor was cut off'
+  },
+  {
+    seed: 5040179,
+    operations: 300,
+    tabs: true,
+    found: 'an edit that was stored after its time counted as a new value'
   }
 ]
