@@ -20,6 +20,7 @@ export type {
   ActionsState,
   RefusalCode,
   RefusedAction,
+  SendOptions,
   SentAction,
   ServeOptions
 } from '../bindings/actions/types.ts'

@@ -49,6 +49,7 @@ export type {
 } from '../store/api/requests.ts'
 export type { HintInfo, KeyInfo, KeyPlacement, PeerStatus, RingInfo } from '../store/api/status.ts'
 export type { ListInput, OfflineList, OfflineState } from '../store/api/offline.ts'
+export type { DevicePart, PartWork, Problem, SentOptions } from '../store/api/parts.ts'
 export type { Peer } from '../store/api/peer.ts'
 export type { PeerEvents } from '../store/api/events.ts'
 export type { PeerOptions } from '../store/api/options.ts'

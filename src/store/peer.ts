@@ -25,6 +25,7 @@ import type {
 import type { ClearOptions, ClearResult } from './api/clearing.ts'
 import type { ContextInput, KeyInput, KeyPart, ValueInput } from './api/keys.ts'
 import type { ListInput, OfflineState } from './api/offline.ts'
+import type { DevicePart, SentOptions } from './api/parts.ts'
 import type { Peer } from './api/peer.ts'
 import type { Presence } from './api/presence.ts'
 import type {
@@ -68,6 +69,7 @@ import { Editor } from './collections/editor.ts'
 import { Notices } from './collections/notices.ts'
 import { presenceOf } from './collections/presence.ts'
 import { chunksOf } from './device/backup-source.ts'
+import { TabParts } from './device/tab-parts.ts'
 import {
   checkChanges,
   checkCutoff,
@@ -106,6 +108,7 @@ export class PublicPeer extends EventTarget implements Peer {
   readonly #clearings: Clearings
   readonly #collections: Collections
   readonly #batchParts: BatchParts
+  readonly #parts = new TabParts(caller => this.#link.call('offerParts', caller))
   #refused: Live<RefusedWrites> | undefined
   #offline: Live<OfflineState> | undefined
 
@@ -286,6 +289,20 @@ export class PublicPeer extends EventTarget implements Peer {
 
   outbox(): Promise<readonly UnsentWrite[]> {
     return rejecting(() => this.#link.call('outbox', {}))
+  }
+
+  async sent(options?: SentOptions): Promise<void> {
+    const signal = checkSignal('sent', options, ['except'])
+    const except = options?.except === undefined ? undefined : keyBytes(options.except)
+    await this.#link.call('sent', { signal }, except)
+  }
+
+  addPart(part: DevicePart): () => void {
+    return this.#parts.add(part)
+  }
+
+  parts(): Live<readonly DevicePart[]> {
+    return this.#parts.live
   }
 
   refused(): Live<RefusedWrites> {

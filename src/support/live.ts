@@ -73,3 +73,22 @@ export function live<Value>(
     }
   }
 }
+
+/** A live value that its owner sets, whether or not anybody is subscribed. */
+export interface Cell<Value> extends Live<Value> {
+  readonly set: (value: Value) => void
+}
+
+export function cell<Value>(first: Value): Cell<Value> {
+  let current = first
+  let tell: ((value: Value) => void) | undefined
+  const { subscribe } = live(first, set => (tell = set)(current))
+  return {
+    subscribe,
+    snapshot: () => current,
+    set: value => {
+      current = value
+      tell?.(value)
+    }
+  }
+}

@@ -3,14 +3,19 @@ import { isStoreError, StoreError } from '../../core/errors.ts'
 import { actionsBytesMax, actionsMax } from '../../core/limits.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { SyncState } from '../../store/api/sync.ts'
-import { live, type Live } from '../../support/live.ts'
+import { cell, type Live } from '../../support/live.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { endingWith } from '../../support/stopping.ts'
-import type { Surroundings } from '../../support/surroundings.ts'
+import { pause, type Surroundings } from '../../support/surroundings.ts'
+import { following, until } from '../parts/work.ts'
+import { workOfActions } from './actions-part.ts'
 import { Answers } from './answers.ts'
 import { Inbox } from './inbox.ts'
 import { anyJson, isId, nameLengthMax, newId, type StoredAction } from './stored.ts'
-import type { ActionAnswer, Actions, ActionsState } from './types.ts'
+import type { ActionAnswer, Actions, ActionsState, SendOptions } from './types.ts'
+
+/** The pause after an attempt to lift marks has failed. */
+const liftAgainMs = 1000
 
 export class PageActions implements Actions {
   readonly #surroundings: Surroundings
@@ -20,27 +25,58 @@ export class PageActions implements Actions {
   readonly #sending = new Map<string, StoredAction>()
   /** Dismissed refusals, until they have left the inbox. */
   readonly #dismissed = new Set<string>()
-  readonly #listeners = new Set<() => void>()
-  readonly #live: Live<ActionsState>
+  readonly #live = cell<ActionsState>({ waiting: [], refused: [], error: undefined })
+  readonly #isKnown = cell(false)
   readonly #sync: Live<SyncState>
-  #state: ActionsState = { waiting: [], refused: [], error: undefined }
+  readonly #signal: AbortSignal
+  #isLifting = false
   #lastMs = 0
   #isRemoving = false
   #isUpdateDue = false
 
   constructor(surroundings: Surroundings, peer: Peer, sender: string) {
     this.#surroundings = surroundings
-    this.#inbox = new Inbox(peer, sender)
+    this.#inbox = new Inbox(peer, surroundings, sender)
     const { signal } = endingWith(peer)
+    this.#signal = signal
     this.#answers = new Answers({ peer, surroundings, signal }, sender, this.#update)
-    this.#live = this.#liveOf(() => this.#state)
+    const work = workOfActions({
+      peer,
+      inboxKey: this.#inbox.key,
+      state: this.#live,
+      isKnown: this.#isKnown,
+      retry: async ({ id, name, input }) => void (await this.#add(name, input, true, id)),
+      dismiss: id => this.dismiss(id)
+    })
+    const verify = (): Promise<void> => until(this.#isKnown, isKnown => isKnown, signal)
+    peer.addPart({ kind: 'action', name: sender, work, verify })
     const writes = peer.sync()
-    this.#sync = this.#liveOf(() => syncOf(writes.snapshot(), this.#state, peer), writes)
+    this.#sync = following([work, writes], () => {
+      const { state, unsent } = work.snapshot()
+      const isOwn = state === 'refused' || (unsent > 0 && writes.snapshot() === 'on the server')
+      return isOwn ? state : writes.snapshot()
+    })
     // It follows without a subscriber too, or answered actions would fill the inbox.
     this.#inbox.live.subscribe(this.#update)
   }
 
-  async send(name: string, input: unknown): Promise<string> {
+  get #state(): ActionsState {
+    return this.#live.snapshot()
+  }
+
+  async send(name: string, input: unknown, options?: SendOptions): Promise<string> {
+    const reader = new OptionReader('send options', options, ['waitForFiles'])
+    const waitsForFiles = reader.boolean('waitForFiles', true)
+    reader.finish()
+    return this.#add(name, input, waitsForFiles, undefined)
+  }
+
+  async #add(
+    name: string,
+    input: unknown,
+    waitsForFiles: boolean,
+    replaces: string | undefined
+  ): Promise<string> {
     if (typeof name !== 'string' || name === '' || name.length > nameLengthMax)
       throw new StoreError('ERR_OPTIONS', `An action needs a name of 1..${nameLengthMax} letters.`)
     this.#lastMs = Math.max(Math.floor(this.#surroundings.wallMs()), this.#lastMs + 1)
@@ -55,7 +91,10 @@ export class PageActions implements Actions {
     this.#sending.set(id, action)
     this.#show({ ...this.#state, waiting: [...this.#state.waiting, action] })
     try {
-      await this.#inbox.add(action)
+      const kinds = this.#inbox.earlierWork
+        .kindsWithWork()
+        .filter(kind => waitsForFiles || kind !== 'file')
+      await this.#inbox.add({ action, kinds, replaces })
       return id
     } finally {
       this.#sending.delete(id)
@@ -100,7 +139,7 @@ export class PageActions implements Actions {
 
   readonly #update = (): void => {
     this.#isUpdateDue = false
-    const { value: stored = [], error } = this.#inbox.live.snapshot()
+    const { value: stored = [], isKnown, error } = this.#inbox.live.snapshot()
     const ids = new Set(stored.map(({ id }) => id))
     const unstored = [...this.#sending.values()].filter(({ id }) => !ids.has(id))
     const all = [...stored, ...unstored]
@@ -117,7 +156,32 @@ export class PageActions implements Actions {
       refused,
       error: unlessOffline(error ?? this.#answers.error) ?? this.#errorIfUnknown(waiting[0])
     })
+    this.#isKnown.set(isKnown || error !== undefined)
     this.#removeAccepted(stored)
+    if (!this.#isLifting) void this.#liftMarks()
+  }
+
+  /** Any tab lifts the marks, so they also go after a reload. */
+  async #liftMarks(): Promise<void> {
+    const signal = this.#signal
+    const heldNow = (): readonly StoredAction[] =>
+      (this.#inbox.live.snapshot().value ?? []).filter(({ held }) => held !== undefined)
+    this.#isLifting = true
+    for (let held = heldNow(); held.length > 0 && !signal.aborted; held = heldNow()) {
+      // A like that waits for no file must not wait for the video of the action behind it.
+      const kinds = held[0]?.held ?? []
+      const ready = held.filter(action => action.held?.every(kind => kinds.includes(kind)))
+      const ids = new Set(ready.map(({ id }) => id))
+      try {
+        await this.#inbox.earlierWork.sent(kinds, signal)
+        await this.#inbox.lift(ids)
+      } catch {
+        // The state has the inbox's errors, and an action that stays held has lost nothing.
+      }
+      if (heldNow().some(({ id }) => ids.has(id)))
+        await pause(this.#surroundings, liftAgainMs, signal)
+    }
+    this.#isLifting = false
   }
 
   /** Actions run in order, so only the first can be held up by its name. */
@@ -139,8 +203,7 @@ export class PageActions implements Actions {
       was.length === is.length && was.every(({ id }, at) => id === is[at]?.id) ? was : is
     const [waiting, refused] = [kept(old.waiting, state.waiting), kept(old.refused, state.refused)]
     if (waiting === old.waiting && refused === old.refused && state.error === old.error) return
-    this.#state = { waiting, refused, error: state.error }
-    for (const listener of this.#listeners) listener()
+    this.#live.set({ waiting, refused, error: state.error })
   }
 
   /**
@@ -164,29 +227,9 @@ export class PageActions implements Actions {
       () => (this.#isRemoving = false)
     )
   }
-
-  #liveOf<Value>(read: () => Value, source?: Live<unknown>): Live<Value> {
-    const follow = (set: (value: Value) => void, signal: AbortSignal): void => {
-      const listener = (): void => set(read())
-      this.#listeners.add(listener)
-      const unsubscribe = source?.subscribe(listener)
-      listener()
-      signal.addEventListener('abort', () => {
-        this.#listeners.delete(listener)
-        unsubscribe?.()
-      })
-    }
-    return live(read(), follow, read)
-  }
 }
 
 /** A device that has never been online has no actions but those that it shows. */
 function unlessOffline(error: unknown): StoreError | undefined {
   return isStoreError(error) && error.code !== 'ERR_NOT_KNOWN_YET' ? error : undefined
-}
-
-function syncOf(writes: SyncState, { waiting, refused }: ActionsState, peer: Peer): SyncState {
-  if (refused.length > 0) return 'refused'
-  if (writes !== 'on the server' || waiting.length === 0) return writes
-  return peer.status().state === 'isolated' ? 'waiting for the network' : 'saved here'
 }

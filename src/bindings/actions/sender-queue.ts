@@ -13,7 +13,15 @@ import { answersList, begunList } from '../../support/action-keys.ts'
 import { backoffMs, pause } from '../../support/surroundings.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { ActionRun, type Attempts, type RunParts, type Sender } from './action-run.ts'
-import { actionsIn, anyJson, bytesOf, inOrder, type Decision, type StoredAction } from './stored.ts'
+import {
+  actionsIn,
+  anyJson,
+  beforeHeld,
+  bytesOf,
+  inOrder,
+  type Decision,
+  type StoredAction
+} from './stored.ts'
 import type { ActionFailure } from './types.ts'
 
 export interface QueueParts extends RunParts {
@@ -70,7 +78,7 @@ export class SenderQueue {
   waiting(): readonly StoredAction[] {
     const begun = this.#open(inOrder([...this.#copies.values()].map(({ actions }) => actions)))
     const ids = new Set(begun.map(({ id }) => id))
-    return [...begun, ...this.#open(this.#inbox).filter(({ id }) => !ids.has(id))]
+    return [...begun, ...beforeHeld(this.#open(this.#inbox).filter(({ id }) => !ids.has(id)))]
   }
 
   setInbox({ values }: RangeEntry): void {

@@ -12,6 +12,11 @@ export interface StoredAction {
   readonly order: number
   readonly name: string
   readonly input: unknown
+  /**
+   * Is set while the action waits for the device's earlier work (`earlier-work.ts`): for its writes,
+   * and for its parts of these kinds. Release 0.3.0 ignores the field.
+   */
+  readonly held?: readonly string[]
 }
 
 export interface Refused {
@@ -74,7 +79,17 @@ export function refused(code: RefusalCode, reason: string): Refused {
 /** The actions of several lists, each once, in the order in which they run. */
 export function inOrder(lists: readonly (readonly StoredAction[])[]): readonly StoredAction[] {
   const sorted = lists.flat().toSorted((a, b) => a.order - b.order || (a.id < b.id ? -1 : 1))
-  return [...new Map(sorted.map(action => [action.id, action])).values()]
+  const byId = new Map<string, StoredAction>()
+  // A mark that was lifted stays lifted.
+  for (const action of sorted)
+    if (action.held === undefined || !byId.has(action.id)) byId.set(action.id, action)
+  return [...byId.values()]
+}
+
+/** The actions that may run now. Those behind a held action keep their order. */
+export function beforeHeld(actions: readonly StoredAction[]): readonly StoredAction[] {
+  const at = actions.findIndex(({ held }) => held !== undefined)
+  return at < 0 ? actions : actions.slice(0, at)
 }
 
 /**
@@ -89,10 +104,12 @@ export function actionsIn(bytes: Uint8Array): readonly StoredAction[] {
     return []
   }
   return (Array.isArray(list) ? list : []).flatMap((element: unknown) => {
-    const { id, order, name, input } = Object(element) as Record<keyof StoredAction, unknown>
+    const { id, order, name, input, held } = Object(element) as Record<keyof StoredAction, unknown>
     if (!isId(id) || typeof order !== 'number' || !Number.isSafeInteger(order) || order < 1)
       return []
-    return { id, order, name: typeof name === 'string' ? name.slice(0, nameLengthMax) : '', input }
+    const shortName = typeof name === 'string' ? name.slice(0, nameLengthMax) : ''
+    const kinds = Array.isArray(held) && held.filter(kind => typeof kind === 'string')
+    return { id, order, name: shortName, input, ...(kinds && { held: kinds }) }
   })
 }
 

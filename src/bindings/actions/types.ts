@@ -1,6 +1,7 @@
 /** The public types of the page's and the back end's calls. */
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { StoreError } from '../../core/errors.ts'
+import type { Problem } from '../../store/api/parts.ts'
 import type { SyncState } from '../../store/api/sync.ts'
 import type { Live } from '../../support/live.ts'
 import type { ActionDefinitions } from './definition.ts'
@@ -37,6 +38,21 @@ export type SentAction<Definitions extends ActionDefinitions = ActionDefinitions
 export type RefusedAction<Definitions extends ActionDefinitions = ActionDefinitions> =
   SentAction<Definitions> & NonNullable<ActionAnswer['refusal']>
 
+/** A refused action. `retry` sends its input again, as a new action that takes its place. */
+export interface ActionProblem<
+  Definitions extends ActionDefinitions = ActionDefinitions
+> extends Problem {
+  readonly kind: 'action'
+  /** The action, with its input. */
+  readonly action: RefusedAction<Definitions>
+}
+
+/** Options of `send`. */
+export interface SendOptions {
+  /** False lets the action run before the files that were added earlier have arrived. @default true */
+  readonly waitForFiles?: boolean | undefined
+}
+
 /** The actions of this device, in all its tabs. */
 export interface ActionsState<Definitions extends ActionDefinitions = ActionDefinitions> {
   /**
@@ -57,13 +73,15 @@ export interface ActionsState<Definitions extends ActionDefinitions = ActionDefi
 export interface Actions<Definitions extends ActionDefinitions = ActionDefinitions> {
   /**
    * Sends an action, also offline. It is `waiting` within the call. Resolves to its id when it is
-   * stored, as a write does. Fails with `ERR_OVERLOADED` while too many actions wait.
+   * stored, as a write does. It runs when the writes, the text and the files that were awaited
+   * before it are on the server, or refused. Fails with `ERR_OVERLOADED` while too many actions wait.
    *
    * @example const id = await actions.send('approve', { id: 'taxi' })
    */
   send<Name extends keyof Definitions & string>(
     name: Name,
-    input: InputOf<Definitions, Name>
+    input: InputOf<Definitions, Name>,
+    options?: SendOptions
   ): Promise<string>
   /**
    * Resolves with the answer to the action that has this id, however long that takes. A read of

@@ -9,6 +9,8 @@ export interface Row {
   /** When it was added, and once it is sent, when it was last read. */
   readonly usedAt: number
   readonly isSent: boolean
+  /** When this device sent it. Release 0.3.0 neither writes nor reads this field. */
+  readonly sentAt?: number | undefined
   readonly isKept: boolean
   readonly refusal?: Reason | undefined
 }

@@ -3,8 +3,11 @@
  * which drops the least recently used. No bytes are handed out unless they match the reference.
  */
 import { StoreError } from '../../core/errors.ts'
-import { live, type Live } from '../../support/live.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { cell, live, type Live } from '../../support/live.ts'
 import { OptionReader } from '../../support/option-reader.ts'
+import { pause, realSurroundings } from '../../support/surroundings.ts'
+import { noWork, until } from '../parts/work.ts'
 import {
   closedError,
   diskError,
@@ -15,6 +18,7 @@ import {
   type Row
 } from './device.ts'
 import { DownloadQueue } from './download-queue.ts'
+import { workOfFiles } from './files-part.ts'
 import { decrypt, encrypt, hashOf, randomHex, storedBytes } from './pieces.ts'
 import {
   checkedReference,
@@ -24,10 +28,13 @@ import {
   type FileReference
 } from './reference.ts'
 import { Remote } from './remote.ts'
-import { backoffMs, pause, Sender, unsentOf } from './sender.ts'
+import { Review } from './review.ts'
+import { pauseAfter, Sender, unsentOf } from './sender.ts'
 import type { Files, FilesOptions, FileView, Uploads } from './types.ts'
 
 type Settings = FilesOptions & { readonly fileBytesMax: number; readonly cacheBytesMax: number }
+
+const verifyMsMax = 2500
 
 export async function openFilesOn(openDevice: OpenDevice, options: FilesOptions): Promise<Files> {
   const settings = settingsOf(options)
@@ -63,12 +70,16 @@ class DeviceFiles implements Files {
   readonly #sender: Sender
   readonly #downloads = new DownloadQueue()
   readonly #closed = new AbortController()
-  readonly #uploads: Live<Uploads>
+  readonly #review: Review
+  readonly #uploads = cell<Uploads>({ unsent: [], error: undefined })
+  readonly #work = cell(noWork)
+  /** The peer of which these files are a part. */
+  readonly #peer: Peer | undefined
   #unsent: readonly Row[]
   /** What the sending tab has told last. */
   #attempt: News | undefined
-  #current: Uploads = { unsent: [], error: undefined }
-  #onShow: ((uploads: Uploads) => void) | undefined
+  #adding = 0
+  #isForgotten = false
 
   constructor(device: Device, settings: Settings, rows: readonly Row[]) {
     this.#device = device
@@ -76,19 +87,58 @@ class DeviceFiles implements Files {
     this.#remote = new Remote(settings, device.put)
     this.#unsent = unsentOf(rows)
     this.#show()
-    const read = (): Uploads => this.#current
-    this.#uploads = live(read(), set => (this.#onShow = set)(read()), read)
+    const shared = { device, remote: this.#remote, closed: this.#closed.signal }
+    this.#review = new Review({ ...shared, changed: () => this.#changed() })
     this.#sender = new Sender({
-      device,
-      remote: this.#remote,
+      ...shared,
+      review: this.#review,
       peer: settings.peer,
-      closed: this.#closed.signal,
       announce: news => this.#announce(news),
       trimCache: () => this.#trimCache(settings.cacheBytesMax)
     })
+    const { peer } = settings
+    this.#peer = peer !== undefined && 'addPart' in peer ? peer : undefined
+    if (this.#peer !== undefined) this.#becomePartOf(this.#peer)
+    this.#review.soon()
   }
 
-  add(group: string, blob: Blob, options?: { readonly encrypt?: boolean }): Promise<FileReference> {
+  #becomePartOf(peer: Peer): void {
+    const { signal } = this.#closed
+    const remove = peer.addPart({
+      kind: 'file',
+      name: this.#settings.storage,
+      work: this.#work,
+      sent: ended => this.#sent(ended),
+      verify: () => this.#verify(),
+      erase: isForced => this.#erase(isForced)
+    })
+    signal.addEventListener('abort', remove)
+    for (const name of ['ticket:renewed', 'connection:opened'] as const)
+      peer.addEventListener(name, this.#mayBeBack, { signal })
+  }
+
+  /** The network or the login may be back, so nothing waits for the end of its pause. */
+  readonly #mayBeBack = (): void => {
+    this.#review.soon()
+    this.#sender.wake()
+  }
+
+  async add(
+    group: string,
+    blob: Blob,
+    options?: { readonly encrypt?: boolean }
+  ): Promise<FileReference> {
+    this.#adding += 1
+    this.#show()
+    try {
+      return await this.#add(group, blob, options)
+    } finally {
+      this.#adding -= 1
+      this.#show()
+    }
+  }
+
+  #add(group: string, blob: Blob, options: unknown): Promise<FileReference> {
     return this.#changing(async () => {
       const reader = new OptionReader('add options', options, ['encrypt'])
       const key = reader.boolean('encrypt', false) ? randomHex(32) : undefined
@@ -128,7 +178,7 @@ class DeviceFiles implements Files {
         )
         set(view)
         if (view.state === 'ready' || view.state === 'failed') return
-        await pause(signal, backoffMs(failures))
+        await pauseAfter(failures + 1, signal)
       }
     }
     return live<FileView>({ state: 'loading' }, (set, left) => void follow(set, left))
@@ -144,8 +194,7 @@ class DeviceFiles implements Files {
         try {
           return void (await this.#obtain(file, true, signal))
         } catch (error) {
-          if (failedView(diskError(error)).state !== 'failed')
-            await pause(ended, backoffMs(failures))
+          if (failedView(diskError(error)).state !== 'failed') await pauseAfter(failures + 1, ended)
           else if (!this.#closed.signal.aborted) throw error
         }
         this.#mustBeOpen()
@@ -174,20 +223,60 @@ class DeviceFiles implements Files {
     return this.#changing(() => this.#device.change(file.path, () => undefined))
   }
 
-  forget(options?: { readonly force?: boolean }): Promise<void> {
-    return this.#whileOpen(async () => {
+  async forget(options?: { readonly force?: boolean }): Promise<void> {
+    // A program may call this after `peer.forget()`, which has deleted the files.
+    if (this.#isForgotten) return
+    this.#mustBeOpen()
+    const isForced = options?.force === true
+    // A sign-out that the peer's work will stop must not begin by deleting the files.
+    if (!isForced && this.#peer !== undefined && this.#peer.stopped().snapshot() === undefined)
+      await this.#peer.forget({ checkOnly: true })
+    else if (!isForced) await this.#verifyBriefly()
+    await this.#erase(isForced)
+  }
+
+  /** Another tab may have added a file, and the last failure of an upload may be of long ago. */
+  async #verify(): Promise<void> {
+    await this.#changed()
+    await this.#review.findAllLost()
+  }
+
+  /** Without a peer, nobody else bounds the wait for a handler that is silent. */
+  async #verifyBriefly(): Promise<void> {
+    const over = new AbortController()
+    await Promise.race([
+      this.#review.findAllLost().catch(() => {}),
+      pause(realSurroundings, verifyMsMax, over.signal)
+    ])
+    over.abort()
+  }
+
+  async #erase(isForced: boolean): Promise<void> {
+    if (this.#isForgotten) return
+    await this.#whileOpen(async () => {
       await this.#device.clear(rows => {
-        const { length } = unsentOf(rows)
-        if (length > 0 && options?.force !== true)
+        const files = unsentOf(rows).length + this.#adding
+        if (files > 0 && !isForced)
           throw new StoreError(
             'ERR_UNSENT_WRITES',
-            `Only this device has ${length} of its files. Let them upload, or pass force: true.`,
-            { details: { files: length } }
+            `Only this device has ${files} of its files. Let them upload, or pass force: true.`,
+            { details: { total: files, keys: files, files } }
           )
       })
       this.#announce({ kind: 'forgotten' })
       await this.#sender.ended
     })
+  }
+
+  /** Resolves when the files that are unsent now have been sent, refused or discarded. */
+  async #sent(signal: AbortSignal): Promise<void> {
+    await this.#review.once()
+    await this.#refresh()
+    const awaited = new Set(this.#unsent.map(({ path }) => path))
+    const isThrough = ({ unsent }: Uploads): boolean =>
+      unsent.every(({ path, refusal }) => refusal !== undefined || !awaited.has(path))
+    await until(this.#uploads, isThrough, AbortSignal.any([signal, this.#closed.signal]))
+    if (!this.#isForgotten) this.#mustBeOpen()
   }
 
   async close(): Promise<void> {
@@ -200,6 +289,7 @@ class DeviceFiles implements Files {
     this.#attempt = news
     if (news.kind === 'forgotten') {
       this.#unsent = []
+      this.#isForgotten = true
       void this.close()
     }
     if (news.kind === 'changed') {
@@ -229,11 +319,9 @@ class DeviceFiles implements Files {
       sentBytes: attempt?.kind === 'progress' && attempt.path === path ? attempt.sentBytes : 0,
       refusal: refusal && errorOf(refusal)
     }))
-    this.#current = {
-      unsent,
-      error: attempt?.kind === 'failed' ? errorOf(attempt.reason) : undefined
-    }
-    this.#onShow?.(this.#current)
+    const error = attempt?.kind === 'failed' ? errorOf(attempt.reason) : undefined
+    this.#work.set(workOfFiles(this, { unsent, error }, this.#adding, this.#work.snapshot()))
+    this.#uploads.set({ unsent, error })
   }
 
   /** The stored bytes of a file, from the device if they are whole there. */
@@ -323,11 +411,15 @@ class DeviceFiles implements Files {
   #changing<Result>(work: () => Promise<Result>): Promise<Result> {
     return this.#whileOpen(async () => {
       const result = await work()
-      // The change is on the disk, so the call must not fail any more.
-      await this.#refresh().catch(() => {})
-      this.#announce({ kind: 'changed' })
+      await this.#changed()
       return result
     })
+  }
+
+  async #changed(): Promise<void> {
+    // The change is on the disk, so its call must not fail any more.
+    await this.#refresh().catch(() => {})
+    this.#announce({ kind: 'changed' })
   }
 
   async #whileOpen<Result>(work: () => Promise<Result>): Promise<Result> {

@@ -1,7 +1,10 @@
 /** Uploads the unsent files, oldest first and one at a time, in one tab at a time. */
 import { StoreError, type ErrorCode } from '../../core/errors.ts'
+import { backoffMs, pause, realSurroundings } from '../../support/surroundings.ts'
+import { until } from '../parts/work.ts'
 import { diskError, type Device, type News, type Row } from './device.ts'
 import type { Remote } from './remote.ts'
+import { backoff, type Review } from './review.ts'
 import type { FilesOptions } from './types.ts'
 
 /** Trying again does not mend these. A login that has expired is not among them. */
@@ -19,6 +22,7 @@ const attemptsInARow = 3
 export interface Sending {
   readonly device: Device
   readonly remote: Remote
+  readonly review: Review
   readonly peer: FilesOptions['peer']
   readonly closed: AbortSignal
   readonly announce: (news: News) => void
@@ -54,23 +58,23 @@ export class Sender {
       const { signal } = (this.#woken = new AbortController())
       try {
         await device.alone(() => this.#sendAll(), closed)
-        await pause(signal)
+        if (!signal.aborted) await new Promise(resolve => signal.addEventListener('abort', resolve))
       } catch (error) {
         const { code, message } = diskError(error)
         announce({ kind: 'failed', reason: { code, message } })
-        await pause(signal, backoffMs(this.#failures++))
+        await pauseAfter(++this.#failures, signal)
       }
     }
   }
 
   async #sendAll(): Promise<void> {
-    const { device, announce, trimCache } = this.#parts
+    const { device, review, announce, trimCache } = this.#parts
     const waiting = unsentOf(await device.rows()).filter(row => row.refusal === undefined)
     // A proxy may cut off every upload of one large file, which must not hold up the others.
     const first = Math.floor(this.#failures / attemptsInARow) % Math.max(waiting.length, 1)
     for (const { path } of [...waiting.slice(first), ...waiting.slice(0, first)]) {
       const result = await this.#send(path).then(
-        (): Partial<Row> => ({ isSent: true }),
+        async (): Promise<Partial<Row>> => ({ isSent: true, sentAt: await review.findLost() }),
         (error: unknown): Partial<Row> => {
           const { code, message } = diskError(error)
           if (!REFUSALS.includes(code)) throw error
@@ -110,12 +114,13 @@ export class Sender {
   async #afterWrites(ended: AbortSignal): Promise<void> {
     const { peer } = this.#parts
     if (peer === undefined) return
-    const sent = new AbortController()
-    const unsubscribe = peer.sync().subscribe(state => {
-      if (state === 'on the server' || state === 'refused') sent.abort()
-    })
-    await pause(AbortSignal.any([sent.signal, ended]), writesWaitMs)
-    unsubscribe()
+    const over = new AbortController()
+    const signal = AbortSignal.any([over.signal, ended])
+    await Promise.race([
+      until(peer.sync(), state => state === 'on the server' || state === 'refused', signal),
+      pause(realSurroundings, writesWaitMs, signal)
+    ])
+    over.abort()
   }
 }
 
@@ -136,21 +141,7 @@ export function unsentOf(rows: readonly Row[]): Row[] {
   return rows.filter(row => !row.isSent).sort((a, b) => a.usedAt - b.usedAt)
 }
 
-/** Grows to about 15 seconds, and differs between devices. */
-export function backoffMs(failures: number): number {
-  return Math.min(250 * 2 ** failures, 15_000) * (0.75 + Math.random() / 2)
-}
-
-/** Resolves when `signal` aborts, or after `ms`. */
-export function pause(signal: AbortSignal, ms?: number): Promise<void> {
-  return new Promise(resolve => {
-    if (signal.aborted) return resolve()
-    const end = (): void => {
-      clearTimeout(timer)
-      signal.removeEventListener('abort', end)
-      resolve()
-    }
-    const timer = ms === undefined ? undefined : setTimeout(end, ms)
-    signal.addEventListener('abort', end)
-  })
+/** Waits after the failure with this number, from 1. */
+export function pauseAfter(failures: number, signal: AbortSignal): Promise<void> {
+  return pause(realSurroundings, backoffMs(realSurroundings, failures, backoff), signal)
 }

@@ -1,5 +1,6 @@
 /** The public types of `dynamesh/files`. */
 import type { StoreError } from '../../core/errors.ts'
+import type { Problem } from '../../store/api/parts.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { Live } from '../../support/live.ts'
 import type { FileReference } from './reference.ts'
@@ -12,8 +13,12 @@ export interface FilesOptions {
   readonly url: string
   /** The user, as the handler's `login` names them. */
   readonly user: string
-  /** An upload waits up to 30 seconds for this peer's unsent writes. @default none */
-  readonly peer?: Pick<Peer, 'sync'> | undefined
+  /**
+   * Makes the files a part of this peer: its actions wait for them, and its sign-out counts and
+   * deletes them. An upload waits up to 30 seconds for the peer's unsent writes.
+   * @default none
+   */
+  readonly peer?: Peer | Pick<Peer, 'sync'> | undefined
   /** Gives headers for each request to the handler, such as a token. @default only cookies */
   readonly headers?: (() => Record<string, string> | Promise<Record<string, string>>) | undefined
   /** The largest file that `add` takes and `get` downloads. @default 1 GiB */
@@ -30,8 +35,18 @@ export interface UnsentFile {
   readonly bytes: number
   /** How many of them the current attempt has sent. */
   readonly sentBytes: number
-  /** Why the server has refused it. The file then waits for `retry` or `discard`. */
+  /**
+   * Why the server has refused it. The file then waits for `retry` or `discard`. One that lacked only
+   * a grant is sent by itself after the next login.
+   */
   readonly refusal: StoreError | undefined
+}
+
+/** A refused file. Only this device has it. */
+export interface FileProblem extends Problem {
+  readonly kind: 'file'
+  /** The path of its reference, and its size. */
+  readonly file: Pick<UnsentFile, 'path' | 'bytes'>
 }
 
 /** What a device has still to send. */
@@ -107,8 +122,9 @@ export interface Files {
    */
   discard(file: { readonly path: string }): Promise<void>
   /**
-   * Deletes all files from this device, and closes them in all tabs. Throws `ERR_UNSENT_WRITES`
-   * while some are unsent, unless `force` is set.
+   * Deletes all files from this device, and closes them in all tabs. Unless `force` is set, it
+   * throws `ERR_UNSENT_WRITES` while some are unsent, or while the `peer` has other unsent work.
+   * `peer.forget()` includes this call.
    *
    * @example await files.forget()
    */

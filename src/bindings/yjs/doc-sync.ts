@@ -14,6 +14,7 @@ import { live, type Live } from '../../support/live.ts'
 import { shareAwareness } from './awareness.ts'
 import { cleanUpsOf } from './clean-ups.ts'
 import { Compactor } from './compactor.ts'
+import { DocPart } from './doc-part.ts'
 import { Edits } from './edits.ts'
 import { Failures, hasCode } from './failures.ts'
 import { Listing } from './listing.ts'
@@ -39,6 +40,7 @@ export class DocSync implements SyncedDoc {
   readonly #edits: Edits
   readonly #compactor: Compactor
   readonly #refusals: Refusals
+  #part: DocPart | undefined
   readonly #cleanUps: WeakSet<Transaction>
   /**
    * Clean-ups wait here for the first edit, because a mere reader may have no grant to save them.
@@ -115,6 +117,7 @@ export class DocSync implements SyncedDoc {
       keyIsRefused: () => listing.refused(),
       logIsFull: () => this.#compactor.wrote(true)
     })
+    this.#part = new DocPart(parts, saver, () => this.#end())
     this.status = this.#liveStatus()
     if (awareness !== undefined) shareAwareness(parts, awareness)
     doc.on('update', this.#edited)
@@ -122,6 +125,7 @@ export class DocSync implements SyncedDoc {
     if (doc.store.clients.size > 0) {
       this.#heldBack = undefined
       this.#edits.saveWhole()
+      this.#changed()
     }
   }
 
@@ -139,14 +143,18 @@ export class DocSync implements SyncedDoc {
   }
 
   readonly stop = async (): Promise<void> => {
-    const { doc, signal } = this.#parts
-    doc.off('update', this.#edited)
-    doc.off('destroy', this.#destroyed)
-    if (!signal.aborted) this.#edits.closing()
-    this.#stopped.abort()
-    this.#changed()
+    if (!this.#parts.signal.aborted) this.#edits.closing()
+    this.#end()
     await this.saved()
     await this.#compactor.idle()
+  }
+
+  #end(): void {
+    const { doc } = this.#parts
+    doc.off('update', this.#edited)
+    doc.off('destroy', this.#destroyed)
+    this.#stopped.abort()
+    this.#changed()
   }
 
   readonly #peerStopped = (reason: StoreError | undefined): void => {
@@ -213,7 +221,10 @@ export class DocSync implements SyncedDoc {
     return { subscribe, snapshot: () => this.#currentStatus() }
   }
 
-  readonly #changed = (): void => this.#show?.(this.#currentStatus())
+  readonly #changed = (): void => {
+    this.#part?.changed()
+    this.#show?.(this.#currentStatus())
+  }
 
   #currentStatus(): DocStatus {
     const [{ peer, failures, signal }, known] = [this.#parts, this.#status]

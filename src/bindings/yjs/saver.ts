@@ -121,6 +121,12 @@ export class Saver {
     for (const put of [...this.#failed]) void this.put(put)
   }
 
+  /** Resolves when the edits so far are in the outbox, or have failed. */
+  async handedOver(): Promise<void> {
+    this.flush()
+    await Promise.all(this.#underWay.values())
+  }
+
   /** Resolves when the edits so far are on a disk, however many more follow. */
   async saved(): Promise<void> {
     this.retry()

@@ -34,14 +34,19 @@ export interface BackupProgress {
 }
 
 export interface ForgetOptions {
-  /** Milliseconds to wait for the delivery of unsent writes. @default the peer's `timeoutMs` */
+  /**
+   * Milliseconds to wait for the delivery of unsent work.
+   * @default until nothing has been delivered for the peer's `timeoutMs`
+   */
   readonly timeoutMs?: number | undefined
-  /** True gives up the writes that are still unsent then. @default false */
+  /** True gives up the work that is still unsent then. @default false */
   readonly force?: boolean | undefined
+  /** True delivers and counts, and rejects if the real call would, but deletes nothing. @default false */
+  readonly checkOnly?: boolean | undefined
 }
 
 export interface ForgetResult {
-  /** Keys whose writes may have been only on this device. 0 without `force`. */
+  /** Keys, actions and files that may have been only on this device. 0 without `force`. */
   readonly givenUp: number
 }
 
@@ -69,13 +74,13 @@ export interface DeviceCalls {
    */
   import(backup: BackupSource, options?: ImportOptions): Promise<ImportResult>
   /**
-   * For a sign-out: delivers unsent writes, leaves the cluster, stops, and deletes this peer's data
-   * and key pair. It ends the peer in all tabs that share it, and does the same for the databases
-   * of closed tabs. With nothing unsent it works offline, too.
+   * For a sign-out: delivers unsent work, leaves the cluster, stops, and deletes this peer's data,
+   * its key pair and its files. It ends the peer in all tabs that share it, and does the same for
+   * the databases of closed tabs. With nothing unsent it works offline, too.
    *
-   * @throws StoreError `ERR_UNSENT_WRITES` with `details.keys`, their number, and
-   * `details.refused`, the writes among them that the owners have refused: nothing is deleted, and
-   * the peer keeps running
+   * @throws StoreError `ERR_UNSENT_WRITES`: nothing is deleted, and the peer keeps running.
+   * `details.total` counts the work, and so does `details.keys`. `details.refused` counts what of it
+   * was refused. `details.writes`, `actions`, `files` and `documents` count each kind that has any.
    *
    * @example await peer.forget({ force: true })
    */

@@ -39,6 +39,8 @@ export interface PeerEvents {
    * the last ticket has expired.
    */
   'ticket:failed': { readonly message: string }
+  /** The peer has a new ticket, as after a login or a change of grants. */
+  'ticket:renewed': Readonly<Record<string, never>>
   /**
    * Views were exchanged with another member for the first time since the start: `members()` and
    * `ring()` now include that member's view.

@@ -1,14 +1,11 @@
 /**
- * Deletes a device's data, but no write that is only there.
+ * Deletes a device's data, but no work that is only there. It has two phases: the peer and all its
+ * parts count, and only then do all delete.
  *
  * A connected peer first leaves, which hands everything over. That may not finish in time, and a
  * device may be offline. So what decides is the count of unsent keys, taken when the run has ended
  * and no write can follow.
  */
-import { counted } from '../../core/text/counted.ts'
-import { documentNamed } from '../../core/document-log.ts'
-import { StoreError } from '../../core/errors.ts'
-import type { PeerId } from '../../core/identifiers.ts'
 import { scanPageRows } from '../../core/limits.ts'
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { prefixes, spareKey } from '../../protocol/machine/storage-layout.ts'
@@ -18,9 +15,11 @@ import { ringOf } from '../cluster/status.ts'
 import type { Run } from '../engine/run.ts'
 import { pause } from '../runtime/wait.ts'
 import { unsentKeys } from '../local/unsent.ts'
-import type { OutboxEntry } from '../outbox/entry.ts'
 import type { Outbox } from '../outbox/outbox.ts'
 import type { CheckedForgetting } from '../input/call-input.ts'
+import { AllParts, piecesOf } from './all-parts.ts'
+import type { AskParts } from './tab-parts.ts'
+import { sum, UnsentWork } from './unsent-work.ts'
 
 const lookEveryMs = 50
 
@@ -28,8 +27,8 @@ const lookEveryMs = 50
 export interface Forgetting {
   readonly run: Run
   readonly outbox: Outbox
-  /** The Yjs documents whose last save has failed or is under way. */
-  unsavedDocuments(): ReadonlySet<string>
+  /** Asks each tab that has added a part. */
+  readonly tabsWithParts: ReadonlySet<AskParts>
   /** Throws once the run is over. */
   mustRun(): void
   /** Resolves when the peer has left. */
@@ -60,31 +59,38 @@ export async function forgetDevice(
   left: LeftBehind,
   checked: CheckedForgetting
 ): Promise<ForgetResult> {
-  const { timeoutMs = own.run.options.timeoutMs, isForced } = checked
+  const { isForced, isCheckOnly } = checked
   const peers = [own, ...left.peers]
   const doomed = peers.map(({ run }) => run.protocol.peerId)
+  const parts = new AllParts(own.tabsWithParts, own.run.clock)
   let givenUp = 0
   const check = (): void => {
-    givenUp = peers.reduce((keys, peer) => keys + keysAtRisk(peer, doomed), left.inDoubt)
-    if (givenUp > 0 && !isForced) throw unsentWrites(own, left, givenUp, keysAtRisk(own, doomed))
+    const work = new UnsentWork({
+      own,
+      others: left.peers,
+      inDoubt: left.inDoubt,
+      parts: parts.counts
+    })
+    givenUp = work.total
+    if (givenUp > 0 && !isForced) throw work.error
   }
-  const untilMs = own.run.clock.monotonicMs() + timeoutMs
-  const until = async (isSo: () => boolean): Promise<void> => {
-    const { clock } = own.run
-    for (own.mustRun(); !isSo() && clock.monotonicMs() < untilMs; own.mustRun())
-      await pause(clock, lookEveryMs)
-  }
-  // An acknowledged write counts as safe unless the owners say otherwise. If they are silent,
-  // leaving still needs some of the time.
-  const isLate = (): boolean => own.run.clock.monotonicMs() >= untilMs - timeoutMs / 2
+  const { until, isLate } = waitingFor(own, peers, parts, checked.timeoutMs)
   const deliveries = peers.map(peer => deliver(peer, isLate))
-  await until(() => deliveries.every(isOver => isOver()))
-  // Leaving cannot deliver an outbox, so the peers stay if that will stop the call anyway.
+  parts.verify()
+  await until(
+    () => deliveries.every(isOver => isOver()) && parts.isAtRest && (parts.isVerified || isLate())
+  )
+  // Leaving delivers neither an outbox nor a part, so the peers stay if that will stop the call.
   const isBlocked =
     !isForced &&
     (left.inDoubt > 0 ||
       peers.some(({ outbox }) => outbox.entries.undelivered().length > 0) ||
-      documentsAtRisk(own) > 0)
+      sum(parts.counts, piecesOf) > 0)
+  if (isCheckOnly) {
+    // A connected member hands the copies of its replica over when it leaves.
+    if (isBlocked || isForced || !isOnline(own)) check()
+    return { givenUp }
+  }
   const leaving = new Set<Forgetting>()
   const leave = (peer: Forgetting): void => {
     const over = (): boolean => leaving.delete(peer)
@@ -104,6 +110,7 @@ export async function forgetDevice(
   if (!isLeaving) check()
   await endAll(peers, async () => {
     check()
+    await parts.erase(isForced)
     for (const storage of left.storages) await erase(storage)
   })
   return { givenUp }
@@ -125,69 +132,43 @@ async function endAll(
   })
 }
 
-function keysAtRisk(peer: Forgetting, doomed: readonly PeerId[]): number {
-  const { run, outbox } = peer
-  const names = new Set(outbox.entries.undelivered().map(({ name }) => name))
-  return names.size + unsentKeys(run, names, doomed) + documentsAtRisk(peer)
+interface Waiting {
+  /** Waits until the condition holds or the time is over. The parts have just been counted then. */
+  readonly until: (isSo: () => boolean) => Promise<void>
+  /**
+   * True in the second half of the time. Acknowledged work counts as safe unless the servers say
+   * otherwise. If they are silent, leaving still needs some of the time.
+   */
+  readonly isLate: () => boolean
 }
 
-/**
- * A user who has lost the grant to write types on. Those edits wait in the `Doc`, and not in the
- * outbox. A document that also has edits in the outbox is counted there.
- */
-function documentsAtRisk(peer: Forgetting): number {
-  const documents = new Set(peer.unsavedDocuments())
-  if (documents.size === 0) return 0
-  const inOutbox = new Set(peer.outbox.entries.undelivered().map(({ name }) => documentNamed(name)))
-  return [...documents].filter(name => !inOutbox.has(name)).length
-}
-
-/** Names what is in the way, because each kind needs another remedy. */
-function unsentWrites(
+/** Without a time of the caller's, the time begins anew whenever some work has been delivered. */
+function waitingFor(
   own: Forgetting,
-  left: LeftBehind,
-  keys: number,
-  ownKeys: number
-): StoreError {
-  const peers = [own, ...left.peers]
-  const refusedOf = ({ outbox }: Forgetting): readonly OutboxEntry[] => [
-    ...outbox.entries.at.refused.entries.values()
-  ]
-  const [refused, ownRefused] = [peers.flatMap(refusedOf).length, refusedOf(own).length]
-  const refusedKeys = peers.reduce(
-    (sum, peer) => sum + new Set(refusedOf(peer).map(({ name }) => name)).size,
-    0
-  )
-  const ofRefused =
-    `The owners have refused ${counted(ownRefused, 'write')}, and waiting does not help: ` +
-    'retry or discard those (peer.refused()).'
-  const ofClosed =
-    'A closed tab has left writes that were refused or cannot be sent, and waiting does not help.'
-  const documents = documentsAtRisk(own)
-  const ofDocuments = `Edits of ${counted(documents, 'Yjs document')} could not be saved, and export() leaves them out: copy them from the Doc.`
-  const ofOthers = own.run.connectivity.isReaching
-    ? 'No server has taken the unsent ones yet, although this device is connected: ' +
-      'try again with a longer timeoutMs.'
-    : 'No server can be reached: try again when this device is online.'
-  const reasons = [
-    ...(ownRefused > 0 ? [ofRefused] : []),
-    ...(refused > ownRefused || left.inDoubt > 0 ? [ofClosed] : []),
-    ...(documents > 0 ? [ofDocuments] : []),
-    ...(keys > refusedKeys + left.inDoubt + documents ||
-    peers.some(({ outbox }) => !outbox.isDelivered)
-      ? [ofOthers]
-      : [])
-  ]
-  const saving =
-    keys > ownKeys
-      ? 'Some are of closed tabs, which export() leaves out. You can'
-      : keys === documents
-        ? 'You can'
-        : 'You can also save them with export(), or'
-  const message =
-    `Nothing was deleted: this device may have the only copy of some keys (${keys}). ` +
-    `${reasons.join(' ')} ${saving} give them up with force: true.`
-  return new StoreError('ERR_UNSENT_WRITES', message, { details: { keys, refused } })
+  peers: readonly Forgetting[],
+  parts: AllParts,
+  givenMs: number | undefined
+): Waiting {
+  const { clock, options } = own.run
+  const timeoutMs = givenMs ?? options.timeoutMs
+  let untilMs = clock.monotonicMs() + timeoutMs
+  let fewestUnsent = Infinity
+  const look = async (): Promise<void> => {
+    await parts.count()
+    own.mustRun()
+    const unsent =
+      sum(peers, ({ outbox }) => outbox.entries.at.waiting.size + outbox.entries.at.held.size) +
+      sum(parts.counts, part => part.unsent)
+    if (givenMs === undefined && unsent < fewestUnsent) untilMs = clock.monotonicMs() + timeoutMs
+    fewestUnsent = Math.min(fewestUnsent, unsent)
+  }
+  return {
+    until: async isSo => {
+      for (await look(); !isSo() && clock.monotonicMs() < untilMs; await look())
+        await pause(clock, lookEveryMs)
+    },
+    isLate: () => clock.monotonicMs() >= untilMs - timeoutMs / 2
+  }
 }
 
 /**

@@ -137,13 +137,15 @@ export interface CheckedForgetting {
   /** `undefined` for the `timeoutMs` of the running peer. */
   readonly timeoutMs: number | undefined
   readonly isForced: boolean
+  readonly isCheckOnly: boolean
 }
 
 export function checkForgetting(options: unknown): CheckedForgetting {
-  const reader = new OptionReader('forget options', options, ['timeoutMs', 'force'])
+  const reader = new OptionReader('forget options', options, ['timeoutMs', 'force', 'checkOnly'])
   const checked = {
     timeoutMs: reader.integer('timeoutMs', undefined, 0, timeoutMsMax, 'ERR_TIMEOUT_RANGE'),
-    isForced: reader.boolean('force', false)
+    isForced: reader.boolean('force', false),
+    isCheckOnly: reader.boolean('checkOnly', false)
   }
   reader.finish()
   return checked

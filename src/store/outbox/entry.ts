@@ -69,6 +69,9 @@ export class OutboxEntry implements Write {
    */
   batch = 0
 
+  /** The entry that has taken its place. Whoever waits for this write waits for that one. */
+  replacement: OutboxEntry | undefined
+
   // What the write supersedes. It grows as the writes before it get their dots.
 
   /** What its writer had seen, with real dots only. */

@@ -783,6 +783,7 @@ export class Outbox implements Overlay, SendingOutbox {
     if (earlier.isAcceptedAndWaiting) later.accept()
     if (earlier.marks.length > 0)
       later.marks = [...earlier.marks.filter(mark => this.taken.has(mark)), ...later.marks]
+    earlier.replacement = later
     this.entries.remove(earlier)
     this.#rows.replace(earlier, later)
     this.#callers.transfer(earlier, later)

@@ -236,19 +236,6 @@ export class SyncStates {
     this.#noteFailure(scopesOf(scope), Number.POSITIVE_INFINITY)
   }
 
-  /**
-   * The Yjs documents with edits that are only in a `Doc`: a write to the log has failed and none
-   * has begun since, or one is under way.
-   */
-  unsavedDocuments(): ReadonlySet<string> {
-    // The scope of a list is `*` and the list's prefix. With any item, that prefix is a key.
-    const failed = [...this.#failed.entries()]
-      .filter(([scope, untilMs]) => scope.startsWith('*') && untilMs === Number.POSITIVE_INFINITY)
-      .map(([scope]) => `${scope.slice(1)}item`)
-    const saving = this.#savingWrites().map(({ name }) => name)
-    return new Set([...failed, ...saving].flatMap(name => documentNamed(name) ?? []))
-  }
-
   #hasFailed(scope: string): boolean {
     const untilMs = this.#failed.get(scope)
     return untilMs !== undefined && untilMs > this.#peer.run.clock.monotonicMs()

@@ -1,27 +1,17 @@
 /** Why a peer has stopped, and how its live values come to say so. */
 import { StoreError } from '../../core/errors.ts'
-import { live, mustBeListener, type Live } from '../../support/live.ts'
+import { cell, mustBeListener, type Live } from '../../support/live.ts'
 
 /** `undefined` while the peer runs. It changes once. */
 export type Stopped = Live<StoreError | undefined>
 
 export class StopReason {
-  readonly live: Stopped
-  #reason: StoreError | undefined
-  #tell: ((reason: StoreError) => void) | undefined
-
-  constructor() {
-    const { subscribe } = live<StoreError | undefined>(undefined, set => {
-      this.#tell = set
-      set(this.#reason)
-    })
-    this.live = { subscribe, snapshot: () => this.#reason }
-  }
+  readonly #reason = cell<StoreError | undefined>(undefined)
+  readonly live: Stopped = this.#reason
 
   /** The first reason stays. Listeners run within this call. */
   set(reason: StoreError): void {
-    this.#reason ??= reason
-    this.#tell?.(this.#reason)
+    this.#reason.set(this.#reason.snapshot() ?? reason)
   }
 }
 

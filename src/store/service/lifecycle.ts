@@ -11,10 +11,11 @@ import { depart, heirsOf, type Departure } from '../cluster/departure.ts'
 import type { ForgetResult } from '../api/device.ts'
 import { forgetDevice, type Forgetting, type LeftBehind } from '../device/forget.ts'
 import { Persistence } from '../device/persistence.ts'
+import type { AskParts } from '../device/tab-parts.ts'
 import type { Reads } from '../requests/reads.ts'
 import { Requests } from '../requests/requests.ts'
 import type { RememberedPeer } from '../disk/storage-state.ts'
-import { forgottenError, stoppedError, StopReason } from '../runtime/stop-reason.ts'
+import { forgottenError, isForgotten, stoppedError, StopReason } from '../runtime/stop-reason.ts'
 import { reasonOf } from '../../support/text.ts'
 import type { Run } from '../engine/run.ts'
 import type { KeptCopies } from '../local/kept-copies.ts'
@@ -65,6 +66,7 @@ export class Lifecycle {
   readonly sync: SyncStates = new SyncStates(this)
   readonly persistence = new Persistence(() => this.run)
   readonly stopReason = new StopReason()
+  readonly tabsWithParts = new Set<AskParts>()
   readonly #origin: Origin
   #started: Started
   #requests: Requests
@@ -191,15 +193,17 @@ export class Lifecycle {
   }
 
   /**
-   * Calls take turns: one that follows a failure tries again, and one that follows a success gets
-   * its result.
+   * Calls take turns: one that follows a failure or a mere check tries again, and one that follows
+   * the deletion gets its result.
    */
   forget(options: CheckedForgetting): Promise<ForgetResult> {
     const forget = async (): Promise<ForgetResult> => {
       const own = this.forgetting()
       return this.#origin.withClosedTabs(left => forgetDevice(own, left, options))
     }
-    this.#forgetting = this.#forgetting?.catch(forget) ?? forget()
+    const afterSuccess = async (result: ForgetResult): Promise<ForgetResult> =>
+      isForgotten(this.stopReason.live.snapshot()) ? result : forget()
+    this.#forgetting = this.#forgetting?.then(afterSuccess, forget) ?? forget()
     return this.#forgetting
   }
 
@@ -208,7 +212,7 @@ export class Lifecycle {
     return {
       run: this.run,
       outbox: this.outbox,
-      unsavedDocuments: () => this.sync.unsavedDocuments(),
+      tabsWithParts: this.tabsWithParts,
       mustRun: this.thisRun(),
       leave: () => (this.#departure ??= depart(this.run)).left(undefined),
       end: erase => this.#endForGood(erase)

@@ -10,6 +10,7 @@ import { expireTickets, revoke } from '../cluster/revoking.ts'
 import { keysOf } from '../cluster/status.ts'
 import { exportBackup } from '../device/export.ts'
 import { importBackup } from '../device/import.ts'
+import type { PartCount, PartsQuestion } from '../device/tab-parts.ts'
 import { rememberedJoin, remembersJoin } from '../disk/remembered-join.ts'
 import type { Run } from '../engine/run.ts'
 import type {
@@ -27,6 +28,7 @@ import {
   type TabCall
 } from '../input/options.ts'
 import { refusalNews, refusedEntry, unsentWrites, type RefusalNews } from '../outbox/refusals.ts'
+import { untilSent } from '../outbox/sent.ts'
 import type { SyncNews } from '../outbox/sync-scopes.ts'
 import type { BatchAnswer, BatchKey, BatchQuestion } from '../requests/batch.ts'
 import type { Patience } from '../requests/edit-basis.ts'
@@ -145,6 +147,7 @@ export function serviceOf(peer: Lifecycle) {
       peer.mustRun()
       return unsentWrites(peer.outbox.entries)
     },
+    sent: ({ signal }: Caller, except: Uint8Array | undefined) => untilSent(peer, except, signal),
     refused: (caller: AskedCaller<RefusalNews>) =>
       notifying(caller, tell => peer.sync.onNews(refusalNews(() => peer.outbox.entries, tell))),
     decideRefused: async (_caller: Caller, id: string, decision: 'retry' | 'discard') => {
@@ -166,6 +169,10 @@ export function serviceOf(peer: Lifecycle) {
     offerToPersist: ({ back, signal }: AskedCaller<void, void>) =>
       peer.persistence.offered(back, signal),
     forget: (_caller: Caller, options: CheckedForgetting) => peer.forget(options),
+    offerParts: ({ back, signal }: AskedCaller<PartsQuestion, readonly PartCount[]>) => {
+      peer.tabsWithParts.add(back)
+      return during(signal, () => void peer.tabsWithParts.delete(back))
+    },
     join: (_caller: Caller, addresses: readonly string[]) => join(running(), addresses),
     cutNetwork: (_caller: Caller, isCut: boolean) => peer.cutNetwork(isCut),
     revoke: async ({ signal }: Caller, name: string, onlyClient: boolean) =>

@@ -351,6 +351,7 @@ async function startOn(
       protocol.present(ticket)
       network.redial?.()
       outbox.failed.ticketChanged()
+      events.emit('ticket:renewed', {})
       // Each watch reads again, and so finds out whether it still may.
       if (readsLess)
         for (const changed of [...watchers.values()].flatMap(each => [...each])) changed()

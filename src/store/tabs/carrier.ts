@@ -322,9 +322,11 @@ function others(tab: Tab): Careful {
       await tab.calls.run('leave', [], { signal })
       await tab.stop()
     },
+    offerParts: ({ signal, back }) =>
+      tab.calls.run('offerParts', [], { signal, attempt: () => back }),
     forget: async (_, options) => {
       const result = await tab.calls.run('forget', [options])
-      await tab.forgotten()
+      if (!options.isCheckOnly) await tab.forgotten()
       return result
     }
   }

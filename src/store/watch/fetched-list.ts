@@ -3,6 +3,7 @@
  * is fetched, checked and kept current as every live list is.
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
+import { listPrefix } from '../../core/ring/two-part-key.ts'
 import { textOf } from '../../support/text.ts'
 import { ChangeFlag } from './change-flag.ts'
 import type { ListWatch } from './list-watch.ts'
@@ -43,8 +44,10 @@ export class FetchedList {
     return this.#following !== undefined
   }
 
+  /** A list on the disk cannot be read without its grant, as under a visitor's ticket. */
   get isReady(): boolean {
-    return this.#mark === 'on the disk'
+    const isGranted = this.#parts.peer.run.tickets?.grants('list', listPrefix(this.list)) !== false
+    return this.#mark === 'on the disk' && isGranted
   }
 
   /** True while the list is whole here, and it is not known yet whether the disk has all of it. */

@@ -1,4 +1,4 @@
-/** When an action is decided after the direct edits of its device, and when it overtakes them. */
+/** An action is decided after the direct edits that its device has awaited before it. */
 import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { defineAction } from '../../../src/bindings/actions/definition.ts'
@@ -8,9 +8,11 @@ import { Stage } from './stage.ts'
 
 const recipesOf = (peer: Peer) => peer.collection('recipes', { of: text() })
 
+type Repeat = (delayMs: number, act: () => void) => void
+
 /** What `decide` reads of the soup, after a device has done this offline. */
 async function decidedAfter(
-  work: (peer: Peer, publish: () => Promise<unknown>) => Promise<unknown>
+  work: (peer: Peer, publish: () => Promise<unknown>, everyMs: Repeat) => Promise<unknown>
 ): Promise<readonly (string | undefined)[]> {
   const stage = new Stage({ partitions: 8 })
   const { cluster } = stage
@@ -33,7 +35,12 @@ async function decidedAfter(
   const others = cluster.peers.filter(peer => peer !== device)
   cluster.partition([device], others)
   await cluster.run(30_000)
-  await cluster.ask(device, peer => work(peer, async () => page?.send('publish', null)))
+  const everyMs: Repeat = (delayMs, act) =>
+    void stage.process(device)?.surroundings.schedule(delayMs, () => {
+      act()
+      everyMs(delayMs, act)
+    })
+  await cluster.ask(device, peer => work(peer, async () => page?.send('publish', null), everyMs))
   cluster.heal()
   await cluster.runUntil(() => read.length > 0)
   return read
@@ -56,12 +63,28 @@ test('an action is decided after the edits that were awaited before it', async (
   expect(read).toEqual(['Soup'])
 })
 
-test('an action overtakes an awaited edit that a later edit replaces before it is sent', async () => {
+test('an action waits for an awaited edit that a later edit replaces before it is sent', async () => {
   const read = await decidedAfter(async (peer, publish) => {
     await recipesOf(peer).put('soup', 'Soup')
     await publish()
     await editOthers(peer)
     await recipesOf(peer).put('soup', 'Leek soup')
   })
-  expect(read).toEqual([undefined])
+  expect(read).toEqual(['Leek soup'])
+})
+
+test('an action does not wait for a user who never stops typing', async () => {
+  const read = await decidedAfter(async (peer, publish, everyMs) => {
+    await recipesOf(peer).put('soup', 'Soup')
+    await publish()
+    let letters = 0
+    everyMs(
+      2,
+      () =>
+        void recipesOf(peer)
+          .put('soup', `Soup ${letters++}`)
+          .catch(() => {})
+    )
+  })
+  expect(read).toEqual([expect.stringMatching(/^Soup/)])
 })

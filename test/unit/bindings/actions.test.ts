@@ -102,7 +102,9 @@ test('an action waits within its call, and the screen has its effect before it s
 
 test('one definition types the page and the back end', async () => {
   const { actions } = await logIn('ada')
-  expectTypeOf(actions.send<'reopen'>).parameters.toEqualTypeOf<['reopen', string]>()
+  expectTypeOf(actions.send<'reopen'>)
+    .parameter(1)
+    .toEqualTypeOf<string>()
   expectTypeOf<Parameters<App['add']['apply']>[0]>().toEqualTypeOf<number>()
   await actions.send('reopen', 'taxi')
   const inputs = actions

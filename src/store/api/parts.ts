@@ -1,0 +1,111 @@
+/**
+ * The parts of a device: bindings that take a user's work and keep it outside the outbox, such as
+ * files. A sign-out asks them all, and a session shows them all.
+ */
+import type { StoreError } from '../../core/errors.ts'
+import type { Live } from '../../support/live.ts'
+import type { KeyInput } from './keys.ts'
+import type { SyncState } from './sync.ts'
+
+/** Work that does not go on until the user decides. */
+export interface Problem {
+  /** Names the problem for as long as it is listed. */
+  readonly id: string
+  /** `'write'`, or the kind of its part. */
+  readonly kind: string
+  /** One short sentence in English that an end user can read. */
+  readonly reason: string
+  /** The code and the message for developers. */
+  readonly error: StoreError
+  /**
+   * Tries the work again. If it is refused again, it is listed again.
+   *
+   * @example await problem.retry()
+   */
+  retry(): Promise<void>
+  /**
+   * Gives the work up for good. This device has its only copy, so ask the user first.
+   *
+   * @example await problem.discard()
+   */
+  discard(): Promise<void>
+}
+
+/** What a part has that no server has. */
+export interface PartWork {
+  /** Where the work is. */
+  readonly state: SyncState
+  /** The pieces of work that go on by themselves. */
+  readonly unsent: number
+  /** The pieces of work for which waiting does not help. */
+  readonly refused: number
+  /** What the user can retry or discard. */
+  readonly problems: readonly Problem[]
+  /** The key in which the part stores this work. Its write is then not counted a second time. */
+  readonly key?: Uint8Array | undefined
+}
+
+/** A part of a device. `openFiles`, `actionsOf` and `syncDoc` each add one. */
+export interface DevicePart {
+  /** One piece of its work, such as `'file'`. A sign-out then counts in `details.files`. */
+  readonly kind: string
+  /**
+   * Names the store that keeps the work through reloads. Tabs whose parts have the same name count
+   * it once. `undefined` if only this tab has the work.
+   */
+  readonly name?: string | undefined
+  /** What the part has now. */
+  readonly work: Live<PartWork>
+  /**
+   * Resolves when the work that the part has now is sent, refused or in the outbox, or when the
+   * signal aborts. An action waits for that.
+   *
+   * @example await part.sent?.(AbortSignal.timeout(1000))
+   */
+  sent?(signal: AbortSignal): Promise<void>
+  /**
+   * The first step of a sign-out: asks the servers whether they still have the recent work. What
+   * they lack is unsent again.
+   *
+   * @example await part.verify?.()
+   */
+  verify?(): Promise<void>
+  /**
+   * The last step of a sign-out: deletes the part's data. Unless `isForced`, it must throw if work
+   * has come since it was counted.
+   *
+   * @example await part.erase?.(false)
+   */
+  erase?(isForced: boolean): Promise<void>
+}
+
+/** Options of `sent`. */
+export interface SentOptions {
+  /** A key whose writes are not waited for. @default none */
+  readonly except?: KeyInput | undefined
+  /** Ends the wait with `ERR_ABORTED`. */
+  readonly signal?: AbortSignal | undefined
+}
+
+export interface PartCalls {
+  /**
+   * For authors of bindings: makes `forget` count and delete the data of this part too, whichever
+   * tab calls it. Returns a function that takes the part away.
+   *
+   * @example const remove = peer.addPart(part)
+   */
+  addPart(part: DevicePart): () => void
+  /**
+   * The parts that this tab has added.
+   *
+   * @example const kinds = peer.parts().snapshot().map(({ kind }) => kind)
+   */
+  parts(): Live<readonly DevicePart[]>
+  /**
+   * Resolves when each write that is in the outbox now is on a server, or refused. It does not wait
+   * for later writes, so it also ends while the user goes on typing.
+   *
+   * @example await peer.sent({ signal: AbortSignal.timeout(10_000) })
+   */
+  sent(options?: SentOptions): Promise<void>
+}

@@ -1,0 +1,67 @@
+/** The parts that one tab has added, and that tab's answers during a sign-out. */
+import { toMapKey } from '../../core/bytes/bytes.ts'
+import { StoreError } from '../../core/errors.ts'
+import { cell, type Live } from '../../support/live.ts'
+import type { DevicePart, PartWork } from '../api/parts.ts'
+
+export type PartsQuestion = 'verify' | 'count' | 'erase' | 'erase by force'
+
+/** The work of one part, in a form that can cross to another tab. */
+export interface PartCount extends Pick<PartWork, 'state' | 'unsent' | 'refused'> {
+  readonly kind: string
+  readonly name: string | undefined
+  /** By {@link toMapKey}. */
+  readonly key: string | undefined
+}
+
+/** Every answer has the counts. */
+export type AskParts = (question: PartsQuestion) => Promise<readonly PartCount[]>
+
+/** Lets the running peer ask this tab until the signal aborts. */
+type Offer = (caller: { back: AskParts; signal: AbortSignal }) => Promise<void>
+
+export class TabParts {
+  readonly #added = cell<readonly DevicePart[]>([])
+  readonly live: Live<readonly DevicePart[]> = this.#added
+  readonly #offer: Offer
+  #offering: AbortController | undefined
+
+  constructor(offer: Offer) {
+    this.#offer = offer
+  }
+
+  get #parts(): readonly DevicePart[] {
+    return this.#added.snapshot()
+  }
+
+  add(part: DevicePart): () => void {
+    if (typeof part?.kind !== 'string' || typeof part.work?.snapshot !== 'function')
+      throw new StoreError('ERR_OPTIONS', 'A part needs a kind, and its work as a live value.')
+    this.#set([...this.#parts, part])
+    return () => this.#set(this.#parts.filter(other => other !== part))
+  }
+
+  #set(parts: readonly DevicePart[]): void {
+    if (parts.length === 0) {
+      this.#offering?.abort()
+      this.#offering = undefined
+    } else if (this.#offering === undefined) {
+      const { signal } = (this.#offering = new AbortController())
+      // The call fails only when it is aborted or the peer stops.
+      this.#offer({ back: this.#answer, signal }).catch(() => undefined)
+    }
+    this.#added.set(parts)
+  }
+
+  readonly #answer: AskParts = async question => {
+    // Work that cannot be verified counts as delivered, as a write does.
+    if (question === 'verify')
+      await Promise.allSettled(this.#parts.map(async part => part.verify?.()))
+    else if (question !== 'count')
+      for (const part of this.#parts) await part.erase?.(question === 'erase by force')
+    return this.#parts.map(({ kind, name, work }) => {
+      const { state, unsent, refused, key } = work.snapshot()
+      return { kind, name, state, unsent, refused, key: key && toMapKey(key) }
+    })
+  }
+}
