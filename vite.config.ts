@@ -23,6 +23,8 @@ const entries = [
   'react',
   'yjs/react',
   'yjs',
+  'session/react',
+  'session',
   'files/react',
   'files',
   'order',

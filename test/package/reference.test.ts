@@ -77,6 +77,7 @@ const surroundings = `
   declare const cards: DataTypeCollection<{ place: Place }>, entries: { id: string; value: { place: Place } }[]
   declare const files: import('./entry/files.ts').Files, photo: import('./entry/files.ts').FileReference
   declare function retry(): void
+  declare const part: import('./entry/nodejs.ts').DevicePart, session: import('./entry/session.ts').Session
   import type { ActionDefinition, ActionDefinitions, Actions, ActionServer, Applying, Deciding } from './entry/actions.ts'
   declare const actions: Actions, server: ActionServer, deciding: Deciding, applying: Applying, definitions: ActionDefinitions
   declare const schema: { '~standard': { version: 1; vendor: string; validate(value: unknown): { value: string }; types: { input: string; output: string } } }, derivation: import('./entry/derive.ts').Derivation

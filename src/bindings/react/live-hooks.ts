@@ -104,11 +104,12 @@ function comparable(value: unknown): string {
 /**
  * Whether the writes of a peer or a collection are on a server: all, or those of the key or entry
  * `id`. With the result of `actionsOf`, it is the peer's state, and waiting actions count too.
+ * With a session, all its work counts.
  *
  * @example <output>{useSyncState(peer)}</output>
  */
 export function useSyncState(
-  of: Peer | CollectionReads<unknown> | Pick<Actions, 'sync' | 'dismiss'> | undefined,
+  of: Peer | CollectionReads<unknown> | Pick<Actions, 'sync'> | undefined,
   id?: string
 ): SyncState | undefined {
   const collection = of !== undefined && 'list' in of ? of : undefined
@@ -156,7 +157,7 @@ const none: readonly never[] = []
 const noActions = { waiting: none, refused: none, error: undefined }
 const neverChanges = () => (): void => undefined
 
-function useLive<Value>(live: Live<Value> | undefined, absent: Value): Value {
+export function useLive<Value>(live: Live<Value> | undefined, absent: Value): Value {
   return useSyncExternalStore(
     live?.subscribe ?? neverChanges,
     live?.snapshot ?? (() => absent),

@@ -1,0 +1,132 @@
+/**
+ * The routes of a session, behind an application's login. `GET /` says who is logged in, and
+ * `POST /tickets/PEER_ID` signs a ticket with that user's grants.
+ */
+import { StoreError } from '../../core/errors.ts'
+import type { TicketOptions } from '../../store/api/access.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { grantsOfSender, senderOf } from '../../support/action-keys.ts'
+import { OptionReader } from '../../support/option-reader.ts'
+import { Refusal } from '../http/failures.ts'
+import { loggedIn } from '../http/login.ts'
+import { settingsOf, type HttpHandler, type HttpLogin, type HttpOptions } from '../http/options.ts'
+import { mustBeOwnSite } from '../http/origins.ts'
+import { answering, preflight } from '../http/small-handler.ts'
+import { TicketedDevices } from './ticketed-devices.ts'
+import { userHeader } from './user-header.ts'
+
+/** The options of `sessionHandler`. */
+export interface SessionHandlerOptions<Extra = void> extends Pick<
+  HttpOptions<Extra>,
+  'path' | 'origins' | 'onError'
+> {
+  /** The app server's own peer, with the role `operator`. */
+  readonly peer: Peer
+  /** The cluster's key, which signs the tickets. */
+  readonly key: string
+  /**
+   * Your own login. It gives `{ user, grants }`, and may add the `limits` of the ticket. Any falsy
+   * result means that nobody is logged in. The grants for the user's actions are added.
+   */
+  readonly login: HttpOptions<Extra>['login']
+  /** How long a ticket lasts, and so how long it can outlast its login. @default an hour */
+  readonly lifetimeMs?: number | undefined
+}
+
+/** Answers a request, and never rejects. */
+export type SessionHandler<Extra = void> = HttpHandler<Extra> & {
+  /** For the option `login` of `filesHandler`. It refuses a page that shows another user. */
+  readonly login: (request: Request, extra: Extra) => Promise<HttpLogin | undefined>
+  /**
+   * Ends the tickets of all devices of a user, which then fetch new ones. Call it after you have
+   * changed the user's grants, or ended the user's login. If it rejects, call it again.
+   */
+  readonly renew: (user: string) => Promise<void>
+}
+
+/** What the handler needs of its platform. */
+export interface Signer {
+  readonly issueTicket: (key: string, options: TicketOptions) => string
+  readonly authorityOf: (key: string) => string
+}
+
+const METHODS = 'GET, POST'
+const hourMs = 3_600_000
+/** How often a ticket is signed while the user's grants keep changing. */
+const attemptsMax = 3
+
+export function sessionHandlerOn<Extra>(
+  { issueTicket, authorityOf }: Signer,
+  options: SessionHandlerOptions<Extra>
+): SessionHandler<Extra> {
+  const shared = ['login', 'path', 'origins', 'onError']
+  const names = [...shared, 'peer', 'key', 'lifetimeMs']
+  const reader = new OptionReader('sessionHandler options', options, names)
+  const lifetimeMs = reader.integer('lifetimeMs', hourMs, 1000, 30 * 24 * hourMs)
+  if (reader.parts('peer', ['expireTickets']) === undefined)
+    reader.problem('ERR_OPTIONS', 'peer must be the peer of the app server')
+  reader.finish()
+  const settings = settingsOf(Object.fromEntries(shared.map(name => [name, reader.get(name)])))
+  const { peer, key } = options
+  const [authority, devices] = [authorityOf(key), new TicketedDevices(peer, lifetimeMs)]
+
+  async function login(request: Request, extra: Extra): Promise<HttpLogin | undefined> {
+    const [who, shown] = [await options.login(request, extra), request.headers.get(userHeader)]
+    if (!who) return undefined
+    // A user that is no text is left to the checks of the caller.
+    const isOther = shown !== null && typeof who.user === 'string' && shown !== encoded(who.user)
+    return isOther ? undefined : who
+  }
+
+  async function checkedLogin(request: Request, extra: Extra): Promise<HttpLogin> {
+    const asking = login(request, extra)
+    await loggedIn(() => asking)
+    return (await asking) as HttpLogin
+  }
+
+  async function ticketFor(request: Request, extra: Extra, peerId: string): Promise<string> {
+    if (!request.headers.has(userHeader))
+      throw new Refusal(400, 'ERR_USAGE', `A request for a ticket needs the header ${userHeader}.`)
+    let who = await checkedLogin(request, extra)
+    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+      const { user, limits } = who
+      const grants = [...who.grants, ...grantsOfSender(senderOf(user, peerId))]
+      const signed = JSON.stringify([who.grants, limits])
+      const ticket = issueTicket(key, { cluster: peer.cluster, peerId, grants, limits, lifetimeMs })
+      await devices.add(user, peerId)
+      // A `renew` of a moment ago has missed this ticket, whose grants were read before it.
+      who = await checkedLogin(request, extra)
+      if (JSON.stringify([who.grants, who.limits]) === signed) return ticket
+    }
+    throw new StoreError('ERR_OVERLOADED', 'The login function gives other grants at each call.')
+  }
+
+  async function answer(request: Request, extra: Extra): Promise<Response> {
+    mustBeOwnSite(request, settings.origins)
+    const { pathname } = new URL(request.url)
+    const route = pathname.startsWith(settings.path) ? pathname.slice(settings.path.length) : '?'
+    const [isRoute, peerId] = /^(?:\/?|\/tickets\/(\w+))$/.exec(route) ?? []
+    if (isRoute === undefined)
+      throw new Refusal(404, 'ERR_USAGE', 'This is no route of a session. Check the option path.')
+    if (request.method === 'OPTIONS') return preflight(request, METHODS)
+    const allow = peerId === undefined ? 'GET' : 'POST'
+    if (request.method !== allow)
+      throw new Refusal(405, 'ERR_USAGE', `This route takes ${allow}.`, { allow })
+    return Response.json(
+      peerId === undefined
+        ? { user: (await checkedLogin(request, extra)).user, authority }
+        : { ticket: await ticketFor(request, extra, peerId) }
+    )
+  }
+
+  return Object.assign(answering(answer, settings, { 'cache-control': 'no-store' }), {
+    login,
+    renew: async (user: string): Promise<void> => {
+      // This refuses what cannot be a user.
+      senderOf(user, peer.peerId)
+      await devices.endTickets(user)
+    }
+  })
+}
+
+const encoded = (user: string): string => encodeURIComponent(user.toWellFormed())

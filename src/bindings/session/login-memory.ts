@@ -1,0 +1,70 @@
+/**
+ * What the browser remembers of the login, for all tabs. It lets the app open offline, and keeps it
+ * shut once the login is known to have ended.
+ */
+import { live, type Live } from '../../support/live.ts'
+import { fieldsOf, type Account } from './app-server.ts'
+
+export type Remembered =
+  | ({ readonly login: 'active' } & Account)
+  | { readonly login: 'signing out'; readonly user: string }
+  | { readonly login: 'ended' | 'signed out' }
+
+export class LoginMemory {
+  /** Tells of changes by this object, and by other tabs. */
+  readonly changes: Live<unknown>
+  readonly #key: string
+  #tell: ((change: unknown) => void) | undefined
+  /** Is set while the browser's storage refuses writes, as it does when it is full or blocked. */
+  #unstored: Remembered | undefined
+
+  constructor(cluster: string) {
+    this.#key = `dynamesh-session:${cluster}`
+    this.changes = live<unknown>(undefined, (set, signal) => {
+      this.#tell = set
+      // The key is `null` when the whole storage was cleared.
+      const onStorage = (event: StorageEvent): void =>
+        (event.key ?? this.#key) === this.#key ? set(event) : undefined
+      addEventListener('storage', onStorage, { signal })
+    })
+  }
+
+  read(): Remembered {
+    if (this.#unstored !== undefined) return this.#unstored
+    const { login, user, authority } = fieldsOf(this.#text() ?? '')
+    if (typeof user !== 'string') return { login: login === 'ended' ? login : 'signed out' }
+    if (login === 'signing out') return { login, user }
+    return login === 'active' && typeof authority === 'string'
+      ? { login, user, authority }
+      : { login: 'signed out' }
+  }
+
+  isActive(user: string): boolean {
+    const remembered = this.read()
+    return remembered.login === 'active' && remembered.user === user
+  }
+
+  write(remembered: Remembered): void {
+    this.#unstored = this.#store(remembered) ? undefined : remembered
+    this.#tell?.(remembered)
+  }
+
+  #store(remembered: Remembered): boolean {
+    try {
+      localStorage.setItem(this.#key, JSON.stringify(remembered))
+      return true
+    } catch {
+      // A full storage must not go on naming the last user.
+      if (this.#text() !== null) localStorage.removeItem(this.#key)
+      return false
+    }
+  }
+
+  #text(): string | null {
+    try {
+      return localStorage.getItem(this.#key)
+    } catch {
+      return null
+    }
+  }
+}

@@ -1,0 +1,28 @@
+/**
+ * `dynamesh/session/react`: hooks for a session. It needs `react`.
+ *
+ * @packageDocumentation
+ */
+'use client'
+
+import type { ActionDefinitions } from '../bindings/actions/definition.ts'
+import type { SessionView } from '../bindings/session/page-session.ts'
+import type { SessionOptions } from '../bindings/session/types.ts'
+import { useSessionFrom } from '../bindings/session/use-session.ts'
+import { openSession } from './session.ts'
+
+export type { SessionView } from '../bindings/session/page-session.ts'
+export { useProblems } from '../bindings/session/use-session.ts'
+
+/**
+ * The session of whoever is logged in. It follows logins and sign-outs in all tabs. All components
+ * share one session for each cluster, which stays open for as long as the page does. The options of
+ * the first call count, but `headers` and `logOut` are those of the latest render.
+ *
+ * @example const { session: opened, login } = useSession({ cluster: 'shop', url: '/api/mesh' })
+ */
+export function useSession<Definitions extends ActionDefinitions = ActionDefinitions>(
+  options: SessionOptions
+): SessionView<Definitions> {
+  return useSessionFrom(openSession, options) as unknown as SessionView<Definitions>
+}

@@ -1,0 +1,37 @@
+/**
+ * `dynamesh/session`: the peer, the actions and the files of whoever is logged in, in a page.
+ *
+ * @packageDocumentation
+ */
+import type { ActionDefinitions } from '../bindings/actions/definition.ts'
+import { openSessionOn } from '../bindings/session/session.ts'
+import type { Session, SessionOptions } from '../bindings/session/types.ts'
+import { createPeer } from './browser-split.ts'
+import { openFiles } from './files.ts'
+
+export type { ActionProblem } from '../bindings/actions/types.ts'
+export type { FileProblem } from '../bindings/files/types.ts'
+export type { DocumentProblem } from '../bindings/parts/work.ts'
+export type {
+  LoginState,
+  Session,
+  SessionOptions,
+  SessionProblem,
+  WriteProblem
+} from '../bindings/session/types.ts'
+
+/**
+ * Opens the data of the user who is logged in, and resolves to `undefined` if nobody is. Offline it
+ * opens as the last user, unless it was told that this login has ended. Without such a user it needs
+ * the app server, and otherwise rejects with `ERR_NETWORK`. Its type argument is the type of the
+ * back end's actions.
+ *
+ * @example const opened = await openSession({ cluster: 'shop', url: '/api/mesh' })
+ */
+export function openSession<Definitions extends ActionDefinitions = ActionDefinitions>(
+  options: SessionOptions
+): Promise<Session<Definitions> | undefined> {
+  return openSessionOn({ createPeer, openFiles }, options) as Promise<
+    Session<Definitions> | undefined
+  >
+}
