@@ -14,6 +14,7 @@ import { clockSkewMsMax, type TicketTerms } from '../../core/members/ticket.ts'
 import type { ScannedRow } from '../machine/effect.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import { metaKey } from '../machine/storage-layout.ts'
+import type { ServerClocks } from '../membership/server-clocks.ts'
 import { rowCodec } from '../wire/fields.ts'
 import { parts as wireParts, type Cutoff, type MessageOf } from '../wire/messages.ts'
 import { SignedList, type SignedListOptions, type SignedListParts } from './signed-list.ts'
@@ -38,11 +39,13 @@ export interface CutoffsOptions extends SignedListOptions {
 
 type Said = Pick<Cutoff, 'peer' | 'atMs' | 'untilMs'>
 
-export class Cutoffs extends Machine<SignedListParts> {
+type CutoffsParts = SignedListParts & { readonly clocks: ServerClocks }
+
+export class Cutoffs extends Machine<CutoffsParts> {
   readonly #list: SignedList<Said>
   readonly #sweep = new Timer(this.io, () => this.#forgetOutlived())
 
-  constructor(parts: SignedListParts, options: CutoffsOptions) {
+  constructor(parts: CutoffsParts, options: CutoffsOptions) {
     super(parts)
     this.#list = new SignedList<Said>(parts, options, options.cutoffRows ?? [], {
       notesMax: cutoffsMax,
@@ -54,7 +57,7 @@ export class Cutoffs extends Machine<SignedListParts> {
         (a.atMs - b.atMs ||
           a.untilMs - b.untilMs ||
           Number(a.peer > b.peer) - Number(a.peer < b.peer)) < 0,
-      isOutlived: ({ untilMs }) => untilMs <= this.io.now.wallMs,
+      isOutlived: ({ untilMs }) => untilMs <= parts.clocks.agreedMs(this.io.now),
       took: cutoff => this.#took(cutoff)
     })
   }

@@ -11,9 +11,12 @@
  * server has read its clock before the message arrived, and after it was asked, or else after this
  * run began. Where these are far apart, the lead changes no more than they prove, and the server is
  * asked again.
+ *
+ * A delete cannot be undone, so whatever is deleted at a time goes by `agreedMs`, which one server
+ * with a wrong date can neither move ahead nor hold back.
  */
 import type { PeerId } from '../../core/identifiers.ts'
-import { Machine } from '../machine/io.ts'
+import { Machine, type Instant } from '../machine/io.ts'
 import { decodeNumber, encodeNumber, metaKey } from '../machine/storage-layout.ts'
 import { spawn, type Task } from '../machine/task.ts'
 import type { MessageOf } from '../wire/messages.ts'
@@ -32,10 +35,14 @@ export function storedLeadMs(row: Uint8Array | undefined): number {
 
 /** A smaller lead, or change of it, may be only the time that a message took. */
 const toleranceMs = 2000
+/** The time that a clock gets to be corrected, where no other clock can confirm it. */
+export const clockDistrustMs = 600_000
 
 /** What a server has told. */
 interface Told {
   readonly leadMs: number
+  /** The largest lead that fits the message. */
+  readonly mostMs: number
   /** True if the lead may be larger. */
   readonly isVague: boolean
   /** This peer's wall time less its monotonic time, at that moment. */
@@ -44,18 +51,50 @@ interface Told {
 }
 
 export class ServerClocks extends Machine<{
+  readonly self: PeerId
   readonly membership: Membership
 }> {
   readonly #told = new Map<PeerId, Told>()
   #leadMs: number | undefined
   #startedWallMs = 0
+  #startedMs = Infinity
 
   /** 0 for a clock that is right, or behind. */
   get leadMs(): number {
     return this.#leadMs ?? 0
   }
 
+  /** True if the ring has no server but this peer. */
+  get isAlone(): boolean {
+    return this.#otherServers().length === 0
+  }
+
+  /**
+   * The wall time that this peer and most of the connected servers have reached. It is 0 until
+   * another server has told its time, and for the only server until it has run for a while.
+   */
+  agreedMs({ ms, wallMs }: Instant): number {
+    const others = this.#otherServers()
+    if (others.length === 0) {
+      const isTab = this.parts.membership.record?.durable === false
+      return isTab || ms - this.#startedMs >= clockDistrustMs ? wallMs : 0
+    }
+    const leadsMs = others.flatMap(peer => {
+      const told = this.#told.get(peer)
+      return told !== undefined && this.#isCurrent(told, wallMs - ms) ? told.mostMs : []
+    })
+    if (leadsMs.length === 0) return 0
+    const leadMs = [0, ...leadsMs].toSorted((a, b) => a - b)[(leadsMs.length + 1) >> 1] ?? 0
+    return leadMs < toleranceMs ? wallMs : wallMs - leadMs
+  }
+
+  /** A server does not say when its clock is set, so one that was behind may be right by now. */
+  askAgain(): void {
+    for (const peer of this.#otherServers()) this.#ask(peer)
+  }
+
   *load(): Task {
+    this.#startedMs = this.nowMs
     this.#startedWallMs = this.io.now.wallMs
     const [row] = (yield* this.io.read([clockLeadKey])) ?? []
     this.#leadMs ??= storedLeadMs(row)
@@ -75,6 +114,7 @@ export class ServerClocks extends Machine<{
     const isVague = mostMs - toldMs >= toleranceMs
     this.#told.set(from, {
       leadMs: Math.round(toldMs),
+      mostMs,
       isVague,
       offsetMs: ownMs - this.nowMs,
       askedAtMs: -Infinity
@@ -97,18 +137,25 @@ export class ServerClocks extends Machine<{
 
   heard(from: PeerId): void {
     const told = this.#told.get(from)
-    if (
-      told === undefined ||
-      (this.#isCurrent(told) && !told.isVague) ||
-      this.nowMs - told.askedAtMs < toleranceMs
-    )
-      return
-    told.askedAtMs = this.nowMs
-    this.io.send(from, { type: 'clock', wallMs: 0, askedMs: this.#wallMs })
+    if (told !== undefined && (!this.#isCurrent(told) || told.isVague)) this.#ask(from)
   }
 
   disconnected(peer: PeerId): void {
     this.#told.delete(peer)
+  }
+
+  #ask(peer: PeerId): void {
+    const told = this.#told.get(peer)
+    if (told === undefined || this.nowMs - told.askedAtMs < toleranceMs) return
+    told.askedAtMs = this.nowMs
+    this.io.send(peer, { type: 'clock', wallMs: 0, askedMs: this.#wallMs })
+  }
+
+  #otherServers(): readonly PeerId[] {
+    const { self, membership } = this.parts
+    return membership.view.ringMembers
+      .filter(({ peerId, durable, weight }) => durable && weight > 0 && peerId !== self)
+      .map(({ peerId }) => peerId)
   }
 
   /** The time for a message, in which 0 means none. */
@@ -116,7 +163,7 @@ export class ServerClocks extends Machine<{
     return Math.max(Math.floor(this.io.now.wallMs), 1)
   }
 
-  #isCurrent({ offsetMs }: Told): boolean {
-    return Math.abs(this.io.now.wallMs - this.nowMs - offsetMs) < toleranceMs
+  #isCurrent({ offsetMs }: Told, ownOffsetMs = this.io.now.wallMs - this.nowMs): boolean {
+    return Math.abs(ownOffsetMs - offsetMs) < toleranceMs
   }
 }

@@ -79,7 +79,7 @@ export interface WriteOptions extends RequestOptions {
 
 export interface PutOptions extends WriteOptions {
   /**
-   * When the value is deleted, in milliseconds since 1970, by the clock of a durable owner.
+   * When the value is deleted, in milliseconds since 1970, by the clocks of most servers.
    * `Infinity` for never.
    * @default never for a `put`; an `update` keeps the expiry that it reads
    */

@@ -1,6 +1,6 @@
 /**
- * Deletes values whose `expiresAt` has come. One owner decides, by its own clock: the first durable
- * one that it can reach.
+ * Deletes values whose `expiresAt` has come. One owner decides: the first durable one that it can
+ * reach. It waits until the time has come for most servers (`protocol/membership/server-clocks.ts`).
  *
  * An expiry is an ordinary delete, once all siblings are due. So all peers agree whatever their
  * clocks say, watchers are told, a clock that is set back revives nothing, and the tombstone is
@@ -9,8 +9,10 @@
 import { toHex } from '../../core/bytes/bytes.ts'
 import { requestOf, type RequestId } from '../../core/identifiers.ts'
 import { expiryBatchMax } from '../../core/limits.ts'
+import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import { recordExpiryMs, seenOf, type StoredRecord } from '../../core/versions/record.ts'
 import { decodeRow, prefixes, rowKey } from '../../protocol/machine/storage-layout.ts'
+import { clockDistrustMs } from '../../protocol/membership/server-clocks.ts'
 import { ownersOf } from '../../protocol/partition/routing.ts'
 import { parseTombstoneKey } from '../../protocol/replica/tombstone-index.ts'
 import { intactRows } from '../disk/intact-rows.ts'
@@ -18,14 +20,13 @@ import type { Run } from './run.ts'
 
 /**
  * The pause before a due value is looked at again; the least and the longest sleep; a jump of the
- * clock, and how long it is distrusted.
+ * clock.
  */
 const expiryMs = {
   retry: 2000,
   sleepMin: 50,
   sleepMax: 30_000,
-  jump: 60_000,
-  distrust: 600_000
+  jump: 60_000
 } as const
 
 type ExpiryParts = Pick<
@@ -35,6 +36,7 @@ type ExpiryParts = Pick<
 
 export class Expiry {
   readonly #parts: ExpiryParts
+  readonly #startedWallMs: number
   /** The trusted wall time less the monotonic time. */
   #offsetMs: number
   #jumpedAtMs: number | undefined
@@ -44,6 +46,7 @@ export class Expiry {
 
   constructor(parts: ExpiryParts) {
     this.#parts = parts
+    this.#startedWallMs = parts.clock.wallMs()
     this.#offsetMs = parts.clock.wallMs() - parts.clock.monotonicMs()
   }
 
@@ -68,7 +71,7 @@ export class Expiry {
     const ms = clock.monotonicMs()
     const offsetMs = clock.wallMs() - ms
     this.#jumpedAtMs ??= ms
-    if (offsetMs - this.#offsetMs < expiryMs.jump || ms - this.#jumpedAtMs >= expiryMs.distrust) {
+    if (offsetMs - this.#offsetMs < expiryMs.jump || ms - this.#jumpedAtMs >= clockDistrustMs) {
       this.#offsetMs = offsetMs
       this.#jumpedAtMs = undefined
     }
@@ -99,7 +102,7 @@ export class Expiry {
    * retried.
    */
   async #sweep(): Promise<number> {
-    const { storage, protocol } = this.#parts
+    const { storage, protocol, driver, ringPeer } = this.#parts
     const batch: Promise<void>[] = []
     let nextMs = Infinity
     for await (const row of intactRows(storage, { prefix: prefixes.expiry }, key =>
@@ -112,13 +115,27 @@ export class Expiry {
         nextMs = Math.min(nextMs, due.atMs)
         break
       }
+      const isAgreed = due.atMs <= this.#agreedMs()
+      if (!isAgreed && due.atMs < this.#startedWallMs && ringPeer.clocks.isAlone) {
+        nextMs = Math.min(nextMs, this.#nowMs() + expiryMs.sleepMax)
+        continue
+      }
       nextMs = this.#nowMs() + expiryMs.retry
-      if (this.#decides(due.key))
-        batch.push(this.#expire(due.key, due.atMs, rowName).catch(() => undefined))
+      if (!this.#decides(due.key)) continue
+      if (!isAgreed && !ringPeer.clocks.isAlone) {
+        driver.step(() => ringPeer.clocks.askAgain())
+        break
+      }
+      batch.push(this.#expire(due.key, due.atMs, rowName).catch(() => undefined))
       if (batch.length === expiryBatchMax) await Promise.all(batch.splice(0))
     }
     await Promise.all(batch)
     return nextMs
+  }
+
+  #agreedMs(): number {
+    const { clock, ringPeer } = this.#parts
+    return ringPeer.clocks.agreedMs({ ms: clock.monotonicMs(), wallMs: clock.wallMs() })
   }
 
   /** A tab's clock decides only where no owner is durable. */
@@ -138,6 +155,12 @@ export class Expiry {
     const record = row && decodeRow(row).record
     if (record === undefined || recordExpiryMs(record) !== atMs)
       return this.#dropIfStale(key, atMs, rowName)
+    // The only server has nobody to ask. Just after its start, it deletes only what was written
+    // by the clock that it has now.
+    const isOfThisRun = record.siblings.every(
+      ({ wallTime }) => wallTimeMs(wallTime) >= Math.floor(this.#startedWallMs)
+    )
+    if (atMs > this.#agreedMs() && !isOfThisRun) return
     const seen = seenOf(record)
     const request = requestOf(toHex(random.bytes(16)) as RequestId, undefined)
     const put = {

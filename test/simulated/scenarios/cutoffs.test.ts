@@ -203,3 +203,16 @@ test('a cutoff is forgotten once the tickets that it ends have expired', async (
   await cluster.run(3_700_000)
   expect(isKnown()).toBe(false)
 })
+
+test('a server that starts with a wrong date forgets no cutoff', async () => {
+  const cluster = await guardedCluster(1)
+  const visitor = idOf('visitor')
+  await cluster.ask(ada, peer => peer.expireTickets(visitor, { lifetimeMs: 3_600_000 }))
+  for (const skewMs of [10 * 3_600_000, 0]) {
+    cluster.peer(ada).clock.wallSkewMs = skewMs
+    await cluster.restart(ada)
+    await cluster.run(5000)
+  }
+  const ticket = { role: 'client', grants: [], issuedMs: 1, expiresMs: 2 } as const
+  expect(cluster.inside(ada).cutoffs.ends(visitor, ticket)).toBe(true)
+})

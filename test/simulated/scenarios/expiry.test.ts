@@ -77,6 +77,47 @@ test('a clock that jumps ahead and is corrected deletes nothing', async () => {
   expect(stored(cluster)).toEqual(['v', 'v', 'v'])
 })
 
+test.each(['with the others', 'cut off', 'as the only server'])(
+  'a server that starts %s and with a wrong date deletes nothing',
+  async how => {
+    const cluster = await clusterOf(how === 'as the only server' ? 1 : 3)
+    const [first] = cluster.owners('key') as [PeerId]
+    const { clock } = cluster.peer(first)
+    const expiresAt = clock.wallMs() + 3_600_000
+    await cluster.ask(first, peer => peer.put('key', null, 'v', { expiresAt }))
+    await cluster.run(1000)
+    if (how === 'cut off') await cutOff(cluster, first)
+    clock.wallSkewMs += yearMs
+    await cluster.restart(first)
+    await cluster.run(how === 'as the only server' ? 500_000 : 700_000)
+    expect(new Set(stored(cluster))).toEqual(new Set(['v']))
+  }
+)
+
+test('the only server deletes what expired before its start, once its clock has stood for ten minutes', async () => {
+  const cluster = await clusterOf(1)
+  const expiresAt = cluster.peer(ada).clock.wallMs() + 60_000
+  await cluster.ask(ada, peer => peer.put('key', null, 'v', { expiresAt }))
+  cluster.crash(ada)
+  await cluster.run(70_000)
+  cluster.start(ada)
+  await cluster.run(640_000)
+  expect(stored(cluster)).toEqual([''])
+})
+
+test('one of two servers that started with a slow clock holds up no expiry once it is set', async () => {
+  const cluster = await clusterOf(2)
+  const [first, second] = cluster.owners('key') as [PeerId, PeerId]
+  cluster.peer(second).clock.wallSkewMs -= yearMs
+  await cluster.restart(second)
+  await cluster.settle()
+  cluster.peer(second).clock.wallSkewMs = 0
+  const expiresAt = cluster.peer(first).clock.wallMs() + 10_000
+  await cluster.ask(second, peer => peer.put('key', null, 'v', { expiresAt }))
+  await cluster.run(20_000)
+  expect(stored(cluster)).toEqual(['', ''])
+})
+
 test('a value that expires while all owners are down is deleted after their start', async () => {
   const { cluster, expiresAt, write } = await start()
   await write('v', expiresAt)
