@@ -24,11 +24,15 @@ interface Doubt {
   /** Set while the row waits for the feed to show that write. */
   cancelWait: (() => void) | undefined
   isWriting: boolean
+  /** True if the last write has failed, and not by an outage. Nobody waits for such a row. */
+  isRefused: boolean
 }
 
 const writesAtOnce = 32
 /** A row that is still wrong after so many writes does not merely wait for a slow feed. */
 const writesBeforeAlarm = 4
+/** The errors that a row brings with it, so that no later write of it can succeed. */
+const faultsOfRow = /^ERR_(?:VALUE|KEY)_/
 const backoff = { firstMs: 2000, longestMs: 60_000 }
 
 export class Deriver<Source, Value, Group> implements Derivation {
@@ -171,7 +175,7 @@ export class Deriver<Source, Value, Group> implements Derivation {
   #doubt(group: string, id: string): void {
     const name = JSON.stringify([group, id])
     const fresh = { written: undefined, writes: 0, cancelWait: undefined, isWriting: false }
-    const doubt = this.#doubts.get(name) ?? { group, id, ...fresh }
+    const doubt = this.#doubts.get(name) ?? { group, id, ...fresh, isRefused: false }
     this.#doubts.set(name, doubt)
     this.#due.add(doubt)
   }
@@ -188,7 +192,8 @@ export class Deriver<Source, Value, Group> implements Derivation {
       this.#due.delete(doubt)
       if (!doubt.isWriting) this.#look(doubt)
     }
-    if (this.#settled === undefined || this.#doubts.size > 0) return
+    if (this.#settled === undefined) return
+    for (const { isRefused } of this.#doubts.values()) if (!isRefused) return
     if (!this.#copies().every(({ isCurrent }) => isCurrent)) return
     this.#settled.resolve()
     this.#settled = undefined
@@ -198,7 +203,9 @@ export class Deriver<Source, Value, Group> implements Derivation {
     const { group, id } = doubt
     const name = JSON.stringify([group, id])
     if (this.#doubts.get(name) !== doubt) return
-    const copies = [...this.#targets.copiesOf(group), ...this.#sourceCopiesOf(id)]
+    const [from] = this.#sourceOf(id) ?? []
+    const sources = from === undefined ? [] : this.#sources.copiesOf(from)
+    const copies = [...this.#targets.copiesOf(group), ...sources]
     const lagging = copies.find(({ isCurrent }) => !isCurrent)
     if (lagging !== undefined)
       return void this.#blocked.set(lagging, (this.#blocked.get(lagging) ?? new Set()).add(doubt))
@@ -212,7 +219,8 @@ export class Deriver<Source, Value, Group> implements Derivation {
     if (isRight) return void this.#doubts.delete(name)
     doubt.writes = isRepeated ? doubt.writes + 1 : 1
     doubt.written = wanted
-    if (doubt.writes === writesBeforeAlarm)
+    doubt.isRefused &&= isRepeated
+    if (doubt.writes === writesBeforeAlarm && !doubt.isRefused)
       this.#parts.failed(unsteady(this.#targets.listOf(group)))
     const writing = this.#write(doubt, held === unreadable, wanted).then(() => {
       this.#writing.delete(writing)
@@ -222,12 +230,13 @@ export class Deriver<Source, Value, Group> implements Derivation {
   }
 
   /** The id of a row names its source. One that names none is nobody's row, and is deleted. */
-  #sourceCopiesOf(id: string): readonly ListCopy<unknown>[] {
-    if (this.#options.fromGroups === undefined) return this.#sources.copiesOf(ownList)
+  #sourceOf(id: string): readonly [group: string, id: string] | undefined {
+    if (this.#options.fromGroups === undefined) return [ownList, id]
+    const at = id.indexOf(':')
     try {
-      return this.#sources.copiesOf(decodeURIComponent(id.slice(0, Math.max(id.indexOf(':'), 0))))
+      return [decodeURIComponent(id.slice(0, Math.max(at, 0))), id.slice(at + 1)]
     } catch {
-      return []
+      return undefined
     }
   }
 
@@ -239,9 +248,11 @@ export class Deriver<Source, Value, Group> implements Derivation {
     try {
       if (value === undefined || isUnreadable)
         await this.#peer.delete([list.list, doubt.id], null, { force: true })
-      if (value !== undefined) await list.update(doubt.id, () => value)
+      if (value !== undefined) await this.#put(doubt, value)
+      doubt.isRefused = false
     } catch (error) {
-      if (!signal.aborted && !(isStoreError(error) && error.retryable)) this.#parts.failed(error)
+      if (!signal.aborted && !(isStoreError(error) && error.retryable))
+        await this.#refused(doubt, value, error)
     }
     doubt.isWriting = false
     if (signal.aborted) return
@@ -251,6 +262,60 @@ export class Deriver<Source, Value, Group> implements Derivation {
       this.#work()
     })
     this.#due.add(doubt)
+  }
+
+  /**
+   * A row may read back differently, as a set does that was given out of order. If a repeated write
+   * leaves it as it was, that is the row from now on.
+   */
+  async #put(doubt: Doubt, value: Value): Promise<void> {
+    const list = this.#targets.listOf(doubt.group)
+    let before: Value | undefined
+    const { dot } = await list.update(doubt.id, old => ((before = old), value))
+    if (doubt.writes === 1) return
+    const { value: after, error } = await list.get(doubt.id)
+    const { siblings } = await this.#peer.get([list.list, doubt.id])
+    const isOwn = siblings.length > 0 && siblings.every(sibling => sibling.dot === dot)
+    if (isOwn && error !== undefined) throw error
+    if (!isOwn || isSameValue(after, value) || !isSameValue(after, before)) return
+    const cause = new StoreError('ERR_CONFLICT', 'It reads back differently, and stays so.')
+    this.#report(doubt, cause)
+    this.#want(doubt, value, after)
+  }
+
+  /** The old row goes, because it may show what its source no longer has. */
+  async #refused(doubt: Doubt, value: Value | undefined, error: unknown): Promise<void> {
+    if (!doubt.isRefused) this.#report(doubt, error)
+    if (value !== undefined) {
+      if (!isStoreError(error) || faultsOfRow.test(error.code))
+        return this.#want(doubt, value, undefined)
+      const key = [this.#targets.listOf(doubt.group).list, doubt.id] as const
+      // The next attempt comes here again.
+      await this.#peer.delete(key, null, { force: true }).catch(() => undefined)
+    }
+    doubt.isRefused = true
+  }
+
+  /** Replaces what `rows` has given, until the source changes. */
+  #want({ group, id }: Doubt, given: Value, instead: Value | undefined): void {
+    const wanted = this.#wanted.get(group)
+    if (wanted === undefined || wanted.get(id) !== given) return
+    if (instead === undefined) wanted.delete(id)
+    else wanted.set(id, instead)
+  }
+
+  #report({ group, id }: Doubt, cause: unknown): void {
+    const [from, sourceId] = this.#sourceOf(id) ?? [ownList, id]
+    const source = { list: this.#sources.listOf(from).list, id: sourceId }
+    const { list } = this.#targets.listOf(group)
+    const message =
+      `The source ${JSON.stringify(source.id)} of ${JSON.stringify(source.list)} has a row that ` +
+      `${JSON.stringify(list)} does not take: ${cause instanceof Error ? cause.message : String(cause)}`
+    const known = isStoreError(cause) ? cause : undefined
+    const details = { ...known?.details, source, list }
+    this.#parts.failed(
+      new StoreError(known?.code ?? 'ERR_VALUE_NOT_SERIALIZABLE', message, { details, cause })
+    )
   }
 }
 
@@ -262,7 +327,7 @@ function unsteady({ list }: { readonly list: string }): StoreError {
   return new StoreError(
     'ERR_CONFLICT',
     `A row of ${JSON.stringify(list)} is still wrong after several writes. Unless the servers ` +
-      'are away, another version of rows writes it too, or its data type reads it differently.'
+      'are away, another version of rows writes it too.'
   )
 }
 

@@ -1,4 +1,5 @@
 /** A list in memory, which its feed keeps up to date. */
+import { isStoreError } from '../../core/errors.ts'
 import type { CollectionChanges } from '../../store/api/changes.ts'
 import type { Collection } from '../../store/api/collections.ts'
 import { pause, type Surroundings } from '../../support/surroundings.ts'
@@ -54,6 +55,13 @@ export class ListCopy<Value> {
         }
       } catch (error) {
         if (!isOver()) this.#parts.failed(error)
+        // No list can have such a name, so it is empty for good.
+        if (!isOver() && isStoreError(error) && error.code.startsWith('ERR_KEY_')) {
+          // The first attempt fails within the constructor, before the copy is known.
+          await Promise.resolve()
+          this.isCurrent = !this.isStopped
+          return this.#onPage([])
+        }
       }
       if (isOver()) return
       this.isCurrent = false

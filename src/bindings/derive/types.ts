@@ -12,7 +12,10 @@ export interface DerivedRow<Value> {
 }
 
 /** The calls that `derive` makes of a collection of either kind. */
-export interface Lists<Value> extends Pick<Collection<Value>, 'list' | 'changes' | 'update'> {
+export interface Lists<Value> extends Pick<
+  Collection<Value>,
+  'list' | 'changes' | 'get' | 'update'
+> {
   in(group: string): Lists<Value>
 }
 
@@ -44,6 +47,7 @@ export interface DeriveOptions<Source, Value, Group = undefined> {
   ) => readonly DerivedRow<NoInfer<Value>>[]
   /**
    * Gets what `rows` throws, and each entry or write that fails. A source that fails has no rows.
+   * The error for a row that cannot be written names its source in `details.source`.
    * @default it is written to the console
    */
   readonly onError?: ((error: unknown) => void) | undefined
@@ -53,7 +57,7 @@ export interface DeriveOptions<Source, Value, Group = undefined> {
 export interface Derivation {
   /**
    * Resolves when the derived lists agree with the sources as far as this peer has heard of them,
-   * and all its feeds are current. Rejects with `ERR_CLOSED` if the derivation ends first.
+   * and all its feeds are current. It waits for no row that cannot be written. Rejects with `ERR_CLOSED` if the derivation ends first.
    *
    * @example await derivation.settled()
    */

@@ -1,7 +1,8 @@
 /** Derived lists on one server. `test/simulated/rules/` has several back ends and faults. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { z } from 'zod'
 import { derive } from '../../../src/entry/derive.ts'
-import { flag, json, record, register, text } from '../../../src/entry/public.ts'
+import { flag, json, record, register, set, text } from '../../../src/entry/public.ts'
 import { testCluster, type TestCluster } from '../../../src/entry/testing.ts'
 import { patienceMs } from '../../setup/patience.ts'
 
@@ -112,6 +113,49 @@ test('a source for which rows throws has no rows, and the others go on', async (
   await cards.put('tea', { title: 'Tea', owner: 'ada' })
   await shows('ada', 'Tea')
   expect(errors).toMatchObject([{ message: 'a bad title' }])
+})
+
+test('a row that cannot be written takes the old one away, names its source, and is not waited for', async () => {
+  const { server } = testing
+  const from = server.collection('offers', { of: text() })
+  const into = server.collection('public', { of: text(), schema: z.string().max(10) })
+  await from.in('town').put('bike', '555 0100')
+  await from.in('town').put('long', 'Too long from the start')
+  const errors: unknown[] = []
+  const onError = (error: unknown): unknown => errors.push(error)
+  const rows = (value: string) => [{ value }]
+  const derivation = derive(server, { from, fromGroups: ['town'], into, rows, onError })
+  await derivation.settled()
+  expect(await into.keys()).toEqual(['town:bike'])
+  await from.in('town').put('bike', 'Please write to me')
+  await expect.poll(() => into.keys(), patient).toEqual([])
+  await from.in('town').put('long', 'Short')
+  await expect.poll(() => into.keys(), patient).toEqual(['town:long'])
+  expect(errors).toMatchObject(
+    ['long', 'bike'].map(id => ({
+      code: 'ERR_VALUE_TYPE',
+      details: { source: { list: 'offers:town', id }, list: 'public' }
+    }))
+  )
+})
+
+test('a row that reads back differently stays, and is reported once', async () => {
+  const { server } = testing
+  const from = server.collection('posts', { of: text() })
+  const into = server.collection('tags', { of: set() })
+  await from.put('post', 'tea milk tea')
+  const errors: unknown[] = []
+  const rows = (words: string) => [{ value: words.split(' ') }]
+  await derive(server, { from, into, rows, onError: error => errors.push(error) }).settled()
+  expect((await into.get('post')).value).toEqual(['milk', 'tea'])
+  expect(errors).toMatchObject([{ details: { source: { id: 'post' } } }])
+})
+
+test('a group whose name is too long for a list holds nobody up', async () => {
+  const { boards, derivation, errors } = await boardApp()
+  await boards.put(':'.repeat(700), ['ada'])
+  await expect.poll(() => errors.length, patient).toBe(1)
+  await derivation.settled()
 })
 
 test('without groups a row has the id of its source, and a second start writes nothing', async () => {
