@@ -112,6 +112,11 @@ export const timeoutMsMax = 600_000
 export const jsonDepthMax = 64
 /** Rounds in which others may outbid a call of `agree`. It then fails with `ERR_CONFLICT`. */
 export const agreeRoundsMax = 16
+/**
+ * Peers whose last call of `agree` a key remembers. A call that so many others overtake between two
+ * of its rounds fails with `ERR_CONFLICT`.
+ */
+export const agreeLineageMax = 64
 /** Calls of `agree` that wait for one key in one peer. The next fails with `ERR_OVERLOADED`. */
 export const agreeCallsMax = 4096
 /**

@@ -87,7 +87,8 @@ export class ActionRun {
     const { read, write } = majorityOf(peer)
     let own: Decision | undefined
     const decision = await this.#proposer.propose(
-      async (agreed, rounds) => agreed ?? (own ??= await this.#decide(attempts, rounds))
+      async (agreed, { ballot: [rounds] }) =>
+        agreed ?? (own ??= await this.#decide(attempts, rounds))
     )
     const answerKey = [answersList(this.#sender.name), this.action.id] as const
     // A changed page can send an action again when its entries have long forgotten its steps.

@@ -2,7 +2,7 @@
  * The public call `agree`. Calls of one peer for one key would only outbid each other, so those
  * that wait share the next proposal, and their functions run in the order of the calls.
  */
-import { toMapKey } from '../../core/bytes/bytes.ts'
+import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { agreeCallsMax } from '../../core/limits.ts'
 import type { Json } from '../../store/api/json.ts'
@@ -13,6 +13,7 @@ import { keyBytes, mustFit } from '../../support/key-input.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { realSurroundings, type Surroundings } from '../../support/surroundings.ts'
 import { kindOf } from '../../support/text.ts'
+import { includes, type Ballot, type Lineage } from './ballots.ts'
 import { Proposer } from './paxos.ts'
 
 /** Options of {@link agree}. */
@@ -29,16 +30,24 @@ interface Call {
   readonly settle: (outcome: Outcome) => void
 }
 
+type Outcomes = ReadonlyMap<Call, Outcome>
+
+/** A round that has changed the value, and may have been accepted although it was outbid. */
+interface Proposal {
+  readonly ballot: Ballot
+  readonly outcomes: Outcomes
+}
+
 /** The calls that wait for the next proposal, by peer and key. */
 const waitingCalls = new WeakMap<Peer, Map<string, Call[]>>()
 const codec = json<unknown>()
-/** More than the ballots take. */
+/** More than the two ballots take. */
 const stateBytes = 128
 
 /**
  * Changes the JSON value of a key, and returns the result. All calls for one key take effect in one
- * order, whichever peer makes them. `change` may run several times, and may get its own earlier
- * result. Its `undefined` frees the key, which nothing but `agree` may write.
+ * order, whichever peer makes them. A call that resolves has taken effect once. `change` may run
+ * several times, and one of its results counts. Its `undefined` frees the key, which nothing but `agree` may write.
  *
  * @throws `ERR_READ_QUORUM` or `ERR_WRITE_QUORUM` without a majority of the key's owners,
  * `ERR_NOT_DURABLE` if one of them is a tab, `ERR_CONFLICT` if others go on outbidding it. With the
@@ -98,28 +107,54 @@ export async function agreeIn<Value>(
 }
 
 async function proposeFor(calls: readonly Call[], proposer: Proposer<unknown>): Promise<void> {
-  const outcomes = new Map<Call, Outcome>()
+  const proposals: Proposal[] = []
+  let outcomes: Outcomes = new Map()
   try {
-    await proposer.propose(old => {
-      let held = encoded(old)
-      for (const call of calls) {
-        if (call.signal?.aborted === true) continue
-        try {
-          // Each function gets a copy, so that it cannot change what an earlier call returns.
-          const value = call.change(held && codec.decode(held))
-          held = encoded(value)
-          outcomes.set(call, { value })
-        } catch (error) {
-          outcomes.set(call, { error })
-        }
-      }
-      return held && codec.decode(held)
+    await proposer.propose((old, { ballot, lineage }) => {
+      // A value that has this change may be at one owner only, so it is still proposed, as it is.
+      const earlier = takenOf(proposals, lineage)
+      const next = earlier === undefined ? changed(old, calls) : { ...earlier, value: old }
+      outcomes = next.outcomes
+      if (next.value !== old || earlier !== undefined) proposals.push({ ballot, outcomes })
+      return next.value
     })
     for (const [{ settle }, outcome] of outcomes) settle(outcome)
   } catch (cause) {
     const error = isStoreError(cause) ? withOutcome(cause, proposer.hasProposed) : cause
     for (const { settle } of calls) settle({ error })
   }
+}
+
+/** The proposal that has gone into the value with this lineage, if any has. */
+function takenOf(proposals: readonly Proposal[], lineage: Lineage): Proposal | undefined {
+  const taken = proposals.find(({ ballot }) => includes(lineage, ballot) === true)
+  if (taken !== undefined || proposals.every(({ ballot }) => includes(lineage, ballot) === false))
+    return taken
+  throw new StoreError(
+    'ERR_CONFLICT',
+    'Others have changed the key, and it no longer tells whether this call has taken effect. ' +
+      'Read the value before you try again.'
+  )
+}
+
+/** Runs the functions of the calls in turn. The value is `old` itself if they have left it. */
+function changed(old: unknown, calls: readonly Call[]): { value: unknown; outcomes: Outcomes } {
+  const outcomes = new Map<Call, Outcome>()
+  const before = encoded(old)
+  let held = before
+  for (const call of calls) {
+    if (call.signal?.aborted === true) continue
+    try {
+      // Each function gets a copy, so that it cannot change what an earlier call returns.
+      const value = call.change(held && codec.decode(held))
+      held = encoded(value)
+      outcomes.set(call, { value })
+    } catch (error) {
+      outcomes.set(call, { error })
+    }
+  }
+  const isSame = held && before ? equalBytes(held, before) : held === before
+  return { value: isSame ? old : held && codec.decode(held), outcomes }
 }
 
 /** Throws for a value that would fail the proposal, and with it the other calls. */

@@ -4,22 +4,29 @@
  * proposers that do so, at least one sees the other's write, and the lower ballot gives way.
  *
  * The key holds the highest promised ballot, the highest accepted ballot, and the value of the
- * latter. Siblings merge by keeping the highest of each.
+ * latter, with its lineage (`ballots.ts`). Siblings merge by keeping the highest of each.
  */
 import { toHex } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
-import { agreeRoundsMax } from '../../core/limits.ts'
+import { agreeRoundsMax, valueBytesMax } from '../../core/limits.ts'
 import type { Context, KeyInput } from '../../store/api/keys.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { json } from '../../store/collections/json-codec.ts'
 import { backoffMs, pause, type Surroundings } from '../../support/surroundings.ts'
-
-type Ballot = readonly [round: number, tieBreaker: string]
+import { authorBytes, compare, continued, isBallot, type Ballot, type Lineage } from './ballots.ts'
 
 interface State {
   readonly promised: Ballot
   readonly accepted: Ballot
   readonly value?: unknown
+  /** A back end of 0.3.0 reads past it, and leaves it out of what it writes. */
+  readonly lineage?: Lineage | undefined
+}
+
+/** What a proposer knows beside the value. A ballot's round counts those of all proposers. */
+export interface Round {
+  readonly ballot: Ballot
+  readonly lineage: Lineage
 }
 
 interface Reading {
@@ -41,6 +48,7 @@ export interface ProposerParts {
 
 const empty: State = { promised: [0, ''], accepted: [0, ''] }
 const codec = json<unknown>()
+const authors = new WeakMap<Peer, string>()
 const backoff = { firstMs: 20, longestMs: 2000 }
 
 export function majorityOf(peer: Peer): Majority {
@@ -71,11 +79,11 @@ export class Proposer<Value> {
   }
 
   /**
-   * Calls `change` in each round, and returns the result that has been agreed. `rounds` counts
-   * those of all proposers for this key.
+   * Calls `change` in each round, and returns the result that has been agreed. `change` may get
+   * its own earlier result.
    */
   async propose<Next extends Value | undefined>(
-    change: (value: Value | undefined, rounds: number) => Next | Promise<Next>
+    change: (value: Value | undefined, round: Round) => Next | Promise<Next>
   ): Promise<Next> {
     const { surroundings, signal } = this.#parts
     for (let round = 1; round <= agreeRoundsMax; round++) {
@@ -83,10 +91,11 @@ export class Proposer<Value> {
       const prepared = await (this.#prepared ?? this.#prepare())
       this.#prepared = undefined
       if (prepared === undefined) continue
-      const { promised: ballot, value: old } = prepared.state
-      const value = await change(old as Value | undefined, ballot[0])
+      const { promised: ballot, accepted, value: old, lineage = [accepted] } = prepared.state
+      const value = await change(old as Value | undefined, { ballot, lineage })
       this.hasProposed = true
-      if (await this.#stands({ promised: ballot, accepted: ballot, value }, prepared.context))
+      const state = { promised: ballot, accepted: ballot, value }
+      if (await this.#stands({ ...state, lineage: continued(lineage, ballot) }, prepared.context))
         return value
     }
     throw new StoreError(
@@ -98,7 +107,10 @@ export class Proposer<Value> {
 
   async #prepare(): Promise<Reading | undefined> {
     const { state, context } = await this.#read()
-    const tieBreaker = toHex(this.#parts.surroundings.randomBytes(8))
+    const { peer, surroundings } = this.#parts
+    const author = authors.get(peer) ?? toHex(surroundings.randomBytes(authorBytes))
+    authors.set(peer, author)
+    const tieBreaker = author + toHex(surroundings.randomBytes(6))
     return this.#stands({ ...state, promised: [state.promised[0] + 1, tieBreaker] }, context)
   }
 
@@ -106,7 +118,9 @@ export class Proposer<Value> {
   async #stands(state: State, context: Context): Promise<Reading | undefined> {
     const { peer, signal } = this.#parts
     const options = { ...majorityOf(peer).write, expiresAt: this.#expiresAt, signal }
-    await peer.put(this.#key, context, codec.encode(state), options)
+    let bytes = codec.encode(state)
+    if (bytes.length > valueBytesMax) bytes = codec.encode({ ...state, lineage: undefined })
+    await peer.put(this.#key, context, bytes, options)
     const reading = await this.#read()
     return compare(reading.state.promised, state.promised) === 0 ? reading : undefined
   }
@@ -141,16 +155,9 @@ function stateIn(bytes: Uint8Array): State {
   )
 }
 
-function isBallot(part: unknown): part is Ballot {
-  return Array.isArray(part) && Number.isSafeInteger(part[0]) && typeof part[1] === 'string'
-}
-
-function compare(a: Ballot, b: Ballot): number {
-  return a[0] - b[0] || Number(a[1] > b[1]) - Number(a[1] < b[1])
-}
-
 function merged(a: State, b: State): State {
-  const { accepted, value } = compare(b.accepted, a.accepted) > 0 ? b : a
+  const order = compare(b.accepted, a.accepted) || Number(a.lineage === undefined)
+  const { accepted, value, lineage } = order > 0 ? b : a
   const { promised } = compare(b.promised, a.promised) > 0 ? b : a
-  return { promised, accepted, value }
+  return { promised, accepted, value, lineage }
 }

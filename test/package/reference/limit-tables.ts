@@ -59,6 +59,7 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
     'actionTurnsOfUserMax',
     'claimBytesMax',
     'agreeRoundsMax',
+    'agreeLineageMax',
     'agreeCallsMax'
   ],
   'The cluster': [

@@ -15,6 +15,30 @@ export const ruleBugs: readonly PlantedBug[] = [
     foundBy
   },
   {
+    name: 'agree-forgets-its-own-proposal',
+    breaks: 'a call of agree takes effect twice',
+    file: 'bindings/agree/agree.ts',
+    find: 'takenOf(proposals, lineage)\n',
+    replace: 'takenOf([], lineage)\n',
+    foundBy
+  },
+  {
+    name: 'one-clock-expires',
+    breaks: 'a server with a wrong date deletes values that have not expired',
+    file: 'protocol/membership/server-clocks.ts',
+    find: 'leadMs < toleranceMs ? wallMs : wallMs - leadMs',
+    replace: 'wallMs + 0 * leadMs',
+    foundBy: 'simulated/scenarios/expiry.test.ts'
+  },
+  {
+    name: 'refused-row-keeps-the-old-one',
+    breaks: 'a derived list goes on showing what its source no longer has',
+    file: 'bindings/derive/deriver.ts',
+    find: 'if (instead === undefined) wanted.delete(id)',
+    replace: 'if (instead === undefined) return',
+    foundBy
+  },
+  {
     name: 'agree-counts-fallbacks',
     breaks: 'both sides of a partition agree on a value of their own',
     file: 'bindings/agree/paxos.ts',

@@ -228,7 +228,7 @@ test('a back end stops in the middle of an action while no server answers, and a
   expect([await isAnswered(), await sum()]).toEqual([true, 1])
 })
 
-test('eight back ends that keep asking for numbers all get them, and none twice', async () => {
+test('eight back ends that keep asking for numbers all get them, and none is skipped', async () => {
   const { stage, cluster, serve } = await staged()
   const backEnds = Array.from({ length: 8 }, () => serve(adding))
   await cluster.run(5000)
@@ -242,7 +242,7 @@ test('eight back ends that keep asking for numbers all get them, and none twice'
       })
     )
   )
-  expect(new Set(numbers).size).toBe(64)
+  expect(numbers.toSorted((a, b) => a - b)).toEqual(Array.from({ length: 64 }, (_, at) => at + 1))
 })
 
 test('an action whose decide crashes each back end is refused, and the next one runs', async () => {

@@ -20,6 +20,8 @@ import { Faults } from '../../../src/simulation/faults/faults.ts'
 import {
   answersList,
   begunList,
+  claimKey,
+  decisionKey,
   inboxGroupOf,
   inboxList,
   senderOf
@@ -27,7 +29,10 @@ import {
 import { pause } from '../../../src/support/surroundings.ts'
 import { Seat } from './seat.ts'
 import { Stage, type Process } from './stage.ts'
+import { ThinnedKeys, type Key } from './thinned-keys.ts'
 
+/** The name under which the counts have the seeds that needed the excuse. */
+export const excuse = 'excused because a write that one owner had missed was lost with a disk'
 const users = ['ann', 'bob', 'eve']
 const steps = 60
 const strict = { r: 2, sloppy: false } as const
@@ -41,7 +46,9 @@ const totalsOf = (peer: Peer) => peer.collection('totals', { of: counter() })
 const boardsOf = (peer: Peer) => peer.collection('boards', { of: register<readonly string[]>([]) })
 const cardsOf = (peer: Peer) =>
   peer.collection('cards', { of: record({ title: text(), owner: text() }) })
-const mineOf = (peer: Peer) => peer.collection('mine', { of: text() })
+/** One title in ten is too long for a row. */
+const rowSchema = z.string().max('title 999'.length)
+const mineOf = (peer: Peer) => peer.collection('mine', { of: text(), schema: rowSchema })
 
 /** An action, and all that was seen of it. */
 interface Sent {
@@ -88,6 +95,8 @@ class RulesRun {
   readonly #stage: Stage
   readonly #random: Prng
   readonly #problems = new Set<string>()
+  readonly #thinned: ThinnedKeys
+  readonly #excused = new Set<string>()
   readonly #seat = new Seat(this.#problems)
   readonly #sent = new Map<string, Sent>()
   readonly #devices: Device[] = []
@@ -111,11 +120,13 @@ class RulesRun {
       tailMs: 3000
     }
     this.#stage = new Stage({ seed: `rules ${seed}`, partitions: 8, network })
+    this.#thinned = new ThinnedKeys(this.#stage.cluster)
   }
 
   async play(): Promise<Outcome> {
     const { cluster } = this.#stage
     cluster.observer = {
+      becameDurable: this.#thinned.becameDurable,
       threw: (peer, error) => this.#problems.add(`BROKE: ${peer}: ${String(error)}`)
     }
     await this.#stage.addServers(3 + this.#random.below(2))
@@ -151,7 +162,8 @@ class RulesRun {
       accepted: sent.filter(({ plans }) => plans.size > 0).length,
       cancelled: this.#seat.cancellations,
       agreed: this.#logs.length,
-      ...faults.counts
+      ...faults.counts,
+      [excuse]: Math.min(this.#excused.size, 1)
     }
     return { problems: [...this.#problems, ...late], counts }
   }
@@ -298,7 +310,7 @@ class RulesRun {
       ])
       for (const token of shown)
         if (!now.has(token) && counts.snapshot().isKnown)
-          this.#problems.add(`FLICKER: ${token} has left the screen`)
+          this.#report(this.#problems, `FLICKER: ${token} has left the screen`, [['counts', token]])
       for (const { input } of waiting)
         if (this.#sent.get(tokenOf(input))?.isStored === true) shown.add(tokenOf(input))
     }
@@ -341,16 +353,20 @@ class RulesRun {
     }
   }
 
-  /** All results are beginnings of one list, and each has those that were returned before it. */
+  /**
+   * All results are beginnings of one list, and each has those that were returned before it. The
+   * function appends whatever the list has, so a call that took effect twice is in it twice.
+   */
   #agree(process: Process | undefined): void {
     if (process === undefined) return
     const [own, before] = [++this.#calls, Math.max(0, ...this.#logs.map(({ length }) => length))]
-    const append = (log: readonly number[] = []) => (log.includes(own) ? log : [...log, own])
+    const append = (log: readonly number[] = []) => [...log, own]
     const check = (log: readonly number[]): void => {
       const fits = (other: readonly number[]): boolean =>
         other.slice(0, log.length).every((each, at) => each === log[at])
       if (!this.#logs.every(fits) || log.indexOf(own) < before)
-        this.#problems.add(`DISAGREED: call ${own} of agree got ${log.join()}`)
+        this.#report(this.#problems, `DISAGREED: call ${own} of agree got ${log.join()}`, ['log'])
+      if (new Set(log).size < log.length) this.#problems.add(`AGREED TWICE: ${log.join()}`)
       this.#logs.push(log)
     }
     unawaited(agreeIn(process.surroundings, process.peer, 'log', append).then(check))
@@ -361,7 +377,7 @@ class RulesRun {
     if (process === undefined) return
     const cards = cardsOf(process.peer).in(this.#pick(['home', 'work']))
     const id = this.#pick(['a', 'b'])
-    const card = { title: `title ${this.#random.below(1000)}`, owner: this.#pick(users) }
+    const card = { title: `title ${this.#random.below(1111)}`, owner: this.#pick(users) }
     unawaited(this.#random.below(5) === 0 ? cards.delete(id) : cards.put(id, card))
   }
 
@@ -373,8 +389,15 @@ class RulesRun {
   }
 
   async #checkActions(peer: Peer): Promise<readonly string[]> {
-    const problems: string[] = []
-    const expect = (holds: boolean, problem: string): unknown => holds || problems.push(problem)
+    const problems = new Set<string>()
+    /** The keys whose loss would explain a problem of what is being checked. */
+    let keys: readonly Key[] = []
+    const expect = (holds: boolean, problem: string): unknown =>
+      holds || this.#report(problems, problem, keys)
+    const decisionOf = ({ device, id }: Sent): Key =>
+      decisionKey(`${senderOf(device.user, device.name)}:${id}`)
+    /** An action that was decided twice also upsets the sums and the order that it is part of. */
+    const decidedTwice: Sent[] = []
     const counts = await valuesOf(countsOf(peer))
     const totals = await valuesOf(totalsOf(peer))
     const accepted: (Sent & Plan)[] = []
@@ -387,19 +410,25 @@ class RulesRun {
       )
       const answers = new Set([...told, ...stored])
       const isOwed = (sent.isStored && !device.isChanged) || plans.size > 0
+      keys = []
       expect(stored.length > 0 || !isOwed, `UNANSWERED: ${token}`)
+      keys = [decisionOf(sent)]
+      if (answers.size > 1 || plans.size > 1) decidedTwice.push(sent)
       expect(answers.size < 2, `TWO ANSWERS: ${token} has ${[...answers].join(' and ')}`)
       expect(plans.size < 2 && sent.mailKeys.size < 2, `TWO PLANS: ${token}`)
       if (answers.has('taken')) taken.add(sent.thing)
       const [plan] = [...plans].map(each => JSON.parse(each) as Plan)
       expect((plan !== undefined) === answers.has('accepted'), `WRONG ANSWER: ${token}`)
       expect(counts[token] === plan?.amount, `NOT ONCE: ${token} counts ${counts[token]}`)
+      keys = []
       expect((plan?.user ?? device.user) === device.user, `WRONG USER: ${token}`)
       if (plan !== undefined) accepted.push({ ...sent, ...plan })
     }
+    keys = decidedTwice.map(decisionOf)
     const sum = accepted.reduce((all, { amount }) => all + amount, 0)
     expect((totals['all'] ?? 0) === sum, `NOT ONCE: the total is ${totals['all']} and not ${sum}`)
     for (const { user, isChanged } of this.#devices) {
+      keys = decidedTwice.filter(({ device }) => device.user === user).map(decisionOf)
       const own = accepted.filter(each => each.user === user)
       expect((totals[user] ?? 0) === own.length, `NOT ONCE: ${user} counts ${totals[user]}`)
       // A `send` that has not resolved has promised no place.
@@ -408,12 +437,21 @@ class RulesRun {
       expect(isChanged || isInOrder, `OUT OF ORDER: ${user}: ${places.join()}`)
     }
     for (const thing of new Set([...this.#sent.values()].flatMap(sent => sent.thing ?? []))) {
+      const rivals = decidedTwice.filter(each => each.thing === thing)
+      keys = [claimKey(thing), ...rivals.map(decisionOf)]
       const { length: winners } = accepted.filter(each => each.thing === thing)
       expect(winners < 2, `TWO WINNERS: ${thing}`)
       expect(winners > 0 || !taken.has(thing), `NO WINNER: ${thing} was said to be taken`)
     }
+    keys = []
     expect((await peer.range(begunList, strict)).entries.length === 0, 'LEFT OVER: a copy')
-    return problems
+    return [...problems]
+  }
+
+  /** Adds a problem, unless one of the keys that it rests on has lost a write by two faults. */
+  #report(problems: Set<string>, problem: string, keys: readonly Key[]): void {
+    if (keys.some(key => this.#thinned.has(key))) this.#excused.add(problem)
+    else problems.add(problem)
   }
 
   #pick<Choice>(choices: readonly Choice[]): Choice {
@@ -430,7 +468,8 @@ async function checkRows(peer: Peer): Promise<readonly string[]> {
   for (const [board, members] of Object.entries(await valuesOf(boardsOf(peer))))
     for (const [id, card] of Object.entries(await valuesOf(cardsOf(peer).in(board))))
       for (const { group, value } of rowsOf(card, members))
-        Object.assign(wanted.get(group) ?? {}, { [`${board}:${id}`]: value })
+        if (rowSchema.safeParse(value).success)
+          Object.assign(wanted.get(group) ?? {}, { [`${board}:${id}`]: value })
   const problems: string[] = []
   for (const [user, rows] of wanted) {
     const held = await valuesOf(mineOf(peer).in(user))

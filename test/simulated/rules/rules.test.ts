@@ -8,6 +8,7 @@ import type { PeerId } from '../../../src/core/identifiers.ts'
 import { sample } from '../../setup/sample.ts'
 import { runRules } from './rules-run.ts'
 import { Stage, type Process } from './stage.ts'
+import { ThinnedKeys } from './thinned-keys.ts'
 
 test.each(Array.from({ length: sample(24) }, (_, index) => index + 1))(
   'actions, agree and derived lists keep their promises under faults: seed %i',
@@ -17,6 +18,25 @@ test.each(Array.from({ length: sample(24) }, (_, index) => index + 1))(
     expect(counts['accepted']).toBeGreaterThan(0)
   }
 )
+
+test.each([
+  { isMissed: true, isLost: true },
+  { isMissed: true, isLost: false },
+  { isMissed: false, isLost: true }
+])('the excuse needs both of its faults: %o', async ({ isMissed, isLost }) => {
+  const stage = new Stage({ partitions: 8 })
+  const { cluster } = stage
+  const thinned = new ThinnedKeys(cluster)
+  cluster.observer = { becameDurable: thinned.becameDurable }
+  const [first, second, third] = (await stage.addServers(3)) as [PeerId, PeerId, PeerId]
+  await cluster.ask(first, peer => peer.put('other', null, 'v', { w: 3 }))
+  if (isMissed) cluster.crash(third)
+  await cluster.ask(first, peer => peer.put('key', null, 'v'))
+  await cluster.run(1000)
+  cluster.crash(second)
+  if (isLost) cluster.peer(second).storage.wipe()
+  expect([thinned.has('key'), thinned.has('other')]).toEqual([isMissed && isLost, false])
+})
 
 async function staged(servers: number, program: (stage: Stage, process: Process) => unknown) {
   const stage = new Stage({ partitions: 8 })

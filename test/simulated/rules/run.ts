@@ -1,6 +1,6 @@
 /** `npm run long -- rules --seeds 1..1000`: many random runs of actions, `agree` and `derive`. */
 import { parseArgs } from 'node:util'
-import { runRules } from './rules-run.ts'
+import { excuse, runRules } from './rules-run.ts'
 
 const { values } = parseArgs({ options: { seeds: { type: 'string', default: '1..100' } } })
 const [first = 1, last = first] = values.seeds.split('..').map(Number)
@@ -11,8 +11,12 @@ for (let seed = first; seed <= last; seed++) {
   for (const [name, count] of Object.entries(counts))
     totals.set(name, (totals.get(name) ?? 0) + count)
   for (const problem of problems) console.log(`seed ${seed}: ${problem}`)
+  if (counts[excuse] === 1) console.log(`seed ${seed}: ${excuse}`)
   if (problems.length > 0) failed += 1
 }
+const excused = totals.get(excuse) ?? 0
+totals.delete(excuse)
 console.log([...totals].map(([name, count]) => `${name} ${count}`).join(', '))
+console.log(`${excused} seeds were ${excuse}`)
 console.log(`${last - first + 1 - failed} seeds passed, ${failed} failed`)
 process.exitCode = failed === 0 ? 0 : 1

@@ -1,5 +1,11 @@
 /** The calls of `agree` on one server. `test/simulated/rules/` has several back ends and faults. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import {
+  continued,
+  includes,
+  type Ballot,
+  type Lineage
+} from '../../../src/bindings/agree/ballots.ts'
 import { agree } from '../../../src/entry/agree.ts'
 import { testCluster, type TestCluster } from '../../../src/entry/testing.ts'
 
@@ -39,6 +45,31 @@ test('a function that throws, or gives no JSON, fails only its own call', async 
     { message: expect.stringContaining('must not be async') },
     { code: 'ERR_VALUE_TOO_LARGE' }
   ])
+})
+
+test('a key of 0.3.0 goes on, and keeps the fields that 0.3.0 reads', async () => {
+  const ballot = [7, 'a1b2c3d4e5f60718']
+  const state = JSON.stringify({ promised: ballot, accepted: ballot, value: 41 })
+  await testing.server.put('number', null, state)
+  expect(await agree<number>(testing.server, 'number', (last = 0) => last + 1)).toBe(42)
+  const [text = ''] = (await testing.server.get('number')).texts
+  const next = [8, expect.any(String)]
+  expect(JSON.parse(text)).toEqual({
+    promised: next,
+    accepted: next,
+    value: 42,
+    lineage: [ballot, next]
+  })
+})
+
+test('a lineage tells of a proposal only as far as it reaches back', () => {
+  const ballotOf = (round: number, author: number): Ballot => [round, `${author}`.padStart(12, '0')]
+  let lineage: Lineage = [ballotOf(0, 0), ballotOf(2, 1)]
+  for (let round = 4; round < 1000; round++) lineage = continued(lineage, ballotOf(round, 2))
+  const told = () => [ballotOf(2, 1), ballotOf(3, 3)].map(ballot => includes(lineage, ballot))
+  expect(told()).toEqual([true, false])
+  for (let round = 1000; round < 1100; round++) lineage = continued(lineage, ballotOf(round, round))
+  expect(told()).toEqual([undefined, undefined])
 })
 
 test('a key that a put has written is refused, and stays as it is', async () => {
