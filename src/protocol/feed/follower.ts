@@ -309,6 +309,8 @@ export class Follower extends Machine<FollowerParts> {
         const items = live.items.flatMap(({ key, record }) =>
           isWhole(record) ? [{ key, record }] : []
         )
+        // A page was lost, perhaps long ago. What a read brings now may lie beyond a hole.
+        if (live.after > version && isCurrent) yield* this.#hand({})
         if (live.state === undefined || live.after > version || items.length < live.items.length)
           return
         version = live.version

@@ -296,6 +296,9 @@ export class ListFollower implements WindowFeed {
     if (session !== this.#session) return
     const isWhole = this.#bringsWholeList(page, endsReset)
     if (isWhole) this.watched.follow(this.#all)
+    // While the feed was behind, a read may have ended the complete spans.
+    else if (page.isCurrent && !this.isLive)
+      for (const span of this.watched.followed) this.watched.follow(span)
     this.#followInterrupted(page)
     if (isInReset || isWhole) this.#hasPartOfDownload = !isWhole
     const agrees = this.#compareChecks()
