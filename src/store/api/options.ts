@@ -66,7 +66,11 @@ export interface PeerOptions {
    * @default 2, or N where N is less
    */
   readonly w?: number | undefined
-  /** Request timeout in milliseconds. @default 5000 */
+  /**
+   * Request timeout in milliseconds. On a device, a wait for the disk or for a turn counts from the
+   * last progress, unless the call names its own `timeoutMs`.
+   * @default 5000
+   */
   readonly timeoutMs?: number | undefined
   /**
    * Share of the ring relative to other peers; a peer with 0 holds no replicas and counts for no

@@ -56,6 +56,8 @@ export interface LoadOptions {
   readonly mayBeUnguarded?: boolean
   /** Is told how far a migration has got. @default none */
   readonly logger?: Logger
+  /** Called for each step of a migration. @default none */
+  readonly advanced?: (() => void) | undefined
 }
 
 export interface StorageState {
@@ -114,7 +116,8 @@ export async function loadStorageState(
     recordOf = decodeMember,
     issuers = [],
     mayBeUnguarded = true,
-    logger
+    logger,
+    advanced
   }: LoadOptions = {}
 ): Promise<StorageState> {
   const damagedRows: Uint8Array[] = []
@@ -129,7 +132,8 @@ export async function loadStorageState(
   await migrateFrom(format, storage, {
     description,
     checkCluster: stored => checkCluster(stored, configuration),
-    logger
+    logger,
+    advanced
   })
   const seed = await loadTwice(storage, seedKeys, made, remembered?.seed)
   const cluster = await loadTwice(storage, clusterKeys, made, remembered && description)

@@ -17,7 +17,9 @@ export interface QueuedCall {
   /** Memory held by the call. */
   readonly bytes: number
   readonly timeoutMs: number
-  /** Starts the call after `waitedMs` in the queue. */
+  /** True if its time counts from the last call that was served before its turn came. */
+  readonly isPatient?: boolean | undefined
+  /** Starts the call, which has used `waitedMs` of its time in the queue. */
   begin(waitedMs: number): void
   /** Refuses the call: it timed out, or the queue is full. */
   refuse(isLate: boolean): void
@@ -66,6 +68,7 @@ export class CallQueue {
   #atOnce = atFirst
   #isNewestNext = true
   #reducedMs = Number.NEGATIVE_INFINITY
+  #servedMs = Number.NEGATIVE_INFINITY
   /** Typical recent latency. */
   #usualMs = 0
   readonly #quickest = {
@@ -127,6 +130,7 @@ export class CallQueue {
     if (state === 'waiting') this.#waitingCount -= 1
     else {
       const nowMs = this.#clock.monotonicMs()
+      if (isServed) this.#servedMs = nowMs
       if (isServed && call.bytes <= callBytes) this.#learn(nowMs, call.kind, nowMs - sinceMs)
       this.#makeWay(place)
       this.#next(nowMs)
@@ -153,7 +157,7 @@ export class CallQueue {
   }
 
   #begin(place: Place, nowMs: number): void {
-    const waitedMs = nowMs - place.sinceMs
+    const waitedMs = this.#waitedMs(place, nowMs)
     place.state = 'begun'
     place.sinceMs = nowMs
     this.#waitingCount -= 1
@@ -167,11 +171,13 @@ export class CallQueue {
   }
 
   /** True for a call that has too little time left to be likely to finish. */
-  #isLate({ sinceMs, call }: Place, nowMs: number): boolean {
-    return (
-      nowMs > sinceMs &&
-      nowMs - sinceMs + Math.min(this.#usualMs, call.timeoutMs / 2) >= call.timeoutMs
-    )
+  #isLate(place: Place, nowMs: number): boolean {
+    const [waitedMs, { timeoutMs }] = [this.#waitedMs(place, nowMs), place.call]
+    return waitedMs > 0 && waitedMs + Math.min(this.#usualMs, timeoutMs / 2) >= timeoutMs
+  }
+
+  #waitedMs({ sinceMs, call }: Place, nowMs: number): number {
+    return nowMs - (call.isPatient === true ? Math.max(sinceMs, this.#servedMs) : sinceMs)
   }
 
   /** Refuses calls that have timed out. */

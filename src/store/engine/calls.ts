@@ -20,6 +20,20 @@ export interface CallSubject {
   /** Bytes of a write's key and value. */
   readonly bytes: number
   readonly timeoutMs: number
+  /** See {@link isPatient}. */
+  readonly isPatient?: boolean
+}
+
+/**
+ * True for a call that waits for its turn as long as those before it are served. On a slow phone the
+ * queue is long and nothing is wrong. A server sheds load instead, and a `timeoutMs` that the call
+ * names counts from the call.
+ */
+export function isPatient(
+  { durable }: { readonly durable: boolean },
+  { named }: { readonly named: readonly string[] }
+): boolean {
+  return !durable && !named.includes('timeoutMs')
 }
 
 /** Starts a call whose turn has come, `timeoutMs` before its caller gives up. */
@@ -37,6 +51,7 @@ class Waiting implements QueuedCall {
   readonly kind: QueuedCall['kind']
   readonly bytes: number
   readonly timeoutMs: number
+  readonly isPatient: boolean
   readonly request: CallSubject['request']
   readonly begin: QueuedCall['begin']
   readonly refuse: QueuedCall['refuse']
@@ -55,6 +70,7 @@ class Waiting implements QueuedCall {
     this.kind = subject.kind
     this.bytes = subject.bytes
     this.timeoutMs = subject.timeoutMs
+    this.isPatient = subject.isPatient === true
     this.request = subject.request
     this.begin = begin
     this.refuse = refuse
@@ -72,6 +88,8 @@ export interface CallsParts {
 }
 
 export class Calls {
+  /** When an operation last ended, or took a step. Only {@link idle} needs it, so it begins then. */
+  progressMs = Number.NEGATIVE_INFINITY
   readonly #waiting = new InFlightMap<number, Waiting>()
   readonly #idle: (() => void)[] = []
   readonly #parts: CallsParts
@@ -110,7 +128,13 @@ export class Calls {
     this.#operations += 1
   }
 
+  /** An operation has taken one of many steps. */
+  advanced(): void {
+    if (this.#idle.length > 0) this.progressMs = this.#parts.clock.monotonicMs()
+  }
+
   ended(): void {
+    this.advanced()
     this.#operations -= 1
     if (this.#operations === 0) for (const resolve of this.#idle.splice(0)) resolve()
   }

@@ -60,6 +60,8 @@ export class Caller {
 interface CallerHooks {
   /** A caller waits no longer, and relies on the entry to be sent. */
   accepted(entry: OutboxEntry): void
+  /** When the disk last made progress (`OutboxRows.progressMs`). */
+  progressMs(): number
   /** The outcome of a write that only this device has. */
   storedHere(caller: Caller): PutOutcome
   /** Neither the disk nor the network has taken the entry. */
@@ -91,6 +93,13 @@ export class Callers {
 
   of({ number }: OutboxEntry): readonly Caller[] {
     return this.#byEntry.get(number)?.filter(({ isAnswered }) => !isAnswered) ?? noCallers
+  }
+
+  /** True while a call waits for the disk. */
+  get awaitsRows(): boolean {
+    for (const callers of this.#byEntry.values())
+      if (callers.some(({ row, isAnswered }) => row === 'pending' && !isAnswered)) return true
+    return false
   }
 
   /** `request` is that of the entry, or of a write that it has replaced. */
@@ -204,10 +213,13 @@ export class Callers {
     const { clock, connectivity } = this.#parts
     const { row, options, connectionWaitMs } = caller
     const waitedMs = clock.monotonicMs() - caller.sinceMs
-    if (row === 'pending')
-      return waitedMs < options.timeoutMs
+    if (row === 'pending') {
+      // A caller that names its time means all of it, however well the disk is doing.
+      const progressMs = options.named.includes('timeoutMs') ? -Infinity : this.#hooks.progressMs()
+      return Math.min(waitedMs, clock.monotonicMs() - progressMs) < options.timeoutMs
         ? undefined
         : this.#rejectAndKeepWrite(caller, indeterminateError('ERR_IO', diskHangs, caller))
+    }
     // Without the disk, the network is the only hope, and gets all of the time.
     const storedWaitMs = options.until === 'saved here' ? 0 : options.timeoutMs / 2
     const isLate = waitedMs >= (row === 'stored' ? storedWaitMs : options.timeoutMs)

@@ -10,6 +10,7 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
 import { intactRows } from '../disk/intact-rows.ts'
+import { commitAllowanceMs } from '../runtime/progress.ts'
 import { inSteps, writesPerStep } from '../runtime/time-slice.ts'
 import { pause } from '../runtime/wait.ts'
 import { decodeEntry, encodeEntry, entryKey } from './entry-row.ts'
@@ -46,6 +47,8 @@ interface RowUpdate {
 }
 
 export class OutboxRows {
+  /** When a commit last began or ended. A large one that has begun has its allowance added. */
+  progressMs = -Infinity
   readonly #parts: RowParts
   /** The entries whose rows are outdated, and the numbers of those in the current commit. */
   readonly #changed = new InFlightMap<number, OutboxEntry>()
@@ -262,8 +265,11 @@ export class OutboxRows {
   }
 
   async #write(changes: readonly RowUpdate[]): Promise<StoreError | undefined> {
+    const { clock } = this.#parts
+    const bytes = changes.reduce((sum, { entry, hasRow }) => sum + (hasRow ? entry.bytes : 0), 0)
+    this.progressMs = clock.monotonicMs() + commitAllowanceMs(changes.length, bytes)
     // The rows of a large batch have taken one step to encode, and take another to store.
-    if (changes.length > writesPerStep) await pause(this.#parts.clock, 0)
+    if (changes.length > writesPerStep) await pause(clock, 0)
     if (this.#parts.invariants.broken !== undefined) return this.#parts.invariants.broken
     try {
       await this.#parts.taken.write(
@@ -276,6 +282,8 @@ export class OutboxRows {
         : new StoreError('ERR_IO', 'The write could not be stored on this device. Try again.', {
             cause
           })
+    } finally {
+      this.progressMs = clock.monotonicMs()
     }
     for (const { entry, hasRow, replaced } of changes) {
       if (hasRow) this.#stored.add(entry.number)

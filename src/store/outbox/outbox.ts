@@ -120,6 +120,7 @@ export class Outbox implements Overlay, SendingOutbox {
           this.entries.at.waiting.order.resolved(entry)
           this.offlineKeys.update(entry)
         },
+        progressMs: () => this.#rows.progressMs,
         storedHere: caller => this.#storedHere(caller),
         failed: (entry, failure) => this.failed.storedNowhere(entry, failure)
       },
@@ -146,10 +147,14 @@ export class Outbox implements Overlay, SendingOutbox {
     this.delivered = new DeliveredWrites(parts, steps)
   }
 
-  /** Takes up the entries of earlier runs. No other call may come before this has ended. */
-  async open(): Promise<void> {
+  /**
+   * Takes up the entries of earlier runs, and calls `advanced` for each. No other call may come
+   * before this has ended.
+   */
+  async open(advanced?: () => void): Promise<void> {
     const { protocol, connectivity } = this.#parts
     for await (const entry of this.#rows.load(row => protocol.damaged(row))) {
+      advanced?.()
       this.#lastNumber = Math.max(this.#lastNumber, entry.number)
       this.entries.add(entry)
       this.entries.at.waiting.order.loaded(entry)
@@ -167,6 +172,11 @@ export class Outbox implements Overlay, SendingOutbox {
       this.#sender.restart()
       this.#callers.answerAllDue()
     })
+  }
+
+  /** When the disk last made progress with the writes that calls wait for. */
+  get progressMs(): number {
+    return this.#callers.awaitsRows ? this.#rows.progressMs : -Infinity
   }
 
   /** Ends the run. Resolves when all rows are written. */

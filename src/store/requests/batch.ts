@@ -128,6 +128,7 @@ export class Batches {
     try {
       for (let from = 0; from < keys.length; from += pageKeys) {
         await slice.pauseIfOver()
+        run.calls.advanced()
         const page = keys.slice(from, from + pageKeys)
         const readings = await allEnded(page.map(read))
         const rounds = page.map((each, index) => this.#round(each, readings[index], request))

@@ -15,6 +15,7 @@ import type { RangeOutcome } from '../../protocol/machine/effect.ts'
 import type { RangeCall } from '../../protocol/requests/range-coordinator.ts'
 import { mustBeMet, type CheckedRange, type CheckedRequestOptions } from '../input/options.ts'
 import type { Reading, Reads } from './reads.ts'
+import { isPatient } from '../engine/calls.ts'
 import type { Run } from '../engine/run.ts'
 import { TimeSlice } from '../runtime/time-slice.ts'
 import type { LocalView } from '../local/local-view.ts'
@@ -46,7 +47,7 @@ interface Page<Entry> {
   readonly isEnd: boolean
 }
 
-type RangeParts = Pick<Run, 'protocol' | 'calls' | 'clock' | 'tickets'>
+type RangeParts = Pick<Run, 'protocol' | 'calls' | 'clock' | 'tickets' | 'options'>
 
 export class Ranges {
   readonly #parts: RangeParts
@@ -189,9 +190,10 @@ export class Ranges {
   async #page(
     range: CheckedRange,
     page: Bounds & Pick<RangeCall, 'limit'>,
-    { r, sloppy, timeoutMs, signal }: CheckedRequestOptions
+    request: CheckedRequestOptions
   ): Promise<RangeOutcome> {
-    const { calls, protocol } = this.#parts
+    const { calls, protocol, options } = this.#parts
+    const { r, sloppy, timeoutMs, signal } = request
     const call: RangeCall = {
       list: listPrefix(range.list),
       ...page,
@@ -202,7 +204,7 @@ export class Ranges {
       timeoutMs
     }
     const outcome = await calls.run(
-      { kind: 'range', signal, bytes: 0, timeoutMs },
+      { kind: 'range', signal, bytes: 0, timeoutMs, isPatient: isPatient(options, request) },
       (id, failed, leftMs) => protocol.read(id, { ...call, timeoutMs: leftMs }, failed)
     )
     return outcome as RangeOutcome

@@ -7,7 +7,7 @@
  */
 import { emptyRecord, mergeRecords, type WholeRecord } from '../../core/versions/record.ts'
 import type { GetOutcome, QuorumOutcome } from '../../protocol/machine/effect.ts'
-import { aborted } from '../engine/calls.ts'
+import { aborted, isPatient } from '../engine/calls.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import type { Answer, LocalView } from '../local/local-view.ts'
 import type { Run } from '../engine/run.ts'
@@ -157,13 +157,14 @@ export class Reads {
 
   #ask(
     key: Uint8Array,
-    { r, timeoutMs, sloppy, signal }: CheckedRequestOptions,
+    request: CheckedRequestOptions,
     known: WholeRecord | undefined
   ): Promise<GetOutcome> {
-    const { calls, protocol, metrics } = this.#parts
+    const { calls, protocol, metrics, options } = this.#parts
+    const { r, timeoutMs, sloppy, signal } = request
     metrics.count('get.started')
     const outcome = calls.run(
-      { kind: 'read', signal, bytes: 0, timeoutMs },
+      { kind: 'read', signal, bytes: 0, timeoutMs, isPatient: isPatient(options, request) },
       (call, failed, leftMs) =>
         protocol.read(call, { key, r, timeoutMs: leftMs, sloppy, known }, failed)
     )

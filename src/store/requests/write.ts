@@ -12,7 +12,7 @@ import { nothingSeen, type Seen } from '../../core/versions/record.ts'
 import type { PutOutcome } from '../../protocol/machine/effect.ts'
 import { waits } from '../../protocol/partition/routing.ts'
 import type { DeleteResult } from '../api/requests.ts'
-import { aborted, type BeginCall } from '../engine/calls.ts'
+import { aborted, isPatient, type BeginCall } from '../engine/calls.ts'
 import { mustFit } from '../../support/key-input.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import type { OutboxEntry, Write } from '../outbox/entry.ts'
@@ -279,7 +279,8 @@ export class Writes {
       request: () => entry.request,
       signal,
       bytes: key.length + valueBytes,
-      timeoutMs
+      timeoutMs,
+      isPatient: isPatient(this.#run.options, options)
     } as const
     return calls.run(subject, begin).then(outcome => ended(outcome as PutOutcome))
   }

@@ -21,11 +21,12 @@ import type { Run } from '../engine/run.ts'
 import type { KeptCopies } from '../local/kept-copies.ts'
 import type { LocalView } from '../local/local-view.ts'
 import type { Watchers } from '../engine/reporter.ts'
-import { atMost, within } from '../runtime/wait.ts'
+import { whileAdvancing } from '../runtime/progress.ts'
+import { within } from '../runtime/wait.ts'
 import { statusOf } from '../cluster/status.ts'
 import type { CheckedForgetting } from '../input/call-input.ts'
 
-/** Grace period for requests in flight when the peer stops or loses its storage. */
+/** How long requests in flight may make no progress when the peer stops or loses its storage. */
 const drainTimeoutMs = 2000
 /** Bounds of the exponential backoff for reopening a lost storage. */
 const [reopenMsMin, reopenMsMax] = [250, 10_000]
@@ -350,7 +351,8 @@ export class Lifecycle {
     this.#departure = undefined
     const { run, view, outbox, release } = this.#started
     const { calls, clock, network, protocol, storage } = run
-    await atMost(clock, drainTimeoutMs, calls.idle())
+    const progressMs = (): number => Math.max(calls.progressMs, outbox.progressMs)
+    await whileAdvancing(clock, drainTimeoutMs, calls.idle(), progressMs)
     const outboxStopped = outbox.stop(reason)
     calls.close(reason)
     release()

@@ -62,6 +62,8 @@ interface Occasion {
   readonly isTakeover?: boolean
   /** The id of the tab that runs the peer for all tabs. */
   readonly tabId?: string
+  /** Called for each step of a start that has many. Calls that wait for it then wait on. */
+  readonly advanced?: () => void
 }
 
 /**
@@ -91,7 +93,7 @@ export async function startPeer(
 async function startLifecycle(
   platform: Platform,
   options: unknown,
-  { isTakeover = false, tabId }: Occasion,
+  { isTakeover = false, tabId, advanced }: Occasion,
   shared?: TicketSources
 ): Promise<Lifecycle> {
   const given = checkPeerOptions(platform, options, addressCheck(platform))
@@ -113,7 +115,8 @@ async function startLifecycle(
     issuers,
     added: [],
     ticketSources,
-    isTakeover
+    isTakeover,
+    advanced
   }
   let started = await startRun(platform, checked, storage, lasting)
   const { connectivity, protocol, tickets } = started.run
@@ -189,6 +192,7 @@ async function startRun(
   remembered?: RememberedPeer
 ): Promise<Started> {
   await storage.open(options.logger)
+  lasting.advanced?.()
   const { repaired } = storage.status()
   if (repaired !== undefined) options.logger.warn('the storage was repaired', { repaired })
   try {
@@ -209,6 +213,7 @@ interface LastingParts extends Pick<Run, 'metrics' | 'events'> {
   readonly added: readonly string[]
   readonly ticketSources: TicketSources
   readonly isTakeover: boolean
+  readonly advanced: Occasion['advanced']
 }
 
 async function startOn(
@@ -235,6 +240,7 @@ async function startOn(
     recordOf: inspection?.recordOf,
     issuers,
     mayBeUnguarded: !given.isLocalOnly,
+    advanced: lasting.advanced,
     logger
   })
   const tickets = hasAuthority
@@ -363,7 +369,7 @@ async function startOn(
   })
   try {
     await network.start(handlers(parts, configuration, helloSeal(issuers, random)))
-    await outbox.open()
+    await outbox.open(lasting.advanced)
   } catch (error) {
     hasIndexed()
     connectivity.stop()

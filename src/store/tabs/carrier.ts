@@ -14,6 +14,7 @@ import { waitOf, type CheckedScope } from '../input/call-input.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import { scopesOf, scopesOfClear } from '../outbox/sync-scopes.ts'
 import type { BatchAnswer } from '../requests/batch.ts'
+import { commitAllowanceMs } from '../runtime/progress.ts'
 import { untilAborted } from '../runtime/wait.ts'
 import {
   callTable,
@@ -282,6 +283,7 @@ function writes(tab: Tab): Careful {
       const writing = numbers.during(request, false, (asked, beforeResending) =>
         tab.calls.run('batch', [keys, asked], {
           ...waitOf(request),
+          commitMs: commitAllowanceMs(keys.length),
           attempt: () => answer,
           requestId: () => (answers.size > 0 ? '' : undefined),
           beforeResending

@@ -19,7 +19,8 @@ export const libraryVersion = '0.4.0'
  * its messages.
  */
 export type Announcement =
-  | { readonly type: 'hello' }
+  /** `advanced`: the start of the peer takes long, and has made progress. */
+  | { readonly type: 'hello' | 'advanced' }
   | {
       readonly type: 'leader'
       readonly term: string
@@ -49,7 +50,8 @@ export type LeaderMessage =
       readonly question: unknown
     }
   | { readonly type: 'mirror'; readonly mirror: PeerStateCopy }
-  | { readonly type: 'close' }
+  /** `alive` says only that the leader runs. */
+  | { readonly type: 'close' | 'alive' }
   | Settled
 
 type Settled =

@@ -21,6 +21,11 @@ import { tickMs, type Route } from './route.ts'
 /** Ticks without a word from the holder of the lock before it is stolen. */
 const silentTicksMax = 5
 
+/** A tick that is this late is kept from running by long work. */
+const overdueTickMs = 1.25 * tickMs
+
+type TermEvents = Pick<Term, 'lease' | 'fenced' | 'ended' | 'advanced' | 'running'>
+
 export interface Candidate {
   /** Of the lock and of the channel. */
   readonly name: string
@@ -31,11 +36,13 @@ export interface Candidate {
   /** Tabs share a peer only if they have one of these in common. */
   readonly fingerprints: readonly string[]
   /** `undefined` where the peer cannot run. */
-  readonly lead: ((term: Pick<Term, 'lease' | 'fenced' | 'ended'>) => Promise<Leader>) | undefined
+  readonly lead: ((term: TermEvents) => Promise<Leader>) | undefined
   /** `undefined` between two leaders. */
   linked(route: Route | undefined): void
   /** Some tab is starting the peer. */
   starting(): void
+  /** That start has made progress. */
+  advanced(): void
   /** A tick passed without a leader that answers. */
   waited(): void
   /** This tab could not start the peer. It tries again unless it is stopped. */
@@ -61,6 +68,9 @@ export class Election {
   #term: string | undefined
   #session: FollowerSession | undefined
   #silentTicks = 0
+  /** When this tab last gave a sign of life, and when it last told of the progress of its start. */
+  #aliveMs = 0
+  #advancedMs = 0
   #failures = 0
   #pauseTicks = 0
   #isStopping = false
@@ -76,6 +86,7 @@ export class Election {
     const { origin, name } = this.#tab
     this.#channel = origin.openChannel(name, (message: Versioned) => this.#receive(message))
     this.#silentTicks = 0
+    this.#aliveMs = this.#tab.clock.monotonicMs()
     this.#announce({ type: 'hello' })
     this.#request('wait')
     this.#cancelTick = this.#tab.clock.schedule(tickMs, () => this.#tick())
@@ -100,6 +111,26 @@ export class Election {
     this.withdraw()
   }
 
+  /**
+   * The library's code is running in this tab. On a slow phone that may leave no time for ticks and
+   * pings, and the other tabs must not take this one for hanging.
+   */
+  readonly running = (nowMs: number): void => {
+    if (nowMs - this.#aliveMs < overdueTickMs) return
+    this.#aliveMs = nowMs
+    this.leader?.sayAlive()
+    this.#session?.ping()
+  }
+
+  /** Tells the calls of all tabs, once a tick at most, that this tab's start goes on. */
+  #advanced(): void {
+    const nowMs = this.#tab.clock.monotonicMs()
+    if (nowMs - this.#advancedMs < tickMs) return
+    this.#advancedMs = nowMs
+    this.#tab.advanced()
+    this.#announce({ type: 'advanced' })
+  }
+
   #announce(message: Announcement): void {
     this.#channel?.post({ ...message, version: this.#tab.version })
   }
@@ -122,6 +153,9 @@ export class Election {
     switch (message.type) {
       case 'hello':
         return this.#announceTerm()
+      case 'advanced':
+        this.#silentTicks = 0
+        return this.#tab.advanced()
       case 'connect':
         return message.term === this.#term ? this.leader?.accept(message.session) : undefined
       case 'ended':
@@ -164,6 +198,7 @@ export class Election {
 
   #tick(): void {
     this.#cancelTick = this.#tab.clock.schedule(tickMs, () => this.#tick())
+    this.#aliveMs = this.#tab.clock.monotonicMs()
     if (this.leader !== undefined) return this.leader.tick()
     this.#session?.ping()
     if (this.#session === undefined || this.#silentTicks > 0) {
@@ -230,11 +265,13 @@ export class Election {
       this.#announce({ type: 'ended', isForgotten })
       this.#ended(isForgotten)
     }
+    const advanced = (): void => (lease.aborted ? undefined : this.#advanced())
+    this.#advancedMs = this.#tab.clock.monotonicMs()
     this.#term = toHex(this.#tab.random.bytes(8))
     this.#announceTerm()
     this.#tab.starting()
     try {
-      const leader = await lead({ lease, fenced, ended })
+      const leader = await lead({ lease, fenced, ended, advanced, running: this.running })
       if (lease.aborted) return leader.abandon()
       this.leader = leader
       this.#failures = 0

@@ -85,6 +85,8 @@ export class FollowerSession {
         return void reply(this.#channel, message.id, () =>
           answer(this.#calls.get(message.call), message.question)
         )
+      case 'alive':
+        return undefined
       case 'close':
         return this.#events.closed()
       default:

@@ -42,6 +42,12 @@ export class LeaderSession {
       ({ name }) => name === 'update' || name === 'batch'
     )
     if (++this.#silentTicks > silentTicksMax[isUpdating ? 'updating' : 'idle']) this.close()
+    // The follower's ping may be waiting here behind thousands of other messages.
+    else if (this.#silentTicks > 1) this.sayAlive()
+  }
+
+  sayAlive(): void {
+    this.#channel.post({ type: 'alive' })
   }
 
   close(): void {

@@ -3,6 +3,7 @@ import { isStoreError } from '../../core/errors.ts'
 import type { Origin } from '../../ports/origin.ts'
 import { startPeer } from '../service/start.ts'
 import type { Platform } from '../runtime/platform.ts'
+import { observedClock } from '../runtime/progress.ts'
 import { isForgotten } from '../runtime/stop-reason.ts'
 import { lastRunRow } from './last-run.ts'
 import { LeaderSession } from './leader-session.ts'
@@ -21,6 +22,10 @@ export interface Term {
   readonly tabId: string
   /** See `last-run.ts`. */
   readonly runName: string
+  /** The start of the peer has taken one of many steps. */
+  readonly advanced: () => void
+  /** The peer's code is running at this monotonic time. */
+  readonly running: (nowMs: number) => void
   /** The database shows that another tab has taken over. */
   fenced(): void
   /** The peer has stopped for all tabs, as after `leave`. */
@@ -34,7 +39,8 @@ export async function lead(platform: Platform, options: unknown, term: Term): Pr
     goodbye = say
     return () => leader?.peerStopped()
   }
-  const link = await startPeer({ ...platform, onGoodbye }, options, term)
+  const clock = observedClock(platform.clock, term.running)
+  const link = await startPeer({ ...platform, clock, onGoodbye }, options, term)
   leader = new Leader(link, term, goodbye)
   return leader
 }
@@ -74,6 +80,10 @@ export class Leader {
   tick(): void {
     for (const session of this.#sessions) session.tick()
     this.#save()
+  }
+
+  sayAlive(): void {
+    for (const session of this.#sessions) session.sayAlive()
   }
 
   /** Another tab says that it leads. Only a write shows which of the two the database obeys. */

@@ -8,6 +8,7 @@ import {
   requestsInFlightMax,
   tombstoneGraceMsMin
 } from '../../core/limits.ts'
+import type { Clock } from '../../ports/clock.ts'
 import { CallerGone } from '../runtime/caller-gone.ts'
 import { tickMs, type Route } from './route.ts'
 import type { AskedCaller } from '../service/service.ts'
@@ -20,8 +21,8 @@ import {
 } from '../service/call-table.ts'
 
 /**
- * How long a call without its own `timeoutMs` waits for a leader. A hanging one is replaced well
- * within it.
+ * How long a call without its own `timeoutMs` waits for a leader, while neither the call nor the
+ * leader's start makes progress. A hanging leader is replaced well within it.
  */
 export const leaderWaitMs = 30_000
 
@@ -40,6 +41,8 @@ interface CallOptions<Back> {
   /** How long the call waits for a leader. */
   readonly timeoutMs?: number | undefined
   readonly bytes?: number
+  /** How long its commit may take, during which the leader has nothing to tell. */
+  readonly commitMs?: number
   /** Makes the caller's function for one attempt. */
   readonly attempt?: () => Back
   /**
@@ -59,8 +62,10 @@ interface OpenCall extends PromiseWithResolvers<unknown> {
   readonly options: CallOptions<AskedCaller['back']>
   attempts: number
   isLeft?: boolean
-  /** Wall time of the first attempt. */
+  /** Wall time of the first attempt, or of the last question that a leader has asked in time. */
   sentMs?: number
+  /** Monotonic time of that question, with the allowance for the commit. */
+  progressMs?: number
   waitedMs: number
 }
 
@@ -71,10 +76,19 @@ export class OpenCalls {
   #isClosed = false
   #requests = 0
   #bytes = 0
-  readonly #wallMs: () => number
+  #answeredMs = -Infinity
+  readonly #clock: Clock
 
-  constructor(wallMs: () => number) {
-    this.#wallMs = wallMs
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** When a request last made progress (`whileAdvancing`). */
+  get progressMs(): number {
+    return [...this.#calls].reduce(
+      (latest, { progressMs = latest }) => Math.max(latest, progressMs),
+      this.#answeredMs
+    )
   }
 
   mustBeOpen(): void {
@@ -120,6 +134,7 @@ export class OpenCalls {
       this.#calls.delete(call)
       this.#requests -= requests
       this.#bytes -= bytes
+      if (requests > 0) this.#answeredMs = this.#clock.monotonicMs()
     }
   }
 
@@ -154,6 +169,11 @@ export class OpenCalls {
     }
   }
 
+  /** The start of the next leader has made progress. */
+  leaderAdvanced(): void {
+    for (const call of this.#calls) if (call.options.timeoutMs === undefined) call.waitedMs = 0
+  }
+
   /** Refuses new calls, and resolves when the requests under way have settled. */
   async drain(reason: StoreError): Promise<void> {
     this.#refusal ??= reason
@@ -172,13 +192,8 @@ export class OpenCalls {
     const route = this.#route
     if (route === undefined) return
     const earlier = call.attempts++
-    call.sentMs ??= this.#wallMs()
-    // A frozen tab may wake after hours. By then its request id may be forgotten, and a repeated
-    // write would undo later ones.
-    if (
-      this.#wallMs() - call.sentMs > tombstoneGraceMsMin &&
-      call.options.requestId?.(true) !== undefined
-    )
+    call.sentMs ??= this.#clock.wallMs()
+    if (this.#isTooOld(call) && call.options.requestId?.(true) !== undefined)
       return this.#fail(call, aborted(undefined), earlier)
     if (earlier > 0) call.options.beforeResending?.()
     const isCurrent = (): boolean => this.#route === route && this.#calls.has(call)
@@ -188,12 +203,29 @@ export class OpenCalls {
       // An update that has failed meanwhile must not be written. But a tab that stops leaves its
       // edits to the peer, also if it runs that peer itself.
       if (!isCurrent()) throw this.#isClosed ? new CallerGone() : aborted(undefined)
+      if (call.options.requestId !== undefined) this.#writeAdvanced(call)
       return answered
     }
     route.call(call.name, call.input, { signal: call.options.signal, back }).then(
       result => isCurrent() && call.resolve(result),
       (error: unknown) => isCurrent() && this.#fail(call, error, earlier)
     )
+  }
+
+  /**
+   * A frozen tab may wake after hours. By then the mark and the request id of its write may be
+   * forgotten, and a repetition would undo later writes.
+   */
+  #isTooOld({ sentMs = Infinity }: OpenCall): boolean {
+    return this.#clock.wallMs() - sentMs > tombstoneGraceMsMin
+  }
+
+  /** A leader has asked for a part of the write, and has got it. */
+  #writeAdvanced(call: OpenCall): void {
+    // After a long halt, the question itself may be old.
+    if (!this.#isTooOld(call)) call.sentMs = this.#clock.wallMs()
+    if (call.options.timeoutMs === undefined) call.waitedMs = 0
+    call.progressMs = this.#clock.monotonicMs() + (call.options.commitMs ?? 0)
   }
 
   /** An attempt that was never answered may have written, whatever a later one says. */

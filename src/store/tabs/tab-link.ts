@@ -43,7 +43,7 @@ export class TabLink implements Link {
 
   constructor(tab: Tab) {
     this.options = tab.options
-    this.clock = tab.platform.clock
+    this.clock = tab.clock
     this.random = tab.platform.random
     this.events = tab.events
     this.stopped = tab.stopped

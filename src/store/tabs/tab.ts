@@ -25,10 +25,11 @@ import type { Leader, Term } from './leader.ts'
 import { tickMs, type Route, type PeerStateCopy } from './route.ts'
 import { leaderWaitMs, noTab, OpenCalls } from './open-calls.ts'
 import { offerTickets } from './ticket-offer.ts'
+import { observedClock, whileAdvancing } from '../runtime/progress.ts'
 import { atMost, pause } from '../runtime/wait.ts'
 import type { Link } from '../service/link.ts'
 
-/** How long `stop` waits for calls under way. */
+/** How long `stop` waits for calls that make no progress. */
 const drainMs = 2000
 /** How long a read waits for the peer's code before it answers from the database. */
 const loadWaitMs = 250
@@ -67,7 +68,9 @@ export interface TabPlatform {
 
 export class Tab {
   readonly id: string
-  readonly calls = new OpenCalls(() => this.platform.clock.wallMs())
+  readonly calls: OpenCalls
+  /** For the code behind this tab's calls. While that reads it, the tab counts as alive. */
+  readonly clock: Clock
   readonly events = new PeerEventEmitter()
   readonly sync = new FollowedSync()
   readonly platform: TabPlatform
@@ -94,6 +97,7 @@ export class Tab {
   constructor(platform: TabPlatform, options: CheckedPeerOptions) {
     this.id = toHex(platform.random.bytes(8))
     this.platform = platform
+    this.calls = new OpenCalls(platform.clock)
     this.options = options
     this.join = options.join
     this.#runName = digest([platform.version, options])
@@ -116,11 +120,13 @@ export class Tab {
         }),
       linked: route => this.#linked(route),
       starting: () => void (this.#early ??= this.#startEarly()),
+      advanced: () => this.calls.leaderAdvanced(),
       waited: () => this.#waited(),
       failed: error => void this.#failed(error),
       refused: error => this.#refused(error),
       ended: isForgotten => void (isForgotten ? this.forgotten() : this.stop())
     })
+    this.clock = observedClock(platform.clock, this.#election.running)
     this.#release = platform.onLifecycle(
       () => this.#election.withdraw(),
       () => this.#election.enter()
@@ -224,7 +230,13 @@ export class Tab {
 
   async #stop(reason: StoreError): Promise<void> {
     this.#isSlow.resolve(false)
-    const drained = atMost(this.platform.clock, drainMs, this.calls.drain(reason))
+    const { calls, platform } = this
+    const drained = whileAdvancing(
+      platform.clock,
+      drainMs,
+      calls.drain(reason),
+      () => calls.progressMs
+    )
     await this.#election.stop(drained.then(() => this.calls.close(reason)))
     this.#release()
     this.#ready.reject(reason)

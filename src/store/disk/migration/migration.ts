@@ -42,6 +42,7 @@ export interface MigrationOptions {
   /** Throws if the stored row names another cluster. */
   checkCluster(stored: Uint8Array): void
   readonly logger: Logger | undefined
+  readonly advanced?: (() => void) | undefined
 }
 
 /**
@@ -190,6 +191,7 @@ class Migration {
 
   /** As a warning, because an operator sees only those, and must know why a start takes long. */
   #tell(share: number): void {
+    this.#options.advanced?.()
     const percent = Math.min(
       Math.floor((share * 100) / percentStep) * percentStep,
       100 - percentStep
