@@ -345,6 +345,16 @@ export const batchBytesMax: number = 32 * 1024 * 1024
 /** Writes of the outbox that are being sent at the same time; further ones wait. */
 export const outboxInFlightMax = 256
 /**
+ * Unacknowledged writes that a write of the outbox can name as those just before it; past it the
+ * write is sent when they are acknowledged.
+ */
+export const turnsBeforeMax = 64
+/**
+ * Bytes of such writes that wait at their coordinator for those before them; past it the device
+ * sends a write again later.
+ */
+export const waitingPutBytesMax: number = 32 * 1024 * 1024
+/**
  * Bytes of the writes that are being sent over a fast link, from which further large ones wait.
  * Over a slow link it is less.
  */

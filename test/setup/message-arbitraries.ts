@@ -193,6 +193,8 @@ export const messagesByType: {
     isUpdate: fc.boolean(),
     madeAtMs: fc.nat(),
     series: fc.array(request, { maxLength: 8 }),
+    turn: fc.option(hex(8), { nil: undefined }),
+    after: fc.array(hex(8), { maxLength: 8 }),
     expiresAtMs: fc.nat(),
     timeoutMs: fc.integer({ min: 1, max: 600_000 })
   }),

@@ -8,17 +8,20 @@
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { InFlightMap } from '../../core/containers/in-flight-map.ts'
+import { none } from '../../core/containers/short-list.ts'
 import type { Affinity } from './affinity.ts'
 import type { PutOutcome } from '../machine/effect.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import { nextCoordinator, ownersOf, partitionOfKey, waits } from '../partition/routing.ts'
 import type { PutCall, PutStatus } from '../wire/messages.ts'
+import { turnsSince, type WireVersions } from '../wire/versions.ts'
 import { nothingWritten } from '../wire/refusals.ts'
 import type { PutAnswer, PutCoordinator } from './put-coordinator.ts'
 import type { RequestParts } from './quorum-request.ts'
 
 export interface PutRequestParts extends RequestParts {
   readonly member: { readonly coordinator: PutCoordinator } | undefined
+  readonly wireVersions: WireVersions
   readonly settling: { readonly isUnderWay: boolean }
   readonly neighbourhood: { isBehindGateway(peer: PeerId): boolean }
   /** The open puts of this peer's callers, by the number of the call. */
@@ -98,6 +101,8 @@ export class PutRequest extends Machine<PutRequestParts> {
   #next(): void {
     if (this.#state !== 'waiting') return
     const { routing, member } = this.parts
+    const { order } = this.put
+    if (order !== undefined && order.after.length > 0) return this.#forwardInOrder(order.via)
     const chosen = this.#chooseCoordinator()
     if (chosen === undefined) return this.#exhausted()
     this.#tried.add(chosen)
@@ -114,6 +119,15 @@ export class PutRequest extends Machine<PutRequestParts> {
       { ...this.put, timeoutMs: Math.max(Math.round(this.#deadlineMs - this.nowMs), 1) },
       answered
     )
+  }
+
+  /** No other coordinator knows the puts that this one must follow, so it has one chance. */
+  #forwardInOrder(via: PeerId): void {
+    if (this.#forwards.length > 0 && this.parts.routing.isReachable(via)) return
+    // For a peer that is older or not connected, the order would be left out of the message.
+    if (this.#tried.has(via) || this.parts.wireVersions.with(via) < turnsSince) return this.#fail()
+    this.#tried.add(via)
+    this.#forward(via)
   }
 
   /**
@@ -143,6 +157,7 @@ export class PutRequest extends Machine<PutRequestParts> {
     const isLastResort =
       this.parts.settling.isUnderWay && this.put.sloppy && !this.#tried.has(routing.self)
     const preferred =
+      this.put.order?.via ??
       affinity?.preferred(this.nowMs, this.put.key, puts.size > 1) ??
       this.#gatewayAmong(routing.ring().owners(partition))
     return (
@@ -197,7 +212,8 @@ export class PutRequest extends Machine<PutRequestParts> {
     this.#timer.at(this.#deadlineMs)
     timer.at(Math.min(sentAtMs + waits.replyMs, halfTimeMs))
     const timeoutMs = Math.max(Math.floor(this.#deadlineMs - sentAtMs - waits.replyMarginMs), 1)
-    this.io.send(to, { ...this.put, type: 'forward-put', id, timeoutMs })
+    const { turn, after = none } = this.put.order ?? {}
+    this.io.send(to, { ...this.put, type: 'forward-put', id, timeoutMs, turn, after })
   }
 
   #close(forward: Forward): void {

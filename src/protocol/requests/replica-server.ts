@@ -25,6 +25,7 @@ import { nothingWritten, refusalOf } from '../wire/refusals.ts'
 import { firstReplyBytesMax } from './get-coordinator.ts'
 import { acknowledgement, type PutAnswer, type PutCoordinatorParts } from './put-coordinator.ts'
 import type { PutRequestParts } from './put-request.ts'
+import { PutTurns } from './put-turns.ts'
 
 export interface ReplicaServerParts extends PutCoordinatorParts, PutRequestParts {
   readonly replica: Replica
@@ -37,6 +38,7 @@ export interface ReplicaServerParts extends PutCoordinatorParts, PutRequestParts
 export class ReplicaServer extends Machine<ReplicaServerParts> {
   /** Forwards that were taken up, by sender and id. */
   readonly #forwards = new RecentMap<string, true>(rememberedRequestsMax)
+  readonly #turns = new PutTurns(this.parts)
 
   fetch(from: PeerId, fetch: MessageOf<'fetch'>, isRetry = false): void {
     const { routing, replica, gaps, admission, values } = this.parts
@@ -101,22 +103,28 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
   }
 
   coordinate(from: PeerId, put: MessageOf<'forward-put'>): void {
-    const { routing, replica } = this.parts
     // A duplicate from the network could write what its sender was told had failed. A real retry
     // has another id.
     const name = `${from}/${put.id}`
     if (this.#forwards.get(name) === true) return
     this.#forwards.set(name, true)
-    if (!routing.ring().isMember(routing.self)) this.io.send(from, refusalOf(put, 'not-owner'))
-    else if (!replica.takesNew(from)) this.io.send(from, refusalOf(put, 'overloaded'))
-    else this.#start(from, put)
+    const reply = (answer: PutAnswer): void =>
+      this.io.send(from, { type: 'put-result', id: put.id, ...answer })
+    if (put.turn === undefined && put.after.length === 0) return this.#start(from, put, reply)
+    this.#turns.inTurn(from, put, reply, (due, answered) =>
+      // This peer may have begun to doubt its copies while the put waited.
+      this.parts.routing.isClosed()
+        ? answered({ ...nothingWritten, status: 'not-owner' })
+        : this.#start(from, due, answered)
+    )
   }
 
   /** A value for a list whose size is bounded needs a place there first. */
-  #start(from: PeerId, put: MessageOf<'forward-put'>): void {
-    const { coordinator, gate, listSizes } = this.parts
-    const reply = (answer: PutAnswer): void =>
-      this.io.send(from, { type: 'put-result', id: put.id, ...answer })
+  #start(from: PeerId, put: MessageOf<'forward-put'>, reply: (answer: PutAnswer) => void): void {
+    const { routing, replica, coordinator, gate, listSizes } = this.parts
+    if (!routing.ring().isMember(routing.self))
+      return reply({ ...nothingWritten, status: 'not-owner' })
+    if (!replica.takesNew(from)) return reply({ ...nothingWritten, status: 'overloaded' })
     const itemsMax = put.value === undefined ? undefined : gate.itemsMax(from, put.key)
     if (itemsMax === undefined) return coordinator.start(from, put, reply)
     spawn(listSizes.reserve(put.key, itemsMax), place => {

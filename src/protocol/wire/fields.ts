@@ -122,6 +122,13 @@ export function hex<Text extends string = string>(number: number, length: number
   )
 }
 
+/** Like {@link hex}, for an identifier that may be absent. */
+export function optionalHex(number: number, length: number): Field<string | undefined> {
+  const write = (out: Writer, value: string | undefined): void =>
+    value === undefined ? undefined : out.hex(number, value)
+  return field<string | undefined>(number, 'bytes', undefined, write, reader => reader.hex(length))
+}
+
 /** An enumeration, numbered from 1. */
 export function word<Word extends string>(number: number, words: readonly Word[]): Field<Word> {
   const write = (out: Writer, value: Word): void => out.uint(number, words.indexOf(value) + 1)

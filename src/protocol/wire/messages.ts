@@ -8,7 +8,7 @@
 import { concatBytes } from '../../core/bytes/bytes.ts'
 import { Reader, type Writer } from '../../core/bytes/codec.ts'
 import { StoreError } from '../../core/errors.ts'
-import { identifierBytes, type RequestId } from '../../core/identifiers.ts'
+import { identifierBytes, type PeerId, type RequestId } from '../../core/identifiers.ts'
 import {
   comparedPrefixesMax,
   cursorStatesMax,
@@ -24,6 +24,7 @@ import {
   reapBatchMax,
   replicasMax,
   seriesMax,
+  turnsBeforeMax,
   timeoutMsMax,
   topKeysMax,
   valueBytesMax,
@@ -64,6 +65,7 @@ import {
   nested,
   numbers,
   optionalBytes,
+  optionalHex,
   packed,
   part,
   partitionSet,
@@ -77,6 +79,7 @@ import {
   type ValuesOf
 } from './fields.ts'
 import { digestBytes, entryBytes, packPrefixes, prefixBytes, unpackPrefixes } from './trie-lists.ts'
+import { turnsSince } from './versions.ts'
 
 const replicaStatuses = [
   'ok',
@@ -318,7 +321,11 @@ export const messages = {
      * The series of offline edits that such a write ends, and then those of earlier runs that it
      * has replaced.
      */
-    series: { ...list(hex<RequestId>(12, identifierBytes.request), seriesMax), since: 2 }
+    series: { ...list(hex<RequestId>(12, identifierBytes.request), seriesMax), since: 2 },
+    /** The name by which later puts of the sender follow this one; absent if none will. */
+    turn: { ...optionalHex(13, 8), since: turnsSince },
+    /** The put is tried only when the puts with these turns have been acknowledged here. */
+    after: { ...list(hex(14, 8), turnsBeforeMax), since: turnsSince }
   }),
   'put-result': message(2, 'asked', {
     id: id(),
@@ -753,7 +760,11 @@ export type Message = {
 export type MessageOf<Type extends Message['type']> = Extract<Message, { readonly type: Type }>
 
 /** What a caller asks for when it writes. */
-export type PutCall = Omit<MessageOf<'forward-put'>, 'type' | 'id'> & {
+export type PutCall = Omit<MessageOf<'forward-put'>, 'type' | 'id' | 'turn' | 'after'> & {
+  /** For a put of a backlog: the coordinator that keeps its order, and what that is told. */
+  readonly order?:
+    | ({ readonly via: PeerId } & Pick<MessageOf<'forward-put'>, 'turn' | 'after'>)
+    | undefined
   /**
    * When this peer may not coordinate the write itself, because that would give it a second dot. It
    * is set by a caller that keeps the write and tries again, and is not sent.

@@ -24,6 +24,8 @@ interface Errand {
   firstSentAtMs: number
   isStored: boolean
   hasResolved: boolean
+  /** True if the order's mark was last sent behind its lines, for the coordinator to hold back. */
+  isInPipeline: boolean
 }
 
 /** After this long, writes that keep failing may hold no other back. */
@@ -64,7 +66,8 @@ export class Errands {
       words,
       firstSentAtMs: Infinity,
       isStored: false,
-      hasResolved: false
+      hasResolved: false,
+      isInPipeline: false
     }
     this.#all.push(errand)
     device.onRestore.push(() => this.#restored.add(device))
@@ -89,6 +92,10 @@ export class Errands {
     if (this.#all.length === 0) return
     const rows = operations.map(each => (each.type === 'put' ? toMapKey(each.value) : ''))
     const words = new Set(rows.join().match(/<errand \d+[a-c]>/g))
+    for (const [, number] of rows.join().matchAll(/<complete (\d+)>/g)) {
+      const errand = this.#all[Number(number)] as Errand
+      if (errand.isInPipeline && peer !== errand.device.name) this.#mustBeLast(errand)
+    }
     for (const word of words) {
       const errand = this.#all[Number.parseInt(word.slice('<errand '.length), 10)] as Errand
       if (peer !== errand.device.name) this.#arrived.add(word)
@@ -106,7 +113,7 @@ export class Errands {
     const errand = this.#all[Number(number)]
     if (errand?.device.name !== from || errand.device.profile.role !== 'client') return
     const { nowMs } = this.#scene
-    const { kind, words, device } = errand
+    const { kind, device } = errand
     errand.firstSentAtMs = Math.min(errand.firstSentAtMs, nowMs)
     const mustWait =
       kind === 'move'
@@ -114,10 +121,18 @@ export class Errands {
         : toMapKey(message.value ?? new Uint8Array(0)).includes('complete') &&
           !device.hadLoginTrouble &&
           nowMs - errand.firstSentAtMs < failingMs
-    if (!mustWait) return
-    this.#scene.count(`${kind} judged`)
+    const isInPipeline = mustWait && kind === 'order' && message.after.length > 0
+    if (toMapKey(message.key).endsWith('order')) errand.isInPipeline = isInPipeline
+    if (mustWait && !isInPipeline) this.#mustBeLast(errand)
+  }
+
+  #mustBeLast({ kind, number, words, device, isInPipeline }: Errand): void {
+    this.#scene.count(`${kind} judged${isInPipeline ? ' at its coordinator' : ''}`)
     if (!words.every(word => this.#arrived.has(word)))
-      this.#scene.found('OVERTAKEN', `${from} ends the ${kind} ${number} before its other writes`)
+      this.#scene.found(
+        'OVERTAKEN',
+        `${device.name} ends the ${kind} ${number} before its other writes`
+      )
   }
 
   /** When all is at rest, each move has counted once at most, and an accepted errand is whole. */
@@ -146,7 +161,7 @@ export class Errands {
         ? [
             () => notes.put('order', 'draft', savedHere),
             ...errand.words.map(word => () => carts.put(word.slice(-2, -1), word, savedHere)),
-            () => notes.update('order', () => 'complete', options)
+            () => notes.update('order', () => `<complete ${id}>`, options)
           ]
         : [
             () => Promise.all([notes.put('card', 'card', options), moves.put(id, 0, options)]),

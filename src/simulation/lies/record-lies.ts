@@ -69,7 +69,9 @@ async function forgedEpochs(scene: LieScene): Promise<void> {
     isUpdate: false,
     expiresAtMs: 0,
     madeAtMs: 0,
-    series: []
+    series: [],
+    turn: undefined,
+    after: []
   })
   await cluster.run(1000)
   scene.expect(

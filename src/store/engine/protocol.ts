@@ -10,6 +10,7 @@ import type { StorageOperation } from '../../ports/storage.ts'
 import type { Position } from '../../protocol/feed/cursor.ts'
 import { Follower } from '../../protocol/feed/follower.ts'
 import { leaveMintingId, takeMintingId } from '../../protocol/membership/minting-id.ts'
+import { turnsSince } from '../../protocol/wire/versions.ts'
 import { mayMissWrites, ownersOf, partitionOfKey } from '../../protocol/partition/routing.ts'
 import type { Watched } from '../../protocol/requests/watched.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
@@ -136,6 +137,16 @@ export class Protocol {
       peers[0] === this.peerId &&
       mayMissWrites(this.#peer, partitionOfKey(this.#peer.ring(), key))
     )
+  }
+
+  /** The servers that can be asked to keep the order of puts of this key, the nearest first. */
+  orderingCoordinators(key: Uint8Array): readonly PeerId[] {
+    const peer = this.#peer
+    const isFar = (owner: PeerId): number => Number(peer.neighbourhood.isBehindGateway(owner))
+    return this.owners(key)
+      .filter(owner => peer.isDurable(owner) && peer.isReachable(owner) && !peer.isJoining(owner))
+      .filter(owner => peer.wireVersions.with(owner) >= turnsSince)
+      .toSorted((a, b) => isFar(a) - isFar(b))
   }
 
   /** W for a put that need not meet `w` exactly. */

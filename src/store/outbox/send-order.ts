@@ -4,7 +4,7 @@
  * the mark must still not arrive first.
  *
  * So every entry has a *place*, which is a number. Entries of one place travel side by side, and
- * only when no entry of an earlier place waits. A write takes a new place if a call for another
+ * only after all entries of earlier places. A write takes a new place if a call for another
  * list has resolved in the last one. The lines share a place, and the mark has the next.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
@@ -22,21 +22,68 @@ export function listOf(key: Uint8Array): string {
   return list === undefined ? '' : toMapKey(list)
 }
 
+/** So many lists are looked at to choose a coordinator. */
+const sampledListsMax = 8
+
+/** The places of some entries. */
+class Places {
+  readonly #counts = new Counts<number>()
+  /** Behind the first, there may be some that have no entry any more. */
+  readonly #queue = new DeadlineQueue<number>()
+
+  get first(): number {
+    return this.#queue.next()
+  }
+
+  get size(): number {
+    return this.#counts.size
+  }
+
+  add({ place }: OutboxEntry): void {
+    if (!this.#counts.has(place)) this.#queue.add(place, place)
+    this.#counts.add(place, 1)
+  }
+
+  delete({ place }: OutboxEntry): void {
+    const queue = this.#queue
+    this.#counts.add(place, -1)
+    while (queue.first !== undefined && !this.#counts.has(queue.first)) queue.takeDue(Infinity)
+  }
+}
+
 export class SendOrder {
   #lastPlace = 1
   /** The lists for which a call of the last place has resolved. Two tell as much as all. */
   #resolvedLists: readonly string[] = []
   /** The waiting entries that hold later places back, by their list. */
   readonly #holding = new Map<string, Set<OutboxEntry>>()
-  readonly #countsByPlace = new Counts<number>()
-  /** The places of those entries. Behind the first, there may be some that have none any more. */
-  readonly #places = new DeadlineQueue<number>()
+  readonly #places = new Places()
+  /** Those of them that are in the pipeline, and the places of the others. */
+  readonly #sent = new Set<OutboxEntry>()
+  readonly #unsentPlaces = new Places()
   /** Since when the writes of a list have failed, without a success in between. */
   readonly #failingSinceMs = new Map<string, number>()
 
   /** The entries up to this place may be sent. */
   get firstPlace(): number {
-    return this.#places.next()
+    return this.#places.first
+  }
+
+  /** All entries before this place are in the pipeline (`pipeline.ts`). */
+  get firstUnsentPlace(): number {
+    return this.#unsentPlaces.first
+  }
+
+  get hasSeveralPlaces(): boolean {
+    return this.#places.size > 1
+  }
+
+  /** A key of each of the first few lists that have waiting entries. */
+  someKeys(): readonly Uint8Array[] {
+    const keys: Uint8Array[] = []
+    for (const [entry] of this.#holding.values())
+      if (entry !== undefined && keys.push(entry.key) === sampledListsMax) break
+    return keys
   }
 
   /** The place for writes of these keys that are made now. */
@@ -66,8 +113,20 @@ export class SendOrder {
   add(entry: OutboxEntry): void {
     const list = listOf(entry.key)
     this.#holding.set(list, (this.#holding.get(list) ?? new Set<OutboxEntry>()).add(entry))
-    if (!this.#countsByPlace.has(entry.place)) this.#places.add(entry.place, entry.place)
-    this.#countsByPlace.add(entry.place, 1)
+    this.#places.add(entry)
+    this.#unsentPlaces.add(entry)
+  }
+
+  /** The entry has gone into the pipeline. */
+  sent(entry: OutboxEntry): void {
+    if (this.#holding.get(listOf(entry.key))?.has(entry) !== true) return
+    this.#sent.add(entry)
+    this.#unsentPlaces.delete(entry)
+  }
+
+  /** The entry has come out of the pipeline without an acknowledgement. */
+  unsent(entry: OutboxEntry): void {
+    if (this.#sent.delete(entry)) this.#unsentPlaces.add(entry)
   }
 
   /** The entry holds no other back any more. If it still waits, it keeps its own place. */
@@ -75,11 +134,9 @@ export class SendOrder {
     const list = listOf(entry.key)
     const holding = this.#holding.get(list)
     if (holding?.delete(entry) !== true) return
-    this.#countsByPlace.add(entry.place, -1)
+    this.#places.delete(entry)
+    if (!this.#sent.delete(entry)) this.#unsentPlaces.delete(entry)
     if (holding.size === 0) this.#holding.delete(list)
-    const places = this.#places
-    while (places.first !== undefined && !this.#countsByPlace.has(places.first))
-      places.takeDue(Infinity)
   }
 
   /**

@@ -23,6 +23,7 @@ import { refusalReasons, type Receipt, type RefusalReason, type Waiting } from '
 import type { Invariants } from './invariants.ts'
 import { hasProvisionalDots, isProvisional } from './provisional.ts'
 import { foundOutcome } from './outcomes.ts'
+import { Pipeline, type Flight } from './pipeline.ts'
 import { listOf, type SendOrder } from './send-order.ts'
 import { UploadWindow } from './upload-window.ts'
 
@@ -101,7 +102,10 @@ export class Sender {
   readonly #bulky = new Queue()
   /** Keys whose entries wait for earlier places, by their own place. */
   #early = new DeadlineQueue<string>()
+  /** Those of them that the pipeline has not taken. They wait for the earlier places' answers. */
+  #passedOver = new DeadlineQueue<string>()
   readonly #order: SendOrder
+  readonly #pipeline: Pipeline
   readonly #window = new UploadWindow()
   readonly #busy = new Set<string>()
   readonly #paused = new Set<string>()
@@ -119,6 +123,7 @@ export class Sender {
     this.#parts = parts
     this.#outbox = outbox
     this.#order = outbox.entries.at.waiting.order
+    this.#pipeline = new Pipeline(parts, this.#order)
   }
 
   get isStreaming(): boolean {
@@ -172,6 +177,7 @@ export class Sender {
     this.#backlog.clear()
     this.#bulky.clear()
     this.#early = new DeadlineQueue()
+    this.#passedOver = new DeadlineQueue()
     for (const entry of [
       ...waiting.entries.values(),
       ...held.entries.values(),
@@ -196,8 +202,13 @@ export class Sender {
 
   /** Takes up the keys whose place has come. */
   #enqueueDue(): void {
-    while (this.#early.first !== undefined && this.#early.next() <= this.#order.firstPlace) {
-      const due = this.#early.takeDue(Infinity) as string
+    this.#enqueueUpTo(this.#passedOver, this.#order.firstPlace)
+    this.#enqueueUpTo(this.#early, this.#pipeline.lastPlace)
+  }
+
+  #enqueueUpTo(keys: DeadlineQueue<string>, place: number): void {
+    while (keys.first !== undefined && keys.next() <= place) {
+      const due = keys.takeDue(Infinity) as string
       this.#enqueue(due, this.#nextEntry(due))
     }
   }
@@ -208,10 +219,11 @@ export class Sender {
     const { entries } = this.#outbox
     if (state.stage !== 'waiting') return false
     if (state.awaitsCommit) return true
-    if (place > this.#order.firstPlace) {
+    if (place > this.#pipeline.lastPlace) {
       this.#early.add(place, name)
       return true
     }
+    if (place > this.#order.firstPlace) return false
     if (!entries.awaitsPuts(entry)) return false
     // Its place has come before its puts are acknowledged, so their owners keep failing. Like those
     // puts, this key then holds no other back.
@@ -237,9 +249,20 @@ export class Sender {
       const entry = this.#busy.has(name) ? undefined : this.#nextEntry(name)
       if (entry !== undefined && this.#holdsBack(entry)) continue
       if (entry !== undefined && !hasRoom && entry.bytes > smallBytesMax) this.#bulky.push(name)
-      else if (entry !== undefined) void this.#attempt(entry)
+      else if (entry !== undefined) this.#begin(entry)
       else if (!this.#busy.has(name)) this.#failures.delete(name)
     }
+  }
+
+  /** An entry whose place has not come yet goes through the pipeline, or waits on. */
+  #begin(entry: OutboxEntry): void {
+    const isWaiting = entry.stage === 'waiting'
+    const mayJoin =
+      isWaiting && this.#isGranted('write', entry) && !this.#outbox.entries.awaitsPuts(entry)
+    const flight = mayJoin ? this.#pipeline.join(entry) : undefined
+    if (flight === undefined && isWaiting && entry.place > this.#order.firstPlace)
+      this.#passedOver.add(entry.place, entry.name)
+    else void this.#attempt(entry, flight)
   }
 
   /**
@@ -273,7 +296,7 @@ export class Sender {
     )
   }
 
-  async #attempt(entry: OutboxEntry): Promise<void> {
+  async #attempt(entry: OutboxEntry, flight: Flight | undefined): Promise<void> {
     const { name, bytes, state, receipt } = entry
     this.#busy.add(name)
     const sinceMs = this.#parts.clock.monotonicMs()
@@ -281,7 +304,7 @@ export class Sender {
     this.#pace.sent(entry.stage === 'waiting' ? bytes : 0)
     let isDone = false
     try {
-      if (state.stage === 'waiting') isDone = await this.#send(entry, state)
+      if (state.stage === 'waiting') isDone = await this.#send(entry, state, flight)
       else if (receipt !== undefined) isDone = await this.#verify(entry, receipt)
     } catch (error) {
       if (this.#outbox.invariants.broken !== undefined) return
@@ -289,13 +312,14 @@ export class Sender {
       if (entry.stage === 'waiting' && !this.#isStopped)
         this.#outbox.failed.postponed(entry, undefined)
     }
+    if (flight !== undefined) this.#pipeline.ended(flight, false)
     this.#busy.delete(name)
     this.#window.ended(bytes, this.#parts.clock.monotonicMs() - sinceMs, isDone)
     if (isDone) {
       this.#failures.delete(name)
       const next = this.#nextEntry(name)
       if (next !== undefined) this.#enqueue(name, next)
-      if (state.stage === 'waiting') this.#order.answered(entry)
+      if (state.stage === 'waiting' && entry.stage !== 'waiting') this.#order.answered(entry)
     } else {
       if (entry.stage === 'waiting' && this.#parts.connectivity.isReaching)
         this.#order.failed(entry, this.#parts.clock.monotonicMs())
@@ -306,8 +330,8 @@ export class Sender {
     this.#startRequests()
   }
 
-  /** False if the entry has to be tried again. */
-  async #send(entry: OutboxEntry, state: Waiting): Promise<boolean> {
+  /** False if the attempt has failed, and the entry has to be tried again after a pause. */
+  async #send(entry: OutboxEntry, state: Waiting, flight: Flight | undefined): Promise<boolean> {
     const wasSent = entry.mayBeStoredElsewhere
     if (!this.#isGranted('write', entry)) {
       const isDone = await this.#refuse(entry, 'forbidden', undefined)
@@ -321,7 +345,9 @@ export class Sender {
     if (invariants.broken !== undefined) return true
     invariants.assert(entry.mayBeStoredElsewhere, 'a write is marked as sent before it is sent')
     invariants.assert(!hasProvisionalDots(entry.seen.context), 'owners are sent real dots only')
-    const outcome = await this.#put(entry, state, wasSent)
+    const before = flight?.after ?? none
+    if (before.length > 0) await Promise.all(before.map(({ left }) => left.promise))
+    const outcome = await this.#put(entry, state, wasSent, flight)
     // A provisional dot says that the owners know the write only as superseded, so the entry
     // leaves.
     const mayLeave =
@@ -331,12 +357,20 @@ export class Sender {
     if (this.#isStopped) return true
     if (!mayLeave) return false
     const { status, acknowledged, dot, mayHaveHappened } = outcome
+    if (flight !== undefined) this.#pipeline.ended(flight, status === 'ok')
     // A device accepts its user's write even if fewer than W peers have it.
     if (status === 'ok' || (status === 'quorum' && acknowledged.length > 0 && dot !== undefined)) {
       this.#outbox.acknowledged(entry, outcome, wasSent)
       return true
     }
     entry.mayBeStoredElsewhere = wasSent || mayHaveHappened
+    // The fault may be that of a write before it. It is judged when it is sent in its own place.
+    return before.length > 0 || this.#failed(entry, outcome)
+  }
+
+  /** True if the entry needs no further attempt. */
+  #failed(entry: OutboxEntry, outcome: PutOutcome): boolean | Promise<boolean> {
+    const { status } = outcome
     const reason = refusalReasons.find(each => each === status)
     if (reason !== undefined && !this.#mayRefusalPass(entry, reason))
       return this.#refuse(entry, reason, outcome)
@@ -415,7 +449,12 @@ export class Sender {
     return wasSent ? 'ever' : 'once-forwarded'
   }
 
-  #put(entry: OutboxEntry, state: Waiting, wasSent: boolean): Promise<PutOutcome> {
+  #put(
+    entry: OutboxEntry,
+    state: Waiting,
+    wasSent: boolean,
+    flight: Flight | undefined
+  ): Promise<PutOutcome> {
     const { calls, protocol, options, metrics } = this.#parts
     const { key, value, request, isUpdate, expiresAtMs, bytes } = entry
     const asked = this.#outbox.callersOptions(entry) ?? options
@@ -449,7 +488,13 @@ export class Sender {
         madeAtMs,
         series
       }
-      protocol.put(call, { ...put, notHere: this.#notHere(entry, wasSent) }, failed)
+      const order = flight && {
+        via: flight.via,
+        turn: flight.turn,
+        after: flight.after.map(({ turn }) => turn)
+      }
+      protocol.put(call, { ...put, order, notHere: this.#notHere(entry, wasSent) }, failed)
+      flight?.left.resolve()
     })
     return outcome as Promise<PutOutcome>
   }

@@ -69,6 +69,23 @@ export const batchBugs: readonly PlantedBug[] = [
     foundBy
   },
   {
+    name: 'coordinator-ignores-turns',
+    breaks: 'a write of a backlog is made although the one before it has not arrived',
+    file: 'protocol/requests/put-turns.ts',
+    find: 'put.after.map(',
+    replace: 'put.after.slice(0, 0).map(',
+    devices: true,
+    check: 'OVERTAKEN'
+  },
+  {
+    name: 'two-lists-go-in-single-file',
+    breaks: 'a backlog that alternates between two lists takes a round trip for each write',
+    file: 'store/engine/protocol.ts',
+    find: 'with(owner) >= turnsSince',
+    replace: 'with(owner) >= turnsSince + 1',
+    foundBy: 'simulated/scenarios/backlog-order.test.ts'
+  },
+  {
     name: 'one-list-goes-in-single-file',
     breaks: 'a backlog of awaited writes to one list takes a round trip for each',
     file: sendOrder,

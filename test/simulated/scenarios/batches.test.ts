@@ -270,14 +270,19 @@ describe('a client', () => {
       })
       if (reloads) await cluster.restart(device)
       const sent: number[] = []
+      const follows: number[] = []
       cluster.observer = {
-        sent: (from, _to, { type }) =>
-          void (from === device && type === 'forward-put' && sent.push(cluster.time.nowMs))
+        sent: (from, _to, message) => {
+          if (from !== device || message.type !== 'forward-put') return
+          sent.push(cluster.time.nowMs)
+          follows.push(message.after.length)
+        }
       }
       cluster.network.quality = { ...cluster.network.quality, delayMinMs: 50, delayMaxMs: 50 }
       await deliver(scene)
       const roundTrips = sent.map(atMs => Math.floor((atMs - (sent[0] ?? 0)) / 100))
-      expect(roundTrips).toEqual([...Array.from({ length: 40 }, () => 0), 1])
+      expect(new Set(roundTrips)).toEqual(new Set([0]))
+      expect(follows).toEqual([...Array.from({ length: 40 }, () => 0), 40])
     }
   )
 

@@ -44,7 +44,9 @@ function put(key: string, context = emptyContext, value = bytes('evil')): Messag
     isUpdate: false,
     expiresAtMs: 0,
     madeAtMs: 0,
-    series: []
+    series: [],
+    turn: undefined,
+    after: []
   }
   return { type: 'forward-put', id, key: bytes(key), seen, value, request: aRequest(id), ...rest }
 }

@@ -27,7 +27,9 @@ function put(id: number, key: Uint8Array, bytes = 1): Message {
     isUpdate: false,
     expiresAtMs: 0,
     madeAtMs: 0,
-    series: []
+    series: [],
+    turn: undefined,
+    after: []
   }
   return {
     type: 'forward-put',

@@ -84,6 +84,8 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     isUpdate: true,
     madeAtMs: 1_800_000_000_000,
     series: [request],
+    turn: '0000000000000009',
+    after: ['0000000000000007', '0000000000000008'],
     expiresAtMs: 7,
     timeoutMs: 5000
   },

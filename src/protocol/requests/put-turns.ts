@@ -1,0 +1,91 @@
+/**
+ * Keeps the order of a device's backlog at its coordinator. The device sends later writes without
+ * waiting for the answers to earlier ones. Each has a *turn*, and names the turns
+ * that it comes `after`. It begins when those are acknowledged here, and is not tried otherwise.
+ */
+import { RecentMap } from '../../core/containers/recent-map.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { rememberedRequestsMax, waitingPutBytesMax } from '../../core/limits.ts'
+import { Machine, Timer, type Io } from '../machine/io.ts'
+import { waits } from '../partition/routing.ts'
+import type { MessageOf } from '../wire/messages.ts'
+import { nothingWritten } from '../wire/refusals.ts'
+import type { PutAnswer } from './put-coordinator.ts'
+
+type Put = MessageOf<'forward-put'>
+
+/** What a waiting put costs beside its key and value. */
+const putBytes = 4096
+/** Nothing was done, and the device may try again: that is what this status says. */
+const notTried: PutAnswer = { ...nothingWritten, status: 'overloaded' }
+
+interface Turn {
+  /** `expected`: a later put has overtaken it on the way, as a small one may a large one. */
+  state: 'expected' | 'open' | 'acknowledged' | 'failed'
+  /** Each wakes a put that comes after it. */
+  readonly waiting: Set<Timer>
+}
+
+export class PutTurns extends Machine<{ readonly io: Io }> {
+  /** By sender and turn. */
+  readonly #turns = new RecentMap<string, Turn>(rememberedRequestsMax)
+  #waitingBytes = 0
+
+  /** Calls `start` in the put's turn, with the time that is left by then. */
+  inTurn(
+    from: PeerId,
+    put: Put,
+    reply: (answer: PutAnswer) => void,
+    start: (put: Put, reply: (answer: PutAnswer) => void) => void
+  ): void {
+    const before = put.after.map(turn => `${from}/${turn}`)
+    const own = this.#arrived(`${from}/${put.turn}`)
+    const answered = (answer: PutAnswer): void => {
+      reply(answer)
+      this.#end(own, answer.status === 'ok' ? 'acknowledged' : 'failed')
+    }
+    const [bytes, sinceMs] = [putBytes + put.key.length + (put.value?.length ?? 0), this.nowMs]
+    const go = (): void => {
+      const name = before.find(each => this.#turns.get(each)?.state !== 'acknowledged')
+      const timeoutMs = Math.floor(put.timeoutMs - (this.nowMs - sinceMs))
+      if (timeoutMs < 1) return answered(notTried)
+      if (name === undefined) return start({ ...put, timeoutMs }, answered)
+      const turn = this.#turns.get(name) ?? this.#expect(name)
+      if (turn.state === 'failed' || this.#waitingBytes + bytes > waitingPutBytesMax)
+        return answered(notTried)
+      this.#waitingBytes += bytes
+      // The timer also ends puts that wait for each other.
+      const timer = new Timer(this.io, () => {
+        turn.waiting.delete(timer)
+        this.#waitingBytes -= bytes
+        go()
+      })
+      turn.waiting.add(timer)
+      timer.after(timeoutMs)
+    }
+    go()
+  }
+
+  #arrived(name: string): Turn {
+    const known = this.#turns.get(name)
+    const turn: Turn = known?.state === 'expected' ? known : { state: 'open', waiting: new Set() }
+    turn.state = 'open'
+    this.#turns.set(name, turn)
+    return turn
+  }
+
+  #expect(name: string): Turn {
+    const turn: Turn = { state: 'expected', waiting: new Set() }
+    this.#turns.set(name, turn)
+    this.io.at(this.nowMs + waits.replyMs, () => {
+      if (turn.state === 'expected') this.#end(turn, 'failed')
+    })
+    return turn
+  }
+
+  /** The puts behind it go on in steps of their own, or a long row would end within one call. */
+  #end(turn: Turn, state: 'acknowledged' | 'failed'): void {
+    turn.state = state
+    for (const timer of turn.waiting) timer.at(this.nowMs)
+  }
+}
