@@ -30,6 +30,7 @@ import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { keptKey, keyOfRow, prefixes } from '../../protocol/machine/storage-layout.ts'
 import { intactPages, intactRows } from '../disk/intact-rows.ts'
 import { TimeSlice } from '../runtime/time-slice.ts'
+import { FirstScan } from './first-scan.ts'
 import { KeptIndex, type IndexedCopy, type Needs } from './kept-index.ts'
 import {
   cursorKey,
@@ -66,6 +67,7 @@ export class KeptCopies {
   onLoss: (() => void) | undefined
   /** Is called when a list that was kept whole is evicted, and once for one that is watched. */
   onListDropped: ((list: Uint8Array) => void) | undefined
+  readonly firstScan = new FirstScan()
   readonly #storage: Storage
   readonly #clock: Clock
   readonly #bound: number | Promise<number>
@@ -137,7 +139,7 @@ export class KeptCopies {
   /** Indexes the copies kept by the last run. Copies can be read and kept meanwhile. */
   load(): Promise<void> {
     this.#loading ??= this.#load()
-      .catch(() => undefined)
+      .catch(() => this.firstScan.release())
       .then(async () => {
         this.#bytesMax = await this.#bound
         this.#isBounded = true
@@ -446,12 +448,18 @@ export class KeptCopies {
       damaged.push(keyOfRow(row))
     )) {
       for (const { key, value } of rows) {
-        const copy = indexedCopyOf(key.slice(prefixes.kept.length), value)
-        if (copy === undefined) damaged.push(keyOfRow(key).slice())
-        else found.push(copy)
+        const copied = key.slice(prefixes.kept.length)
+        const copy = indexedCopyOf(copied, value)
+        if (copy === undefined) damaged.push(copied)
+        else {
+          found.push(copy)
+          this.firstScan.add({ name: copy.name, key: copied, value })
+        }
       }
       await slice.pauseIfOver()
     }
+    for (const key of damaged) this.firstScan.outdate(toMapKey(key))
+    this.firstScan.ended(this.#clock)
     const cursors: (readonly [list: Uint8Array, cursor: Uint8Array])[] = []
     for await (const { key, value } of intactRows(this.#storage, { prefix: prefixes.cursor }, key =>
       this.#writes.writeClaim({ type: 'delete', key })
@@ -550,6 +558,7 @@ export class KeptCopies {
 
   #write(mapKey: string, row: KeptRow): void {
     if (!this.#isBounded) this.#changedEarly.add(mapKey)
+    this.firstScan.outdate(mapKey)
     if (markedListName(mapKey) !== undefined) this.#writes.writeClaim(operationOf(row))
     else this.#writes.write(mapKey, row)
   }

@@ -111,6 +111,7 @@ export class LocalView {
     this.stored = new StoredView({
       rows: storage,
       unwritten: kept.unwritten,
+      firstScan: kept.firstScan,
       clock,
       leadMs: () => protocol.clockLeadMs,
       own: overlay,

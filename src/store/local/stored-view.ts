@@ -26,6 +26,7 @@ import { valueRowsOf, withStoredValues } from '../../protocol/replica/value-rows
 import { intactPages, intactValues } from '../disk/intact-rows.ts'
 import type { CheckedRange } from '../input/options.ts'
 import { TimeSlice } from '../runtime/time-slice.ts'
+import type { FirstScan, ScannedRow } from './first-scan.ts'
 import { decodeKept, wasDeletedBy, type KeptRow } from './kept-rows.ts'
 import type { OwnWrites } from './overlay.ts'
 import { isCovered, isIn, nextAfter, pageSpan, readSpan, spanOf, type Span } from './spans.ts'
@@ -37,6 +38,8 @@ export interface StoredLayers {
   readonly rows: StoredRows
   /** Changes of kept copies that are on their way to the disk, by the name of their key. */
   readonly unwritten: ReadonlyMap<string, KeptRow>
+  /** The kept copies of a list, where they have just been read. */
+  readonly firstScan?: Pick<FirstScan, 'rowsOf'>
   readonly clock: Clock
   /**
    * How far this device's clock is ahead of the servers'. A value is overdue only when its time has
@@ -112,7 +115,8 @@ export class StoredView {
     visit: (item: Confirmed) => boolean,
     others: readonly Uint8Array[] = []
   ): Promise<void> {
-    const { unwritten, own, clock } = this.#layers
+    const { unwritten, own, clock, firstScan } = this.#layers
+    const scanned = firstScan?.rowsOf(range.list)
     const span = spanOf(range)
     const unwrittenRows = new Map([...unwritten].filter(([name]) => isIn(span, name)))
     const keys = [
@@ -122,7 +126,9 @@ export class StoredView {
     ]
     const sources = [
       this.#scan(prefixes.row, range),
-      this.#scan(prefixes.kept, range),
+      scanned === undefined
+        ? this.#scan(prefixes.kept, range)
+        : within(scanned, span, range.reverse),
       inOrder(keys, span, range.reverse)
     ]
     const slice = new TimeSlice(clock)
@@ -259,6 +265,13 @@ export function hasValue(record: StoredRecord): boolean {
 
 export function itemOf(key: Uint8Array): Uint8Array {
   return partsOf(key)?.[1] ?? key
+}
+
+async function* within(rows: readonly ScannedRow[], span: Span, reverse: boolean): RowSource {
+  const inSpan = rows.filter(({ name }) => isIn(span, name))
+  // A copy of each key, because callers get it.
+  const page = inSpan.map(({ name, key, value }) => ({ name, key: key.slice(), value }))
+  yield reverse ? page.reverse() : page
 }
 
 async function* inOrder(keys: readonly Uint8Array[], span: Span, reverse: boolean): RowSource {

@@ -372,6 +372,7 @@ async function startOn(
     await outbox.open(lasting.advanced)
   } catch (error) {
     hasIndexed()
+    kept.firstScan.release()
     connectivity.stop()
     expiry.stop()
     tickets?.stop()
@@ -398,6 +399,7 @@ async function startOn(
     seed: state.seed,
     release: () => {
       connectivity.stop()
+      kept.firstScan.release()
       reclaimer.stop()
       tickets?.stop()
       expiry.stop()

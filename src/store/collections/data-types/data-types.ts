@@ -17,6 +17,7 @@ import {
   isSameJson,
   latest,
   leafOf,
+  jsonOf,
   parsed,
   sumOf,
   withChildren
@@ -79,7 +80,7 @@ function registerOf<Value>(
 ): DataType<Value> {
   const read = (node: DotNode): Value => {
     const stored = latest(childOf(node, '=').values)
-    const value = stored && parsed(stored[3])
+    const value = stored && jsonOf(stored)
     if (fits(value)) return value as Value
     return typeof fallback === 'object' ? structuredClone(fallback) : fallback
   }

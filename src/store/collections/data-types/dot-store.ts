@@ -152,7 +152,17 @@ export function decodeStore(bytes: Uint8Array): DotStore {
   return lastCoded.store
 }
 
+/** The values of the store that was decoded last, as their check has parsed them. */
+let checked = new Map<Dotted, unknown>()
+
+/** The parsed JSON of a value. Each caller gets an object of its own. */
+export function jsonOf(value: Dotted): unknown {
+  const json = checked.get(value)
+  return checked.delete(value) ? json : parsed(value[3])
+}
+
 export function storeOf(text: string): DotStore {
+  checked = new Map()
   const [version, seen, root] = list(parsed(text), 3)
   return { version: count(version), seen: new Map(pairs(seen, count)), root: nodeOf(root) }
 }
@@ -170,7 +180,7 @@ function mustBeDotted(plain: unknown): void {
   string(value[0])
   count(value[1])
   count(value[2])
-  if (value[3] !== '0') parsed(string(value[3]))
+  if (value[3] !== '0') checked.set(value as Dotted, parsed(string(value[3])))
 }
 
 function childrenOf(plain: readonly unknown[], depth: number): DotNode['children'] {

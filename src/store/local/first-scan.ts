@@ -1,0 +1,57 @@
+/**
+ * The rows of kept copies that a start has read for their index. An app shows its lists just then,
+ * so the lists take their rows from here, and the disk is not read a second time.
+ */
+import { toMapKey } from '../../core/bytes/bytes.ts'
+import { listNameOf } from '../../core/ring/two-part-key.ts'
+import type { Clock } from '../../ports/clock.ts'
+
+/** A list that does not fit within these bytes, or is shown later than this, is read again. */
+const bytesMax = 16 * 1024 * 1024
+const keptMs = 5000
+
+export interface ScannedRow {
+  readonly name: string
+  readonly key: Uint8Array
+  readonly value: Uint8Array
+}
+
+export class FirstScan {
+  /** By the name of their list, in order. `undefined` for a list that the disk has to give. */
+  #lists: Map<string, ScannedRow[] | undefined> | undefined = new Map()
+  #bytes = 0
+  #isWhole = false
+  #cancel: (() => void) | undefined
+
+  add(row: ScannedRow): void {
+    const list = listNameOf(row.name)
+    if (list === undefined || this.#lists === undefined) return
+    if (!this.#lists.has(list)) this.#lists.set(list, [])
+    this.#bytes += row.key.length + row.value.length
+    if (this.#bytes > bytesMax) this.#lists.set(list, undefined)
+    this.#lists.get(list)?.push(row)
+  }
+
+  /** The copy with this name has changed, or is damaged. */
+  outdate(name: string): void {
+    const list = this.#lists && listNameOf(name)
+    if (list !== undefined) this.#lists?.set(list, undefined)
+  }
+
+  /** The scan has reached its end. */
+  ended(clock: Clock): void {
+    this.#isWhole = true
+    if (this.#bytes === 0) this.release()
+    else if (this.#lists !== undefined) this.#cancel = clock.schedule(keptMs, () => this.release())
+  }
+
+  /** All rows of a list, if they are here and are still those of the disk. */
+  rowsOf(list: Uint8Array): readonly ScannedRow[] | undefined {
+    return this.#isWhole ? this.#lists?.get(toMapKey(list)) : undefined
+  }
+
+  release(): void {
+    this.#cancel?.()
+    this.#lists = undefined
+  }
+}
