@@ -3,11 +3,15 @@
  *
  * @packageDocumentation
  */
-export type { FileStorage } from '../bindings/files/server/file-storage.ts'
+export { fileUrl } from '../bindings/files/reference.ts'
+export type { FileStorage, StoredFile } from '../bindings/files/server/file-storage.ts'
 export { folderStorage } from '../bindings/files/server/folder-storage.ts'
-export {
-  filesHandler,
-  type FilesHandler,
-  type FilesHandlerOptions
-} from '../bindings/files/server/handler.ts'
+export { filesHandler, type FilesHandler } from '../bindings/files/server/handler.ts'
+export type { FilesHandlerOptions } from '../bindings/files/server/options.ts'
+export type {
+  DeletedFiles,
+  FileListOptions,
+  FilePage,
+  GroupOptions
+} from '../bindings/files/server/stored-files.ts'
 export { s3Storage, type S3Options } from '../bindings/files/server/s3-storage.ts'

@@ -13,7 +13,31 @@ export interface Row {
   readonly sentAt?: number | undefined
   readonly isKept: boolean
   readonly refusal?: Reason | undefined
+  /**
+   * Set if the blob is not the file. A `'copy'` whose source the device lacked has an empty blob.
+   * So has a `'delete'`, whose empty hash keeps release 0.3.0 from sending it as a file. A `'part'`
+   * belongs to an unfinished download.
+   */
+  readonly kind?: 'copy' | 'delete' | 'part' | undefined
+  /** The path of the file that this one is a copy of. */
+  readonly from?: string | undefined
+  /** True for a copy whose source another device has yet to upload. */
+  readonly isWaiting?: boolean | undefined
 }
+
+export const isDelete = (row: Row | undefined): boolean => row?.kind === 'delete'
+export const isDeleting = (row: Row | undefined): boolean =>
+  isDelete(row) && row?.refusal === undefined
+
+/** The delete of a file waits for these, so that a move loses nothing. */
+export const isUnsentCopyOf = (source: Pick<Row, 'path'>, row: Row): boolean =>
+  !row.isSent && row.from === source.path
+
+/** What was sent earlier is not sent again. No backup that is restored should be older. */
+export const recentMs: number = 30 * 86_400_000
+
+/** The most bytes of a part of an upload. Only a whole file is larger. */
+export const partBytesMax: number = 16 * 2 ** 20
 
 /** An error in a form that can be stored, and told to other tabs. */
 export interface Reason {
@@ -21,9 +45,10 @@ export interface Reason {
   readonly message: string
 }
 
-/** What the tabs tell each other. */
+/** What the tabs tell each other. After `'changed'`, a tab reads all rows again. */
 export type News =
   | { readonly kind: 'changed' | 'forgotten' }
+  | { readonly kind: 'row' | 'deleted'; readonly path: string }
   | { readonly kind: 'progress'; readonly path: string; readonly sentBytes: number }
   | { readonly kind: 'failed'; readonly reason: Reason }
 
@@ -38,6 +63,8 @@ export interface Upload {
 
 /** Each change is atomic, and on the disk when it resolves. */
 export interface Device {
+  /** True where a blob is in memory unless `read` has given it. A browser moves it to the disk. */
+  readonly hasBlobsInMemory?: boolean
   rows(): Promise<Row[]>
   read(path: string): Promise<{ readonly row: Row; readonly blob: Blob } | undefined>
   /** Does nothing if the path has a row. */

@@ -4,11 +4,20 @@
  */
 import { StoreError } from '../../core/errors.ts'
 
-const downloadsMax = 4
-
 export class DownloadQueue {
+  readonly #runningMax: number
   readonly #running = new Set<string>()
+  readonly #ends = new Set<Promise<unknown>>()
   readonly #waiting = new Set<{ readonly path: string; readonly begin: () => void }>()
+
+  constructor(runningMax: number) {
+    this.#runningMax = runningMax
+  }
+
+  /** Resolves when those that run now have ended. */
+  ended(): Promise<unknown> {
+    return Promise.allSettled(this.#ends)
+  }
 
   async run<Result>(
     path: string,
@@ -26,9 +35,12 @@ export class DownloadQueue {
     if (signal.aborted) abort()
     this.#beginNext()
     await begun.finally(() => signal.removeEventListener('abort', abort))
+    const result = download()
+    this.#ends.add(result)
     try {
-      return await download()
+      return await result
     } finally {
+      this.#ends.delete(result)
       this.#running.delete(path)
       this.#beginNext()
     }
@@ -36,7 +48,7 @@ export class DownloadQueue {
 
   #beginNext(): void {
     for (const waiter of this.#waiting) {
-      if (this.#running.size >= downloadsMax) return
+      if (this.#running.size >= this.#runningMax) return
       if (this.#running.has(waiter.path)) continue
       this.#waiting.delete(waiter)
       this.#running.add(waiter.path)

@@ -4,32 +4,38 @@ import type { SyncState } from '../../store/api/sync.ts'
 import { reasonFor } from '../parts/work.ts'
 import type { FileProblem, Files, Uploads } from './types.ts'
 
-/** `adding` counts the calls of `add` that are under way. `before` is the last result. */
+const DONE = { upload: 'uploaded', copy: 'copied', delete: 'deleted' } as const
+
+/**
+ * `adding` counts the calls of `add`, `copy` and `delete` that are under way, and `held` the
+ * deletes that wait for a refused copy. `before` is the last result.
+ */
 export function workOfFiles(
   files: Pick<Files, 'retry' | 'discard'>,
   uploads: Uploads,
-  adding: number,
+  { adding, held }: { readonly adding: number; readonly held: number },
   before: PartWork
 ): PartWork {
-  const problems = uploads.unsent.flatMap(({ path, bytes, refusal }): FileProblem | [] =>
+  const problems = uploads.unsent.flatMap(({ kind, path, bytes, refusal }): FileProblem | [] =>
     refusal === undefined
       ? []
       : {
           id: path,
           kind: 'file',
-          file: { path, bytes },
-          reason: reasonFor('A file was not uploaded.', refusal),
+          file: { kind, path, bytes },
+          reason: reasonFor(`A file was not ${DONE[kind]}.`, refusal),
           error: refusal,
           retry: () => files.retry({ path }),
           discard: () => files.discard({ path })
         }
   )
-  const refused = problems.length
+  const refused = problems.length + held
   const unsent = uploads.unsent.length - refused + adding
   const state = adding > 0 ? 'saving' : stateOf(uploads, refused)
   // The progress of an upload changes none of this, and must not draw a page again.
   const hasSameProblems =
     refused === before.refused &&
+    problems.length === before.problems.length &&
     problems.every(
       ({ id, error }, at) =>
         id === before.problems[at]?.id && error.code === before.problems[at].error.code
@@ -41,5 +47,8 @@ export function workOfFiles(
 function stateOf({ unsent, error }: Uploads, refused: number): SyncState {
   if (refused > 0) return 'refused'
   if (unsent.length === 0) return 'on the server'
-  return error === undefined ? 'saved here' : 'waiting for the network'
+  // A copy can wait for its source, which another device has yet to upload.
+  return error === undefined || error.code === 'ERR_NOT_FOUND'
+    ? 'saved here'
+    : 'waiting for the network'
 }

@@ -4,33 +4,33 @@
  */
 import { StoreError } from '../../core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { cell, live, type Live } from '../../support/live.ts'
+import { cell, type Live } from '../../support/live.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { pause, realSurroundings } from '../../support/surroundings.ts'
 import { noWork, until } from '../parts/work.ts'
+import { Cache } from './cache.ts'
+import { Deletions } from './deletions.ts'
 import {
   closedError,
   diskError,
+  isDeleting,
   type Device,
   type News,
   type OpenDevice,
   type Reason,
   type Row
 } from './device.ts'
-import { DownloadQueue } from './download-queue.ts'
+import { Fetcher } from './fetcher.ts'
+import { failedView, isPassing, liveFile } from './file-view.ts'
 import { workOfFiles } from './files-part.ts'
-import { decrypt, encrypt, hashOf, randomHex, storedBytes } from './pieces.ts'
-import {
-  checkedReference,
-  countedBytes,
-  safeType,
-  segmentOf,
-  type FileReference
-} from './reference.ts'
+import { KnownRows } from './known-rows.ts'
+import { decrypt } from './pieces.ts'
+import { checkedReference, fileUrl, segmentOf, type FileReference } from './reference.ts'
 import { Remote } from './remote.ts'
 import { Review } from './review.ts'
 import { pauseAfter, Sender, unsentOf } from './sender.ts'
-import type { Files, FilesOptions, FileView, Uploads } from './types.ts'
+import type { Files, FilesOptions, FileView, UnsentFile, Uploads } from './types.ts'
+import { waitsForOthers, Work } from './work.ts'
 
 type Settings = FilesOptions & { readonly fileBytesMax: number; readonly cacheBytesMax: number }
 
@@ -66,36 +66,42 @@ function settingsOf(options: FilesOptions): Settings {
 class DeviceFiles implements Files {
   readonly #device: Device
   readonly #settings: Settings
-  readonly #remote: Remote
+  readonly #rows: KnownRows
+  readonly #cache: Cache
+  readonly #deletions: Deletions
+  readonly #fetcher: Fetcher
+  readonly #taken: Work
   readonly #sender: Sender
-  readonly #downloads = new DownloadQueue()
   readonly #closed = new AbortController()
   readonly #review: Review
   readonly #uploads = cell<Uploads>({ unsent: [], error: undefined })
   readonly #work = cell(noWork)
   /** The peer of which these files are a part. */
   readonly #peer: Peer | undefined
+  readonly #shown = new WeakMap<Row, UnsentFile>()
   #unsent: readonly Row[]
+  #isRefreshDue = false
   /** What the sending tab has told last. */
   #attempt: News | undefined
   #adding = 0
   #isForgotten = false
 
-  constructor(device: Device, settings: Settings, rows: readonly Row[]) {
+  constructor(device: Device, settings: Settings, stored: readonly Row[]) {
     this.#device = device
     this.#settings = settings
-    this.#remote = new Remote(settings, device.put)
-    this.#unsent = unsentOf(rows)
+    this.#unsent = unsentOf(stored)
     this.#show()
-    const shared = { device, remote: this.#remote, closed: this.#closed.signal }
-    this.#review = new Review({ ...shared, changed: () => this.#changed() })
-    this.#sender = new Sender({
-      ...shared,
-      review: this.#review,
-      peer: settings.peer,
-      announce: news => this.#announce(news),
-      trimCache: () => this.#trimCache(settings.cacheBytesMax)
-    })
+    const rows = (this.#rows = new KnownRows(device, stored, (a, b) => this.#rowChanged(a, b)))
+    const cache = (this.#cache = new Cache(rows, settings))
+    const [remote, closed] = [new Remote(settings, device.put), this.#closed.signal]
+    const announce = (news: News): void => this.#announce(news)
+    const deletions = (this.#deletions = new Deletions({ rows, remote, closed, announce }))
+    const shared = { ...settings, rows, cache, remote, deletions, closed, announce }
+    const hasBlobsInMemory = device.hasBlobsInMemory === true
+    const fetcher = (this.#fetcher = new Fetcher({ ...shared, hasBlobsInMemory }))
+    const review = (this.#review = new Review(shared))
+    this.#taken = new Work({ ...shared, fetcher })
+    this.#sender = new Sender({ ...shared, device, review, peer: settings.peer })
     const { peer } = settings
     this.#peer = peer !== undefined && 'addPart' in peer ? peer : undefined
     if (this.#peer !== undefined) this.#becomePartOf(this.#peer)
@@ -120,41 +126,24 @@ class DeviceFiles implements Files {
   /** The network or the login may be back, so nothing waits for the end of its pause. */
   readonly #mayBeBack = (): void => {
     this.#review.soon()
+    this.#deletions.checkWatched()
     this.#sender.wake()
   }
 
-  async add(
-    group: string,
-    blob: Blob,
-    options?: { readonly encrypt?: boolean }
-  ): Promise<FileReference> {
-    this.#adding += 1
-    this.#show()
-    try {
-      return await this.#add(group, blob, options)
-    } finally {
-      this.#adding -= 1
-      this.#show()
-    }
+  add(group: string, blob: Blob, options?: { readonly encrypt?: boolean }): Promise<FileReference> {
+    return this.#taking(() => this.#taken.add(group, blob, options))
   }
 
-  #add(group: string, blob: Blob, options: unknown): Promise<FileReference> {
-    return this.#changing(async () => {
-      const reader = new OptionReader('add options', options, ['encrypt'])
-      const key = reader.boolean('encrypt', false) ? randomHex(32) : undefined
-      reader.finish()
-      if (typeof blob?.arrayBuffer !== 'function' || typeof blob.size !== 'number')
-        throw new StoreError('ERR_VALUE_TYPE', 'A file must be a Blob or a File.')
-      this.#mustFit(blob.size)
-      const path = `${segmentOf(this.#settings.user, 'user')}/${segmentOf(group, 'group')}/${randomHex(16)}`
-      const stored = key === undefined ? blob : await encrypt(blob, key)
-      const hash = await hashOf(stored)
-      await this.#store(
-        { path, bytes: stored.size, hash, usedAt: Date.now(), isSent: false, isKept: false },
-        stored
-      )
-      return { path, size: blob.size, type: safeType(blob.type), hash, ...(key && { key }) }
-    })
+  copy(file: FileReference, group: string): Promise<FileReference> {
+    return this.#taking(() => this.#taken.copy(file, group))
+  }
+
+  delete(file: { readonly path: string }): Promise<void> {
+    return this.#taking(() => this.#taken.delete(file))
+  }
+
+  url(file: FileReference): string {
+    return fileUrl(this.#settings.url, file)
   }
 
   get(given: FileReference, options?: { readonly signal?: AbortSignal }): Promise<Blob> {
@@ -162,26 +151,15 @@ class DeviceFiles implements Files {
       const reader = new OptionReader('get options', options, ['signal'])
       const [file, signal] = [checkedReference(given), reader.signal('signal')]
       reader.finish()
-      const stored = await this.#obtain(file, false, signal)
+      const stored = await this.#fetcher.obtain(file, false, this.#untilClosed(signal))
       const blob = file.key === undefined ? stored : await decrypt(stored, file.key)
       return blob.slice(0, blob.size, file.type)
     })
   }
 
   live(file: FileReference): Live<FileView> {
-    const follow = async (set: (view: FileView) => void, left: AbortSignal): Promise<void> => {
-      const signal = AbortSignal.any([left, this.#closed.signal])
-      for (let failures = 0; !left.aborted; failures++) {
-        const view = await this.get(file, { signal }).then(
-          (blob): FileView => ({ state: 'ready', blob }),
-          (error: unknown) => failedView(diskError(error))
-        )
-        set(view)
-        if (view.state === 'ready' || view.state === 'failed') return
-        await pauseAfter(failures + 1, signal)
-      }
-    }
-    return live<FileView>({ state: 'loading' }, (set, left) => void follow(set, left))
+    const get = (signal: AbortSignal): Promise<Blob> => this.get(file, { signal })
+    return liveFile(file?.path, get, this.#deletions, this.#closed.signal)
   }
 
   keep(given: FileReference, options?: { readonly signal?: AbortSignal }): Promise<void> {
@@ -189,12 +167,12 @@ class DeviceFiles implements Files {
       const reader = new OptionReader('keep options', options, ['signal'])
       const [file, signal] = [checkedReference(given), reader.signal('signal')]
       reader.finish()
-      const ended = AbortSignal.any([this.#closed.signal, ...(signal ? [signal] : [])])
+      const ended = this.#untilClosed(signal)
       for (let failures = 0; ; failures++) {
         try {
-          return void (await this.#obtain(file, true, signal))
+          return void (await this.#fetcher.obtain(file, true, ended))
         } catch (error) {
-          if (failedView(diskError(error)).state !== 'failed') await pauseAfter(failures + 1, ended)
+          if (isPassing(failedView(diskError(error)))) await pauseAfter(failures + 1, ended)
           else if (!this.#closed.signal.aborted) throw error
         }
         this.#mustBeOpen()
@@ -204,8 +182,8 @@ class DeviceFiles implements Files {
 
   release(file: { readonly path: string }): Promise<void> {
     return this.#whileOpen(async () => {
-      await this.#device.change(file.path, row => ({ ...row, isKept: false }))
-      await this.#trimCache(this.#settings.cacheBytesMax)
+      await this.#rows.change(file.path, row => ({ ...row, isKept: false }))
+      await this.#cache.trim()
     })
   }
 
@@ -214,13 +192,11 @@ class DeviceFiles implements Files {
   }
 
   retry(file: { readonly path: string }): Promise<void> {
-    return this.#changing(() =>
-      this.#device.change(file.path, row => ({ ...row, refusal: undefined }))
-    )
+    return this.#whileOpen(() => this.#taken.retry(file).then(() => this.#sender.wake()))
   }
 
   discard(file: { readonly path: string }): Promise<void> {
-    return this.#changing(() => this.#device.change(file.path, () => undefined))
+    return this.#whileOpen(() => this.#taken.discard(file))
   }
 
   async forget(options?: { readonly force?: boolean }): Promise<void> {
@@ -237,7 +213,8 @@ class DeviceFiles implements Files {
 
   /** Another tab may have added a file, and the last failure of an upload may be of long ago. */
   async #verify(): Promise<void> {
-    await this.#changed()
+    await this.#rows.reread().catch(() => {})
+    this.#announce({ kind: 'changed' })
     await this.#review.findAllLost()
   }
 
@@ -254,12 +231,12 @@ class DeviceFiles implements Files {
   async #erase(isForced: boolean): Promise<void> {
     if (this.#isForgotten) return
     await this.#whileOpen(async () => {
-      await this.#device.clear(rows => {
+      await this.#rows.clear(rows => {
         const files = unsentOf(rows).length + this.#adding
         if (files > 0 && !isForced)
           throw new StoreError(
             'ERR_UNSENT_WRITES',
-            `Only this device has ${files} of its files. Let them upload, or pass force: true.`,
+            `${files} uploads, copies or deletes of files are unsent. Let them arrive, or pass force: true.`,
             { details: { total: files, keys: files, files } }
           )
       })
@@ -271,21 +248,24 @@ class DeviceFiles implements Files {
   /** Resolves when the files that are unsent now have been sent, refused or discarded. */
   async #sent(signal: AbortSignal): Promise<void> {
     await this.#review.once()
-    await this.#refresh()
+    await this.#rows.reread()
     const awaited = new Set(this.#unsent.map(({ path }) => path))
-    const isThrough = ({ unsent }: Uploads): boolean =>
-      unsent.every(({ path, refusal }) => refusal !== undefined || !awaited.has(path))
+    const isThrough = (): boolean =>
+      this.#unsent.every(row => !awaited.has(row.path) || waitsForOthers(row, this.#unsent))
     await until(this.#uploads, isThrough, AbortSignal.any([signal, this.#closed.signal]))
     if (!this.#isForgotten) this.#mustBeOpen()
   }
 
   async close(): Promise<void> {
     this.#closed.abort()
-    await this.#sender.ended
+    await Promise.all([this.#sender.ended, this.#fetcher.ended()])
     this.#device.close()
   }
 
   hear(news: News): void {
+    if (news.kind === 'deleted') return this.#deletions.heard(news.path)
+    // The sender reads the same rows, and tells of a failure.
+    if (news.kind === 'row') return void this.#rows.reread(news.path).catch(() => {})
     this.#attempt = news
     if (news.kind === 'forgotten') {
       this.#unsent = []
@@ -293,10 +273,10 @@ class DeviceFiles implements Files {
       void this.close()
     }
     if (news.kind === 'changed') {
+      this.#rows.reread().catch(() => {})
       this.#sender.wake()
-      // The sender reads the same rows, and tells of a failure.
-      this.#refresh().catch(() => {})
-    } else this.#show()
+    }
+    this.#show()
   }
 
   #announce(news: News): void {
@@ -305,135 +285,71 @@ class DeviceFiles implements Files {
     this.hear(news)
   }
 
-  async #refresh(): Promise<void> {
-    this.#unsent = unsentOf(await this.#device.rows())
-    this.#show()
+  #rowChanged(before: Row | undefined, after: Row | undefined): void {
+    const { path } = (after ?? before) as Row
+    if (isDeleting(before) !== isDeleting(after)) this.#deletions.changed(path)
+    if (this.#isRefreshDue || (before?.isSent !== false && after?.isSent !== false)) return
+    // Many rows can change at once.
+    this.#isRefreshDue = true
+    queueMicrotask(() => {
+      this.#isRefreshDue = false
+      if (this.#isForgotten) return
+      this.#unsent = unsentOf(this.#rows.all())
+      if (this.#attempt?.kind === 'failed') this.#attempt = undefined
+      this.#show()
+      this.#sender.wake()
+    })
   }
 
   #show(): void {
     const attempt = this.#attempt
     const errorOf = ({ code, message }: Reason): StoreError => new StoreError(code, message)
-    const unsent = this.#unsent.map(({ path, bytes, refusal }) => ({
-      path,
-      bytes,
-      sentBytes: attempt?.kind === 'progress' && attempt.path === path ? attempt.sentBytes : 0,
-      refusal: refusal && errorOf(refusal)
-    }))
+    const unsent = this.#unsent.map((row): UnsentFile => {
+      const { path, bytes, refusal } = row
+      const kind = row.kind === 'delete' ? 'delete' : row.from === undefined ? 'upload' : 'copy'
+      const shown = this.#shown.get(row) ?? {
+        kind,
+        path,
+        bytes,
+        sentBytes: 0,
+        refusal: refusal && errorOf(refusal)
+      }
+      this.#shown.set(row, shown)
+      const isMoving = attempt?.kind === 'progress' && attempt.path === path
+      return isMoving && kind !== 'delete' && !refusal
+        ? { ...shown, sentBytes: attempt.sentBytes }
+        : shown
+    })
     const error = attempt?.kind === 'failed' ? errorOf(attempt.reason) : undefined
-    this.#work.set(workOfFiles(this, { unsent, error }, this.#adding, this.#work.snapshot()))
+    const sources = new Set(this.#unsent.flatMap(({ refusal, from }) => (refusal && from) ?? []))
+    const held = this.#unsent.filter(row => isDeleting(row) && sources.has(row.path)).length
+    const counts = { adding: this.#adding, held }
+    this.#work.set(workOfFiles(this, { unsent, error }, counts, this.#work.snapshot()))
     this.#uploads.set({ unsent, error })
   }
 
-  /** The stored bytes of a file, from the device if they are whole there. */
-  async #obtain(file: FileReference, isKept: boolean, signal?: AbortSignal): Promise<Blob> {
-    const ended = AbortSignal.any([this.#closed.signal, ...(signal ? [signal] : [])])
-    // While this call waits for its turn, another may download the same file.
-    const inTurn = async (): Promise<Blob> =>
-      (await this.#fromDevice(file, isKept)) ?? this.#fromStorage(file, isKept, ended)
-    return (await this.#fromDevice(file, isKept)) ?? this.#downloads.run(file.path, ended, inTurn)
-  }
-
-  async #fromDevice(file: FileReference, isKept: boolean): Promise<Blob | undefined> {
-    const found = await this.#device.read(file.path).catch(() => undefined)
-    if (found === undefined || !(await matches(found.blob, file).catch(() => false)))
-      return undefined
-    const used = this.#device.change(file.path, row => ({
-      ...row,
-      isKept: isKept || row.isKept,
-      ...(row.isSent && { usedAt: Date.now() })
-    }))
-    // Reading must work on a full disk. Only keeping needs a write.
-    await (isKept ? used : used.catch(() => {}))
-    return found.blob
-  }
-
-  async #fromStorage(file: FileReference, isKept: boolean, ended: AbortSignal): Promise<Blob> {
-    this.#mustFit(file.size)
-    const { blob, hash } = await this.#remote.download(file.path, storedBytes(file), ended)
-    if (blob.size !== storedBytes(file) || hash !== file.hash)
-      throw new StoreError(
-        'ERR_VALUE_MALFORMED',
-        'The stored file does not match its reference. Restore it from a backup.'
-      )
-    const cached = this.#cache(file, blob, isKept)
-    await (isKept ? cached : cached.catch(() => {}))
-    return blob
-  }
-
-  async #cache({ path, hash }: FileReference, blob: Blob, isKept: boolean): Promise<void> {
-    const { cacheBytesMax } = this.#settings
-    const row = { path, bytes: blob.size, hash, usedAt: Date.now(), isSent: true, isKept }
-    await this.#device.change(path, damaged => {
-      row.isKept ||= damaged.isKept
-      return damaged.isSent ? undefined : damaged
-    })
-    if (!row.isKept && countedBytes(blob.size) > cacheBytesMax) return
-    await this.#store(row, blob)
-    await this.#trimCache(cacheBytesMax)
-  }
-
-  /** On a full disk, the cache makes room for a file that must stay. */
-  async #store(row: Row, blob: Blob): Promise<void> {
-    this.#mustBeOpen()
+  /** A call that makes work counts as unsent from its start. */
+  async #taking<Result>(work: () => Promise<Result>): Promise<Result> {
+    this.#adding += 1
+    this.#show()
     try {
-      await this.#device.add(row, blob)
-    } catch (error) {
-      if (diskError(error).code !== 'ERR_QUOTA' || (row.isSent && !row.isKept)) throw error
-      await this.#trimCache(0)
-      await this.#device.add(row, blob)
+      return await this.#whileOpen(work)
+    } finally {
+      this.#adding -= 1
+      this.#show()
     }
   }
 
-  async #trimCache(bytesMax: number): Promise<void> {
-    const isCached = (row: Row): boolean => row.isSent && !row.isKept
-    const cached = (await this.#device.rows()).filter(isCached).sort((a, b) => b.usedAt - a.usedAt)
-    let total = 0
-    for (const { path, bytes } of cached) {
-      total += countedBytes(bytes)
-      if (total > bytesMax)
-        await this.#device.change(path, row => (isCached(row) ? undefined : row))
-    }
-  }
-
-  #mustFit(size: number): void {
-    const { fileBytesMax } = this.#settings
-    if (size > fileBytesMax)
-      throw new StoreError(
-        'ERR_VALUE_TOO_LARGE',
-        `The file has ${size} bytes, and fileBytesMax is ${fileBytesMax}.`
-      )
+  #untilClosed(signal: AbortSignal | undefined): AbortSignal {
+    return AbortSignal.any([this.#closed.signal, ...(signal ? [signal] : [])])
   }
 
   #mustBeOpen(): void {
     if (this.#closed.signal.aborted) throw closedError()
   }
 
-  #changing<Result>(work: () => Promise<Result>): Promise<Result> {
-    return this.#whileOpen(async () => {
-      const result = await work()
-      await this.#changed()
-      return result
-    })
-  }
-
-  async #changed(): Promise<void> {
-    // The change is on the disk, so its call must not fail any more.
-    await this.#refresh().catch(() => {})
-    this.#announce({ kind: 'changed' })
-  }
-
   async #whileOpen<Result>(work: () => Promise<Result>): Promise<Result> {
     this.#mustBeOpen()
     return work().catch((error: unknown) => Promise.reject(diskError(error)))
   }
-}
-
-async function matches(blob: Blob, file: FileReference): Promise<boolean> {
-  return blob.size === storedBytes(file) && (await hashOf(blob)) === file.hash
-}
-
-function failedView(error: StoreError): FileView {
-  if (error.code === 'ERR_NOT_FOUND') return { state: 'not uploaded yet', error }
-  const isPassing = error.code === 'ERR_NETWORK' || error.code === 'ERR_NOT_ADMITTED'
-  return { state: isPassing ? 'waiting for the network' : 'failed', error }
 }

@@ -6,22 +6,24 @@ import { createHash } from 'node:crypto'
 import { openAsBlob } from 'node:fs'
 import { readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Device, Row, Upload } from './device.ts'
+import { shortText } from './answers.ts'
+import { partBytesMax, type Device, type Row, type Upload } from './device.ts'
 import { pieceBytes } from './pieces.ts'
+import { isHash } from './reference.ts'
 import { deleteIfOld, deleteOldDrafts, namesIn, writeWhole } from './whole-file.ts'
 
 export async function openNodejsDevice(folder: string): Promise<Device> {
   const nameOf = (path: string): string => createHash('sha256').update(path).digest('hex')
   const fileOf = (kind: 'rows' | 'blobs', path: string): string => join(folder, kind, nameOf(path))
   const rows = new Map<string, Row>()
-  const names = new Set(await namesIn(join(folder, 'rows')))
+  // A file manager leaves files of its own in each folder that it shows.
+  const names = new Set((await namesIn(join(folder, 'rows'))).filter(isHash))
   for (const name of names) {
     const row = JSON.parse(await readFile(join(folder, 'rows', name), 'utf8')) as Row
     rows.set(row.path, row)
   }
   for (const name of await namesIn(join(folder, 'blobs')))
-    if (!names.has(name) && /^[\da-f]{64}$/.test(name))
-      await deleteIfOld(join(folder, 'blobs', name))
+    if (!names.has(name) && isHash(name)) await deleteIfOld(join(folder, 'blobs', name))
   await deleteOldDrafts(folder)
 
   let last: Promise<unknown> = Promise.resolve()
@@ -40,6 +42,7 @@ export async function openNodejsDevice(folder: string): Promise<Device> {
     await rm(fileOf('blobs', path), { force: true })
   }
   return {
+    hasBlobsInMemory: true,
     rows: async () => [...rows.values()],
     read: path =>
       inTurn(async () => {
@@ -74,8 +77,13 @@ async function* piecesOf(
   blob: Blob,
   onProgress?: Upload['onProgress']
 ): AsyncGenerator<Uint8Array> {
+  // A part of an upload is a slice of a file, and Node.js reads a slice of that slice wrongly.
+  const whole = blob.size <= partBytesMax ? new Uint8Array(await blob.arrayBuffer()) : undefined
   for (let start = 0; start < blob.size; start += pieceBytes) {
-    yield new Uint8Array(await blob.slice(start, start + pieceBytes).arrayBuffer())
+    yield (
+      whole?.subarray(start, start + pieceBytes) ??
+        new Uint8Array(await blob.slice(start, start + pieceBytes).arrayBuffer())
+    )
     onProgress?.(Math.min(start + pieceBytes, blob.size))
   }
 }
@@ -90,5 +98,5 @@ async function put({ url, headers, blob, signal, onProgress }: Upload): ReturnTy
     signal,
     ...streamed
   })
-  return { status: response.status, text: await response.text() }
+  return { status: response.status, text: await shortText(response) }
 }

@@ -33,6 +33,9 @@ export function safeType(type: string): string {
 }
 
 export const isPath = (path: string): boolean => PATH.test(path)
+/** The segments of a path, which `nameOf` turns into names. */
+export const userOf = (path: string): string => path.split('/')[0] ?? ''
+export const groupOf = (path: string): string => path.split('/')[1] ?? ''
 export const isHash = (text: unknown): text is string =>
   typeof text === 'string' && /^[\da-f]{64}$/.test(text)
 
@@ -60,7 +63,7 @@ export function checkedReference(given: unknown): FileReference {
   const isSize = typeof size === 'number' && Number.isSafeInteger(size) && size >= 0
   const isKey = key === undefined || isHash(key)
   if (typeof path !== 'string' || !isPath(path) || !isSize || !isHash(hash) || !isKey)
-    throw new StoreError('ERR_VALUE_TYPE', 'This is no reference that files.add has returned.')
+    throw noReference()
   return {
     path,
     size,
@@ -68,4 +71,45 @@ export function checkedReference(given: unknown): FileReference {
     type: safeType(typeof type === 'string' ? type : ''),
     ...(key && { key })
   }
+}
+
+export function checkedPath(file: unknown): string {
+  const { path } = Object(file) as { path?: unknown }
+  if (typeof path !== 'string' || !isPath(path)) throw noReference()
+  return path
+}
+
+function noReference(): StoreError {
+  return new StoreError('ERR_VALUE_TYPE', 'This is no reference that files.add has returned.')
+}
+
+export function mustFit(size: number, fileBytesMax: number): void {
+  if (size > fileBytesMax)
+    throw new StoreError(
+      'ERR_VALUE_TOO_LARGE',
+      `The file has ${size} bytes, and fileBytesMax is ${fileBytesMax}.`
+    )
+}
+
+export function missingError(isDeleted: boolean): StoreError {
+  return isDeleted
+    ? new StoreError('ERR_NOT_FOUND', 'The file was deleted.', { details: { isDeleted } })
+    : new StoreError('ERR_NOT_FOUND', 'The file is not uploaded yet.')
+}
+
+export const isDeletedError = ({ details }: StoreError): boolean => details['isDeleted'] === true
+
+/**
+ * The URL of a file for `<img>`, `<video>` or a link. `url` is where `filesHandler` is mounted.
+ * Throws `ERR_USAGE` for an encrypted file, which only a device can open.
+ *
+ * @example const source = fileUrl('/files', photo)
+ */
+export function fileUrl(url: string, file: FileReference): string {
+  const { path, type, key } = checkedReference(file)
+  if (typeof url !== 'string')
+    throw new StoreError('ERR_OPTIONS', "fileUrl needs the handler's URL first, such as '/files'.")
+  if (key !== undefined)
+    throw new StoreError('ERR_USAGE', 'An encrypted file has no URL. Use files.get or useFile.')
+  return `${url.replace(/\/$/, '')}/${path}?type=${type}`
 }

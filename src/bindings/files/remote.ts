@@ -1,110 +1,240 @@
 /**
  * A device's requests to the handler and the storage. A device asks before it uploads, so a file
- * that is refused, or is stored already, costs no bytes.
+ * that is refused, or is stored already, costs no bytes, and one that has broken off goes on.
  */
-import { isStoreError, StoreError, type ErrorCode } from '../../core/errors.ts'
-import { mediaTypeOf, s3CodeOf, shortText } from './answers.ts'
-import type { Device, Row } from './device.ts'
-import { Hasher } from './pieces.ts'
+import { isStoreError, StoreError } from '../../core/errors.ts'
+import { mediaTypeOf, shortText } from './answers.ts'
+import { partBytesMax, type Device, type Row, type Upload } from './device.ts'
+import { errorOf, errorOfS3, fieldsOf, foreignAnswer, otherSize } from './remote-errors.ts'
 import type { FilesOptions } from './types.ts'
 
-/** The handler's answer to `POST`. Without `url`, the bytes go to the handler itself. */
-export interface Permit {
+/** What the storage has of a file. A file with the mark of a delete counts as stored. */
+export interface FileState {
   readonly isStored: boolean
+  readonly isDeleted?: boolean
+}
+
+/** The handler's answer to `POST`. Without `url` and `parts`, the bytes go to the handler itself. */
+export interface Permit extends FileState {
   readonly url?: string
   readonly headers?: Record<string, string>
+  /** How many bytes the storage has. Without it, the storage takes only the whole file. */
+  readonly offset?: number
+  readonly parts?: readonly SignedPart[]
 }
+
+/** A part of a file, and the URL of S3 that takes it. */
+export interface SignedPart {
+  readonly url: string
+  readonly offset: number
+  readonly bytes: number
+}
+
+export const tusHeaders = {
+  'tus-resumable': '1.0.0',
+  'content-type': 'application/offset+octet-stream'
+} as const
+/** With the blob's own type, a parser such as `express.json` would take the body. */
+const plainHeaders = { 'content-type': 'application/octet-stream' }
 
 /** A request ends when no byte has moved for so long. */
 const silenceMs = 60_000
-const CODES: Readonly<Record<number, ErrorCode>> = {
-  401: 'ERR_NOT_ADMITTED',
-  403: 'ERR_FORBIDDEN',
-  404: 'ERR_NOT_FOUND',
-  413: 'ERR_VALUE_TOO_LARGE',
-  422: 'ERR_VALUE_MALFORMED',
-  507: 'ERR_QUOTA'
-}
+/** The first part is what nginx takes unless it is told otherwise. */
+const partBytes = { least: 256 * 1024, first: 2 ** 20 } as const
+/** A permit has the signed URLs of some parts. */
+const permitBytesMax = 256 * 1024
 
 export class Remote {
   readonly #options: Pick<FilesOptions, 'url' | 'headers'>
   readonly #put: Device['put']
+  /**
+   * A proxy passes a request on only when it has all of it, so a break costs the part that is under
+   * way. A part therefore has a quarter of the bytes that have been sent since the last break.
+   */
+  #unbrokenBytes = 4 * partBytes.first
+  #partBytesMax = partBytesMax
 
   constructor(options: Pick<FilesOptions, 'url' | 'headers'>, put: Device['put']) {
     this.#options = options
     this.#put = put
   }
 
+  /** Whether the storage has a file of this user. */
   ask(row: Row, ended: AbortSignal): Promise<Permit> {
-    return watched(ended, async signal => {
-      const response = await this.#fetch('POST', this.#uploadUrl(row), signal)
-      const permit = fieldsOf(await shortText(response))
-      if (typeof permit['isStored'] !== 'boolean') throw foreignAnswer(response.status)
-      return permit as unknown as Permit
+    return this.#permit('POST', this.#uploadUrl(row), ended)
+  }
+
+  /** Like `ask`, before an upload that may be sent in parts. */
+  announce(row: Row, ended: AbortSignal): Promise<Permit> {
+    return this.#permit('POST', `${this.#uploadUrl(row)}&upload`, ended)
+  }
+
+  /** Like `ask`, for a file of any user. */
+  state(path: string, ended: AbortSignal): Promise<FileState> {
+    return this.#permit('POST', `${this.#urlOf(path)}?state`, ended)
+  }
+
+  /** A handler that knows no copies answers that the file is not stored. */
+  copy(row: Row, ended: AbortSignal): Promise<FileState> {
+    return this.#permit('POST', `${this.#uploadUrl(row)}&from=${row.from ?? ''}`, ended)
+  }
+
+  async delete(path: string, ended: AbortSignal): Promise<FileState> {
+    const state = await this.#permit('DELETE', this.#urlOf(path), ended)
+    if (state.isDeleted !== true) throw foreignAnswer(200)
+    return state
+  }
+
+  /** Frees the room of an upload at once. The handler does so later in any case. */
+  abandon(path: string, ended: AbortSignal): void {
+    const url = `${this.#urlOf(path)}?upload`
+    watched(ended, async signal => shortText(await this.#fetch('DELETE', url, signal))).catch(
+      () => {}
+    )
+  }
+
+  /** Goes on at once after each break, for as long as the storage gets further. */
+  async upload(
+    row: Row,
+    blob: Blob,
+    first: Permit,
+    ended: AbortSignal,
+    onProgress: (sentBytes: number) => void
+  ): Promise<FileState> {
+    let permit = first
+    while (!permit.isStored) {
+      const { offset = 0 } = permit
+      let failure = new StoreError(
+        'ERR_NETWORK',
+        'The upload was answered, but the storage lacks it.'
+      )
+      try {
+        await this.#send(row, blob, permit, ended, onProgress)
+      } catch (error) {
+        if (!isStoreError(error) || error.code !== 'ERR_NETWORK') throw error
+        this.#unbrokenBytes = 0
+        if (permit.offset === undefined) throw error
+        failure = error
+      }
+      // The device may drop its only copy next, and a login page also answers 200.
+      permit = await this.announce(row, ended)
+      if (!permit.isStored && (permit.offset ?? 0) <= offset) throw failure
+    }
+    return permit
+  }
+
+  /** Gives the bytes from `offset` on, and none of an answer that is not the file. */
+  download(
+    file: { readonly path: string; readonly bytes: number; readonly offset: number },
+    ended: AbortSignal,
+    onPart: (part: Uint8Array<ArrayBuffer>) => Promise<void>
+  ): Promise<void> {
+    return watched(ended, async (signal, moved) => {
+      const { bytes, offset } = file
+      const response = await this.#open(file.path, offset, signal)
+      const [type, { status, headers }] = [mediaTypeOf(response), response]
+      // A server may ignore the range, and send the whole file.
+      let position = status === 206 ? offset : 0
+      const stated = position + Number(headers.get('content-length') ?? Number.NaN)
+      const isRange = headers.get('content-range')?.startsWith(`bytes ${position}-`) !== false
+      const isFile = type.endsWith('/octet-stream') || (stated === bytes && type !== 'text/html')
+      if (!isFile || !isRange) throw foreignAnswer(status)
+      const reader = response.body?.getReader()
+      for (let part = await reader?.read(); part?.value; part = await reader?.read()) {
+        signal.throwIfAborted()
+        moved()
+        const fresh = part.value.subarray(Math.max(offset - position, 0))
+        position += part.value.length
+        if (position > bytes) throw otherSize()
+        await onPart(fresh)
+      }
+      // A proxy can end a cut answer as if it were whole. Only a stated length tells them apart.
+      if (position < bytes)
+        throw position === stated ? otherSize() : new Error('The download broke off.')
     })
   }
 
-  async upload(
+  async #open(path: string, offset: number, signal: AbortSignal): Promise<Response> {
+    const headers = offset > 0 ? { range: `bytes=${offset}-` } : {}
+    const response = await this.#fetch('GET', this.#urlOf(path), signal, headers)
+    if (mediaTypeOf(response) !== 'application/json') return response
+    const { url } = fieldsOf(await shortText(response))
+    if (typeof url !== 'string') throw foreignAnswer(response.status)
+    const ofS3 = await fetch(url, { signal, cache: 'no-store', headers }).catch(
+      (error: unknown) => {
+        if (offset === 0) throw error
+        // The CORS settings of a bucket may not allow the range.
+        return fetch(url, { signal, cache: 'no-store' })
+      }
+    )
+    if (!ofS3.ok) throw errorOfS3(ofS3.status, await shortText(ofS3))
+    return ofS3
+  }
+
+  /** Sends all that the permit allows. */
+  async #send(
     row: Row,
     blob: Blob,
     permit: Permit,
     ended: AbortSignal,
     onProgress: (sentBytes: number) => void
   ): Promise<void> {
-    const isToHandler = permit.url === undefined
-    await watched(ended, async (signal, moved) => {
-      const { status, text } = await this.#put({
-        url: permit.url ?? this.#uploadUrl(row),
-        // With the blob's own type, a parser such as `express.json` would take the body.
-        headers: {
-          ...(isToHandler ? await this.#options.headers?.() : permit.headers),
-          'content-type': 'application/octet-stream'
-        },
-        withCookies: isToHandler,
-        blob,
-        signal,
-        onProgress: sentBytes => {
-          moved()
-          onProgress(sentBytes)
-        }
+    let sent = permit.offset ?? 0
+    const put = async (url: string | undefined, body: Blob, given: Upload['headers']) => {
+      const status = await watched(ended, async (signal, moved) => {
+        const isToHandler = url === undefined
+        const answer = await this.#put({
+          url: url ?? `${this.#uploadUrl(row)}&upload`,
+          headers: { ...(isToHandler && (await this.#options.headers?.())), ...given },
+          withCookies: isToHandler,
+          blob: body,
+          signal,
+          onProgress: sentBytes => {
+            moved()
+            onProgress(sent + sentBytes)
+          }
+        })
+        if (answer.status < 300) return answer.status
+        throw (isToHandler ? errorOf : errorOfS3)(answer.status, answer.text)
       })
-      if (status < 300) return
-      throw isToHandler ? errorOf(status, text) : errorOfS3(status, text)
-    })
-    // The device may now drop its only copy, and a login page also answers 200.
-    if (!(await this.ask(row, ended)).isStored)
-      throw new StoreError('ERR_NETWORK', 'The upload was answered, but the storage lacks it.')
+      sent += body.size
+      this.#unbrokenBytes += body.size
+      return status
+    }
+    for (const { url, offset, bytes } of permit.parts ?? [])
+      await put(url, blob.slice(offset, offset + bytes), plainHeaders)
+    if (permit.parts !== undefined) return
+    if (permit.offset === undefined)
+      return void (await put(permit.url, blob, { ...permit.headers, ...plainHeaders }))
+    do {
+      const wanted = Math.max(Math.floor(this.#unbrokenBytes / 4), partBytes.least)
+      const part = blob.slice(sent, sent + Math.min(wanted, this.#partBytesMax))
+      const isWhole = part.size === blob.size
+      const headers = isWhole
+        ? plainHeaders
+        : { ...tusHeaders, 'x-http-method-override': 'PATCH', 'upload-offset': `${sent}` }
+      const status = await put(undefined, part, headers).catch((error: unknown) =>
+        this.#partFailed(error, part.size)
+      )
+      if (status !== undefined && status !== (isWhole ? 200 : 204)) throw foreignAnswer(status)
+      if (status === 200) return
+    } while (sent < blob.size)
   }
 
-  /** Takes at most `bytes` bytes. */
-  download(path: string, bytes: number, ended: AbortSignal): Promise<{ blob: Blob; hash: string }> {
-    return watched(ended, async (signal, moved) => {
-      let response = await this.#fetch('GET', this.#urlOf(path), signal)
-      if (mediaTypeOf(response) === 'application/json') {
-        const { url } = fieldsOf(await shortText(response))
-        if (typeof url !== 'string') throw foreignAnswer(response.status)
-        response = await fetch(url, { signal, cache: 'no-store' })
-        if (!response.ok) throw errorOfS3(response.status, await shortText(response))
-      }
-      let received = 0
-      const hasher = new Hasher()
-      const counted = new TransformStream<Uint8Array, Uint8Array>({
-        transform: async (part, next) => {
-          moved()
-          received += part.length
-          if (received > bytes) return next.terminate()
-          await hasher.add(part)
-          next.enqueue(part)
-        }
-      })
-      const blob = await new Response(response.body?.pipeThrough(counted)).blob()
-      // Only the storage's own word makes a file damaged. A page or a cut body is tried again.
-      const isFile = mediaTypeOf(response).endsWith('/octet-stream') && !response.redirected
-      const isCut = received < bytes && response.headers.get('content-length') !== `${received}`
-      if ((received !== bytes && !isFile) || mediaTypeOf(response) === 'text/html')
-        throw foreignAnswer(response.status)
-      if (isCut) throw new Error('The download broke off.')
-      return { blob, hash: await hasher.hash() }
+  /** Returns if the limit of a proxy can be met with smaller parts. */
+  #partFailed(error: unknown, bytes: number): undefined {
+    if (!isStoreError(error) || error.details['isOfProxy'] !== true || bytes <= partBytes.least)
+      throw error
+    this.#partBytesMax = Math.max(Math.floor(bytes / 2), partBytes.least)
+    return undefined
+  }
+
+  #permit(method: string, url: string, ended: AbortSignal): Promise<Permit> {
+    return watched(ended, async signal => {
+      const response = await this.#fetch(method, url, signal)
+      const permit = fieldsOf(await shortText(response, permitBytesMax))
+      if (typeof permit['isStored'] !== 'boolean') throw foreignAnswer(response.status)
+      return permit as unknown as Permit
     })
   }
 
@@ -116,55 +246,12 @@ export class Remote {
     return `${this.#urlOf(path)}?bytes=${bytes}&hash=${hash}`
   }
 
-  async #fetch(method: string, url: string, signal: AbortSignal): Promise<Response> {
-    const headers = (await this.#options.headers?.()) ?? {}
+  async #fetch(method: string, url: string, signal: AbortSignal, more = {}): Promise<Response> {
+    const headers = { ...(await this.#options.headers?.()), ...more }
     const response = await fetch(url, { method, headers, signal, credentials: 'include' })
     if (!response.ok) throw errorOf(response.status, await shortText(response))
     return response
   }
-}
-
-/** The fields of a JSON object, and none for any other text. */
-function fieldsOf(text: string): Readonly<Record<string, unknown>> {
-  try {
-    return Object(JSON.parse(text)) as Record<string, unknown>
-  } catch {
-    return {}
-  }
-}
-
-function errorOf(status: number, text: string): StoreError {
-  const { message } = Object(fieldsOf(text)['error']) as { message?: unknown }
-  const error = (words: string): StoreError =>
-    new StoreError(CODES[status] ?? 'ERR_NETWORK', words, { details: { status } })
-  if (typeof message === 'string') return error(message.slice(0, 500))
-  if (status === 413)
-    return error(
-      'A proxy before the handler has refused the file with 413. ' +
-        'Raise its limit on bodies, such as client_max_body_size of nginx.'
-    )
-  // An app's own middleware may refuse with a bare status. A page is a proxy's or a login's.
-  const isRefusal = status === 401 || (status === 403 && !text.trimStart().startsWith('<'))
-  return isRefusal
-    ? error(`The request for the file was answered with ${status}.`)
-    : foreignAnswer(status)
-}
-
-function foreignAnswer(status: number): StoreError {
-  const message =
-    `Something else than the storage of files has answered, with ${status}. ` +
-    'If that lasts, check url, the login and the proxy.'
-  return new StoreError('ERR_NETWORK', message, { details: { status } })
-}
-
-/** No answer of S3 is a refusal: a URL may have expired, and the next attempt gets a new one. */
-function errorOfS3(status: number, text: string): StoreError {
-  const code = s3CodeOf(text)
-  if (code === undefined) return foreignAnswer(status)
-  if (code === 'NoSuchKey')
-    return new StoreError('ERR_NOT_FOUND', 'The file is not uploaded yet, or was deleted.')
-  const message = `S3 answered ${status} with ${code}. If that lasts, check the server's key and clock.`
-  return new StoreError('ERR_NETWORK', message, { details: { status } })
 }
 
 /** Ends a request that stands still, and gives every failure a code. */

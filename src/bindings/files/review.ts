@@ -1,16 +1,17 @@
 /**
  * Neither "refused" nor "sent" is final for a file. A new login may bring the grant that it lacked,
- * and a storage that was restored from a backup may have lost it. So the device asks again.
+ * and a storage that was restored from a backup may have lost it. So the device asks again. The same
+ * holds for a copy, and for the mark of a delete.
  *
  * A restore loses the files that came last. It is enough to go back from the newest file to the
  * first one that is there, if that is also done after each upload.
  */
 import { backoffMs, pause, realSurroundings } from '../../support/surroundings.ts'
-import { diskError, type Device, type Row } from './device.ts'
-import type { Remote } from './remote.ts'
+import type { Deletions } from './deletions.ts'
+import { diskError, isDelete, isUnsentCopyOf, recentMs, type Row } from './device.ts'
+import type { KnownRows } from './known-rows.ts'
+import type { FileState, Remote } from './remote.ts'
 
-/** A file that was sent earlier is not sent again, because it may have been deleted on purpose. */
-const recentMs = 30 * 86_400_000
 /** After so many failures, the review waits for its next cause. */
 const attemptsMax = 8
 const askedAtOnce = 6
@@ -18,14 +19,13 @@ const askedAtOnce = 6
 export const backoff = { firstMs: 400, longestMs: 15_000 } as const
 
 export interface Reviewing {
-  readonly device: Device
+  readonly rows: KnownRows
   readonly remote: Remote
+  readonly deletions: Deletions
   readonly closed: AbortSignal
-  /** A file is to be sent again. */
-  readonly changed: () => Promise<void>
 }
 
-type Finding = 'stored' | 'missing' | 'no grant' | 'unknown'
+type Finding = 'stored' | 'missing' | 'deleted' | 'no grant' | 'unknown'
 
 export class Review {
   readonly #parts: Reviewing
@@ -55,20 +55,13 @@ export class Review {
   /** Resolves to a `sentAt` that sorts behind those of all files so far. */
   async findLost(): Promise<number> {
     const recent = await this.#recent()
-    const withoutGrant = new Set<string>()
-    for (const row of recent) if ((await this.#check(row, withoutGrant)) === 'stored') break
+    await this.#checkAll(recent, 1, 'stored')
     return Math.max(Date.now(), (recent[0]?.sentAt ?? 0) + 1)
   }
 
   /** For a sign-out, which must not rely on the order in which a backup has copied the files. */
   async findAllLost(): Promise<void> {
-    // The askers share one iterator.
-    const rows = (await this.#recent()).values()
-    const withoutGrant = new Set<string>()
-    const ask = async (): Promise<void> => {
-      for (const row of rows) await this.#check(row, withoutGrant)
-    }
-    await Promise.all(Array.from({ length: askedAtOnce }, ask))
+    await this.#checkAll(await this.#recent(), askedAtOnce)
   }
 
   async #run(): Promise<void> {
@@ -84,50 +77,78 @@ export class Review {
   /** The files that this device has sent lately and still has, newest first. */
   async #recent(): Promise<readonly Row[]> {
     const sinceMs = Date.now() - recentMs
-    return (await this.#parts.device.rows())
+    return (await this.#parts.rows.current())
       .filter(({ isSent, sentAt = -Infinity }) => isSent && sentAt > sinceMs)
       .sort((a, b) => (b.sentAt ?? 0) - (a.sentAt ?? 0))
   }
 
-  async #check(sent: Row, withoutGrant: Set<string>): Promise<Finding> {
-    const finding = await this.#ask(sent, withoutGrant)
-    if (finding === 'missing')
-      await this.#change(sent, row =>
-        row.sentAt === sent.sentAt ? { ...row, isSent: false, usedAt: row.sentAt ?? 0 } : row
-      )
-    return finding
+  async #checkAll(recent: readonly Row[], askers: number, last?: Finding): Promise<void> {
+    // The askers share one iterator.
+    const [rows, withoutGrant, lostDeletes] = [recent.values(), new Set<string>(), [] as Row[]]
+    const ask = async (): Promise<void> => {
+      for (const row of rows) {
+        const finding = await this.#ask(row, withoutGrant, () => this.#stateOf(row))
+        if (finding === last) return
+        if (finding === 'missing' && isDelete(row)) lostDeletes.push(row)
+        else if (finding === 'missing') await this.#sendAgain(row)
+      }
+    }
+    await Promise.all(Array.from({ length: askers }, ask))
+    // A delete must find the lost copies of its file unsent, to wait for them.
+    for (const row of lostDeletes) await this.#sendAgain(row)
+  }
+
+  #sendAgain(sent: Row): Promise<void> {
+    return this.#parts.rows.change(sent.path, row =>
+      row.sentAt === sent.sentAt ? { ...row, isSent: false, usedAt: row.sentAt ?? 0 } : row
+    )
   }
 
   /** A refusal stays listed while the handler is asked, so that it does not flicker. */
   async #findGranted(): Promise<void> {
-    const withoutGrant = new Set<string>()
-    for (const refused of await this.#parts.device.rows()) {
+    const { rows, remote, closed } = this.#parts
+    const [all, withoutGrant] = [await rows.current(), new Set<string>()]
+    for (const refused of all) {
       if (refused.refusal?.code !== 'ERR_FORBIDDEN') continue
-      if ((await this.#ask(refused, withoutGrant)) !== 'no grant')
-        await this.#change(refused, row => ({ ...row, refusal: undefined }))
+      if (isDelete(refused) && all.some(row => isUnsentCopyOf(refused, row))) continue
+      // A delete and a copy need more than the grant of their group, so only trying tells.
+      const finding = await (refused.kind === undefined
+        ? this.#ask(refused, withoutGrant, () => remote.ask(refused, closed))
+        : this.#ask(refused, new Set(), () =>
+            isDelete(refused) ? remote.delete(refused.path, closed) : remote.copy(refused, closed)
+          ))
+      if (finding !== 'no grant' && finding !== 'deleted')
+        await rows.change(refused.path, row => ({ ...row, refusal: undefined }))
     }
   }
 
+  async #stateOf(row: Row): Promise<FileState> {
+    const { remote, closed } = this.#parts
+    if (!isDelete(row)) return remote.ask(row, closed)
+    return { isStored: (await remote.state(row.path, closed)).isDeleted === true }
+  }
+
   /** A grant covers a group, so one refusal answers for all files of that group. */
-  async #ask(row: Row, withoutGrant: Set<string>): Promise<Finding> {
+  async #ask(
+    row: Row,
+    withoutGrant: Set<string>,
+    request: () => Promise<FileState>
+  ): Promise<Finding> {
     const group = row.path.slice(0, row.path.lastIndexOf('/'))
     if (withoutGrant.has(group)) return 'no grant'
     try {
-      const { isStored } = await this.#parts.remote.ask(row, this.#parts.closed)
-      return isStored ? 'stored' : 'missing'
+      const { isStored, isDeleted } = await request()
+      if (isDeleted !== true || isDelete(row)) return isStored ? 'stored' : 'missing'
+      await this.#parts.deletions.learned(row.path)
+      return 'deleted'
     } catch (error) {
       const { code } = diskError(error)
-      // The handler looks at the user's room only for a file that it lacks.
-      if (code === 'ERR_QUOTA') return 'missing'
-      if (code === 'ERR_VALUE_TOO_LARGE') return 'unknown'
+      // The handler looks at the user's room, and at a source, only for a file that it lacks.
+      if (code === 'ERR_QUOTA' || code === 'ERR_NOT_FOUND') return 'missing'
+      if (code === 'ERR_VALUE_TOO_LARGE' || code === 'ERR_VALUE_MALFORMED') return 'unknown'
       if (code !== 'ERR_FORBIDDEN') throw error
       withoutGrant.add(group)
       return 'no grant'
     }
-  }
-
-  async #change({ path }: Row, change: (row: Row) => Row): Promise<void> {
-    await this.#parts.device.change(path, change)
-    await this.#parts.changed()
   }
 }

@@ -1,9 +1,14 @@
-/** Uploads the unsent files, oldest first and one at a time, in one tab at a time. */
+/** Sends the unsent uploads, copies and deletes, oldest first and one at a time, in one tab. */
 import { StoreError, type ErrorCode } from '../../core/errors.ts'
 import { backoffMs, pause, realSurroundings } from '../../support/surroundings.ts'
 import { until } from '../parts/work.ts'
-import { diskError, type Device, type News, type Row } from './device.ts'
-import type { Remote } from './remote.ts'
+import type { Cache } from './cache.ts'
+import type { Deletions } from './deletions.ts'
+import { diskError, isDelete, isUnsentCopyOf, type Device, type News, type Row } from './device.ts'
+import type { KnownRows } from './known-rows.ts'
+import { hashOf } from './pieces.ts'
+import { isDeletedError } from './reference.ts'
+import type { FileState, Remote } from './remote.ts'
 import { backoff, type Review } from './review.ts'
 import type { FilesOptions } from './types.ts'
 
@@ -20,13 +25,15 @@ const writesWaitMs = 30_000
 const attemptsInARow = 3
 
 export interface Sending {
-  readonly device: Device
+  readonly device: Pick<Device, 'alone'>
+  readonly rows: KnownRows
+  readonly cache: Cache
   readonly remote: Remote
   readonly review: Review
+  readonly deletions: Deletions
   readonly peer: FilesOptions['peer']
   readonly closed: AbortSignal
   readonly announce: (news: News) => void
-  readonly trimCache: () => Promise<void>
 }
 
 export class Sender {
@@ -34,7 +41,9 @@ export class Sender {
   readonly #parts: Sending
   #woken = new AbortController()
   #failures = 0
-  #upload: { readonly path: string; readonly discarded: AbortController } | undefined
+  #sending: { readonly row: Row; readonly discarded: AbortController } | undefined
+  /** How far the last upload had come. */
+  #reached = { path: '', offset: 0 }
 
   constructor(parts: Sending) {
     this.#parts = parts
@@ -44,12 +53,8 @@ export class Sender {
 
   wake(): void {
     this.#woken.abort()
-    const upload = this.#upload
-    if (upload === undefined) return
-    this.#parts.device
-      .read(upload.path)
-      .then(found => found ?? upload.discarded.abort())
-      .catch(() => {})
+    const { row, discarded } = this.#sending ?? {}
+    if (row !== undefined && !isSameWork(row, this.#parts.rows.get(row.path))) discarded?.abort()
   }
 
   async #run(): Promise<void> {
@@ -68,45 +73,120 @@ export class Sender {
   }
 
   async #sendAll(): Promise<void> {
-    const { device, review, announce, trimCache } = this.#parts
-    const waiting = unsentOf(await device.rows()).filter(row => row.refusal === undefined)
+    const { rows } = this.#parts
+    const waiting = unsentOf(await rows.current()).filter(row => row.refusal === undefined)
     // A proxy may cut off every upload of one large file, which must not hold up the others.
     const first = Math.floor(this.#failures / attemptsInARow) % Math.max(waiting.length, 1)
-    for (const { path } of [...waiting.slice(first), ...waiting.slice(0, first)]) {
-      const result = await this.#send(path).then(
-        async (): Promise<Partial<Row>> => ({ isSent: true, sentAt: await review.findLost() }),
-        (error: unknown): Partial<Row> => {
-          const { code, message } = diskError(error)
-          if (!REFUSALS.includes(code)) throw error
-          return { refusal: { code, message } }
-        }
-      )
+    let lacking: StoreError | undefined
+    for (const row of [...waiting.slice(first), ...waiting.slice(0, first)]) {
+      if (isDelete(row) && rows.all().some(other => isUnsentCopyOf(row, other))) continue
+      const result = await this.#send(row).catch(diskError)
+      if (!(result instanceof StoreError)) await this.#sent(row, result)
+      else if (!(await this.#isRefused(row, result))) {
+        lacking = result
+        continue
+      }
       this.#failures = 0
-      await device.change(path, row => ({ ...row, ...result }))
-      await trimCache()
-      announce({ kind: 'changed' })
+    }
+    if (lacking !== undefined) throw lacking
+  }
+
+  /** False for a copy that waits for its source. Any other error that will pass is thrown. */
+  async #isRefused(row: Row, error: StoreError): Promise<boolean> {
+    const { code, message } = error
+    if (REFUSALS.includes(code) || (row.from !== undefined && isDeletedError(error))) {
+      await this.#change(row, { refusal: { code, message }, isWaiting: undefined })
+      return true
+    }
+    if (code !== 'ERR_NOT_FOUND' || row.kind !== 'copy') throw error
+    if (row.isWaiting !== true) await this.#change(row, { isWaiting: true })
+    return false
+  }
+
+  /** Without a state, the work was discarded, or another tab has sent it. */
+  async #sent(row: Row, state: FileState | undefined): Promise<void> {
+    const { rows, cache, review, deletions } = this.#parts
+    if (state === undefined) return rows.reread(row.path)
+    if (state.isDeleted && !isDelete(row)) return deletions.learned(row.path)
+    // The storage never had the file, and has made no mark that a restore could lose.
+    if (!state.isStored)
+      return rows.change(row.path, now => (isSameWork(row, now) ? undefined : now))
+    if (isDelete(row))
+      for (const { path, refusal } of rows.all())
+        if (refusal?.code === 'ERR_QUOTA')
+          await rows.change(path, now => ({ ...now, refusal: undefined }))
+    await this.#change(row, { isSent: true, sentAt: await review.findLost(), isWaiting: undefined })
+    await cache.trim()
+  }
+
+  #change(row: Row, fields: Partial<Row>): Promise<void> {
+    return this.#parts.rows.change(row.path, now =>
+      isSameWork(row, now) ? { ...now, ...fields } : now
+    )
+  }
+
+  async #send(listed: Row): Promise<FileState | undefined> {
+    const { rows, remote, closed } = this.#parts
+    const discarded = new AbortController()
+    const ended = AbortSignal.any([closed, discarded.signal])
+    this.#sending = { row: listed, discarded }
+    try {
+      const found = await rows.read(listed.path)
+      if (found === undefined || !isSameWork(listed, found.row) || found.row.isSent)
+        return undefined
+      const { row, blob } = found
+      if (isDelete(row)) {
+        // Other users get the entry without the file first.
+        await this.#afterWrites(ended)
+        return await remote.delete(row.path, ended)
+      }
+      const copied = row.from === undefined ? undefined : await this.#copy(row, ended)
+      return copied ?? (await this.#upload(row, blob, ended))
+    } catch (error) {
+      if (!discarded.signal.aborted) throw error
+      return undefined
+    } finally {
+      this.#sending = undefined
     }
   }
 
-  async #send(path: string): Promise<void> {
-    const { device, remote, closed, announce } = this.#parts
-    const discarded = new AbortController()
-    const ended = AbortSignal.any([closed, discarded.signal])
-    this.#upload = { path, discarded }
+  /** `undefined` if the storage cannot make the copy, and the device has the bytes for it. */
+  async #copy(row: Row, ended: AbortSignal): Promise<FileState | undefined> {
+    const hasBytes = row.kind === undefined
     try {
-      const found = await device.read(path)
-      if (found === undefined) return
-      const permit = await remote.ask(found.row, ended)
-      if (permit.isStored) return
-      await mustBeReadable(found.row, found.blob)
-      await this.#afterWrites(ended)
-      await remote.upload(found.row, found.blob, permit, ended, sentBytes =>
+      const state = await this.#parts.remote.copy(row, ended)
+      if (state.isStored) return state
+    } catch (thrown) {
+      const error = diskError(thrown)
+      // What somebody has deleted does not come back as a copy, unless that copy was there before.
+      const isErased = isDeletedError(error) && row.sentAt === undefined
+      if (!hasBytes || isErased || !['ERR_NOT_FOUND', 'ERR_FORBIDDEN'].includes(error.code))
+        throw error
+    }
+    if (hasBytes) return undefined
+    throw new StoreError('ERR_NOT_FOUND', 'The handler makes no copies. Upgrade it.')
+  }
+
+  async #upload(row: Row, blob: Blob, ended: AbortSignal): Promise<FileState> {
+    const { remote, announce } = this.#parts
+    const permit = await remote.announce(row, ended)
+    if (permit.isStored) return permit
+    const [{ path }, { offset = 0 }] = [row, permit]
+    // On a link that keeps dropping, the pauses must not grow while the file gets further.
+    if (offset > (this.#reached.path === path ? this.#reached.offset : 0)) this.#failures = 0
+    this.#reached = { path, offset }
+    await mustBeReadable(row, blob)
+    await this.#afterWrites(ended)
+    try {
+      return await remote.upload(row, blob, permit, ended, sentBytes =>
         announce({ kind: 'progress', path, sentBytes })
       )
-    } catch (error) {
-      if (!discarded.signal.aborted) throw error
-    } finally {
-      this.#upload = undefined
+    } catch (cause) {
+      if (diskError(cause).code !== 'ERR_VALUE_MALFORMED' || (await hashOf(blob)) !== row.hash)
+        throw cause
+      throw new StoreError('ERR_NETWORK', 'The file was damaged on its way, and is sent again.', {
+        cause
+      })
     }
   }
 
@@ -135,6 +215,11 @@ async function mustBeReadable({ bytes }: Row, blob: Blob): Promise<void> {
     .catch(() => undefined)
   if (last === undefined || blob.size !== bytes)
     throw new StoreError('ERR_IO', 'The bytes are no longer on this device. Add the file again.')
+}
+
+/** A delete takes the place of its file's row. */
+function isSameWork(row: Row, now: Row | undefined): boolean {
+  return now !== undefined && isDelete(row) === isDelete(now)
 }
 
 export function unsentOf(rows: readonly Row[]): Row[] {

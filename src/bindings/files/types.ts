@@ -27,13 +27,15 @@ export interface FilesOptions {
   readonly cacheBytesMax?: number | undefined
 }
 
-/** A file that only this device has. */
+/** An upload, a copy or a delete that the storage has not had yet. */
 export interface UnsentFile {
+  /** Which call has made it: `add`, `copy` or `delete`. */
+  readonly kind: 'upload' | 'copy' | 'delete'
   /** As in its reference. */
   readonly path: string
-  /** The bytes to send. */
+  /** The size of the file, and 0 for a delete. */
   readonly bytes: number
-  /** How many of them the current attempt has sent. */
+  /** How far the upload that is under way has come. */
   readonly sentBytes: number
   /**
    * Why the server has refused it. The file then waits for `retry` or `discard`. One that lacked only
@@ -42,11 +44,11 @@ export interface UnsentFile {
   readonly refusal: StoreError | undefined
 }
 
-/** A refused file. Only this device has it. */
+/** A refused upload, copy or delete. */
 export interface FileProblem extends Problem {
   readonly kind: 'file'
-  /** The path of its reference, and its size. */
-  readonly file: Pick<UnsentFile, 'path' | 'bytes'>
+  /** The path of its reference, its size, and what was refused. */
+  readonly file: Pick<UnsentFile, 'path' | 'bytes' | 'kind'>
 }
 
 /** What a device has still to send. */
@@ -59,8 +61,14 @@ export interface Uploads {
 
 /** A file for a page to show. */
 export interface FileView {
-  /** Only `'ready'` and `'failed'` are final. A deleted file is `'not uploaded yet'` too. */
-  readonly state: 'loading' | 'ready' | 'not uploaded yet' | 'waiting for the network' | 'failed'
+  /** `'not uploaded yet'` and `'waiting for the network'` pass. Any state can become `'deleted'`. */
+  readonly state:
+    | 'loading'
+    | 'ready'
+    | 'not uploaded yet'
+    | 'waiting for the network'
+    | 'deleted'
+    | 'failed'
   /** The file, when it is ready. */
   readonly blob?: Blob
   /** Why it is not ready. */
@@ -78,7 +86,8 @@ export interface Files {
   add(group: string, blob: Blob, options?: { readonly encrypt?: boolean }): Promise<FileReference>
   /**
    * The bytes, from this device or else from the storage. Throws `ERR_NOT_FOUND` if they are not
-   * uploaded yet, `ERR_NETWORK`, `ERR_FORBIDDEN`, and `ERR_VALUE_MALFORMED` for wrong bytes.
+   * uploaded yet or, with `details.isDeleted`, are deleted. Also throws `ERR_NETWORK`,
+   * `ERR_FORBIDDEN`, and `ERR_VALUE_MALFORMED` for wrong bytes.
    *
    * @example const blob = await files.get(photo)
    */
@@ -92,7 +101,7 @@ export interface Files {
   /**
    * Gets the file, and keeps it on this device until `release`. Like `live`, it waits for the
    * upload and for the network. `signal` ends that with `ERR_ABORTED`, and `close` with
-   * `ERR_CLOSED`.
+   * `ERR_CLOSED`. Throws `ERR_NOT_FOUND` for a deleted file.
    *
    * @example await files.keep(photo)
    */
@@ -104,19 +113,41 @@ export interface Files {
    */
   release(file: { readonly path: string }): Promise<void>
   /**
+   * Copies a file to a group, and resolves to the reference of the copy, also offline. The storage
+   * makes the copy later, without the bytes passing through this device.
+   *
+   * @example const moved = await files.copy(photo, 'board:43')
+   */
+  copy(file: FileReference, group: string): Promise<FileReference>
+  /**
+   * Deletes a file for everybody. Resolves when that is on this device's disk, also offline. The
+   * delete is sent later, after this device's copies of the file.
+   *
+   * @example await files.delete(photo)
+   */
+  delete(file: { readonly path: string }): Promise<void>
+  /**
+   * The URL of a file for `<img>`, `<video>` or a link. It works once the file is uploaded, and not
+   * offline. Throws `ERR_USAGE` for an encrypted file.
+   *
+   * @example const source = files.url(photo)
+   */
+  url(file: FileReference): string
+  /**
    * The unsent files of all tabs, with their progress and refusals.
    *
    * @example files.uploads().subscribe(({ unsent }) => render(unsent.length))
    */
   uploads(): Live<Uploads>
   /**
-   * Sends a refused file again.
+   * Sends a refused upload, copy or delete again.
    *
    * @example await files.retry(photo)
    */
   retry(file: { readonly path: string }): Promise<void>
   /**
-   * Deletes a file from this device. An unsent one is lost.
+   * Deletes a file from this device alone. An unsent one is lost. It also gives up an unsent copy,
+   * with the delete of its source that waits for it, and a refused delete.
    *
    * @example await files.discard(photo)
    */

@@ -24,6 +24,7 @@ export function useFile(
     if (files === undefined || file === undefined || file === null) return undefined
     let url: string | undefined
     const unsubscribe = files.live(file).subscribe(view => {
+      if (url !== undefined) URL.revokeObjectURL(url)
       url = view.blob && URL.createObjectURL(view.blob)
       setLast({ files, name, shown: { ...view, ...(url && { url }) } })
     })

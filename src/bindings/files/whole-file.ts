@@ -36,14 +36,17 @@ export async function deleteOldDrafts(root: string): Promise<void> {
 /** Deletes what a crash has left. Another process may still be at work on a younger file. */
 export async function deleteIfOld(file: string): Promise<void> {
   const found = await stat(file).catch(unlessMissing)
-  if (found && Date.now() - found.mtimeMs > dayMs) await rm(file, { force: true })
+  if (found?.isFile() === true && Date.now() - found.mtimeMs > dayMs)
+    await rm(file, { force: true })
 }
 
 export async function namesIn(folder: string): Promise<string[]> {
   return (await readdir(folder).catch(unlessMissing)) ?? []
 }
 
+/** A stray file can have the name that a folder would have. */
 export function unlessMissing(error: unknown): undefined {
-  if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+  const { code } = error as NodeJS.ErrnoException
+  if (code !== 'ENOENT' && code !== 'ENOTDIR') throw error
   return undefined
 }

@@ -3,26 +3,30 @@ import { failureOf } from './failures.ts'
 import type { HttpHandler, Settings } from './options.ts'
 import { sharingHeaders } from './origins.ts'
 
-/** Makes a handler that never rejects. Each of its answers has the headers `always`. */
+/** Makes a handler that never rejects. An answer gets those of the headers `always` that it lacks. */
 export function answering<Extra>(
   answer: HttpHandler<Extra>,
-  { origins, onError }: Settings,
+  settings: Settings,
   always: Readonly<Record<string, string>>
 ): HttpHandler<Extra> {
   return async (request, extra) => {
     const response = await answer(request, extra).catch((thrown: unknown) => {
       const { status, headers, error } = failureOf(thrown, false)
-      // The client gets its answer even if `onError` throws.
-      if (status === 500)
-        Promise.resolve(thrown)
-          .then(onError)
-          .catch(() => {})
+      if (status === 500) report(settings, thrown)
       return Response.json({ error }, { status, headers })
     })
-    for (const [name, value] of Object.entries({ ...always, ...sharingHeaders(request, origins) }))
-      response.headers.set(name, value)
+    const usual = { ...always, ...sharingHeaders(request, settings.origins) }
+    for (const [name, value] of Object.entries(usual))
+      if (!response.headers.has(name)) response.headers.set(name, value)
     return response
   }
+}
+
+/** The client gets its answer even if `onError` throws. */
+export function report({ onError }: Settings, error: unknown): void {
+  Promise.resolve(error)
+    .then(onError)
+    .catch(() => {})
 }
 
 export function preflight({ headers }: Request, methods: string): Response {

@@ -30,6 +30,7 @@ const reasons: { readonly [Code in ErrorCode]?: string } = {
   ERR_HINTS_FULL: 'Too many changes wait for the network.',
   ERR_VALUE_TOO_LARGE: 'It is too large.',
   ERR_TOO_MANY_SIBLINGS: 'Too many others have changed it at the same time.',
+  ERR_NOT_FOUND: 'It has been deleted.',
   ERR_VALUE_MALFORMED: 'It is damaged.',
   ERR_IO: 'The storage of this device has failed.'
 }

@@ -5,20 +5,30 @@ import { createServer, request as forward, type RequestListener } from 'node:htt
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, onTestFinished } from 'vitest'
-import { s3Storage, type FileStorage } from '../../../src/entry/files-server.ts'
+import { onTestFinished } from 'vitest'
+import {
+  folderStorage,
+  s3Storage,
+  type FilesHandlerOptions,
+  type FileStorage
+} from '../../../src/entry/files-server.ts'
 import { installedMinio, startMinio } from '../../setup/minio.ts'
 import { smallS3 } from '../../setup/small-s3.ts'
-import type { Middleware } from './file-server.ts'
+import { serve, type Middleware } from './file-server.ts'
 
 export const s3Servers: readonly string[] = ['a small S3', ...(installedMinio ? ['MinIO'] : [])]
 
+export const storages: readonly string[] = ['a folder', ...s3Servers]
+
 let minio: ReturnType<typeof startMinio> | undefined
 let folder: string | undefined
-afterAll(async () => {
+
+/** Call it after the tests of a file. */
+export async function stopMinio(): Promise<void> {
   await (await minio)?.stop()
   if (folder !== undefined) rmSync(folder, { recursive: true })
-})
+  minio = folder = undefined
+}
 
 /** An empty folder of a bucket, behind a proxy whose `before` a test can replace. */
 export async function bucketOn(
@@ -40,6 +50,23 @@ export async function bucketOn(
   const { port } = front.address() as AddressInfo
   const bucketUrl = `http://127.0.0.1:${port}/files/${crypto.randomUUID()}`
   return { storage: s3Storage({ ...key, bucketUrl }), proxy }
+}
+
+/** The handler on one of `storages`. */
+export async function serveOn(kind: string, options: Partial<FilesHandlerOptions> = {}) {
+  const own = mkdtempSync(join(tmpdir(), 'dynamesh-uploads-'))
+  onTestFinished(() => rmSync(own, { recursive: true, maxRetries: 3 }))
+  const { storage, proxy } =
+    kind === 'a folder' ? { storage: folderStorage(own), proxy: undefined } : await bucketOn(kind)
+  // A last request may find the bucket closed.
+  const site = await serve({ storage, onError: () => {}, ...options })
+  const unfinished = async (): Promise<number> => {
+    let count = 0
+    for await (const _ of storage.extended?.unfinished() ?? []) count++
+    return count
+  }
+  // The bytes go to the bucket, or else to the handler.
+  return { ...site, storage, unfinished, front: proxy ?? site.state }
 }
 
 function proxyTo(origin: string): RequestListener {

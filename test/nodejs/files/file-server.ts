@@ -38,6 +38,8 @@ export async function serve(options: Partial<FilesHandlerOptions> = {}) {
     away: new Set<string>(),
     methods: [] as string[],
     mayWrite: true,
+    /** The bytes of the bodies that devices have sent. */
+    uploadedBytes: 0,
     before: pass
   }
   const handle = filesHandler({
@@ -54,6 +56,7 @@ export async function serve(options: Partial<FilesHandlerOptions> = {}) {
   const server = createServer((request, response) => {
     if (state.away.has(String(request.headers['x-user']))) return void response.destroy()
     state.methods.push(request.method ?? '')
+    state.uploadedBytes += Number(request.headers['content-length'] ?? 0)
     state.before(request, response, () => listener(request, response))
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
@@ -75,7 +78,14 @@ export async function serve(options: Partial<FilesHandlerOptions> = {}) {
     opened.push(files)
     return files
   }
+  const fetchAs = (user: string | undefined, to: string, init: RequestInit = {}) => {
+    const headers = new Headers(init.headers)
+    if (user !== undefined) headers.set('x-user', user)
+    return fetch(to, { ...init, headers })
+  }
   const stored = () =>
-    globSync(['server/*/*/*', 'server/.drafts/*'], { cwd: root }).map(path => join(root, path))
-  return { root, url, state, pass, handle, open, stored }
+    globSync(['server/*/*/*', 'server/.drafts/*', 'server/.parts/*/*/*'], { cwd: root }).map(path =>
+      join(root, path)
+    )
+  return { root, url, state, pass, handle, open, fetchAs, stored }
 }

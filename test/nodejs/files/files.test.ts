@@ -29,7 +29,7 @@ test('a file that is added offline survives a restart, is sent once, and is show
   expect(await areEqual(await until(() => view.snapshot().blob), blob)).toBe(true)
   await sent(ada)
   expect(progress).toContain(2 ** 20)
-  expect(state.methods.filter(method => method === 'PUT')).toHaveLength(1)
+  expect(state.uploadedBytes).toBe(blob.size)
   await ada.forget()
   await expect(ada.get(photo)).rejects.toMatchObject(code('ERR_CLOSED'))
 })

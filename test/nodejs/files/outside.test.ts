@@ -1,10 +1,12 @@
 /** What proxies, logins and S3 answer, and clients that leave. */
 import { createHash } from 'node:crypto'
 import type { ServerResponse } from 'node:http'
-import { describe, expect, test } from 'vitest'
+import { afterAll, describe, expect, test } from 'vitest'
 import { until } from '../../setup/until.ts'
-import { bucketOn, s3Servers } from './buckets.ts'
+import { bucketOn, s3Servers, stopMinio } from './buckets.ts'
 import { areEqual, blobOf, code, sent, serve, type Middleware } from './file-server.ts'
+
+afterAll(stopMinio)
 
 const answering =
   (status: number, headers: Record<string, string>, body = ''): Middleware =>
@@ -37,11 +39,15 @@ describe.each(s3Servers)('with %s', server => {
     proxy.before = stranger
     await expect(bob.get(photo)).rejects.toMatchObject(code('ERR_NETWORK'))
     await expect(handle.deleteGroup('board:1')).rejects.toMatchObject(code('ERR_IO'))
-    proxy.before = (request, response, next) =>
-      request.method === 'DELETE' ? stranger(request, response, next) : next()
-    await expect(handle.deleteGroup('board:1')).rejects.toMatchObject(code('ERR_IO'))
     proxy.before = undefined
     expect(await areEqual(await bob.get(photo), blob)).toBe(true)
+    // The mark of a delete is a PUT.
+    for (const method of ['PUT', 'DELETE']) {
+      proxy.before = (request, response, next) =>
+        request.method === method ? stranger(request, response, next) : next()
+      await expect(handle.deleteGroup('board:1')).rejects.toMatchObject(code('ERR_IO'))
+    }
+    proxy.before = undefined
     await handle.deleteGroup('board:1')
     expect(await storage.has(photo.path)).toBe(false)
   })

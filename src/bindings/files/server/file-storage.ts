@@ -1,10 +1,21 @@
 /** Where the handler keeps files. A path is `user/group/id`, and is written once. */
+import type { SignedPart } from '../remote.ts'
 
 /** What a device says of a file before it sends the bytes. */
 export interface Announced {
   readonly path: string
   readonly bytes: number
   readonly hash: string
+}
+
+/** A file in a storage. */
+export interface StoredFile {
+  /** As in its reference. */
+  readonly path: string
+  /** Its size in the storage, where an encrypted file is a little larger. */
+  readonly bytes: number
+  /** When it was uploaded or copied, in milliseconds since 1970 by the storage's clock. */
+  readonly storedAt: number
 }
 
 /** The result of `folderStorage` or `s3Storage`. */
@@ -23,9 +34,72 @@ export interface FileStorage {
           file: Announced
         ) => Promise<{ url: string; headers: Record<string, string> }>
       }
-  /** Deletes the files of all users in a group. */
+  /** Deletes the files of all users in a group, and leaves no marks. */
   readonly deleteGroup: (group: string) => Promise<void>
+  /** Without these calls, a storage only takes and gives whole files. */
+  readonly extended?: ExtendedStorage
+}
+
+/** Which files a listing has. Its names are segments of a path. */
+export interface Selection {
+  readonly group: string
+  readonly hasSubgroups: boolean
+  /** Only paths that sort after this one. */
+  readonly after: string
+}
+
+/** An upload that the handler takes in several requests. */
+export interface Appending {
+  /** How many bytes have arrived. */
+  readonly offsetOf: (path: string) => Promise<number>
+  /** Keeps what arrives, and returns the new offset. With the last byte the file is stored. */
+  readonly append: (
+    file: Announced,
+    offset: number,
+    body: AsyncIterable<Uint8Array>
+  ) => Promise<number>
+}
+
+/** An upload that S3 takes in several requests. */
+export interface Multipart {
+  /** Some parts that are missing, and the bytes of the others. With none left, stores the file. */
+  readonly signParts: (
+    file: Announced
+  ) => Promise<{ readonly parts: readonly SignedPart[]; readonly offset: number } | 'not allowed'>
+}
+
+/** What it takes to delete, list and copy files, and to transfer them in parts. */
+export interface ExtendedStorage {
+  readonly sizeOf: (path: string) => Promise<number | undefined>
+  /** The bytes from `start` up to `end`, which the file must have. */
+  readonly readRange: (
+    path: string,
+    start: number,
+    end: number
+  ) => Promise<ReadableStream<Uint8Array>>
+  /** In the order of the paths. */
+  readonly list: (selection: Selection) => AsyncIterable<StoredFile>
+  readonly copy: (from: string, to: string) => Promise<void>
+  /** Leaves a mark for good, and then takes the bytes away. */
+  readonly delete: (path: string) => Promise<void>
+  readonly isDeleted: (path: string) => Promise<boolean>
+  readonly resume: Appending | Multipart
+  /** The uploads that were begun in parts, of one user or of all. */
+  readonly unfinished: (user?: string) => AsyncIterable<StoredFile>
+  /** Drops the parts of an upload. */
+  readonly abandon: (path: string) => Promise<void>
 }
 
 /** An upload must begin within this time of its announcement. */
 export const permitMs: number = 15 * 60_000
+/** The least part that S3 takes. A file of 4 GiB then has fewer than 1,000. */
+export const s3PartBytes: number = 5 * 2 ** 20
+/** No user's folder has a name with a dot. */
+export const marksFolder = '.deleted'
+
+/** As with grants, `board:4` has the subgroups `board:4/a` and `board:4:b`, and not `board:42`. */
+export function isSelected({ group, hasSubgroups }: Selection, segment: string): boolean {
+  if (segment === group) return true
+  const starts = /_(2f|3a)$/.test(group) ? [group] : [`${group}_2f`, `${group}_3a`]
+  return hasSubgroups && starts.some(start => segment.startsWith(start))
+}

@@ -1,14 +1,15 @@
 /** Files in a folder of the server. A file gets its name only when it is whole and flushed. */
-import { createHash } from 'node:crypto'
-import { link, open, rm, stat, type FileHandle } from 'node:fs/promises'
+import { createReadStream } from 'node:fs'
+import { open, rm, writeFile, type FileHandle } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import { syncFolder } from '../../../adapters/filesystem/make-folder.ts'
+import { makeFolder, syncFolder } from '../../../adapters/filesystem/make-folder.ts'
 import { StoreError } from '../../../core/errors.ts'
-import { Refusal } from '../../http/failures.ts'
 import { pieceBytes } from '../pieces.ts'
 import { nameOf } from '../reference.ts'
 import { deleteOldDrafts, namesIn, unlessMissing, writeWhole } from '../whole-file.ts'
-import type { Announced, FileStorage } from './file-storage.ts'
+import { isSelected, marksFolder, type FileStorage } from './file-storage.ts'
+import { checked, folderParts } from './folder-parts.ts'
+import { fileAt, filesIn, publishOnce } from './folder-tree.ts'
 
 /**
  * Keeps files in a folder, which is made if it is missing.
@@ -19,8 +20,15 @@ export function folderStorage(folder: string): FileStorage {
   if (typeof folder !== 'string' || folder === '')
     throw new StoreError('ERR_OPTIONS', 'folderStorage needs the path of a folder.')
   const root = resolve(folder)
+  const marks = join(root, marksFolder)
   const sizeOf = async (path: string): Promise<number | undefined> =>
-    (await stat(join(root, path)).catch(unlessMissing))?.size
+    (await fileAt(root, path))?.bytes
+  const readRange = async (path: string, start: number, end: number) =>
+    streamOf(await open(join(root, path)), start, end)
+  // A hard link would have the time of its source, and a sweep would take it for an old file.
+  async function* partsOf(path: string): AsyncGenerator<Uint8Array> {
+    yield* createReadStream(join(root, path), { highWaterMark: pieceBytes })
+  }
   return {
     has: async path => {
       if ((await sizeOf(path)) === undefined) return false
@@ -31,78 +39,58 @@ export function folderStorage(folder: string): FileStorage {
     sizes: async user => {
       await deleteOldDrafts(root)
       const sizes = new Map<string, number>()
-      for (const group of await namesIn(join(root, user)))
-        for (const id of nameOf(group) ? await namesIn(join(root, user, group)) : [])
-          sizes.set(`${user}/${group}/${id}`, (await sizeOf(join(user, group, id))) ?? 0)
+      for await (const { path, bytes } of filesIn(root, { user })) sizes.set(path, bytes)
       return sizes
     },
     read: async path => {
-      const file = await open(join(root, path)).catch(unlessMissing)
-      return file && streamOf(file)
+      const bytes = await sizeOf(path)
+      return bytes === undefined ? undefined : readRange(path, 0, bytes)
     },
     upload: {
       // A full disk is a fault of the server: `onError` hears of it, and the device tries again.
-      write: (file, body) => writeWhole(root, join(root, file.path), checked(file, body), linkOnce)
+      write: (file, body) =>
+        writeWhole(root, join(root, file.path), checked(file, body), publishOnce)
     },
     deleteGroup: async group => {
       for (const user of await namesIn(root))
-        if (nameOf(user)) await rm(join(root, user, group), { recursive: true, force: true })
+        if (nameOf(user))
+          await rm(join(root, user, group), { recursive: true, force: true }).catch(unlessMissing)
+    },
+    extended: {
+      ...folderParts(root),
+      sizeOf,
+      readRange,
+      list: selection =>
+        filesIn(root, { isWanted: group => isSelected(selection, group), after: selection.after }),
+      copy: (from, to) => writeWhole(root, join(root, to), partsOf(from), publishOnce),
+      delete: async path => {
+        const mark = join(marks, path)
+        await makeFolder(dirname(mark))
+        await writeFile(mark, '', { mode: 0o600 })
+        await syncFolder(dirname(mark))
+        await rm(join(root, path), { force: true })
+      },
+      isDeleted: async path => (await fileAt(marks, path)) !== undefined
     }
   }
 }
 
 /** `Readable.toWeb` can throw after its reader has cancelled, where nobody can catch it. */
-function streamOf(file: FileHandle): ReadableStream<Uint8Array> {
-  return new ReadableStream<Uint8Array>(
-    {
-      pull: async controller => {
-        try {
-          const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(pieceBytes / 4))
-          if (bytesRead > 0) return controller.enqueue(buffer.subarray(0, bytesRead))
-          controller.close()
-        } catch (error) {
-          controller.error(error)
-        }
-        await file.close()
-      },
-      cancel: () => file.close()
-    },
-    { highWaterMark: 0 }
-  )
-}
-
-/** Unlike `rename`, `link` replaces no file. */
-async function linkOnce(draft: string, target: string): Promise<void> {
-  await link(draft, target).catch((error: unknown) => {
-    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
-  })
-}
-
-/** Passes the body on, and throws unless it has the size and the hash that `pieces.ts` gives. */
-async function* checked(
-  { bytes, hash }: Announced,
-  body: AsyncIterable<Uint8Array>
-): AsyncGenerator<Uint8Array> {
-  const whole = createHash('sha256')
-  let [piece, received] = [createHash('sha256'), 0]
-  for await (const part of body) {
-    if (received + part.length > bytes) throw mismatch()
-    for (let rest = part; rest.length > 0;) {
-      const taken = rest.subarray(0, pieceBytes - (received % pieceBytes))
-      piece.update(taken)
-      received += taken.length
-      rest = rest.subarray(taken.length)
-      if (received % pieceBytes === 0 || received === bytes) {
-        whole.update(piece.digest())
-        piece = createHash('sha256')
-      }
+function streamOf(file: FileHandle, start: number, end: number): ReadableStream<Uint8Array> {
+  let position = start
+  const pull = async (controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
+    try {
+      const buffer = Buffer.allocUnsafe(Math.min(pieceBytes / 4, end - position))
+      const { bytesRead } = await file.read(buffer, 0, buffer.length, position)
+      if (bytesRead === 0 && position < end) throw new Error('The file has become shorter.')
+      position += bytesRead
+      controller.enqueue(buffer.subarray(0, bytesRead))
+      if (position < end) return
+      controller.close()
+    } catch (error) {
+      controller.error(error)
     }
-    yield part
+    await file.close()
   }
-  if (received < bytes) throw new Refusal(400, 'ERR_ABORTED', 'The file did not arrive whole.')
-  if (whole.digest('hex') !== hash) throw mismatch()
-}
-
-function mismatch(): StoreError {
-  return new Refusal(422, 'ERR_VALUE_MALFORMED', 'The bytes do not match their size and hash.')
+  return new ReadableStream({ pull, cancel: () => file.close() }, { highWaterMark: 0 })
 }

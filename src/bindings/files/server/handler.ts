@@ -1,50 +1,90 @@
 /**
- * The routes for files, behind an application's login. For the path `user/group/id`, `POST`
- * announces a file and says where its bytes go, `PUT` takes them, and `GET` gives them or their
- * URL.
+ * The routes for files, behind an application's login. They all have the path `user/group/id`, and
+ * `../README.md` lists them.
  */
-import { Counts } from '../../../core/containers/counts.ts'
-import { StoreError } from '../../../core/errors.ts'
-import { OptionReader } from '../../../support/option-reader.ts'
+import { RecentMap } from '../../../core/containers/recent-map.ts'
+import { isStoreError, StoreError } from '../../../core/errors.ts'
+import { grantsKey } from '../../../core/members/grants.ts'
 import { utf8 } from '../../../support/text.ts'
 import { failureOf, Refusal } from '../../http/failures.ts'
-import { loggedIn, mustGrantKey } from '../../http/login.ts'
-import { settingsOf, type HttpHandler, type HttpOptions } from '../../http/options.ts'
-import { mustBeOwnSite, sharingHeaders } from '../../http/origins.ts'
-import { isHash, isPath, nameOf, segmentOf } from '../reference.ts'
-import type { Permit } from '../remote.ts'
-import type { Announced, FileStorage } from './file-storage.ts'
-import { Usage } from './usage.ts'
+import { loggedIn, mustGrantKey, type Login } from '../../http/login.ts'
+import type { HttpHandler } from '../../http/options.ts'
+import { mustBeOwnSite } from '../../http/origins.ts'
+import { answering, preflight, report } from '../../http/small-handler.ts'
+import {
+  groupOf,
+  isDeletedError,
+  isHash,
+  isPath,
+  nameOf,
+  safeType,
+  userOf,
+  type FileReference
+} from '../reference.ts'
+import { tusHeaders } from '../remote.ts'
+import { Downloads, plainType } from './downloads.ts'
+import type { Announced } from './file-storage.ts'
+import { filesSettingsOf, type FilesHandlerOptions } from './options.ts'
+import {
+  StoredFiles,
+  type DeletedFiles,
+  type FileListOptions,
+  type FilePage,
+  type GroupOptions
+} from './stored-files.ts'
+import { Uploads } from './uploads.ts'
 
-/** The options of `filesHandler`. A grant for the key `board:42` opens the group `board:42`. */
-export interface FilesHandlerOptions<Extra = void> extends Pick<
-  HttpOptions<Extra>,
-  'login' | 'path' | 'origins' | 'clientTimeoutMs' | 'onError'
-> {
-  /** The result of `folderStorage` or `s3Storage`. */
-  readonly storage: FileStorage
-  /** The most bytes of one file. @default 1 GiB */
-  readonly fileBytesMax?: number | undefined
-  /** The most bytes of all files of one user. A file counts as 64 KiB or more. @default 4 GiB */
-  readonly userBytesMax?: number | undefined
+/** Answers a request, and never rejects. Its calls are the app's own, and ask for no grant. */
+export interface FilesHandler<Extra = void> {
+  (request: Request, extra: Extra): Promise<Response>
+  /**
+   * Deletes a file for good, also one that is not uploaded yet. Its room is free at once.
+   *
+   * @example await handle.delete(photo)
+   */
+  delete(file: { readonly path: string }): Promise<void>
+  /**
+   * Deletes all files of a group. Take away its grants first, or devices upload more.
+   *
+   * @example const { files, bytes } = await handle.deleteGroup('board:42', { subgroups: true })
+   */
+  deleteGroup(this: void, group: string, options?: GroupOptions): Promise<DeletedFiles>
+  /**
+   * A page of the files of a group.
+   *
+   * @example const { files, next } = await handle.list('board:42', { limit: 100 })
+   */
+  list(group: string, options?: FileListOptions): Promise<FilePage>
+  /**
+   * Copies a file to a group. The copy belongs to the same user, whose bound does not refuse it.
+   * Throws `ERR_NOT_FOUND` if the file is not uploaded yet, or is deleted.
+   *
+   * @example const shown = await handle.copy(photo, 'news')
+   */
+  copy(file: FileReference, group: string): Promise<FileReference>
 }
 
-/** Answers a request, and never rejects. */
-export type FilesHandler<Extra = void> = HttpHandler<Extra> & {
-  /** Deletes all files of a group. Take away its grants first, or devices upload more. */
-  readonly deleteGroup: (group: string) => Promise<void>
+/** The file that a request is about. */
+interface Target {
+  readonly path: string
+  readonly user: string
+  readonly group: string
+  readonly query: URLSearchParams
 }
 
 /** Anybody who may write can store a page, so no answer may be shown as one. */
-const ALWAYS = {
+const USUAL = {
   'cache-control': 'no-store',
   'content-disposition': 'attachment',
   'content-security-policy': "default-src 'none'; sandbox",
   'cross-origin-resource-policy': 'same-origin',
   'x-content-type-options': 'nosniff'
 }
-const METHODS = 'GET, POST, PUT'
-const uploadsOfUserMax = 8
+const METHODS = 'GET, HEAD, POST, PUT, PATCH, DELETE'
+/** So long can a shared cache still show a public file that was deleted. */
+const publicSeconds = 3600
+/** A delete leaves a mark, which takes none of the user's room. */
+const deletesMax = { count: 10_000, everyMs: 3_600_000, users: 4096 } as const
 
 /**
  * Returns a function from `Request` to `Response` that takes and serves the files of `openFiles`.
@@ -55,79 +95,158 @@ const uploadsOfUserMax = 8
 export function filesHandler<Extra = void>(
   options: FilesHandlerOptions<Extra>
 ): FilesHandler<Extra> {
-  const shared = ['login', 'path', 'origins', 'clientTimeoutMs', 'onError']
-  const reader = new OptionReader('filesHandler options', options, [
-    ...shared,
-    'storage',
-    'fileBytesMax',
-    'userBytesMax'
-  ])
-  const fileBytesMax = reader.integer('fileBytesMax', 2 ** 30, 1, 2 ** 32)
-  const userBytesMax = reader.integer('userBytesMax', 2 ** 32, 1, Number.MAX_SAFE_INTEGER)
-  if (reader.parts('storage', ['has', 'read']) === undefined)
-    reader.problem('ERR_OPTIONS', 'storage must come from folderStorage or s3Storage')
-  reader.finish()
-  const settings = settingsOf(Object.fromEntries(shared.map(name => [name, reader.get(name)])))
+  const settings = filesSettingsOf(options)
   const { storage, login } = options
-  const [usage, uploads] = [new Usage(storage, userBytesMax), new Counts<string>()]
+  const files = new StoredFiles(storage, settings.userBytesMax)
+  const uploads = new Uploads(files, settings.clientTimeoutMs, error => report(settings, error))
+  const downloads = new Downloads(files, settings.clientTimeoutMs)
+  const deletes = new RecentMap<string, { count: number; sinceMs: number }>(deletesMax.users)
 
   async function answer(request: Request, extra: Extra): Promise<Response> {
+    const [method, url] = [methodOf(request), new URL(request.url)]
+    const isRead = method === 'GET' || method === 'HEAD'
+    const who = (): Promise<Login> => loggedIn(() => login(request, extra))
+    if (isRead && url.searchParams.has('type'))
+      return show(request, targetOf(url, settings.path), who)
     mustBeOwnSite(request, settings.origins)
-    const { pathname, searchParams } = new URL(request.url)
-    const path = pathname.slice(settings.path.length + 1)
-    const [user, group] = isPath(path) ? path.split('/', 2).map(nameOf) : []
-    if (!pathname.startsWith(`${settings.path}/`) || user === undefined || group === undefined)
-      throw new Refusal(400, 'ERR_USAGE', 'This is no path of a file. Check the option path.')
-    if (request.method === 'OPTIONS') return preflight(request)
-    if (!METHODS.split(', ').includes(request.method))
+    const target = targetOf(url, settings.path)
+    if (method === 'OPTIONS') return preflight(request, METHODS)
+    if (!METHODS.split(', ').includes(method))
       throw new Refusal(405, 'ERR_USAGE', `This route takes ${METHODS}.`, { allow: METHODS })
-    const who = await loggedIn(() => login(request, extra))
-    mustGrantKey(who, utf8(group), request.method === 'GET' ? 'read' : 'write')
-    if (request.method === 'GET') return download(await storage.read(path))
-    if (who.user !== user)
+    const caller = await who()
+    const { path, query } = target
+    if (method === 'DELETE' && !query.has('upload')) return remove(target, caller)
+    const group = utf8(target.group)
+    if (method === 'POST' && query.has('state')) {
+      if (!grantsKey(caller.grants, 'write', group)) mustGrantKey(caller, group, 'read')
+      return Response.json(await files.stateOf(path))
+    }
+    const isDownload = method === 'GET' || (isRead && !query.has('upload'))
+    mustGrantKey(caller, group, isDownload ? 'read' : 'write')
+    if (isDownload) return downloads.forDevice(request, path, caller.user)
+    if (caller.user !== target.user)
       throw new StoreError('ERR_FORBIDDEN', 'Another user has added this file.')
-    return upload(request, segmentOf(user, 'user'), announced(path, searchParams, fileBytesMax))
+    return upload(request, method, target, caller)
   }
 
-  async function upload(request: Request, user: string, file: Announced): Promise<Response> {
-    if (await storage.has(file.path)) return permit({ isStored: true })
-    await usage.reserve(user, file)
-    const way = storage.upload
-    if ('sign' in way) return permit({ isStored: false, ...(await way.sign(file)) })
-    if (request.method === 'POST') return permit({ isStored: false })
-    if ((uploads.get(user) ?? 0) >= uploadsOfUserMax)
-      throw new Refusal(429, 'ERR_OVERLOADED', `A user may send ${uploadsOfUserMax} files at once.`)
-    uploads.add(user, 1)
-    await way
-      .write(file, partsOf(request, settings.clientTimeoutMs))
-      .finally(() => uploads.add(user, -1))
-    return permit({ isStored: true })
+  async function upload(
+    request: Request,
+    method: string,
+    { path, query }: Target,
+    caller: Login
+  ): Promise<Response> {
+    if (method === 'DELETE')
+      return uploads.abandon(path).then(() => new Response(null, { status: 204 }))
+    const [file, from] = [announced(path, query, settings.fileBytesMax), query.get('from')]
+    if (method === 'PUT') return Response.json(await uploads.put(file, request))
+    if (method !== 'POST') return uploads.resume(file, request, method)
+    if (from === null) return Response.json(await uploads.announce(file, query.has('upload')))
+    const source = isPath(from) ? nameOf(groupOf(from)) : undefined
+    if (source === undefined) throw new Refusal(400, 'ERR_USAGE', 'from is no path of a file.')
+    // A copy whose answer was lost is made, whatever has become of the grant since.
+    const state = await files.stateOf(path)
+    if (state.isStored) return Response.json(state)
+    if (!settings.isPublic(source)) mustGrantKey(caller, utf8(source), 'read')
+    return Response.json(await uploads.copy(file, from))
   }
 
-  const handle: HttpHandler<Extra> = async (request, extra) => {
-    const response = await answer(request, extra).catch((thrown: unknown) => {
-      const { status, headers, error } = failureOf(thrown, false)
-      // The client gets its answer even if `onError` throws.
-      if (status === 500)
-        Promise.resolve(thrown)
-          .then(settings.onError)
-          .catch(() => {})
-      return Response.json({ error }, { status, headers })
+  async function remove({ path, user, group }: Target, caller: Login): Promise<Response> {
+    const [{ mayDelete }, isOwn] = [settings, caller.user === user]
+    const isGranted = grantsKey(caller.grants, 'write', utf8(group))
+    if (isGranted && (mayDelete === 'writers' || (mayDelete === 'owner' && isOwn))) {
+      countDelete(caller.user)
+      await files.delete({ path })
+      return Response.json({ isStored: true, isDeleted: true })
+    }
+    // A user may always take back a file that was never stored, such as one that was refused.
+    if (isOwn && !(await storage.has(path)))
+      return Response.json({ isStored: false, isDeleted: true })
+    mustGrantKey(caller, utf8(group), 'write')
+    const who = mayDelete === 'owner' ? 'the user who added a file' : 'the server'
+    throw new StoreError('ERR_FORBIDDEN', `Only ${who} may delete it. See mayDelete.`)
+  }
+
+  function countDelete(user: string): void {
+    const [last, nowMs] = [deletes.get(user), performance.now()]
+    const isOver = last === undefined || nowMs - last.sinceMs > deletesMax.everyMs
+    const hour = isOver ? { count: 0, sinceMs: nowMs } : last
+    deletes.set(user, hour)
+    if (++hour.count > deletesMax.count)
+      throw new Refusal(
+        429,
+        'ERR_OVERLOADED',
+        `A user may delete ${deletesMax.count} files an hour.`
+      )
+  }
+
+  /** The URL of a file. Its type is the caller's word, so only a harmless one is taken. */
+  async function show(
+    request: Request,
+    { path, group, query }: Target,
+    who: () => Promise<Login>
+  ): Promise<Response> {
+    const isPublic = settings.isPublic(group)
+    const isForOtherSite = isPublic || isEmbeddedBy(request, settings.origins)
+    // Another site may link to a file, since it cannot read what the link opens.
+    if (!isForOtherSite && request.headers.get('sec-fetch-dest') !== 'document')
+      mustBeOwnSite(request, settings.origins)
+    const caller = isPublic ? undefined : await who()
+    if (caller !== undefined) mustGrantKey(caller, utf8(group), 'read')
+    const type = safeType(query.get('type') ?? '')
+    // A browser asks again before it shows a private file, so its cache follows the grants too.
+    const caching = isPublic ? `public, max-age=${publicSeconds}` : 'private, no-cache'
+    return downloads.serve(request, path, caller?.user, {
+      'content-type': type === 'text/plain' ? 'text/plain; charset=utf-8' : type,
+      'content-disposition': type === plainType ? 'attachment' : 'inline',
+      'cache-control': `${caching}, no-transform`,
+      // The player that a browser opens for a video loads it from the same URL.
+      'content-security-policy': "default-src 'none'; media-src 'self'; sandbox allow-same-origin",
+      ...(isForOtherSite && { 'cross-origin-resource-policy': 'cross-origin' }),
+      ...(isPublic &&
+        !settings.origins.includes(request.headers.get('origin') ?? '') && {
+          'access-control-allow-origin': '*'
+        }),
+      ...(settings.origins.length > 0 && { vary: 'origin' })
     })
-    for (const [name, value] of Object.entries({
-      ...ALWAYS,
-      ...sharingHeaders(request, settings.origins)
-    }))
-      response.headers.set(name, value)
-    return response
+  }
+
+  const answered = answering<Extra>(
+    (request, extra) => answer(request, extra).catch((error: unknown) => deleted(request, error)),
+    settings,
+    USUAL
+  )
+  const handle: HttpHandler<Extra> = async (request, extra) => {
+    const response = await answered(request, extra)
+    const { headers } = response
+    if (request.headers.has('tus-resumable'))
+      headers.set('tus-resumable', tusHeaders['tus-resumable'])
+    if (headers.has('access-control-expose-headers'))
+      headers.append('access-control-expose-headers', 'content-range, upload-offset, upload-length')
+    return request.method === 'HEAD' ? new Response(null, response) : response
   }
   return Object.assign(handle, {
-    deleteGroup: async (group: string) =>
-      storage.deleteGroup(segmentOf(group, 'group')).finally(() => usage.reset())
+    delete: (file: unknown) => files.delete(file),
+    deleteGroup: (group: unknown, given?: unknown) =>
+      // `groups.map(handle.deleteGroup)` passes an index.
+      files.deleteGroup(group, typeof given === 'number' ? undefined : given),
+    list: (group: unknown, given?: unknown) => files.list(group, given),
+    copy: (file: unknown, group: unknown) => files.copy(file, group)
   })
 }
 
-const permit = (fields: Permit): Response => Response.json(fields)
+/** As tus allows, a device sends `PATCH` as `PUT`, because an app's router may pass on no more. */
+function methodOf({ method, headers }: Request): string {
+  const isPart = headers.get('x-http-method-override') === 'PATCH'
+  return isPart && (method === 'PUT' || method === 'POST') ? 'PATCH' : method
+}
+
+function targetOf({ pathname, searchParams }: URL, mountedAt: string): Target {
+  const path = pathname.slice(mountedAt.length + 1)
+  const [user, group] = isPath(path) ? [userOf(path), groupOf(path)].map(nameOf) : []
+  if (!pathname.startsWith(`${mountedAt}/`) || user === undefined || group === undefined)
+    throw new Refusal(400, 'ERR_USAGE', 'This is no path of a file. Check the option path.')
+  return { path, user, group, query: searchParams }
+}
 
 function announced(path: string, query: URLSearchParams, bytesMax: number): Announced {
   const [bytes, hash] = [query.get('bytes') ?? '', query.get('hash')]
@@ -138,38 +257,15 @@ function announced(path: string, query: URLSearchParams, bytesMax: number): Anno
   return { path, bytes: Number(bytes), hash }
 }
 
-function download(found: ReadableStream<Uint8Array> | URL | undefined): Response {
-  if (found === undefined)
-    throw new StoreError('ERR_NOT_FOUND', 'The file is not uploaded yet, or was deleted.')
-  // After a redirect, a browser would send the cookies' mode and the app's headers on to S3.
-  if (found instanceof URL) return Response.json({ url: found.href })
-  return new Response(found, { headers: { 'content-type': 'application/octet-stream' } })
+/** An `<img>` sends no `Origin`, but no page can send the `Referer` of another site. */
+function isEmbeddedBy({ headers }: Request, origins: readonly string[]): boolean {
+  return origins.includes(URL.parse(headers.get('referer') ?? '')?.origin ?? '')
 }
 
-function preflight({ headers }: Request): Response {
-  return new Response(null, {
-    status: 204,
-    headers: {
-      'access-control-allow-methods': METHODS,
-      'access-control-allow-headers': headers.get('access-control-request-headers') ?? ''
-    }
-  })
-}
-
-/** The body. It ends early if the client breaks off or falls silent, which the storage notices. */
-async function* partsOf({ body }: Request, silenceMs: number): AsyncGenerator<Uint8Array> {
-  if (body === null) return
-  const reader = body.getReader()
-  const giveUp = (): void => void reader.cancel().catch(() => {})
-  try {
-    for (;;) {
-      const timer = setTimeout(giveUp, silenceMs)
-      const part = await reader.read().catch(() => undefined)
-      clearTimeout(timer)
-      if (part?.value === undefined) return
-      yield part.value
-    }
-  } finally {
-    giveUp()
-  }
+/** The answer for a deleted file. Any other error is thrown again. */
+function deleted({ url }: Request, thrown: unknown): Response {
+  if (!isStoreError(thrown) || !isDeletedError(thrown)) throw thrown
+  // A device of an earlier release knows only 404.
+  const status = new URL(url).searchParams.has('type') ? 410 : 404
+  return Response.json({ error: failureOf(thrown, false).error, isDeleted: true }, { status })
 }

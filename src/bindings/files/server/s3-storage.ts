@@ -1,14 +1,21 @@
 /** Files in a bucket of S3. Devices send and fetch the bytes themselves, by signed URLs. */
 import { OptionReader } from '../../../support/option-reader.ts'
-import { isPath } from '../reference.ts'
-import type { FileStorage } from './file-storage.ts'
-import { S3Bucket, textOf } from './s3-bucket.ts'
+import { groupOf, isPath, userOf } from '../reference.ts'
+import {
+  isSelected,
+  marksFolder,
+  type FileStorage,
+  type Selection,
+  type StoredFile
+} from './file-storage.ts'
+import { S3Bucket, textOf, timeOf } from './s3-bucket.ts'
+import { s3Parts } from './s3-parts.ts'
 
 /** The options of `s3Storage`. Nothing is taken from the environment. */
 export interface S3Options {
   /** The URL of a bucket, or of a folder in it, that holds nothing else. Devices reach it too. */
   readonly bucketUrl: string
-  /** Names a key that may list the bucket, and get, put and delete its objects. */
+  /** Names a key that may list the bucket and its multipart uploads, and get, put and delete objects. */
   readonly accessKeyId: string
   /** The secret of that key. */
   readonly secretAccessKey: string
@@ -34,17 +41,31 @@ export function s3Storage(options: S3Options): FileStorage {
   })
   reader.finish()
 
-  const sizesBelow = async (prefix: string): Promise<Map<string, number>> => {
-    const sizes = new Map<string, number>()
-    for await (const object of bucket.list(prefix, 'Contents')) {
-      const path = bucket.keyOf(object)
-      if (isPath(path)) sizes.set(path, Number(textOf(object, 'Size')))
+  async function* filesBelow(prefix: string, after = ''): AsyncGenerator<StoredFile> {
+    for await (const object of bucket.list(prefix, 'Contents', { after })) {
+      const [path, bytes] = [bucket.keyOf(object), Number(textOf(object, 'Size'))]
+      if (isPath(path) && path > after)
+        yield { path, bytes, storedAt: timeOf(object, 'LastModified') }
     }
-    return sizes
+  }
+  /** A path begins with its user, so the files of a group take a listing for each user. */
+  async function* list(selection: Selection): AsyncGenerator<StoredFile> {
+    const { group, hasSubgroups, after } = selection
+    const users = bucket.list('', 'CommonPrefixes', { delimiter: '/', after: userOf(after) })
+    for await (const user of users) {
+      const folder = bucket.keyOf(user, 'Prefix')
+      if (folder === `${marksFolder}/`) continue
+      for await (const file of filesBelow(`${folder}${group}${hasSubgroups ? '' : '/'}`, after))
+        if (isSelected(selection, groupOf(file.path))) yield file
+    }
   }
   return {
     has: async path => (await bucket.sizeOf(path)) !== undefined,
-    sizes: user => sizesBelow(`${user}/`),
+    sizes: async user => {
+      const sizes = new Map<string, number>()
+      for await (const { path, bytes } of filesBelow(`${user}/`)) sizes.set(path, bytes)
+      return sizes
+    },
     read: async path => new URL(await bucket.signedUrl('GET', path)),
     upload: {
       sign: async ({ path, bytes }) => {
@@ -57,9 +78,20 @@ export function s3Storage(options: S3Options): FileStorage {
       }
     },
     deleteGroup: async group => {
-      for await (const user of bucket.list('', 'CommonPrefixes', { delimiter: '/' }))
-        for (const path of (await sizesBelow(`${bucket.keyOf(user, 'Prefix')}${group}/`)).keys())
-          await bucket.delete(path)
+      for await (const { path } of list({ group, hasSubgroups: false, after: '' }))
+        await bucket.delete(path)
+    },
+    extended: {
+      ...s3Parts(bucket),
+      sizeOf: path => bucket.sizeOf(path),
+      readRange: (path, start, end) => bucket.read(path, start, end),
+      list,
+      copy: (from, to) => bucket.copy(from, to),
+      delete: async path => {
+        await bucket.putEmpty(`${marksFolder}/${path}`)
+        await bucket.delete(path)
+      },
+      isDeleted: async path => (await bucket.sizeOf(`${marksFolder}/${path}`)) !== undefined
     }
   }
 }

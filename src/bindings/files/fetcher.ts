@@ -1,0 +1,168 @@
+/** Finds the stored bytes of a file. None are handed out unless they match the reference. */
+import { isStoreError, StoreError } from '../../core/errors.ts'
+import type { Cache } from './cache.ts'
+import type { Deletions } from './deletions.ts'
+import { DownloadQueue } from './download-queue.ts'
+import type { KnownRows } from './known-rows.ts'
+import { Hasher, hashOf, storedBytes } from './pieces.ts'
+import { isDeletedError, missingError, mustFit, type FileReference } from './reference.ts'
+import type { Remote } from './remote.ts'
+import { Spool } from './spool.ts'
+
+/** Where a blob is held in memory, a larger download is left on the disk. */
+const memoryBytesMax = 64 * 2 ** 20
+const downloadsMax = 4
+
+export interface Fetching {
+  readonly rows: KnownRows
+  readonly cache: Cache
+  readonly remote: Remote
+  readonly deletions: Deletions
+  readonly fileBytesMax: number
+  readonly hasBlobsInMemory: boolean
+}
+
+export class Fetcher {
+  readonly #parts: Fetching
+  readonly #queue = new DownloadQueue(downloadsMax)
+  /** The last large downloads, whose blobs would be unreadable if the cache dropped them. */
+  readonly #lent: string[] = []
+
+  constructor(parts: Fetching) {
+    this.#parts = parts
+  }
+
+  /** Resolves when the downloads that have been aborted have stored their parts. */
+  ended(): Promise<unknown> {
+    return this.#queue.ended()
+  }
+
+  async obtain(file: FileReference, isKept: boolean, ended: AbortSignal): Promise<Blob> {
+    // While this call waits for its turn, another may download the same file.
+    const inTurn = async (): Promise<Blob> =>
+      (await this.#fromDevice(file, isKept)) ?? this.#fromStorage(file, isKept, ended)
+    return (await this.#fromDevice(file, isKept)) ?? this.#queue.run(file.path, ended, inTurn)
+  }
+
+  /** The bytes, if they are whole on this device. */
+  async onDevice(file: FileReference): Promise<Blob | undefined> {
+    const { rows, deletions } = this.#parts
+    if (deletions.has(file.path)) throw missingError(true)
+    const { row, blob } = (await rows.read(file.path).catch(() => undefined)) ?? {}
+    if (row?.kind !== undefined || blob?.size !== storedBytes(file)) return undefined
+    return (await hashOf(blob).catch(() => undefined)) === file.hash ? blob : undefined
+  }
+
+  async #fromDevice(file: FileReference, isKept: boolean): Promise<Blob | undefined> {
+    const blob = await this.onDevice(file)
+    if (blob === undefined) return undefined
+    const used = this.#parts.rows.change(file.path, row => ({
+      ...row,
+      isKept: isKept || row.isKept,
+      ...(row.isSent && { usedAt: Date.now() })
+    }))
+    // Reading must work on a full disk. Only keeping needs a write.
+    await (isKept ? used : used.catch(() => {}))
+    this.#parts.deletions.check(file.path)
+    return blob
+  }
+
+  async #fromStorage(file: FileReference, isKept: boolean, ended: AbortSignal): Promise<Blob> {
+    const { rows, deletions, fileBytesMax } = this.#parts
+    mustFit(file.size, fileBytesMax)
+    const row = rows.get(file.path)
+    // A copy that is not made yet has the bytes of its source.
+    const source = row?.kind === 'copy' && !row.isSent ? (row.from ?? file.path) : file.path
+    if (isKept && source !== file.path) throw missingError(false)
+    const attempt = (): Promise<Blob> => this.#spooled(file, source, isKept, ended)
+    try {
+      return await attempt()
+    } catch (error) {
+      if (isStoreError(error) && isDeletedError(error) && !deletions.has(source))
+        await deletions.learned(source)
+      // The parts of an earlier download may be what was damaged. They are dropped now.
+      if (error instanceof WrongBytes && error.isResumed) return attempt()
+      throw error
+    }
+  }
+
+  async #spooled(
+    file: FileReference,
+    source: string,
+    isKept: boolean,
+    ended: AbortSignal
+  ): Promise<Blob> {
+    const { rows, cache, deletions, hasBlobsInMemory } = this.#parts
+    const bytes = storedBytes(file)
+    const place = !hasBlobsInMemory ? 'blobs' : bytes > memoryBytesMax ? 'disk' : 'memory'
+    const spool = new Spool({ rows, cache, place }, file.path, bytes)
+    let arePartsUseless = false
+    try {
+      const blob = await this.#download(file, source, spool, ended)
+      if (deletions.has(file.path)) throw missingError(true)
+      if (place === 'disk') this.#lend(file.path)
+      const cached = cache.downloaded(file, blob, isKept)
+      await (isKept ? cached : cached.catch(() => {}))
+      // If the disk has not taken the whole file, its parts must go on holding the bytes.
+      const stored = place === 'disk' ? (await rows.read(file.path))?.blob : blob
+      arePartsUseless = stored?.size === bytes
+      return stored?.size === bytes ? stored : blob
+    } catch (error) {
+      arePartsUseless = error instanceof WrongBytes || deletions.has(file.path)
+      throw error
+    } finally {
+      await spool.end(arePartsUseless)
+    }
+  }
+
+  /** Goes on at once after each break, for as long as bytes arrive. */
+  async #download(
+    file: FileReference,
+    source: string,
+    spool: Spool,
+    ended: AbortSignal
+  ): Promise<Blob> {
+    await spool.resume()
+    const [bytes, isResumed] = [storedBytes(file), spool.offset > 0]
+    let hasher: Hasher | undefined
+    do {
+      const { offset } = spool
+      // A download in one go is hashed as it arrives, and need not be read again.
+      const own = (hasher = offset === 0 ? new Hasher() : undefined)
+      if (offset === bytes && bytes > 0) break
+      try {
+        await this.#parts.remote.download({ path: source, bytes, offset }, ended, async part => {
+          await Promise.all([spool.add(part), own?.add(part)])
+        })
+      } catch (error) {
+        hasher = undefined
+        await spool.save()
+        const code = isStoreError(error) ? error.code : undefined
+        if (code === 'ERR_VALUE_MALFORMED') throw new WrongBytes(isResumed)
+        if (code !== 'ERR_NETWORK' || spool.offset === offset) throw error
+      }
+    } while (spool.offset < bytes)
+    const blob = await spool.blob()
+    const hash = await (hasher?.hash() ?? hashOf(blob).catch(() => undefined))
+    if (hash !== file.hash) throw new WrongBytes(isResumed)
+    return blob
+  }
+
+  #lend(path: string): void {
+    const { inUse } = this.#parts.cache
+    if (this.#lent.push(path) > downloadsMax) inUse.delete(this.#lent.shift() ?? '')
+    for (const each of this.#lent) inUse.add(each)
+  }
+}
+
+class WrongBytes extends StoreError {
+  readonly isResumed: boolean
+
+  constructor(isResumed: boolean) {
+    super(
+      'ERR_VALUE_MALFORMED',
+      'The stored file does not match its reference. Restore it from a backup.'
+    )
+    this.isResumed = isResumed
+  }
+}

@@ -1,0 +1,153 @@
+/** Gives files, with the conditions and the ranges of RFC 9110, and bounds the open answers. */
+import { Counts } from '../../../core/containers/counts.ts'
+import { StoreError } from '../../../core/errors.ts'
+import { Refusal } from '../../http/failures.ts'
+import { missingError } from '../reference.ts'
+import type { StoredFiles } from './stored-files.ts'
+
+/** Who downloads. All who fetch public files without a login are `undefined`. */
+type Reader = string | undefined
+
+const downloadsMax = { ofUser: 128, ofPublic: 1024 } as const
+export const plainType = 'application/octet-stream'
+
+export class Downloads {
+  readonly #files: StoredFiles
+  readonly #silenceMs: number
+  readonly #open = new Counts<Reader>()
+
+  constructor(files: StoredFiles, silenceMs: number) {
+    this.#files = files
+    this.#silenceMs = silenceMs
+  }
+
+  /** What a device gets: the bytes, or the URL at which S3 has them. */
+  async forDevice(request: Request, path: string, reader: string): Promise<Response> {
+    const { storage } = this.#files
+    const headers = { 'content-type': plainType }
+    if (storage.extended !== undefined && (request.method === 'HEAD' || 'write' in storage.upload))
+      return this.serve(request, path, reader, headers)
+    if ((await storage.extended?.isDeleted(path)) === true) throw missingError(true)
+    const found = await storage.read(path)
+    if (found === undefined) throw missingError(false)
+    // After a redirect, a browser would send the cookies' mode and the app's headers on to S3.
+    if (found instanceof URL) return Response.json({ url: found.href })
+    return new Response(await this.#bounded(request, reader, async () => found), { headers })
+  }
+
+  async serve(
+    request: Request,
+    path: string,
+    reader: Reader,
+    given: Readonly<Record<string, string>>
+  ): Promise<Response> {
+    const bytes = await this.#files.sizeOf(path)
+    // A path never has other bytes, so its id is a strong validator.
+    const etag = `"${path.slice(-32)}"`
+    const headers = new Headers({ ...given, etag, 'accept-ranges': 'bytes' })
+    if (names(request.headers.get('if-match'), [etag]) === false)
+      throw new Refusal(412, 'ERR_CONFLICT', 'The file has another ETag than If-Match names.')
+    if (names(request.headers.get('if-none-match'), [etag, `W/${etag}`]) === true)
+      return new Response(null, { status: 304, headers })
+    const range = rangeOf(request, etag, bytes)
+    const [start, end] = range ?? [0, bytes]
+    headers.set('content-length', `${end - start}`)
+    if (range !== undefined) headers.set('content-range', `bytes ${start}-${end - 1}/${bytes}`)
+    const read = (): Promise<ReadableStream<Uint8Array>> =>
+      this.#files.extended.readRange(path, start, end)
+    const isEmpty = request.method === 'HEAD' || bytes === 0
+    const body = isEmpty ? null : await this.#bounded(request, reader, read)
+    return new Response(body, { status: range === undefined ? 200 : 206, headers })
+  }
+
+  /** Counts the stream while it is open, and ends it when its client leaves or stops reading. */
+  async #bounded(
+    { signal }: Request,
+    reader: Reader,
+    open: () => Promise<ReadableStream<Uint8Array>>
+  ): Promise<ReadableStream<Uint8Array>> {
+    const most = reader === undefined ? downloadsMax.ofPublic : downloadsMax.ofUser
+    if ((this.#open.get(reader) ?? 0) >= most)
+      throw new Refusal(429, 'ERR_OVERLOADED', `At most ${most} downloads may be open at once.`, {
+        'retry-after': '1'
+      })
+    this.#open.add(reader, 1)
+    const leave = (): void => this.#open.add(reader, -1)
+    try {
+      return watched(await open(), signal, this.#silenceMs, leave)
+    } catch (error) {
+      leave()
+      throw error
+    }
+  }
+}
+
+/** `undefined` without the header. */
+function names(header: string | null, tags: readonly string[]): boolean | undefined {
+  return header?.split(',').some(tag => tag.trim() === '*' || tags.includes(tag.trim()))
+}
+
+/** From and up to which byte. A server may ignore a range that is malformed, and several ranges. */
+function rangeOf(
+  { method, headers }: Request,
+  etag: string,
+  bytes: number
+): readonly [start: number, end: number] | undefined {
+  const [, first = '', last = ''] = /^bytes=(\d*)-(\d*)$/i.exec(headers.get('range') ?? '') ?? []
+  const isMalformed = first === '' ? last === '' : last !== '' && Number(last) < Number(first)
+  const isOfOther = (headers.get('if-range') ?? etag) !== etag
+  if (method !== 'GET' || isMalformed || isOfOther || bytes === 0) return undefined
+  const start = first === '' ? Math.max(bytes - Number(last), 0) : Number(first)
+  if (start >= bytes)
+    throw new Refusal(416, 'ERR_USAGE', `The file has ${bytes} bytes.`, {
+      'content-range': `bytes */${bytes}`
+    })
+  return [start, first === '' || last === '' ? bytes : Math.min(Number(last) + 1, bytes)]
+}
+
+function watched(
+  source: ReadableStream<Uint8Array>,
+  left: AbortSignal,
+  silenceMs: number,
+  onEnd: () => void
+): ReadableStream<Uint8Array> {
+  const [parts, ended] = [source.getReader(), new AbortController()]
+  let timer: ReturnType<typeof setTimeout> | undefined
+  const end = (): void => {
+    if (ended.signal.aborted) return
+    ended.abort()
+    clearTimeout(timer)
+    parts.cancel().catch(() => {})
+    onEnd()
+  }
+  // Unlike `close` and `enqueue`, `error` does nothing to a stream that is over.
+  const fail = (controller: ReadableStreamDefaultController, error?: unknown): void => {
+    end()
+    controller.error(error ?? new StoreError('ERR_ABORTED', 'The download has stood still.'))
+  }
+  const moved = (controller: ReadableStreamDefaultController): void => {
+    clearTimeout(timer)
+    timer = setTimeout(() => fail(controller), silenceMs)
+    // An answer that nobody reads must not keep a process alive.
+    if (typeof timer === 'object') timer.unref()
+  }
+  return new ReadableStream<Uint8Array>(
+    {
+      start: controller => {
+        moved(controller)
+        if (left.aborted) fail(controller, left.reason)
+        left.addEventListener('abort', () => fail(controller, left.reason), ended)
+      },
+      pull: async controller => {
+        const part = await parts.read().catch((error: unknown) => fail(controller, error))
+        if (ended.signal.aborted) return
+        moved(controller)
+        if (part?.value !== undefined) return controller.enqueue(part.value)
+        end()
+        controller.close()
+      },
+      cancel: end
+    },
+    { highWaterMark: 0 }
+  )
+}

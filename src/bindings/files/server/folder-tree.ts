@@ -1,0 +1,53 @@
+/** A folder with the layout `user/group/id`. Whatever else lies in it is passed over. */
+import { link, rename, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import { isPath, nameOf } from '../reference.ts'
+import { namesIn, unlessMissing } from '../whole-file.ts'
+import type { StoredFile } from './file-storage.ts'
+
+interface Walk {
+  readonly user?: string | undefined
+  readonly isWanted?: (group: string) => boolean
+  readonly after?: string
+}
+
+const NO_LINKS = ['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS', 'EINVAL', 'EISDIR']
+
+export async function fileAt(root: string, path: string): Promise<StoredFile | undefined> {
+  const found = await stat(join(root, path)).catch(unlessMissing)
+  return found?.isFile() === true
+    ? { path, bytes: found.size, storedAt: Math.floor(found.mtimeMs) }
+    : undefined
+}
+
+/** In the order of the paths. */
+export async function* filesIn(
+  root: string,
+  { user, isWanted = () => true, after = '' }: Walk
+): AsyncGenerator<StoredFile> {
+  const foldersIn = async (parent: string): Promise<string[]> =>
+    (await namesIn(join(root, parent)))
+      .filter(name => nameOf(name) !== undefined && (parent === '' || isWanted(name)))
+      .map(name => `${parent}${name}/`)
+      .filter(folder => folder >= after.slice(0, folder.length))
+      .sort()
+  for (const ofUser of user === undefined ? await foldersIn('') : [`${user}/`])
+    for (const ofGroup of await foldersIn(ofUser))
+      for (const id of (await namesIn(join(root, ofGroup))).sort()) {
+        const path = ofGroup + id
+        const file = path > after && isPath(path) ? await fileAt(root, path) : undefined
+        if (file !== undefined) yield file
+      }
+}
+
+/** Unlike `rename`, `link` replaces no file. But exFAT and many network disks lack it. */
+export async function publishOnce(draft: string, target: string): Promise<void> {
+  try {
+    await link(draft, target)
+  } catch (error) {
+    const { code = '' } = error as NodeJS.ErrnoException
+    if (code === 'EEXIST') return
+    if (!NO_LINKS.includes(code)) throw error
+    if ((await stat(target).catch(unlessMissing)) === undefined) await rename(draft, target)
+  }
+}

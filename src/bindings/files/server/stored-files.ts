@@ -1,0 +1,162 @@
+/** What the routes and the app do with stored files: look them up, list, copy and delete them. */
+import { StoreError } from '../../../core/errors.ts'
+import { OptionReader } from '../../../support/option-reader.ts'
+import { randomHex } from '../pieces.ts'
+import {
+  checkedPath,
+  checkedReference,
+  groupOf,
+  isPath,
+  missingError,
+  segmentOf,
+  userOf,
+  type FileReference
+} from '../reference.ts'
+import type { FileState } from '../remote.ts'
+import {
+  isSelected,
+  type ExtendedStorage,
+  type FileStorage,
+  type Selection,
+  type StoredFile
+} from './file-storage.ts'
+import { Turns } from './turns.ts'
+import { Usage } from './usage.ts'
+
+/** The options of `deleteGroup`. */
+export interface GroupOptions {
+  /**
+   * Includes the groups that a grant for this one covers: for `board:4` that is `board:4/notes` and
+   * `board:4:7`, and not `board:42`.
+   * @default false
+   */
+  readonly subgroups?: boolean | undefined
+}
+
+/** The options of `list`. */
+export interface FileListOptions extends GroupOptions {
+  /** The `next` of the page before. @default the first page */
+  readonly after?: string | undefined
+  /** The most files of a page, up to 10,000. @default 1,000 */
+  readonly limit?: number | undefined
+}
+
+/** A page of a group's files. */
+export interface FilePage {
+  /** In the order of their paths. */
+  readonly files: readonly StoredFile[]
+  /** Pass it as `after` for the next page. `undefined` on the last one. */
+  readonly next: string | undefined
+}
+
+/** What `deleteGroup` has deleted. */
+export interface DeletedFiles {
+  /** How many files. */
+  readonly files: number
+  /** Their size in the storage. */
+  readonly bytes: number
+}
+
+const deletesAtOnce = 8
+
+export class StoredFiles {
+  readonly storage: FileStorage
+  readonly usage: Usage
+  readonly turns: Turns = new Turns()
+
+  constructor(storage: FileStorage, userBytesMax: number) {
+    this.storage = storage
+    this.usage = new Usage(storage, userBytesMax)
+  }
+
+  get extended(): ExtendedStorage {
+    if (this.storage.extended !== undefined) return this.storage.extended
+    throw new StoreError('ERR_USAGE', 'This needs a storage from folderStorage or s3Storage.')
+  }
+
+  async stateOf(path: string): Promise<FileState> {
+    // In this order, a file that is being deleted is never taken for one that is missing.
+    const isStored = await this.storage.has(path)
+    if ((await this.storage.extended?.isDeleted(path)) !== true) return { isStored }
+    // An upload was under way during the delete, or a backup has brought the bytes back.
+    if (isStored) await this.#remove(path)
+    // A device that knows no deletes must not send the file again either.
+    return { isStored: true, isDeleted: true }
+  }
+
+  /** Throws `ERR_NOT_FOUND`. */
+  async sizeOf(path: string): Promise<number> {
+    const { sizeOf, isDeleted } = this.extended
+    const [bytes, isGone] = await Promise.all([sizeOf(path), isDeleted(path)])
+    if (isGone || bytes === undefined) throw missingError(isGone)
+    return bytes
+  }
+
+  async delete(file: unknown): Promise<void> {
+    const path = checkedPath(file)
+    await this.turns.run(path, async () => {
+      await this.#remove(path)
+      await this.extended.abandon(path)
+    })
+  }
+
+  async copy(given: unknown, group: unknown): Promise<FileReference> {
+    const file = checkedReference(given)
+    const path = `${userOf(file.path)}/${segmentOf(group, 'group')}/${randomHex(16)}`
+    const bytes = await this.sizeOf(file.path)
+    await this.extended.copy(file.path, path)
+    this.usage.stored(path, bytes)
+    return { ...file, path }
+  }
+
+  async list(group: unknown, options: unknown): Promise<FilePage> {
+    const reader = new OptionReader('list options', options, ['subgroups', 'after', 'limit'])
+    const [limit, after] = [
+      reader.integer('limit', 1000, 1, 10_000),
+      reader.text('after', '', 1024)
+    ]
+    if (after !== '' && !isPath(after))
+      reader.problem('ERR_OPTIONS', 'after must be the next of a page')
+    const files: StoredFile[] = []
+    for await (const file of this.extended.list(selectionOf(group, reader, after))) {
+      if (files.length === limit) return { files, next: files.at(-1)?.path }
+      files.push(file)
+    }
+    return { files, next: undefined }
+  }
+
+  async deleteGroup(group: unknown, options: unknown): Promise<DeletedFiles> {
+    const reader = new OptionReader('deleteGroup options', options, ['subgroups'])
+    const selection = selectionOf(group, reader, '')
+    const deleted = { files: 0, bytes: 0 }
+    if (this.storage.extended === undefined && !selection.hasSubgroups) {
+      await this.storage.deleteGroup(selection.group).finally(() => this.usage.reset())
+      return deleted
+    }
+    for await (const upload of this.extended.unfinished())
+      if (isSelected(selection, groupOf(upload.path))) await this.delete(upload)
+    // The workers share one iterator, which the first failure ends.
+    const files = this.extended.list(selection)
+    const work = async (): Promise<void> => {
+      for await (const { path, bytes } of files) {
+        await this.#remove(path)
+        deleted.files += 1
+        deleted.bytes += bytes
+      }
+    }
+    for (const worker of await Promise.allSettled(Array.from({ length: deletesAtOnce }, work)))
+      if (worker.status === 'rejected') throw worker.reason
+    return deleted
+  }
+
+  async #remove(path: string): Promise<void> {
+    await this.extended.delete(path)
+    this.usage.deleted(path)
+  }
+}
+
+function selectionOf(group: unknown, reader: OptionReader, after: string): Selection {
+  const hasSubgroups = reader.boolean('subgroups', false)
+  reader.finish()
+  return { group: segmentOf(group, 'group'), hasSubgroups, after }
+}

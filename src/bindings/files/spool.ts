@@ -1,0 +1,141 @@
+/**
+ * What has arrived of a download. It is stored in parts whenever the download is slow or breaks
+ * off, so that the next attempt goes on there, also after a reload. The row of a part is named
+ * `PATH@OFFSET`, and is a cached file to a release that knows no parts.
+ */
+import type { Cache } from './cache.ts'
+import type { KnownRows } from './known-rows.ts'
+
+/** So much is held as plain bytes. */
+const heldBytesMax = 8 * 2 ** 20
+const saveAfterMs = 1000
+/** Less is not worth a row. A large file has at most about 512 parts. */
+const partBytesMin = (fileBytes: number): number => Math.max(64 * 1024, fileBytes / 512)
+
+export interface Spooling {
+  readonly rows: KnownRows
+  readonly cache: Cache
+  /**
+   * `'memory'` and `'disk'` say where a device keeps the parts whose own blobs would be in memory.
+   * A browser moves `'blobs'` to its disk by itself.
+   */
+  readonly place: 'blobs' | 'memory' | 'disk'
+}
+
+export class Spool {
+  offset = 0
+  readonly #parts: Spooling
+  readonly #path: string
+  readonly #bytes: number
+  readonly #blobs: Blob[] = []
+  readonly #names: string[] = []
+  #held: Uint8Array<ArrayBuffer>[] = []
+  #heldBytes = 0
+  /** How many of the blobs are stored, and their bytes. */
+  #saved = { blobs: 0, bytes: 0 }
+  #saving: Promise<void> = Promise.resolve()
+  #timer: ReturnType<typeof setTimeout> | undefined
+
+  constructor(parts: Spooling, path: string, bytes: number) {
+    this.#parts = parts
+    this.#path = path
+    this.#bytes = bytes
+  }
+
+  /** Takes up what earlier attempts have stored. */
+  async resume(): Promise<void> {
+    const { rows, cache, place } = this.#parts
+    for (let name = this.#nameAt(0); rows.get(name); name = this.#nameAt(this.offset)) {
+      cache.inUse.add(name)
+      this.#names.push(name)
+      const blob = await rows
+        .read(name)
+        .then(async found =>
+          found && place === 'memory' ? new Blob([await found.blob.arrayBuffer()]) : found?.blob
+        )
+        .catch(() => undefined)
+      if (blob === undefined || blob.size === 0 || this.offset + blob.size > this.#bytes)
+        return rows.change(name, () => undefined).catch(() => {})
+      this.offset += blob.size
+      this.#saved = { blobs: this.#blobs.push(blob), bytes: this.offset }
+    }
+  }
+
+  async add(part: Uint8Array<ArrayBuffer>): Promise<void> {
+    this.#held.push(part)
+    this.#heldBytes += part.length
+    this.offset += part.length
+    this.#timer ??= setTimeout(() => void this.save(), saveAfterMs)
+    if (this.#heldBytes < heldBytesMax) return
+    this.#seal()
+    if (this.#parts.place !== 'disk') return
+    // One part is written while the next arrives.
+    await this.#saving
+    void this.save()
+  }
+
+  /** Never rejects. A part that the disk does not take stays in memory. */
+  save(): Promise<void> {
+    this.#stopTimer()
+    return (this.#saving = this.#saving.then(() => this.#save()).catch(() => {}))
+  }
+
+  async blob(): Promise<Blob> {
+    this.#stopTimer()
+    await this.#saving
+    this.#seal()
+    return new Blob(this.#blobs)
+  }
+
+  /** Ends the use of the parts. Those that are not dropped serve the next attempt. */
+  async end(isDropped: boolean): Promise<void> {
+    const { rows, cache } = this.#parts
+    for (const name of this.#names) cache.inUse.delete(name)
+    if (isDropped) await dropParts(rows, this.#path)
+    else if (this.#names.length > 0) await cache.trim().catch(() => {})
+  }
+
+  async #save(): Promise<void> {
+    const { rows, cache, place } = this.#parts
+    const { blobs: from, bytes: offset } = this.#saved
+    if (this.offset - offset < partBytesMin(this.#bytes)) return
+    this.#seal()
+    const [path, unsaved] = [this.#nameAt(offset), this.#blobs.slice(from)]
+    const blob = new Blob(unsaved)
+    cache.inUse.add(path)
+    this.#names.push(path)
+    const row = {
+      path,
+      bytes: blob.size,
+      hash: '',
+      usedAt: Date.now(),
+      isSent: true,
+      isKept: false
+    }
+    await rows.add({ ...row, kind: 'part' }, blob)
+    const stored = place === 'disk' ? (await rows.read(path))?.blob : undefined
+    this.#blobs.splice(from, unsaved.length, stored?.size === blob.size ? stored : blob)
+    this.#saved = { blobs: from + 1, bytes: offset + blob.size }
+  }
+
+  #seal(): void {
+    if (this.#heldBytes > 0) this.#blobs.push(new Blob(this.#held))
+    this.#held = []
+    this.#heldBytes = 0
+  }
+
+  #stopTimer(): void {
+    clearTimeout(this.#timer)
+    this.#timer = undefined
+  }
+
+  #nameAt(offset: number): string {
+    return `${this.#path}@${offset}`
+  }
+}
+
+export async function dropParts(rows: KnownRows, path: string): Promise<void> {
+  for (const row of rows.all())
+    if (row.kind === 'part' && row.path.startsWith(path))
+      await rows.change(row.path, () => undefined).catch(() => {})
+}

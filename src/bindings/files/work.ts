@@ -1,0 +1,141 @@
+/** The calls that give a device work to send, and those that decide on it. Each changes rows. */
+import { StoreError } from '../../core/errors.ts'
+import { OptionReader } from '../../support/option-reader.ts'
+import type { Cache } from './cache.ts'
+import { closedError, diskError, isDelete, isDeleting, isUnsentCopyOf, type Row } from './device.ts'
+import type { Fetcher } from './fetcher.ts'
+import type { KnownRows } from './known-rows.ts'
+import { encrypt, hashOf, randomHex, storedBytes } from './pieces.ts'
+import {
+  checkedPath,
+  checkedReference,
+  mustFit,
+  safeType,
+  segmentOf,
+  type FileReference
+} from './reference.ts'
+import type { Remote } from './remote.ts'
+import { dropParts } from './spool.ts'
+
+export interface Working {
+  readonly user: string
+  readonly fileBytesMax: number
+  readonly rows: KnownRows
+  readonly cache: Cache
+  readonly fetcher: Fetcher
+  readonly remote: Remote
+  readonly closed: AbortSignal
+}
+
+type NewRow = Pick<Row, 'path' | 'bytes' | 'hash' | 'kind' | 'from'>
+
+export class Work {
+  readonly #parts: Working
+  /** A copy and the delete of its source are taken in the order of their calls, awaited or not. */
+  #last: Promise<unknown> = Promise.resolve()
+  #lastMs: number
+
+  constructor(parts: Working) {
+    this.#parts = parts
+    const unsent = parts.rows.all().filter(({ isSent }) => !isSent)
+    this.#lastMs = unsent.reduce((latest, { usedAt }) => Math.max(latest, usedAt), 0)
+  }
+
+  async add(group: unknown, blob: Blob, options: unknown): Promise<FileReference> {
+    const reader = new OptionReader('add options', options, ['encrypt'])
+    const key = reader.boolean('encrypt', false) ? randomHex(32) : undefined
+    reader.finish()
+    if (typeof blob?.arrayBuffer !== 'function' || typeof blob.size !== 'number')
+      throw new StoreError('ERR_VALUE_TYPE', 'A file must be a Blob or a File.')
+    mustFit(blob.size, this.#parts.fileBytesMax)
+    const path = this.#newPath(group)
+    const stored = key === undefined ? blob : await encrypt(blob, key)
+    const hash = await hashOf(stored)
+    await this.#store({ path, bytes: stored.size, hash }, stored)
+    return { path, size: blob.size, type: safeType(blob.type), hash, ...(key && { key }) }
+  }
+
+  /** The copy gets the bytes if they are here, so that it is shown offline and outlasts a restore. */
+  copy(given: unknown, group: unknown): Promise<FileReference> {
+    return this.#inTurn(async () => {
+      const { rows, fetcher } = this.#parts
+      const [file, path] = [checkedReference(given), this.#newPath(group)]
+      const [source, blob] = [rows.get(file.path), await fetcher.onDevice(file)]
+      // The source may itself be a copy that is not made yet.
+      const from = (source?.isSent === false ? source.from : undefined) ?? file.path
+      const row = { path, bytes: storedBytes(file), hash: file.hash, from }
+      const withoutBytes = (): Promise<void> => this.#store({ ...row, kind: 'copy' }, new Blob([]))
+      if (blob === undefined) await withoutBytes()
+      else
+        await this.#store(row, blob).catch((error: unknown) => {
+          if (source?.isSent !== true || diskError(error).code === 'ERR_CLOSED') throw error
+          return withoutBytes()
+        })
+      return { ...file, path }
+    })
+  }
+
+  delete(file: unknown): Promise<void> {
+    return this.#inTurn(async () => {
+      const [{ rows }, path] = [this.#parts, checkedPath(file)]
+      // Another tab may put the file into the cache between the two steps.
+      do {
+        await rows.change(path, row => (isDeleting(row) ? row : undefined))
+        await this.#store({ path, bytes: 0, hash: '', kind: 'delete' }, new Blob([]))
+      } while (await rows.read(path).then(found => found !== undefined && !isDelete(found.row)))
+      await dropParts(rows, path)
+    })
+  }
+
+  retry({ path }: { readonly path: string }): Promise<void> {
+    return this.#parts.rows.change(path, row => {
+      // The source of the copy is deleted, and the user wants this device's bytes to be sent.
+      const isUpload = row.refusal?.code === 'ERR_NOT_FOUND' && row.kind === undefined
+      return { ...row, refusal: undefined, ...(isUpload && { from: undefined }) }
+    })
+  }
+
+  discard(file: { readonly path: string }): Promise<void> {
+    return this.#inTurn(async () => {
+      const { rows, remote, closed } = this.#parts
+      const { path } = file
+      await rows.current()
+      const row = rows.get(path)
+      const isUnsent = row?.isSent === false && !isDelete(row)
+      // Without the copy, a move must leave the file where it was.
+      if (isUnsent && row.from !== undefined)
+        await rows.change(row.from, source =>
+          isDelete(source) && !source.isSent ? undefined : source
+        )
+      await rows.change(path, now => (isDeleting(now) ? now : undefined))
+      await dropParts(rows, path)
+      if (isUnsent) remote.abandon(path, closed)
+    })
+  }
+
+  #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+    const result = this.#last.then(work)
+    this.#last = result.catch(() => {})
+    return result
+  }
+
+  #newPath(group: unknown): string {
+    return `${segmentOf(this.#parts.user, 'user')}/${segmentOf(group, 'group')}/${randomHex(16)}`
+  }
+
+  /** Work keeps its order when the clock is put back. */
+  async #store(row: NewRow, blob: Blob): Promise<void> {
+    if (this.#parts.closed.aborted) throw closedError()
+    const usedAt = (this.#lastMs = Math.max(Date.now(), this.#lastMs + 1))
+    await this.#parts.cache.store({ ...row, usedAt, isSent: false, isKept: false }, blob)
+  }
+}
+
+/** True if the work goes on only when the user, or another device, does something. */
+export function waitsForOthers(row: Row, unsent: readonly Row[]): boolean {
+  const isStuck = ({ refusal, isWaiting }: Row): boolean =>
+    refusal !== undefined || isWaiting === true
+  return (
+    isStuck(row) || (isDelete(row) && unsent.some(it => isUnsentCopyOf(row, it) && isStuck(it)))
+  )
+}

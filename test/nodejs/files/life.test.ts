@@ -1,0 +1,326 @@
+/** Deleting, listing and copying files, on the server and on devices. */
+import { cpSync, globSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
+import { folderStorage } from '../../../src/entry/files-server.ts'
+import type { FileReference, Files } from '../../../src/entry/nodejs-files.ts'
+import { testCluster } from '../../../src/entry/testing.ts'
+import { until } from '../../setup/until.ts'
+import { serveOn, storages, stopMinio } from './buckets.ts'
+import { areEqual, blobOf, code, refusal, sent, serve } from './file-server.ts'
+
+afterAll(stopMinio)
+
+const deleted = { code: 'ERR_NOT_FOUND', details: { isDeleted: true } }
+const kinds = (files: Files) =>
+  files
+    .uploads()
+    .snapshot()
+    .unsent.map(({ kind }) => kind)
+
+function shown(files: Files, file: FileReference): (state: string) => Promise<unknown> {
+  const view = files.live(file)
+  onTestFinished(view.subscribe(() => {}))
+  return state => until(() => view.snapshot().state === state)
+}
+
+describe.each(storages)('with %s', kind => {
+  test('a delete waits offline and over a restart, and other devices drop their copies', async () => {
+    const { root, state, storage, open } = await serveOn(kind)
+    const [first, bob] = [await open('ada'), await open('bob')]
+    const photo = await first.add('board:1', blobOf(1000))
+    await bob.keep(photo)
+    state.away.add('ada')
+    const atAda = shown(first, photo)
+    await atAda('ready')
+    await first.delete(photo)
+    await atAda('deleted')
+    await expect(first.forget()).rejects.toMatchObject(code('ERR_UNSENT_WRITES'))
+    await first.close()
+    const ada = await open('ada')
+    expect(kinds(ada)).toEqual(['delete'])
+    await expect(ada.get(photo)).rejects.toMatchObject(deleted)
+    state.away.clear()
+    await sent(ada)
+    expect(await storage.has(photo.path)).toBe(false)
+
+    await shown(bob, photo)('deleted')
+    await until(() => globSync(join(root, 'bob/blobs/*')).length === 0)
+    await expect((await open('cyd')).keep(photo)).rejects.toMatchObject(deleted)
+  })
+
+  test('a deleted file frees its room at once, and a file that lacked that room follows', async () => {
+    const { handle, open } = await serveOn(kind, { userBytesMax: 250_000 })
+    const ada = await open('ada')
+    const add = () => ada.add('board:1', blobOf(200_000))
+    const [first] = [await add(), await add()]
+    expect(await refusal(ada)).toMatchObject(code('ERR_QUOTA'))
+    await ada.delete(first)
+    await sent(ada)
+    const { files } = await handle.list('board:1')
+    expect(files).toHaveLength(1)
+    await handle.delete(files[0] ?? expect.unreachable())
+    await add()
+    await sent(ada)
+  })
+
+  test('a deleted file is not sent again, nor for the first time', async () => {
+    const { state, handle, storage, open } = await serveOn(kind)
+    const first = await open('ada')
+    const [one, ofGroup] = [
+      await first.add('board:1', blobOf(9)),
+      await first.add('board:2', blobOf(9))
+    ]
+    await sent(first)
+    state.away.add('ada')
+    const late = await first.add('board:1', blobOf(9))
+    await first.close()
+    await Promise.all([handle.delete(one), handle.delete(late), handle.deleteGroup('board:2')])
+    state.away.clear()
+    const ada = await open('ada')
+    await sent(ada)
+    await ada.forget()
+    for (const { path } of [one, ofGroup, late]) expect(await storage.has(path)).toBe(false)
+  })
+
+  test('a group is listed in pages, and is deleted with or without its subgroups', async () => {
+    const { handle, open } = await serveOn(kind)
+    const paths = new Map<string, string[]>()
+    const before = Date.now() - 60_000
+    for (const user of ['ada', 'ada-b', 'bob']) {
+      const files = await open(user)
+      for (const group of ['board:4', 'board:4', 'board:4/a', 'board:4:b', 'board:42'])
+        paths.set(group, [...(paths.get(group) ?? []), (await files.add(group, blobOf(10))).path])
+      await sent(files)
+    }
+    const listed = async (subgroups: boolean): Promise<string[]> => {
+      const all = []
+      let after: string | undefined
+      do {
+        const page = await handle.list('board:4', { subgroups, after, limit: 2 })
+        expect(page.files.length).toBeLessThanOrEqual(2)
+        for (const file of page.files)
+          expect([file.bytes, file.storedAt > before]).toEqual([10, true])
+        all.push(...page.files.map(({ path }) => path))
+        after = page.next
+      } while (after !== undefined)
+      return all
+    }
+    const of = (...groups: string[]) => groups.flatMap(group => paths.get(group) ?? []).sort()
+    expect(await listed(false)).toEqual(of('board:4'))
+    expect(await listed(true)).toEqual(of('board:4', 'board:4/a', 'board:4:b'))
+    expect(await handle.deleteGroup('board:4')).toEqual({ files: 6, bytes: 60 })
+    expect(await handle.deleteGroup('board:4', { subgroups: true })).toEqual({
+      files: 6,
+      bytes: 60
+    })
+    expect(await listed(true)).toEqual([])
+    expect((await handle.list('board:42')).files).toHaveLength(3)
+  })
+
+  test('a photo is moved offline, twice, and none of its bytes pass through the device', async () => {
+    const { state, front, storage, open } = await serveOn(kind, { mayDelete: 'writers' })
+    const [ada, bob, blob] = [await open('ada'), await open('bob'), blobOf(100_000)]
+    const photo = await ada.add('board:1', blob, { encrypt: true })
+    await sent(ada)
+    state.away.add('bob')
+    const [between] = await Promise.all([bob.copy(photo, 'board:2'), bob.delete(photo)])
+    const moved = await bob.copy(between, 'board:3')
+    await bob.delete(between)
+    let bodyBytes = 0
+    front.before = ({ headers }, _response, next) => {
+      bodyBytes += Number(headers['content-length'] ?? 0)
+      next()
+    }
+    state.away.clear()
+    await sent(bob)
+    expect(bodyBytes).toBe(0)
+    expect([await storage.has(photo.path), await storage.has(between.path)]).toEqual([false, false])
+    expect(await areEqual(await ada.get(moved), blob)).toBe(true)
+  })
+
+  test('the server copies a file, and the copy outlasts its source', async () => {
+    const { handle, open } = await serveOn(kind)
+    const [ada, blob] = [await open('ada'), blobOf(1000)]
+    const photo = await ada.add('board:1', blob)
+    await sent(ada)
+    const copy = await handle.copy(photo, 'board:2')
+    await handle.delete(photo)
+    expect(await areEqual(await (await open('bob')).get(copy), blob)).toBe(true)
+    await expect(handle.copy(photo, 'board:2')).rejects.toMatchObject(deleted)
+  })
+})
+
+test.each([
+  ['owner', [false, true]],
+  ['writers', [false, false]],
+  ['nobody', [true, true]]
+] as const)('mayDelete: %s', async (mayDelete, stay) => {
+  const { open, stored } = await serve({ mayDelete })
+  const [ada, bob] = [await open('ada'), await open('bob')]
+  const photos = [await ada.add('board:1', blobOf(10)), await bob.add('board:1', blobOf(10))]
+  await Promise.all([sent(ada), sent(bob)])
+  for (const photo of photos) await ada.delete(photo)
+  await until(() =>
+    ada
+      .uploads()
+      .snapshot()
+      .unsent.every(({ refusal }) => refusal !== undefined)
+  )
+  expect(photos.map(({ path }) => stored().some(file => file.endsWith(path)))).toEqual(stay)
+  for (const file of ada.uploads().snapshot().unsent) {
+    expect(file.refusal?.message).toContain('mayDelete')
+    await shown(ada, photos.find(({ path }) => path === file.path) ?? expect.unreachable())('ready')
+    await ada.discard(file)
+  }
+  expect(kinds(ada)).toEqual([])
+})
+
+test('a copy needs both grants, and a file that was refused can be deleted without one', async () => {
+  const grants = [
+    { prefix: 'board:1', write: true },
+    { prefix: 'board:2', read: true, write: true }
+  ]
+  const { open, stored } = await serve({ login: () => ({ user: 'ada', grants }) })
+  const ada = await open('ada', { cacheBytesMax: 0 })
+  const [hidden, own] = [await ada.add('board:1', blobOf(9)), await ada.add('board:2', blobOf(9))]
+  await sent(ada)
+  await Promise.all([ada.discard(hidden), ada.discard(own)])
+  const refused = [
+    () => ada.copy(hidden, 'board:2'),
+    () => ada.copy(own, 'board:3'),
+    () => ada.add('board:3', blobOf(9))
+  ]
+  for (const work of refused) {
+    const file = await work()
+    expect(await refusal(ada)).toMatchObject(code('ERR_FORBIDDEN'))
+    await ada.delete(file)
+    await sent(ada)
+  }
+  expect(stored()).toHaveLength(2)
+})
+
+test('a move whose copy is refused deletes nothing, and goes on after a new login', async () => {
+  const [{ state, open, stored }, testing] = await Promise.all([serve(), testCluster()])
+  onTestFinished(() => testing.stop())
+  const peer = await testing.device({ grants: [{ prefix: 'board', read: true }] })
+  const ada = await open('ada', { peer })
+  const photo = await ada.add('board:1', blobOf(10))
+  await sent(ada)
+  await ada.discard(photo)
+
+  const givenUp = await ada.copy(photo, 'other')
+  await ada.delete(photo)
+  await refusal(ada)
+  await expect(peer.forget({ checkOnly: true })).rejects.toMatchObject({ details: { files: 2 } })
+  await ada.discard(givenUp)
+  expect([kinds(ada), stored().length]).toEqual([[], 1])
+
+  state.mayWrite = false
+  const moved = await ada.copy(photo, 'board:2')
+  await ada.delete(photo)
+  await refusal(ada)
+  state.mayWrite = true
+  await testing.setGrants(peer, [{ prefix: 'board', read: true, write: true }])
+  await sent(ada)
+  expect(stored()).toEqual([expect.stringContaining(moved.path)])
+})
+
+test('a copy waits for a source that is not uploaded yet, and holds up nothing else', async () => {
+  const [{ state, open, stored }, testing] = await Promise.all([serve(), testCluster()])
+  onTestFinished(() => testing.stop())
+  const peer = await testing.device()
+  state.away.add('ada')
+  const [ada, bob, blob] = [await open('ada'), await open('bob', { peer }), blobOf(10)]
+  const copy = await bob.copy(await ada.add('board:1', blob), 'board:2')
+  await bob.add('board:2', blobOf(10))
+  await peer.parts().snapshot()[0]?.sent?.(new AbortController().signal)
+  expect([kinds(bob), stored().length]).toEqual([['copy'], 1])
+  state.away.clear()
+  await sent(bob)
+  expect(await areEqual(await ada.get(copy), blob)).toBe(true)
+})
+
+test('an unsent photo that is moved is shown at once, and is uploaded once', async () => {
+  const { state, open, stored } = await serve()
+  state.away.add('ada')
+  const [ada, blob] = [await open('ada'), blobOf(1000)]
+  const photo = await ada.add('board:1', blob)
+  const moved = await ada.copy(photo, 'board:2')
+  await ada.delete(photo)
+  expect(await areEqual(await ada.get(moved), blob)).toBe(true)
+  state.away.clear()
+  await sent(ada)
+  expect([stored(), state.uploadedBytes]).toEqual([[expect.stringContaining(moved.path)], 1000])
+})
+
+test('what somebody has deleted comes back as a copy only if its user says so', async () => {
+  const { state, handle, open, stored } = await serve()
+  const ada = await open('ada')
+  const photo = await ada.add('board:1', blobOf(10))
+  await sent(ada)
+  state.away.add('ada')
+  const copy = await ada.copy(photo, 'board:2')
+  await handle.delete(photo)
+  state.away.clear()
+  expect(await refusal(ada)).toMatchObject(code('ERR_NOT_FOUND'))
+  expect(stored()).toEqual([])
+  await ada.retry(copy)
+  await sent(ada)
+  expect(stored()).toHaveLength(1)
+})
+
+test('after a restore, a copy and the delete of its source are made again, in their order', async () => {
+  const { root, open, stored } = await serve()
+  const [first, server, backup] = [await open('ada'), join(root, 'server'), join(root, 'backup')]
+  const photo = await first.add('board:1', blobOf(10))
+  await sent(first)
+  await first.discard(photo)
+  cpSync(server, backup, { recursive: true })
+  const moved = await first.copy(photo, 'board:2')
+  await first.delete(photo)
+  await sent(first)
+  await first.close()
+  rmSync(server, { recursive: true })
+  cpSync(backup, server, { recursive: true })
+  await open('ada')
+  await until(() => stored().length === 1 && stored()[0]?.endsWith(moved.path))
+})
+
+test('a storage with only the calls of 0.3.0 takes and gives files, and says what it lacks', async () => {
+  const { root } = await serve()
+  const { extended: _, ...storage } = folderStorage(join(root, 'plain'))
+  const { handle, open } = await serve({ storage })
+  const [ada, blob] = [await open('ada'), blobOf(2_000_000)]
+  const photo = await ada.add('board:1', blob)
+  await sent(ada)
+  expect(await areEqual(await (await open('bob')).get(photo), blob)).toBe(true)
+  await expect(handle.delete(photo)).rejects.toMatchObject(code('ERR_USAGE'))
+  await handle.deleteGroup('board:1')
+  expect(await storage.has(photo.path)).toBe(false)
+})
+
+test('bad input gets a clear error, and deletes nothing', async () => {
+  const { handle, open, stored } = await serve()
+  const ada = await open('ada')
+  const photo = await ada.add('board:1', blobOf(10))
+  await sent(ada)
+  const calls = {
+    ERR_VALUE_TYPE: [
+      () => handle.delete({ path: '../ada' }),
+      () => handle.delete(photo.path as never),
+      () => ada.delete(undefined as never),
+      () => ada.copy({ path: photo.path } as never, 'board:2')
+    ],
+    ERR_OPTIONS: [
+      () => ada.copy(photo, ''),
+      () => handle.deleteGroup('', { subgroups: true }),
+      () => handle.deleteGroup('board', { subgroup: true } as never),
+      () => handle.list('board', { after: 'x' }),
+      () => handle.list('board', { limit: 0 })
+    ]
+  }
+  for (const [name, some] of Object.entries(calls))
+    for (const call of some) await expect(call()).rejects.toMatchObject(code(name))
+  expect([stored().length, kinds(ada)]).toEqual([1, []])
+})
