@@ -27,6 +27,10 @@ const runs: Readonly<Record<string, LongRun>> = {
     script: '../simulated/rules/run.ts',
     shows: 'actions, agree and derived lists keep their promises under faults'
   },
+  day: {
+    script: '../simulated/day/run.ts',
+    shows: 'writes, text, actions and files of one device have one order, state and sign-out'
+  },
   workerd: {
     script: 'installing/workerd.ts',
     shows: "a client works inside Cloudflare's workerd"

@@ -1,0 +1,90 @@
+/** The faults end. Each device comes to rest, and the ledger is compared with the servers. */
+import { Doc } from 'yjs'
+import { syncDoc } from '../../../src/entry/yjs.ts'
+import type { Peer } from '../../../src/entry/public.ts'
+import type { Device, World } from './device.ts'
+import { tokensIn, type Work } from './ledger.ts'
+import { documentKey, entriesOf, lists } from './model.ts'
+
+/** Longer than any timeout and any wait between two attempts. */
+const restsWithinMs = 150_000
+
+export async function endDay(world: World): Promise<void> {
+  const { scene, ledger, site, servers, devices } = world
+  scene.note('', 'the faults end')
+  for (const device of devices) device.setLink('up')
+  for (const user of site.withheld.keys()) site.renew(user)
+  site.withheld.clear()
+  const isQuiet = ({ signingOut }: Device): boolean => signingOut?.isOver !== false
+  await scene.pass(restsWithinMs, () => !servers.isChanging && devices.every(isQuiet))
+  // Work must arrive without a reload. Only a restore may be noticed as late as the next start.
+  await comeToRest(
+    world,
+    device => device.user ?? device.owner,
+    work => work.arrivedAtMs === undefined
+  )
+  for (let turn = 0; devices.some(({ accounts }) => accounts.size > turn); turn++) {
+    const userOf = (device: Device): string => [...device.accounts.keys()][turn] ?? device.owner
+    for (const device of devices) {
+      const user = userOf(device)
+      const isOwed = ledger.heldBy(device.accountOf(user)).some(work => ledger.isAtRisk(work))
+      if (isOwed) for (const page of device.pages) page.close('close')
+    }
+    await comeToRest(world, userOf, work => ledger.isAtRisk(work))
+  }
+  const { backEnd } = servers
+  if (backEnd === undefined) return scene.found('BROKE', 'no back end runs')
+  const times = await scene.until(timesAt(backEnd.peer))
+  for (const work of ledger.all) if (site.has(work)) times.set(work.token, 1)
+  ledger.checkEnd(times)
+}
+
+/** On each device a user logs in, and waits until it has nothing more to send. */
+async function comeToRest(
+  { scene, ledger, devices }: World,
+  userOf: (device: Device) => string,
+  isMissing: (work: Work) => boolean
+): Promise<void> {
+  const users = new Map(devices.map(device => [device, userOf(device)]))
+  const unrest = ([device, user]: readonly [Device, string]): string | undefined => {
+    const screens = device.pages.flatMap(({ screen }) => (screen?.app.user === user ? screen : []))
+    if (device.user !== user || screens.length === 0)
+      return `${device.name} does not open for ${user}`
+    for (const { app, page } of screens) {
+      const [state, problems] = [app.state.snapshot(), app.problems.snapshot()]
+      if (state !== (problems.length > 0 ? 'refused' : 'on the server'))
+        return `${page.name} says "${state}", and lists ${problems.length} problems`
+      if (problems.some(({ code }) => code === 'ERR_FORBIDDEN'))
+        return `${page.name} lists work as forbidden, although ${user} has the grant`
+    }
+    return undefined
+  }
+  const isOwed = ([device, user]: readonly [Device, string]): boolean =>
+    ledger
+      .heldBy(device.accountOf(user))
+      .some(work => isMissing(work) && work.listedUntilMs !== Infinity)
+  for (let waitedMs = 0; waitedMs < restsWithinMs; waitedMs += 1000) {
+    for (const [device, user] of users)
+      if (device.user !== user || device.pages.length === 0) device.logIn(user)
+    await scene.pass(1000)
+    if ([...users].every(each => unrest(each) === undefined && !isOwed(each))) return
+  }
+  for (const each of users) {
+    const why = unrest(each)
+    if (why !== undefined) scene.found('STUCK', why)
+  }
+}
+
+/** How often each token counts in the entries and in the document. */
+async function timesAt(peer: Peer): Promise<Map<string, number>> {
+  const times = new Map<string, number>()
+  const add = (token: string, count: number): unknown =>
+    times.set(token, (times.get(token) ?? 0) + count)
+  for (const list of lists)
+    for (const { value } of (await entriesOf(peer, list).entries()).entries)
+      for (const [token, count] of Object.entries(value)) add(token, count)
+  const doc = new Doc()
+  await syncDoc(peer, documentKey, doc).caughtUp()
+  for (const token of tokensIn(Buffer.from(doc.getText().toJSON()))) add(token, 1)
+  return times
+}

@@ -1,0 +1,202 @@
+/** What each user did, what became of it, and the checks that compare the two. */
+import type { Scene } from './scene.ts'
+
+export type WorkKind = 'write' | 'text' | 'action' | 'file'
+
+/** One user on one device. */
+export interface Account {
+  readonly name: string
+  readonly user: string
+  readonly signOuts: SignOut[]
+}
+
+/** A sign-out that has deleted the account's data, or may still do so. */
+export interface SignOut {
+  readonly begunAtMs: number
+  /** True if the device could not ask the servers at some time during it. */
+  wasCutOff: boolean
+  deletedAtMs: number | undefined
+}
+
+export interface Work {
+  readonly kind: WorkKind
+  /** A text such as `<write 7>`, which the work carries wherever it is stored. */
+  readonly token: string
+  readonly account: Account
+  /** The page that took it. */
+  readonly page: object
+  /** The entry that a write changes. */
+  readonly place: string | undefined
+  readonly begunAtMs: number
+  /** Of a file. */
+  path?: string
+  /** When its call resolved. */
+  acceptedAtMs?: number
+  /** When a server first had it on its disk. */
+  arrivedAtMs?: number
+  /** When a restore last took it from the servers. */
+  rolledBackAtMs?: number
+  /** Until when a page has listed it as refused. */
+  listedUntilMs?: number
+  /** Its user was warned, and has discarded it or signed out. */
+  isGivenUp?: boolean
+  /** A page said "on the server" while its call was under way. */
+  wasCalledSent?: boolean
+  /** Of an action: what was awaited before it. */
+  needs?: readonly Work[]
+  /** Of an action: the back end refuses it until then. */
+  refusedUntilMs?: number
+  /** Of an action: how often its `apply` has begun. */
+  runs: number
+  /** Of an action: when its `apply` last came to its end. */
+  doneAtMs?: number
+}
+
+/** A user takes at least this long to turn to another tab, which knows of her work by then. */
+const tabsAgreeMs = 1000
+
+export function tokensIn(bytes: Uint8Array): readonly string[] {
+  const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1')
+  return text.match(/<(write|text|action|file) \d+>/g) ?? []
+}
+
+export class Ledger {
+  readonly #scene: Scene
+  readonly #works = new Map<string, Work>()
+  /** What the servers have now. */
+  readonly #stored = new Set<Work>()
+
+  constructor(scene: Scene) {
+    this.#scene = scene
+  }
+
+  get all(): readonly Work[] {
+    return [...this.#works.values()]
+  }
+
+  named(token: string): Work | undefined {
+    return this.#works.get(token)
+  }
+
+  begin(kind: WorkKind, account: Account, page: object, place?: string): Work {
+    const token = `<${kind} ${this.#works.size}>`
+    const work = { kind, token, account, page, place, begunAtMs: this.#scene.nowMs, runs: 0 }
+    this.#works.set(token, work)
+    return work
+  }
+
+  accepted(work: Work): void {
+    work.acceptedAtMs = this.#scene.nowMs
+    this.#scene.count(`accepted: ${work.kind}`)
+    if (work.wasCalledSent === true)
+      this.#scene.found('UNSENT', `a page said "on the server" while it was saving ${work.token}`)
+  }
+
+  arrived(work: Work | undefined): void {
+    if (work === undefined || this.#stored.has(work)) return
+    this.#scene.note('', `the servers have ${work.token}`)
+    this.#stored.add(work)
+    work.arrivedAtMs ??= this.#scene.nowMs
+  }
+
+  /** Returns the function that tells the ledger of a restore of this backup. */
+  backUp(isInBackup: (work: Work) => boolean): () => void {
+    const saved = new Set(this.#stored)
+    return () => {
+      for (const work of this.all.filter(isInBackup)) {
+        if (saved.has(work)) this.#stored.add(work)
+        else if (this.#stored.delete(work)) work.rolledBackAtMs = this.#scene.nowMs
+      }
+    }
+  }
+
+  /** The accepted work that a page of the account knows of, and that the device still owes. */
+  awaitedBy(account: Account, page: object): readonly Work[] {
+    const knownSinceMs = this.#scene.nowMs - tabsAgreeMs
+    return this.heldBy(account).filter(
+      work => work.page === page || (work.acceptedAtMs ?? Infinity) <= knownSinceMs
+    )
+  }
+
+  /** The work that the account has accepted since its data was last deleted. */
+  heldBy(account: Account): readonly Work[] {
+    return this.all.filter(
+      work =>
+        work.account === account &&
+        work.acceptedAtMs !== undefined &&
+        work.isGivenUp !== true &&
+        !account.signOuts.some(({ deletedAtMs = -1 }) => deletedAtMs >= work.begunAtMs)
+    )
+  }
+
+  /** True for work that is lost if the device deletes it. An action is until it has been run. */
+  isAtRisk(work: Work): boolean {
+    return work.kind === 'action' ? work.doneAtMs === undefined : !this.#stored.has(work)
+  }
+
+  /** A device cannot know of a restore at once, so work that has been there counts as sent. */
+  saysOnTheServer(account: Account, page: object): void {
+    this.#scene.count('checked: on the server')
+    for (const work of this.all)
+      if (work.page === page && work.acceptedAtMs === undefined && work.arrivedAtMs === undefined)
+        work.wasCalledSent = true
+    for (const { token, arrivedAtMs } of this.awaitedBy(account, page))
+      if (arrivedAtMs === undefined)
+        this.#scene.found(
+          'UNSENT',
+          `${account.name} says "on the server", and no server has had ${token}`
+        )
+  }
+
+  /** A back end decides on an action. Refused work holds nothing back. */
+  decides(action: Work): void {
+    for (const work of action.needs ?? []) {
+      this.#scene.count('checked: work before an action')
+      const wasRefused = (work.listedUntilMs ?? -1) >= action.begunAtMs
+      if (work.arrivedAtMs === undefined && !wasRefused && work.isGivenUp !== true)
+        this.#scene.found(
+          'OVERTAKEN',
+          `${action.token} is decided, and no server has had ${work.token}`
+        )
+    }
+  }
+
+  /** `times` has how often each token counts at the servers when the day is over. */
+  checkEnd(times: ReadonlyMap<string, number>): void {
+    for (const work of this.all) {
+      const count = times.get(work.token) ?? 0
+      const subject = `${work.token} of ${work.account.name}`
+      if (count > 1) this.#scene.found('NOT-ONCE', `${subject} counts ${count} times`)
+      if (work.runs > 1) this.#scene.count('apply: actions that ran again')
+      if (work.acceptedAtMs === undefined) continue
+      const fate = count > 0 ? 'end: arrived' : this.#fateOfMissing(work)
+      if (fate !== undefined) this.#scene.count(fate)
+      else this.#scene.found('NOT-ONCE', `${subject} is lost: ${lastNewsOf(work)}`)
+    }
+  }
+
+  #fateOfMissing(work: Work): string | undefined {
+    if (work.listedUntilMs === Infinity) return 'end: listed as refused'
+    if (work.isGivenUp === true) return 'end: given up'
+    const { rolledBackAtMs, place, account } = work
+    if (rolledBackAtMs === undefined) return undefined
+    // What a back end has written goes back with the servers, as any write of a server does.
+    if (work.doneAtMs !== undefined) return 'end: done, and then rolled back'
+    // A later edit of an entry contains the earlier ones, and takes the place of their spare copies.
+    const heirs = this.all.filter(other => place !== undefined && other.place === place)
+    const signOuts = [account, ...heirs.map(heir => heir.account)]
+      .flatMap(keeper => keeper.signOuts)
+      .filter(({ deletedAtMs = -1 }) => deletedAtMs >= work.begunAtMs)
+    if (signOuts.some(({ begunAtMs }) => begunAtMs <= rolledBackAtMs))
+      return 'excused: a sign-out, and then a restore'
+    if (signOuts.some(({ wasCutOff }) => wasCutOff))
+      return 'excused: a restore, and then a sign-out that cannot ask the servers'
+    return undefined
+  }
+}
+
+function lastNewsOf({ rolledBackAtMs, listedUntilMs, arrivedAtMs }: Work): string {
+  if (rolledBackAtMs !== undefined) return 'a restore took it from the servers'
+  if (listedUntilMs !== undefined) return 'it was listed as refused'
+  return arrivedAtMs === undefined ? 'no server has had it' : 'a server has had it'
+}

@@ -1,0 +1,130 @@
+/** One page of a device, from loading it to closing it: its tasks, its globals and its peer. */
+import { openFilesOn } from '../../../src/bindings/files/files.ts'
+import type { Peer, PeerOptions } from '../../../src/entry/public.ts'
+import type { SimulatedBrowser } from '../../../src/simulation/browser/simulated-browser.ts'
+import type { Recipient } from '../../../src/simulation/browser/simulated-origin.ts'
+import { SimulatedTab } from '../../../src/simulation/browser/simulated-tab.ts'
+import { authority } from '../scenarios/authority.ts'
+import { openApp, type Platform } from './app.ts'
+import type { Device } from './device.ts'
+import { fileDevice } from './file-device.ts'
+import { browserGlobals } from './page-globals.ts'
+import { inRealm, timersOf, type Realm } from './realm.ts'
+import { Screen } from './screen.ts'
+
+/** A user whose page does not work reloads it after this time. */
+const reloadAfterMs = 1500
+
+/** The peer's tasks run in the realm of its page, since they call the page's listeners. */
+class PeerTab extends SimulatedTab {
+  realm: Realm | undefined
+  isStarting = true
+
+  override input(act: () => void): void {
+    super.input(() => inRealm(this.realm, act))
+  }
+}
+
+export class Page implements Recipient {
+  readonly device: Device
+  readonly name: string
+  readonly events = new EventTarget()
+  /** Set while the page shows the app. */
+  screen: Screen | undefined
+  isOver = false
+  readonly #tab: number
+  readonly #realm: Realm
+  readonly #peers = new Map<PeerTab, SimulatedBrowser>()
+
+  constructor(device: Device, tab: number) {
+    const { scene } = device.world
+    this.device = device
+    this.name = `${device.name}.${tab + 1}`
+    this.#tab = tab
+    this.#realm = {
+      clock: device.clock,
+      random: scene.random.fork(`${scene.random.uint32()}`),
+      globals: { ...timersOf(this.after), ...browserGlobals(this) },
+      outside: work => scene.outside(work, act => this.input(act))
+    }
+    this.after(20 + scene.random.below(200), () => scene.watch(this.#open()))
+  }
+
+  /** Runs a task of this page after a delay, unless the page has gone. */
+  readonly after = (delayMs: number, act: () => void): (() => void) => {
+    let isCancelled = false
+    this.device.world.scene.after(delayMs, () => {
+      if (!this.isOver && !isCancelled) inRealm(this.#realm, act)
+    })
+    return () => void (isCancelled = true)
+  }
+
+  wait(delayMs: number): Promise<void> {
+    return new Promise(resolve => this.after(delayMs, resolve))
+  }
+
+  input(act: () => void): void {
+    this.after(0, act)
+  }
+
+  note(what: string): void {
+    this.device.world.scene.note(this.name, what)
+  }
+
+  dispatch(type: string, fields: object = {}): void {
+    this.input(() => this.events.dispatchEvent(Object.assign(new Event(type), fields)))
+  }
+
+  isStarting(browser: SimulatedBrowser | undefined): boolean {
+    return [...this.#peers].some(([tab, of]) => of === browser && tab.isStarting)
+  }
+
+  close(how: 'close' | 'crash'): void {
+    if (this.isOver) return
+    this.note(`ends by a ${how}`)
+    this.isOver = true
+    this.screen = undefined
+    this.device.tabs[this.#tab] = undefined
+    this.device.origin.remove(this)
+    for (const tab of this.#peers.keys()) tab.close(how)
+  }
+
+  /** Closes the page now, and loads it again unless something else has by then. */
+  reloadLater(delayMs: number = reloadAfterMs, how: 'close' | 'crash' = 'close'): void {
+    const { device } = this
+    this.close(how)
+    device.world.scene.after(delayMs, () => device.tabs[this.#tab] ?? device.load(this.#tab))
+  }
+
+  async #open(): Promise<void> {
+    const platform: Platform = {
+      createPeer: options => this.#createPeer(options),
+      openFiles: options => openFilesOn(fileDevice(this), options),
+      showLogin: () => {
+        this.note('goes to the login')
+        // The login page sends a user on who has logged in meanwhile.
+        if (this.device.user === undefined) this.close('close')
+        else this.reloadLater()
+      }
+    }
+    const app = await openApp(platform).catch((error: unknown) => {
+      this.note(`cannot open the app: ${String(error)}`)
+      this.device.world.scene.count('page: cannot open')
+      this.reloadLater()
+    })
+    if (app === undefined || this.isOver) return
+    this.note(`shows the app of ${app.user}`)
+    this.screen = new Screen(this, app)
+  }
+
+  async #createPeer({ storage, ticket }: PeerOptions): Promise<Peer> {
+    const { device } = this
+    const browser = device.browserFor(storage as string)
+    const { parts } = browser.host
+    parts.profile = { ...parts.profile, entry: { authority, ticket } }
+    const tab = new PeerTab(browser, this.#realm.random)
+    tab.realm = this.#realm
+    this.#peers.set(tab, browser)
+    return tab.created.finally(() => (tab.isStarting = false))
+  }
+}

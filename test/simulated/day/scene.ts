@@ -1,0 +1,117 @@
+/** What all parts of one day share: virtual time, chance, the counts and the problems found. */
+import { prng, type Prng } from '../../../src/core/prng.ts'
+import { PeerClock } from '../../../src/simulation/cluster/peer-clock.ts'
+import { Trace } from '../../../src/simulation/run/trace.ts'
+import { Stage } from '../rules/stage.ts'
+import { inRealm, timersOf, type Realm } from './realm.ts'
+
+/** The promises that a day checks, by the word with which their problems begin. */
+export const dayChecks = {
+  'NOT-ONCE': 'accepted work arrives once, is listed as refused, or was given up after a warning',
+  OVERTAKEN: 'an action finds what was awaited before it',
+  UNSENT: 'when the state says "on the server", the servers have everything',
+  CHANGED: 'a sign-out that did not happen has changed nothing'
+} as const
+
+export type DayCheck = keyof typeof dayChecks
+
+/** `STUCK`: a device does not come to rest. `BROKE`: something threw that nothing should. */
+type Word = DayCheck | 'STUCK' | 'BROKE'
+
+export class Scene {
+  readonly stage: Stage
+  readonly random: Prng
+  readonly trace = new Trace()
+  /** The realm of the servers, whose clocks are right. */
+  readonly realm: Realm
+  /** How often each kind of work, each fault and each excuse happened. */
+  readonly counts: Record<string, number> = {}
+  /** The first of each check. Later ones tend to follow from it. */
+  readonly problems = new Map<Word, string>()
+  #realWork: Promise<unknown>[] = []
+
+  constructor(seed: number) {
+    const random = (this.random = prng(`day ${seed}`))
+    const network = { delayMaxMs: this.pick([5, 30, 150]), detectionMs: 100 + random.below(3000) }
+    this.stage = new Stage({ seed: `day ${seed}`, partitions: 8, network })
+    const { time } = this.stage.cluster
+    const schedule = (delayMs: number, act: () => void): (() => void) => {
+      let isCancelled = false
+      time.after(delayMs, () => isCancelled || act())
+      return () => void (isCancelled = true)
+    }
+    const clock = new PeerClock(time, 0)
+    this.realm = { clock, random: random.fork('realm'), globals: timersOf(schedule) }
+  }
+
+  get nowMs(): number {
+    return this.stage.cluster.time.nowMs
+  }
+
+  after(delayMs: number, act: () => void): void {
+    this.stage.cluster.time.after(delayMs, act)
+  }
+
+  pick<Choice>(choices: readonly Choice[]): Choice {
+    return choices[this.random.below(choices.length)] as Choice
+  }
+
+  oneIn(count: number): boolean {
+    return this.random.below(count) === 0
+  }
+
+  note(who: string, what: string): void {
+    this.trace.add(this.nowMs, who, what)
+  }
+
+  count(what: string): void {
+    this.counts[what] = (this.counts[what] ?? 0) + 1
+  }
+
+  found(word: Word, what: string): void {
+    const problem = `${word}: at ${(this.nowMs / 1000).toFixed(3)} s, ${what}`
+    this.note('', problem)
+    if (!this.problems.has(word)) this.problems.set(word, problem)
+  }
+
+  /** Reports the failure of something that nobody awaits. */
+  watch(work: Promise<unknown>): void {
+    work.catch((error: unknown) =>
+      this.found('BROKE', error instanceof Error ? (error.stack ?? '') : String(error))
+    )
+  }
+
+  /**
+   * Runs work that needs a real disk or thread. Virtual time stands still until it has ended, so
+   * how long it takes changes nothing. `deliver` then hands its result over.
+   */
+  outside<Result>(
+    work: () => Promise<Result>,
+    deliver: (act: () => void) => void
+  ): Promise<Result> {
+    const working = inRealm({ ...this.realm, globals: {} }, work)
+    this.#realWork.push(working)
+    working.catch(() => undefined)
+    return new Promise(resolve => this.after(0, () => deliver(() => resolve(working))))
+  }
+
+  /** Lets `ms` pass, or less if `isDone` comes to hold. True if it did. */
+  async pass(ms: number, isDone: () => boolean = () => false): Promise<boolean> {
+    const untilMs = this.nowMs + ms
+    const mustStop = (): boolean => this.#realWork.length > 0 || isDone()
+    while (await this.stage.cluster.runUntil(mustStop, untilMs - this.nowMs)) {
+      if (this.#realWork.length === 0) return true
+      await Promise.allSettled(this.#realWork.splice(0))
+    }
+    return false
+  }
+
+  /** Lets time pass until `work` has ended. */
+  async until<Result>(work: Promise<Result>): Promise<Result> {
+    let hasEnded = false
+    const end = (): boolean => (hasEnded = true)
+    work.then(end, end)
+    if (!(await this.pass(600_000, () => hasEnded))) throw new Error('A call has never ended.')
+    return work
+  }
+}

@@ -1,0 +1,126 @@
+/** The servers, and the back ends that run the app's action. Each deploy starts the other of two. */
+import { z } from 'zod'
+import { defineAction, refuse } from '../../../src/bindings/actions/definition.ts'
+import type { ActionServer } from '../../../src/bindings/actions/types.ts'
+import type { PeerId } from '../../../src/core/identifiers.ts'
+import { pause } from '../../../src/support/surroundings.ts'
+import type { Process } from '../rules/stage.ts'
+import type { Ledger } from './ledger.ts'
+import { entriesOf, marked } from './model.ts'
+import type { Scene } from './scene.ts'
+
+export class Servers {
+  /** Called for each start of a back end, which is also the app server. */
+  onBackEnd: (process: Process) => void = () => undefined
+  /** The servers answer nobody until then. */
+  downUntilMs = 0
+  readonly #scene: Scene
+  readonly #ledger: Ledger
+  readonly #actionServers = new Map<PeerId, ActionServer>()
+  #servers: readonly PeerId[] = []
+  #current: PeerId | undefined
+  #spare: PeerId | undefined
+  #isChanging = false
+
+  constructor(scene: Scene, ledger: Ledger) {
+    this.#scene = scene
+    this.#ledger = ledger
+  }
+
+  /** The back end that takes requests now. */
+  get backEnd(): Process | undefined {
+    return this.#current && this.#scene.stage.process(this.#current)
+  }
+
+  /** True during a deploy or a restore. The operator does one at a time. */
+  get isChanging(): boolean {
+    return this.#isChanging
+  }
+
+  get #all(): readonly PeerId[] {
+    return [...this.#servers, ...this.#actionServers.keys()]
+  }
+
+  includes(peer: PeerId): boolean {
+    return this.#all.includes(peer)
+  }
+
+  async start(count: number): Promise<void> {
+    this.#servers = await this.#scene.stage.addServers(count)
+    this.#current = this.#addBackEnd()
+    await this.#scene.pass(10_000, () => this.backEnd !== undefined)
+  }
+
+  /** A new back end starts. After `overlapMs` the old one is stopped, or killed. */
+  async deploy(overlapMs: number, how: 'stop' | 'kill'): Promise<void> {
+    const { cluster } = this.#scene.stage
+    const old = this.#current as PeerId
+    this.#isChanging = true
+    if (this.#spare !== undefined) cluster.start(this.#spare)
+    this.#current = this.#spare ?? this.#addBackEnd()
+    this.#spare = old
+    await this.#wait(overlapMs)
+    if (how === 'kill') cluster.crash(old)
+    else {
+      await this.#actionServers.get(old)?.stop()
+      await cluster.peer(old).stop()
+    }
+    this.#isChanging = false
+  }
+
+  /** Copies the folders of all servers. Returns the function that puts them back. */
+  backUp(): (downMs: number) => Promise<void> {
+    const { cluster } = this.#scene.stage
+    const copies = new Map(this.#all.map(peer => [peer, cluster.peer(peer).storage.snapshot()]))
+    const rollBack = this.#ledger.backUp(({ kind }) => kind !== 'file')
+    return async downMs => {
+      this.#isChanging = true
+      this.downUntilMs = this.#scene.nowMs + downMs
+      for (const peer of this.#all) {
+        cluster.crash(peer)
+        cluster.peer(peer).storage.restore(copies.get(peer) ?? new Map(), 'files')
+      }
+      rollBack()
+      await this.#wait(downMs)
+      for (const peer of this.#all) if (peer !== this.#spare) cluster.start(peer)
+      this.#isChanging = false
+    }
+  }
+
+  #wait(ms: number): Promise<void> {
+    return new Promise(resolve => this.#scene.after(ms, resolve))
+  }
+
+  #addBackEnd(): PeerId {
+    const { stage } = this.#scene
+    return stage.addBackEnd(process => {
+      this.#actionServers.set(process.name, stage.serve(process, { submit: this.#submit(process) }))
+      this.onBackEnd(process)
+    })
+  }
+
+  #submit({ peer, surroundings, isOver }: Process) {
+    const [scene, ledger] = [this.#scene, this.#ledger]
+    return defineAction({
+      input: z.object({ token: z.string() }),
+      decide: ({ token }) => {
+        const work = ledger.named(token)
+        if (work === undefined || isOver()) return refuse('Nobody has sent this.')
+        scene.note('', `a back end decides on ${token}`)
+        ledger.decides(work)
+        return scene.nowMs < (work.refusedUntilMs ?? 0) ? refuse('It is too early.') : token
+      },
+      apply: async (token, { update, user }) => {
+        const work = ledger.named(token)
+        if (work === undefined || isOver()) return
+        scene.note('', `a back end applies ${token}`)
+        scene.count('apply: runs')
+        work.runs += 1
+        // A call to another service, such as a mail server.
+        await pause(surroundings, scene.pick([0, 0, 50, 400, 4000]), new AbortController().signal)
+        await update(entriesOf(peer, 'bills'), user, marked(token))
+        work.doneAtMs = scene.nowMs
+      }
+    })
+  }
+}

@@ -1,0 +1,122 @@
+/** The app's web site: its logins, its routes, and the real handler for files on a real folder. */
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { filesHandler, folderStorage } from '../../../src/entry/files-server.ts'
+import type { TicketGrant } from '../../../src/entry/public.ts'
+import { serveApp, type AppServer } from './app.ts'
+import type { Ledger, Work } from './ledger.ts'
+import { fileBytesMax, grantsWithout } from './model.ts'
+import type { Scene } from './scene.ts'
+import type { Servers } from './servers.ts'
+
+export interface Login {
+  readonly user: string
+  readonly grants: readonly TicketGrant[]
+}
+
+export class Site {
+  /** The user of each cookie that is valid. */
+  readonly logins = new Map<string, string>()
+  /** The cookies whose login a page has ended. */
+  readonly loggedOut = new Set<string>()
+  /** What each user may not write at present. */
+  readonly withheld = new Map<string, readonly string[]>()
+  readonly #scene: Scene
+  readonly #ledger: Ledger
+  readonly #servers: Servers
+  readonly #folder = mkdtempSync(join(tmpdir(), 'dynamesh-day-'))
+  readonly #uploads = join(this.#folder, 'uploads')
+  readonly #apps = new WeakMap<object, AppServer>()
+  #files: (request: Request) => Promise<Response>
+
+  constructor(scene: Scene, ledger: Ledger, servers: Servers) {
+    this.#scene = scene
+    this.#ledger = ledger
+    this.#servers = servers
+    mkdirSync(this.#uploads)
+    this.#files = this.#filesHandler()
+    servers.onBackEnd = process =>
+      void this.#apps.set(
+        process,
+        serveApp(process.peer, scene.stage.cluster, this.#loginOf, this.#logOut)
+      )
+  }
+
+  get #app(): AppServer | undefined {
+    const { backEnd } = this.#servers
+    return backEnd && this.#apps.get(backEnd)
+  }
+
+  async answer(request: Request): Promise<Response> {
+    const app = this.#app
+    if (app === undefined) return new Response('Bad gateway', { status: 502 })
+    if (!new URL(request.url).pathname.startsWith('/files/')) return app.handle(request)
+    const answer = async (): Promise<readonly [Response, ArrayBuffer]> => {
+      const response = await this.#files(request)
+      return [response, await response.arrayBuffer()]
+    }
+    const [response, body] = await this.#scene.outside(answer, act => act())
+    for (const work of this.#ledger.all)
+      if (work.kind === 'file' && this.#ledger.isAtRisk(work) && this.has(work))
+        this.#ledger.arrived(work)
+    return new Response(body.byteLength === 0 ? null : body, response)
+  }
+
+  has({ path }: Work): boolean {
+    return path !== undefined && existsSync(join(this.#uploads, path))
+  }
+
+  /** Tells the user's devices to fetch new tickets. The app tries that until it has succeeded. */
+  renew(user: string): void {
+    let isRenewed = false
+    this.#app?.renew(user).then(
+      () => (isRenewed = true),
+      () => undefined
+    )
+    this.#scene.after(6000, () => isRenewed || this.renew(user))
+  }
+
+  /** Copies the folder of uploads. Returns the function that puts it back. */
+  backUp(): () => void {
+    const copy = mkdtempSync(join(this.#folder, 'backup-'))
+    cpSync(this.#uploads, copy, { recursive: true })
+    const rollBack = this.#ledger.backUp(({ kind }) => kind === 'file')
+    return () => {
+      rmSync(this.#uploads, { recursive: true })
+      cpSync(copy, this.#uploads, { recursive: true })
+      this.#files = this.#filesHandler()
+      rollBack()
+    }
+  }
+
+  remove(): void {
+    rmSync(this.#folder, { recursive: true, force: true })
+  }
+
+  readonly #loginOf = ({ headers }: Request): Login | undefined => {
+    const user = this.logins.get(headers.get('cookie') ?? '')
+    return user === undefined
+      ? undefined
+      : { user, grants: grantsWithout(this.withheld.get(user) ?? []) }
+  }
+
+  readonly #logOut = ({ headers }: Request): void => {
+    const cookie = headers.get('cookie') ?? ''
+    this.logins.delete(cookie)
+    this.loggedOut.add(cookie)
+  }
+
+  #filesHandler(): (request: Request) => Promise<Response> {
+    return filesHandler({
+      path: '/files',
+      storage: folderStorage(this.#uploads),
+      fileBytesMax,
+      login: request => {
+        const login = this.#loginOf(request)
+        return login?.user === request.headers.get('x-user') ? login : undefined
+      },
+      onError: error => this.#scene.found('BROKE', `the handler for files: ${String(error)}`)
+    })
+  }
+}
