@@ -46,12 +46,21 @@ export class Edits {
     return this.#stopFollowing !== undefined
   }
 
-  save(update: Uint8Array): void {
-    const [{ reader, saver, listing }, { failures }] = [this.#others, this.#parts]
+  /**
+   * True if the `Doc` has edits that the log has lost, so that nobody could show an edit behind
+   * them. That happens offline too: a leading tab shows its edit to the others, and crashes before
+   * it has stored it.
+   */
+  get #buildsOnLostEdits(): boolean {
+    const { failures } = this.#parts
     // An edit that is refused or has failed is missing from the log too, but is not gone.
     const isStoring = (failures.of('refusal') ?? failures.of('saving')) === undefined
-    if (listing.isDeleted || (isStoring && reader.isCurrent && reader.hasLostEdits))
-      return this.saveWhole()
+    return isStoring && this.#others.reader.hasLostEdits
+  }
+
+  save(update: Uint8Array): void {
+    const { saver, listing } = this.#others
+    if (listing.isDeleted || this.#buildsOnLostEdits) return this.saveWhole()
     listing.list()
     saver.add(update)
     this.#follow()
@@ -83,6 +92,8 @@ export class Edits {
     if (hasCaughtUp) this.#isRenewed = false
     if (hasCaughtUp || (isCurrent && this.#parts.failures.of('stranded edits') !== undefined))
       this.#mendOrTell()
+    else if (this.mayBeUnsent && this.#others.listing.isListed && this.#buildsOnLostEdits)
+      this.saveWhole()
   }
 
   #follow(): void {
