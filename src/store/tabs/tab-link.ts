@@ -94,8 +94,13 @@ export class TabLink implements Link {
   sync(scope: CheckedScope): Live<SyncState> {
     const tab = this.#tab
     const scopes = scopesOf(scope)
+    // A tab that has just become the leader has yet to repeat its open writes to its own peer.
+    const asLeader = (state: SyncState): SyncState =>
+      tab.sync.state(scopes) === 'saving' ? 'saving' : state
     const read = (): SyncState =>
-      tab.direct?.sync(scope).snapshot() ?? tab.sync.state(scopes) ?? tab.mirror.sync
+      tab.direct === undefined
+        ? (tab.sync.state(scopes) ?? tab.mirror.sync)
+        : asLeader(tab.direct.sync(scope).snapshot())
     let noteRead: ((state: SyncState) => void) | undefined
     const follow = (set: (state: SyncState) => void, signal: AbortSignal): void => {
       let told: SyncState | undefined
@@ -120,7 +125,7 @@ export class TabLink implements Link {
       })
       // This call is for the time in which this tab leads.
       const tell = async (state: SyncState): Promise<void> =>
-        tab.direct === undefined ? undefined : set((told = state))
+        tab.direct === undefined ? undefined : set(asLeader((told = state)))
       tab.unawaited(tab.calls.run('sync', [scope], { signal, attempt: () => tell }))
     }
     return live<SyncState>('saving', follow, () => {

@@ -229,3 +229,20 @@ test("a leading tab that has drawn a snapshot of 'saving' is told when that has 
     expect(drawn).toBe('waiting for the network')
   }
 })
+
+test("a tab that takes the lead with an open write does not say 'on the server' before the server has it", async () => {
+  const { cluster, server, tabs } = await twoTabs()
+  const { tab, carts } = tabs.follower
+  const sync = (await tab.created).sync()
+  let isSaved = false
+  const states = new Set<string>()
+  sync.subscribe(state => isSaved || states.add(state))
+  await cluster.run(1000)
+  tabs.leader.tab.close('crash')
+  cluster.time.watch(carts.update('ours', adding('tea')).then(() => (isSaved = true)))
+  states.clear()
+  await cluster.runUntil(() => cluster.copyValues(server, 'carts/ours').join().includes('tea'))
+  expect([...states]).not.toContain('on the server')
+  await cluster.run(3000)
+  expect([isSaved, sync.snapshot()]).toEqual([true, 'on the server'])
+})
