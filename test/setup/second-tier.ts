@@ -10,6 +10,7 @@ export const secondTier: readonly string[] = [
   // The demo page and the examples in Chromium.
   'test/e2e/approvals.test.ts',
   'test/e2e/browse.test.ts',
+  'test/e2e/day.test.ts',
   'test/e2e/page-words.test.ts',
   'test/e2e/page.test.ts',
   'test/e2e/real-input.test.ts',
