@@ -9,7 +9,7 @@ import { Servers } from './servers.ts'
 import { Site } from './site.ts'
 import { errands, runErrand } from './work.ts'
 
-const steps = 36
+const steps = 24
 const users = ['ann', 'bob'] as const
 
 export interface Day {
@@ -19,8 +19,8 @@ export interface Day {
   readonly trace: readonly string[]
 }
 
-export async function runDay(seed: number): Promise<Day> {
-  const scene = new Scene(seed)
+export async function runDay(seed: number, tracesMessages = false): Promise<Day> {
+  const scene = new Scene(seed, tracesMessages)
   const ledger = new Ledger(scene)
   const servers = new Servers(scene, ledger)
   const site = new Site(scene, ledger, servers)
@@ -62,7 +62,7 @@ async function play(world: World): Promise<void> {
     for (const device of devices) comeBack(device)
     const [device, kind] = [scene.pick(devices), scene.pick(kinds)]
     work(device)
-    if (scene.oneIn(2) && faults[kind](world, device, later)) scene.count(`fault: ${kind}`)
+    if (!scene.oneIn(3) && faults[kind](world, device, later)) scene.count(`fault: ${kind}`)
     await scene.pass(scene.pick([10, 100, 400, 1000, 3000]))
   }
   isOver = true

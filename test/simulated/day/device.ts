@@ -1,12 +1,14 @@
 /** A browser: its link, its clock, its cookie, what it stores, and the tabs that show the app. */
 import { equalBytes } from '../../../src/core/bytes/bytes.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
+import { tombstoneGraceMsDefault } from '../../../src/core/limits.ts'
 import type { StorageOperation } from '../../../src/ports/storage.ts'
 import { metaKey } from '../../../src/protocol/machine/storage-layout.ts'
 import { SimulatedBrowser } from '../../../src/simulation/browser/simulated-browser.ts'
 import { SimulatedOrigin } from '../../../src/simulation/browser/simulated-origin.ts'
 import { PeerClock } from '../../../src/simulation/cluster/peer-clock.ts'
 import type { PeerRun } from '../../../src/simulation/cluster/peer-run.ts'
+import { idOf } from '../scenarios/authority.ts'
 import type { FileRows } from './file-device.ts'
 import type { Account, Ledger } from './ledger.ts'
 import { Page } from './page.ts'
@@ -94,7 +96,11 @@ export class Device {
   }
 
   setClock(wallSkewMs: number): void {
-    const { cluster } = this.world.scene.stage
+    const { scene } = this.world
+    const { cluster } = scene.stage
+    scene.note(this.name, `the clock is wrong by ${wallSkewMs} ms`)
+    if (Math.abs(wallSkewMs - this.clock.wallSkewMs) >= tombstoneGraceMsDefault / 2)
+      for (const account of this.accounts.values()) account.clockJumpedAtMs = scene.nowMs
     for (const clock of [this.clock, ...this.#peers.map(peer => cluster.peer(peer).clock)])
       clock.wallSkewMs = wallSkewMs
   }
@@ -120,7 +126,11 @@ export class Device {
     if (known !== undefined) return known
     const { stage, random } = this.world.scene
     const wallSkewMs = this.clock.wallSkewMs
-    const peer = stage.cluster.add({ durable: false, isEntrance: false, hasTabs: true, wallSkewMs })
+    const peer = stage.cluster.add(
+      { durable: false, isEntrance: false, hasTabs: true, wallSkewMs },
+      undefined,
+      idOf(`${stage.cluster.peers.length}`)
+    )
     const host = stage.cluster.peer(peer)
     const browser = new SimulatedBrowser(host, host.run as PeerRun, random.fork(peer))
     this.#browsers.set(storage, browser)
@@ -132,14 +142,22 @@ export class Device {
     return browser
   }
 
-  #deleted(storage: string): void {
-    const { scene } = this.world
-    const browser = this.#browsers.get(storage)
-    scene.note(this.name, `the peer of ${storage} is deleted`)
-    this.#browsers.delete(storage)
+  deleteFiles(storage: string): void {
+    this.files.delete(storage)
+    this.#noteDeletion(storage, 'files')
+  }
+
+  #noteDeletion(storage: string, what: 'files' | 'peer'): void {
+    const { scene, ledger } = this.world
     const account = [...this.accounts.values()].find(({ user }) => storage.endsWith(user))
-    const signOut = account?.signOuts.at(-1)
-    if (signOut !== undefined) signOut.deletedAtMs ??= scene.nowMs
+    scene.note(this.name, `has deleted the ${what} of ${storage}`)
+    if (account !== undefined) ledger.deleted(account, what)
+  }
+
+  #deleted(storage: string): void {
+    const browser = this.#browsers.get(storage)
+    this.#browsers.delete(storage)
+    this.#noteDeletion(storage, 'peer')
     // A peer that is starting would make itself a new key pair, which a simulated one cannot.
     for (const page of this.pages) if (page.isStarting(browser)) page.reloadLater()
   }

@@ -47,14 +47,16 @@ async function comeToRest(
 ): Promise<void> {
   const users = new Map(devices.map(device => [device, userOf(device)]))
   const unrest = ([device, user]: readonly [Device, string]): string | undefined => {
-    const screens = device.pages.flatMap(({ screen }) => (screen?.app.user === user ? screen : []))
+    const screens = device.pages.flatMap(({ screen }) =>
+      screen?.session.user === user ? screen : []
+    )
     if (device.user !== user || screens.length === 0)
       return `${device.name} does not open for ${user}`
-    for (const { app, page } of screens) {
-      const [state, problems] = [app.state.snapshot(), app.problems.snapshot()]
+    for (const { session, page } of screens) {
+      const [state, problems] = [session.sync().snapshot(), session.problems().snapshot()]
       if (state !== (problems.length > 0 ? 'refused' : 'on the server'))
         return `${page.name} says "${state}", and lists ${problems.length} problems`
-      if (problems.some(({ code }) => code === 'ERR_FORBIDDEN'))
+      if (problems.some(({ kind, error }) => kind !== 'action' && error.code === 'ERR_FORBIDDEN'))
         return `${page.name} lists work as forbidden, although ${user} has the grant`
     }
     return undefined
@@ -64,8 +66,11 @@ async function comeToRest(
       .heldBy(device.accountOf(user))
       .some(work => isMissing(work) && work.listedUntilMs !== Infinity)
   for (let waitedMs = 0; waitedMs < restsWithinMs; waitedMs += 1000) {
-    for (const [device, user] of users)
+    for (const [device, user] of users) {
+      for (const page of device.pages)
+        if ((page.screen?.session.user ?? user) !== user) page.close('close')
       if (device.user !== user || device.pages.length === 0) device.logIn(user)
+    }
     await scene.pass(1000)
     if ([...users].every(each => unrest(each) === undefined && !isOwed(each))) return
   }

@@ -22,11 +22,34 @@ const outage =
 
 const signingOut =
   (answer: 'cancel' | 'go on'): Fault =>
-  ({ scene }, device) => {
+  (world, device, later) => {
+    const { scene } = world
     const screen = scene.pick(device.tabs)?.screen
     if (screen === undefined || device.signingOut !== undefined) return false
+    // Otherwise few sign-outs would have anything to warn of.
+    if (scene.oneIn(2)) outage('offline')(world, device, later)
     device.signingOut = screen.page
-    screen.page.input(() => scene.watch(signOut(screen, answer)))
+    screen.page.after(scene.pick([0, 100, 1500]), () => scene.watch(signOut(screen, answer)))
+    return true
+  }
+
+/** A backup is made now, and put back later. */
+const restore =
+  (...what: readonly ('servers' | 'files')[]): Fault =>
+  ({ scene, servers, site }, _device, later) => {
+    if (servers.isChanging || servers.isToBeRestored) return false
+    scene.note('', `the ${what.join(' and ')} are backed up`)
+    servers.isToBeRestored = true
+    const restoreServers = what.includes('servers') ? servers.backUp() : undefined
+    const restoreFiles = what.includes('files') ? site.backUp() : undefined
+    const putBack = (): void => {
+      if (servers.isChanging) return later(putBack)
+      scene.note('', `the ${what.join(' and ')} are restored`)
+      servers.isToBeRestored = false
+      if (restoreServers !== undefined) scene.watch(restoreServers(200 + scene.random.below(3000)))
+      restoreFiles?.()
+    }
+    later(putBack)
     return true
   }
 
@@ -78,7 +101,6 @@ export const faults = {
 
   'wrong clock'({ scene }, device, later) {
     const skewMs = scene.pick([-1, 1]) * scene.pick([90_000, 3 * 3_600_000, 40 * dayMs])
-    scene.note(device.name, `the clock is wrong by ${skewMs} ms`)
     device.setClock(skewMs)
     if (scene.oneIn(2)) later(() => device.setClock(0))
     return true
@@ -92,31 +114,9 @@ export const faults = {
     return true
   },
 
-  'servers restored'({ scene, servers, site }, _device, later) {
-    if (servers.isChanging) return false
-    scene.note('', 'the servers are backed up')
-    const restoreServers = servers.backUp()
-    const restoreFiles = scene.oneIn(2) ? site.backUp() : undefined
-    later(() => {
-      if (servers.isChanging) return
-      scene.note('', `the servers are restored${restoreFiles ? ', with the files' : ''}`)
-      scene.count('restores: of the servers')
-      scene.watch(restoreServers(200 + scene.random.below(3000)))
-      restoreFiles?.()
-    })
-    return true
-  },
-
-  'files restored'({ scene, site }, _device, later) {
-    scene.note('', 'the files are backed up')
-    const restore = site.backUp()
-    later(() => {
-      scene.note('', 'the files are restored')
-      scene.count('restores: of the files alone')
-      restore()
-    })
-    return true
-  }
+  'servers restored': restore('servers'),
+  'files restored': restore('files'),
+  'servers and files restored': restore('servers', 'files')
 } satisfies Record<string, Fault>
 
 export type FaultName = keyof typeof faults

@@ -43,12 +43,15 @@ export function fileDevice(page: Page): OpenDevice {
           if (before && row) rows.set(path, { ...before, row })
           else rows.delete(path)
         }),
-      clear: check =>
-        transaction(() => {
+      clear: async check => {
+        await transaction(() => {
           check(all())
-          page.note(`the files of ${storage} are deleted`)
-          device.files.delete(storage)
-        }),
+          device.deleteFiles(storage)
+          channel.post({ kind: 'forgotten' })
+        })
+        // IndexedDB tells the other tabs, and ends the deletion when they have closed the database.
+        await page.wait(5)
+      },
       alone: async (send, signal) => {
         signal.throwIfAborted()
         const { ended, withdraw } = origin.requestLock(name, 'wait', send)

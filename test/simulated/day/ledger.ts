@@ -8,6 +8,8 @@ export interface Account {
   readonly name: string
   readonly user: string
   readonly signOuts: SignOut[]
+  /** When the device's clock was last set by more than its spare copies last. */
+  clockJumpedAtMs?: number
 }
 
 /** A sign-out that has deleted the account's data, or may still do so. */
@@ -15,7 +17,8 @@ export interface SignOut {
   readonly begunAtMs: number
   /** True if the device could not ask the servers at some time during it. */
   wasCutOff: boolean
-  deletedAtMs: number | undefined
+  /** A reload may come between the two. */
+  readonly deletedAtMs: { files?: number; peer?: number }
 }
 
 export interface Work {
@@ -24,7 +27,7 @@ export interface Work {
   readonly token: string
   readonly account: Account
   /** The page that took it. */
-  readonly page: object
+  readonly page: { readonly isOver: boolean }
   /** The entry that a write changes. */
   readonly place: string | undefined
   readonly begunAtMs: number
@@ -65,6 +68,7 @@ export class Ledger {
   readonly #works = new Map<string, Work>()
   /** What the servers have now. */
   readonly #stored = new Set<Work>()
+  readonly #listed = new Map<Account, readonly Work[]>()
 
   constructor(scene: Scene) {
     this.#scene = scene
@@ -78,7 +82,7 @@ export class Ledger {
     return this.#works.get(token)
   }
 
-  begin(kind: WorkKind, account: Account, page: object, place?: string): Work {
+  begin(kind: WorkKind, account: Account, page: Work['page'], place?: string): Work {
     const token = `<${kind} ${this.#works.size}>`
     const work = { kind, token, account, page, place, begunAtMs: this.#scene.nowMs, runs: 0 }
     this.#works.set(token, work)
@@ -101,11 +105,11 @@ export class Ledger {
 
   /** Returns the function that tells the ledger of a restore of this backup. */
   backUp(isInBackup: (work: Work) => boolean): () => void {
-    const saved = new Set(this.#stored)
+    const [saved, savedAtMs] = [new Set(this.#stored), this.#scene.nowMs]
     return () => {
       for (const work of this.all.filter(isInBackup)) {
-        if (saved.has(work)) this.#stored.add(work)
-        else if (this.#stored.delete(work)) work.rolledBackAtMs = this.#scene.nowMs
+        const isLost = !saved.has(work) && this.#stored.delete(work)
+        if (isLost || (work.doneAtMs ?? -1) >= savedAtMs) work.rolledBackAtMs = this.#scene.nowMs
       }
     }
   }
@@ -118,15 +122,31 @@ export class Ledger {
     )
   }
 
-  /** The work that the account has accepted since its data was last deleted. */
-  heldBy(account: Account): readonly Work[] {
+  /** The work that the account has begun since its data was last deleted. */
+  begunBy(account: Account): readonly Work[] {
     return this.all.filter(
-      work =>
-        work.account === account &&
-        work.acceptedAtMs !== undefined &&
-        work.isGivenUp !== true &&
-        !account.signOuts.some(({ deletedAtMs = -1 }) => deletedAtMs >= work.begunAtMs)
+      work => work.account === account && !account.signOuts.some(each => hasDeleted(each, work))
     )
+  }
+
+  deleted(account: Account, what: 'files' | 'peer'): void {
+    const signOut = account.signOuts.at(-1)
+    if (signOut !== undefined) signOut.deletedAtMs[what] ??= this.#scene.nowMs
+    if (what === 'peer') this.lists(account, [])
+  }
+
+  /** The accepted work that the device still answers for. */
+  heldBy(account: Account): readonly Work[] {
+    return this.begunBy(account).filter(
+      work => work.acceptedAtMs !== undefined && work.isGivenUp !== true
+    )
+  }
+
+  /** A page of the account now lists this work as refused, and no other. */
+  lists(account: Account, works: readonly Work[]): void {
+    for (const work of this.#listed.get(account) ?? []) work.listedUntilMs = this.#scene.nowMs
+    this.#listed.set(account, works)
+    for (const work of [...this.#listed.values()].flat()) work.listedUntilMs = Infinity
   }
 
   /** True for work that is lost if the device deletes it. An action is until it has been run. */
@@ -184,15 +204,22 @@ export class Ledger {
     if (work.doneAtMs !== undefined) return 'end: done, and then rolled back'
     // A later edit of an entry contains the earlier ones, and takes the place of their spare copies.
     const heirs = this.all.filter(other => place !== undefined && other.place === place)
-    const signOuts = [account, ...heirs.map(heir => heir.account)]
+    const keepers = [account, ...heirs.map(heir => heir.account)]
+    const signOuts = keepers
       .flatMap(keeper => keeper.signOuts)
-      .filter(({ deletedAtMs = -1 }) => deletedAtMs >= work.begunAtMs)
+      .filter(signOut => hasDeleted(signOut, work))
     if (signOuts.some(({ begunAtMs }) => begunAtMs <= rolledBackAtMs))
       return 'excused: a sign-out, and then a restore'
     if (signOuts.some(({ wasCutOff }) => wasCutOff))
       return 'excused: a restore, and then a sign-out that cannot ask the servers'
+    if (keepers.some(({ clockJumpedAtMs = -1 }) => clockJumpedAtMs >= work.begunAtMs))
+      return 'excused: a clock that jumps by weeks, and a restore'
     return undefined
   }
+}
+
+function hasDeleted({ deletedAtMs }: SignOut, { kind, begunAtMs }: Work): boolean {
+  return (deletedAtMs[kind === 'file' ? 'files' : 'peer'] ?? -1) >= begunAtMs
 }
 
 function lastNewsOf({ rolledBackAtMs, listedUntilMs, arrivedAtMs }: Work): string {

@@ -1,11 +1,11 @@
 /** One page of a device, from loading it to closing it: its tasks, its globals and its peer. */
 import { openFilesOn } from '../../../src/bindings/files/files.ts'
-import type { Peer, PeerOptions } from '../../../src/entry/public.ts'
+import type { Openers } from '../../../src/bindings/session/session.ts'
+import { isStoreError, type Peer, type PeerOptions } from '../../../src/entry/public.ts'
 import type { SimulatedBrowser } from '../../../src/simulation/browser/simulated-browser.ts'
 import type { Recipient } from '../../../src/simulation/browser/simulated-origin.ts'
 import { SimulatedTab } from '../../../src/simulation/browser/simulated-tab.ts'
-import { authority } from '../scenarios/authority.ts'
-import { openApp, type Platform } from './app.ts'
+import { openApp } from './app.ts'
 import type { Device } from './device.ts'
 import { fileDevice } from './file-device.ts'
 import { browserGlobals } from './page-globals.ts'
@@ -97,27 +97,39 @@ export class Page implements Recipient {
   }
 
   async #open(): Promise<void> {
-    const platform: Platform = {
+    const { scene } = this.device.world
+    const openers: Openers = {
       createPeer: options => this.#createPeer(options),
-      openFiles: options => openFilesOn(fileDevice(this), options),
-      showLogin: () => {
-        this.note('goes to the login')
-        // The login page sends a user on who has logged in meanwhile.
-        if (this.device.user === undefined) this.close('close')
-        else this.reloadLater()
-      }
+      openFiles: options => openFilesOn(fileDevice(this), options)
     }
-    const app = await openApp(platform).catch((error: unknown) => {
-      this.note(`cannot open the app: ${String(error)}`)
-      this.device.world.scene.count('page: cannot open')
+    const session = await openApp(openers).catch((error: unknown) => {
+      if (!isStoreError(error)) throw error
+      this.note(`cannot open the app: ${error.message}`)
+      scene.count(`page that cannot open: ${error.code}`)
       this.reloadLater()
     })
-    if (app === undefined || this.isOver) return
-    this.note(`shows the app of ${app.user}`)
-    this.screen = new Screen(this, app)
+    if (this.isOver) return
+    if (session === undefined) return this.#goToLogin()
+    this.note(`shows the app of ${session.user}`)
+    this.screen = new Screen(this, session)
+    this.screen.show()
+    // Some apps lead to their login page. Others let the user work on, and log in in another tab.
+    const staysOpen = scene.oneIn(2)
+    session.login().subscribe(login => {
+      if (login !== 'ended') return
+      this.note('is told that the login has ended')
+      if (!staysOpen) this.input(() => this.#goToLogin())
+    })
   }
 
-  async #createPeer({ storage, ticket }: PeerOptions): Promise<Peer> {
+  /** The login page sends a user on who has logged in meanwhile. */
+  #goToLogin(): void {
+    this.note('goes to the login')
+    if (this.device.user === undefined) this.close('close')
+    else this.reloadLater()
+  }
+
+  async #createPeer({ storage, authority, ticket }: PeerOptions): Promise<Peer> {
     const { device } = this
     const browser = device.browserFor(storage as string)
     const { parts } = browser.host

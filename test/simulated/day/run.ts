@@ -6,7 +6,8 @@ const { values } = parseArgs({
   options: {
     seeds: { type: 'string', default: '1..100' },
     seed: { type: 'string' },
-    trace: { type: 'boolean', default: false }
+    trace: { type: 'boolean', default: false },
+    messages: { type: 'boolean', default: false }
   }
 })
 const [first = 1, last = first] = (values.seed ?? values.seeds).split('..').map(Number)
@@ -22,9 +23,9 @@ const add = (name: string, count: number): unknown =>
   totals.set(name, (totals.get(name) ?? 0) + count)
 let failed = 0
 for (let seed = first; seed <= last; seed++) {
-  const day = await runDay(seed)
+  const day = await runDay(seed, values.messages)
   const problems = [...day.problems, ...unhandled.splice(0).slice(0, 1)]
-  if (values.trace) console.log(day.trace.join('\n'))
+  if (values.trace || values.messages) console.log(day.trace.join('\n'))
   for (const [name, count] of Object.entries(day.counts)) add(name, count)
   for (const problem of problems) {
     console.log(`seed ${seed}: ${problem}`)

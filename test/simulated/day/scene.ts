@@ -21,7 +21,7 @@ type Word = DayCheck | 'STUCK' | 'BROKE'
 export class Scene {
   readonly stage: Stage
   readonly random: Prng
-  readonly trace = new Trace()
+  readonly trace: Trace
   /** The realm of the servers, whose clocks are right. */
   readonly realm: Realm
   /** How often each kind of work, each fault and each excuse happened. */
@@ -30,10 +30,12 @@ export class Scene {
   readonly problems = new Map<Word, string>()
   #realWork: Promise<unknown>[] = []
 
-  constructor(seed: number) {
+  /** With `tracesMessages`, the trace also has what the peers send each other. */
+  constructor(seed: number, tracesMessages: boolean) {
     const random = (this.random = prng(`day ${seed}`))
     const network = { delayMaxMs: this.pick([5, 30, 150]), detectionMs: 100 + random.below(3000) }
-    this.stage = new Stage({ seed: `day ${seed}`, partitions: 8, network })
+    this.stage = new Stage({ seed: `day ${seed}`, partitions: 8, network, trace: tracesMessages })
+    this.trace = tracesMessages ? this.stage.cluster.trace : new Trace()
     const { time } = this.stage.cluster
     const schedule = (delayMs: number, act: () => void): (() => void) => {
       let isCancelled = false

@@ -12,8 +12,8 @@ import type { Scene } from './scene.ts'
 export class Servers {
   /** Called for each start of a back end, which is also the app server. */
   onBackEnd: (process: Process) => void = () => undefined
-  /** The servers answer nobody until then. */
-  downUntilMs = 0
+  /** True from a backup until it is put back. */
+  isToBeRestored = false
   readonly #scene: Scene
   readonly #ledger: Ledger
   readonly #actionServers = new Map<PeerId, ActionServer>()
@@ -47,6 +47,7 @@ export class Servers {
 
   async start(count: number): Promise<void> {
     this.#servers = await this.#scene.stage.addServers(count)
+    for (const server of this.#servers) this.#tellOfRefusals(server)
     this.#current = this.#addBackEnd()
     await this.#scene.pass(10_000, () => this.backEnd !== undefined)
   }
@@ -75,7 +76,6 @@ export class Servers {
     const rollBack = this.#ledger.backUp(({ kind }) => kind !== 'file')
     return async downMs => {
       this.#isChanging = true
-      this.downUntilMs = this.#scene.nowMs + downMs
       for (const peer of this.#all) {
         cluster.crash(peer)
         cluster.peer(peer).storage.restore(copies.get(peer) ?? new Map(), 'files')
@@ -93,10 +93,25 @@ export class Servers {
 
   #addBackEnd(): PeerId {
     const { stage } = this.#scene
-    return stage.addBackEnd(process => {
+    const backEnd = stage.addBackEnd(process => {
       this.#actionServers.set(process.name, stage.serve(process, { submit: this.#submit(process) }))
       this.onBackEnd(process)
     })
+    this.#tellOfRefusals(backEnd)
+    return backEnd
+  }
+
+  /** The simulated network only drops a refused peer. A real one says why, so it gets a new ticket. */
+  #tellOfRefusals(server: PeerId): void {
+    const { cluster } = this.#scene.stage
+    const host = cluster.peer(server)
+    host.admit = (peer, hello) => {
+      const admission = host.run?.handlers?.admit(peer, hello)
+      if (admission?.admit !== false) return admission !== undefined
+      const refusal = { ...admission, by: 'other', isGuest: false } as const
+      this.#scene.after(1, () => cluster.peer(peer).run?.handlers?.refused(server, refusal))
+      return false
+    }
   }
 
   #submit({ peer, surroundings, isOver }: Process) {

@@ -1,18 +1,19 @@
 /** A user signs out. If she is warned, she cancels or goes on. */
 import { isStoreError } from '../../../src/core/errors.ts'
-import type { Warning } from './app.ts'
+import { signOutOf, type Warning } from './app.ts'
 import type { SignOut, Work } from './ledger.ts'
 import type { Screen } from './screen.ts'
 import { runErrand } from './work.ts'
 
 export async function signOut(screen: Screen, answer: 'cancel' | 'go on'): Promise<void> {
-  const { page, app, account } = screen
+  const { page, session, account } = screen
   const { device } = page
   const { scene, ledger, site } = device.world
-  const attempt: SignOut = { begunAtMs: scene.nowMs, wasCutOff: false, deletedAtMs: undefined }
+  const attempt: SignOut = { begunAtMs: scene.nowMs, wasCutOff: false, deletedAtMs: {} }
   const before = belongings(screen)
   const { cookie } = device
-  const counted = ledger.awaitedBy(account, page)
+  const awaited = ledger.awaitedBy(account, page)
+  const typed = ledger.begunBy(account).filter(({ kind }) => kind === 'text')
   device.signingOut = page
   account.signOuts.push(attempt)
   watchLink(screen, attempt)
@@ -22,10 +23,10 @@ export async function signOut(screen: Screen, answer: 'cancel' | 'go on'): Promi
     await page.wait(scene.random.below(1500))
     if (answer === 'cancel') return false
     device.isLeaving = true
-    giveUp(screen, warning, counted)
+    giveUp(screen, warning, awaited)
     return true
   }
-  const outcome = await app.signOut(confirm).catch((error: unknown) => {
+  const outcome = await signOutOf(session, confirm).catch((error: unknown) => {
     if (!isStoreError(error)) throw error
     page.note(`the sign-out fails with ${error.code}: ${error.message}`)
     return 'failed'
@@ -33,9 +34,14 @@ export async function signOut(screen: Screen, answer: 'cancel' | 'go on'): Promi
   scene.count(`sign-out: ${outcome}${device.isLeaving ? ' after a warning' : ''}`)
   device.signingOut = undefined
   device.isLeaving = false
-  if (outcome === 'completed') return page.reloadLater(0)
+  if (outcome === 'completed') {
+    // Text is on the screen as soon as it is typed, whether or not its save has succeeded.
+    for (const work of typed) if (!work.page.isOver) work.acceptedAtMs ??= work.begunAtMs
+    return page.reloadLater(0)
+  }
   const now = belongings(screen)
-  const lost = before.filter(each => !now.includes(each))
+  const discarded = ledger.all.flatMap(({ path, isGivenUp }) => (isGivenUp === true ? path : []))
+  const lost = before.filter(each => !now.includes(each) && !discarded.includes(each))
   if (site.loggedOut.has(cookie)) lost.push('the login')
   if ((await runErrand(screen, ['photo', 'put'])) === 'ERR_CLOSED') lost.push('the means to save')
   if (lost.length > 0)
@@ -44,36 +50,26 @@ export async function signOut(screen: Screen, answer: 'cancel' | 'go on'): Promi
 }
 
 /** What only a sign-out takes from a device. */
-function belongings({ page: { device }, app }: Screen): string[] {
-  const isKept = (path: string): boolean =>
-    !device.world.ledger.all.some(work => work.path === path && work.isGivenUp === true)
-  const paths = [...device.files.values()].flatMap(rows => [...rows.keys()]).filter(isKept)
-  return [
-    ...paths.map(path => `the file ${path}`),
-    ...(app.peer.stopped().snapshot() === undefined ? ['the peer'] : [])
-  ]
+function belongings({ page: { device }, session }: Screen): string[] {
+  const paths = [...device.files.values()].flatMap(rows => [...rows.keys()])
+  return [...paths, ...(session.peer.stopped().snapshot() === undefined ? ['the peer'] : [])]
 }
 
 /**
  * A warning gives up only what it has counted: each action and each file, and writes and text if it
  * names any. It need not have counted what was taken while the sign-out was under way.
  */
-function giveUp(screen: Screen, warning: Warning, counted: readonly Work[]): void {
-  const { ledger } = screen.page.device.world
-  const atRisk = ledger.all.filter(work => work.account === screen.account && ledger.isAtRisk(work))
-  for (const work of atRisk) {
-    const { length } = atRisk.filter(
-      each => each.kind === work.kind && isOnlyHere(each) && counted.includes(each)
+function giveUp({ page, account }: Screen, warning: Warning, awaited: readonly Work[]): void {
+  const { ledger } = page.device.world
+  const atRisk = ledger.begunBy(account).filter(work => ledger.isAtRisk(work))
+  const isCounted = ({ kind }: Work): boolean => {
+    if (kind === 'write' || kind === 'text') return warning.write > 0
+    const onlyHere = awaited.filter(
+      work => work.kind === kind && atRisk.includes(work) && isOnlyHere(work)
     )
-    const isCounted =
-      work.kind === 'action' || work.kind === 'file'
-        ? warning[work.kind] >= Math.max(length, 1)
-        : warning.write > 0
-    const isLate =
-      (work.acceptedAtMs ?? Infinity) >= (screen.account.signOuts.at(-1)?.begunAtMs ?? 0) - 1000 &&
-      !counted.includes(work)
-    if (isLate || (isCounted && counted.includes(work))) work.isGivenUp = true
+    return warning[kind] >= Math.max(onlyHere.length, 1)
   }
+  for (const work of atRisk) work.isGivenUp ||= !awaited.includes(work) || isCounted(work)
 }
 
 function isOnlyHere({ arrivedAtMs, listedUntilMs }: Work): boolean {

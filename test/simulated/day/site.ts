@@ -2,9 +2,10 @@
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import type { SessionHandler } from '../../../src/bindings/session/handler.ts'
 import { filesHandler, folderStorage } from '../../../src/entry/files-server.ts'
-import type { TicketGrant } from '../../../src/entry/public.ts'
-import { serveApp, type AppServer } from './app.ts'
+import { isStoreError, type TicketGrant } from '../../../src/entry/public.ts'
+import { serveApp } from './app.ts'
 import type { Ledger, Work } from './ledger.ts'
 import { fileBytesMax, grantsWithout } from './model.ts'
 import type { Scene } from './scene.ts'
@@ -27,7 +28,7 @@ export class Site {
   readonly #servers: Servers
   readonly #folder = mkdtempSync(join(tmpdir(), 'dynamesh-day-'))
   readonly #uploads = join(this.#folder, 'uploads')
-  readonly #apps = new WeakMap<object, AppServer>()
+  readonly #apps = new WeakMap<object, SessionHandler>()
   #files: (request: Request) => Promise<Response>
 
   constructor(scene: Scene, ledger: Ledger, servers: Servers) {
@@ -37,13 +38,10 @@ export class Site {
     mkdirSync(this.#uploads)
     this.#files = this.#filesHandler()
     servers.onBackEnd = process =>
-      void this.#apps.set(
-        process,
-        serveApp(process.peer, scene.stage.cluster, this.#loginOf, this.#logOut)
-      )
+      void this.#apps.set(process, serveApp(process.peer, scene.stage.cluster, this.#loginOf))
   }
 
-  get #app(): AppServer | undefined {
+  get #app(): SessionHandler | undefined {
     const { backEnd } = this.#servers
     return backEnd && this.#apps.get(backEnd)
   }
@@ -51,7 +49,9 @@ export class Site {
   async answer(request: Request): Promise<Response> {
     const app = this.#app
     if (app === undefined) return new Response('Bad gateway', { status: 502 })
-    if (!new URL(request.url).pathname.startsWith('/files/')) return app.handle(request)
+    const { pathname } = new URL(request.url)
+    if (pathname === '/logout') return this.#logOut(request)
+    if (!pathname.startsWith('/files/')) return app(request)
     const answer = async (): Promise<readonly [Response, ArrayBuffer]> => {
       const response = await this.#files(request)
       return [response, await response.arrayBuffer()]
@@ -72,7 +72,8 @@ export class Site {
     let isRenewed = false
     this.#app?.renew(user).then(
       () => (isRenewed = true),
-      () => undefined
+      (error: unknown) =>
+        this.#scene.count(`failed renewal: ${isStoreError(error) ? error.code : String(error)}`)
     )
     this.#scene.after(6000, () => isRenewed || this.renew(user))
   }
@@ -101,10 +102,11 @@ export class Site {
       : { user, grants: grantsWithout(this.withheld.get(user) ?? []) }
   }
 
-  readonly #logOut = ({ headers }: Request): void => {
+  #logOut({ headers }: Request): Response {
     const cookie = headers.get('cookie') ?? ''
     this.logins.delete(cookie)
     this.loggedOut.add(cookie)
+    return new Response(null, { status: 204 })
   }
 
   #filesHandler(): (request: Request) => Promise<Response> {
@@ -112,10 +114,7 @@ export class Site {
       path: '/files',
       storage: folderStorage(this.#uploads),
       fileBytesMax,
-      login: request => {
-        const login = this.#loginOf(request)
-        return login?.user === request.headers.get('x-user') ? login : undefined
-      },
+      login: request => this.#app?.login(request),
       onError: error => this.#scene.found('BROKE', `the handler for files: ${String(error)}`)
     })
   }

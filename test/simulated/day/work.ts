@@ -14,19 +14,19 @@ const steps = {
     return taken(
       screen,
       [work],
-      entriesOf(screen.app.peer, 'jobs').update(entry, marked(work.token))
+      entriesOf(screen.session.peer, 'jobs').update(entry, marked(work.token))
     )
   },
 
   /** Makes a new entry. */
   put(screen) {
     const work = begin(screen, 'write')
-    const sheets = entriesOf(screen.app.peer, 'sheets')
+    const sheets = entriesOf(screen.session.peer, 'sheets')
     return taken(screen, [work], sheets.put(work.token.slice(1, -1), marked(work.token)()))
   },
 
   batch(screen, entry) {
-    const { peer } = screen.app
+    const { peer } = screen.session
     const [job, sheet] = [begin(screen, 'write', `jobs/${entry}`), begin(screen, 'write')]
     const call = peer.batch(batch => {
       batch.update(entriesOf(peer, 'jobs'), entry, marked(job.token))
@@ -48,7 +48,7 @@ const steps = {
     const { scene } = screen.page.device.world
     const work = begin(screen, 'file')
     const blob = new Blob([work.token.padEnd(scene.oneIn(12) ? fileBytesMax + 1 : 500)])
-    const adding = screen.app.files.add('photos', blob, { encrypt: scene.oneIn(4) })
+    const adding = screen.session.files.add('photos', blob, { encrypt: scene.oneIn(4) })
     return taken(
       screen,
       [work],
@@ -63,7 +63,7 @@ const steps = {
   /** Retries or discards one of the problems that the page lists. */
   async resolve(screen) {
     const { scene } = screen.page.device.world
-    const problems = screen.app.problems.snapshot()
+    const problems = screen.session.problems().snapshot()
     if (problems.length === 0) return
     const problem = scene.pick(problems)
     const decision = scene.pick(['retry', 'retry', 'discard'] as const)
@@ -71,6 +71,7 @@ const steps = {
     screen.page.note(`${decision}: ${works.map(({ token }) => token).join(' ')}`)
     scene.count(`problem: ${decision}`)
     if (decision === 'discard') for (const work of works) work.isGivenUp = true
+    if (decision === 'discard' && problem.kind === 'document') screen.synced = undefined
     await taken(screen, [], problem[decision]())
   }
 } satisfies Record<string, Step>
@@ -126,7 +127,11 @@ function send(screen: Screen, waitsForFiles: boolean): Promise<void> {
     .awaitedBy(screen.account, screen.page)
     .filter(({ kind }) => kind !== 'action' && (waitsForFiles || kind !== 'file'))
   if (scene.oneIn(6)) work.refusedUntilMs = scene.nowMs + scene.pick([5000, Infinity])
-  return taken(screen, [work], screen.app.send({ token: work.token }, waitsForFiles))
+  return taken(
+    screen,
+    [work],
+    screen.session.actions.send('submit', { token: work.token }, { waitForFiles: waitsForFiles })
+  )
 }
 
 function begin({ page, account }: Screen, kind: WorkKind, place?: string): Work {

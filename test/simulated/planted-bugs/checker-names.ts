@@ -3,6 +3,8 @@ import { checkers as ofDevices } from '../../../src/simulation/devices/scene.ts'
 
 const checkers: readonly (readonly [pattern: RegExp, name: string])[] = [
   ...Object.entries(ofDevices).map(([word, name]) => [new RegExp(`^${word}: at`), name] as const),
+  [/^NOT-ONCE: at/, 'accepted work is lost or doubled'],
+  [/^CHANGED: at/, 'a cancelled sign-out has changed something'],
   [/FEED:/, 'a reader of a feed ends wrong'],
   [/STALE:/, 'acknowledged write not read from who has it'],
   [/MOVED:/, 'acknowledged write missed because of a ring change'],

@@ -3,7 +3,7 @@
  * a separate process, because each copy has its own modules, and a planted bug may loop for ever or
  * exhaust the memory.
  *
- *   node hunt.ts FOLDER SEED,SEED,… [keys|devices|tabs]
+ *   node hunt.ts FOLDER SEED,SEED,… [keys|devices|tabs|day]
  *
  * The seeds mean the same runs as in `test/simulated/simulation/run.ts`.
  */
@@ -16,8 +16,8 @@ export interface HuntMessage {
   readonly problems: readonly string[]
 }
 
-/** What is simulated: callers of plain keys, users' devices, or devices with tabs. */
-export type RunKind = 'keys' | 'devices' | 'tabs'
+/** What is simulated: callers of plain keys, users' devices, devices with tabs, or a whole day. */
+export type RunKind = 'keys' | 'devices' | 'tabs' | 'day'
 
 /** Client calls in a run. */
 const operations = 300
@@ -29,10 +29,10 @@ type Simulate = (options: {
   readonly tabs: boolean
 }) => Promise<{ readonly problems: readonly string[] }>
 
+type RunDay = (seed: number) => ReturnType<Simulate>
+
 const [folder = '', seeds = '', kind] = process.argv.slice(2)
-const { simulate } = (await import(
-  pathToFileURL(join(folder, 'src', 'simulation', 'run', 'simulate.ts')).href
-)) as { simulate: Simulate }
+const load = (path: string): Promise<unknown> => import(pathToFileURL(join(folder, path)).href)
 
 for (const seed of seeds.split(',').map(Number)) {
   const problems = await problemsOf(seed)
@@ -44,6 +44,11 @@ process.disconnect()
 
 async function problemsOf(seed: number): Promise<readonly string[]> {
   try {
+    if (kind === 'day') {
+      const { runDay } = (await load('test/simulated/day/day.ts')) as { runDay: RunDay }
+      return (await runDay(seed)).problems
+    }
+    const { simulate } = (await load('src/simulation/run/simulate.ts')) as { simulate: Simulate }
     return (
       await simulate({ seed, operations, devices: kind === 'devices', tabs: kind === 'tabs' })
     ).problems

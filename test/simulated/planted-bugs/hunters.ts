@@ -20,8 +20,8 @@ export interface Catch {
   readonly ms: number
 }
 
-export function runKindOf({ devices = false, tabs = false }: PlantedBug): RunKind {
-  return tabs ? 'tabs' : devices ? 'devices' : 'keys'
+export function runKindOf({ devices = false, tabs = false, day = false }: PlantedBug): RunKind {
+  return day ? 'day' : tabs ? 'tabs' : devices ? 'devices' : 'keys'
 }
 
 /**

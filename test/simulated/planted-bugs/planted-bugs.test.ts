@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { checkers } from '../../../src/simulation/devices/scene.ts'
 import { long, sampleOf } from '../../setup/sample.ts'
+import { dayChecks } from '../day/scene.ts'
 import { checkersOf } from './checker-names.ts'
 import findingSeeds from './finding-seeds.json' with { type: 'json' }
 import { Control, isFoundBy, runKindOf, seedThatFinds } from './hunters.ts'
@@ -52,13 +53,18 @@ describe('the list of planted bugs', () => {
   })
 
   test.each(Object.keys(checkers))("the devices' check %s has a bug that it must find", check => {
-    const bugs = plantedBugs.filter(bug => bug.check === check)
+    const bugs = plantedBugs.filter(bug => bug.check === check && bug.day !== true)
     expect(bugs, 'add one to device-bugs.ts').not.toEqual([])
     for (const bug of bugs)
       expect([runKindOf(bug), bug.foundBy]).toEqual([
         expect.stringMatching(/devices|tabs/),
         undefined
       ])
+  })
+
+  test.each(Object.keys(dayChecks))("the day's check %s has a bug that it must find", check => {
+    const bugs = plantedBugs.filter(bug => bug.check === check && bug.day === true)
+    expect(bugs, 'add one to day-bugs.ts').not.toEqual([])
   })
 })
 

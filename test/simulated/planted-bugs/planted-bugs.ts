@@ -8,9 +8,11 @@
  * truncated restarts its counter; epochs are leased twice.
  */
 import type { Checker } from '../../../src/simulation/devices/scene.ts'
+import type { DayCheck } from '../day/scene.ts'
 import { absenceBugs } from './absence-bugs.ts'
 import { accessBugs } from './access-bugs.ts'
 import { batchBugs } from './batch-bugs.ts'
+import { dayBugs } from './day-bugs.ts'
 import { deviceBugs } from './device-bugs.ts'
 import { editBugs } from './edit-bugs.ts'
 import { outboxBugs } from './outbox-bugs.ts'
@@ -33,14 +35,17 @@ export interface PlantedBug {
   readonly devices?: boolean
   /** True for a bug that the runs with tabs find. */
   readonly tabs?: boolean
+  /** True for a bug that the day in the life finds (`test/simulated/day`). */
+  readonly day?: boolean
   /** The check of those runs that must find it. Without one, any failure counts. */
-  readonly check?: Checker
+  readonly check?: Checker | DayCheck
 }
 
 export const plantedBugs: readonly PlantedBug[] = [
   ...absenceBugs,
   ...accessBugs,
   ...deviceBugs,
+  ...dayBugs,
   ...editBugs,
   ...presenceBugs,
   ...textBugs,

@@ -68,8 +68,9 @@ function check(name: string, isGood: boolean): void {
 async function runFailedSeeds(
   pool: WorkerPool
 ): Promise<{ totals: SimulationTotals; failures: readonly ReportedRun[] }> {
-  const finding = Object.entries(findingSeeds).map(([name, seed]) => {
-    const { devices = false, tabs = false } = plantedBugs.find(bug => bug.name === name) ?? {}
+  const finding = Object.entries(findingSeeds).flatMap(([name, seed]) => {
+    const { devices = false, tabs = false, day } = plantedBugs.find(bug => bug.name === name) ?? {}
+    if (day === true) return []
     return { seed, operations, ...(devices && { devices }), ...(tabs && { tabs }) }
   })
   const withTabs = Array.from({ length: seedsWithTabs }, (_, index) => ({
