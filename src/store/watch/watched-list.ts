@@ -2,6 +2,7 @@
  * The part of a watched list that is in memory: its items in order, and which spans of it are
  * loaded, complete and followed.
  */
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import {
   boundsOf,
@@ -115,6 +116,9 @@ export class WatchedList {
     } catch (error) {
       if (!isStoreError(error)) throw error
       this.#unread = withSpan(this.#unread, span)
+      // The owners cannot bring the writes that they have not got yet.
+      for (const key of view.overlay.keys(this.list))
+        if (isIn(span, toMapKey(key))) this.items.refresh(key)
     }
     this.loaded = withSpan(this.loaded, read)
   }

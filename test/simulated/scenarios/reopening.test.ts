@@ -66,3 +66,18 @@ test('a list that has changed since the start is read from the disk', async () =
     'note c'
   ])
 })
+
+test('a list that the disk fails to give still shows an unsent write', async () => {
+  const { cluster, device } = await keptList()
+  await cutOff(cluster, device)
+  await cluster.ask(device, peer => notesOf(peer).put('d', 'unsent'))
+  cluster.peer(device).storage.failuresLeft = Infinity
+  let shown: readonly string[] = []
+  await cluster.ask(device, async peer =>
+    notesOf(peer)
+      .live()
+      .subscribe(({ entries }) => (shown = entries.map(({ value }) => value)))
+  )
+  await cluster.run(500)
+  expect(shown).toEqual(['unsent'])
+})

@@ -819,5 +819,17 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     operations: 300,
     tabs: true,
     found: 'an edit that was stored after its time counted as a new value'
+  },
+  {
+    seed: 6100106,
+    operations: 300,
+    tabs: true,
+    found: 'a list stayed whole while its reader caught up on a lost page'
+  },
+  {
+    seed: 6200125,
+    operations: 300,
+    devices: true,
+    found: 'a list that a failing disk could not load lacked an unsent write'
   }
 ]
