@@ -1,5 +1,4 @@
 /** The team board's rules, for users who send actions that the page does not offer them. */
-import { createKey } from 'dynamesh'
 import { actionsOf, serveActions, type ActionDefinition } from 'dynamesh/actions'
 import { testCluster } from 'dynamesh/testing'
 import { expect, onTestFinished, test } from 'vitest'
@@ -9,12 +8,12 @@ import {
   serveRules,
   type BoardActions
 } from '../../web/examples/team-board/server/rules.ts'
-import { Sharing } from '../../web/examples/team-board/server/sharing.ts'
 
 test('only the owner of a board shares and unshares it', async () => {
   const testing = await testCluster()
   onTestFinished(() => testing.stop())
-  serveRules(testing.server, new Sharing(testing.server, createKey()))
+  const renewed: string[] = []
+  serveRules(testing.server, async user => void renewed.push(user))
   const logIn = async (user: string) =>
     actionsOf<BoardActions>(await testing.device({ user, grants: [] }), user)
   const [ada, ben, cyd] = [await logIn('ada'), await logIn('ben'), await logIn('cyd')]
@@ -35,13 +34,14 @@ test('only the owner of a board shares and unshares it', async () => {
   expect(await create(cyd)).toBe('This board exists already.')
   const { value } = await allBoards(testing.server).get(board)
   expect(value && [value.owner, membersOf(value)]).toEqual(['ada', ['ada', 'ben']])
+  expect(renewed).toEqual(['ada', 'ben'])
 })
 
 test('late repetitions bring back no removed comment, and remove no newer one', async () => {
   const testing = await testCluster()
   onTestFinished(() => testing.stop())
   const { server } = testing
-  const definitions = actionsFor(server, new Sharing(server, createKey()))
+  const definitions = actionsFor(server, async () => {})
   // As a back end would, which had stalled before each `apply`.
   const repetitions: (() => unknown)[] = []
   const repeated = (definition: ActionDefinition): ActionDefinition => ({

@@ -83,34 +83,30 @@ test('the page may load no picture from another origin', async () => {
 })
 
 test('the app server refuses whoever is not logged in, or is somebody else', async () => {
-  const login = await fetch(`${run.url}api/login/cyd`, {
-    method: 'PUT',
-    headers: { 'x-user': 'cyd' }
-  })
+  const login = await fetch(`${run.url}api/login/cyd`, { method: 'PUT' })
   const cookie = login.headers.get('set-cookie')?.split(';')[0] ?? ''
-  const statusOf = async (
-    method: string,
-    route: string,
-    headers: Record<string, string>
-  ): Promise<number> => (await fetch(`${run.url}api/${route}`, { method, headers })).status
-  expect(await statusOf('POST', 'tickets/any', { 'x-user': 'cyd' })).toBe(401)
-  expect(await statusOf('POST', 'tickets/any', { cookie })).toBe(403)
-  expect(await statusOf('POST', 'tickets/any', { cookie, 'x-user': 'ada' })).toBe(401)
-  expect(
-    await statusOf('POST', 'tickets/any', { cookie: cookie.replace('cyd', 'ada'), 'x-user': 'ada' })
-  ).toBe(401)
-  expect(await statusOf('POST', 'tickets/any', { cookie, 'x-user': 'cyd' })).toBe(400)
+  const statusOf = async (user: string, headers: Record<string, string>): Promise<number> => {
+    const asked = { method: 'POST', headers: { ...headers, 'dynamesh-user': user } }
+    return (await fetch(`${run.url}api/mesh/tickets/any`, asked)).status
+  }
+  expect(await statusOf('cyd', {})).toBe(401)
+  expect(await statusOf('cyd', { cookie, origin: 'https://other.example' })).toBe(403)
+  expect(await statusOf('ada', { cookie })).toBe(401)
+  expect(await statusOf('ada', { cookie: cookie.replace('cyd', 'ada') })).toBe(401)
+  expect(await statusOf('cyd', { cookie })).toBe(400)
 })
 
 test("a tab shows no board once the device's data is deleted, also if it is not told of the logout", async () => {
   const earlierComplaints = run.complaints.length
   const other = await ada.page.context().newPage()
   // As if the tab that logs out were closed before it has removed the session.
-  await other.addInitScript(() => void (Storage.prototype.removeItem = () => undefined))
+  await other.addInitScript(
+    () => void (Storage.prototype.removeItem = Storage.prototype.setItem = () => undefined)
+  )
   await other.goto(run.url)
   await ada.sees('All saved')
   await ada.click('Log out', other)
-  await ada.sees('The data of this device was deleted.')
+  await ada.sees('Log in with a sample account.')
   expect([
     await ada.page.getByText('Sample shop launch').count(),
     run.complaints.slice(earlierComplaints)

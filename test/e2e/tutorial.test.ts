@@ -145,7 +145,7 @@ test('a user without the grant cannot write, and is told', async () => {
   await edit(blocksOf(5, false))
   await ben.seesDone('Buy green tea')
   await ben.add('Buy coffee')
-  await ben.sees(/grant/)
+  await ben.sees(/grant|permission/)
   await ben.task('Buy coffee').waitFor({ state: 'detached' })
   expect(await ada.task('Buy coffee').count()).toBe(0)
 })
@@ -164,26 +164,28 @@ test('the routes refuse who is not logged in, and the key is not served', async 
   const status = async (path: string, headers: Record<string, string>, method = 'GET') =>
     (await fetch(`${url}${path}`, { method, headers })).status
   const cookie = 'sample-user=ben'
-  expect(await status('/api/ticket/any', { 'x-user': 'ada' }, 'POST')).toBe(401)
-  expect(await status('/api/ticket/any', { 'x-user': 'ada', cookie }, 'POST')).toBe(401)
-  expect(await status('/api/ticket/any', { cookie }, 'POST')).toBe(401)
-  for (const peerId of ['any', 'a:b', '%F0%9F%8D%B5'])
-    expect(await status(`/api/ticket/${peerId}`, { 'x-user': 'ben', cookie }, 'POST')).toBe(400)
+  expect(await status('/api/mesh/tickets/any', { 'dynamesh-user': 'ada' }, 'POST')).toBe(401)
+  expect(await status('/api/mesh/tickets/any', { 'dynamesh-user': 'ada', cookie }, 'POST')).toBe(
+    401
+  )
+  expect(await status('/api/mesh/tickets/any', { cookie }, 'POST')).toBe(400)
+  expect(await status('/api/mesh/tickets/any', { 'dynamesh-user': 'ben', cookie }, 'POST')).toBe(
+    400
+  )
   expect(await status(`/@fs${app}/data/key`, {})).toBe(403)
 })
 
-test('signing out does not ask about a refused action, and leaves no task and no login', async () => {
+test('signing out asks about a refused action, and leaves no task and no login', async () => {
   const { page } = ben
   await ben.sees('That task is done.')
-  // His task of step 5 may be listed as refused, and that is an edit which the server lacks.
-  const refusedEdit = page.getByRole('alert').filter({ hasText: /grant/ })
-  if ((await refusedEdit.count()) > 0) await refusedEdit.getByRole('button').click()
-  await refusedEdit.waitFor({ state: 'detached' })
+  const asked = page.waitForEvent('dialog')
   await page.getByRole('button', { name: 'Sign out' }).click()
+  expect((await asked).message()).toMatch(/not saved: [12]\./)
+  await (await asked).accept()
   await ben.sees('Sample login')
   const databases = await page.evaluate(() => indexedDB.databases())
   expect([databases, await page.evaluate(() => localStorage.length)]).toEqual([[], 0])
-  expect((await page.request.get(`${url}/api/session`)).status()).toBe(401)
+  expect((await page.request.get(`${url}/api/mesh`)).status()).toBe(401)
 })
 
 test('the sample login does not reach production', async () => {
@@ -233,8 +235,9 @@ test('leaving is held up while an edit is being saved, and no longer', async () 
 test('signing out without the server asks first, and ends the login at the next visit', async () => {
   const { page } = ada
   const button = page.getByRole('button', { name: 'Sign out' })
-  page.once('dialog', dialog => void dialog.dismiss())
+  const asked = page.waitForEvent('dialog')
   await button.click()
+  await (await asked).dismiss()
   await ada.seesDone('Bake a cake')
   page.once('dialog', dialog => void dialog.accept())
   await button.click()
@@ -246,7 +249,7 @@ test('signing out without the server asks first, and ends the login at the next 
   await page.goto(`http://localhost:${previewPort}`, { waitUntil: 'commit' })
   await ada.sees('Sample login')
   expect(await page.evaluate(() => indexedDB.databases())).toEqual([])
-  expect((await page.request.get(`http://localhost:${previewPort}/api/session`)).status()).toBe(401)
+  expect((await page.request.get(`http://localhost:${previewPort}/api/mesh`)).status()).toBe(401)
 })
 
 test('a port that is taken ends the start, with what to do', long, async () => {

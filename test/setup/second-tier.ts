@@ -9,6 +9,7 @@ export const secondTier: readonly string[] = [
   'test/package/frameworks-guides.test.ts',
   // The demo page and the examples in Chromium.
   'test/e2e/approvals.test.ts',
+  'test/e2e/better-auth.test.ts',
   'test/e2e/browse.test.ts',
   'test/e2e/day.test.ts',
   'test/e2e/page-words.test.ts',

@@ -30,6 +30,7 @@ export const sidebar: Readonly<Record<string, readonly Page[]>> = {
     ['Tabs and workers', 'docs/guides/tabs.md']
   ],
   Users: [
+    ['Logins and sessions', 'docs/guides/sessions.md'],
     ['Users and tickets', 'docs/guides/users-and-tickets.md'],
     ['Sharing and quotas', 'docs/guides/sharing.md'],
     ['Signing out', 'docs/guides/backups-and-sign-out.md']

@@ -51,7 +51,8 @@ export class LoginMemory {
 
   #store(remembered: Remembered): boolean {
     try {
-      localStorage.setItem(this.#key, JSON.stringify(remembered))
+      if (remembered.login === 'signed out') localStorage.removeItem(this.#key)
+      else localStorage.setItem(this.#key, JSON.stringify(remembered))
       return true
     } catch {
       // A full storage must not go on naming the last user.

@@ -120,7 +120,7 @@ class UserSession implements Session {
     new OptionReader('signOut options', options, ['force', 'timeoutMs']).finish()
     this.#signOuts += 1
     const result = await this.peer.forget(options).finally(() => (this.#signOuts -= 1))
-    if (!(await this.#logOut(() => this.#login.logOut(this.user)))) void this.#logOutLater()
+    if (!(await this.#logOut(() => this.#login.logOut()))) void this.#logOutLater()
     return result
   }
 

@@ -21,8 +21,8 @@ export interface SessionOptions {
   /** Where `filesHandler` is mounted, or that `url` with the bounds of `openFiles`. @default '/files' */
   readonly files?: string | Pick<FilesOptions, 'url' | 'fileBytesMax' | 'cacheBytesMax'> | undefined
   /**
-   * Ends your login, after `signOut` has deleted the data. If the server cannot be reached, the app
-   * stays shut, and this is called again until the login has ended, also at the next visit.
+   * Ends your login, after `signOut` has deleted the data. It must throw if it fails. The app then
+   * stays shut, and this is called again until it succeeds, also at the next visit.
    * @default none: the login goes on
    */
   readonly logOut?: (() => unknown) | undefined

@@ -144,11 +144,11 @@ async function onlyPasswordsLogIn(ada: TaskWindow): Promise<void> {
   const session = await ada.page.evaluate(async () => {
     await fetch('/login/ben')
     document.cookie = 'sample-user=ben'
-    return (await fetch('/api/session', { headers: { 'x-login': 'ben' } })).text()
+    return (await fetch('/api/mesh', { headers: { 'x-login': 'ben' } })).text()
   })
   assert.match(session, /"user":"ada"/)
   const stranger = await browser.newPage({ httpCredentials: { username: 'ada', password: 'no' } })
-  assert.equal((await stranger.goto(`${url}api/session`))?.status(), 401)
+  assert.equal((await stranger.goto(`${url}api/mesh`))?.status(), 401)
   await stranger.close()
   console.log('neither a wrong password, the sample login nor a header of the page logs in')
 }

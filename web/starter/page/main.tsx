@@ -1,13 +1,28 @@
-/** Starts the page. */
+/** Starts the page, as the user who is logged in. */
+import { useSession } from 'dynamesh/session/react'
+import { useEffect } from 'react'
 import { createRoot } from 'react-dom/client'
+import { cluster } from '../model.ts'
+import type { AppActions } from '../server/rules.ts'
 import { App } from './app.tsx'
-import { openDevice } from './device.ts'
 
-const root = createRoot(document.querySelector('#app') as HTMLElement)
-openDevice().then(
-  device => root.render(<App device={device} />),
-  (error: unknown) => root.render(<p role='alert'>{String(error)}</p>)
-)
+async function logOut() {
+  const response = await fetch('/logout', { redirect: 'manual' })
+  if (response.status >= 400) throw new Error(`/logout answered ${response.status}.`)
+}
+
+function Page() {
+  const { session, login, error } = useSession<AppActions>({ cluster, url: '/api/mesh', logOut })
+  // When a login ends, unsent work stays in this browser for that user's next login.
+  useEffect(() => {
+    if (login === 'ended' || login === 'signed out') location.assign('/login')
+  }, [login])
+  if (session !== undefined) return <App key={session.user} session={session} />
+  if (login === 'signing out') return <p>Signed out. The login ends when the server answers.</p>
+  return error && <p role='alert'>{error.message}</p>
+}
+
+createRoot(document.querySelector('#app') as HTMLElement).render(<Page />)
 
 // In development, a service worker would hide your edits of the code.
 if (import.meta.env.PROD) void navigator.serviceWorker.register('/service-worker.js')

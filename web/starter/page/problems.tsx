@@ -1,12 +1,13 @@
 /** Everything that was not saved. What was done offline may be refused much later. */
-import { useActions, useRefused } from 'dynamesh/react'
-import { useEffect, useState, useSyncExternalStore } from 'react'
-import type { Device } from './device.ts'
+import { useActions } from 'dynamesh/react'
+import type { SessionProblem } from 'dynamesh/session'
+import { useProblems } from 'dynamesh/session/react'
+import { useEffect, useState } from 'react'
+import type { AppSession } from '../server/rules.ts'
 
-export function Problems({ device: { peer, actions, files } }: { device: Device }) {
-  const writes = useRefused(peer)
-  const { refused, error } = useActions(actions)
-  const { unsent } = useSyncExternalStore(files.uploads().subscribe, files.uploads().snapshot)
+export function Problems({ session }: { session: AppSession }) {
+  const problems = useProblems(session)
+  const { error } = useActions(session.actions)
 
   // Any call that fails ends here, so the components need no `catch`.
   const [failure, setFailure] = useState<string>()
@@ -19,26 +20,24 @@ export function Problems({ device: { peer, actions, files } }: { device: Device 
 
   return (
     <>
-      <Problem text={failure} dismiss={() => setFailure(undefined)} />
-      {writes.map(write => (
-        <Problem key={write.id} text={write.error.message} dismiss={() => write.discard()} />
-      ))}
+      {failure && (
+        <p role='alert'>
+          <span>{failure}</span> <button onClick={() => setFailure(undefined)}>Dismiss</button>
+        </p>
+      )}
       {error && <p role='alert'>{error.message}</p>}
-      {refused.map(({ id, reason }) => (
-        <Problem key={id} text={reason} dismiss={() => actions.dismiss(id)} />
-      ))}
-      {unsent.map(file => (
-        <Problem key={file.path} text={file.refusal?.message} dismiss={() => files.discard(file)} />
+      {problems.map(problem => (
+        <p role='alert' key={problem.id}>
+          <span>{problem.reason}</span> <button onClick={() => problem.retry()}>Try again</button>
+          <button onClick={() => dismiss(problem)}>Dismiss</button>
+        </p>
       ))}
     </>
   )
 }
 
-function Problem({ text, dismiss }: { text: string | undefined; dismiss: () => unknown }) {
-  if (text === undefined) return null
-  return (
-    <p role='alert'>
-      <span>{text}</span> <button onClick={dismiss}>Dismiss</button>
-    </p>
-  )
+async function dismiss(problem: SessionProblem) {
+  const warning = 'This device has the only copy of the photo. Delete it?'
+  // oxlint-disable-next-line no-alert -- The browser's own dialog keeps the starter small.
+  if (problem.kind !== 'file' || confirm(warning)) await problem.discard()
 }

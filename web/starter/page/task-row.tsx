@@ -1,18 +1,19 @@
 /** One task: edits that merge, an action that the server decides, and a photo. */
 import { useFile } from 'dynamesh/files/react'
 import { useActions } from 'dynamesh/react'
-import type { Task } from '../model.ts'
-import type { Device } from './device.ts'
+import { tasksOf, type Task } from '../model.ts'
+import type { AppSession } from '../server/rules.ts'
 
 interface Props {
-  device: Device
+  session: AppSession
   id: string
   task: Task
   taker: string | undefined
 }
 
-export function TaskRow({ device, id, task, taker }: Props) {
-  const { tasks, actions, files } = device
+export function TaskRow({ session, id, task, taker }: Props) {
+  const { peer, actions, files } = session
+  const tasks = tasksOf(peer)
   const isAsking = useActions(actions).waiting.some(({ input }) => input.id === id)
   const photo = useFile(files, task.photo)
 

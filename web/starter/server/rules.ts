@@ -1,6 +1,7 @@
 /** What users may do: the grants for their own edits, and the actions that the server decides. */
 import type { Peer, TicketGrant } from 'dynamesh'
 import { defineAction, refuse } from 'dynamesh/actions'
+import type { Session } from 'dynamesh/session'
 import { z } from 'zod'
 import { takersOf } from '../model.ts'
 
@@ -30,3 +31,4 @@ export function defineActions(peer: Peer) {
 }
 
 export type AppActions = ReturnType<typeof defineActions>
+export type AppSession = Session<AppActions>

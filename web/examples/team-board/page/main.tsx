@@ -3,20 +3,20 @@
  *
  * @jsxImportSource react
  */
+import { useSession } from 'dynamesh/session/react'
 import { StrictMode } from 'react'
 import { createRoot } from 'react-dom/client'
+import type { BoardActions } from '../server/rules.ts'
 import { App } from './frame/app.tsx'
-import { Crash } from './frame/crash.tsx'
+import { Crash, Stopped } from './frame/crash.tsx'
 import { Login } from './frame/login.tsx'
-import { useSession } from './state/session.ts'
+import { sessionOptions } from './state/session.ts'
 
 function Page() {
-  const session = useSession()
-  return session === undefined || session.hasEnded ? (
-    <Login hasEnded={session !== undefined} />
-  ) : (
-    <App key={session.user} session={session} />
-  )
+  const { session, login, error, refresh } = useSession<BoardActions>(sessionOptions())
+  if (session !== undefined) return <App key={session.user} session={session} />
+  if (login !== undefined) return <Login hasEnded={login === 'ended'} onLogin={refresh} />
+  return error ? <Stopped message={error.message} /> : <p className='note'>Starting…</p>
 }
 
 createRoot(document.querySelector('#page') as HTMLElement).render(

@@ -1,57 +1,50 @@
 /**
- * The routes of the app server: logins and tickets. All else reaches it as an action.
+ * The routes of the app server: logins, tickets and attachments. All else reaches it as an action.
  */
-/* oxlint-disable oxc/no-async-endpoint-handlers -- Express 5 passes a rejection on to the error handler. */
-import { authorityOf, isStoreError } from 'dynamesh'
-import express, { type ErrorRequestHandler, type Express, type RequestHandler } from 'express'
+import type { Peer } from 'dynamesh'
+import { filesHandler, folderStorage } from 'dynamesh/files/server'
+import { nodejsListener } from 'dynamesh/http'
+import { sessionHandler } from 'dynamesh/session/server'
+import express, { type Request } from 'express'
+import { fileBytesMax } from '../attachments.ts'
+import { boardsOf, grantsOf } from '../model.ts'
 import { loginsWith } from './logins.ts'
-import { Refusal } from './refusal.ts'
-import type { Sharing } from './sharing.ts'
 
 interface AppOptions {
+  readonly peer: Peer
   readonly key: string
-  readonly sharing: Sharing
   /** The addresses of the servers. */
   readonly join: readonly string[]
   readonly pageFolder: string
-  readonly files: RequestHandler
+  readonly fileFolder: string
 }
 
-export function createApp({ key, sharing, join, pageFolder, files }: AppOptions): Express {
+export function createApp({ peer, key, join, pageFolder, fileFolder }: AppOptions) {
   const { logIn, logOut, userOf } = loginsWith(key)
-  const api = express.Router().use(ownPageOnly, express.json({ limit: '2kb' }))
+  // The grants follow from the user's list of boards, which the actions in `rules.ts` write.
+  const sessions = sessionHandler<Request>({
+    peer,
+    key,
+    async login(_fetchRequest, request) {
+      const user = userOf(request)
+      return (
+        user && { user, grants: grantsOf(user, (await boardsOf(peer, user).entries()).entries) }
+      )
+    }
+  })
+  const files = filesHandler({
+    storage: folderStorage(fileFolder),
+    login: sessions.login,
+    fileBytesMax
+  })
 
-  api.put('/login/:user', (request, response) => {
-    logIn(response, request.params.user)
-    response.json({ authority: authorityOf(key) })
-  })
-  api.delete('/login', (_request, response) => {
-    logOut(response)
-    response.json({})
-  })
-  api.post('/tickets/:peerId', async (request, response) => {
-    response.json({ ticket: await sharing.ticketFor(userOf(request), request.params.peerId) })
-  })
-
-  return express()
+  // Another site cannot send a PUT or a DELETE without a permission that this server never gives.
+  const app = express()
     .get('/dynamesh.json', (_request, response) => void response.json({ join }))
-    .use('/api', api, tellError)
-    .use('/files', files)
+    .put('/api/login/:user', (request, response) => logIn(response, request.params.user))
+    .delete('/api/login', (_request, response) => logOut(response))
+    .use('/api/mesh', nodejsListener(sessions))
+    .use('/files', nodejsListener(files))
     .use(express.static(pageFolder))
-}
-
-/** Another site cannot send this header without a permission that this server never gives. */
-const ownPageOnly: RequestHandler = (request, _response, next) => {
-  next(
-    request.get('x-user') === undefined
-      ? new Refusal(403, 'This route is for the page of the board.')
-      : undefined
-  )
-}
-
-const tellError: ErrorRequestHandler = (error: unknown, _request, response, next) => {
-  if (error instanceof Refusal) response.status(error.status).json({ message: error.message })
-  else if (isStoreError(error))
-    response.status(error.code === 'ERR_OPTIONS' ? 400 : 503).json({ message: error.message })
-  else next(error)
+  return { app, renew: sessions.renew }
 }

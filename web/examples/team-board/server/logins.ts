@@ -5,7 +5,6 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import type { Request, Response } from 'express'
 import { accountOf } from '../accounts.ts'
-import { Refusal } from './refusal.ts'
 
 const cookie = 'team-board-login'
 const lifetimeMs = 7 * 24 * 3_600_000
@@ -15,30 +14,25 @@ export function loginsWith(secret: string) {
     `${text}.${createHmac('sha256', secret).update(`${cookie} ${text}`).digest('base64url')}`
   return {
     logIn(response: Response, user: string): void {
-      if (accountOf(user) === undefined) throw new Refusal(401, 'There is no such account.')
+      if (accountOf(user) === undefined) return void response.sendStatus(401)
       response.cookie(cookie, signed(`${user}.${Date.now() + lifetimeMs}`), {
         httpOnly: true,
         sameSite: 'strict',
         maxAge: lifetimeMs
       })
+      response.sendStatus(204)
     },
 
     logOut(response: Response): void {
-      response.clearCookie(cookie)
+      response.clearCookie(cookie).sendStatus(204)
     },
 
-    /**
-     * The user of a request. The page names the user that it shows, because another tab may have
-     * logged in as somebody else.
-     */
-    userOf(request: Request): string {
+    userOf(request: Request): string | undefined {
       const given =
         new RegExp(`(?:^|; )${cookie}=([^;]*)`).exec(request.get('cookie') ?? '')?.[1] ?? ''
       const [user = '', endsAt = ''] = given.split('.')
       const isValid = areEqual(given, signed(`${user}.${endsAt}`)) && Number(endsAt) > Date.now()
-      if (!isValid || user !== request.get('x-user'))
-        throw new Refusal(401, 'Your login has ended. Log in again.')
-      return user
+      return isValid ? user : undefined
     }
   }
 }

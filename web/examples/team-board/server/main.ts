@@ -12,11 +12,9 @@ import { cluster } from '../model.ts'
 import { createApp } from './app.ts'
 import { buildPage } from './build-page.ts'
 import { startEdgePeers } from './edge-peers.ts'
-import { fileRoutes } from './file-routes.ts'
 import { patience } from './patience.ts'
 import { serveRules } from './rules.ts'
 import { addSampleBoard } from './sample-board.ts'
-import { Sharing } from './sharing.ts'
 
 const { values: flags } = parseArgs({
   options: {
@@ -39,18 +37,17 @@ const peer = await createPeer({
   authority: authorityOf(key),
   ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'operator' })
 })
-const sharing = new Sharing(peer, key)
 const patiently = patience(line => process.stderr.write(`${line}\n`))
 await addSampleBoard(peer, Number(flags.cards), patiently)
-serveRules(peer, sharing)
 
-const app = createApp({
+const { app, renew } = createApp({
+  peer,
   key,
-  sharing,
   join: edges.map(({ address }) => address),
-  files: fileRoutes(peer, key, join(folder, 'files')),
+  fileFolder: join(folder, 'files'),
   pageFolder: join(folder, 'page')
 })
+serveRules(peer, renew)
 const server = app.listen(Number(flags.port), '127.0.0.1')
 // By default Node.js ends a request after five minutes, which a large file on a thin link needs.
 server.requestTimeout = 3_600_000

@@ -22,7 +22,6 @@ import {
   usersOf,
   type Board
 } from '../model.ts'
-import type { Sharing } from './sharing.ts'
 
 /** A ticket holds about a thousand grants. */
 const boardsMax = 200
@@ -30,10 +29,13 @@ const boardsMax = 200
 const id = z.string().regex(/^[\da-z]{1,12}-[\da-f]{8}$/)
 const ofCard = z.object({ board: id, card: id })
 
+/** Makes the devices of a user fetch tickets with the new grants. */
+type Renew = (user: string) => Promise<void>
+
 export type BoardActions = ReturnType<typeof actionsFor>
 
-export function serveRules(peer: Peer, sharing: Sharing): void {
-  serveActions(peer, actionsFor(peer, sharing))
+export function serveRules(peer: Peer, renew: Renew): void {
+  serveActions(peer, actionsFor(peer, renew))
   derive(peer, {
     from: allCards(peer),
     fromGroups: allBoards(peer),
@@ -47,7 +49,7 @@ export function serveRules(peer: Peer, sharing: Sharing): void {
   })
 }
 
-export function actionsFor(peer: Peer, sharing: Sharing) {
+export function actionsFor(peer: Peer, renew: Renew) {
   const next = (key: string) => agree<number>(peer, key, (last = 0) => last + 1)
   const isMember = async (board: string, { user, strict }: Deciding): Promise<boolean> => {
     const { value } = await allBoards(peer).get(board, strict)
@@ -81,7 +83,7 @@ export function actionsFor(peer: Peer, sharing: Sharing) {
       },
       async apply({ id, name }, applying) {
         await write(id, { name, owner: applying.user, shares: [] }, applying)
-        await sharing.endTickets(applying.user)
+        await renew(applying.user)
       }
     }),
 
@@ -98,7 +100,7 @@ export function actionsFor(peer: Peer, sharing: Sharing) {
       },
       async apply({ id, member, board }, applying) {
         await write(id, board, applying)
-        await sharing.endTickets(member)
+        await renew(member)
       }
     }),
 

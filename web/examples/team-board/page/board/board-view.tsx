@@ -7,7 +7,7 @@
 import { useEntries } from 'dynamesh/react'
 import { lazy, Suspense, useDeferredValue, useMemo, useState } from 'react'
 import { allCards, membersOf, type Board } from '../../model.ts'
-import { useDevice } from '../state/device.ts'
+import { useBoardSession } from '../state/session.ts'
 import { wordsOf } from '../state/problem.ts'
 import { Columns } from './columns.tsx'
 import { Sharing } from './sharing.tsx'
@@ -26,7 +26,7 @@ export function BoardView({
   board: Board
   openCard: string | undefined
 }) {
-  const { peer } = useDevice()
+  const { peer } = useBoardSession()
   const cards = useMemo(() => allCards(peer).in(id), [peer, id])
   const { entries, isKnown, from, error } = useEntries(cards)
   // React makes a deferred draw in slices, and the first one has to sort all cards.

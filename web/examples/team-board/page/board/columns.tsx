@@ -8,7 +8,7 @@ import type { DataTypeCollection, Entry } from 'dynamesh'
 import { inColumns, move, placeFor, type Destination } from 'dynamesh/order'
 import { useEffect, useState, type KeyboardEvent } from 'react'
 import { columns, newId, type Card } from '../../model.ts'
-import { useDevice } from '../state/device.ts'
+import { useBoardSession } from '../state/session.ts'
 import { attempt } from '../state/problem.ts'
 import { Column } from './column.tsx'
 import { destinationOfKey } from './key-moves.ts'
@@ -22,7 +22,7 @@ interface ColumnsProps {
 }
 
 export function Columns({ board, cards, entries, search }: ColumnsProps) {
-  const { actions } = useDevice()
+  const { actions } = useBoardSession()
   const sought = search.trim().toLowerCase()
   const found =
     sought === ''

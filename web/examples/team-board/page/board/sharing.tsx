@@ -9,11 +9,11 @@ import { accounts } from '../../accounts.ts'
 import { membersOf, type Board } from '../../model.ts'
 import { Avatar } from '../parts/avatar.tsx'
 import { Dialog } from '../parts/dialog.tsx'
-import { useDevice } from '../state/device.ts'
+import { useBoardSession } from '../state/session.ts'
 import { attempt } from '../state/problem.ts'
 
 export function Sharing({ id, board }: { id: string; board: Board }) {
-  const { user, actions } = useDevice()
+  const { user, actions } = useBoardSession()
   const { name, owner } = board
   const [isOpen, setOpen] = useState(false)
   const members = new Set(membersOf(board))

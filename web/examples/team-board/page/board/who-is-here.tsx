@@ -6,10 +6,10 @@
 import { usePresence } from 'dynamesh/react'
 import { roomOf } from '../../model.ts'
 import { Avatar } from '../parts/avatar.tsx'
-import { useDevice } from '../state/device.ts'
+import { useBoardSession } from '../state/session.ts'
 
 export function WhoIsHere({ board }: { board: string }) {
-  const { peer, user } = useDevice()
+  const { peer, user } = useBoardSession()
   const visitors = usePresence(peer, roomOf(board), { name: user })
   return (
     <div className='who-is-here' role='group' aria-label='Here now'>

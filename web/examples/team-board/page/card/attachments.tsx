@@ -8,16 +8,15 @@ import { useFile } from 'dynamesh/files/react'
 import { useEntries } from 'dynamesh/react'
 import { attachmentsOf, fileGroupOf } from '../../attachments.ts'
 import { newId } from '../../model.ts'
-import { useDevice } from '../state/device.ts'
-import { filesOf, useFiles } from '../state/files.ts'
+import { useBoardSession } from '../state/session.ts'
 import { attempt } from '../state/problem.ts'
 
 export function Attachments({ board, card }: { board: string; card: string }) {
-  const device = useDevice()
-  const attachments = attachmentsOf(device.peer, board, card)
+  const { peer, files } = useBoardSession()
+  const attachments = attachmentsOf(peer, board, card)
   const { entries } = useEntries(attachments)
   const attach = async (chosen: File): Promise<void> => {
-    const file = await (await filesOf(device)).add(fileGroupOf(board), chosen)
+    const file = await files.add(fileGroupOf(board), chosen)
     await attachments.put(newId(), { name: chosen.name, file })
   }
   return (
@@ -51,7 +50,7 @@ export function Attachments({ board, card }: { board: string; card: string }) {
 }
 
 function Attachment({ name, file }: { name: string; file: FileReference }) {
-  const { url, blob, state } = useFile(useFiles(), file)
+  const { url, blob, state } = useFile(useBoardSession().files, file)
   if (url === undefined) return <span className='soft'>{`${name}: ${state}`}</span>
   return (
     <a href={url} download={name}>

@@ -11,7 +11,7 @@ import { accountOf } from '../../accounts.ts'
 import { attachmentsOf } from '../../attachments.ts'
 import { columns, descriptionOf, labels, type Card } from '../../model.ts'
 import { Dialog } from '../parts/dialog.tsx'
-import { useDevice } from '../state/device.ts'
+import { useBoardSession } from '../state/session.ts'
 import { attempt, isNotKnownYet } from '../state/problem.ts'
 import { goTo } from '../state/route.ts'
 import { Attachments } from './attachments.tsx'
@@ -35,7 +35,7 @@ export function CardDialog({
   entries,
   card: { id, value }
 }: CardDialogProps) {
-  const { peer, actions } = useDevice()
+  const { peer, actions } = useBoardSession()
   const edit = (change: Partial<Card>) =>
     attempt(cards.update(id, old => old && { ...old, ...change }))
   const remove = (): void => {

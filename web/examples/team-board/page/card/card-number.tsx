@@ -5,11 +5,11 @@
  */
 import { useActions, useEntry } from 'dynamesh/react'
 import { numbersOf } from '../../model.ts'
-import { useDevice } from '../state/device.ts'
+import { useBoardSession } from '../state/session.ts'
 import { attempt } from '../state/problem.ts'
 
 export function CardNumber({ board, card }: { board: string; card: string }) {
-  const { peer, actions } = useDevice()
+  const { peer, actions } = useBoardSession()
   const { value: number, isKnown } = useEntry(numbersOf(peer, board), card)
   const { waiting } = useActions(actions)
   if (number !== undefined) return <p className='soft'>Card {number}</p>

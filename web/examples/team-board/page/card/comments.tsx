@@ -10,13 +10,13 @@ import { accountOf } from '../../accounts.ts'
 import { commentsOf, newId } from '../../model.ts'
 import { Ask } from '../parts/ask.tsx'
 import { Avatar } from '../parts/avatar.tsx'
-import { useDevice } from '../state/device.ts'
+import { useBoardSession } from '../state/session.ts'
 import { attempt } from '../state/problem.ts'
 
 const pageSize = 5
 
 export function Comments({ board, card }: { board: string; card: string }) {
-  const { peer, user, actions } = useDevice()
+  const { peer, user, actions } = useBoardSession()
   const comments = commentsOf(peer, board, card)
   const [limit, setLimit] = useState(pageSize)
   const { entries, next, isKnown, isWhole } = useEntries(comments, { reverse: true, limit })

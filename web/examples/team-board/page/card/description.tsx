@@ -11,10 +11,10 @@ import { useEffect, useRef } from 'react'
 import { yCollab, yUndoManagerKeymap } from 'y-codemirror.next'
 import { accountOf, type Account } from '../../accounts.ts'
 import { descriptionOf } from '../../model.ts'
-import { useDevice } from '../state/device.ts'
+import { useBoardSession } from '../state/session.ts'
 
 export function Description({ board, card }: { board: string; card: string }) {
-  const { peer, user } = useDevice()
+  const { peer, user } = useBoardSession()
   const { name, color } = accountOf(user) as Account
   const { doc, awareness, isLoaded, error } = useDoc(peer, descriptionOf(board, card), {
     user: { name, color, colorLight: `${color}33` }

@@ -7,9 +7,14 @@ import { accounts } from '../../accounts.ts'
 import { Avatar } from '../parts/avatar.tsx'
 import { Problem } from '../parts/problem.tsx'
 import { attempt, setProblem } from '../state/problem.ts'
-import { logIn } from '../state/session.ts'
+import { ask } from '../state/session.ts'
 
-export function Login({ hasEnded }: { hasEnded: boolean }) {
+export function Login({ hasEnded, onLogin }: { hasEnded: boolean; onLogin: () => Promise<void> }) {
+  const logIn = async (user: string): Promise<void> => {
+    await ask('PUT', `login/${user}`)
+    setProblem(undefined)
+    await onLogin()
+  }
   return (
     <main className='login'>
       <h1 className='brand'>Team board</h1>
@@ -20,11 +25,7 @@ export function Login({ hasEnded }: { hasEnded: boolean }) {
       </p>
       <Problem />
       {accounts.map(({ id, name }) => (
-        <button
-          key={id}
-          aria-label={`Log in as ${name}`}
-          onClick={() => attempt(logIn(id).then(() => setProblem(undefined)))}
-        >
+        <button key={id} aria-label={`Log in as ${name}`} onClick={() => attempt(logIn(id))}>
           <Avatar user={id} /> {name}
         </button>
       ))}

@@ -8,13 +8,13 @@ import { useEntries } from 'dynamesh/react'
 import { useState } from 'react'
 import { allMyCards, type Board } from '../../model.ts'
 import { Label } from '../parts/label.tsx'
-import { useDevice } from '../state/device.ts'
+import { useBoardSession } from '../state/session.ts'
 import { linkTo } from '../state/route.ts'
 
 const pageSize = 50
 
 export function MyCards({ boards }: { boards: readonly Entry<Board>[] }) {
-  const { peer, user } = useDevice()
+  const { peer, user } = useBoardSession()
   const { entries, isKnown } = useEntries(allMyCards(peer).in(user))
   const cards = entries.toSorted((a, b) => (a.value.title < b.value.title ? -1 : 1))
   const [shown, setShown] = useState(pageSize)

@@ -7,7 +7,7 @@ import type { Entry } from 'dynamesh'
 import { useActions } from 'dynamesh/react'
 import { newId, type Board } from '../../model.ts'
 import { Ask } from '../parts/ask.tsx'
-import { useDevice } from '../state/device.ts'
+import { useBoardSession } from '../state/session.ts'
 import { attempt } from '../state/problem.ts'
 import { goTo, linkTo, myCards } from '../state/route.ts'
 
@@ -18,7 +18,7 @@ export function Navigation({
   boards: readonly Entry<Board>[]
   open: string | undefined
 }) {
-  const { peer, actions } = useDevice()
+  const { peer, actions } = useBoardSession()
   const coming = useActions(actions).waiting.flatMap(({ name, input }) =>
     name === 'createBoard' && !boards.some(({ id }) => id === input.id) ? input : []
   )

@@ -6,9 +6,8 @@
 import type { SyncState } from 'dynamesh'
 import { useSyncState } from 'dynamesh/react'
 import { Avatar } from '../parts/avatar.tsx'
-import { useDevice } from '../state/device.ts'
+import { useBoardSession } from '../state/session.ts'
 import { attempt } from '../state/problem.ts'
-import { logOut } from '../state/session.ts'
 
 const words: Record<SyncState, string> = {
   saving: 'Saving…',
@@ -19,16 +18,16 @@ const words: Record<SyncState, string> = {
 }
 
 export function TopBar() {
-  const { peer, user, actions } = useDevice()
-  const sync = useSyncState(actions)
+  const session = useBoardSession()
+  const sync = useSyncState(session)
   return (
     <header className='top-bar'>
       <p className='brand'>Team board</p>
       <output className='pill' data-sync={sync} aria-label='Sync state' aria-live='off'>
         {sync && words[sync]}
       </output>
-      <Avatar user={user} />
-      <button className='quiet' onClick={() => attempt(logOut(user, peer))}>
+      <Avatar user={session.user} />
+      <button className='quiet' onClick={() => attempt(session.signOut())}>
         Log out
       </button>
     </header>

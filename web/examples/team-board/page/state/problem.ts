@@ -18,6 +18,8 @@ export function attempt(work: Promise<unknown>): void {
  */
 export function wordsOf(error: unknown): string {
   if (isNotKnownYet(error)) return 'You are offline, and this is not on your device yet.'
+  if (isStoreError(error) && error.code === 'ERR_UNSENT_WRITES')
+    return 'Some of your work is not on the server. Logging out would lose it.'
   return error instanceof Error ? error.message : String(error)
 }
 

@@ -1,0 +1,127 @@
+/** Follows `docs/guides/sessions.md`: its app runs with Better Auth, in Chromium, in two tabs. */
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { Browser, Page } from 'playwright'
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { freePorts } from '../../src/cli/start/listen.ts'
+import { Shell, stepsOf } from '../setup/followed-page.ts'
+import { startBrowser } from '../setup/launch.ts'
+import { projectFolder } from '../setup/project.ts'
+import { poll } from '../setup/scrape.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'dynamesh-sessions-'))
+const [site, tcp, ws] = await freePorts('127.0.0.1', 3)
+const url = `http://localhost:${site}`
+let server: Shell | undefined
+let browser: Browser
+let first: Page
+let second: Page
+
+const sees = (page: Page, text: string) => page.getByText(text).waitFor()
+const databases = () => first.evaluate(async () => (await indexedDB.databases()).length)
+
+async function logIn(name: string): Promise<void> {
+  await first.getByLabel('Email').fill(`${name}@example.com`)
+  await first.getByLabel('Password').fill(`the password of ${name}`)
+  await first.getByRole('button', { name: 'Log in or sign up' }).click()
+  await sees(first, 'on the server')
+}
+
+async function note(page: Page, text: string): Promise<void> {
+  await page.getByLabel('New note').fill(text)
+  await page.getByLabel('New note').press('Enter')
+}
+
+/** The app as `npm install` would leave it, with the packages of this checkout. */
+function install(): void {
+  const [from, to] = [join(projectFolder, 'node_modules'), join(folder, 'node_modules')]
+  mkdirSync(join(to, '.bin'), { recursive: true })
+  for (const name of readdirSync(from).filter(each => !each.startsWith('.')))
+    symlinkSync(join(from, name), join(to, name))
+  symlinkSync(projectFolder, join(to, 'dynamesh'))
+  symlinkSync(join(from, 'vite/bin/vite.js'), join(to, '.bin/vite'))
+  const command = `#!/bin/sh\nexec node "${join(projectFolder, 'dist/cli/main.js')}" "$@"\n`
+  writeFileSync(join(to, '.bin/dynamesh'), command, { mode: 0o755 })
+  writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
+}
+
+beforeAll(async () => {
+  install()
+  let commands = ''
+  for (const { file, text } of stepsOf('docs/guides/sessions.md')) {
+    const withPorts = text
+      .replace('dynamesh start', `dynamesh start --port ${tcp} --ws-port ${ws}`)
+      .replace(/\b(3000|4302)\b/g, port => String(port === '3000' ? site : ws))
+    if (file === '') commands = withPorts
+    else writeFileSync(join(folder, file), withPorts)
+  }
+  const started = (server = new Shell(folder, commands))
+  await poll('the app server', () => started.hasPrinted(`Open ${url}`), 300_000)
+  browser = await startBrowser()
+  const context = await browser.newContext()
+  context.setDefaultTimeout(90_000)
+  ;[first, second] = [await context.newPage(), await context.newPage()]
+  for (const page of [first, second]) await page.goto(url)
+}, 400_000)
+
+afterEach(({ task }) => {
+  if (task.result?.state === 'fail') console.log(server?.output)
+})
+
+afterAll(async () => {
+  await Promise.all([browser?.close(), server?.stop('SIGKILL')])
+  rmSync(folder, { recursive: true, force: true })
+})
+
+test('a login in one tab opens the app in both', async () => {
+  await second.getByLabel('Email').waitFor()
+  await logIn('ada')
+  await note(second, 'See the doctor')
+  await sees(first, 'See the doctor')
+  await sees(second, 'on the server')
+})
+
+test('without the app server, the app opens as the last user', async () => {
+  await first.route('**/api/**', route => route.fulfill({ body: '<h1>Hotel login</h1>' }))
+  await first.reload()
+  await sees(first, 'See the doctor')
+  await first.unrouteAll()
+})
+
+test('a login that has ended shuts all tabs, also when the app server is away again', async () => {
+  await first.context().clearCookies()
+  await first.reload()
+  for (const page of [first, second]) await page.getByLabel('Email').waitFor()
+  await first.route('**/api/**', route => route.abort())
+  await first.reload()
+  await sees(first, 'The app server cannot be reached')
+  await first.unrouteAll()
+  await first.getByLabel('Email').waitFor()
+  expect(await second.getByText('See the doctor').count()).toBe(0)
+})
+
+test('another user sees other notes, and a sign-out deletes only the data of that user', async () => {
+  const ofAda = await databases()
+  await logIn('ben')
+  await note(first, 'Buy tea')
+  await sees(second, 'Buy tea')
+  expect(await first.getByText('See the doctor').count()).toBe(0)
+  await second.getByRole('button', { name: 'Sign out' }).click()
+  for (const page of [first, second]) await page.getByLabel('Email').waitFor()
+  await expect.poll(async () => (await first.request.get(`${url}/api/mesh`)).status()).toBe(401)
+  expect(await databases()).toBe(ofAda)
+  await logIn('ada')
+  await sees(second, 'See the doctor')
+})
+
+test('a sign-out whose logOut fails keeps the app shut, until it has succeeded', async () => {
+  await first.context().route('**/api/auth/sign-out', route => route.fulfill({ status: 502 }))
+  await first.getByRole('button', { name: 'Sign out' }).click()
+  await sees(first, 'Signed out.')
+  await first.reload()
+  for (const page of [first, second]) await sees(page, 'Signed out.')
+  await first.context().unrouteAll()
+  for (const page of [first, second]) await page.getByLabel('Email').waitFor()
+  expect((await first.request.get(`${url}/api/mesh`)).status()).toBe(401)
+})

@@ -1,0 +1,115 @@
+/** The handler of a session, with a real server and real devices. */
+import { expect, onTestFinished, test } from 'vitest'
+import {
+  authorityOf,
+  createKey,
+  createPeer,
+  issueTicket,
+  type Peer,
+  type TicketGrant
+} from '../../../src/entry/nodejs.ts'
+import { sessionHandler, type SessionHandlerOptions } from '../../../src/entry/session-server.ts'
+import { errorOf, nextEvent } from '../../setup/peers.ts'
+import { patienceMs } from '../../setup/patience.ts'
+
+const board: TicketGrant[] = [{ prefix: 'board', read: true, write: true }]
+const post = (user: string) => ({ method: 'POST', headers: { 'dynamesh-user': user } })
+
+async function site() {
+  const key = createKey()
+  const common = { cluster: 'shop', authority: authorityOf(key), storage: 'memory', partitions: 64 }
+  const start = async (options: object): Promise<Peer> => {
+    const peer = await createPeer({ ...common, timeoutMs: patienceMs, ...options })
+    onTestFinished(() => peer.stop())
+    return peer
+  }
+  const peer = await start({
+    durable: true,
+    listen: ['/ip4/127.0.0.1/tcp/0'],
+    ticket: ({ peerId }: Peer) => issueTicket(key, { cluster: 'shop', peerId, role: 'operator' })
+  })
+  const handlerWith = (
+    login: SessionHandlerOptions['login'],
+    onError = (_error: unknown) => {}
+  ) => {
+    const handle = sessionHandler({ peer, key, path: '/api/mesh', login, onError })
+    const ask = (route: string, init?: RequestInit) =>
+      handle(new Request(`http://app.test/api/mesh${route}`, init))
+    const device = (user: string) =>
+      start({
+        durable: false,
+        join: peer.status().addresses,
+        ticket: async ({ peerId }: Peer) =>
+          ((await (await ask(`/tickets/${peerId}`, post(user))).json()) as { ticket: string })
+            .ticket
+      })
+    return { handle, ask, device }
+  }
+  return { key, peer, handlerWith }
+}
+
+test("another app server renews the tickets of all of a user's devices", async () => {
+  const { handlerWith } = await site()
+  let grants = board
+  const login = async () => ({ user: 'ben', grants })
+  const [one, other] = [handlerWith(login), handlerWith(login)]
+  const devices = [await one.device('ben'), await one.device('ben')]
+  for (const device of devices) await device.put('board', null, 'card')
+  grants = []
+  const renewed = devices.map(device => nextEvent(device, 'ticket:renewed'))
+  await other.handle.renew('ben')
+  await Promise.all(renewed)
+  for (const device of devices)
+    expect(await errorOf(() => device.get('board'))).toMatchObject({ code: 'ERR_FORBIDDEN' })
+})
+
+test('a ticket does not have grants that were taken away while it was signed', async () => {
+  const { handlerWith } = await site()
+  let calls = 0
+  const device = await handlerWith(() => ({
+    user: 'ben',
+    grants: calls++ === 0 ? board : []
+  })).device('ben')
+  expect(await errorOf(() => device.get('board'))).toMatchObject({ code: 'ERR_FORBIDDEN' })
+})
+
+test('it names the user, and refuses nobody, another user and another site', async () => {
+  const { key, peer, handlerWith } = await site()
+  const { handle, ask } = handlerWith(() => ({ user: 'zoë', grants: board }))
+  const account = await ask('')
+  expect([await account.json(), account.headers.get('cache-control')]).toEqual([
+    { user: 'zoë', authority: authorityOf(key) },
+    'no-store'
+  ])
+  const [route, own] = [`/tickets/${peer.peerId}`, post('zo%C3%AB')]
+  const answers = await Promise.all([
+    ask(route, own),
+    handlerWith(() => undefined).ask(route, own),
+    ask(route, post('ada')),
+    ask(route, { ...own, headers: { ...own.headers, origin: 'https://other.example' } }),
+    ask(route, { method: 'POST' }),
+    ask('/tickets/any', own),
+    ask(route),
+    ask('/other')
+  ])
+  expect(answers.map(({ status }) => status)).toEqual([200, 401, 401, 403, 400, 400, 405, 404])
+  const ofFiles = (init: RequestInit) => handle.login(new Request('http://app.test/files', init))
+  expect([await ofFiles(post('ada')), (await ofFiles(own))?.user]).toEqual([undefined, 'zoë'])
+})
+
+test('a login that throws is told to the server, and is no end of the login', async () => {
+  const { handlerWith } = await site()
+  const told = Promise.withResolvers<unknown>()
+  const { ask } = handlerWith(() => Promise.reject(new Error('password=secret')), told.resolve)
+  const answer = await ask('')
+  expect([answer.status, (await answer.text()).includes('secret')]).toEqual([500, false])
+  expect(await told.promise).toMatchObject({ cause: { message: 'password=secret' } })
+})
+
+test('bad options and a bad user are refused', async () => {
+  const { key, peer, handlerWith } = await site()
+  const login = () => undefined
+  expect(() => sessionHandler({ key, login } as never)).toThrow(/peer must be/)
+  expect(() => sessionHandler({ peer, key: 'no key', login })).toThrow(/not the key/)
+  await expect(handlerWith(login).handle.renew('')).rejects.toMatchObject({ code: 'ERR_OPTIONS' })
+})

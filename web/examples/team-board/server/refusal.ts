@@ -1,9 +1,0 @@
-/** An error that the user is told, with its HTTP status. */
-export class Refusal extends Error {
-  readonly status: number
-
-  constructor(status: number, message: string) {
-    super(message)
-    this.status = status
-  }
-}
