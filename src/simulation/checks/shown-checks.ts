@@ -2,13 +2,15 @@
  * Checks that a peer can serve, with R=1, every key that it has shown before, even while cut off.
  *
  * Applies only without disk faults, and within one run: a key shown just before a crash need not be
- * on disk.
+ * on disk. A peer whose disk is unmounted begins a new run, although its process goes on.
  */
 import type { PeerId } from '../../core/identifiers.ts'
+import { isDeleted } from '../../core/versions/record.ts'
 import type { ProtocolEvent } from '../../protocol/machine/effect.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { FaultKind } from '../faults/fault-kinds.ts'
 import type { RunProfile } from '../run/run-profile.ts'
+import { keyText } from '../run/trace.ts'
 import type { AskedCall, GetAnswer } from '../run/client-call.ts'
 
 /** Faults that can make a running peer lose or distrust its kept copies. */
@@ -23,10 +25,14 @@ const harmful: readonly FaultKind[] = [
 const askAfterMs = 1500
 
 export class ShownChecks {
+  /** How often a peer was cut off, and did not know a deleted key that it had handed over. */
+  excused = 0
   readonly #cluster: Cluster
   readonly #found: (problem: string) => void
-  /** For each peer, the keys that it has shown, and the start of the run in which it did. */
-  readonly #shown = new Map<PeerId, Map<string, number | undefined>>()
+  /** For each peer, the keys that it has shown, and the run in which it did. */
+  readonly #shown = new Map<PeerId, Map<string, object | undefined>>()
+  /** By peer and key, the copies that are tombstones, and whether the peer still has them. */
+  readonly #tombstones = new Map<string, 'held' | 'handed over'>()
 
   constructor(cluster: Cluster, found: (problem: string) => void) {
     this.#cluster = cluster
@@ -42,22 +48,28 @@ export class ShownChecks {
 
   /** A caller's get ended. */
   got({ peer, key, quorum, sloppy }: AskedCall, { status }: GetAnswer): void {
-    const { startedAtMs } = this.#cluster.peer(peer)
-    const shown = this.#shown.get(peer) ?? new Map<string, number | undefined>()
+    const { ringPeer: run } = this.#cluster.peer(peer)
+    const shown = this.#shown.get(peer) ?? new Map<string, object | undefined>()
     this.#shown.set(peer, shown)
-    if (status === 'ok') shown.set(key, startedAtMs)
-    else if (
-      status === 'quorum' &&
-      quorum === 1 &&
-      sloppy &&
-      startedAtMs !== undefined &&
-      shown.get(key) === startedAtMs
-    )
-      this.#found(`${peer} has shown ${key}, and does not know it any more`)
+    const isHandedOver = this.#tombstones.get(`${peer} ${key}`) === 'handed over'
+    if (status === 'ok') {
+      shown.set(key, run)
+      if (isHandedOver) this.#tombstones.delete(`${peer} ${key}`)
+    }
+    if (status !== 'quorum' || quorum !== 1 || !sloppy) return
+    if (run === undefined || shown.get(key) !== run) return
+    if (isHandedOver) this.excused += 1
+    else this.#found(`${peer} has shown ${key}, and does not know it any more`)
   }
 
   /** A peer reports an event. */
   reported(peer: PeerId, event: ProtocolEvent): void {
+    if (event.type === 'key-changed' || event.type === 'key-dropped') {
+      const copy = `${peer} ${keyText(event.key)}`
+      if (event.type === 'key-changed' && isDeleted(event.record)) this.#tombstones.set(copy, 'held')
+      else if (event.type === 'key-changed') this.#tombstones.delete(copy)
+      else if (this.#tombstones.has(copy)) this.#tombstones.set(copy, 'handed over')
+    }
     if (event.type !== 'reachability' || !this.#isAlone(peer)) return
     this.#cluster.time.after(askAfterMs, () => {
       const keys = this.#isAlone(peer) ? [...(this.#shown.get(peer)?.keys() ?? [])] : []

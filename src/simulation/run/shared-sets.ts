@@ -40,11 +40,14 @@ export interface SharedSetProfile {
 }
 
 export class SharedSet {
+  /** How often a watch took back an element that was never acknowledged, and that no owner had. */
+  excused = 0
   readonly #cluster: Cluster
   readonly #random: Prng
   readonly #profile: SharedSetProfile
   readonly #found: (problem: string) => void
   readonly #added = new Set<string>()
+  readonly #acknowledged = new Set<string>()
   readonly #refused = new Set<string>()
   readonly #listed: string[] = []
   /** The peer through which the call of an element was made, if it was rejected. */
@@ -53,6 +56,8 @@ export class SharedSet {
   readonly #lostSights: {
     readonly peer: PeerId
     readonly missing: Elements
+    /** Those of them that no owner had then. */
+    readonly atNoOwner: Elements
     readonly atMs: number
   }[] = []
   /** The wall clock of each peer when an element was added. */
@@ -95,8 +100,12 @@ export class SharedSet {
 
   /** Checks what all owners hold in the end. */
   finalState(): void {
-    for (const { peer, missing, atMs } of this.#lostSights) {
-      const lost = missing.filter(element => this.#rejectedAt.get(element) !== peer)
+    for (const { peer, missing, atNoOwner, atMs } of this.#lostSights) {
+      const taken = missing.filter(element => this.#rejectedAt.get(element) !== peer)
+      const lost = taken.filter(
+        element => this.#acknowledged.has(element) || !atNoOwner.includes(element)
+      )
+      this.excused += taken.length - lost.length
       if (lost.length > 0)
         this.#found(
           `who watches ${name}:${id} at ${peer} lost sight of ${lost.join()} at ` +
@@ -137,6 +146,7 @@ export class SharedSet {
     if (this.#begun % listedEvery === 0) void this.#list(peer, element)
     try {
       const result = await this.#cluster.peer(peer).call(asked => addToSet(asked, element))
+      if (result !== undefined) this.#acknowledged.add(element)
       if (result !== undefined && result.acknowledged.length >= this.#profile.copiesMin)
         this.#added.add(element)
     } catch (error) {
@@ -151,7 +161,9 @@ export class SharedSet {
     this.#open += 1
     this.#listed.push(`${name}/${element}`)
     try {
-      await this.#cluster.peer(peer).call(asked => asked.put([name, element], null, '[]'))
+      const put = (asked: Peer): Promise<PutResult> => asked.put([name, element], null, '[]')
+      if ((await this.#cluster.peer(peer).call(put)) !== undefined)
+        this.#acknowledged.add(shownItem(element))
     } catch (error) {
       if (!isStoreError(error)) throw error
       this.#noteRejection(peer, shownItem(element), error)
@@ -192,7 +204,7 @@ export class SharedSet {
           const isOnlyOwner = (): boolean =>
             asked.members().every(({ peerId, status }) => peerId === peer || status === 'evicted')
           if (missing.length > 0 && !(this.#cluster.peers.length > 1 && isOnlyOwner()))
-            this.#lostSights.push({ peer, missing, atMs: this.#cluster.time.nowMs })
+            this.#lostSight(peer, missing)
           shown = { value, from }
           if (this.isDone) return
         }
@@ -202,6 +214,17 @@ export class SharedSet {
       if (!isStoreError(error)) throw error
     }
     if (!this.isDone) this.#watchSoon(watch)
+  }
+
+  #lostSight(peer: PeerId, missing: Elements): void {
+    const cluster = this.#cluster
+    const atOwners = (key: string): readonly string[] =>
+      cluster.owners(key, peer).flatMap(owner => cluster.copyValues(owner, key))
+    const inSet = atOwners(`${name}:${id}`).flatMap(text => JSON.parse(text) as Elements)
+    const listed = this.#listed.filter(key => atOwners(key).length > 0)
+    const held = new Set([...inSet, ...listed.map(key => shownItem(key.slice(name.length + 1)))])
+    const atNoOwner = missing.filter(element => !held.has(element))
+    this.#lostSights.push({ peer, missing, atNoOwner, atMs: cluster.time.nowMs })
   }
 
   /** A watch goes by its peer's wall clock, which may jump. */

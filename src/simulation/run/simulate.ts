@@ -32,6 +32,7 @@ import { drawRun, type RunProfile } from './run-profile.ts'
 import { SafetyChecks } from '../checks/safety-checks.ts'
 import { ShownChecks } from '../checks/shown-checks.ts'
 import { SharedSet } from './shared-sets.ts'
+import { excusedPrefix } from './totals.ts'
 import { list, Workload } from './workload.ts'
 import { simulateDevices } from '../devices/device-run.ts'
 import { isLie, isOfDevices, isOfTabs } from '../faults/fault-kinds.ts'
@@ -227,6 +228,16 @@ class Simulation {
     this.#set.finalState()
   }
 
+  #excuses(): Record<string, number> {
+    const counts = [
+      ['a peer hands a deleted key over, and is then cut off', this.#shown?.excused ?? 0],
+      ['a write reaches no owner, and its only holder goes', this.#set.excused]
+    ] as const
+    return Object.fromEntries(
+      counts.filter(([, count]) => count > 0).map(([story, count]) => [excusedPrefix + story, count])
+    )
+  }
+
   #createDeleteChecks(): DeleteChecks | undefined {
     const { tombstoneGraceMs } = this.#profile
     if (tombstoneGraceMs === tombstoneGraceMsDefault) return undefined
@@ -369,6 +380,7 @@ class Simulation {
         outcomes: {
           ...this.#workload.statistics,
           ...this.#feeds.counts,
+          ...this.#excuses(),
           'update ok': this.#set.added
         },
         events: this.#cluster.time.happened,
