@@ -2,11 +2,11 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { Browser, Page } from 'playwright'
+import { chromium, type Browser, type Page } from 'playwright'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { freePorts } from '../../src/cli/start/listen.ts'
 import { Shell, stepsOf } from '../setup/followed-page.ts'
-import { startBrowser } from '../setup/launch.ts'
+import { launchOptions } from '../setup/launch.ts'
 import { projectFolder } from '../setup/project.ts'
 import { poll } from '../setup/scrape.ts'
 
@@ -58,7 +58,8 @@ beforeAll(async () => {
   }
   const started = (server = new Shell(folder, commands))
   await poll('the app server', () => started.hasPrinted(`Open ${url}`), 300_000)
-  browser = await startBrowser()
+  // `page.route` needs the traffic that `startBrowser` ignores.
+  browser = await chromium.launch(launchOptions())
   const context = await browser.newContext()
   context.setDefaultTimeout(90_000)
   ;[first, second] = [await context.newPage(), await context.newPage()]

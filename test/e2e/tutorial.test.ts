@@ -253,6 +253,7 @@ test('signing out without the server asks first, and ends the login at the next 
 })
 
 test('a port that is taken ends the start, with what to do', long, async () => {
+  await server?.stop()
   const holder = createServer().listen(devPort, 'localhost')
   onTestFinished(() => void holder.close())
   await once(holder, 'listening')
