@@ -66,7 +66,8 @@ export class ShownChecks {
   reported(peer: PeerId, event: ProtocolEvent): void {
     if (event.type === 'key-changed' || event.type === 'key-dropped') {
       const copy = `${peer} ${keyText(event.key)}`
-      if (event.type === 'key-changed' && isDeleted(event.record)) this.#tombstones.set(copy, 'held')
+      if (event.type === 'key-changed' && isDeleted(event.record))
+        this.#tombstones.set(copy, 'held')
       else if (event.type === 'key-changed') this.#tombstones.delete(copy)
       else if (this.#tombstones.has(copy)) this.#tombstones.set(copy, 'handed over')
     }

@@ -234,7 +234,9 @@ class Simulation {
       ['a write reaches no owner, and its only holder goes', this.#set.excused]
     ] as const
     return Object.fromEntries(
-      counts.filter(([, count]) => count > 0).map(([story, count]) => [excusedPrefix + story, count])
+      counts
+        .filter(([, count]) => count > 0)
+        .map(([story, count]) => [excusedPrefix + story, count])
     )
   }
 
