@@ -35,6 +35,7 @@ const commands: ReadonlyMap<string, () => Promise<Command>> = new Map([
   ['leave', async () => (await import('./commands/leave.ts')).leaveCommand],
   ['evict', async () => (await import('./commands/evict.ts')).evictCommand],
   ['revoke', async () => (await import('./commands/revoke.ts')).revokeCommand],
+  ['actions', async () => (await import('./commands/actions.ts')).actionsCommand],
   ['backup', async () => (await import('./commands/backup.ts')).backupCommand],
   ['restore', async () => (await import('./commands/restore.ts')).restoreCommand],
   ['repair', async () => (await import('./commands/repair.ts')).repairCommand],

@@ -256,6 +256,11 @@ export interface ErrorTable {
    */
   ERR_UNSENT_WRITES: 'QuorumError'
   /**
+   * An action keeps failing at the back ends, and the later actions of its device wait for it.
+   * @remedy `dynamesh actions` shows its last error. Mend the cause, or abandon the action.
+   */
+  ERR_ACTION_STUCK: 'QuorumError'
+  /**
    * The browser has no IndexedDB or no Web Locks, or denies them to this page.
    * @remedy Allow site data, or pass `storage: 'memory'` to run without keeping data.
    */

@@ -65,6 +65,7 @@ const CODES: {
   ERR_BACKUP_CORRUPT: ['CorruptionError', false],
   ERR_BACKUP_STALE: ['InvalidArgumentError', false],
   ERR_UNSENT_WRITES: ['QuorumError', true],
+  ERR_ACTION_STUCK: ['QuorumError', true],
   ERR_IDB_UNAVAILABLE: ['StorageError', false],
   ERR_IDB_CONNECTION_LOST: ['StorageError', true],
   ERR_WIRE_FRAME_TOO_LARGE: ['ProtocolError', false],

@@ -129,8 +129,13 @@ export const actionsMax = 1000
  * action with `ERR_VALUE_TOO_LARGE`. A plan may have twice as many.
  */
 export const actionsBytesMax: number = 256 * 1024
-/** Age of an action, in milliseconds. An older one is refused. Answers are kept twice as long. */
-export const actionAgeMsMax: number = 30 * 86_400_000
+/**
+ * How long the servers keep an answer after its device has seen it, and a decision or a step after
+ * the last attempt, in milliseconds.
+ */
+export const actionRecordMsMax: number = 60 * 86_400_000
+/** Bytes of the result of a step, as JSON. A larger one is reported, and counts as `undefined`. */
+export const stepBytesMax: number = 256 * 1024
 /** Time for one call of `decide` or `apply`, in milliseconds. A slower one counts as failed. */
 export const actionStepMsMax = 60_000
 /** Devices whose actions one back end runs at a time. The others wait for their turn. */

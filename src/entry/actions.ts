@@ -5,6 +5,7 @@
  */
 export { actionGrants, actionsOf, serveActions } from '../bindings/actions/calls.ts'
 export { defineAction, refuse } from '../bindings/actions/definition.ts'
+export { operateActions, type OperatedPeer } from '../bindings/actions/operator.ts'
 export type {
   ActionDefinition,
   ActionDefinitions,
@@ -17,10 +18,12 @@ export type {
   ActionFailure,
   Actions,
   ActionServer,
+  ActionsOperator,
   ActionsState,
   RefusalCode,
   RefusedAction,
   SendOptions,
   SentAction,
-  ServeOptions
+  ServeOptions,
+  StuckAction
 } from '../bindings/actions/types.ts'

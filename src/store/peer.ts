@@ -97,7 +97,7 @@ import { offlineState } from './mirror/offline-state.ts'
 import type { PlannedWrite, UpdateRound } from './requests/update.ts'
 import type { Live } from '../support/live.ts'
 import { isForgotten, unlessOrdinary, untilStopped, withReason } from './runtime/stop-reason.ts'
-import { beforeStop } from '../support/before-stop.ts'
+import { afterBindings } from '../support/before-stop.ts'
 import { kindOf } from '../support/text.ts'
 import { preparing } from './service/failing-early.ts'
 import type { Link } from './service/link.ts'
@@ -390,7 +390,8 @@ export class PublicPeer extends EventTarget implements Peer {
   leave(options?: Parameters<Peer['leave']>[0]): Promise<void> {
     return rejecting(() => {
       this.#link.mustRun()
-      return this.#link.call('leave', { signal: checkSignal('leave', options) })
+      const caller = { signal: checkSignal('leave', options) }
+      return afterBindings(this, this.#link.options, () => this.#link.call('leave', caller))
     })
   }
 
@@ -421,8 +422,7 @@ export class PublicPeer extends EventTarget implements Peer {
   }
 
   stop(): Promise<void> {
-    const stop = (): Promise<void> => this.#link.stop()
-    return beforeStop.get(this)?.(this.#link.options)?.then(stop) ?? stop()
+    return afterBindings(this, this.#link.options, () => this.#link.stop())
   }
 
   stopped(): Live<StoreError | undefined> {

@@ -12,6 +12,10 @@ export const actionsName = '@actions'
 export const inboxGroups: readonly string[] = Array.from({ length: 16 }, (_, at) => `inbox-${at}`)
 export const answersGroup = 'answers'
 export const begunList = '@actions:begun'
+export const stuckList = '@actions:stuck'
+/** While this key has a value, back ends begin nothing. The value says who has paused them. */
+export const pauseKey = '@actions:paused'
+export const pausedBy = { operator: 'operator', restore: 'restore' } as const
 
 const userBytesMax = 200
 
@@ -49,6 +53,8 @@ export const keptClaimsKey = (action: string): string => `@actions:kept:${action
 export const releaseKey = (action: string, claimHash: string): string =>
   `@actions:released:${action}:${claimHash}`
 export const crashNotesKey = (action: string): string => `@actions:deciding:${action}`
+export const stepKey = (action: string, stepHash: string): string =>
+  `@actions:step:${action}:${stepHash}`
 export const claimKey = (name: string): string => `@actions:claim:${name}`
 
 interface Grant {

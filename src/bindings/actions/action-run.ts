@@ -1,271 +1,247 @@
 /**
  * One attempt of one back end at one action: agree on the decision, apply it, and write the answer.
  * Any number of back ends may do that at once, and may be killed at any line.
+ *
+ * The agreed decision names its *runner*, the one back end that may call `apply`. Another one puts
+ * its own name there only when the runner has left the room, has overrun its time, or has given
+ * the action back.
  */
-import type { StandardSchemaV1 } from '@standard-schema/spec'
-import { toHex } from '../../core/bytes/bytes.ts'
-import { sha256 } from '../../core/bytes/hash.ts'
 import { StoreError } from '../../core/errors.ts'
-import { actionAgeMsMax, actionsBytesMax, actionStepMsMax } from '../../core/limits.ts'
+import { actionRecordMsMax, actionStepMsMax } from '../../core/limits.ts'
+import type { Context } from '../../store/api/keys.ts'
 import { answersList, decisionKey } from '../../support/action-keys.ts'
-import type { Surroundings } from '../../support/surroundings.ts'
-import { utf8 } from '../../support/text.ts'
-import { majorityOf, Proposer, type ProposerParts } from '../agree/paxos.ts'
-import { BegunCalls } from './begun-calls.ts'
-import { checkClaim, Claims, rightToRelease } from './claims.ts'
-import { CrashNotes, roundsWithoutNotes, unended } from './crash-notes.ts'
-import { Refusal, type ActionDefinition, type Applying, type Deciding } from './definition.ts'
+import { majorityOf, Proposer } from '../agree/paxos.ts'
+import {
+  factsOf,
+  inTime,
+  recordExpiry,
+  unknown,
+  type Attempt,
+  type History,
+  type RunParts,
+  type Sender
+} from './attempt.ts'
+import { Claims } from './claims.ts'
+import { decide } from './deciding.ts'
+import type { InboxValue } from './inbox-value.ts'
+import { Steps } from './steps.ts'
 import {
   anyJson,
-  bytesOf,
-  forgottenAtMs,
   refused,
-  sentAtMs,
-  unknownNoteId,
   type Accepted,
   type Decision,
+  type Runner,
   type StoredAction,
   type StoredAnswer
 } from './stored.ts'
+import { stuckAfterAttempts } from './stuck-actions.ts'
 import type { ActionFailure } from './types.ts'
 
-export interface RunParts extends ProposerParts {
-  readonly definitions: ReadonlyMap<string, ActionDefinition>
+export interface WrittenAnswer {
+  readonly answer: StoredAnswer
+  readonly context: Context
 }
 
-export interface Sender {
-  /** `user:peerId` */
-  readonly name: string
-  readonly user: string
-  readonly peerId: string
-}
-
-/** What the earlier attempts at an action have met. */
-export interface Attempts {
-  /** How often `decide` has thrown for a reason that will not pass. */
-  decideFailures: number
-  /** Since when this back end has met names that it does not know. */
-  unknownSinceMs: number | undefined
-  /** Since when it has found too many calls of `decide` that have not ended. */
-  unendedSinceMs: number | undefined
-}
-
-const decideAttemptsMax = 5
-/** The page of a new version may be there some minutes before its back end is. */
-const unknownWaitMs = 300_000
-const changedEntriesMax = 64
-const issuesMax = 5
-const failed = refused('failed', 'The server has failed at this. Nothing was changed.')
-
-export class ActionRun {
+export interface RunOptions {
+  readonly sender: Sender
   readonly action: StoredAction
-  /** What it is doing, or was doing when it threw. */
+  readonly inbox: InboxValue | undefined
+  readonly history: History
+  /** True if no back end seems to have begun the action. */
+  readonly isNew: boolean
+}
+
+/** The time of one `apply`, and that of the requests before and after it. */
+const runnerMsMax = 1.5 * actionStepMsMax
+const abandoned = refused(
+  'abandoned',
+  'This kept failing, and was given up. It may be partly done.'
+)
+
+/** The time for which this back end still leaves the action to the runner that it has met. */
+export function runnerLeftMs({ room, surroundings }: RunParts, { other }: History): number {
+  if (other === undefined) return 0
+  const leftMs = other.sinceMs + runnerMsMax - surroundings.monotonicMs()
+  return Math.max(Math.min(room.goneInMs(other.runner?.id), leftMs), 0)
+}
+
+export class ActionRun implements Attempt {
+  readonly parts: RunParts
+  readonly sender: Sender
+  readonly action: StoredAction
+  readonly name: string
+  readonly history: History
+  readonly claims: Claims
+  readonly expiresAt: number
+  readonly mayBeForgotten: boolean
   stage: ActionFailure['stage'] = 'store'
-  readonly #parts: RunParts
-  readonly #sender: Sender
-  /** Unique in the cluster. */
-  readonly #name: string
-  readonly #expiresAt: number
   readonly #proposer: Proposer<Decision>
-  readonly #claims: Claims
+  #beganMs = 0
+  /** What this attempt has proposed as the runner. */
+  #runner: Runner | undefined
 
   /** Begins the requests that can be made while the action before this one runs. */
-  constructor(parts: RunParts, sender: Sender, action: StoredAction) {
+  constructor(parts: RunParts, { sender, action, inbox, history, isNew }: RunOptions) {
+    const { surroundings } = parts
+    this.parts = parts
+    this.sender = sender
     this.action = action
-    this.#parts = parts
-    this.#sender = sender
-    this.#name = `${sender.name}:${action.id}`
-    this.#expiresAt = forgottenAtMs(action.id, parts.surroundings.wallMs())
-    this.#proposer = new Proposer(parts, decisionKey(this.#name), this.#expiresAt)
-    this.#claims = new Claims(parts)
-    this.#proposer.prepareEarly()
+    this.name = `${sender.name}:${action.id}`
+    this.history = history
+    this.expiresAt = recordExpiry(surroundings, inbox?.writtenMs ?? 0)
+    this.mayBeForgotten =
+      inbox?.isOfOldPage === true && surroundings.wallMs() - inbox.writtenMs > actionRecordMsMax
+    this.claims = new Claims(parts, this.expiresAt)
+    this.#proposer = new Proposer(parts, decisionKey(this.name), this.expiresAt)
+    this.#proposer.prepareEarly(isNew)
   }
 
-  /** Resolves to the decision, or to `undefined` if another attempt has answered the action. */
-  async complete(attempts: Attempts): Promise<Decision | undefined> {
-    const { peer, signal } = this.#parts
-    const { read, write } = majorityOf(peer)
+  /** The attempts of all back ends, as far as this one knows. */
+  get attempts(): number {
+    return Math.max(this.#runner?.attempt ?? 0, this.history.failures)
+  }
+
+  /** Whether its failure makes the action stuck. A few attempts that time out would take minutes. */
+  get makesStuck(): boolean {
+    const tookMs = this.parts.surroundings.monotonicMs() - this.#beganMs
+    return this.attempts >= stuckAfterAttempts || tookMs >= actionStepMsMax
+  }
+
+  get subject(): NonNullable<ActionFailure['action']> {
+    return { name: this.action.name, user: this.sender.user, id: this.action.id }
+  }
+
+  async complete(): Promise<WrittenAnswer | 'answered by another' | 'run by another'> {
+    const { history, parts } = this
+    this.#beganMs = parts.surroundings.monotonicMs()
+    if (history.applied !== undefined) return this.#finish(history.applied)
     let own: Decision | undefined
-    const decision = await this.#proposer.propose(
-      async (agreed, { ballot: [rounds] }) =>
-        agreed ?? (own ??= await this.#decide(attempts, rounds))
+    let wasAgreed = false as boolean
+    const decision = await this.#proposer.propose(async (agreed, { ballot: [rounds] }) => {
+      wasAgreed ||= agreed !== undefined
+      if (agreed !== undefined) return this.#mayRun(agreed) ? this.#asRunner(agreed) : agreed
+      if (parts.stuck.isAbandoned(this.name)) return abandoned
+      return this.#asRunner((own ??= await decide(this, rounds)))
+    })
+    // Its runner may have ended it just now, and a changed page can send it again.
+    if (wasAgreed && (await this.#hasAnswer())) return 'answered by another'
+    if (decision.refusal !== undefined) return this.#answer({ ...decision, changed: [] })
+    if (decision.runner?.id !== parts.room.id) {
+      if (runnerLeftMs(parts, history) > 0 || this.#knows(decision)) return 'run by another'
+      this.stage = 'apply'
+      throw unknown(nameOf(decision))
+    }
+    history.other = undefined
+    if (decision.claims.length > 0) await this.claims.keep(this.name, decision.claims)
+    if (decision.isAbandoned === true) {
+      await this.claims.giveUpRights(this.name, decision.claims)
+      return this.#answer({ ...abandoned, changed: [] })
+    }
+    history.applied = { decision, changed: await this.#apply(decision) }
+    return this.#finish(history.applied)
+  }
+
+  /** Lets the others try an action that keeps failing here. They may have what this one lacks. */
+  async release(): Promise<void> {
+    if (this.#runner === undefined || this.history.unrecorded.size > 0) return
+    const runner = { ...this.#runner, id: 'nobody' }
+    await this.#proposer.propose(agreed =>
+      agreed?.refusal === undefined && agreed?.runner?.id === this.parts.room.id
+        ? { ...agreed, runner }
+        : agreed
     )
-    const answerKey = [answersList(this.#sender.name), this.action.id] as const
-    // A changed page can send an action again when its entries have long forgotten its steps.
-    if (decision !== own && (await peer.get(answerKey, { ...read, signal })).values.length > 0)
-      return undefined
-    const changed = decision.refusal === undefined ? await this.#carryOut(decision) : []
-    const answer: StoredAnswer = { refusal: decision.refusal, changed }
-    const options = { ...write, expiresAt: this.#expiresAt, signal }
-    await peer.put(answerKey, null, anyJson.encode(answer), options)
-    return decision
   }
 
-  async #decide(attempts: Attempts, rounds: number): Promise<Decision> {
-    const { definitions, surroundings } = this.#parts
-    const { id, name } = this.action
-    if (surroundings.wallMs() - sentAtMs(id) > actionAgeMsMax)
-      return refused('old', 'This was sent over 30 days ago, or the clock of the device is wrong.')
-    if (name === '' || bytesOf(this.action) === undefined)
-      return refused('input', 'This has no name, or an input that cannot be stored.')
-    if (attempts.decideFailures >= decideAttemptsMax) return failed
-    const definition = definitions.get(name)
-    if (definition === undefined) {
-      attempts.unknownSinceMs ??= surroundings.monotonicMs()
-      if (surroundings.monotonicMs() - attempts.unknownSinceMs >= unknownWaitMs)
-        return refused('unknown', 'The server does not know this action. Reload the page.')
-      await this.#noteUnknown()
-      this.stage = 'decide'
-      throw unknown(name)
-    }
-    const ask = (): Promise<Decision> => this.#tryApp(definition, attempts)
-    if (rounds <= roundsWithoutNotes) return ask()
-    const notes = new CrashNotes(this.#parts, this.#name, this.#expiresAt)
-    if (!(await notes.areTooMany())) {
-      attempts.unendedSinceMs = undefined
-      return notes.around(ask)
-    }
-    // Those calls may only be slow, until they have had the time that any call gets.
-    attempts.unendedSinceMs ??= surroundings.monotonicMs()
-    if (surroundings.monotonicMs() - attempts.unendedSinceMs > actionStepMsMax) return failed
-    this.stage = 'decide'
-    throw unended()
+  #mayRun(agreed: Decision): boolean {
+    if (agreed.refusal !== undefined) return false
+    const { history, parts } = this
+    const { runner } = agreed
+    if (runner?.id === parts.room.id) return true
+    const met = history.other?.runner
+    if (history.other === undefined || met?.id !== runner?.id || met?.attempt !== runner?.attempt)
+      history.other = { runner, sinceMs: parts.surroundings.monotonicMs() }
+    return runnerLeftMs(parts, history) === 0 && this.#knows(agreed)
   }
 
-  /** Without this note, a developer who has mistyped a name would see nothing for minutes. */
-  async #noteUnknown(): Promise<void> {
-    const { peer, surroundings, signal } = this.#parts
-    const key = [answersList(this.#sender.name), unknownNoteId(this.action.id)] as const
-    const note: StoredAnswer = { changed: [] }
-    const expiresAt = Math.ceil(surroundings.wallMs()) + unknownWaitMs
-    await peer.update(key, () => anyJson.encode(note), { expiresAt, signal })
+  /** Any back end can end an abandoned action. */
+  #knows(decision: Accepted): boolean {
+    const { definitions, stuck } = this.parts
+    return (
+      definitions.has(nameOf(decision)) ||
+      decision.isAbandoned === true ||
+      stuck.isAbandoned(this.name)
+    )
   }
 
-  async #tryApp(definition: ActionDefinition, attempts: Attempts): Promise<Decision> {
-    this.stage = 'decide'
+  #asRunner(decision: Decision): Decision {
+    if (decision.refusal !== undefined) return decision
+    const { room, stuck } = this.parts
+    const { id, attempt = 0 } = decision.runner ?? {}
+    const isOwnRound = id === room.id && attempt === this.#runner?.attempt
+    this.#runner = { id: room.id, attempt: isOwnRound ? attempt : attempt + 1 }
+    const end = stuck.isAbandoned(this.name) && ({ isAbandoned: true } as const)
+    return { ...decision, runner: this.#runner, ...end }
+  }
+
+  async #apply(decision: Accepted): Promise<StoredAnswer['changed']> {
+    const { definitions, surroundings, stuck } = this.parts
+    const { history, attempts } = this
+    // An `apply` that ends its process reports nothing.
+    if (attempts > stuckAfterAttempts && !stuck.has(this.name))
+      await stuck.report(this, 'apply', unended())
+    const steps = new Steps(this.parts, {
+      action: this.name + (decision.salted?.salt ?? ''),
+      isRepeated: attempts > 1,
+      expiresAt: this.expiresAt,
+      unrecorded: history.unrecorded,
+      report: error => this.parts.failed({ stage: 'apply', action: this.subject, error })
+    })
+    const { begun, once, update, step } = steps
+    this.stage = 'apply'
+    const definition = definitions.get(nameOf(decision))
+    if (definition === undefined) throw unknown(nameOf(decision))
+    const applying = { ...factsOf(this), once, update, step }
     try {
-      const decision = await inTime(this.#parts.surroundings, this.#askApp(definition))
-      this.stage = 'store'
-      return decision
+      await inTime(
+        surroundings,
+        begun.around(() => definition.apply(decision.plan, applying))
+      )
     } catch (error) {
-      // An outage, of the store or of another service, is no reason to refuse what a user did.
-      const { retryable } = Object(error) as { readonly retryable?: unknown }
-      if (retryable !== true) attempts.decideFailures += 1
+      begun.close(error)
       throw error
     }
-  }
-
-  async #askApp(definition: ActionDefinition): Promise<Decision> {
-    const { name, input } = this.action
-    const checked = await definition.input['~standard'].validate(structuredClone(input))
-    if (checked.issues !== undefined) return refused('input', reasonFor(checked.issues))
-    const claims = new Set<string>()
-    const releases = new Map<string, string>()
-    const calls = new BegunCalls()
-    const take = async (claim: string): Promise<boolean> => {
-      const isHeld = await this.#claims.take(claim, this.#name)
-      if (isHeld) claims.add(claim)
-      return isHeld
-    }
-    const deciding: Deciding = {
-      ...this.#facts(),
-      claim: claim =>
-        calls.add(async () => {
-          checkClaim(claim)
-          return take(claim)
-        }),
-      release: (claim, holderId) =>
-        calls.add(async () => {
-          checkClaim(claim)
-          if (typeof holderId !== 'string')
-            throw new StoreError(
-              'ERR_OPTIONS',
-              'release needs the id of the action that holds the claim. Let that action store its id.'
-            )
-          const holder = await this.#claims.holderOf(claim, holderId)
-          if (holder === undefined || !(await take(rightToRelease(claim, holder)))) return false
-          releases.set(claim, holder)
-          return true
-        })
-    }
-    const plan = await definition.decide(checked.value, deciding)
-    if (plan instanceof Refusal) return refused('rule', plan.reason)
-    await calls.ended()
-    const accepted: Accepted = { name, plan, claims: [...claims], releases: [...releases] }
-    // The stored state of `agree` is one level deeper. The copy is what another back end would get.
-    const bytes = anyJson.encode([accepted])
-    if (bytes.length > 2 * actionsBytesMax)
-      throw new StoreError(
-        'ERR_VALUE_TOO_LARGE',
-        `A plan may have ${2 * actionsBytesMax} bytes. Let it name entries, and not hold them.`
-      )
-    return (anyJson.decode(bytes) as [Accepted])[0]
-  }
-
-  async #carryOut({ name, plan, claims, releases }: Accepted): Promise<StoredAnswer['changed']> {
-    const { peer, definitions, surroundings } = this.#parts
-    if (claims.length > 0) await this.#claims.keep(this.#name, claims)
-    const { read, write } = majorityOf(peer)
-    const stepOf = (...step: readonly unknown[]): ReturnType<Applying['once']> => ({
-      ...write,
-      requestId: toHex(sha256(utf8(JSON.stringify([this.#name, ...step])))).slice(0, 32)
-    })
-    const updates = new Map<string, number>()
-    const steps = new BegunCalls()
-    const applying: Applying = {
-      ...this.#facts(),
-      once: step => stepOf(step),
-      update: (collection, id, change) => {
-        const entry = JSON.stringify([collection.list, id])
-        const count = (updates.get(entry) ?? 0) + 1
-        updates.set(entry, count)
-        const options = { ...read, ...stepOf(entry, count) }
-        return steps.add(async () => void (await collection.update(id, change, options)))
-      }
-    }
-    this.stage = 'apply'
-    const definition = definitions.get(name)
-    if (definition === undefined) throw unknown(name)
-    await inTime(surroundings, definition.apply(plan, applying))
-    await steps.ended()
     this.stage = 'store'
-    for (const [claim, holder] of releases) await this.#claims.release(claim, holder)
-    return [...updates.keys()]
-      .slice(0, changedEntriesMax)
-      .map(entry => JSON.parse(entry) as [string, string])
+    return steps.changed
   }
 
-  #facts(): Pick<Deciding, 'user' | 'peerId' | 'id' | 'strict'> {
-    const { user, peerId } = this.#sender
-    return { user, peerId, id: this.action.id, strict: majorityOf(this.#parts.peer).read }
+  async #finish({ decision, changed }: NonNullable<History['applied']>): Promise<WrittenAnswer> {
+    for (const [claim, holder] of decision.releases) await this.claims.release(claim, holder)
+    return this.#answer({ changed })
+  }
+
+  async #hasAnswer(): Promise<boolean> {
+    const { peer, signal } = this.parts
+    const key = [answersList(this.sender.name), this.action.id] as const
+    return (await peer.get(key, { ...majorityOf(peer).read, signal })).values.length > 0
+  }
+
+  /** It gets its expiry when its device has seen it (`tidying.ts`). */
+  async #answer(answer: StoredAnswer): Promise<WrittenAnswer> {
+    const { peer, signal } = this.parts
+    const key = [answersList(this.sender.name), this.action.id] as const
+    const options = { ...majorityOf(peer).write, signal }
+    const { context } = await peer.put(key, null, anyJson.encode(answer), options)
+    return { answer, context }
   }
 }
 
-/** A function of the app that never returns would keep its turn from other users. */
-async function inTime<Result>(
-  surroundings: Surroundings,
-  work: Result | Promise<Result>
-): Promise<Result> {
-  const { promise: late, reject } = Promise.withResolvers<never>()
-  const cancel = surroundings.schedule(actionStepMsMax, () =>
-    reject(new StoreError('ERR_USAGE', `The function has not ended in ${actionStepMsMax} ms.`))
-  )
-  return Promise.race([work, late]).finally(cancel)
+function nameOf({ name, salted }: Accepted): string {
+  return salted?.name ?? name
 }
 
-function unknown(name: string): StoreError {
+function unended(): StoreError {
   return new StoreError(
-    'ERR_NOT_FOUND',
-    `This back end has no action ${JSON.stringify(name)}. It waits for a back end that has.`
+    'ERR_USAGE',
+    'The back ends of the earlier attempts have gone. This action may be what crashes them.'
   )
-}
-
-function reasonFor(issues: readonly StandardSchemaV1.Issue[]): string {
-  return issues
-    .slice(0, issuesMax)
-    .map(({ path = [], message }) => {
-      const steps = path.map(step => String(typeof step === 'object' ? step.key : step))
-      return steps.length === 0 ? message : `${steps.join('.')}: ${message}`
-    })
-    .join('; ')
 }

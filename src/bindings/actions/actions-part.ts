@@ -7,7 +7,7 @@ import type { SyncState } from '../../store/api/sync.ts'
 import { live, type Live } from '../../support/live.ts'
 import { following } from '../parts/work.ts'
 import { actionsIn } from './stored.ts'
-import type { ActionProblem, ActionsState, RefusedAction } from './types.ts'
+import type { ActionProblem, ActionsState, RefusedAction, SentAction } from './types.ts'
 
 export interface ActionsOfPage {
   readonly peer: Peer
@@ -28,10 +28,10 @@ export function workOfActions(page: ActionsOfPage): Live<PartWork> {
   )
   let last: { readonly from: readonly unknown[]; readonly work: PartWork } | undefined
   return following([state, isKnown, writes, members, peer.refused()], () => {
-    const { waiting, refused } = state.snapshot()
+    const { waiting, refused, stuck } = state.snapshot()
     const where = stateOf(state.snapshot(), isKnown.snapshot(), peer)
     const refusedWrites = peer.refused().snapshot()
-    const from = [waiting, refused, where, refusedWrites]
+    const from = [waiting, refused, stuck, where, refusedWrites]
     if (last?.from.every((each, at) => each === from[at]) === true) return last.work
     // A write of the inbox that the owners have refused is in no view, and has actions too.
     const unseen = new Set(
@@ -46,9 +46,12 @@ export function workOfActions(page: ActionsOfPage): Live<PartWork> {
       unsent: waiting.length,
       refused: refused.length + unseen.size,
       problems:
-        last?.from[1] === refused
+        last?.from[1] === refused && last.from[2] === stuck
           ? last.work.problems
-          : refused.map(action => problemOf(action, page)),
+          : [
+              ...refused.map(action => problemOf(action, page)),
+              ...(stuck ? [stuckProblem(stuck)] : [])
+            ],
       key: inboxKey
     }
     last = { from, work }
@@ -56,8 +59,12 @@ export function workOfActions(page: ActionsOfPage): Live<PartWork> {
   })
 }
 
-function stateOf({ waiting, refused }: ActionsState, isKnown: boolean, peer: Peer): SyncState {
-  if (refused.length > 0) return 'refused'
+function stateOf(
+  { waiting, refused, stuck }: ActionsState,
+  isKnown: boolean,
+  peer: Peer
+): SyncState {
+  if (refused.length > 0 || stuck !== undefined) return 'refused'
   if (waiting.length === 0 && isKnown) return 'on the server'
   return peer.status().state === 'isolated' ? 'waiting for the network' : 'saved here'
 }
@@ -69,7 +76,8 @@ function problemOf(action: RefusedAction, { retry, dismiss }: ActionsOfPage): Pr
     kind: 'action',
     action,
     // A rule's reason is the app's own text for its users.
-    reason: code === 'rule' ? reason : 'A request could not be carried out.',
+    reason:
+      code === 'rule' || code === 'abandoned' ? reason : 'A request could not be carried out.',
     error: new StoreError(
       'ERR_FORBIDDEN',
       `The action ${JSON.stringify(name)} was refused as '${code}': ${reason}`,
@@ -77,6 +85,28 @@ function problemOf(action: RefusedAction, { retry, dismiss }: ActionsOfPage): Pr
     ),
     retry: () => retry(action),
     discard: () => dismiss(id)
+  }
+  return problem
+}
+
+function stuckProblem(action: SentAction): Problem {
+  const { id, name } = action
+  const reason = 'A request keeps failing at the server, and later ones wait for it.'
+  const error = new StoreError(
+    'ERR_ACTION_STUCK',
+    `The action ${JSON.stringify(name)} keeps failing. It may be partly done, so only an operator ` +
+      'can abandon it.',
+    { details: { id } }
+  )
+  const problem: ActionProblem = {
+    id,
+    kind: 'action',
+    action: { ...action, code: 'stuck', reason },
+    reason,
+    error,
+    // The back ends go on trying it, and sending it again would do it twice.
+    retry: () => Promise.resolve(),
+    discard: () => Promise.reject(error)
   }
   return problem
 }

@@ -10,7 +10,7 @@ import type { Codec, CodecCollection, LiveEntries } from '../../store/api/collec
 import { actionsName, answersGroup } from '../../support/action-keys.ts'
 import { backoffMs, pause } from '../../support/surroundings.ts'
 import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
-import { anyJson, unknownNoteId, type StoredAnswer } from './stored.ts'
+import { anyJson, type StoredAction, type StoredAnswer } from './stored.ts'
 import type { ActionAnswer } from './types.ts'
 
 /** A read may resolve before its value has reached the live values of a tab that does not lead. */
@@ -52,19 +52,26 @@ export class Answers {
     return this.#shown.has(id) ? this.#arrived.get(id) : undefined
   }
 
-  /** True if the action has no answer, and a back end has said that it does not know its name. */
-  isUnknown(id: string): boolean {
-    const noteId = unknownNoteId(id)
+  /** True if the action has no answer, and a back end has written this note on it. */
+  hasNote(id: string, noteIdOf: (id: string) => string): boolean {
+    const noteId = noteIdOf(id)
     return !this.#arrived.has(id) && this.#listed.some(entry => entry.id === noteId)
   }
 
   /** Watches for the answers to these actions and to the awaited ones, and forgets all others. */
-  follow(ids: readonly string[]): void {
+  follow(actions: readonly StoredAction[]): void {
+    const ids = actions.map(({ id }) => id)
     this.#wanted = new Set([...ids, ...Array.from(this.#waiters, ({ id }) => id)])
     for (const id of this.#arrived.keys()) if (!this.#wanted.has(id)) this.#arrived.delete(id)
     for (const id of this.#shown) if (!this.#wanted.has(id)) this.#shown.delete(id)
     // Ids sort by time, so the range leaves out the many answers of the last weeks.
-    const [from] = [...this.#wanted].filter(id => !this.#arrived.has(id)).toSorted()
+    const missing = [...this.#wanted].filter(id => !this.#arrived.has(id))
+    // A refusal may have arrived before its input moved to it.
+    for (const { id, stub } of actions) {
+      const answer = stub && this.#arrived.get(id)
+      if (answer?.refusal !== undefined && answer.moved === undefined) missing.push(id)
+    }
+    const [from] = missing.toSorted()
     const old = this.#watch
     if (from === old?.from || this.#parts.signal.aborted) return
     this.#watch = undefined
@@ -102,8 +109,10 @@ export class Answers {
     this.error = state.error
     this.#listed = state.entries
     for (const { id, value } of state.entries) {
-      if (!this.#wanted.has(id) || this.#arrived.has(id)) continue
-      this.#arrived.set(id, value)
+      if (!this.#wanted.has(id)) continue
+      const isNews = !this.#arrived.has(id)
+      if (isNews || value.moved !== undefined) this.#arrived.set(id, value)
+      if (!isNews) continue
       if (value.changed.length === 0) this.#show(id)
       else this.#unread.push(id)
     }

@@ -1,39 +1,44 @@
 /**
- * A back end: it follows the inboxes and the copies of begun actions, and has a queue for each
- * device that has work.
- *
- * The back ends meet in a room, and each takes its share of the devices at once. That only saves
- * work. Nothing depends on their seeing the same visitors.
+ * A back end: it follows the inboxes, the copies of begun actions and the list of stuck ones, and has
+ * a queue for each device that has work.
  */
-import { md5 } from '../../core/bytes/hash.ts'
-import { toHex } from '../../core/bytes/bytes.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import type { Presence } from '../../store/api/presence.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
 import {
-  actionsName,
   begunList,
   inboxGroups,
   inboxList,
-  partsOfSender
+  partsOfSender,
+  pauseKey,
+  stuckList
 } from '../../support/action-keys.ts'
+import { holdUpStop } from '../../support/before-stop.ts'
 import { by, metric } from '../../support/prometheus-text.ts'
 import { endingWith } from '../../support/stopping.ts'
 import { pause, type Surroundings } from '../../support/surroundings.ts'
-import { utf8 } from '../../support/text.ts'
+import { majorityOf } from '../agree/paxos.ts'
+import type { Sender } from './attempt.ts'
 import type { ActionDefinition } from './definition.ts'
+import { inboxIn } from './inbox-value.ts'
+import { Room } from './room.ts'
 import { SenderQueue, type QueueParts } from './sender-queue.ts'
+import { StuckActions } from './stuck-actions.ts'
+import { Tidying } from './tidying.ts'
 import { Turns } from './turns.ts'
 import type { ActionFailure, ActionServer, RefusalCode } from './types.ts'
+
+type Gauge = 'waiting' | 'failing' | 'stuck' | 'paused' | 'stalledMs' | 'current'
 
 const followAgainMs = 5000
 
 export class BackEnd implements ActionServer {
   readonly #parts: QueueParts
   readonly #ending: AbortController
-  readonly #room: Presence<undefined>
+  readonly #stopping = new AbortController()
+  readonly #tidying: Tidying
   readonly #queues = new Map<string, SenderQueue>()
-  readonly #tasks = new Set<Promise<void>>()
+  readonly #drains = new Set<Promise<void>>()
+  readonly #feeds: readonly Promise<void>[]
   readonly #currentLists = new Set<string>()
   // They start at 0, because Prometheus sees no increase in the first sample of a series.
   readonly #answers: Record<'accepted' | RefusalCode, number> = {
@@ -43,9 +48,12 @@ export class BackEnd implements ActionServer {
     unknown: 0,
     failed: 0,
     conflict: 0,
-    old: 0
+    old: 0,
+    abandoned: 0
   }
   readonly #errors: Record<ActionFailure['stage'], number> = { decide: 0, apply: 0, store: 0 }
+  #isPaused = false
+  #stopped: Promise<void> | undefined
 
   constructor(
     surroundings: Surroundings,
@@ -53,32 +61,52 @@ export class BackEnd implements ActionServer {
     definitions: ReadonlyMap<string, ActionDefinition>,
     onError: (failure: ActionFailure) => unknown
   ) {
-    this.#room = peer.presence(actionsName)
     this.#ending = endingWith(peer)
     const { signal } = this.#ending
-    const turns = new Turns()
+    const [turns, basics] = [new Turns(), { peer, surroundings, signal }]
+    const lookAgain = (): void => this.#queues.forEach(queue => queue.lookAgain())
     this.#parts = {
-      peer,
-      surroundings,
-      signal,
+      ...basics,
+      stopping: this.#stopping.signal,
       definitions,
-      isFirstFor: sender => this.#isFirstFor(sender),
+      room: new Room(basics, lookAgain),
+      stuck: new StuckActions(basics),
       inTurn: (user, work) => turns.run(user, work),
-      answered: ({ refusal }) => (this.#answers[refusal?.code ?? 'accepted'] += 1),
+      isPaused: async () => {
+        const { values } = await peer.get(pauseKey, { ...majorityOf(peer).read, signal })
+        return (this.#isPaused = values.length > 0)
+      },
+      answered: (sender, id, written) => {
+        this.#answers[written.answer.refusal?.code ?? 'accepted'] += 1
+        this.#tidying.wrote(sender, id, written)
+      },
       failed: failure => {
         this.#errors[failure.stage] += 1
         // A reporter that throws must not end a queue.
         void (async () => onError(failure))().catch(() => undefined)
       }
     }
-    this.#room.set({ name: 'back end' })
-    signal.addEventListener(
-      'abort',
-      this.#room.subscribe(() => undefined)
-    )
-    for (const group of inboxGroups)
-      this.#start(this.#follow(inboxList(group), (item, entry) => this.#tookInbox(item, entry)))
-    this.#start(this.#follow(begunList, (item, entry) => this.#tookCopy(item, entry)))
+    this.#tidying = new Tidying({ ...this.#parts, isBusy: sender => this.#queues.has(sender) })
+    this.#stopping.signal.addEventListener('abort', lookAgain)
+    signal.addEventListener('abort', () => this.#stopping.abort())
+    // An app that only stops its peer has not crashed either.
+    const letGo = holdUpStop(peer, ({ timeoutMs }) => {
+      void this.stop()
+      return pause(surroundings, timeoutMs, signal)
+    })
+    signal.addEventListener('abort', letGo)
+    this.#feeds = [
+      ...inboxGroups.map(group =>
+        this.#follow(inboxList(group), (item, entry, isLive) =>
+          this.#tookInbox(item, entry, isLive)
+        )
+      ),
+      this.#follow(begunList, (item, entry) => this.#tookCopy(item, entry)),
+      this.#follow(stuckList, (item, entry) => {
+        const news = this.#parts.stuck.took(item, entry)
+        if (news !== undefined) this.#queues.get(news.sender)?.tookStuck(news.isOrder)
+      })
+    ]
   }
 
   metrics(): Readonly<Record<string, number>> {
@@ -92,10 +120,12 @@ export class BackEnd implements ActionServer {
   }
 
   metricsText(): string {
-    const { waiting, failing, stalledMs, current } = this.#gauges()
+    const { waiting, failing, stuck, paused, stalledMs, current } = this.#gauges()
     return [
       metric('actions_waiting', 'gauge', 'Actions without a known answer.', waiting),
       metric('actions_failing', 'gauge', 'Devices whose next action has failed here.', failing),
+      metric('actions_stuck', 'gauge', 'Actions that keep failing, at any back end.', stuck),
+      metric('actions_paused', 'gauge', '1 while actions wait because of a pause.', paused),
       metric(
         'actions_stalled_seconds',
         'gauge',
@@ -118,15 +148,26 @@ export class BackEnd implements ActionServer {
     ].join('')
   }
 
-  async stop(): Promise<void> {
-    this.#ending.abort()
-    await Promise.all(this.#tasks)
+  stop(): Promise<void> {
+    return (this.#stopped ??= this.#stop())
   }
 
-  #gauges(): Record<'waiting' | 'failing' | 'stalledMs' | 'current', number> {
+  /** It leaves the room last, so that nobody takes over what it still runs. */
+  async #stop(): Promise<void> {
+    this.#parts.room.announceStop()
+    this.#stopping.abort()
+    await Promise.all(this.#drains)
+    await this.#tidying.stop()
+    this.#ending.abort()
+    await Promise.all(this.#feeds)
+  }
+
+  #gauges(): Record<Gauge, number> {
     const nowMs = this.#parts.surroundings.monotonicMs()
-    const current = Number(this.#currentLists.size > inboxGroups.length)
-    const gauges = { waiting: 0, failing: 0, stalledMs: 0, current }
+    const current = Number(this.#currentLists.size === this.#feeds.length)
+    const paused = Number(this.#isPaused && this.#queues.size > 0)
+    const stuck = this.#parts.stuck.count
+    const gauges = { waiting: 0, failing: 0, stuck, paused, stalledMs: 0, current }
     for (const queue of this.#queues.values()) {
       gauges.waiting += queue.waiting().length
       gauges.failing += Math.min(queue.failures, 1)
@@ -135,17 +176,17 @@ export class BackEnd implements ActionServer {
     return gauges
   }
 
-  #start(task: Promise<void>): void {
-    this.#tasks.add(task)
-    void task.then(() => this.#tasks.delete(task))
-  }
-
-  async #follow(list: string, took: (item: string, entry: RangeEntry) => void): Promise<void> {
+  /** `isLive` is false for what the list had before this back end caught up with it. */
+  async #follow(
+    list: string,
+    took: (item: string, entry: RangeEntry, isLive: boolean) => void
+  ): Promise<void> {
     const { peer, surroundings, signal } = this.#parts
     while (!signal.aborted) {
       try {
         for await (const { changes, isCurrent } of peer.changes(list, { signal })) {
-          for (const entry of changes) took(entry.itemText ?? '', entry)
+          for (const entry of changes)
+            took(entry.itemText ?? '', entry, this.#currentLists.has(list))
           if (isCurrent) this.#currentLists.add(list)
           else this.#currentLists.delete(list)
         }
@@ -158,35 +199,39 @@ export class BackEnd implements ActionServer {
     }
   }
 
-  #tookInbox(sender: string, entry: RangeEntry): void {
-    this.#change(sender, queue => queue.setInbox(entry))
+  #tookInbox(name: string, entry: RangeEntry, isLive: boolean): void {
+    const [sender, inbox] = [senderNamed(name), inboxIn(entry)]
+    if (sender === undefined) return
+    this.#change(sender, queue => queue.setInbox(inbox, isLive))
+    this.#tidying.tookInbox(sender, inbox)
   }
 
   #tookCopy(item: string, entry: RangeEntry): void {
-    this.#change(item.slice(0, item.lastIndexOf(':')), queue => queue.setCopy(item, entry))
+    const sender = senderNamed(item.slice(0, item.lastIndexOf(':')))
+    if (sender !== undefined) this.#change(sender, queue => queue.setCopy(item, entry))
   }
 
-  #change(name: string, change: (queue: SenderQueue) => void): void {
-    const known = this.#queues.get(name)
+  #change(sender: Sender, change: (queue: SenderQueue) => void): void {
+    const known = this.#queues.get(sender.name)
     if (known !== undefined) return change(known)
-    const sender = partsOfSender(name)
-    if (sender === undefined) return
-    const queue = new SenderQueue(this.#parts, { name, ...sender })
+    const queue = new SenderQueue(this.#parts, sender, this.#tidying.answeredOf(sender.name))
     change(queue)
-    this.#queues.set(name, queue)
-    this.#start(this.#drain(name, queue))
+    if (queue.isIdle || this.#stopping.signal.aborted) return
+    this.#queues.set(sender.name, queue)
+    const drain = this.#drain(sender.name, queue)
+    this.#drains.add(drain)
+    void drain.then(() => this.#drains.delete(drain))
   }
 
   async #drain(sender: string, queue: SenderQueue): Promise<void> {
     // A page of the feed may come between the end of `drain` and this line.
-    while (!queue.isIdle && !this.#parts.signal.aborted) await queue.drain()
+    while (!queue.isIdle && !this.#stopping.signal.aborted) await queue.drain()
     this.#queues.delete(sender)
+    this.#tidying.drained(sender)
   }
+}
 
-  /** Rendezvous hashing, so a back end that comes or goes moves only its own share. */
-  #isFirstFor(sender: string): boolean {
-    const scoreOf = (peerId: string): string => toHex(md5(utf8(`${peerId} ${sender}`)))
-    const own = scoreOf(this.#parts.peer.peerId)
-    return this.#room.snapshot().every(({ peerId }) => scoreOf(peerId) <= own)
-  }
+function senderNamed(name: string): Sender | undefined {
+  const parts = partsOfSender(name)
+  return parts && { name, ...parts }
 }

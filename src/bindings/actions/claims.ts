@@ -27,7 +27,7 @@ import { backoffMs, pause } from '../../support/surroundings.ts'
 import { utf8, utf8Bytes } from '../../support/text.ts'
 import { agreeIn } from '../agree/agree.ts'
 import { majorityOf, Proposer, type ProposerParts } from '../agree/paxos.ts'
-import { anyJson, forgottenAtMs, refused, type Decision } from './stored.ts'
+import { anyJson, refused, type Decision } from './stored.ts'
 
 /** How long an action waits for an undecided holder. Two that wait for each other end by this. */
 const patienceMs = 10_000
@@ -36,13 +36,24 @@ const rightPrefix = '@actions:release:'
 
 export class Claims {
   readonly #parts: ProposerParts
+  readonly #expiresAt: number
 
-  constructor(parts: ProposerParts) {
+  /** `expiresAt` is for the decisions that it writes. */
+  constructor(parts: ProposerParts, expiresAt: number) {
     this.#parts = parts
+    this.#expiresAt = expiresAt
   }
 
   /** True if `action` holds the claim now. Nobody takes it away before `action` is decided. */
   async take(claim: string, action: string): Promise<boolean> {
+    const { peer, signal } = this.#parts
+    // A changed page can send an id again when its decision has expired, and the claim has not.
+    const kept = peer.get(keptClaimsKey(action), { ...majorityOf(peer).read, signal })
+    const [{ values }, isHeld] = await Promise.all([kept, this.#take(claim, action)])
+    return isHeld && values.length === 0
+  }
+
+  async #take(claim: string, action: string): Promise<boolean> {
     for (let loser: string | undefined; ;) {
       const holder = await this.#change(claim, old => (old === loser ? action : (old ?? action)))
       if (holder === action) return true
@@ -73,6 +84,11 @@ export class Claims {
     await peer.update(releaseOf(claim, holder), () => '', { ...read, ...write, signal })
   }
 
+  /** An abandoned action releases nothing, and leaves that to a later one. */
+  async giveUpRights(action: string, claims: readonly string[]): Promise<void> {
+    for (const claim of claims) if (claim.startsWith(rightPrefix)) await this.release(claim, action)
+  }
+
   async #keeps(holder: string, claim: string): Promise<boolean> {
     const { peer, surroundings, signal } = this.#parts
     const options = { ...majorityOf(peer).read, signal }
@@ -89,11 +105,10 @@ export class Claims {
     }
     // A holder that is still undecided is refused, or it could be accepted with a claim it has
     // lost.
-    const expiresAt = forgottenAtMs(id, surroundings.wallMs())
     const decision = await new Proposer<Decision>(
       this.#parts,
       decisionKey(holder),
-      expiresAt
+      this.#expiresAt
     ).propose(old => old ?? refused('conflict', 'Somebody else asked for it at the same time.'))
     return decision.refusal === undefined && decision.claims.includes(claim)
   }

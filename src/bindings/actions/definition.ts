@@ -25,6 +25,11 @@ export interface Deciding {
   readonly peerId: string
   /** The id that `send` has returned. A changed page can choose it, so it proves nothing. */
   readonly id: string
+  /**
+   * When the action was sent, in milliseconds since 1970, by the device's clock. That may be wrong by
+   * years, and a changed page can choose it.
+   */
+  readonly sentAt: number
   /** Options for a `get` or `entries` that sees the steps of all answered actions. */
   readonly strict: { readonly r: number; readonly sloppy: false }
   /**
@@ -57,6 +62,18 @@ export interface Applying extends Pick<Deciding, 'user' | 'peerId' | 'id' | 'str
     change: (value: Value | undefined) => Value | undefined
   ): Promise<void>
   /**
+   * A step that calls another service. Once `work` has ended, its result is recorded as JSON, and a
+   * later run of `apply` gets that result without calling it. The service can take `requestId` as its
+   * idempotency key. Steps of one name are told apart by their order. `work` must not call `step` or
+   * `update`.
+   *
+   * @example const number = await applying.step('receipt', ({ requestId }) => requestId.length)
+   */
+  step<Result>(
+    name: string,
+    work: (options: { readonly requestId: string }) => Result | Promise<Result>
+  ): Promise<Result>
+  /**
    * Returns the options for any other step: a majority of owners, and a `requestId` that is the
    * same in each run. A service for emails or payments takes that id as its idempotency key.
    *
@@ -83,7 +100,7 @@ export interface ActionDefinition<
     deciding: Deciding
   ): Plan | Refusal | Promise<Plan | Refusal>
   /**
-   * Carries the plan out. It runs until it succeeds, and may run on several back ends at once.
+   * Carries the plan out. It runs again if it throws, or if its back end crashes or is cut off.
    *
    * @example const apply = (plan: { id: string }) => applying.update(likes, plan.id, () => 0)
    */

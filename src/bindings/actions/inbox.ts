@@ -11,7 +11,8 @@ import { keyBytes } from '../../support/key-input.ts'
 import type { Live } from '../../support/live.ts'
 import type { Surroundings } from '../../support/surroundings.ts'
 import { EarlierWork } from './earlier-work.ts'
-import { actionsIn, anyJson, inOrder, type StoredAction } from './stored.ts'
+import { mergedInbox, pageCodec } from './inbox-value.ts'
+import { anyJson, type StoredAction } from './stored.ts'
 
 type List = readonly StoredAction[]
 
@@ -35,9 +36,10 @@ export class Inbox {
   #lastLook: Promise<unknown> = Promise.resolve()
 
   constructor(peer: Peer, surroundings: Surroundings, sender: string) {
-    const codec = { encode: anyJson.encode, decode: actionsIn }
     const group = inboxGroupOf(sender)
-    this.#entries = peer.collection<List>(actionsName, { codec, merge: inOrder }).in(group)
+    this.#entries = peer
+      .collection<List>(actionsName, { codec: pageCodec, merge: mergedInbox })
+      .in(group)
     this.#sender = sender
     this.key = keyBytes([inboxList(group), sender])
     this.live = this.#entries.liveEntry(sender)

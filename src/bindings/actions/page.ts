@@ -11,7 +11,15 @@ import { following, until } from '../parts/work.ts'
 import { workOfActions } from './actions-part.ts'
 import { Answers } from './answers.ts'
 import { Inbox } from './inbox.ts'
-import { anyJson, isId, nameLengthMax, newId, type StoredAction } from './stored.ts'
+import {
+  anyJson,
+  isId,
+  nameLengthMax,
+  newId,
+  stuckNoteId,
+  unknownNoteId,
+  type StoredAction
+} from './stored.ts'
 import type { ActionAnswer, Actions, ActionsState, SendOptions } from './types.ts'
 
 /** The pause after an attempt to lift marks has failed. */
@@ -23,6 +31,8 @@ export class PageActions implements Actions {
   readonly #answers: Answers
   /** The actions of this tab whose `send` is under way. The inbox may not show them yet. */
   readonly #sending = new Map<string, StoredAction>()
+  /** The actions that this tab has seen with their inputs, which their stubs lack. */
+  #whole: ReadonlyMap<string, StoredAction> = new Map()
   /** Dismissed refusals, until they have left the inbox. */
   readonly #dismissed = new Set<string>()
   readonly #live = cell<ActionsState>({ waiting: [], refused: [], error: undefined })
@@ -142,23 +152,34 @@ export class PageActions implements Actions {
     const { value: stored = [], isKnown, error } = this.#inbox.live.snapshot()
     const ids = new Set(stored.map(({ id }) => id))
     const unstored = [...this.#sending.values()].filter(({ id }) => !ids.has(id))
-    const all = [...stored, ...unstored]
-    this.#answers.follow(all.map(({ id }) => id))
+    this.#answers.follow([...stored, ...unstored])
+    const all = [...stored.flatMap(action => this.#withInput(action) ?? []), ...unstored]
+    this.#whole = new Map(all.map(action => [action.id, action]))
     const waiting = all.filter(({ id }) => this.#answers.shown(id) === undefined)
-    const refused = stored.flatMap(action => {
+    const refused = all.flatMap(action => {
       const refusal = this.#answers.shown(action.id)?.refusal
       return refusal === undefined || this.#dismissed.has(action.id)
         ? []
         : { ...action, ...refusal }
     })
+    const holdUp = this.#holdUpBy(waiting[0])
     this.#show({
       waiting,
       refused,
-      error: unlessOffline(error ?? this.#answers.error) ?? this.#errorIfUnknown(waiting[0])
+      stuck: holdUp?.code === 'ERR_ACTION_STUCK' ? waiting[0] : undefined,
+      error: unlessOffline(error ?? this.#answers.error) ?? holdUp
     })
     this.#isKnown.set(isKnown || error !== undefined)
     this.#removeAccepted(stored)
     if (!this.#isLifting) void this.#liftMarks()
+  }
+
+  /** A stub whose input this tab does not know is on no screen, and only waits to be removed. */
+  #withInput(action: StoredAction): StoredAction | undefined {
+    const { stub, ...rest } = action
+    if (stub === undefined) return action
+    const moved = this.#answers.shown(action.id)?.moved
+    return this.#whole.get(action.id) ?? (moved && { ...rest, input: moved.input })
   }
 
   /** Any tab lifts the marks, so they also go after a reload. */
@@ -184,17 +205,24 @@ export class PageActions implements Actions {
     this.#isLifting = false
   }
 
-  /** Actions run in order, so only the first can be held up by its name. */
-  #errorIfUnknown(first: StoredAction | undefined): StoreError | undefined {
-    if (first === undefined || !this.#answers.isUnknown(first.id)) return undefined
-    const { error } = this.#state
-    if (error?.details['id'] === first.id) return error
-    return new StoreError(
-      'ERR_NOT_FOUND',
-      `A back end does not know the action ${JSON.stringify(first.name)}. Unless a newer one ` +
-        'starts, it is refused in a few minutes. Later actions wait until then.',
-      { details: { id: first.id } }
-    )
+  /** Actions run in order, so only the first can hold the others up. */
+  #holdUpBy(first: StoredAction | undefined): StoreError | undefined {
+    if (first === undefined) return undefined
+    const { id } = first
+    const isUnknown = this.#answers.hasNote(id, unknownNoteId)
+    if (!isUnknown && !this.#answers.hasNote(id, stuckNoteId)) return undefined
+    const [code, { error }] = [
+      isUnknown ? 'ERR_NOT_FOUND' : 'ERR_ACTION_STUCK',
+      this.#state
+    ] as const
+    if (error?.details['id'] === id && error.code === code) return error
+    const name = JSON.stringify(first.name)
+    const message = isUnknown
+      ? `A back end does not know the action ${name}. Unless a newer one starts, it is refused in ` +
+        'a few minutes. Later actions wait until then.'
+      : `The action ${name} keeps failing at the server. Later actions wait until it succeeds, or ` +
+        'an operator abandons it.'
+    return new StoreError(code, message, { details: { id } })
   }
 
   #show(state: ActionsState): void {
@@ -202,8 +230,10 @@ export class PageActions implements Actions {
     const kept = <List extends readonly { id: string }[]>(was: List, is: List): List =>
       was.length === is.length && was.every(({ id }, at) => id === is[at]?.id) ? was : is
     const [waiting, refused] = [kept(old.waiting, state.waiting), kept(old.refused, state.refused)]
-    if (waiting === old.waiting && refused === old.refused && state.error === old.error) return
-    this.#live.set({ waiting, refused, error: state.error })
+    const stuck = state.stuck?.id === old.stuck?.id ? old.stuck : state.stuck
+    const isSame = waiting === old.waiting && refused === old.refused && stuck === old.stuck
+    if (isSame && state.error === old.error) return
+    this.#live.set({ waiting, refused, ...(stuck && { stuck }), error: state.error })
   }
 
   /**

@@ -1,6 +1,6 @@
 /** The stored forms of actions, of decisions and of answers. All are JSON. */
 import { toHex } from '../../core/bytes/bytes.ts'
-import { actionAgeMsMax, actionsBytesMax } from '../../core/limits.ts'
+import { actionsBytesMax } from '../../core/limits.ts'
 import type { Codec } from '../../store/api/collections.ts'
 import { json } from '../../store/collections/json-codec.ts'
 import type { RefusalCode } from './types.ts'
@@ -17,6 +17,11 @@ export interface StoredAction {
    * and for its parts of these kinds. Release 0.3.0 ignores the field.
    */
   readonly held?: readonly string[]
+  /**
+   * Is set for an answered action whose input has left the inbox (`inbox-value.ts`). It says who has
+   * written the value that the stub is from.
+   */
+  readonly stub?: 'back end' | 'page'
 }
 
 export interface Refused {
@@ -30,6 +35,23 @@ export interface Accepted {
   readonly plan?: unknown
   readonly claims: readonly string[]
   readonly releases: readonly (readonly [claim: string, holder: string])[]
+  /** The back end that may call `apply`. A back end of 0.3.0 names none, and ignores it. */
+  readonly runner?: Runner
+  /** Is set once an operator has given the action up. */
+  readonly isAbandoned?: true
+  /**
+   * A changed page can send an id again when its records have expired. The entries that remember its
+   * first steps must not skip the new ones, so an action that is far from its date gets other ids
+   * for its steps. Its name then stands here, so that a back end of 0.3.0 leaves it alone.
+   */
+  readonly salted?: { readonly name: string; readonly salt: string }
+}
+
+export interface Runner {
+  /** The id of the back end in its room. */
+  readonly id: string
+  /** Counts the attempts of all back ends, from 1. */
+  readonly attempt: number
 }
 
 export type Decision = Refused | Accepted
@@ -38,6 +60,8 @@ export interface StoredAnswer {
   readonly refusal?: Refused['refusal'] | undefined
   /** The entries that the steps have updated. */
   readonly changed: readonly (readonly [list: string, id: string])[]
+  /** The input of a refused action, once it has left the inbox. */
+  readonly moved?: { readonly input: unknown } | undefined
 }
 
 export const anyJson: Codec<unknown> = json<unknown>()
@@ -60,16 +84,11 @@ export function isId(id: unknown): id is string {
  */
 export const unknownNoteId = (id: string): string => `${id}:unknown`
 
+/** The same for the note which says that an action keeps failing. */
+export const stuckNoteId = (id: string): string => `${id}:stuck`
+
 export function sentAtMs(id: string): number {
   return Number.parseInt(id.slice(0, timeDigits), 36)
-}
-
-/**
- * When the decision and the answer are deleted. That is long after the action has become too old to
- * be accepted, so a device that sends it again then cannot have it done twice.
- */
-export function forgottenAtMs(id: string, nowMs: number): number {
-  return Math.max(sentAtMs(id), Math.floor(nowMs)) + 2 * actionAgeMsMax
 }
 
 export function refused(code: RefusalCode, reason: string): Refused {
@@ -97,20 +116,25 @@ export function beforeHeld(actions: readonly StoredAction[]): readonly StoredAct
  * answer to is left out.
  */
 export function actionsIn(bytes: Uint8Array): readonly StoredAction[] {
-  let list: unknown
+  return elementsIn(bytes).flatMap(element => actionOf(element) ?? [])
+}
+
+export function elementsIn(bytes: Uint8Array): readonly Readonly<Record<string, unknown>>[] {
   try {
-    list = anyJson.decode(bytes)
+    const list = anyJson.decode(bytes)
+    return Array.isArray(list) ? list.map(each => Object(each) as Record<string, unknown>) : []
   } catch {
     return []
   }
-  return (Array.isArray(list) ? list : []).flatMap((element: unknown) => {
-    const { id, order, name, input, held } = Object(element) as Record<keyof StoredAction, unknown>
-    if (!isId(id) || typeof order !== 'number' || !Number.isSafeInteger(order) || order < 1)
-      return []
-    const shortName = typeof name === 'string' ? name.slice(0, nameLengthMax) : ''
-    const kinds = Array.isArray(held) && held.filter(kind => typeof kind === 'string')
-    return { id, order, name: shortName, input, ...(kinds && { held: kinds }) }
-  })
+}
+
+export function actionOf(element: Readonly<Record<string, unknown>>): StoredAction | undefined {
+  const { id, order, name, input, held } = element
+  if (!isId(id) || typeof order !== 'number' || !Number.isSafeInteger(order) || order < 1)
+    return undefined
+  const shortName = typeof name === 'string' ? name.slice(0, nameLengthMax) : ''
+  const kinds = Array.isArray(held) && held.filter(kind => typeof kind === 'string')
+  return { id, order, name: shortName, input, ...(kinds && { held: kinds }) }
 }
 
 /**

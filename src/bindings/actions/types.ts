@@ -10,9 +10,10 @@ import type { ActionDefinitions } from './definition.ts'
  * Why an action was refused. `'rule'`: `decide` has refused it. `'input'`: its input does not fit
  * the schema. `'unknown'`: no back end has an action of that name. `'failed'`: `decide` kept
  * throwing, or crashing back ends. `'conflict'`: it stayed undecided while another action waited
- * for its claim. `'old'`: it was sent over 30 days ago, by the device's clock.
+ * for its claim. `'old'`: a page of 0.3.0 sent it over 60 days ago, and its answer may have expired.
+ * `'abandoned'`: an operator gave it up, and it may be partly done.
  */
-export type RefusalCode = 'rule' | 'input' | 'unknown' | 'failed' | 'conflict' | 'old'
+export type RefusalCode = 'rule' | 'input' | 'unknown' | 'failed' | 'conflict' | 'old' | 'abandoned'
 
 /** The answer to an action. */
 export interface ActionAnswer {
@@ -38,13 +39,20 @@ export type SentAction<Definitions extends ActionDefinitions = ActionDefinitions
 export type RefusedAction<Definitions extends ActionDefinitions = ActionDefinitions> =
   SentAction<Definitions> & NonNullable<ActionAnswer['refusal']>
 
-/** A refused action. `retry` sends its input again, as a new action that takes its place. */
+/**
+ * A refused action. `retry` sends its input again, as a new action that takes its place. With the
+ * code `'stuck'` it is not refused, but keeps failing: the back ends go on trying it, so `retry` adds
+ * nothing, and `discard` fails, because only an operator can end it.
+ */
 export interface ActionProblem<
   Definitions extends ActionDefinitions = ActionDefinitions
 > extends Problem {
   readonly kind: 'action'
   /** The action, with its input. */
-  readonly action: RefusedAction<Definitions>
+  readonly action: SentAction<Definitions> & {
+    readonly code: RefusalCode | 'stuck'
+    readonly reason: string
+  }
 }
 
 /** Options of `send`. */
@@ -62,8 +70,10 @@ export interface ActionsState<Definitions extends ActionDefinitions = ActionDefi
   readonly waiting: readonly SentAction<Definitions>[]
   /** Each stays until it is dismissed, also after a reload. */
   readonly refused: readonly RefusedAction<Definitions>[]
+  /** The first of `waiting`, while it keeps failing at the back ends and holds the others up. */
+  readonly stuck?: SentAction<Definitions> | undefined
   /**
-   * `ERR_FORBIDDEN` while the ticket lacks the `actionGrants`, `ERR_NOT_FOUND` while an action
+   * `ERR_ACTION_STUCK` while an action is stuck, `ERR_FORBIDDEN` while the ticket lacks the `actionGrants`, `ERR_NOT_FOUND` while an action
    * waits for a back end that knows its name, or why the peer has stopped.
    */
   readonly error: StoreError | undefined
@@ -104,7 +114,7 @@ export interface Actions<Definitions extends ActionDefinitions = ActionDefinitio
   dismiss(id: string): Promise<void>
   /**
    * Returns the sync state of the peer, with its actions. That is not `'on the server'` while an
-   * action waits for its answer, and it is `'refused'` while a refusal is listed.
+   * action waits for its answer, and it is `'refused'` while a refusal is listed or an action is stuck.
    *
    * @example actions.sync().subscribe(state => render(state))
    */
@@ -141,10 +151,70 @@ export interface ActionServer {
    */
   metricsText(): string
   /**
-   * Takes no further action, and resolves when the steps under way have ended. Another back end
-   * completes what is left.
+   * Begins no further action, and resolves when those under way have ended and have their answers.
+   * Other back ends take the rest. The peer's `stop` and `leave` wait for this too, but only for its
+   * `timeoutMs`.
    *
    * @example await server.stop()
    */
   stop(): Promise<void>
+}
+
+/** An action that keeps failing. The back ends go on trying it, at least twice a minute. */
+export interface StuckAction {
+  readonly id: string
+  readonly name: string
+  readonly user: string
+  /** The device whose later actions wait. */
+  readonly peerId: string
+  /** The function that fails. */
+  readonly stage: 'decide' | 'apply'
+  readonly attempts: number
+  /** The last error, as text. */
+  readonly error: string
+  /** When that was, in milliseconds since 1970. */
+  readonly failedAt: number
+}
+
+/** What an operator can do with the actions of all users. */
+export interface ActionsOperator {
+  /**
+   * Lists the stuck actions, up to 10,000.
+   *
+   * @example for (const { name, error } of await operator.stuck()) console.log(name, error)
+   */
+  stuck(): Promise<readonly StuckAction[]>
+  /**
+   * Has a stuck action tried again now. Fails with `ERR_NOT_FOUND` for any other id. `user` is needed
+   * only if the actions of two users have that id.
+   *
+   * @example for (const { id } of await operator.stuck()) await operator.retry(id)
+   */
+  retry(id: string, user?: string): Promise<void>
+  /**
+   * Gives a stuck action up. Unless an attempt that is under way succeeds, a back end answers it as
+   * `'abandoned'`, and goes on with the device's later actions. Its steps and its claims stay.
+   *
+   * @example for (const { id } of await operator.stuck()) await operator.abandon(id)
+   */
+  abandon(id: string, user?: string): Promise<void>
+  /**
+   * Makes all back ends wait until `resume`, as around the restore of several backups. Each still
+   * ends the actions that it has taken, which are up to 32 of each device.
+   *
+   * @example await operator.pause()
+   */
+  pause(): Promise<void>
+  /**
+   * Ends a pause, also the one that a failed restore has left.
+   *
+   * @example await operator.resume()
+   */
+  resume(): Promise<void>
+  /**
+   * True while an operator or a restore has paused the back ends.
+   *
+   * @example console.log(await operator.isPaused())
+   */
+  isPaused(): Promise<boolean>
 }

@@ -31,7 +31,7 @@ export interface Round {
 
 interface Reading {
   readonly state: State
-  readonly context: Context
+  readonly context: Context | null
 }
 
 /** Options that make a request wait for a majority of the key's owners, and count no fallback. */
@@ -73,9 +73,13 @@ export class Proposer<Value> {
     this.#expiresAt = expiresAt
   }
 
-  /** Makes the three requests that do not depend on the value, ahead of `propose`. */
-  prepareEarly(): void {
-    this.#prepared = this.#prepare().catch(() => undefined)
+  /**
+   * Makes the requests that do not depend on the value, ahead of `propose`. For a key that is
+   * probably new, it saves the first read. If the key is not new, that only costs a round.
+   */
+  prepareEarly(isNew: boolean): void {
+    const blank = { state: empty, context: null }
+    this.#prepared = this.#prepare(isNew ? blank : undefined).catch(() => undefined)
   }
 
   /**
@@ -105,8 +109,8 @@ export class Proposer<Value> {
     )
   }
 
-  async #prepare(): Promise<Reading | undefined> {
-    const { state, context } = await this.#read()
+  async #prepare(guess?: Reading): Promise<Reading | undefined> {
+    const { state, context } = guess ?? (await this.#read())
     const { peer, surroundings } = this.#parts
     const author = authors.get(peer) ?? toHex(surroundings.randomBytes(authorBytes))
     authors.set(peer, author)
@@ -115,7 +119,7 @@ export class Proposer<Value> {
   }
 
   /** Writes a state. Returns what a majority has then, unless that has a higher promise. */
-  async #stands(state: State, context: Context): Promise<Reading | undefined> {
+  async #stands(state: State, context: Reading['context']): Promise<Reading | undefined> {
     const { peer, signal } = this.#parts
     const options = { ...majorityOf(peer).write, expiresAt: this.#expiresAt, signal }
     let bytes = codec.encode(state)

@@ -3,12 +3,16 @@
  * transactions and stops would lose those rows, so the stop sends them first.
  */
 import type { Peer } from '../../store/api/peer.ts'
-import { beforeStop, type BeforeStop } from '../../support/before-stop.ts'
+import { holdUpStop, type BeforeStop } from '../../support/before-stop.ts'
 
 const checkEveryMs = 100
 
+const heldPeers = new WeakSet<Peer>()
+
 export function sendBeforeStop(peer: Peer): void {
-  beforeStop.set(peer, options => {
+  if (heldPeers.has(peer)) return
+  heldPeers.add(peer)
+  holdUpStop(peer, options => {
     if (peer.sync().snapshot() === 'on the server') return undefined
     // A peer that has ended by other means has no outbox to ask.
     return sent(peer, options).catch(() => {})

@@ -17,6 +17,7 @@ import {
   watchersMax,
   watchMsMax
 } from '../../core/limits.ts'
+import { listOfPrefix } from '../../core/ring/two-part-key.ts'
 import { isWhole } from '../../core/versions/record-values.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 import type { Gate } from '../access/gate.ts'
@@ -27,8 +28,13 @@ import type { ListLog } from './list-logs.ts'
 import { bytesOfItem, noItems, packItems } from './page-items.ts'
 import { mayLag, servesFeed, type StandingParts } from './standing.ts'
 
-/** Least time between two pages of a list. */
+/** The time between two pages of a list that keeps changing. A screen needs them no faster. */
 const pageEveryMs = 100
+/**
+ * The lists of bindings, whose names begin with `@`, carry requests and their answers, and somebody
+ * waits for each. So many of their pages may go early, at the same lasting rate.
+ */
+const burst = { pages: 100, mark: '@'.charCodeAt(0) } as const
 
 interface Lease {
   readonly untilMs: number
@@ -48,7 +54,9 @@ interface LiveList {
   bytes: number
   version: number
   sentVersion: number
+  /** When the last page was due by the lasting rate. */
   sentAtMs: number
+  readonly earlyMs: number
 }
 
 export interface LivePagesParts extends StandingParts, CoOwnersParts {
@@ -91,7 +99,7 @@ export class LivePages extends Machine<LivePagesParts> {
     live.changed.set(toMapKey(key), item)
     if (live.bytes > feedPageBytes || live.changed.size > feedItemsMax || !isWhole(record))
       return this.interrupt(log)
-    live.nextPage.by(Math.max(live.sentAtMs + pageEveryMs, this.nowMs))
+    live.nextPage.by(Math.max(live.sentAtMs + pageEveryMs - live.earlyMs, this.nowMs))
   }
 
   /** Tells all watchers of a list to ask again. */
@@ -136,7 +144,8 @@ export class LivePages extends Machine<LivePagesParts> {
       bytes: 0,
       version,
       sentVersion: version,
-      sentAtMs: Number.NEGATIVE_INFINITY
+      sentAtMs: Number.NEGATIVE_INFINITY,
+      earlyMs: listOfPrefix(log.prefix)[0] === burst.mark ? burst.pages * pageEveryMs : 0
     }
     live.expiry.after(watchMsMax)
     this.#lists.set(log.name, live)
@@ -159,7 +168,7 @@ export class LivePages extends Machine<LivePagesParts> {
     changed.clear()
     live.bytes = 0
     live.sentVersion = version
-    live.sentAtMs = this.nowMs
+    live.sentAtMs = Math.max(live.sentAtMs + pageEveryMs, this.nowMs)
     for (const [peer, lease] of live.leases) {
       lease.bytesLeft -= page.items.length
       // A lease may outlive the ticket that it was taken under.

@@ -64,6 +64,21 @@ export class ServerClocks extends Machine<{
     return this.#leadMs ?? 0
   }
 
+  /**
+   * A server does not sleep, so if its clock has jumped ahead, it was set. Until another server has
+   * answered, that adds to the lead. An update in that moment would replace a value that is alive.
+   */
+  get leadNowMs(): number {
+    if (this.parts.membership.record?.durable !== true) return this.leadMs
+    const ownOffsetMs = this.io.now.wallMs - this.nowMs
+    let leadMs = this.leadMs
+    for (const told of this.#told.values()) {
+      if (this.#isCurrent(told)) return this.leadMs
+      leadMs = Math.max(leadMs, Math.round(told.leadMs + ownOffsetMs - told.offsetMs))
+    }
+    return leadMs
+  }
+
   /** True if the ring has no server but this peer. */
   get isAlone(): boolean {
     return this.#otherServers().length === 0

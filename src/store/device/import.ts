@@ -17,9 +17,12 @@ import {
   unburied
 } from '../engine/backed-up-state.ts'
 import { delivered, mergeAll } from '../engine/foreign-copies.ts'
+import type { Requests } from '../requests/requests.ts'
+import { RestorePause } from './restore-pause.ts'
 
 export async function importBackup(
   parts: Run,
+  requests: Requests,
   source: BackupSource,
   { stale, signal }: ImportOptions
 ): Promise<ImportResult> {
@@ -30,6 +33,7 @@ export async function importBackup(
     )
   let [copies, skipped] = [0, 0]
   let hasBegun = false
+  const pause = new RestorePause(parts, requests)
   let isOld: boolean | undefined
   const tell = (total: number): void =>
     parts.events.emit('backup:progress', {
@@ -46,9 +50,10 @@ export async function importBackup(
       const taken = stale === 'restore' ? entries : withoutStale(parts, entries, isOld)
       copies += copiesIn(taken)
       skipped += copiesIn(entries) - copiesIn(taken)
+      const merged = await pause.before(taken)
       await mergeAll(
         parts,
-        stale === 'restore' ? await unburied(parts, taken, signal) : taken,
+        stale === 'restore' ? await unburied(parts, merged, signal) : merged,
         signal
       )
       tell(Math.max(head.copies, copies + skipped + 1))
@@ -56,7 +61,10 @@ export async function importBackup(
     }
   } catch (error) {
     if (!isStoreError(error) || (copies === 0 && !hasBegun)) throw error
-    const message = `${error.message} A part of the backup may have been merged; importing it again is safe.`
+    const paused = pause.isSet
+      ? ' Actions wait until then, or until `dynamesh actions resume`.'
+      : ''
+    const message = `${error.message} A part of the backup may have been merged; importing it again is safe.${paused}`
     throw new StoreError(error.code, message, {
       outcome: 'indeterminate',
       details: error.details,
@@ -65,6 +73,7 @@ export async function importBackup(
   }
   await delivered(parts, 0, signal)
   await gravesDelivered(parts, signal)
+  await pause.end()
   tell(copies + skipped)
   return { copies, skipped }
 }

@@ -91,7 +91,7 @@ export class Protocol {
    * whether a value is overdue.
    */
   get clockLeadMs(): number {
-    return this.#peer.clocks.leadMs
+    return this.#peer.clocks.leadNowMs
   }
 
   /**

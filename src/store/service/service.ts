@@ -165,7 +165,11 @@ export function serviceOf(peer: Lifecycle) {
     import: async (
       caller: AskedCaller<void, Uint8Array | undefined>,
       stale: ImportOptions['stale']
-    ) => importBackup(running(), chunksFrom(peer, caller), { stale, signal: caller.signal }),
+    ) =>
+      importBackup(running(), peer.requests, chunksFrom(peer, caller), {
+        stale,
+        signal: caller.signal
+      }),
     offerToPersist: ({ back, signal }: AskedCaller<void, void>) =>
       peer.persistence.offered(back, signal),
     forget: (_caller: Caller, options: CheckedForgetting) => peer.forget(options),

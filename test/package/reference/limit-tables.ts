@@ -53,7 +53,8 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
   'Actions and agree': [
     'actionsMax',
     'actionsBytesMax',
-    'actionAgeMsMax',
+    'actionRecordMsMax',
+    'stepBytesMax',
     'actionStepMsMax',
     'actionTurnsMax',
     'actionTurnsOfUserMax',

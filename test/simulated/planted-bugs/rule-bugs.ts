@@ -3,6 +3,8 @@ import type { PlantedBug } from './planted-bugs.ts'
 
 const foundBy = 'simulated/rules/rules.test.ts'
 const foundByTrap = 'simulated/rules/traps.test.ts'
+const foundByOnce = 'simulated/rules/once.test.ts'
+const foundByKeeping = 'simulated/rules/keeping.test.ts'
 const foundByMishap = 'simulated/rules/mishaps.test.ts'
 
 export const ruleBugs: readonly PlantedBug[] = [
@@ -36,7 +38,7 @@ export const ruleBugs: readonly PlantedBug[] = [
     file: 'bindings/derive/deriver.ts',
     find: 'if (instead === undefined) wanted.delete(id)',
     replace: 'if (instead === undefined) return',
-    foundBy
+    foundBy: 'unit/bindings/derive.test.ts'
   },
   {
     name: 'agree-counts-fallbacks',
@@ -59,16 +61,16 @@ export const ruleBugs: readonly PlantedBug[] = [
     name: 'action-decided-again',
     breaks: 'a user is told of a refusal although the action was done',
     file: 'bindings/actions/action-run.ts',
-    find: 'agreed ?? (own ??= await this.#decide(attempts, rounds))',
-    replace: '(own ??= await this.#decide(attempts, rounds)) ?? agreed',
+    find: 'if (agreed !== undefined) return',
+    replace: 'if (agreed !== undefined && rounds < 0) return',
     foundBy
   },
   {
     name: 'action-step-without-id',
     breaks: 'a repeated step counts twice',
-    file: 'bindings/actions/action-run.ts',
-    find: '...stepOf(entry, count)',
-    replace: '...write',
+    file: 'bindings/actions/steps.ts',
+    find: '.read, ...step }',
+    replace: '.read, w: step.w }',
     foundBy
   },
   {
@@ -98,7 +100,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'release-is-not-exclusive',
     breaks: 'two actions cancel one booking',
-    file: 'bindings/actions/action-run.ts',
+    file: 'bindings/actions/deciding.ts',
     find: ' || !(await take(rightToRelease(claim, holder)))',
     replace: '',
     foundBy
@@ -122,7 +124,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'crashes-are-not-counted',
     breaks: 'one action crashes all back ends for ever',
-    file: 'bindings/actions/action-run.ts',
+    file: 'bindings/actions/deciding.ts',
     find: 'rounds <= roundsWithoutNotes',
     replace: 'rounds <= Infinity',
     foundBy: foundByMishap
@@ -130,9 +132,9 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'slow-decide-counts-as-crash',
     breaks: 'an action is refused because many back ends are deciding it',
-    file: 'bindings/actions/action-run.ts',
-    find: 'attempts.unendedSinceMs > actionStepMsMax',
-    replace: 'attempts.unendedSinceMs >= 0',
+    file: 'bindings/actions/deciding.ts',
+    find: 'history.unendedSinceMs > actionStepMsMax',
+    replace: 'history.unendedSinceMs >= 0',
     foundBy: foundByMishap
   },
   {
@@ -147,14 +149,14 @@ export const ruleBugs: readonly PlantedBug[] = [
     name: 'action-applied-by-new-name',
     breaks: 'a page that renames a running action gets the steps of another',
     file: 'bindings/actions/action-run.ts',
-    find: "this.stage = 'apply'\n    const definition = definitions.get(name)",
-    replace: "this.stage = 'apply'\n    const definition = definitions.get(this.action.name)",
+    find: 'definitions.get(nameOf(decision))',
+    replace: 'definitions.get(this.action.name)',
     foundBy: foundByTrap
   },
   {
     name: 'action-step-deletes-first',
     breaks: 'the entry forgets its steps, so a late repetition undoes a removal',
-    file: 'bindings/actions/action-run.ts',
+    file: 'bindings/actions/steps.ts',
     find: 'collection.update(id, change, options)',
     replace: 'collection.delete(id).then(() => collection.update(id, change, options))',
     foundBy: foundByTrap
@@ -202,26 +204,74 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'action-mail-key-changes',
     breaks: 'a repeated step sends its email again',
-    file: 'bindings/actions/action-run.ts',
-    find: 'once: step => stepOf(step)',
-    replace: 'once: step => stepOf(step, surroundings.monotonicMs())',
+    file: 'bindings/actions/steps.ts',
+    find: 'name => this.#optionsOf(name)',
+    replace: 'name => this.#optionsOf(name, this.#parts.surroundings.monotonicMs())',
     foundBy
   },
   {
     name: 'action-decided-without-end',
     breaks: 'an action whose decide keeps throwing holds up its device',
-    file: 'bindings/actions/action-run.ts',
-    find: 'attempts.decideFailures += 1',
-    replace: 'attempts.decideFailures += 0',
+    file: 'bindings/actions/deciding.ts',
+    find: 'history.decideFailures += 1',
+    replace: 'history.decideFailures += 0',
     foundBy
   },
   {
     name: 'unknown-action-refused-at-once',
     breaks: 'an action is refused while the back end that knows it is starting',
-    file: 'bindings/actions/action-run.ts',
+    file: 'bindings/actions/deciding.ts',
     find: 'const unknownWaitMs = 300_000',
     replace: 'const unknownWaitMs = 0',
     foundBy
+  },
+  {
+    name: 'slow-runner-counts-as-gone',
+    breaks: 'two healthy back ends both send a slow mail',
+    file: 'bindings/actions/room.ts',
+    find: 'if (this.#present.has(id)) return Infinity',
+    replace: '',
+    foundBy
+  },
+  {
+    name: 'stop-leaves-the-room-first',
+    breaks: 'a deploy runs an action twice',
+    file: 'bindings/actions/back-end.ts',
+    find: '    await Promise.all(this.#drains)\n',
+    replace: '',
+    foundBy: foundByOnce
+  },
+  {
+    name: 'step-is-not-recorded',
+    breaks: 'each failure of a later line sends the mail again',
+    file: 'bindings/actions/steps.ts',
+    find: 'stored ?? unrecorded.get(key) ??',
+    replace: '',
+    foundBy
+  },
+  {
+    name: 'restore-pauses-nobody',
+    breaks: 'a restore runs done actions again',
+    file: 'store/device/restore-pause.ts',
+    find: 'if (isDue) {',
+    replace: 'if (isDue && nowMs < 0) {',
+    foundBy: foundByOnce
+  },
+  {
+    name: 'unseen-answer-expires',
+    breaks: 'a device that returns after months has its payment made again',
+    file: 'bindings/actions/tidying.ts',
+    find: '.filter(\n      id => listed?.has(id) !== true\n    )',
+    replace: '',
+    foundBy: foundByKeeping
+  },
+  {
+    name: 'stubs-win-a-merge',
+    breaks: 'a refusal that was dismissed offline comes back',
+    file: 'bindings/actions/inbox-value.ts',
+    find: 'ofPages.length > 0 ? ofPages : lists',
+    replace: 'lists',
+    foundBy: foundByKeeping
   },
   {
     name: 'derive-trusts-its-rows',

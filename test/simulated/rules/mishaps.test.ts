@@ -1,72 +1,23 @@
 /** What goes wrong in the queues of jobs and of offline edits that apps run, tried on actions. */
 import { expect, test } from 'vitest'
 import { z } from 'zod'
-import type { BackEnd } from '../../../src/bindings/actions/back-end.ts'
 import { actionGrants } from '../../../src/bindings/actions/calls.ts'
-import {
-  defineAction,
-  refuse,
-  type ActionDefinitions,
-  type Applying
-} from '../../../src/bindings/actions/definition.ts'
+import { defineAction, refuse } from '../../../src/bindings/actions/definition.ts'
 import { PageActions } from '../../../src/bindings/actions/page.ts'
 import type { Actions } from '../../../src/bindings/actions/types.ts'
 import { agreeIn } from '../../../src/bindings/agree/agree.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
-import { counter, type Peer } from '../../../src/entry/public.ts'
 import { senderOf } from '../../../src/support/action-keys.ts'
 import { pause } from '../../../src/support/surroundings.ts'
-import { Stage, type Process } from './stage.ts'
+import { addOne, countsOf, doing, openShop } from './shop.ts'
+import type { Process } from './stage.ts'
 
-const countsOf = (peer: Peer) => peer.collection('counts', { of: counter() })
-const addOne = (count = 0): number => count + 1
-const doing = (apply: (applying: Applying) => unknown) =>
-  defineAction({ input: z.unknown(), decide: () => null, apply: (_plan, each) => apply(each) })
 const adding = ({ peer }: Process) => ({
   add: doing(({ update }) => update(countsOf(peer), 'sum', addOne))
 })
 
-async function staged() {
-  const stage = new Stage({ partitions: 8 })
-  const { cluster } = stage
-  const servers = await stage.addServers(3)
-  let page: Actions | undefined
-  const grants = [{ prefix: 'counts', read: true }]
-  const device = stage.addDevice('ada', grants, (_process, actions) => (page = actions))
-  await cluster.run(3000)
-  const actions = (): Actions => page ?? expect.unreachable()
-  const backEnds = new Map<PeerId, BackEnd>()
-  return {
-    stage,
-    cluster,
-    servers,
-    device,
-    actions,
-    backEnds,
-    serve: (definitionsFor: (process: Process) => ActionDefinitions) =>
-      stage.addBackEnd(process =>
-        backEnds.set(process.name, stage.serve(process, definitionsFor(process)))
-      ),
-    send: (name: string) => cluster.ask(device, () => actions().send(name, null)),
-    /** Resolves to `'accepted'`, or to the code of the refusal. */
-    answerTo: (name: string) =>
-      cluster.ask(device, async () => {
-        const { refusal } = await actions().answer(await actions().send(name, null))
-        return refusal?.code ?? 'accepted'
-      }),
-    isAnswered: () => cluster.runUntil(() => actions().live().snapshot().waiting.length === 0),
-    sum: async () =>
-      (await cluster.ask(servers[0] as PeerId, peer => countsOf(peer).get('sum', { r: 3 }))).value,
-    cutOff: (peer: PeerId) =>
-      cluster.partition(
-        [peer],
-        cluster.peers.filter(other => other !== peer)
-      )
-  }
-}
-
 test('during a deployment, the new back end answers what the old one does not know', async () => {
-  const { cluster, serve, answerTo, sum } = await staged()
+  const { cluster, serve, answerTo, sum } = await openShop()
   for (let count = 0; count < 3; count++) serve(() => ({ other: doing(() => undefined) }))
   serve(adding)
   await cluster.run(5000)
@@ -78,7 +29,7 @@ test('during a deployment, the new back end answers what the old one does not kn
 })
 
 test('an error of decide that says retryable refuses nothing during an outage', async () => {
-  const { cluster, serve, answerTo } = await staged()
+  const { cluster, serve, answerTo } = await openShop()
   const away = Object.assign(new Error('The database is starting.'), { retryable: true })
   const backAtMs = cluster.time.nowMs + 60_000
   const decide = () => (cluster.time.nowMs < backAtMs ? Promise.reject(away) : null)
@@ -87,7 +38,7 @@ test('an error of decide that says retryable refuses nothing during an outage', 
 })
 
 test('two tabs keep the order of their actions, and each hears an answer that the other has tidied up', async () => {
-  const { stage, cluster, device, actions, serve, isAnswered, cutOff } = await staged()
+  const { stage, cluster, device, actions, serve, isAnswered, cutOff } = await openShop()
   const { surroundings, peer } = stage.process(device) ?? expect.unreachable()
   const tabs = [actions(), new PageActions(surroundings, peer, senderOf('ada', device))]
   const applied: number[] = []
@@ -109,7 +60,7 @@ test('two tabs keep the order of their actions, and each hears an answer that th
 })
 
 test('an action counts once if its device hears nothing of its upload', async () => {
-  const { cluster, servers, device, serve, send, isAnswered, sum } = await staged()
+  const { cluster, servers, device, serve, send, isAnswered, sum } = await openShop()
   serve(adding)
   await cluster.run(3000)
   for (const server of servers) cluster.network.block(server, device)
@@ -120,7 +71,7 @@ test('an action counts once if its device hears nothing of its upload', async ()
 })
 
 test('a step counts once if apply catches its failure and tries it again', async () => {
-  const { cluster, servers, serve, answerTo, sum } = await staged()
+  const { cluster, servers, serve, answerTo, sum } = await openShop()
   let [calls, repetitions] = [0, 0]
   const backEnd = serve(({ peer, surroundings }) => ({
     add: doing(async ({ update }) => {
@@ -142,7 +93,7 @@ test('a step counts once if apply catches its failure and tries it again', async
 })
 
 test('actions outlast a reload and an outage of all servers, and need no further send', async () => {
-  const { cluster, servers, device, actions, serve, send, isAnswered, sum } = await staged()
+  const { cluster, servers, device, actions, serve, send, isAnswered, sum } = await openShop()
   serve(adding)
   await cluster.run(3000)
   for (const server of servers) cluster.crash(server)
@@ -157,7 +108,7 @@ test('actions outlast a reload and an outage of all servers, and need no further
 })
 
 test('an apply that never returns is run again', async () => {
-  const { stage, serve, answerTo } = await staged()
+  const { stage, serve, answerTo } = await openShop()
   let runs = 0
   serve(() => ({ hang: doing(() => ++runs === 1 && new Promise(() => {})) }))
   expect(await answerTo('hang')).toBe('accepted')
@@ -189,7 +140,7 @@ function seats(before: () => unknown = () => undefined, after = (): void => unde
 }
 
 test('a stalled attempt that wakes up does not take back a claim that has been released', async () => {
-  const { cluster, serve, send, answerTo } = await staged()
+  const { cluster, serve, send, answerTo } = await openShop()
   const late = Promise.withResolvers<void>()
   let attempt: 'none' | 'stalled' | 'over' = 'none'
   const stall = () => attempt === 'none' && ((attempt = 'stalled'), late.promise)
@@ -204,14 +155,14 @@ test('a stalled attempt that wakes up does not take back a claim that has been r
 })
 
 test('a release counts although decide has not awaited it', async () => {
-  const { serve, answerTo } = await staged()
+  const { serve, answerTo } = await openShop()
   serve(() => seats())
   const answers = [await answerTo('book'), await answerTo('cancelInHaste'), await answerTo('book')]
   expect(answers).toEqual(['accepted', 'accepted', 'accepted'])
 })
 
 test('a back end stops in the middle of an action while no server answers, and another completes it', async () => {
-  const { cluster, backEnds, serve, send, isAnswered, sum, cutOff } = await staged()
+  const { cluster, backEnds, serve, send, isAnswered, sum, cutOff } = await openShop()
   let isBegun = false
   const first = serve(({ peer }) => ({
     add: doing(({ update }) => {
@@ -229,7 +180,7 @@ test('a back end stops in the middle of an action while no server answers, and a
 })
 
 test('eight back ends that keep asking for numbers all get them, and none is skipped', async () => {
-  const { stage, cluster, serve } = await staged()
+  const { stage, cluster, serve } = await openShop()
   const backEnds = Array.from({ length: 8 }, () => serve(adding))
   await cluster.run(5000)
   const numbers: number[] = []
@@ -246,7 +197,7 @@ test('eight back ends that keep asking for numbers all get them, and none is ski
 })
 
 test('an action whose decide crashes each back end is refused, and the next one runs', async () => {
-  const { stage, cluster, serve, answerTo } = await staged()
+  const { stage, cluster, serve, answerTo } = await openShop()
   let crashes = 0
   const definitionsFor = (process: Process) => {
     const decide = () => {
@@ -265,7 +216,7 @@ test('an action whose decide crashes each back end is refused, and the next one 
 })
 
 test('a slow decide is not taken for a crash, though ten back ends are in it at once', async () => {
-  const { serve, answerTo } = await staged()
+  const { serve, answerTo } = await openShop()
   const never = new AbortController().signal
   for (let count = 0; count < 10; count++)
     serve(({ surroundings }) => {
@@ -281,7 +232,7 @@ test.each([
 ])(
   'a page that %s is told when its waiting action loses its grants, and goes on when they are back',
   async (_, readingMs) => {
-    const { stage, cluster, device, serve, sum, cutOff } = await staged()
+    const { stage, cluster, device, serve, sum, cutOff } = await openShop()
     serve(adding)
     let isGranted = true
     const bob: PeerId = cluster.admit(
@@ -310,7 +261,7 @@ test.each([
 )
 
 test('a page whose ticket has never had the grants is told so before it sends anything', async () => {
-  const { stage, cluster, device } = await staged()
+  const { stage, cluster, device } = await openShop()
   const bob = await cluster.client({ grants: [{ prefix: 'other', read: true }] })
   const { surroundings } = stage.process(device) ?? expect.unreachable()
   const page = await cluster.ask(

@@ -2,10 +2,14 @@
  * One random run of an app with rules. Two back ends serve actions, call `agree` and derive lists,
  * while the simulator's faults hit them, the servers and the devices. `decide` throws dice, so two
  * attempts at one action disagree unless something makes them agree.
+ *
+ * Every fourth run is calm. It has no faults, but slow mails, deploys, restarts and restores.
  */
 import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
-import { defineAction, refuse } from '../../../src/bindings/actions/definition.ts'
+import type { BackEnd } from '../../../src/bindings/actions/back-end.ts'
+import { defineAction, refuse, type Applying } from '../../../src/bindings/actions/definition.ts'
+import { operateActions } from '../../../src/bindings/actions/operator.ts'
 import { actionsIn, anyJson, type StoredAnswer } from '../../../src/bindings/actions/stored.ts'
 import type { Actions } from '../../../src/bindings/actions/types.ts'
 import { agreeIn } from '../../../src/bindings/agree/agree.ts'
@@ -24,9 +28,11 @@ import {
   decisionKey,
   inboxGroupOf,
   inboxList,
-  senderOf
+  senderOf,
+  stuckList
 } from '../../../src/support/action-keys.ts'
 import { pause } from '../../../src/support/surroundings.ts'
+import { RunCounts } from './run-counts.ts'
 import { Seat } from './seat.ts'
 import { Stage, type Process } from './stage.ts'
 import { ThinnedKeys, type Key } from './thinned-keys.ts'
@@ -105,12 +111,20 @@ class RulesRun {
   readonly #logs: (readonly number[])[] = []
   /** The races for the seat double the cost of a run, so only every fourth run has them. */
   readonly #hasSeat: boolean
+  readonly #isCalm: boolean
+  readonly #runs: RunCounts
+  readonly #servers = new Map<PeerId, BackEnd>()
+  /** What an operator has done, by kind. One thing is done at a time. */
+  readonly #operations = { deploy: 0, restart: 0, restore: 0, abandoned: 0 }
+  #isOperating = false
   #calls = 0
 
   constructor(seed: number) {
     const random = (this.#random = prng(`rules ${seed}`))
     this.#hasSeat = seed % 4 === 1
-    const sometimes = (max: number): number => (random.below(3) === 0 ? random.below(max) : 0)
+    this.#isCalm = seed % 4 === 3
+    this.#runs = new RunCounts(this.#isCalm, (problem, keys) => this.#report(this.#problems, problem, keys))
+    const sometimes = (max: number): number => (random.below(3) === 0 && !this.#isCalm ? random.below(max) : 0)
     const network = {
       delayMaxMs: 2 + random.below(20),
       detectionMs: 100 + random.below(5000),
@@ -129,17 +143,19 @@ class RulesRun {
       becameDurable: this.#thinned.becameDurable,
       threw: (peer, error) => this.#problems.add(`BROKE: ${peer}: ${String(error)}`)
     }
-    await this.#stage.addServers(3 + this.#random.below(2))
+    const servers = await this.#stage.addServers(3 + this.#random.below(2))
     for (let count = 0; count < 2; count++)
       this.#backEnds.push(this.#stage.addBackEnd(process => this.#startBackEnd(process)))
     for (const user of users) this.#addDevice(user)
     await cluster.run(3000)
     const faults = this.#faults()
-    faults.start()
+    if (!this.#isCalm) faults.start()
     for (let step = 0; step < steps; step++) {
       this.#step()
+      if (this.#isCalm && this.#random.below(5) === 0) this.#operate(servers)
       await cluster.run(this.#pick([0, 5, 30, 100, 500, 2500]))
     }
+    await cluster.runUntil(() => !this.#isOperating)
     for (const peer of cluster.peers) {
       cluster.peer(peer).clock.wake()
       cluster.peer(peer).clock.wallSkewMs = 0
@@ -162,6 +178,8 @@ class RulesRun {
       accepted: sent.filter(({ plans }) => plans.size > 0).length,
       cancelled: this.#seat.cancellations,
       agreed: this.#logs.length,
+      ...this.#runs.counts,
+      ...this.#operations,
       ...faults.counts,
       [excuse]: Math.min(this.#excused.size, 1)
     }
@@ -198,6 +216,7 @@ class RulesRun {
     const device = this.#pick(this.#devices)
     const backEnd = this.#stage.process(this.#pick(this.#backEnds))
     if (this.#hasSeat && this.#random.below(8) === 0) this.#raceForSeat(device)
+    if (this.#random.below(240) === 0) this.#sendDoomed(device)
     if (chance < 45) for (let count = this.#pick([1, 1, 3]); count > 0; count--) this.#send(device)
     else if (chance < 55)
       for (const each of this.#devices) this.#send(each, `thing${this.#sent.size >> 3}`)
@@ -209,8 +228,76 @@ class RulesRun {
     }
   }
 
+  #operate(servers: readonly PeerId[]): void {
+    if (this.#isOperating) return
+    const { cluster } = this.#stage
+    const kind = this.#pick(['deploy', 'deploy', 'deploy', 'restart', 'restore'] as const)
+    const name = this.#pick(kind === 'deploy' ? this.#backEnds : servers)
+    const host = cluster.peer(name)
+    const operate = async (): Promise<void> => {
+      if (kind === 'restore') {
+        await host.call(async peer => {
+          const backup: Uint8Array[] = []
+          for await (const chunk of peer.export()) backup.push(chunk)
+          await peer.import(backup)
+        })
+        return
+      }
+      await this.#servers.get(name)?.stop()
+      await host.stop()
+      await this.#sleep(this.#random.below(3000))
+      cluster.start(name)
+      await this.#sleep(2000)
+    }
+    this.#operations[kind] += 1
+    this.#isOperating = true
+    unawaited(operate().finally(() => (this.#isOperating = false)))
+  }
+
+  #sleep(delayMs: number): Promise<void> {
+    return new Promise(resolve => void this.#stage.cluster.time.after(delayMs, resolve))
+  }
+
+  /** Its `apply` always fails, so the later actions of its device run only if it is abandoned. */
+  #sendDoomed({ name, actions, isChanged }: Device): void {
+    if (this.#stage.process(name) === undefined || isChanged) return
+    unawaited(actions?.send('doomed', { token: 'doomed' }))
+    const abandon = async (peer: Peer): Promise<void> => {
+      const operator = operateActions(peer)
+      for (const { id, name: action } of await operator.stuck()) {
+        if (action !== 'doomed') continue
+        await operator.abandon(id)
+        this.#operations.abandoned += 1
+      }
+    }
+    const look = (): void => {
+      const device = this.#devices.find(each => each.name === name)
+      const backEnd = this.#stage.process(this.#pick(this.#backEnds))
+      if (backEnd && device?.actions?.live().snapshot().stuck) unawaited(abandon(backEnd.peer))
+      this.#stage.cluster.time.after(3000, look)
+    }
+    look()
+  }
+
   #startBackEnd(process: Process): void {
     const { peer, surroundings } = process
+    const rest = (...delaysMs: readonly number[]): Promise<void> =>
+      pause(surroundings, this.#pick(delaysMs), new AbortController().signal)
+    const apply = async (plan: Plan, applying: Applying): Promise<void> => {
+      const { update, once, user } = applying
+      const sent = this.#sent.get(plan.token)
+      sent?.plans.add(JSON.stringify(plan))
+      await update(countsOf(peer), plan.token, (count = 0) => count + plan.amount)
+      this.#disturb(process, plan.token)
+      sent?.mailKeys.add(once('mail').requestId)
+      await this.#runs.mail(plan.token, applying, async key => {
+        sent?.mailKeys.add(key)
+        if (this.#isCalm && this.#random.below(8) === 0) await rest(500, 4000, 9000)
+      })
+      if (this.#random.below(10) === 0) throw new Error('bad luck')
+      await update(totalsOf(peer), 'all', (sum = 0) => sum + plan.amount)
+      await update(totalsOf(peer), user, (count = 0) => count + 1)
+    }
     const act = defineAction({
       input: z.object({ token: z.string(), thing: z.string().optional() }),
       decide: async ({ token, thing }, { user, claim, strict }) => {
@@ -221,21 +308,12 @@ class RulesRun {
         if (this.#random.below(4) === 0) return refuse(`bad luck ${this.#random.below(100)}`)
         return { token, user, earlier, amount: 1 + this.#random.below(1000) } satisfies Plan
       },
-      apply: async (plan, { update, once, user }) => {
-        const sent = this.#sent.get(plan.token)
-        sent?.plans.add(JSON.stringify(plan))
-        await update(countsOf(peer), plan.token, (count = 0) => count + plan.amount)
-        this.#disturb(process, plan.token)
-        sent?.mailKeys.add(once('mail').requestId)
-        if (this.#random.below(10) === 0) throw new Error('bad luck')
-        await update(totalsOf(peer), 'all', (sum = 0) => sum + plan.amount)
-        await update(totalsOf(peer), user, (count = 0) => count + 1)
-      }
+      apply: (plan, applying) => this.#runs.apply(plan.token, () => apply(plan, applying))
     })
     const other = defineAction({ input: z.unknown(), decide: () => refuse('other'), apply() {} })
-    const dawdle = (): Promise<void> =>
-      pause(surroundings, this.#pick([0, 0, 300, 1500]), new AbortController().signal)
-    this.#stage.serve(process, { act, other, ...this.#seat.definitions(peer, dawdle) })
+    const doomed = defineAction({ input: z.unknown(), decide: () => null, apply: () => Promise.reject(new Error('no such mailbox')) })
+    const seat = this.#seat.definitions(peer, () => rest(0, 0, 300, 1500))
+    this.#servers.set(process.name, this.#stage.serve(process, { act, other, doomed, ...seat }))
     const options = {
       from: cardsOf(peer),
       fromGroups: boardsOf(peer),
@@ -252,7 +330,7 @@ class RulesRun {
     const sent = this.#sent.get(token)
     if (isOver() || sent === undefined || cluster.time.nowMs > 60_000) return
     if (sent.device.isChanged && this.#random.below(3) === 0) this.#tamper(sent)
-    if (this.#random.below(sent.device.isChanged ? 8 : 30) > 0) return
+    if (this.#isCalm || this.#random.below(sent.device.isChanged ? 8 : 30) > 0) return
     cluster.time.after(this.#random.below(30), () => cluster.crash(name))
     cluster.time.after(100 + this.#random.below(5000), () => cluster.start(name))
   }
@@ -445,6 +523,7 @@ class RulesRun {
     }
     keys = []
     expect((await peer.range(begunList, strict)).entries.length === 0, 'LEFT OVER: a copy')
+    expect((await peer.range(stuckList, strict)).entries.length === 0, 'LEFT OVER: a stuck action')
     return [...problems]
   }
 

@@ -70,7 +70,7 @@ test('agree refuses a key that a tab owns', async () => {
   expect(await take(stage, backEnd, 'name')).toMatchObject({ code: 'ERR_NOT_DURABLE' })
 })
 
-test('an action that is unknown, keeps failing, or is too old is refused, and the next one runs', async () => {
+test('an action that is unknown or keeps failing is refused, and the next one runs', async () => {
   const { stage, cluster } = await staged(1, (each, process) =>
     each.serve(process, {
       broken: defineAction({ input: z.null(), decide: () => expect.unreachable(), apply() {} }),
@@ -81,26 +81,22 @@ test('an action that is unknown, keeps failing, or is too old is refused, and th
   const device = stage.addDevice('ada', [], (_process, actions) => (page = actions))
   await cluster.run(3000)
   const actions = page ?? expect.unreachable()
-  const { clock } = cluster.peer(device)
-  clock.wallSkewMs = -31 * 86_400_000
-  const sent = [actions.send('fine', null)]
-  clock.wallSkewMs = 0
-  sent.push(...['constructor', 'broken', 'fine'].map(name => actions.send(name, null)))
+  const sent = ['constructor', 'broken', 'fine'].map(name => actions.send(name, null))
   const codes = () =>
     actions
       .live()
       .snapshot()
       .refused.map(({ code }) => code)
   await cluster.run(200_000)
-  expect(codes()).toEqual(['old'])
+  expect(codes()).toEqual([])
   expect(actions.live().snapshot().error).toMatchObject({ code: 'ERR_NOT_FOUND' })
   await cluster.ask(device, () => Promise.all(sent.map(async id => actions.answer(await id))))
-  expect(codes()).toEqual(['old', 'unknown', 'failed'])
+  expect(codes()).toEqual(['unknown', 'failed'])
   await cluster.restart(device)
   await cluster.run(3000)
   expect(page?.live().snapshot()).toMatchObject({
     waiting: [],
-    refused: { length: 3 },
+    refused: { length: 2 },
     error: undefined
   })
 })

@@ -27,6 +27,9 @@ export function own(prefix: TicketGrant['prefix']): Terms {
 }
 
 export class GuardedCluster extends Cluster {
+  /** How far the clock of the login route is ahead. */
+  issuerSkewMs = 0
+
   /** Adds a peer. `terms` is its login route, which may throw. */
   admit(terms: () => Terms, profile: PeerProfile = {}, name?: PeerId): PeerId {
     return this.add(
@@ -43,7 +46,7 @@ export class GuardedCluster extends Cluster {
     return issuedTicket(
       simulatedSigner(authority),
       { cluster: 'simulation', ...terms },
-      new PeerClock(this.time, 0).wallMs(),
+      new PeerClock(this.time, 0).wallMs() + this.issuerSkewMs,
       () => true
     )
   }

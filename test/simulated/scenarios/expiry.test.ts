@@ -94,6 +94,15 @@ test.each(['with the others', 'cut off', 'as the only server'])(
   }
 )
 
+test('an update by a server whose clock has just jumped ahead keeps the value', async () => {
+  const { cluster, second, expiresAt, write } = await start()
+  await write('v', expiresAt)
+  cluster.peer(second).clock.wallSkewMs += yearMs
+  await cluster.ask(second, peer => peer.update('key', values => `${values.length} before`))
+  await cluster.run(1000)
+  expect(new Set(stored(cluster))).toEqual(new Set(['1 before']))
+})
+
 test('the only server deletes what expired before its start, once its clock has stood for ten minutes', async () => {
   const cluster = await clusterOf(1)
   const expiresAt = cluster.peer(ada).clock.wallMs() + 60_000

@@ -1,0 +1,91 @@
+/** What the two halves of an attempt at an action share: deciding it, and carrying it out. */
+import { StoreError } from '../../core/errors.ts'
+import { actionRecordMsMax, actionStepMsMax } from '../../core/limits.ts'
+import type { Surroundings } from '../../support/surroundings.ts'
+import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
+import type { Claims } from './claims.ts'
+import type { ActionDefinition, Deciding } from './definition.ts'
+import type { Room } from './room.ts'
+import type { Accepted, Runner, StoredAction, StoredAnswer } from './stored.ts'
+import type { StuckActions } from './stuck-actions.ts'
+import type { ActionFailure } from './types.ts'
+
+export interface RunParts extends ProposerParts {
+  readonly definitions: ReadonlyMap<string, ActionDefinition>
+  readonly room: Room
+  readonly stuck: StuckActions
+  failed(failure: ActionFailure): void
+}
+
+export interface Sender {
+  /** `user:peerId` */
+  readonly name: string
+  readonly user: string
+  readonly peerId: string
+}
+
+/** What this back end's earlier attempts at an action have met. */
+export interface History {
+  /** How often `decide` or `apply` has failed. */
+  failures: number
+  /** How often `decide` has thrown for a reason that will not pass. */
+  decideFailures: number
+  /** Since when it has met names that it does not know. */
+  readonly unknown: { sinceMs: number | undefined }
+  /** Since when it has found too many calls of `decide` that have not ended. */
+  unendedSinceMs?: number | undefined
+  /** The attempt of another back end that it waits for. */
+  other?: { readonly runner: Runner | undefined; readonly sinceMs: number } | undefined
+  /** Is set once `apply` has ended. A later attempt only writes what is missing. */
+  applied?: { readonly decision: Accepted; readonly changed: StoredAnswer['changed'] }
+  readonly unrecorded: Map<string, string>
+}
+
+export interface Attempt {
+  readonly parts: RunParts
+  readonly sender: Sender
+  readonly action: StoredAction
+  /** `sender:id`, which is unique in the cluster. */
+  readonly name: string
+  readonly history: History
+  readonly claims: Claims
+  /** When the records that it writes expire. */
+  readonly expiresAt: number
+  /** True if 0.3.0 may have answered it so long ago that no record is left. */
+  readonly mayBeForgotten: boolean
+  /** What it is doing, or was doing when it threw. */
+  stage: ActionFailure['stage']
+}
+
+/** `writtenMs` is that of the sender's inbox. With it, one slow clock shortens no record's life. */
+export function recordExpiry(surroundings: Surroundings, writtenMs: number): number {
+  return Math.max(Math.floor(surroundings.wallMs()), writtenMs) + actionRecordMsMax
+}
+
+export function factsOf({
+  sender,
+  action,
+  parts
+}: Attempt): Pick<Deciding, 'user' | 'peerId' | 'id' | 'strict'> {
+  const { user, peerId } = sender
+  return { user, peerId, id: action.id, strict: majorityOf(parts.peer).read }
+}
+
+/** A function of the app that never returns would keep its turn from other users. */
+export async function inTime<Result>(
+  surroundings: Surroundings,
+  work: Result | Promise<Result>
+): Promise<Result> {
+  const { promise: late, reject } = Promise.withResolvers<never>()
+  const cancel = surroundings.schedule(actionStepMsMax, () =>
+    reject(new StoreError('ERR_USAGE', `The function has not ended in ${actionStepMsMax} ms.`))
+  )
+  return Promise.race([work, late]).finally(cancel)
+}
+
+export function unknown(name: string): StoreError {
+  return new StoreError(
+    'ERR_NOT_FOUND',
+    `This back end has no action ${JSON.stringify(name)}. It waits for a back end that has.`
+  )
+}

@@ -1,0 +1,79 @@
+/**
+ * The stored form of an inbox: a JSON list of actions and of stubs.
+ *
+ * When all actions of an inbox are answered and its device does not remove them, a back end replaces
+ * each by a *stub*, which has no input. A stub has its id in the field `answered`, so pages and back
+ * ends of 0.3.0 read past it. A page that knows stubs ends its list with a mark.
+ */
+import { actionsMax, valueBytesMax } from '../../core/limits.ts'
+import type { Codec } from '../../store/api/collections.ts'
+import type { Context } from '../../store/api/keys.ts'
+import type { RangeEntry } from '../../store/api/requests.ts'
+import { actionOf, anyJson, elementsIn, inOrder, type StoredAction } from './stored.ts'
+
+type List = readonly StoredAction[]
+
+/** An inbox as a back end reads it. */
+export interface InboxValue {
+  /** As many actions and stubs as a device may keep. */
+  readonly actions: List
+  /** False if a changed page has written more than that. */
+  readonly isWhole: boolean
+  /** True if a page of 0.3.0 has written it. */
+  readonly isOfOldPage: boolean
+  /** When it was written. A sender can make that earlier than its server's clock, but not later. */
+  readonly writtenMs: number
+  readonly context: Context
+}
+
+const pageMark = { page: 1 }
+
+export const pageCodec: Codec<List> = {
+  encode: list =>
+    anyJson.encode([...list.map(each => (each.stub ? stubOf(each) : each)), pageMark]),
+  decode: bytes => decoded(bytes).list
+}
+
+/** What a back end writes in place of these answered actions. */
+export function stubsOf(list: List): Uint8Array {
+  return anyJson.encode(list.map(stubOf))
+}
+
+/**
+ * Stubs give way to whatever the device has written at the same time, because that has all actions
+ * which the device still wants. Otherwise a refusal that Ada dismisses offline would come back.
+ */
+export function mergedInbox(lists: readonly List[]): List {
+  const ofPages = lists.filter(list => list[0]?.stub !== 'back end')
+  return inOrder(ofPages.length > 0 ? ofPages : lists)
+}
+
+export function inboxIn({ values, siblings, context }: RangeEntry): InboxValue {
+  // A device merges its siblings into one value, so more than a value can hold is no real inbox.
+  let bytes = 0
+  const read = values.filter(({ length }) => (bytes += length) <= valueBytesMax).map(decoded)
+  const actions = mergedInbox(read.map(({ list }) => list))
+  return {
+    actions: actions.slice(0, actionsMax),
+    isWhole: read.length === values.length && actions.length <= actionsMax,
+    isOfOldPage: !read.some(({ isMarked }) => isMarked),
+    writtenMs: Math.max(0, ...siblings.map(({ wallTimeMs }) => Math.floor(wallTimeMs))),
+    context
+  }
+}
+
+function stubOf({ id, order, name }: StoredAction): unknown {
+  return { answered: id, order, name }
+}
+
+function decoded(bytes: Uint8Array): { readonly list: List; readonly isMarked: boolean } {
+  const elements = elementsIn(bytes)
+  const isMarked = elements.at(-1)?.['page'] === pageMark.page
+  const list = elements.flatMap((element): StoredAction | readonly never[] => {
+    const { answered: id, order, name } = element
+    if (id === undefined) return actionOf(element) ?? []
+    const action = actionOf({ id, order, name })
+    return action === undefined ? [] : { ...action, stub: isMarked ? 'page' : 'back end' }
+  })
+  return { list, isMarked }
+}

@@ -1,0 +1,115 @@
+/** The steps of one run of `apply`, and the records of those that have ended. */
+import { toHex } from '../../core/bytes/bytes.ts'
+import { sha256 } from '../../core/bytes/hash.ts'
+import { StoreError } from '../../core/errors.ts'
+import { actionRecordMsMax, stepBytesMax } from '../../core/limits.ts'
+import { stepKey } from '../../support/action-keys.ts'
+import { textOf, utf8 } from '../../support/text.ts'
+import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
+import { BegunCalls } from './begun-calls.ts'
+import type { Applying } from './definition.ts'
+import type { StoredAnswer } from './stored.ts'
+
+export interface StepsOptions {
+  /** Names the action in the ids of its steps, and in the keys of their records. */
+  readonly action: string
+  readonly isRepeated: boolean
+  readonly expiresAt: number
+  /** The results of ended steps whose records an earlier run here could not write, by key. */
+  readonly unrecorded: Map<string, string>
+  readonly report: (error: unknown) => void
+}
+
+const changedEntriesMax = 64
+
+export class Steps {
+  readonly begun = new BegunCalls()
+  readonly #parts: ProposerParts
+  readonly #options: StepsOptions
+  /** How often this run has updated each entry, and has begun a step of each name. */
+  readonly #updates = new Map<string, number>()
+  readonly #named = new Map<string, number>()
+
+  constructor(parts: ProposerParts, options: StepsOptions) {
+    this.#parts = parts
+    this.#options = options
+  }
+
+  /** The entries that the run has updated. */
+  get changed(): StoredAnswer['changed'] {
+    return [...this.#updates.keys()]
+      .slice(0, changedEntriesMax)
+      .map(entry => JSON.parse(entry) as [string, string])
+  }
+
+  readonly once: Applying['once'] = name => this.#optionsOf(name)
+
+  /**
+   * An entry recognises a repeated update by its request id, so a first run needs no record. But an
+   * action may fail for hours, and the entry then forgets.
+   */
+  readonly update: Applying['update'] = (collection, id, change) => {
+    const entry = JSON.stringify([collection.list, id])
+    const step = this.#optionsOf(entry, counted(this.#updates, entry))
+    const options = { ...majorityOf(this.#parts.peer).read, ...step }
+    const write = async (): Promise<void> => void (await collection.update(id, change, options))
+    return this.begun.add(async () => {
+      await (this.#options.isRepeated ? this.#recorded(entry, step.requestId, write) : write())
+    })
+  }
+
+  readonly step: Applying['step'] = (name, work) =>
+    this.begun.add(async () => {
+      if (typeof name !== 'string' || typeof work !== 'function')
+        throw new StoreError('ERR_OPTIONS', 'step needs a name and a function.')
+      const count = counted(this.#named, name)
+      // The first has the key of `once`, so an app can move to steps while actions are half done.
+      const { requestId } = count === 1 ? this.once(name) : this.#optionsOf('step', name, count)
+      return (await this.#recorded(name, requestId, () => work({ requestId }))) as never
+    })
+
+  #optionsOf(...step: readonly unknown[]): ReturnType<Applying['once']> {
+    const text = JSON.stringify([this.#options.action, ...step])
+    const requestId = toHex(sha256(utf8(text))).slice(0, 32)
+    return { ...majorityOf(this.#parts.peer).write, requestId }
+  }
+
+  async #recorded(name: string, requestId: string, work: () => unknown): Promise<unknown> {
+    const { peer, signal } = this.#parts
+    const { action, expiresAt, unrecorded } = this.#options
+    const [key, { read, write }] = [stepKey(action, requestId), majorityOf(peer)]
+    const { values, siblings, context } = await peer.get(key, { ...read, signal })
+    const stored = values[0] && textOf(values[0])
+    const record = stored ?? unrecorded.get(key) ?? this.#recordOf(name, await work())
+    // The record of an action that keeps failing is renewed, like its decision.
+    const renewAtMs = expiresAt - actionRecordMsMax / 2
+    if (stored === undefined || siblings.every(each => (each.expiresAt ?? 0) < renewAtMs)) {
+      unrecorded.set(key, record)
+      await peer.put(key, context, record, { ...write, expiresAt, signal })
+    }
+    unrecorded.delete(key)
+    return (JSON.parse(record) as { readonly result?: unknown }).result
+  }
+
+  /** The effect has happened, so a result that cannot be stored must not fail the step. */
+  #recordOf(name: string, result: unknown): string {
+    let cause: unknown
+    try {
+      const record = JSON.stringify({ result })
+      if (utf8(record).length <= stepBytesMax) return record
+    } catch (error) {
+      cause = error
+    }
+    const message =
+      `The result of the step ${JSON.stringify(name)} is no JSON of at most ${stepBytesMax} bytes, ` +
+      'so it counts as undefined. Return only what later lines need.'
+    this.#options.report(new StoreError('ERR_VALUE_NOT_SERIALIZABLE', message, { cause }))
+    return '{}'
+  }
+}
+
+function counted(counts: Map<string, number>, name: string): number {
+  const count = (counts.get(name) ?? 0) + 1
+  counts.set(name, count)
+  return count
+}

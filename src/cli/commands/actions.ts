@@ -1,0 +1,96 @@
+/** `dynamesh actions`: lists stuck actions, ends them, and pauses the back ends. */
+import { operateActions, type ActionsOperator, type StuckAction } from '../../entry/actions.ts'
+import { keyBytes } from '../../support/key-input.ts'
+import { textOf, utf8 } from '../../support/text.ts'
+import type { Access, ListItem } from '../access/access.ts'
+import { withAccess } from '../access/open-access.ts'
+import { usageError } from '../invocation/arguments.ts'
+import type { Command } from '../invocation/command.ts'
+import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'
+import { exitCode } from '../outcome/exit-code.ts'
+import { printable, printableJson } from '../terminal/escape.ts'
+import { pairs } from '../terminal/table.ts'
+
+const outcomes = {
+  retry: 'is tried again',
+  abandon: 'is abandoned at its next attempt, and may be partly done',
+  pause: 'the back ends begin no further actions',
+  resume: 'the back ends go on'
+} as const
+
+export const actionsCommand: Command = {
+  name: 'actions',
+  summary: 'List the actions that keep failing, and retry or abandon one.',
+  description: [
+    'Without arguments, it lists each stuck action with its last error. The later actions of the same device wait for it.',
+    '"retry ID" has it tried again now. "abandon ID" gives it up: its page is told that it may be partly done, and the later actions go on. Both need a back end that runs.',
+    '"pause" makes all back ends wait until "resume". Pause them before you restore several backups.'
+  ],
+  arguments: [
+    { name: 'WHAT', required: false },
+    { name: 'ID', required: false }
+  ],
+  flags: {
+    user: { kind: 'text', value: 'NAME', help: 'Whose action is meant, if two users have its id.' },
+    ...accessFlags,
+    ...commonFlags
+  },
+  examples: [
+    ['dynamesh actions', 'what is stuck, and why?'],
+    ['dynamesh actions abandon 0mjq3k8z1-9f2c4e6a8b0d1f37', 'give one up']
+  ],
+  run: async (invocation, terminal) => {
+    const [what, id] = [invocation.argument('WHAT'), invocation.argument('ID')]
+    const isOrder = what === 'retry' || what === 'abandon'
+    if (!isOrder && what !== undefined && what !== 'pause' && what !== 'resume')
+      throw usageError('WHAT must be "retry", "abandon", "pause" or "resume".')
+    if (isOrder !== (id !== undefined))
+      throw usageError(
+        '"retry" and "abandon" need the id of an action, and nothing else takes one.'
+      )
+    const [result, text] = await withAccess(invocation, terminal, async access => {
+      const operator = await operatorOf(access)
+      if (what === undefined) {
+        const [stuck, paused] = [await operator.stuck(), await operator.isPaused()]
+        return [{ stuck, paused }, listText(stuck, paused)] as const
+      }
+      await (isOrder ? operator[what](id ?? '', invocation.text('user')) : operator[what]())
+      return [{ done: what, id }, isOrder ? `${id} ${outcomes[what]}` : outcomes[what]] as const
+    })
+    await terminal.print(invocation.switch('json') ? printableJson(result, 2) : text)
+    return exitCode.ok
+  }
+}
+
+async function operatorOf(access: Access): Promise<ActionsOperator> {
+  const ring = await access.ring()
+  return operateActions({
+    ring: () => ring,
+    get: (key, options) => access.get(keyBytes(key), options),
+    put: (key, context, value, options) => access.put(keyBytes(key), context, utf8(value), options),
+    delete: (key, context, options) => access.delete(keyBytes(key), context, options),
+    range: async (list, { r, sloppy, limit }) => {
+      const items: ListItem[] = []
+      for await (const page of access.range(utf8(list), { r, sloppy, limit }))
+        items.push(...page.items)
+      const entries = items.map(({ item, siblings }) => ({
+        itemText: textOf(item),
+        values: siblings.flatMap(({ value }) => value ?? [])
+      }))
+      return { entries }
+    }
+  })
+}
+
+function listText(stuck: readonly StuckAction[], isPaused: boolean): string {
+  const blocks = stuck.map(({ id, name, user, stage, attempts, error, failedAt }) =>
+    pairs([
+      ['id', id],
+      ['action', `${printable(name)} of ${printable(user)}`],
+      ['failed', `in ${stage}, at attempt ${attempts}, ${new Date(failedAt).toISOString()}`],
+      ['error', printable(error)]
+    ])
+  )
+  const pause = isPaused ? ['the back ends are paused; "dynamesh actions resume" ends that'] : []
+  return [...(blocks.length > 0 ? blocks : ['no action is stuck']), ...pause].join('\n\n')
+}

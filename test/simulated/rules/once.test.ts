@@ -1,0 +1,167 @@
+/** How often `apply` and its steps run, when back ends are slow, stop, crash or are restored. */
+import { expect, test } from 'vitest'
+import type { PeerId } from '../../../src/core/identifiers.ts'
+import { requestFingerprintsMax } from '../../../src/core/limits.ts'
+import { json } from '../../../src/entry/public.ts'
+import { addOne, countsOf, doing, openShop, taking } from './shop.ts'
+import type { Process } from './stage.ts'
+
+async function mailing(mailMs: number, seed?: string) {
+  const shop = await openShop(seed)
+  const runs: { id: string; at: PeerId; atMs: number }[] = []
+  const definitionsFor = (process: Process) => ({
+    mail: doing(({ id }) => {
+      runs.push({ id, at: process.name, atMs: shop.cluster.time.nowMs })
+      return taking(process, mailMs)
+    })
+  })
+  return { ...shop, runs, start: () => shop.serve(definitionsFor) }
+}
+
+test('a slow apply runs once, while a back end starts and each server restarts', async () => {
+  const { cluster, servers, start, send, isAnswered, runs } = await mailing(55_000)
+  start()
+  start()
+  const id = await send('mail')
+  await cluster.runUntil(() => runs.length > 0)
+  start()
+  for (const server of servers) {
+    await cluster.stop(server)
+    await cluster.run(3000)
+    cluster.start(server)
+    await cluster.run(10_000)
+  }
+  expect([await isAnswered(), runs.map(run => run.id)]).toEqual([true, [id]])
+})
+
+test.each(['backEnd.stop', 'peer.stop'])(
+  'a rolling deploy by %s runs each apply once',
+  async how => {
+    const { cluster, backEnds, start, send, isAnswered, runs } = await mailing(2000, how)
+    const running = [start(), start()]
+    const ids: string[] = []
+    for (let count = 0; count < 12; count++) ids.push(await send('mail'))
+    for (let deploy = 0; deploy < 4; deploy++) {
+      running.push(start())
+      await cluster.run(700 * deploy)
+      const old = running.shift() as PeerId
+      if (how === 'backEnd.stop') await cluster.ask(old, async () => backEnds.get(old)?.stop())
+      await cluster.stop(old)
+    }
+    expect([await isAnswered(), runs.map(run => run.id)]).toEqual([true, ids])
+  }
+)
+
+test.each(['crashes', 'is cut off'])(
+  'another back end takes over within ten seconds from one that %s',
+  async how => {
+    const { cluster, start, send, runs, cutOff } = await mailing(30_000)
+    start()
+    start()
+    await send('mail')
+    await cluster.runUntil(() => runs.length > 0)
+    await cluster.run(5000)
+    const [runner, failedMs] = [runs[0]?.at as PeerId, cluster.time.nowMs]
+    if (how === 'crashes') cluster.crash(runner)
+    else cutOff(runner)
+    await cluster.runUntil(() => runs.length > 1)
+    expect((runs[1]?.atMs ?? Infinity) - failedMs).toBeLessThan(10_000)
+  }
+)
+
+test('an apply that has ended is not run again because its answer could not be written', async () => {
+  const { cluster, serve, send, isAnswered, cutOff } = await openShop()
+  let runs = 0
+  const backEnd: PeerId = serve(() => ({ mail: doing(() => ++runs === 1 && cutOff(backEnd)) }))
+  await send('mail')
+  await cluster.run(40_000)
+  cluster.heal()
+  expect([await isAnswered(), runs]).toEqual([true, 1])
+})
+
+test('steps that have ended give their results to later runs, also on another back end', async () => {
+  const { cluster, serve, answerTo } = await openShop()
+  const [mails, results] = [[] as string[], [] as unknown[]]
+  const definitionsFor = (process: Process) => ({
+    order: doing(async ({ step }) => {
+      for (const to of ['ada', 'ben'])
+        results.push(await step('mail', () => ({ number: mails.push(to) })))
+      const slow = step('slow', () => taking(process, 2000).then(() => void mails.push('cyd')))
+      await Promise.all([slow, results.length === 2 && Promise.reject(new Error('no stock'))])
+      if (results.length > 4) return
+      cluster.time.after(0, () => cluster.crash(process.name))
+      await new Promise(() => {})
+    })
+  })
+  serve(definitionsFor)
+  serve(definitionsFor)
+  expect([await answerTo('order'), mails]).toEqual(['accepted', ['ada', 'ben', 'cyd']])
+  expect(results).toEqual([1, 2, 1, 2, 1, 2].map(number => ({ number })))
+})
+
+test('a step whose result cannot be stored is reported, and not run again', async () => {
+  const { stage, serve, answerTo } = await openShop()
+  let [mails, runs] = [0, 0]
+  serve(() => ({
+    order: doing(async ({ step }) => {
+      await step('mail', () => BigInt(++mails))
+      if (++runs === 1) throw new Error('no stock')
+    })
+  }))
+  expect([await answerTo('order'), mails]).toEqual(['accepted', 1])
+  expect(stage.failures[0]?.error).toMatchObject({ code: 'ERR_VALUE_NOT_SERIALIZABLE' })
+})
+
+test('an update counts once, though its entry has forgotten it while a later line kept failing', async () => {
+  const { cluster, serve, send, isAnswered, onServer } = await openShop()
+  const options = { codec: json<number>(), merge: 'last-write-wins' } as const
+  let [runs, isMended] = [0, false]
+  serve(({ peer }) => ({
+    order: doing(async ({ update }) => {
+      await update(peer.collection('plain', options), 'sum', addOne)
+      runs += 1
+      if (!isMended) throw new Error('no mail')
+    })
+  }))
+  await send('order')
+  await cluster.runUntil(() => runs > 2)
+  // A value without a data type remembers far fewer requests than a counter does.
+  const others = requestFingerprintsMax / 32
+  for (let count = 0; count < others; count++)
+    await onServer(peer => peer.collection('plain', options).update('sum', addOne))
+  isMended = true
+  await isAnswered()
+  const { value } = await onServer(peer => peer.collection('plain', options).get('sum'))
+  expect(value).toBe(others + 1)
+})
+
+test('a restore of two backups runs nothing that was done, and then what was open', async () => {
+  const old = await openShop('old')
+  const mails: string[] = []
+  const definitionsFor = ({ peer }: Process) => ({
+    mail: doing(({ id, update }) => (mails.push(id), update(countsOf(peer), 'sum', addOne)))
+  })
+  const { backUp } = old
+  const done = await old.send('mail')
+  old.cutOff(old.device)
+  // As the backup of a server that owns the inbox, and not the answers.
+  const withInbox = await backUp()
+  const backEnd = old.serve(definitionsFor)
+  await old.cluster.runUntil(() => mails.length > 0)
+  await old.cluster.ask(backEnd, async () => old.backEnds.get(backEnd)?.stop())
+  old.cluster.heal()
+  const open = await old.send('mail')
+  await old.cluster.run(3000)
+  const withAnswer = await backUp()
+
+  const { cluster, device, serve, onServer, sum } = await openShop('new')
+  cluster.crash(device)
+  serve(definitionsFor)
+  await cluster.run(5000)
+  for (const backup of [withInbox, withAnswer]) {
+    await onServer(peer => peer.import(backup, { stale: 'restore' }))
+    await cluster.run(10_000)
+  }
+  await cluster.run(20_000)
+  expect([mails, await sum()]).toEqual([[done, open], 2])
+})
