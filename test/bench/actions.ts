@@ -1,111 +1,37 @@
 /**
- * `npm run bench -- actions [--actions 500] [--devices 100]`: actions a second and the time to an
- * answer, beside a plain `update` of the same counter. Three servers with folders, two back ends
- * and the devices are real peers in one process, over loopback.
+ * `npm run bench -- actions [--actions 500] [--devices 100] [--rounds 3] [--beside FOLDER]`: the time
+ * to an action's answer, and actions a second. `--beside` names a built copy of another release.
+ * Its rounds alternate with ours, and the table has the medians.
  */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
+import { fork } from 'node:child_process'
+import { once } from 'node:events'
+import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import { z } from 'zod'
-import { actionGrants, actionsOf, defineAction, serveActions } from '../../src/entry/actions.ts'
-import {
-  authorityOf,
-  counter,
-  createKey,
-  createPeer,
-  issueTicket,
-  type Peer,
-  type PeerOptions
-} from '../../src/entry/nodejs.ts'
 
 const { values } = parseArgs({
   options: {
     actions: { type: 'string', default: '500' },
-    devices: { type: 'string', default: '100' }
+    devices: { type: 'string', default: '100' },
+    rounds: { type: 'string', default: '3' },
+    beside: { type: 'string' }
   }
 })
-const [actionCount, deviceCount] = [Number(values.actions), Number(values.devices)]
-const folder = await mkdtemp(join(tmpdir(), 'dynamesh-actions-'))
-const [cluster, key] = ['actions', createKey()]
-const peers: Peer[] = []
-const countsOf = (peer: Peer) => peer.collection('counts', { of: counter() })
-
-async function start(options: Partial<PeerOptions>): Promise<Peer> {
-  const peer = await createPeer({
-    cluster,
-    authority: authorityOf(key),
-    ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'operator' }),
-    storage: 'memory',
-    listen: [],
-    timeoutMs: 60_000,
-    join: peers.slice(0, 3).flatMap(each => each.status().addresses),
-    ...options
-  })
-  peers.push(peer)
-  return peer
-}
-
-async function startDevice(user: string) {
-  const grants = [{ prefix: 'counts', read: true, write: true }]
-  const peer = await start({
-    ticket: ({ peerId }) =>
-      issueTicket(key, { cluster, peerId, grants: [...grants, ...actionGrants(user, peerId)] })
-  })
-  const actions = actionsOf(peer, user)
-  return {
-    action: async (): Promise<unknown> => actions.answer(await actions.send('count', null)),
-    update: (): Promise<unknown> =>
-      countsOf(peer)
-        .in(user)
-        .update('plain', (count = 0) => count + 1)
+const folders = new Map([['this checkout', '']])
+if (values.beside !== undefined) folders.set('beside', resolve(values.beside))
+const samples: Record<string, Record<string, number[]>> = {}
+for (let round = 0; round < Number(values.rounds); round++)
+  for (const [name, folder] of round % 2 === 0 ? folders : [...folders].toReversed()) {
+    const words = [values.actions, values.devices, folder]
+    const child = fork(new URL('actions/round.ts', import.meta.url), words)
+    let figures: Record<string, number> = {}
+    child.on('message', message => (figures = message as typeof figures))
+    if ((await once(child, 'close'))[0] !== 0) throw new Error(`A round of ${name} has failed.`)
+    for (const [row, figure] of Object.entries(figures))
+      ((samples[row] ??= {})[name] ??= []).push(figure)
   }
-}
 
-async function timeMs(work: () => Promise<unknown>): Promise<number> {
-  const sinceMs = performance.now()
-  await work()
-  return performance.now() - sinceMs
-}
-
-try {
-  for (const name of ['a', 'b', 'c'])
-    await start({ storage: join(folder, name), listen: ['/ip4/127.0.0.1/tcp/0'] })
-  while (peers.some(peer => peer.status().state !== 'up')) await pause(50)
-  for (const peer of [await start({ weight: 0 }), await start({ weight: 0 })]) {
-    const count = defineAction({
-      input: z.null(),
-      decide: () => null,
-      apply: (_plan, { update, user }) =>
-        update(countsOf(peer).in(user), 'acted', (old = 0) => old + 1)
-    })
-    serveActions(peer, { count })
-  }
-  const first = await startDevice('first')
-  const devices = [first]
-  while (devices.length < deviceCount) devices.push(await startDevice(`user${devices.length}`))
-  const table: Record<string, Record<string, number>> = {}
-  for (const kind of ['action', 'update'] as const) {
-    const times: number[] = []
-    while (times.length < 30) times.push(await timeMs(first[kind]))
-    const rateOf = async (senders: typeof devices): Promise<number> => {
-      const all = () =>
-        Promise.all(
-          Array.from({ length: actionCount }, async (_, at) =>
-            senders[at % senders.length]?.[kind]()
-          )
-        )
-      return Math.round((1000 * actionCount) / (await timeMs(all)))
-    }
-    table[kind] = {
-      'one at a time, p50 ms': Math.round(times.toSorted((a, b) => a - b)[15] ?? 0),
-      'one device, a second': await rateOf([first]),
-      [`${deviceCount} devices, a second`]: await rateOf(devices)
-    }
-  }
-  console.table(table)
-} finally {
-  for (const peer of peers.toReversed()) await peer.stop()
-  await rm(folder, { recursive: true, force: true })
-}
+const medianOf = (figures: readonly number[]): number =>
+  Number(figures.toSorted((a, b) => a - b)[figures.length >> 1]?.toFixed(1))
+const mapped = <From, To>(all: Record<string, From>, map: (each: From) => To): Record<string, To> =>
+  Object.fromEntries(Object.entries(all).map(([name, each]) => [name, map(each)]))
+console.table(mapped(samples, row => mapped(row, medianOf)))

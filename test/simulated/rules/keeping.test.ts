@@ -4,7 +4,13 @@ import { z } from 'zod'
 import { defineAction, refuse } from '../../../src/bindings/actions/definition.ts'
 import { actionsIn, anyJson, newId } from '../../../src/bindings/actions/stored.ts'
 import { actionsMax } from '../../../src/core/limits.ts'
-import { answersList, decisionKey, inboxGroupOf, inboxList, senderOf } from '../../../src/support/action-keys.ts'
+import {
+  answersList,
+  decisionKey,
+  inboxGroupOf,
+  inboxList,
+  senderOf
+} from '../../../src/support/action-keys.ts'
 import { addOne, countsOf, dayMs, doing, openShop } from './shop.ts'
 import type { Process } from './stage.ts'
 

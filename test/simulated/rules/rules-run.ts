@@ -123,8 +123,11 @@ class RulesRun {
     const random = (this.#random = prng(`rules ${seed}`))
     this.#hasSeat = seed % 4 === 1
     this.#isCalm = seed % 4 === 3
-    this.#runs = new RunCounts(this.#isCalm, (problem, keys) => this.#report(this.#problems, problem, keys))
-    const sometimes = (max: number): number => (random.below(3) === 0 && !this.#isCalm ? random.below(max) : 0)
+    this.#runs = new RunCounts(this.#isCalm, (problem, keys) =>
+      this.#report(this.#problems, problem, keys)
+    )
+    const sometimes = (max: number): number =>
+      random.below(3) === 0 && !this.#isCalm ? random.below(max) : 0
     const network = {
       delayMaxMs: 2 + random.below(20),
       detectionMs: 100 + random.below(5000),
@@ -255,7 +258,7 @@ class RulesRun {
   }
 
   #sleep(delayMs: number): Promise<void> {
-    return new Promise(resolve => void this.#stage.cluster.time.after(delayMs, resolve))
+    return new Promise(resolve => this.#stage.cluster.time.after(delayMs, resolve))
   }
 
   /** Its `apply` always fails, so the later actions of its device run only if it is abandoned. */
@@ -311,7 +314,11 @@ class RulesRun {
       apply: (plan, applying) => this.#runs.apply(plan.token, () => apply(plan, applying))
     })
     const other = defineAction({ input: z.unknown(), decide: () => refuse('other'), apply() {} })
-    const doomed = defineAction({ input: z.unknown(), decide: () => null, apply: () => Promise.reject(new Error('no such mailbox')) })
+    const doomed = defineAction({
+      input: z.unknown(),
+      decide: () => null,
+      apply: () => Promise.reject(new Error('no such mailbox'))
+    })
     const seat = this.#seat.definitions(peer, () => rest(0, 0, 300, 1500))
     this.#servers.set(process.name, this.#stage.serve(process, { act, other, doomed, ...seat }))
     const options = {

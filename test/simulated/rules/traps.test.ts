@@ -71,7 +71,10 @@ test('a late repetition does not bring back an entry that is marked as removed',
   await cluster.ask(device, () => actions.send('write', 'hello'))
   await cluster.runUntil(() => stage === 'stuck', 60_000)
   const other = serve(definitionsFor(false))
-  cluster.partition([slow], cluster.peers.filter(peer => peer !== slow))
+  cluster.partition(
+    [slow],
+    cluster.peers.filter(peer => peer !== slow)
+  )
   await cluster.ask(device, async () => actions.answer(await actions.send('write', 'removed')))
   cluster.heal()
   await cluster.run(10_000)
