@@ -43,6 +43,25 @@ test('a file that one tab adds while another signs out is refused, or is kept', 
   }
 })
 
+test('a copy and a delete of one tab are work of all, and end what another tab shows', async () => {
+  const storage = crypto.randomUUID()
+  const [one, other] = [await open(storage), await open(storage)]
+  const note = await one.add('board:1', new Blob(['hello']))
+  const view = other.live(note)
+  onTestFinished(view.subscribe(() => {}))
+  await until(() => view.snapshot().state === 'ready')
+  const moved = await one.copy(note, 'board:2')
+  await one.delete(note)
+  await until(() => view.snapshot().state === 'deleted')
+  const kinds = () =>
+    other
+      .uploads()
+      .snapshot()
+      .unsent.map(({ kind }) => kind)
+  await until(() => kinds().join() === 'copy,delete')
+  expect(await (await other.get(moved)).text()).toBe('hello')
+})
+
 test('useFile gives a URL, and releases it', async () => {
   const files = await open(crypto.randomUUID())
   const note = await files.add('board:1', new Blob(['hello']))

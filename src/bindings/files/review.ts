@@ -109,7 +109,9 @@ export class Review {
     const { rows, remote, closed } = this.#parts
     const [all, withoutGrant] = [await rows.current(), new Set<string>()]
     for (const refused of all) {
-      if (refused.refusal?.code !== 'ERR_FORBIDDEN') continue
+      // A tab of release 0.3.0 takes a copy without bytes for a file whose bytes are lost.
+      const isMistaken = refused.kind === 'copy' && refused.refusal?.code === 'ERR_IO'
+      if (refused.refusal?.code !== 'ERR_FORBIDDEN' && !isMistaken) continue
       if (isDelete(refused) && all.some(row => isUnsentCopyOf(refused, row))) continue
       // A delete and a copy need more than the grant of their group, so only trying tells.
       const finding = await (refused.kind === undefined

@@ -57,6 +57,40 @@ const app = {
     await files.discard(file as FileReference)
     return { add, upload, get: await secondsOf(() => files.get(file as FileReference)) }
   },
+  hasSent: (bytes: number) =>
+    new Promise<void>(
+      resolve =>
+        void files
+          .uploads()
+          .subscribe(now => (now.unsent[0]?.sentBytes ?? bytes) >= bytes && resolve())
+    ),
+  async fetchAnew(file: FileReference): Promise<void> {
+    await files.discard(file)
+    files.keep(file).catch(() => {})
+  },
+  keptSize: (file: FileReference): Promise<number> => files.keep(file).then(() => app.sizeOf(file)),
+  /** Plays the start, and then a little from `seconds` on. */
+  async play(file: FileReference, seconds: number) {
+    const video = Object.assign(document.createElement('video'), {
+      muted: true,
+      src: files.url(file)
+    })
+    const past = (time: number) =>
+      new Promise<void>((resolve, reject) => {
+        video.ontimeupdate = () => video.currentTime > time && resolve()
+        video.onerror = () => reject(new Error(video.error?.message))
+      })
+    await Promise.all([document.body.appendChild(video).play(), past(0.2)])
+    video.currentTime = seconds
+    await past(seconds + 0.2)
+    video.pause()
+    const { totalVideoFrames: frames } = video.getVideoPlaybackQuality()
+    return { duration: video.duration, seconds: video.currentTime, frames }
+  },
+  async move(file: FileReference): Promise<FileReference> {
+    const [moved] = await Promise.all([files.copy(file, 'board:4'), files.delete(file)])
+    return moved
+  },
   addChosen: (): Promise<unknown> =>
     files.add('board:2', chosen()).catch((error: unknown) => (error as { code: string }).code)
 }

@@ -1,8 +1,9 @@
 /**
- * `npm run long -- files [--weed PROGRAM] [--only photos,large,disk] [--mbit N]`: photos that are
- * taken offline arrive, a large file passes, and a full disk is told. With `--weed`, the storage is
- * the S3 server of SeaweedFS, and otherwise a folder. With `--mbit`, the large file takes a link of
- * that speed. Without it, processors set the pace.
+ * `npm run long -- files [--weed PROGRAM | --minio PROGRAM] [--nginx] [--mbit N]
+ * [--only photos,video,large,disk]`: photos that are taken offline arrive, a video plays, a large
+ * file passes, and a full disk is told. With `--weed` or `--minio`, the storage is that S3 server,
+ * and otherwise a folder. With `--mbit`, the large file takes a link of that speed. Without it,
+ * processors set the pace.
  */
 import assert from 'node:assert/strict'
 import { fork, type ChildProcess } from 'node:child_process'
@@ -17,34 +18,52 @@ import { chromium, type BrowserContext, type Page } from 'playwright'
 import { s3Storage } from '../../../src/entry/files-server.ts'
 import { openFiles, type FileReference } from '../../../src/entry/nodejs-files.ts'
 import { createPeer, register } from '../../../src/entry/nodejs.ts'
+import { ensurePrograms } from '../../setup/debian.ts'
 import { DeviceLink } from '../../setup/device-link.ts'
 import { launchOptions, openProfile } from '../../setup/launch.ts'
+import { startMinio } from '../../setup/minio.ts'
 import { endWithThisProcess } from '../../setup/own-children.ts'
 import { serveTabPage } from '../../setup/tab-page.ts'
+import { startNginx } from './nginx.ts'
 import type { App } from './page.ts'
 import { freePort, startSeaweed } from './seaweed.ts'
+import { videoLives } from './video.ts'
 import { waitFor } from './waiting.ts'
 
 declare const app: App
 
-const { weed, only, mbit } = parseArgs({
+const { weed, minio, nginx, only, mbit } = parseArgs({
   options: {
     weed: { type: 'string' },
+    minio: { type: 'string' },
+    nginx: { type: 'boolean', default: false },
+    install: { type: 'boolean' },
     mbit: { type: 'string' },
-    only: { type: 'string', default: 'photos,large,disk' }
+    only: { type: 'string', default: 'photos,video,large,disk' }
   }
 }).values
+ensurePrograms({
+  ...(nginx && { nginx: 'nginx' }),
+  ...(only.includes('video') && { ffmpeg: 'ffmpeg' })
+})
 const folder = mkdtempSync(join(tmpdir(), 'dynamesh-files-'))
 const site = await serveTabPage(new URL('page.ts', import.meta.url))
 const { origin, host } = new URL(site.url)
-const s3 = weed === undefined ? undefined : await startSeaweed(weed, folder, origin)
+const s3 =
+  weed === undefined
+    ? minio === undefined
+      ? undefined
+      : (await startMinio(minio, folder)).options
+    : await startSeaweed(weed, folder, origin)
 process.on('exit', () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }))
 const [port, secret, link] = [
   await freePort(),
   randomBytes(32).toString('base64url'),
   new DeviceLink()
 ]
-const url = `http://127.0.0.1:${port}`
+const url = nginx
+  ? await startNginx(folder, `http://127.0.0.1:${port}`)
+  : `http://127.0.0.1:${port}`
 const edge = await createPeer({
   cluster: 'work',
   secret,
@@ -73,10 +92,10 @@ async function startBrowser(profile: string, flags: readonly string[]) {
   return { context, page: await openTab(context) }
 }
 
-async function openTab(context: BrowserContext): Promise<Page> {
+async function openTab(context: BrowserContext, to = url): Promise<Page> {
   const page = await context.newPage()
   await page.goto(site.url)
-  await page.evaluate(given => app.start(...given), [url, edge.status().addresses, secret] as const)
+  await page.evaluate(given => app.start(...given), [to, edge.status().addresses, secret] as const)
   return page
 }
 
@@ -233,6 +252,9 @@ async function largeFilePasses(): Promise<void> {
     console.log(`${way}: ${((rival ?? 0) / (median ?? 0)).toFixed(2)} of the rate of a plain fetch`)
   }
   await context.close()
+  const script = fork(new URL('nodejs-memory.ts', import.meta.url), [url, folder, large])
+  endWithThisProcess(script)
+  assert.deepEqual(await once(script, 'exit'), [0, null])
 }
 
 /** A private window has no disk, and Chromium would there keep only the original's path. */
@@ -298,6 +320,16 @@ async function fullDiskIsTold(): Promise<void> {
 let server = await startServer()
 if (only.includes('photos')) await photosArrive()
 if (only.includes('photos') && s3) await signedUrlsAreNarrow(s3Storage(s3))
+if (only.includes('video')) {
+  const context = await chromium.launchPersistentContext(join(folder, 'cinema'), launchOptions())
+  await videoLives({
+    folder,
+    url,
+    hasS3: s3 !== undefined,
+    context,
+    openTab: to => openTab(context, to)
+  })
+}
 if (only.includes('large')) await largeFilePasses()
 if (only.includes('disk')) await chosenFileIsCopied().then(fullDiskIsTold)
 await edge.stop()

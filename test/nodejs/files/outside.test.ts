@@ -73,6 +73,35 @@ test.each(Object.entries(strangers))('%s is no answer of the handler', async (_n
   expect(await areEqual(await bob.get(photo), blob)).toBe(true)
 })
 
+test('a media type may have parameters, and any case', async () => {
+  const { storage } = await bucketOn('a small S3')
+  const { state, open } = await serve({ storage, onError: () => {} })
+  state.before = (_request, response, next) => {
+    const writeHead = response.writeHead.bind(response)
+    const withCharset = (status: number, headers: Record<string, string>) =>
+      writeHead(status, { ...headers, 'content-type': 'Application/JSON; charset=utf-8' })
+    Object.assign(response, { writeHead: withCharset })
+    next()
+  }
+  const [ada, blob] = [await open('ada'), blobOf(1000)]
+  const photo = await ada.add('board', blob)
+  await sent(ada)
+  expect(await areEqual(await (await open('bob')).get(photo), blob)).toBe(true)
+})
+
+test('a key that may not list multipart uploads sends a large file whole, and says so', async () => {
+  const [{ storage, proxy }, errors] = [await bucketOn('a small S3'), [] as unknown[]]
+  const denied = answering(403, {}, '<Error><Code>AccessDenied</Code></Error>')
+  proxy.before = (request, response, next) =>
+    request.url?.includes('uploads') ? denied(request, response, next) : next()
+  const { open } = await serve({ storage, onError: error => void errors.push(error) })
+  const ada = await open('ada')
+  const { path } = await ada.add('board', blobOf(5_500_000))
+  await sent(ada)
+  expect(await storage.has(path)).toBe(true)
+  expect(errors).toMatchObject([{ message: expect.stringContaining('ListBucketMultipartUploads') }])
+})
+
 test('an answer that never ends is not read to its end', async () => {
   const { state, open } = await serve()
   const pour = (response: ServerResponse): void =>

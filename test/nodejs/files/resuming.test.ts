@@ -1,40 +1,16 @@
 /** Transfers that break off go on where they stopped. */
-import { once } from 'node:events'
 import { globSync, readFileSync, utimesSync, writeFileSync } from 'node:fs'
-import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { hashOf } from '../../../src/bindings/files/pieces.ts'
 import { folderStorage } from '../../../src/entry/files-server.ts'
+import { droppingLink } from '../../setup/dropping-link.ts'
 import { long } from '../../setup/sample.ts'
 import { until } from '../../setup/until.ts'
 import { serveOn, storages, stopMinio } from './buckets.ts'
 import { areEqual, blobOf, code, refusal, sent, serve, type Middleware } from './file-server.ts'
 
 afterAll(stopMinio)
-
-/** A link to `url` that drops all its connections whenever `everyBytes` have passed. */
-async function droppingLink(url: string, everyBytes: number) {
-  const link = { url: '', bytes: 0, drops: 0 }
-  const sockets = new Set<Socket>()
-  const server = createServer(near => {
-    const far = connect(Number(new URL(url).port), '127.0.0.1')
-    for (const [from, to] of [[near, far] as const, [far, near] as const]) {
-      sockets.add(from)
-      from.on('error', () => {}).on('close', () => to.destroy())
-      from.on('data', (data: Buffer) => {
-        link.bytes += data.length
-        if (link.bytes < (link.drops + 1) * everyBytes) return void to.write(data)
-        link.drops += 1
-        for (const socket of sockets) socket.destroy()
-      })
-    }
-  })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  onTestFinished(() => void server.close())
-  link.url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
-  return link
-}
 
 /** Lets the first requests with a body pass, and breaks the later ones. */
 function passing(bodies: number, seen = { bytes: 0, broken: 0 }): Middleware {
@@ -49,6 +25,7 @@ function passing(bodies: number, seen = { bytes: 0, broken: 0 }): Middleware {
 async function passesDroppingLink(bytes: number): Promise<void> {
   const { url, open, stored } = await serve()
   const [up, down] = [await droppingLink(url, 2_000_000), await droppingLink(url, 2_000_000)]
+  for (const link of [up, down]) onTestFinished(() => link.close())
   const [ada, bob] = [await open('ada', { url: up.url }), await open('bob', { url: down.url })]
   const blob = blobOf(bytes)
   const video = await ada.add('board', blob)

@@ -2,15 +2,12 @@
  * A release talks only to the one before it. Here today's code meets 0.1.0 (817c4ac) and 0.2.0
  * (71fb5254), whose own sources run in this process.
  */
-import { execFileSync } from 'node:child_process'
-import { mkdirSync } from 'node:fs'
-import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { actionGrants } from '../../../src/entry/actions.ts'
 import { authorityOf, createKey, issueTicket } from '../../../src/entry/nodejs.ts'
 import type { Peer, PeerOptions } from '../../../src/entry/nodejs.ts'
 import { addressOf, errorOf, nextEvent, startPeer, temporaryFolder } from '../../setup/peers.ts'
-import { projectFolder } from '../../setup/project.ts'
+import { entryOfRelease } from '../../setup/release-sources.ts'
 import { until } from '../../setup/until.ts'
 
 const key = createKey()
@@ -28,18 +25,10 @@ const asClient: Partial<PeerOptions> = {
 const named = expect.stringMatching(/release 0\.1\.0.*Upgrade it.*docs\/upgrading\.md/)
 const namedRefusal = { code: 'ERR_WIRE_UNSUPPORTED', message: named }
 
-/** The sources lie inside the project, so that they find its packages. */
 async function startRelease(commit: string, options: Partial<PeerOptions>): Promise<Peer> {
-  const folder = join(projectFolder, '.cache', 'sources', `${commit}-whole`)
-  mkdirSync(folder, { recursive: true })
-  const input = execFileSync('git', ['archive', commit, 'src', 'package.json'], {
-    cwd: projectFolder,
-    maxBuffer: 2 ** 26
-  })
-  execFileSync('tar', ['-x', '-C', folder], { input })
-  const { createPeer } = (await import(join(folder, 'src', 'entry', 'nodejs.ts'))) as {
+  const { createPeer } = await entryOfRelease<{
     createPeer: (options: PeerOptions) => Promise<Peer>
-  }
+  }>(commit, 'nodejs')
   const peer = await createPeer({ cluster: 'test', storage: 'memory', ...options })
   onTestFinished(() => peer.stop())
   return peer

@@ -1,0 +1,24 @@
+/** The sources of an earlier release. They lie inside the project, so that they find its packages. */
+import { execFileSync } from 'node:child_process'
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { projectFolder } from './project.ts'
+
+/** Imports `src/entry/NAME.ts` of a commit. */
+export async function entryOfRelease<Entry>(commit: string, name: string): Promise<Entry> {
+  const sources = join(projectFolder, '.cache', 'sources')
+  const folder = join(sources, `${commit}-entries`)
+  if (!existsSync(folder)) {
+    mkdirSync(sources, { recursive: true })
+    const draft = mkdtempSync(`${folder}-`)
+    const input = execFileSync('git', ['archive', commit, 'src', 'package.json'], {
+      cwd: projectFolder,
+      maxBuffer: 2 ** 26
+    })
+    execFileSync('tar', ['-x', '-C', draft], { input })
+    // Another worker may have been quicker.
+    if (existsSync(folder)) rmSync(draft, { recursive: true })
+    else renameSync(draft, folder)
+  }
+  return (await import(join(folder, 'src', 'entry', `${name}.ts`))) as Entry
+}
