@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { setInterval } from 'node:timers/promises'
 import { AwsClient } from 'aws4fetch'
 import getPort from 'get-port'
 import type { S3Options } from '../../src/entry/files-server.ts'
@@ -35,9 +35,10 @@ export async function startMinio(
   const exited = once(child, 'exit')
   const bucketUrl = `http://${address}/files`
   const client = new AwsClient({ ...key, service: 's3', region: 'us-east-1', retries: 0 })
-  while (!(await client.fetch(bucketUrl, { method: 'PUT' }).catch(() => undefined))?.ok) {
+  // It has no event for being ready.
+  for await (const _ of setInterval(100)) {
+    if ((await client.fetch(bucketUrl, { method: 'PUT' }).catch(() => undefined))?.ok) break
     if (child.exitCode !== null) throw new Error(`${program} has exited with ${child.exitCode}.`)
-    await sleep(100)
   }
   const stop = async (): Promise<void> => {
     child.kill('SIGKILL')

@@ -39,9 +39,13 @@ const verifyMsMax = 2500
 export async function openFilesOn(openDevice: OpenDevice, options: FilesOptions): Promise<Files> {
   const settings = settingsOf(options)
   let files: DeviceFiles | undefined
+  const early: News[] = []
   try {
-    const device = await openDevice(settings.storage, news => files?.hear(news))
+    const hear = (news: News): unknown => (files ? files.hear(news) : early.push(news))
+    const device = await openDevice(settings.storage, hear)
     files = new DeviceFiles(device, settings, await device.rows())
+    // Another tab may have changed a row while this one read them.
+    for (const news of early) files.hear(news)
     return files
   } catch (error) {
     throw diskError(error)

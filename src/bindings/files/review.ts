@@ -144,7 +144,9 @@ export class Review {
       await this.#parts.deletions.learned(row.path)
       return 'deleted'
     } catch (error) {
-      const { code } = diskError(error)
+      const { code, details } = diskError(error)
+      // A handler of release 0.3.0 knows no deletes.
+      if (isDelete(row) && details['status'] === 400) return 'unknown'
       // The handler looks at the user's room, and at a source, only for a file that it lacks.
       if (code === 'ERR_QUOTA' || code === 'ERR_NOT_FOUND') return 'missing'
       if (code === 'ERR_VALUE_TOO_LARGE' || code === 'ERR_VALUE_MALFORMED') return 'unknown'

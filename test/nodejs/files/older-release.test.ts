@@ -40,12 +40,13 @@ test.each(storages)('an old device works with a new handler on %s', async kind =
 test('a new device works with an old handler, and its delete waits for the upgrade', async () => {
   const { root, state, pass, open, stored } = await serve()
   const old = await entryOfRelease<typeof Server>('30c5d839', 'files-server')
-  state.before = nodejsListener<IncomingMessage>(
-    old.filesHandler({
+  const toOld = nodejsListener<IncomingMessage>(
+    old.filesHandler<IncomingMessage>({
       storage: old.folderStorage(join(root, 'server')),
       login: () => ({ user: 'ada', grants: [{ prefix: 'board', read: true, write: true }] })
     })
   )
+  state.before = toOld
   const [ada, bob, blob] = [await open('ada'), await open('bob'), blobOf(1_500_000)]
   const photo = await ada.add('board:1', blob)
   const moved = await ada.copy(photo, 'board:2')
@@ -56,6 +57,11 @@ test('a new device works with an old handler, and its delete waits for the upgra
   state.before = pass
   await sent(ada)
   expect(stored()).toEqual([expect.stringContaining(moved.path)])
+
+  // An old handler cannot say whether it has the delete.
+  state.before = toOld
+  await ada.add('board:1', blobOf(10))
+  await sent(ada)
 })
 
 test('a device that is rolled back loses no unsent copy or delete', async () => {

@@ -5,7 +5,7 @@ import { dirname, join, resolve } from 'node:path'
 import { makeFolder, syncFolder } from '../../../adapters/filesystem/make-folder.ts'
 import { StoreError } from '../../../core/errors.ts'
 import { pieceBytes } from '../pieces.ts'
-import { nameOf } from '../reference.ts'
+import { missingError, nameOf } from '../reference.ts'
 import { deleteOldDrafts, namesIn, unlessMissing, writeWhole } from '../whole-file.ts'
 import { isSelected, marksFolder, type FileStorage } from './file-storage.ts'
 import { checked, folderParts } from './folder-parts.ts'
@@ -23,8 +23,12 @@ export function folderStorage(folder: string): FileStorage {
   const marks = join(root, marksFolder)
   const sizeOf = async (path: string): Promise<number | undefined> =>
     (await fileAt(root, path))?.bytes
-  const readRange = async (path: string, start: number, end: number) =>
-    streamOf(await open(join(root, path)), start, end)
+  const readRange = async (path: string, start: number, end: number) => {
+    const file = await open(join(root, path)).catch(unlessMissing)
+    // It was deleted a moment ago.
+    if (file === undefined) throw missingError(false)
+    return streamOf(file, start, end)
+  }
   // A hard link would have the time of its source, and a sweep would take it for an old file.
   async function* partsOf(path: string): AsyncGenerator<Uint8Array> {
     yield* createReadStream(join(root, path), { highWaterMark: pieceBytes })
