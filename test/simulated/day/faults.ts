@@ -40,13 +40,15 @@ const restore =
     if (servers.isChanging || servers.isToBeRestored) return false
     scene.note('', `the ${what.join(' and ')} are backed up`)
     servers.isToBeRestored = true
+    const backedUpAtMs = scene.nowMs
     const restoreServers = what.includes('servers') ? servers.backUp() : undefined
     const restoreFiles = what.includes('files') ? site.backUp() : undefined
     const putBack = (): void => {
       if (servers.isChanging) return later(putBack)
       scene.note('', `the ${what.join(' and ')} are restored`)
       servers.isToBeRestored = false
-      if (restoreServers !== undefined) scene.watch(restoreServers(200 + scene.random.below(3000)))
+      const restoring = restoreServers?.(200 + scene.random.below(3000))
+      if (restoring !== undefined) scene.watch(restoring.then(() => site.renewAgain(backedUpAtMs)))
       restoreFiles?.()
     }
     later(putBack)

@@ -5,8 +5,8 @@ import {
   type OpenDevice,
   type Row
 } from '../../../src/bindings/files/device.ts'
-import { request } from './page-globals.ts'
 import type { Page } from './page.ts'
+import { request } from './request.ts'
 
 export type FileRows = Map<string, { readonly row: Row; readonly blob: Blob }>
 

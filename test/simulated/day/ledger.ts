@@ -1,4 +1,5 @@
 /** What each user did, what became of it, and the checks that compare the two. */
+import type { FileReference } from '../../../src/entry/files.ts'
 import type { Scene } from './scene.ts'
 
 export type WorkKind = 'write' | 'text' | 'action' | 'file'
@@ -31,8 +32,13 @@ export interface Work {
   /** The entry that a write changes. */
   readonly place: string | undefined
   readonly begunAtMs: number
-  /** Of a file. */
+  /** Of a file, or of its delete. */
   path?: string
+  reference?: FileReference
+  /** Of a copy of a file: the original. */
+  source?: Work
+  /** Of the delete of a file: that file. */
+  deletes?: Work
   /** When its call resolved. */
   acceptedAtMs?: number
   /** When a server first had it on its disk. */
@@ -61,6 +67,15 @@ const tabsAgreeMs = 1000
 export function tokensIn(bytes: Uint8Array): readonly string[] {
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1')
   return text.match(/<(write|text|action|file) \d+>/g) ?? []
+}
+
+/** A move is a copy and a delete. The delete waits for the copy, and shares its fate. */
+export function waitsForCopy({ deletes, account }: Work, copy: Work): boolean {
+  return deletes !== undefined && account === copy.account && originalsOf(copy).includes(deletes)
+}
+
+function originalsOf({ source }: Work): readonly Work[] {
+  return source === undefined ? [] : [source, ...originalsOf(source)]
 }
 
 export class Ledger {
@@ -170,10 +185,18 @@ export class Ledger {
 
   /** A back end decides on an action. Refused work holds nothing back. */
   decides(action: Work): void {
-    for (const work of action.needs ?? []) {
+    const { needs = [] } = action
+    // Such a copy waits until the other device has sent its file again.
+    const orphans = needs.filter(copy =>
+      originalsOf(copy).some(it => it.account !== copy.account && it.rolledBackAtMs !== undefined)
+    )
+    for (const work of needs) {
       this.#scene.count('checked: work before an action')
       const wasRefused = (work.listedUntilMs ?? -1) >= action.begunAtMs
-      if (work.arrivedAtMs === undefined && !wasRefused && work.isGivenUp !== true)
+      if (work.arrivedAtMs !== undefined || wasRefused || work.isGivenUp === true) continue
+      if (orphans.some(copy => copy === work || waitsForCopy(work, copy)))
+        this.#scene.count("excused: a copy of another device's file, which a restore has taken")
+      else
         this.#scene.found(
           'OVERTAKEN',
           `${action.token} is decided, and no server has had ${work.token}`

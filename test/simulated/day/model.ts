@@ -2,7 +2,7 @@
 import { counter, map, type Peer, type TicketGrant } from '../../../src/entry/public.ts'
 
 export const cluster = 'simulation'
-export const fileBytesMax = 4000
+export const fileBytesMax = 1_250_000
 export const documentKey = 'minutes'
 
 /** Users write `jobs` and `sheets`. Only the back end writes `bills`. */

@@ -1,8 +1,7 @@
 /** What a browser gives a page: requests over the device's link, storage, locks and channels. */
 import type { Page } from './page.ts'
 import type { Realm } from './realm.ts'
-
-const site = 'https://app.example'
+import { request } from './request.ts'
 
 export function browserGlobals(page: Page): Realm['globals'] {
   const { device, events } = page
@@ -44,33 +43,4 @@ export function browserGlobals(page: Page): Realm['globals'] {
       }
     }
   }
-}
-
-/** One request to the site. A link that drops on the way takes the request, or its answer. */
-export function request(page: Page, url: string | URL, init: RequestInit = {}): Promise<Response> {
-  const { device } = page
-  const { scene, site: server } = device.world
-  const { signal, ...rest } = init
-  const asked = new Request(new URL(url, site), rest)
-  asked.headers.set('cookie', device.cookie)
-  const { linkChanges } = device
-  const what = `${asked.method} ${new URL(asked.url).pathname}`
-  const { promise, resolve, reject } = Promise.withResolvers<Response>()
-  const travel = (delayMs: number, arrive: () => void): void =>
-    scene.after(delayMs, () => {
-      if (page.isOver || signal?.aborted === true) return
-      if (device.link === 'up' && device.linkChanges === linkChanges) arrive()
-      else if (device.link === 'silent') travel(1000, arrive)
-      else page.input(() => reject(new TypeError('Failed to fetch')))
-    })
-  const answer = async (): Promise<void> => {
-    const response = await server.answer(asked)
-    page.note(`${what}: ${response.status}`)
-    travel(5 + scene.random.below(60), () => page.input(() => resolve(response)))
-  }
-  if (signal?.aborted === true) reject(signal.reason)
-  signal?.addEventListener('abort', () => reject(signal.reason))
-  const uploadMs = init.body instanceof Blob ? scene.pick([20, 300, 2500]) : 0
-  travel(5 + scene.random.below(60) + uploadMs, () => scene.watch(answer()))
-  return promise
 }

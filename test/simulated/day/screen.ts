@@ -3,7 +3,7 @@ import { Doc } from 'yjs'
 import type { Session, SessionProblem } from '../../../src/bindings/session/types.ts'
 import { syncDoc, type SyncedDoc } from '../../../src/entry/yjs.ts'
 import { bytesOf } from './app.ts'
-import { tokensIn, type Account, type Ledger, type Work } from './ledger.ts'
+import { tokensIn, waitsForCopy, type Account, type Ledger, type Work } from './ledger.ts'
 import { documentKey, entriesOf, lists } from './model.ts'
 import type { Page } from './page.ts'
 
@@ -57,12 +57,17 @@ export class Screen {
   /** The work that a problem stands for. A refused value has the edits before it too. */
   workOf(problem: SessionProblem): readonly Work[] {
     const tokens = bytesOf(problem).flatMap(tokensIn)
-    const isMeant = ({ kind, token, path, page, acceptedAtMs }: Work): boolean => {
-      if (problem.kind === 'file') return path === problem.file.path
+    const isMeant = ({ kind, token, path, deletes, page, acceptedAtMs }: Work): boolean => {
+      if (problem.kind === 'file')
+        return (
+          path === problem.file.path && (deletes !== undefined) === (problem.file.kind === 'delete')
+        )
       if (problem.kind !== 'document') return tokens.includes(token)
       return kind === 'text' && page === this.page && acceptedAtMs === undefined
     }
-    return this.#ledger.all.filter(work => isMeant(work) && this.#ledger.isAtRisk(work))
+    const atRisk = this.#ledger.all.filter(work => this.#ledger.isAtRisk(work))
+    const meant = atRisk.filter(isMeant)
+    return atRisk.filter(work => meant.some(each => each === work || waitsForCopy(work, each)))
   }
 
   #list(problems: readonly SessionProblem[]): void {

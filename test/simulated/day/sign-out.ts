@@ -40,8 +40,9 @@ export async function signOut(screen: Screen, answer: 'cancel' | 'go on'): Promi
     return page.reloadLater(0)
   }
   const now = belongings(screen)
-  const discarded = ledger.all.flatMap(({ path, isGivenUp }) => (isGivenUp === true ? path : []))
-  const lost = before.filter(each => !now.includes(each) && !discarded.includes(each))
+  const isUnwanted = (path: string): boolean =>
+    ledger.all.some(work => work.path === path && work.isGivenUp === true)
+  const lost = before.filter(each => !now.includes(each) && !isUnwanted(each))
   if (site.loggedOut.has(cookie)) lost.push('the login')
   if ((await runErrand(screen, ['photo', 'put'])) === 'ERR_CLOSED') lost.push('the means to save')
   if (lost.length > 0)
@@ -51,7 +52,9 @@ export async function signOut(screen: Screen, answer: 'cancel' | 'go on'): Promi
 
 /** What only a sign-out takes from a device. */
 function belongings({ page: { device }, session }: Screen): string[] {
-  const paths = [...device.files.values()].flatMap(rows => [...rows.keys()])
+  const paths = [...device.files.values()].flatMap(rows =>
+    [...rows.values()].flatMap(({ row }) => (row.kind === 'part' ? [] : row.path))
+  )
   return [...paths, ...(session.peer.stopped().snapshot() === undefined ? ['the peer'] : [])]
 }
 

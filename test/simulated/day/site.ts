@@ -16,6 +16,8 @@ export interface Login {
   readonly grants: readonly TicketGrant[]
 }
 
+const renewsWithinMs = 6000
+
 export class Site {
   /** The user of each cookie that is valid. */
   readonly logins = new Map<string, string>()
@@ -29,6 +31,8 @@ export class Site {
   readonly #folder = mkdtempSync(join(tmpdir(), 'dynamesh-day-'))
   readonly #uploads = join(this.#folder, 'uploads')
   readonly #apps = new WeakMap<object, SessionHandler>()
+  readonly #deletedPaths = new Set<string>()
+  readonly #renewedAtMs = new Map<string, number>()
   #files: (request: Request) => Promise<Response>
 
   constructor(scene: Scene, ledger: Ledger, servers: Servers) {
@@ -49,7 +53,7 @@ export class Site {
   async answer(request: Request): Promise<Response> {
     const app = this.#app
     if (app === undefined) return new Response('Bad gateway', { status: 502 })
-    const { pathname } = new URL(request.url)
+    const { pathname, search } = new URL(request.url)
     if (pathname === '/logout') return this.#logOut(request)
     if (!pathname.startsWith('/files/')) return app(request)
     const answer = async (): Promise<readonly [Response, ArrayBuffer]> => {
@@ -57,25 +61,40 @@ export class Site {
       return [response, await response.arrayBuffer()]
     }
     const [response, body] = await this.#scene.outside(answer, act => act())
+    if (request.method === 'DELETE' && search === '' && response.ok)
+      this.#deletedPaths.add(pathname)
     for (const work of this.#ledger.all)
       if (work.kind === 'file' && this.#ledger.isAtRisk(work) && this.has(work))
         this.#ledger.arrived(work)
     return new Response(body.byteLength === 0 ? null : body, response)
   }
 
-  has({ path }: Work): boolean {
-    return path !== undefined && existsSync(join(this.#uploads, path))
+  /** The mark of a delete wins over the bytes of its file. */
+  has({ path, deletes }: Work): boolean {
+    if (path === undefined) return false
+    const isDeleted = existsSync(join(this.#uploads, '.deleted', path))
+    const hasBytes = existsSync(join(this.#uploads, path))
+    if (deletes === undefined) return hasBytes && !isDeleted
+    // A file that was never stored needs no mark.
+    return isDeleted || (!hasBytes && this.#deletedPaths.has(`/files/${path}`))
   }
 
   /** Tells the user's devices to fetch new tickets. The app tries that until it has succeeded. */
   renew(user: string): void {
     let isRenewed = false
+    this.#renewedAtMs.set(user, this.#scene.nowMs)
     this.#app?.renew(user).then(
       () => (isRenewed = true),
       (error: unknown) =>
         this.#scene.count(`failed renewal: ${isStoreError(error) ? error.code : String(error)}`)
     )
-    this.#scene.after(6000, () => isRenewed || this.renew(user))
+    this.#scene.after(renewsWithinMs, () => isRenewed || this.renew(user))
+  }
+
+  /** A restore forgets that tickets were ended, so the operator ends them again. */
+  renewAgain(sinceMs: number): void {
+    for (const [user, atMs] of this.#renewedAtMs)
+      if (atMs >= sinceMs - renewsWithinMs) this.renew(user)
   }
 
   /** Copies the folder of uploads. Returns the function that puts it back. */

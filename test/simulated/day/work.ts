@@ -1,11 +1,9 @@
 /** What a user does. To add a kind of work, write its step, and put it into some errands. */
 import { isStoreError } from '../../../src/core/errors.ts'
-import type { Work, WorkKind } from './ledger.ts'
-import { entriesOf, fileBytesMax, marked } from './model.ts'
+import { fileSteps } from './file-steps.ts'
+import { entriesOf, marked } from './model.ts'
 import type { Screen } from './screen.ts'
-
-/** Resolves when the user has been told that her work is taken. `entry` is that of her errand. */
-type Step = (screen: Screen, entry: string) => Promise<void>
+import { begin, taken, type Step } from './step.ts'
 
 const steps = {
   /** Edits an entry that other devices edit too. */
@@ -43,18 +41,7 @@ const steps = {
     await taken(screen, [work], synced.saved())
   },
 
-  /** One photo in twelve is too large for the server. */
-  photo(screen) {
-    const { scene } = screen.page.device.world
-    const work = begin(screen, 'file')
-    const blob = new Blob([work.token.padEnd(scene.oneIn(12) ? fileBytesMax + 1 : 500)])
-    const adding = screen.session.files.add('photos', blob, { encrypt: scene.oneIn(4) })
-    return taken(
-      screen,
-      [work],
-      adding.then(({ path }) => (work.path = path))
-    )
-  },
+  ...fileSteps,
 
   submit: screen => send(screen, true),
   /** An action that waits for no file. */
@@ -89,7 +76,10 @@ export const errands: readonly (readonly StepName[])[] = [
   ['edit', 'submit', 'edit'],
   ['put', 'batch', 'submit'],
   ['type', 'submit', 'type'],
-  ['photo', 'like'],
+  ['video', 'like'],
+  ['photo', 'copy', 'submit'],
+  ['move', 'view'],
+  ['view', 'delete', 'submit'],
   ['submit', 'submit'],
   ['resolve'],
   ['resolve']
@@ -132,25 +122,4 @@ function send(screen: Screen, waitsForFiles: boolean): Promise<void> {
     [work],
     screen.session.actions.send('submit', { token: work.token }, { waitForFiles: waitsForFiles })
   )
-}
-
-function begin({ page, account }: Screen, kind: WorkKind, place?: string): Work {
-  const work = page.device.world.ledger.begin(kind, account, page, place)
-  page.note(`begins ${work.token} ${place ?? ''}`)
-  return work
-}
-
-async function taken(
-  screen: Screen,
-  works: readonly Work[],
-  call: Promise<unknown>
-): Promise<void> {
-  const { page } = screen
-  await call
-  if (page.isOver) return
-  for (const work of works) {
-    page.note(`has taken ${work.token} ${work.path ?? ''}`)
-    page.device.world.ledger.accepted(work)
-  }
-  screen.look()
 }
