@@ -3,7 +3,8 @@ import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { toHex } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { actionRecordMsMax, actionsBytesMax, actionStepMsMax } from '../../core/limits.ts'
-import { answersList } from '../../support/action-keys.ts'
+import { answersList, decisionKey } from '../../support/action-keys.ts'
+import { Proposer } from '../agree/paxos.ts'
 import { factsOf, inTime, unknown, type Attempt } from './attempt.ts'
 import { BegunCalls } from './begun-calls.ts'
 import { checkClaim, rightToRelease } from './claims.ts'
@@ -35,6 +36,7 @@ export async function decide(attempt: Attempt, rounds: number): Promise<Decision
   if (action.name === '' || bytesOf(action) === undefined)
     return refused('input', 'This has no name, or an input that cannot be stored.')
   if (history.decideFailures >= decideAttemptsMax) return failed
+  if (await isEarlierTryAccepted(attempt)) return refused('conflict', 'This has been done already.')
   const definition = definitions.get(action.name)
   if (definition === undefined) {
     history.unknown.sinceMs ??= surroundings.monotonicMs()
@@ -56,6 +58,27 @@ export async function decide(attempt: Attempt, rounds: number): Promise<Decision
   if (surroundings.monotonicMs() - history.unendedSinceMs > actionStepMsMax) return failed
   attempt.stage = 'decide'
   throw unended()
+}
+
+/**
+ * Ada's action is refused, and she tries it again. Then the servers are restored to a backup that
+ * has the first action and not its refusal, so both would be decided. The first one is therefore
+ * refused once more, unless it has been accepted meanwhile.
+ */
+async function isEarlierTryAccepted({
+  parts,
+  sender,
+  action,
+  expiresAt
+}: Attempt): Promise<boolean> {
+  for (const id of action.retries ?? []) {
+    const proposer = new Proposer<Decision>(parts, decisionKey(`${sender.name}:${id}`), expiresAt)
+    const decision = await proposer.propose(
+      agreed => agreed ?? refused('conflict', 'This has been tried again, as a later action.')
+    )
+    if (decision.refusal === undefined && decision.isAbandoned !== true) return true
+  }
+  return false
 }
 
 /** Without this note, a developer who has mistyped a name would see nothing for minutes. */

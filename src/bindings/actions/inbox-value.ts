@@ -45,7 +45,10 @@ export function stubsOf(list: List): Uint8Array {
  */
 export function mergedInbox(lists: readonly List[]): List {
   const ofPages = lists.filter(list => list[0]?.stub !== 'back end')
-  return inOrder(ofPages.length > 0 ? ofPages : lists)
+  const merged = inOrder(ofPages.length > 0 ? ofPages : lists)
+  // An older value may still have an action that has been tried again since.
+  const retried = new Set(merged.flatMap(({ retries = [] }) => retries))
+  return merged.filter(({ id }) => !retried.has(id))
 }
 
 export function inboxIn({ values, siblings, context }: RangeEntry): InboxValue {
@@ -62,17 +65,17 @@ export function inboxIn({ values, siblings, context }: RangeEntry): InboxValue {
   }
 }
 
-function stubOf({ id, order, name }: StoredAction): unknown {
-  return { answered: id, order, name }
+function stubOf({ id, order, name, retries }: StoredAction): unknown {
+  return { answered: id, order, name, ...(retries && { retries }) }
 }
 
 function decoded(bytes: Uint8Array): { readonly list: List; readonly isMarked: boolean } {
   const elements = elementsIn(bytes)
   const isMarked = elements.at(-1)?.['page'] === pageMark.page
   const list = elements.flatMap((element): StoredAction | readonly never[] => {
-    const { answered: id, order, name } = element
+    const { answered: id, order, name, retries } = element
     if (id === undefined) return actionOf(element) ?? []
-    const action = actionOf({ id, order, name })
+    const action = actionOf({ id, order, name, retries })
     return action === undefined ? [] : { ...action, stub: isMarked ? 'page' : 'back end' }
   })
   return { list, isMarked }

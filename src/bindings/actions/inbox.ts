@@ -12,7 +12,7 @@ import type { Live } from '../../support/live.ts'
 import type { Surroundings } from '../../support/surroundings.ts'
 import { EarlierWork } from './earlier-work.ts'
 import { mergedInbox, pageCodec } from './inbox-value.ts'
-import { anyJson, type StoredAction } from './stored.ts'
+import { anyJson, retriesMax, type StoredAction } from './stored.ts'
 
 type List = readonly StoredAction[]
 
@@ -120,10 +120,12 @@ function withActions(list: List, additions: readonly Omit<Addition, 'kinds'>[]):
     const at = replaces === undefined ? -1 : longer.findIndex(({ id }) => id === replaces)
     // Another tab has tried it again, or dismissed it.
     if (replaces !== undefined && at < 0) continue
-    bytes += anyJson.encode(action).length - (at < 0 ? -1 : anyJson.encode(longer[at]).length)
+    const retries = replaces && [...(longer[at]?.retries ?? []), replaces].slice(-retriesMax)
+    const added = { ...action, ...(retries && { retries }) }
+    bytes += anyJson.encode(added).length - (at < 0 ? -1 : anyJson.encode(longer[at]).length)
     if ((at < 0 && longer.length >= actionsMax) || bytes > actionsBytesMax) break
     if (at >= 0) longer.splice(at, 1)
-    longer.push({ ...action, order })
+    longer.push({ ...added, order })
     isChanged = true
   }
   return isChanged ? longer : list

@@ -18,6 +18,11 @@ export interface StoredAction {
    */
   readonly held?: readonly string[]
   /**
+   * The ids of the refused actions that this one tries again, the latest last. A restore can take
+   * their refusals away, and then only one of them all may be accepted (`deciding.ts`).
+   */
+  readonly retries?: readonly string[]
+  /**
    * Is set for an answered action whose input has left the inbox (`inbox-value.ts`). It says who has
    * written the value that the stub is from.
    */
@@ -66,6 +71,7 @@ export interface StoredAnswer {
 
 export const anyJson: Codec<unknown> = json<unknown>()
 export const nameLengthMax = 100
+export const retriesMax = 8
 const reasonLengthMax = 1000
 const timeDigits = 9
 
@@ -129,12 +135,20 @@ export function elementsIn(bytes: Uint8Array): readonly Readonly<Record<string, 
 }
 
 export function actionOf(element: Readonly<Record<string, unknown>>): StoredAction | undefined {
-  const { id, order, name, input, held } = element
+  const { id, order, name, input, held, retries } = element
   if (!isId(id) || typeof order !== 'number' || !Number.isSafeInteger(order) || order < 1)
     return undefined
   const shortName = typeof name === 'string' ? name.slice(0, nameLengthMax) : ''
   const kinds = Array.isArray(held) && held.filter(kind => typeof kind === 'string')
-  return { id, order, name: shortName, input, ...(kinds && { held: kinds }) }
+  const ids = Array.isArray(retries) && retries.slice(-retriesMax).filter(isId)
+  return {
+    id,
+    order,
+    name: shortName,
+    input,
+    ...(kinds && { held: kinds }),
+    ...(ids && { retries: ids })
+  }
 }
 
 /**

@@ -10,8 +10,8 @@ import type { ActionDefinitions } from './definition.ts'
  * Why an action was refused. `'rule'`: `decide` has refused it. `'input'`: its input does not fit
  * the schema. `'unknown'`: no back end has an action of that name. `'failed'`: `decide` kept
  * throwing, or crashing back ends. `'conflict'`: it stayed undecided while another action waited
- * for its claim. `'old'`: a page of 0.3.0 sent it over 60 days ago, and its answer may have expired.
- * `'abandoned'`: an operator gave it up, and it may be partly done.
+ * for its claim, or it tries an action again that was carried out after a restore. `'old'`: a page of
+ * 0.3.0 sent it over 60 days ago, and its answer may have expired. `'abandoned'`: an operator gave it up, and it may be partly done.
  */
 export type RefusalCode = 'rule' | 'input' | 'unknown' | 'failed' | 'conflict' | 'old' | 'abandoned'
 
