@@ -55,8 +55,8 @@ export interface Work {
   needs?: readonly Work[]
   /** Of an action: the back end refuses it until then. */
   refusedUntilMs?: number
-  /** Of an action: how often its `apply` has begun. */
-  runs: number
+  /** Of an action: when its `apply` last began. */
+  ranAtMs?: number
   /** Of an action: when its `apply` last came to its end. */
   doneAtMs?: number
 }
@@ -79,6 +79,8 @@ function originalsOf({ source }: Work): readonly Work[] {
 }
 
 export class Ledger {
+  /** When a back end was last killed, by itself or for a restore. */
+  crashedAtMs = -1
   readonly #scene: Scene
   readonly #works = new Map<string, Work>()
   /** What the servers have now. */
@@ -99,7 +101,7 @@ export class Ledger {
 
   begin(kind: WorkKind, account: Account, page: Work['page'], place?: string): Work {
     const token = `<${kind} ${this.#works.size}>`
-    const work = { kind, token, account, page, place, begunAtMs: this.#scene.nowMs, runs: 0 }
+    const work = { kind, token, account, page, place, begunAtMs: this.#scene.nowMs }
     this.#works.set(token, work)
     return work
   }
@@ -204,13 +206,22 @@ export class Ledger {
     }
   }
 
+  /** A back end begins the `apply` of an action. */
+  applies(action: Work): void {
+    const { ranAtMs, token } = action
+    action.ranAtMs = this.#scene.nowMs
+    if (ranAtMs === undefined) this.#scene.count('apply: first runs')
+    else if (ranAtMs <= this.crashedAtMs)
+      this.#scene.count('apply: runs after a crash or a restore')
+    else this.#scene.found('REPEATED', `${token} is applied again, and no back end has crashed`)
+  }
+
   /** `times` has how often each token counts at the servers when the day is over. */
   checkEnd(times: ReadonlyMap<string, number>): void {
     for (const work of this.all) {
       const count = times.get(work.token) ?? 0
       const subject = `${work.token} of ${work.account.name}`
       if (count > 1) this.#scene.found('NOT-ONCE', `${subject} counts ${count} times`)
-      if (work.runs > 1) this.#scene.count('apply: actions that ran again')
       if (work.acceptedAtMs === undefined) continue
       const fate = count > 0 ? 'end: arrived' : this.#fateOfMissing(work)
       if (fate !== undefined) this.#scene.count(fate)

@@ -44,12 +44,14 @@ export function installRealms(): () => void {
   const undoings: (() => void)[] = []
   const replace = (owner: object, name: string, of: (realm: Realm) => unknown): void => {
     const own = Object.getOwnPropertyDescriptor(owner, name)
-    const inherited: unknown = own === undefined ? Reflect.get(owner, name) : undefined
+    let real: unknown = own === undefined ? Reflect.get(owner, name) : own.value
     const get = (): unknown => {
       const realm = realms.getStore()
-      return (realm && of(realm)) ?? own?.value ?? own?.get?.call(owner) ?? inherited
+      return (realm && of(realm)) ?? real ?? own?.get?.call(owner)
     }
-    Object.defineProperty(owner, name, { get, configurable: true })
+    // The test runner swaps the timers around its own calls.
+    const set = (value: unknown): void => void (real = realms.getStore() ? real : value)
+    Object.defineProperty(owner, name, { get, set, configurable: true })
     undoings.push(() =>
       own === undefined
         ? Reflect.deleteProperty(owner, name)

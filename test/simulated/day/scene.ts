@@ -15,8 +15,8 @@ export const dayChecks = {
 
 export type DayCheck = keyof typeof dayChecks
 
-/** `STUCK`: a device does not come to rest. `BROKE`: something threw that nothing should. */
-type Word = DayCheck | 'STUCK' | 'BROKE'
+/** `README.md` in this folder explains the further words. */
+type Word = DayCheck | 'REPEATED' | 'STUCK' | 'BROKE'
 
 export class Scene {
   readonly stage: Stage

@@ -61,7 +61,7 @@ export class Servers {
     this.#current = this.#spare ?? this.#addBackEnd()
     this.#spare = old
     await this.#wait(overlapMs)
-    if (how === 'kill') cluster.crash(old)
+    if (how === 'kill') this.#crash(old)
     else {
       await this.#actionServers.get(old)?.stop()
       await cluster.peer(old).stop()
@@ -77,7 +77,7 @@ export class Servers {
     return async downMs => {
       this.#isChanging = true
       for (const peer of this.#all) {
-        cluster.crash(peer)
+        this.#crash(peer)
         cluster.peer(peer).storage.restore(copies.get(peer) ?? new Map(), 'files')
       }
       rollBack()
@@ -85,6 +85,11 @@ export class Servers {
       for (const peer of this.#all) if (peer !== this.#spare) cluster.start(peer)
       this.#isChanging = false
     }
+  }
+
+  #crash(peer: PeerId): void {
+    this.#scene.stage.cluster.crash(peer)
+    this.#ledger.crashedAtMs = this.#scene.nowMs
   }
 
   #wait(ms: number): Promise<void> {
@@ -129,8 +134,7 @@ export class Servers {
         const work = ledger.named(token)
         if (work === undefined || isOver()) return
         scene.note('', `a back end applies ${token}`)
-        scene.count('apply: runs')
-        work.runs += 1
+        ledger.applies(work)
         // A call to another service, such as a mail server.
         await pause(surroundings, scene.pick([0, 0, 50, 400, 4000]), new AbortController().signal)
         await update(entriesOf(peer, 'bills'), user, marked(token))
