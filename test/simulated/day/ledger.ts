@@ -229,9 +229,21 @@ export class Ledger {
     }
   }
 
+  /** The servers have the text, but not an earlier edit, without which Yjs cannot place it. */
+  #isStranded(work: Work): boolean {
+    const isGone = (edit: Work): boolean =>
+      edit.rolledBackAtMs !== undefined && !this.#stored.has(edit)
+    const earlier = this.all.filter(
+      ({ kind, begunAtMs }) => kind === 'text' && begunAtMs < work.begunAtMs
+    )
+    return work.kind === 'text' && this.#stored.has(work) && earlier.some(isGone)
+  }
+
   #fateOfMissing(work: Work): string | undefined {
     if (work.listedUntilMs === Infinity) return 'end: listed as refused'
     if (work.isGivenUp === true) return 'end: given up'
+    if (this.#isStranded(work))
+      return 'excused: text behind an edit that a restore has taken for good'
     const { rolledBackAtMs, place, account } = work
     if (rolledBackAtMs === undefined) return undefined
     // What a back end has written goes back with the servers, as any write of a server does.
