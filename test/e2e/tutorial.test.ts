@@ -205,7 +205,7 @@ test('the built app opens without its server', async () => {
   await ben.page.close()
   await server?.stop()
   mkdirSync(join(app, 'page/public/icons'), { recursive: true })
-  writeFileSync(join(app, 'page/public/icons/my logo.txt'), 'logo')
+  writeFileSync(join(app, 'page/public/icons/my logo, ü.txt'), 'logo')
   await serve(commandsOf(7), app, previewPort)
   await ada.page.goto(`http://localhost:${previewPort}`)
   await ada.seesDone('Bake a cake')
@@ -213,12 +213,37 @@ test('the built app opens without its server', async () => {
   await server?.stop()
   await ada.page.reload()
   await ada.seesDone('Bake a cake')
-  expect(await ada.page.evaluate(async () => (await fetch('/icons/my logo.txt')).text())).toBe(
+  expect(await ada.page.evaluate(async () => (await fetch('/icons/my logo, ü.txt')).text())).toBe(
     'logo'
   )
   await ada.add('Wash up')
   await ada.sees('waiting for the network')
   expect(ada.complaints).toEqual([])
+})
+
+test('an open tab is offered a new version, and takes it with its unsent work', async () => {
+  const { page } = ada
+  const other = await page.context().newPage()
+  await other.goto(`http://localhost:${previewPort}`)
+  const earlierScript = await other.locator('script[src]').getAttribute('src')
+  const file = join(app, 'page/app.tsx')
+  writeFileSync(file, readFileSync(file, 'utf8').replace('<h1>Our tasks', '<h1>Release 2'))
+  await serve(commandsOf(7), app, previewPort)
+  await page.evaluate(() => document.dispatchEvent(new Event('visibilitychange')))
+  await ada.sees('A new version is there.')
+  await server?.stop()
+  await ada.add('Dry up')
+  await ada.sees('waiting for the network')
+  await page.getByRole('button', { name: 'Update' }).click()
+  await ada.sees('Release 2')
+  await ada.task('Dry up').waitFor()
+  // The other tab runs the earlier version, and can still load its files.
+  expect(await other.evaluate(async path => (await fetch(path ?? '')).status, earlierScript)).toBe(
+    200
+  )
+  await other.getByRole('button', { name: 'Update' }).click()
+  await other.getByText('Release 2').waitFor()
+  await other.close()
 })
 
 test('leaving is held up while an edit is being saved, and no longer', async () => {

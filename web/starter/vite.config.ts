@@ -1,6 +1,6 @@
 /** Builds the page and its service worker into `dist/`. */
 import { globSync, statSync } from 'node:fs'
-import { resolve } from 'node:path'
+import { resolve, sep } from 'node:path'
 import react from '@vitejs/plugin-react'
 import { defineConfig, type Plugin } from 'vite'
 
@@ -15,7 +15,7 @@ const listFiles: Plugin = {
       statSync(`page/public/${name}`).isFile()
     )
     const paths = ['', ...assets, ...publicFiles].map(
-      name => new URL(`http://localhost/${name}`).pathname
+      name => `/${name.replaceAll(sep, '/').split('/').map(encodeURIComponent).join('/')}`
     )
     const build = { id: crypto.randomUUID(), paths }
     if (worker?.type === 'chunk')
@@ -23,9 +23,22 @@ const listFiles: Plugin = {
   }
 }
 
+/** dynamesh loads its network code after the page's own. This asks for both at once. */
+const preloadEngine: Plugin = {
+  name: 'preload-engine',
+  transformIndexHtml: (_html, { bundle = {} }) =>
+    Object.keys(bundle)
+      .filter(name => /\/(browser-engine|stored-overlay)-.*\.js$/.test(name))
+      .map(name => ({
+        tag: 'link',
+        attrs: { rel: 'modulepreload', href: `/${name}` },
+        injectTo: 'head'
+      }))
+}
+
 export default defineConfig({
   root: 'page',
-  plugins: [react(), listFiles],
+  plugins: [react(), listFiles, preloadEngine],
   // A browser keeps its data for each port. Vite serves only what the page imports, and not the key.
   server: { port: Number(process.env['PORT'] ?? 5173), strictPort: true, fs: { allow: ['.'] } },
   preview: { port: Number(process.env['PORT'] ?? 4173) },

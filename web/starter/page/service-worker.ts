@@ -1,12 +1,13 @@
 /**
  * Keeps the page's code, so that the app opens offline. dynamesh keeps the data. A new version takes
- * over when all tabs of the old one are closed.
+ * over when the user asks for it (`new-version.tsx`), or when all tabs are closed.
  */
 
 /** TypeScript cannot load the types of a service worker beside those of a page. */
 declare const self: {
   /** Set by `vite.config.ts`. */
   build: { id: string; paths: string[] }
+  skipWaiting(): Promise<void>
   addEventListener(type: string, listener: (event: WorkerEvent) => void): void
 }
 
@@ -18,19 +19,37 @@ interface WorkerEvent {
 
 const { id, paths } = self.build
 const cacheName = `page-${id}`
+/** Another tab may still be loading an earlier version, whose files the server no longer has. */
+const versionsKept = 4
 
 async function deleteOldVersions() {
-  for (const name of await caches.keys())
-    if (name.startsWith('page-') && name !== cacheName) await caches.delete(name)
+  const others = (await caches.keys()).filter(
+    name => name.startsWith('page-') && name !== cacheName
+  )
+  for (const name of others.slice(0, 1 - versionsKept)) await caches.delete(name)
+}
+
+/** A page may write one name in several ways, such as `a+b.pdf` and `a%2Bb.pdf`. */
+function spelledAsKept(pathname: string) {
+  try {
+    return decodeURIComponent(pathname).split('/').map(encodeURIComponent).join('/')
+  } catch {
+    return pathname
+  }
 }
 
 self.addEventListener('install', event => {
-  event.waitUntil(caches.open(cacheName).then(cache => cache.addAll(paths)))
+  // The browser's own cache may have the files of the last version.
+  const requests = paths.map(path => new Request(path, { cache: 'no-cache' }))
+  event.waitUntil(caches.open(cacheName).then(cache => cache.addAll(requests)))
 })
+self.addEventListener('message', event => event.waitUntil(self.skipWaiting()))
 self.addEventListener('activate', event => event.waitUntil(deleteOldVersions()))
 self.addEventListener('fetch', event => {
   const { origin, pathname } = new URL(event.request.url)
-  if (origin !== location.origin || !paths.includes(pathname)) return
-  const kept = caches.match(pathname, { cacheName, ignoreVary: true })
+  const path = spelledAsKept(pathname)
+  const isOwn = paths.includes(path)
+  if (origin !== location.origin || !(isOwn || path.startsWith('/assets/'))) return
+  const kept = caches.match(path, { ...(isOwn && { cacheName }), ignoreVary: true })
   event.respondWith(kept.then(response => response ?? fetch(event.request)))
 })
