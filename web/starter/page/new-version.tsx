@@ -46,6 +46,5 @@ function take({ waiting }: ServiceWorkerRegistration) {
   // Another tab may have taken the new version already.
   if (waiting === null) return location.reload()
   waiting.addEventListener('statechange', () => waiting.state === 'activated' && location.reload())
-  // oxlint-disable-next-line unicorn/require-post-message-target-origin -- A worker has no origin to name.
   waiting.postMessage('take over')
 }
