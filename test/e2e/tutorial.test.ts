@@ -58,7 +58,7 @@ async function edit(blocks: readonly Step[]): Promise<void> {
 }
 
 async function logIn(user: string): Promise<TaskWindow> {
-  const window = new TaskWindow(await browser.newPage())
+  const window = new TaskWindow(await (await browser.newContext()).newPage())
   await window.page.goto(url, { waitUntil: 'commit' })
   await window.page.getByRole('link', { name: `Log in as ${user}` }).click()
   return window

@@ -14,8 +14,8 @@ const listFiles: Plugin = {
     const publicFiles = globSync('**/*', { cwd: 'page/public' }).filter(name =>
       statSync(`page/public/${name}`).isFile()
     )
-    const paths = ['', ...assets, ...publicFiles].map(
-      name => `/${name.replaceAll(sep, '/').split('/').map(encodeURIComponent).join('/')}`
+    const paths = ['', ...assets, ...publicFiles].map(name =>
+      encodeURI(`/${name.replaceAll(sep, '/')}`).replace(/[#?]/g, encodeURIComponent)
     )
     const build = { id: crypto.randomUUID(), paths }
     if (worker?.type === 'chunk')

@@ -32,7 +32,7 @@ async function deleteOldVersions() {
 /** A page may write one name in several ways, such as `a+b.pdf` and `a%2Bb.pdf`. */
 function spelledAsKept(pathname: string) {
   try {
-    return decodeURIComponent(pathname).split('/').map(encodeURIComponent).join('/')
+    return encodeURI(decodeURIComponent(pathname)).replace(/[#?]/g, encodeURIComponent)
   } catch {
     return pathname
   }
