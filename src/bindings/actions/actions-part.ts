@@ -15,21 +15,25 @@ export interface ActionsOfPage {
   readonly state: Live<ActionsState>
   /** False until the tab has read the inbox, which may have actions of an earlier page. */
   readonly isKnown: Live<boolean>
+  /** True while a call of `send` is under way in this tab. */
+  readonly isSaving: Live<boolean>
   readonly retry: (action: RefusedAction) => Promise<void>
   readonly dismiss: (id: string) => Promise<void>
 }
 
 export function workOfActions(page: ActionsOfPage): Live<PartWork> {
-  const { peer, inboxKey, state, isKnown } = page
+  const { peer, inboxKey, state, isKnown, isSaving } = page
   const writes = peer.sync()
   // The state of a waiting action also changes when the device loses its servers.
   const members = live<unknown>(undefined, (set, signal) =>
     peer.addEventListener('members:changed', set, { signal })
   )
   let last: { readonly from: readonly unknown[]; readonly work: PartWork } | undefined
-  return following([state, isKnown, writes, members, peer.refused()], () => {
+  return following([state, isKnown, isSaving, writes, members, peer.refused()], () => {
     const { waiting, refused, stuck } = state.snapshot()
-    const where = stateOf(state.snapshot(), isKnown.snapshot(), peer)
+    const where = isSaving.snapshot()
+      ? 'saving'
+      : stateOf(state.snapshot(), isKnown.snapshot(), peer)
     const refusedWrites = peer.refused().snapshot()
     const from = [waiting, refused, stuck, where, refusedWrites]
     if (last?.from.every((each, at) => each === from[at]) === true) return last.work
@@ -69,6 +73,14 @@ function stateOf(
   return peer.status().state === 'isolated' ? 'waiting for the network' : 'saved here'
 }
 
+const reasons = {
+  input: 'A request was not valid.',
+  unknown: 'The server does not know a request of this version of the app.',
+  failed: 'A request has failed at the server. It may work if you try again.',
+  conflict: 'A request has clashed with another one.',
+  old: 'A request is too old, and may have been carried out already.'
+} as const
+
 function problemOf(action: RefusedAction, { retry, dismiss }: ActionsOfPage): Problem {
   const { id, name, code, reason } = action
   const problem: ActionProblem = {
@@ -76,8 +88,7 @@ function problemOf(action: RefusedAction, { retry, dismiss }: ActionsOfPage): Pr
     kind: 'action',
     action,
     // A rule's reason is the app's own text for its users.
-    reason:
-      code === 'rule' || code === 'abandoned' ? reason : 'A request could not be carried out.',
+    reason: code === 'rule' || code === 'abandoned' ? reason : reasons[code],
     error: new StoreError(
       'ERR_FORBIDDEN',
       `The action ${JSON.stringify(name)} was refused as '${code}': ${reason}`,

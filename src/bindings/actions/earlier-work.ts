@@ -46,11 +46,15 @@ export class EarlierWork {
     ]).finally(() => over.abort())
   }
 
+  /** One of these kinds of which this tab has no part. */
+  notOpen(kinds: readonly string[]): string | undefined {
+    return kinds.find(wanted => this.#parts().every(({ kind }) => kind !== wanted))
+  }
+
   /** Resolves when the writes, the typed text and the present work of these kinds are through. */
   async sent(kinds: readonly string[], signal: AbortSignal): Promise<void> {
-    const areOpen = (parts: readonly DevicePart[]): boolean =>
-      kinds.every(wanted => parts.some(({ kind }) => kind === wanted))
-    if (kinds.length > 0) await until(this.#peer.parts(), areOpen, signal)
+    if (kinds.length > 0)
+      await until(this.#peer.parts(), () => this.notOpen(kinds) === undefined, signal)
     const parts = this.#parts().filter(
       ({ kind, name }) => name === undefined || kinds.includes(kind)
     )

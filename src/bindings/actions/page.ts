@@ -16,6 +16,7 @@ import {
   isId,
   nameLengthMax,
   newId,
+  retryIdOf,
   stuckNoteId,
   unknownNoteId,
   type StoredAction
@@ -37,6 +38,7 @@ export class PageActions implements Actions {
   readonly #dismissed = new Set<string>()
   readonly #live = cell<ActionsState>({ waiting: [], refused: [], error: undefined })
   readonly #isKnown = cell(false)
+  readonly #isSaving = cell(false)
   readonly #sync: Live<SyncState>
   readonly #signal: AbortSignal
   #isLifting = false
@@ -55,6 +57,7 @@ export class PageActions implements Actions {
       inboxKey: this.#inbox.key,
       state: this.#live,
       isKnown: this.#isKnown,
+      isSaving: this.#isSaving,
       retry: async ({ id, name, input }) => void (await this.#add(name, input, true, id)),
       dismiss: id => this.dismiss(id)
     })
@@ -68,6 +71,7 @@ export class PageActions implements Actions {
     })
     // It follows without a subscriber too, or answered actions would fill the inbox.
     this.#inbox.live.subscribe(this.#update)
+    peer.parts().subscribe(this.#update)
   }
 
   get #state(): ActionsState {
@@ -90,7 +94,11 @@ export class PageActions implements Actions {
     if (typeof name !== 'string' || name === '' || name.length > nameLengthMax)
       throw new StoreError('ERR_OPTIONS', `An action needs a name of 1..${nameLengthMax} letters.`)
     this.#lastMs = Math.max(Math.floor(this.#surroundings.wallMs()), this.#lastMs + 1)
-    const id = newId(this.#lastMs, this.#surroundings.randomBytes(8))
+    const id =
+      replaces === undefined
+        ? newId(this.#lastMs, this.#surroundings.randomBytes(8))
+        : retryIdOf(replaces)
+    if (this.#sending.has(id)) return id
     const bytes = anyJson.encode([{ id, order: this.#lastMs, name, input }])
     if (bytes.length > actionsBytesMax)
       throw new StoreError(
@@ -99,6 +107,7 @@ export class PageActions implements Actions {
       )
     const [action] = anyJson.decode(bytes) as [StoredAction]
     this.#sending.set(id, action)
+    this.#isSaving.set(true)
     this.#show({ ...this.#state, waiting: [...this.#state.waiting, action] })
     try {
       const kinds = this.#inbox.earlierWork
@@ -162,13 +171,14 @@ export class PageActions implements Actions {
         ? []
         : { ...action, ...refusal }
     })
-    const holdUp = this.#holdUpBy(waiting[0])
+    const holdUp = this.#holdUpBy(waiting[0]) ?? this.#errorIfNotOpen(waiting[0])
     this.#show({
       waiting,
       refused,
       stuck: holdUp?.code === 'ERR_ACTION_STUCK' ? waiting[0] : undefined,
       error: unlessOffline(error ?? this.#answers.error) ?? holdUp
     })
+    this.#isSaving.set(this.#sending.size > 0)
     this.#isKnown.set(isKnown || error !== undefined)
     this.#removeAccepted(stored)
     if (!this.#isLifting) void this.#liftMarks()
@@ -223,6 +233,18 @@ export class PageActions implements Actions {
       : `The action ${name} keeps failing at the server. Later actions wait until it succeeds, or ` +
         'an operator abandons it.'
     return new StoreError(code, message, { details: { id } })
+  }
+
+  /** After a reload, an app may open its files only on the screen that adds them. */
+  #errorIfNotOpen(first: StoredAction | undefined): StoreError | undefined {
+    const kind = this.#inbox.earlierWork.notOpen(first?.held ?? [])
+    if (first === undefined || kind === undefined) return undefined
+    const [{ id, name }, { error }] = [first, this.#state]
+    if (error?.details['id'] === id && error.code === 'ERR_USAGE') return error
+    const message =
+      `The action ${JSON.stringify(name)} waits for an earlier ${kind}, and this page has not ` +
+      `opened its ${kind}s. Open them with the option peer.`
+    return new StoreError('ERR_USAGE', message, { details: { id } })
   }
 
   #show(state: ActionsState): void {

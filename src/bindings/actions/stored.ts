@@ -1,8 +1,10 @@
 /** The stored forms of actions, of decisions and of answers. All are JSON. */
 import { toHex } from '../../core/bytes/bytes.ts'
+import { md5 } from '../../core/bytes/hash.ts'
 import { actionsBytesMax } from '../../core/limits.ts'
 import type { Codec } from '../../store/api/collections.ts'
 import { json } from '../../store/collections/json-codec.ts'
+import { utf8 } from '../../support/text.ts'
 import type { RefusalCode } from './types.ts'
 
 export interface StoredAction {
@@ -78,6 +80,11 @@ const timeDigits = 9
 export function newId(timeMs: number, random: Uint8Array): string {
   const time = Math.max(Math.floor(timeMs), 0).toString(36)
   return `${time.padStart(timeDigits, '0')}-${toHex(random)}`
+}
+
+/** The id of the action that tries this one again. Two tabs that both do so make one action. */
+export function retryIdOf(id: string): string {
+  return newId(sentAtMs(id), md5(utf8(id)).subarray(0, 8))
 }
 
 export function isId(id: unknown): id is string {

@@ -73,7 +73,8 @@ export interface ActionsState<Definitions extends ActionDefinitions = ActionDefi
   /** The first of `waiting`, while it keeps failing at the back ends and holds the others up. */
   readonly stuck?: SentAction<Definitions> | undefined
   /**
-   * `ERR_ACTION_STUCK` while an action is stuck, `ERR_FORBIDDEN` while the ticket lacks the `actionGrants`, `ERR_NOT_FOUND` while an action
+   * `ERR_ACTION_STUCK` while an action is stuck, `ERR_FORBIDDEN` while the ticket lacks the `actionGrants`, `ERR_USAGE` while an action waits for
+   * files that this page has not opened, `ERR_NOT_FOUND` while an action
    * waits for a back end that knows its name, or why the peer has stopped.
    */
   readonly error: StoreError | undefined
@@ -84,7 +85,7 @@ export interface Actions<Definitions extends ActionDefinitions = ActionDefinitio
   /**
    * Sends an action, also offline. It is `waiting` within the call. Resolves to its id when it is
    * stored, as a write does. It runs when the writes, the text and the files that were awaited
-   * before it are on the server, or refused. Fails with `ERR_OVERLOADED` while too many actions wait.
+   * before it are on the server, or refused. With `waitForFiles: false` it waits for no file. Fails with `ERR_OVERLOADED` while too many actions wait.
    *
    * @example const id = await actions.send('approve', { id: 'taxi' })
    */

@@ -3,10 +3,13 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { z } from 'zod'
+import { PageActions } from '../../../src/bindings/actions/page.ts'
 import { actionsOf, defineAction, refuse, serveActions } from '../../../src/entry/actions.ts'
 import type { FileReference } from '../../../src/entry/nodejs-files.ts'
 import { text } from '../../../src/entry/public.ts'
 import { testCluster } from '../../../src/entry/testing.ts'
+import { senderOf } from '../../../src/support/action-keys.ts'
+import { realSurroundings } from '../../../src/support/surroundings.ts'
 import { until } from '../../setup/until.ts'
 import { areEqual, blobOf, code, refusal, sent, serve } from './file-server.ts'
 
@@ -53,10 +56,36 @@ test('an action stays held while the files are closed, and goes on when they ope
   const id = await actions.send('submit', await files.add('board:1', blobOf(1000)))
   await files.close()
   state.away.clear()
+  expect(actions.live().snapshot().error).toMatchObject(code('ERR_USAGE'))
   await peer.sent()
   await open('ada', { peer })
   await actions.answer(id)
   expect(runs).toEqual(['with its file'])
+})
+
+test('an action is saving until it is stored, and two tabs that retry it make one', async () => {
+  const { peer, actions } = await phone()
+  const sending = actions.send('cheat', null)
+  const workOfTabs = () =>
+    peer
+      .parts()
+      .snapshot()
+      .filter(({ kind }) => kind === 'action')
+      .map(({ work }) => work.snapshot())
+  expect(workOfTabs()[0]?.state).toBe('saving')
+  await actions.answer(await sending)
+  const other = new PageActions(realSurroundings, peer, senderOf('ada', peer.peerId))
+  await until(() => workOfTabs().every(({ refused }) => refused === 1))
+  peer.cutNetwork(true)
+  const retries = workOfTabs().map(async ({ problems }) => problems[0]?.retry())
+  const ids = [actions, other].map(tab =>
+    tab
+      .live()
+      .snapshot()
+      .waiting.map(({ id }) => id)
+  )
+  await Promise.all(retries)
+  expect([ids[0]?.length, ids[1]]).toEqual([1, ids[0]])
 })
 
 test('a refused file holds no action back, and is sent when a new ticket comes', async () => {
