@@ -96,9 +96,8 @@ test('a login that has ended shuts all tabs, also when the app server is away ag
   for (const page of [first, second]) await page.getByLabel('Email').waitFor()
   await first.route('**/api/**', route => route.abort())
   await first.reload()
-  await sees(first, 'The app server cannot be reached')
-  await first.unrouteAll()
   await first.getByLabel('Email').waitFor()
+  await first.unrouteAll()
   expect(await second.getByText('See the doctor').count()).toBe(0)
 })
 

@@ -1,7 +1,9 @@
 /** The session of whoever is logged in, for as long as a page lives. It follows logins in all tabs. */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { cell, type Cell, type Live } from '../../support/live.ts'
+import { pause, realSurroundings } from '../../support/surroundings.ts'
 import type { ActionDefinitions } from '../actions/definition.ts'
+import { until } from '../parts/work.ts'
 import { LoginMemory } from './login-memory.ts'
 import { pauseAfter } from './session.ts'
 import type { LoginState, Session } from './types.ts'
@@ -24,6 +26,12 @@ export class PageSession {
   readonly #open: () => Promise<Session | undefined>
   readonly #memory: LoginMemory
   #lastTurn: Promise<void> = Promise.resolve()
+  /**
+   * It stays open, and off the screen, when its login ends. The app may be between two calls that
+   * belong together, as when it adds a photo and then sends the action that needs it.
+   */
+  #session: Session | undefined
+  #following: AbortController | undefined
   #closing: Promise<void> | undefined
   #retry: AbortController | undefined
   #failures = 0
@@ -40,7 +48,7 @@ export class PageSession {
     // The first call comes at once, and opens the session.
     this.#memory.changes.subscribe(change => {
       const { login } = this.#memory.read()
-      if (this.#view.snapshot().session !== undefined) return
+      if (this.#session !== undefined && !this.#isOfOtherUser(this.#session)) return
       if (change === undefined || login === 'active' || login === 'signing out')
         void this.#refresh()
       else this.#show({ login })
@@ -51,12 +59,12 @@ export class PageSession {
 
   async #ask(): Promise<void> {
     this.#retry?.abort()
-    // If the answer is that its user has gone, the session ends.
-    await this.#view
-      .snapshot()
-      .session?.peer.renewTicket()
-      .catch(() => undefined)
-    if (this.#view.snapshot().session !== undefined) return
+    const before = this.#session
+    // The answer says whether that user is logged in.
+    await before?.peer.renewTicket().catch(() => undefined)
+    if (before?.login().snapshot() === 'active') return
+    this.#close()
+    if (this.#view.snapshot().session !== undefined) this.#show({})
     await this.#closing
     try {
       const session = await this.#open()
@@ -69,28 +77,49 @@ export class PageSession {
   }
 
   #follow(session: Session): void {
-    const over = new AbortController()
-    const unsubscribe = session.login().subscribe(login => {
+    const { signal } = (this.#following = new AbortController())
+    this.#session = session
+    const following = session.login().subscribe(login => {
+      if (signal.aborted) return
       if (login === 'active') return this.#show({ session, login })
-      if (over.signal.aborted) return
-      over.abort()
-      this.#closing = session.close().catch(() => undefined)
-      const remembered = this.#memory.read()
-      const isOtherUser = remembered.login === 'active' && remembered.user !== session.user
-      this.#show(isOtherUser ? {} : { login })
-      if (isOtherUser || login === 'signing out') void this.#refresh()
+      const isOfOtherUser = this.#isOfOtherUser(session)
+      if (login === 'ended' && !isOfOtherUser) return void this.#showEnded(session, signal)
+      this.#close()
+      this.#show(isOfOtherUser ? {} : { login })
+      if (isOfOtherUser || login === 'signing out') void this.#refresh()
     })
-    if (over.signal.aborted) unsubscribe()
-    else over.signal.addEventListener('abort', unsubscribe)
+    if (signal.aborted) following()
+    else signal.addEventListener('abort', following)
+  }
+
+  /** An app that now goes to its login page would cut off the calls that are under way. */
+  async #showEnded(session: Session, signal: AbortSignal): Promise<void> {
+    do {
+      await until(session.sync(), state => state !== 'saving', signal)
+      // The app's next call begins as soon as its last one has resolved.
+      await pause(realSurroundings, 0, signal)
+    } while (session.sync().snapshot() === 'saving' && !signal.aborted)
+    if (!signal.aborted && session.login().snapshot() === 'ended') this.#show({ login: 'ended' })
+  }
+
+  #close(): void {
+    this.#following?.abort()
+    if (this.#session !== undefined) this.#closing = this.#session.close().catch(() => undefined)
+    this.#session = undefined
+  }
+
+  #isOfOtherUser({ user }: Session): boolean {
+    const remembered = this.#memory.read()
+    return remembered.login === 'active' && remembered.user !== user
   }
 
   #failed(cause: unknown): void {
     const error = isStoreError(cause)
       ? cause
       : new StoreError('ERR_INTERNAL', 'The session could not be opened. See the cause.', { cause })
-    // Without the server, a page that has no user does not know whether somebody has logged in.
+    // A first visit knows nothing without the server, and its user may well be logged in.
     const login = this.#loginWithoutSession()
-    this.#show({ login: login === 'signing out' ? login : undefined, error })
+    this.#show({ login: login === 'signed out' ? undefined : login, error })
     if (error.code !== 'ERR_NETWORK') return
     const { signal } = (this.#retry = new AbortController())
     void pauseAfter(++this.#failures, signal).then(() =>
