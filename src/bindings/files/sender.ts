@@ -75,11 +75,24 @@ export class Sender {
   async #sendAll(): Promise<void> {
     const { rows } = this.#parts
     const waiting = unsentOf(await rows.current()).filter(row => row.refusal === undefined)
-    // A proxy may cut off every upload of one large file, which must not hold up the others.
-    const first = Math.floor(this.#failures / attemptsInARow) % Math.max(waiting.length, 1)
+    const turn = Math.floor(this.#failures / attemptsInARow)
+    try {
+      await this.#sendEach(waiting)
+    } catch (error) {
+      // A proxy may cut off every upload of one large file, which must not hold up the others. The
+      // oldest is tried first all the same, so that a device that was offline keeps its order.
+      const others = waiting.slice(1)
+      const hasTriedAll = diskError(error).code === 'ERR_NOT_FOUND'
+      if (turn > 0 && others.length > 0 && !hasTriedAll && !this.#parts.closed.aborted)
+        await this.#sendEach(others.slice((turn - 1) % others.length))
+      throw error
+    }
+  }
+
+  async #sendEach(waiting: readonly Row[]): Promise<void> {
     let lacking: StoreError | undefined
-    for (const row of [...waiting.slice(first), ...waiting.slice(0, first)]) {
-      if (isDelete(row) && rows.all().some(other => isUnsentCopyOf(row, other))) continue
+    for (const row of waiting) {
+      if (this.#isHeld(row)) continue
       const result = await this.#send(row).catch(diskError)
       if (!(result instanceof StoreError)) await this.#sent(row, result)
       else if (!(await this.#isRefused(row, result))) {
@@ -89,6 +102,14 @@ export class Sender {
       this.#failures = 0
     }
     if (lacking !== undefined) throw lacking
+  }
+
+  /** A delete waits for the copies of its file, and a copy for this device's upload of its source. */
+  #isHeld(row: Row): boolean {
+    const { rows } = this.#parts
+    if (isDelete(row)) return rows.all().some(other => isUnsentCopyOf(row, other))
+    const source = rows.get(row.from ?? '')
+    return source?.isSent === false && source.kind === undefined && source.refusal === undefined
   }
 
   /** False for a copy that waits for its source. Any other error that will pass is thrown. */
@@ -135,6 +156,7 @@ export class Sender {
       if (found === undefined || !isSameWork(listed, found.row) || found.row.isSent)
         return undefined
       const { row, blob } = found
+      if (row.refusal !== undefined) return undefined
       if (isDelete(row)) {
         // Other users get the entry without the file first.
         await this.#afterWrites(ended)

@@ -1,7 +1,7 @@
 /** Deleting, listing and copying files, on the server and on devices. */
 import { cpSync, globSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { folderStorage } from '../../../src/entry/files-server.ts'
 import type { FileReference, Files } from '../../../src/entry/nodejs-files.ts'
 import { testCluster } from '../../../src/entry/testing.ts'
@@ -224,6 +224,49 @@ test('a move whose copy is refused deletes nothing, and goes on after a new logi
   await testing.setGrants(peer, [{ prefix: 'board', read: true, write: true }])
   await sent(ada)
   expect(stored()).toEqual([expect.stringContaining(moved.path)])
+})
+
+test('a refused delete is sent after a new login, and what follows a delete can wait for it', async () => {
+  const [{ state, open, stored }, testing] = await Promise.all([serve(), testCluster()])
+  onTestFinished(() => testing.stop())
+  const peer = await testing.device({ grants: [{ prefix: 'board', read: true }] })
+  const ada = await open('ada', { peer })
+  const [one, other] = [await ada.add('board:1', blobOf(9)), await ada.add('board:1', blobOf(9))]
+  await sent(ada)
+  const [part] = peer.parts().snapshot()
+  await ada.delete(one)
+  await part?.sent?.(new AbortController().signal)
+  expect(stored()).toHaveLength(1)
+
+  state.mayWrite = false
+  await ada.delete(other)
+  await refusal(ada)
+  expect(part?.work.snapshot()).toMatchObject({
+    state: 'refused',
+    problems: [{ file: { kind: 'delete' }, reason: expect.stringContaining('not deleted') }]
+  })
+  state.mayWrite = true
+  await testing.setGrants(peer, [{ prefix: 'board', read: true, write: true }])
+  await sent(ada)
+  expect(stored()).toEqual([])
+})
+
+test('work keeps its order, and is sent, when the clock is put back by a year', async () => {
+  const { state, open, stored } = await serve()
+  state.away.add('ada')
+  const first = await open('ada')
+  const [photo, other] = [await first.add('board', blobOf(9)), await first.add('board', blobOf(9))]
+  await first.close()
+  const nowMs = Date.now()
+  const now = vi.spyOn(Date, 'now').mockImplementation(() => nowMs - 365 * 86_400_000)
+  onTestFinished(() => now.mockRestore())
+  const ada = await open('ada')
+  await ada.copy(photo, 'board:2')
+  await ada.delete(other)
+  expect(kinds(ada)).toEqual(['upload', 'copy', 'delete'])
+  state.away.clear()
+  await sent(ada)
+  expect([stored().length, state.uploadedBytes]).toEqual([2, 9])
 })
 
 test('a copy waits for a source that is not uploaded yet, and holds up nothing else', async () => {

@@ -45,6 +45,29 @@ test.each(['the server', 'the token'])('an upload begins again if %s never answe
   expect(stored()).toHaveLength(1)
 })
 
+test('a device that has failed many times sends its oldest file first', async () => {
+  const { state, open } = await serve()
+  const announced = new Set<string | undefined>()
+  let failures = 0
+  const ada = await open('ada')
+  const paths: string[] = []
+  state.before = (_request, response) => (failures++, response.destroy())
+  for (let at = 0; at < 8; at++) {
+    const before = failures
+    paths.push((await ada.add('board:1', blobOf(10))).path)
+    await until(() => failures > before)
+  }
+  state.before = ({ url = '' }, response, next) => {
+    // The link comes back between two attempts.
+    if (announced.size === 0 && !url.includes(paths[0] ?? '')) return response.destroy()
+    announced.add(url.slice(1).split('?')[0])
+    return next()
+  }
+  await ada.retry({ path: paths[0] ?? '' })
+  await sent(ada)
+  expect([...announced]).toEqual(paths)
+})
+
 test('a gallery makes four requests at a time, and one for each file', async () => {
   const { state, open } = await serve()
   const [ada, bob] = [await open('ada'), await open('bob')]
