@@ -17,7 +17,7 @@ export { useProblems } from '../bindings/session/use-session.ts'
 /**
  * The session of whoever is logged in. It follows logins and sign-outs in all tabs. All components
  * share one session for each cluster, which stays open for as long as the page does. The options of
- * the first call count, but `headers` and `logOut` are those of the latest render.
+ * the first call count, but `headers` and `logOut` are those of the latest render that has them.
  *
  * @example const { session: opened, login } = useSession({ cluster: 'shop', url: '/api/mesh' })
  */

@@ -10,13 +10,17 @@ export type Remembered =
   | { readonly login: 'signing out'; readonly user: string }
   | { readonly login: 'ended' | 'signed out' }
 
+/**
+ * What the browser's storage has refused, by key, as it does when it is full or blocked. The page's
+ * next session must know of a sign-out too.
+ */
+const unstored = new Map<string, Remembered | undefined>()
+
 export class LoginMemory {
   /** Tells of changes by this object, and by other tabs. */
   readonly changes: Live<unknown>
   readonly #key: string
   #tell: ((change: unknown) => void) | undefined
-  /** Is set while the browser's storage refuses writes, as it does when it is full or blocked. */
-  #unstored: Remembered | undefined
 
   constructor(cluster: string) {
     this.#key = `dynamesh-session:${cluster}`
@@ -30,7 +34,8 @@ export class LoginMemory {
   }
 
   read(): Remembered {
-    if (this.#unstored !== undefined) return this.#unstored
+    const kept = unstored.get(this.#key)
+    if (kept !== undefined) return kept
     const { login, user, authority } = fieldsOf(this.#text() ?? '')
     if (typeof user !== 'string') return { login: login === 'ended' ? login : 'signed out' }
     if (login === 'signing out') return { login, user }
@@ -45,7 +50,7 @@ export class LoginMemory {
   }
 
   write(remembered: Remembered): void {
-    this.#unstored = this.#store(remembered) ? undefined : remembered
+    unstored.set(this.#key, this.#store(remembered) ? undefined : remembered)
     this.#tell?.(remembered)
   }
 

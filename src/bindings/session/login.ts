@@ -1,7 +1,7 @@
 /** Finds out who is logged in, by the app server's word or else by the browser's memory. */
 import { StoreError } from '../../core/errors.ts'
 import { AppServer, type Account } from './app-server.ts'
-import { LoginMemory } from './login-memory.ts'
+import { LoginMemory, type Remembered } from './login-memory.ts'
 import type { SessionOptions } from './types.ts'
 
 /** With a remembered user, a silent network must not keep the app from opening. */
@@ -25,10 +25,11 @@ export class Login {
    */
   async account(): Promise<Account | undefined> {
     const { memory, server } = this
+    const before = memory.read()
     let account: Account | undefined
     try {
       account = await server.account(
-        memory.read().login === 'active' ? answerMs.remembered : answerMs.needed
+        before.login === 'active' ? answerMs.remembered : answerMs.needed
       )
     } catch (error) {
       const remembered = memory.read()
@@ -36,10 +37,14 @@ export class Login {
       throw error
     }
     const remembered = memory.read()
-    if (remembered.login === 'signing out' && remembered.user === account?.user) {
-      await this.logOut()
+    // Another tab's `logOut` may have overtaken this answer, which can set a rolling cookie again.
+    const due = remembered.login === 'signed out' ? before : remembered
+    if (due.login === 'signing out' && due.user === account?.user) {
+      await this.#endLogin(true)
       return undefined
     }
+    // A login or a sign-out in another tab may be newer than this answer.
+    if (![userOf(before), account?.user].includes(userOf(remembered))) return this.account()
     if (account !== undefined) memory.write({ login: 'active', ...account })
     else if (remembered.login === 'active') memory.write({ login: 'ended' })
     else if (remembered.login === 'signing out') memory.write({ login: 'signed out' })
@@ -50,7 +55,8 @@ export class Login {
   async ticket(account: Account, peerId: string, signal: AbortSignal): Promise<string> {
     const ticket = await this.server.ticket(account.user, peerId, signal)
     if (ticket === undefined) {
-      this.#ended(account.user)
+      // A token may just have been replaced, or somebody else may be logged in.
+      await this.check(account.user).catch(() => this.#ended(account.user, undefined))
       throw new StoreError('ERR_NOT_ADMITTED', 'the login has ended')
     }
     if (this.memory.read().login === 'ended') this.memory.write({ login: 'active', ...account })
@@ -59,7 +65,8 @@ export class Login {
 
   /** Asks whether that user is still logged in. */
   async check(user: string): Promise<void> {
-    if ((await this.server.account(answerMs.needed))?.user !== user) this.#ended(user)
+    const account = await this.server.account(answerMs.needed)
+    if (account?.user !== user) this.#ended(user, account)
   }
 
   /** The user's data has been deleted. */
@@ -70,18 +77,32 @@ export class Login {
     )
   }
 
-  /** Only the server can end a login. Some libraries hide that they have not reached it. */
+  /**
+   * Only the server can end a login, and some libraries hide that they have not reached it. It is
+   * asked first, because others leave the page, which ends all requests.
+   */
   async logOut(): Promise<void> {
+    const [asked] = await Promise.allSettled([this.server.account(answerMs.needed)])
+    await this.#endLogin(asked.status === 'fulfilled')
+  }
+
+  async #endLogin(isServerReached: boolean): Promise<void> {
     try {
       await this.#logOut?.()
     } catch (cause) {
       throw new StoreError('ERR_NETWORK', 'logOut has failed, and is tried again.', { cause })
     }
-    await this.server.account(answerMs.needed)
-    if (this.memory.read().login === 'signing out') this.memory.write({ login: 'signed out' })
+    if (isServerReached && this.memory.read().login === 'signing out')
+      this.memory.write({ login: 'signed out' })
   }
 
-  #ended(user: string): void {
-    if (this.memory.isActive(user)) this.memory.write({ login: 'ended' })
+  /** `next` is whoever is logged in instead. */
+  #ended(user: string, next: Account | undefined): void {
+    if (this.memory.isActive(user))
+      this.memory.write(next === undefined ? { login: 'ended' } : { login: 'active', ...next })
   }
+}
+
+function userOf(remembered: Remembered): string | undefined {
+  return remembered.login === 'active' ? remembered.user : undefined
 }

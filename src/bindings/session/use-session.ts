@@ -10,8 +10,9 @@ type Open = (options: SessionOptions) => Promise<Session | undefined>
 
 interface Shared {
   readonly page: PageSession
-  /** Those of the latest render, whose functions may have a newer token. */
-  options: SessionOptions
+  /** Those of the latest render that had them, since they may have a newer token. */
+  headers?: SessionOptions['headers']
+  logOut?: SessionOptions['logOut']
 }
 
 const sessions = new Map<string, Shared>()
@@ -29,7 +30,8 @@ export function useSessionFrom(open: Open, options: SessionOptions): SessionView
   const [, setOpened] = useState<Shared>()
   useEffect(() => {
     const shared = sessions.get(cluster) ?? sharedSession(open, options)
-    shared.options = options
+    shared.headers = options.headers ?? shared.headers
+    shared.logOut = options.logOut ?? shared.logOut
     setOpened(shared)
   })
   return useLive(sessions.get(cluster)?.page.view, opening)
@@ -39,11 +41,11 @@ function sharedSession(open: Open, first: SessionOptions): Shared {
   mustBeValid(first)
   const withLatestFunctions = (): SessionOptions => ({
     ...first,
-    headers: async () => (await shared.options.headers?.()) ?? {},
-    logOut: first.logOut && (() => shared.options.logOut?.())
+    headers: async () => (await shared.headers?.()) ?? {},
+    logOut: shared.logOut && (() => shared.logOut?.())
   })
   const page = new PageSession(first.cluster, () => open(withLatestFunctions()))
-  const shared: Shared = { page, options: first }
+  const shared: Shared = { page }
   sessions.set(first.cluster, shared)
   return shared
 }

@@ -1,0 +1,199 @@
+/** A page's login, against the real handler. Answers come late, or not at all. */
+import { join } from 'node:path'
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
+import { PageSession } from '../../../src/bindings/session/page-session.ts'
+import { openSessionOn, type Openers } from '../../../src/bindings/session/session.ts'
+import type { Session, SessionOptions } from '../../../src/bindings/session/types.ts'
+import { openFiles } from '../../../src/entry/nodejs-files.ts'
+import { authorityOf, createKey, createPeer, issueTicket } from '../../../src/entry/nodejs.ts'
+import { sessionHandler } from '../../../src/entry/session-server.ts'
+import type { Live } from '../../../src/support/live.ts'
+import { patienceMs } from '../../setup/patience.ts'
+import { temporaryFolder } from '../../setup/peers.ts'
+
+afterEach(() => void vi.unstubAllGlobals())
+
+type Network = (request: Request, answer: () => Promise<Response>) => Promise<Response>
+
+const direct: Network = (_request, answer) => answer()
+const offline: Network = () => Promise.reject(new TypeError('Failed to fetch'))
+const isTicket = ({ method }: Request): boolean => method === 'POST'
+
+let browsers = 0
+
+/** A browser in which Ada is logged in, and her site. */
+async function browser() {
+  const [key, cluster, folder] = [createKey(), `shop-${++browsers}`, await temporaryFolder()]
+  const common = { partitions: 64, timeoutMs: patienceMs }
+  const peer = await createPeer({
+    ...common,
+    cluster,
+    authority: authorityOf(key),
+    storage: 'memory',
+    durable: true,
+    listen: ['/ip4/127.0.0.1/tcp/0'],
+    ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'operator' })
+  })
+  onTestFinished(() => peer.stop())
+  const state = { user: 'ada', network: direct, isStorageFull: false }
+  const login = () => state.user !== '' && { user: state.user, grants: [] }
+  const handle = sessionHandler({ peer, key, login })
+  const stored = new Map<string, string>()
+  vi.stubGlobal('addEventListener', () => {})
+  vi.stubGlobal('localStorage', {
+    getItem: (name: string) => stored.get(name) ?? null,
+    removeItem: (name: string) => stored.delete(name),
+    setItem: (name: string, text: string) => {
+      if (state.isStorageFull) throw new DOMException('', 'QuotaExceededError')
+      stored.set(name, text)
+    }
+  })
+  vi.stubGlobal('fetch', (url: string, init: RequestInit) => {
+    const request = new Request(url, init)
+    return state.network(request, () => handle(request))
+  })
+  const openers: Openers = {
+    createPeer: options => createPeer({ ...options, storage: 'memory', durable: false }),
+    openFiles: options => openFiles({ ...options, storage: join(folder, options.storage) })
+  }
+  const open = async (logOut?: SessionOptions['logOut']): Promise<Session | undefined> => {
+    const places = { url: 'http://app.test', join: peer.status().addresses }
+    const session = await openSessionOn(openers, { ...places, cluster, peer: common, logOut })
+    onTestFinished(() => session?.close())
+    return session
+  }
+  /** The next answer is made at once, and arrives when the returned function is called. */
+  const delayNextAnswer = (): { made: Promise<void>; deliver: () => void } => {
+    const [made, delivered] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    state.network = async (_request, answer) => {
+      state.network = direct
+      const response = await answer()
+      made.resolve()
+      await delivered.promise
+      return response
+    }
+    return { made: made.promise, deliver: delivered.resolve }
+  }
+  const logOut = (): void => void (state.user = '')
+  return { cluster, state, open, logOut, delayNextAnswer }
+}
+
+function when<Value>(live: Live<Value>, holds: (value: Value) => boolean): Promise<Value> {
+  return new Promise(resolve => void live.subscribe(value => holds(value) && resolve(value)))
+}
+
+test('after a logOut that leaves the page, the user can log in again', async () => {
+  const { state, open } = await browser()
+  // The browser ends the requests of a page that it leaves.
+  const leavePage = (): void => void Object.assign(state, { user: '', network: offline })
+  await (await open(leavePage))?.signOut()
+  Object.assign(state, { user: 'ada', network: direct })
+  expect((await open(leavePage))?.user).toBe('ada')
+})
+
+test('a logOut that hides that it was offline is called again at the next visit', async () => {
+  const { state, open, logOut } = await browser()
+  const session = await open(() => {})
+  state.network = offline
+  await session?.signOut()
+  expect(session?.login().snapshot()).toBe('signing out')
+  await session?.close()
+  state.network = direct
+  expect([await open(logOut), state.user]).toEqual([undefined, ''])
+})
+
+test('an answer from before a sign-out does not open the session again', async () => {
+  const { open, logOut, delayNextAnswer } = await browser()
+  const session = await open(logOut)
+  const { made, deliver } = delayNextAnswer()
+  const otherTab = open(logOut)
+  await made
+  await session?.signOut()
+  deliver()
+  expect((await otherTab)?.user).toBeUndefined()
+})
+
+test('an answer that brings a rolling cookie back is followed by another logOut', async () => {
+  const { state, open, logOut, delayNextAnswer } = await browser()
+  const [called, ended] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const session = await open(() => {
+    called.resolve()
+    return ended.promise.then(logOut)
+  })
+  const signingOut = session?.signOut()
+  await called.promise
+  const { made, deliver } = delayNextAnswer()
+  const otherTab = open(logOut)
+  await made
+  ended.resolve()
+  await signingOut
+  state.user = 'ada'
+  deliver()
+  expect([(await otherTab)?.user, state.user]).toEqual([undefined, ''])
+})
+
+test('a 401 from before a login does not end that login', async () => {
+  const { state, open, delayNextAnswer } = await browser()
+  state.user = ''
+  const { made, deliver } = delayNextAnswer()
+  const otherTab = open()
+  await made
+  state.user = 'ada'
+  const session = await open()
+  deliver()
+  expect([(await otherTab)?.user, session?.login().snapshot()]).toEqual(['ada', 'active'])
+})
+
+test('a single 401, as while a token is replaced, does not end the login', async () => {
+  const { state, open } = await browser()
+  const session = await open()
+  state.network = async () => {
+    state.network = direct
+    return new Response(null, { status: 401 })
+  }
+  await expect(session?.peer.renewTicket()).rejects.toMatchObject({ code: 'ERR_NOT_ADMITTED' })
+  expect(session?.login().snapshot()).toBe('active')
+  state.user = ''
+  await expect(session?.peer.renewTicket()).rejects.toMatchObject({ code: 'ERR_NOT_ADMITTED' })
+  expect(session?.login().snapshot()).toBe('ended')
+})
+
+test('a 401 ends the login if the server cannot be asked again', async () => {
+  const { state, open } = await browser()
+  const session = await open()
+  state.user = ''
+  state.network = (request, answer) => (isTicket(request) ? direct : offline)(request, answer)
+  await expect(session?.peer.renewTicket()).rejects.toMatchObject({ code: 'ERR_NOT_ADMITTED' })
+  expect(session?.login().snapshot()).toBe('ended')
+})
+
+test('a page that has opened as the last user goes over to the user who is logged in', async () => {
+  const { cluster, state, open } = await browser()
+  await (await open())?.close()
+  state.user = 'ben'
+  state.network = (request, answer) => {
+    state.network = direct
+    return offline(request, answer)
+  }
+  const { view } = new PageSession(cluster, open)
+  const shown = await when(view, ({ login }) => login !== undefined)
+  expect([shown.login, shown.session?.user]).toEqual(['active', 'ben'])
+})
+
+test('with a full localStorage, a page stays shut until logOut has succeeded', async () => {
+  const { cluster, state, open, logOut } = await browser()
+  state.isStorageFull = true
+  let isFailing = true
+  const failing = (): void => {
+    if (isFailing) throw new Error('/logout answered 502.')
+    logOut()
+  }
+  const { view } = new PageSession(cluster, () => open(failing))
+  const { session, refresh } = await when(view, ({ login }) => login === 'active')
+  await session?.signOut()
+  await refresh()
+  expect(view.snapshot().login).toBe('signing out')
+  isFailing = false
+  await refresh()
+  expect([view.snapshot().login, state.user]).toEqual(['signed out', ''])
+})
