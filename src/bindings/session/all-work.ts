@@ -8,8 +8,10 @@ import type { WriteProblem } from './types.ts'
 
 export function stateOfDevice(peer: Peer): Live<SyncState> {
   const writes = peer.sync()
+  // Files that are closed leave their peer, but what they have not sent is still unsent.
+  const first = peer.parts().snapshot()
   return following([writes, changesOfParts(peer)], () => {
-    const parts = peer.parts().snapshot()
+    const parts = [...first, ...peer.parts().snapshot()]
     return stateOfAll([writes.snapshot(), ...parts.map(({ work }) => work.snapshot().state)])
   })
 }

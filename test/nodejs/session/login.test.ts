@@ -197,3 +197,14 @@ test('with a full localStorage, a page stays shut until logOut has succeeded', a
   await refresh()
   expect([view.snapshot().login, state.user]).toEqual(['signed out', ''])
 })
+
+test('a closed session does not say that its unsent file is on the server', async () => {
+  const { state, open } = await browser()
+  const session = (await open()) as Session
+  await when(session.sync(), sync => sync === 'on the server')
+  state.network = offline
+  await session.files.add('photos', new Blob(['receipt']))
+  await when(session.sync(), sync => sync === 'waiting for the network')
+  await session.close()
+  expect(session.sync().snapshot()).toBe('waiting for the network')
+})
