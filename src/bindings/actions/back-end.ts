@@ -184,7 +184,8 @@ export class BackEnd implements ActionServer {
     const { peer, surroundings, signal } = this.#parts
     while (!signal.aborted) {
       try {
-        for await (const { changes, isCurrent } of peer.changes(list, { signal })) {
+        for await (const { changes, reset, isCurrent } of peer.changes(list, { signal })) {
+          if (reset && list === stuckList) this.#parts.stuck.reset()
           for (const entry of changes)
             took(entry.itemText ?? '', entry, this.#currentLists.has(list))
           if (isCurrent) this.#currentLists.add(list)

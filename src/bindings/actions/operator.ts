@@ -4,7 +4,7 @@
  */
 import { StoreError } from '../../core/errors.ts'
 import { rangeLimitMax } from '../../core/limits.ts'
-import type { Context, KeyInput } from '../../store/api/keys.ts'
+import type { Context } from '../../store/api/keys.ts'
 import type { GetOptions, GetResult, RangeOptions, WriteOptions } from '../../store/api/requests.ts'
 import { pausedBy, pauseKey, stuckList } from '../../support/action-keys.ts'
 import { anyJson } from './stored.ts'
@@ -13,9 +13,21 @@ import type { ActionsOperator, StuckAction } from './types.ts'
 /** The calls that `operateActions` makes. A peer has them. */
 export interface OperatedPeer {
   ring(): { readonly replicas: number }
-  get(key: KeyInput, options: GetOptions): Promise<Pick<GetResult, 'values' | 'context'>>
-  put(key: KeyInput, context: Context, value: string, options: WriteOptions): Promise<unknown>
-  delete(key: KeyInput, context: Context, options: WriteOptions): Promise<unknown>
+  get(
+    key: string | readonly [list: string, item: string],
+    options: GetOptions
+  ): Promise<Pick<GetResult, 'values' | 'context'>>
+  put(
+    key: string | readonly [list: string, item: string],
+    context: Context,
+    value: string,
+    options: WriteOptions
+  ): Promise<unknown>
+  delete(
+    key: string | readonly [list: string, item: string],
+    context: Context,
+    options: WriteOptions
+  ): Promise<unknown>
   range(
     list: string,
     options: RangeOptions
@@ -27,6 +39,7 @@ export interface OperatedPeer {
   }>
 }
 
+type Key = Parameters<OperatedPeer['get']>[0]
 export type StuckNote = StuckAction
 export const orders = ['retry', 'abandon'] as const
 type Order = (typeof orders)[number]
@@ -42,8 +55,8 @@ export const orderItem = (action: string, order: Order): string => `${action}/${
  */
 export function operateActions(peer: OperatedPeer): ActionsOperator {
   const count = (): number => Math.floor(peer.ring().replicas / 2) + 1
-  const get = (key: KeyInput) => peer.get(key, { r: count(), sloppy: false })
-  const set = async (key: KeyInput, text: string | undefined): Promise<void> => {
+  const get = (key: Key) => peer.get(key, { r: count(), sloppy: false })
+  const set = async (key: Key, text: string | undefined): Promise<void> => {
     const [{ values, context }, options] = [await get(key), { w: count(), sloppy: false }]
     if (text !== undefined) await peer.put(key, context, text, options)
     else if (values.length > 0) await peer.delete(key, context, options)

@@ -5,10 +5,18 @@
 import type { RangeEntry } from '../../store/api/requests.ts'
 import { answersList, stuckList } from '../../support/action-keys.ts'
 import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
-import type { ActionRun } from './action-run.ts'
 import { orderItem, orders, type StuckNote } from './operator.ts'
 import { readAnswers } from './read-answers.ts'
 import { anyJson, stuckNoteId, type StoredAnswer } from './stored.ts'
+
+/** What a note says of a failed attempt. */
+interface FailedRun {
+  /** `sender:id` */
+  readonly name: string
+  readonly sender: { readonly name: string; readonly peerId: string }
+  readonly subject: Pick<StuckNote, 'id' | 'name' | 'user'>
+  readonly attempts: number
+}
 
 /** That takes about five seconds, and is one more than a `decide` gets before it is refused. */
 export const stuckAfterAttempts = 6
@@ -36,6 +44,11 @@ export class StuckActions {
     return this.#items.has(orderItem(action, 'abandon'))
   }
 
+  /** The feed sends the whole list again, and no longer tells what was deleted meanwhile. */
+  reset(): void {
+    this.#items.clear()
+  }
+
   /** Takes a change of the list. Returns whom it is about, unless it is a delete. */
   took(item: string, { values }: RangeEntry): { sender: string; isOrder: boolean } | undefined {
     if (values.length === 0) return void this.#items.delete(item)
@@ -48,7 +61,7 @@ export class StuckActions {
   }
 
   /** The page gets no word of the error, which may have an address or a key in it. */
-  async report(run: ActionRun, stage: StuckNote['stage'], error: unknown): Promise<void> {
+  async report(run: FailedRun, stage: StuckNote['stage'], error: unknown): Promise<void> {
     const { peer, surroundings, signal } = this.#parts
     const note: StuckNote = {
       ...run.subject,
@@ -62,7 +75,7 @@ export class StuckActions {
     await peer.update([stuckList, run.name], () => anyJson.encode(note), { signal })
     const forPage: StoredAnswer = { changed: [] }
     await peer.update(
-      [answersList(run.sender.name), stuckNoteId(run.action.id)],
+      [answersList(run.sender.name), stuckNoteId(run.subject.id)],
       values => (values.length > 0 ? undefined : anyJson.encode(forPage)),
       { signal }
     )

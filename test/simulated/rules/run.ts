@@ -13,6 +13,7 @@ for (let seed = first; seed <= last; seed++) {
   for (const problem of problems) console.log(`seed ${seed}: ${problem}`)
   if (counts[excuse] === 1) console.log(`seed ${seed}: ${excuse}`)
   if (problems.length > 0) failed += 1
+  if ((seed - first) % 50 === 49 && seed < last) console.log(`up to seed ${seed}, ${failed} failed`)
 }
 const excused = totals.get(excuse) ?? 0
 totals.delete(excuse)
