@@ -122,7 +122,12 @@ export class SimulatedTab implements Recipient {
         loadOutbox: async () => outbox,
         load: async () => {
           await pause(clock, loadMs)
-          return term => lead(this.#beginTerm({ ...device, clock }, term), options, term)
+          return term =>
+            lead(this.#beginTerm({ ...device, clock }, term), options, {
+              ...term,
+              // The simulated network takes a hello even from a tab that hangs.
+              running: nowMs => (this.#halt === undefined ? term.running(nowMs) : undefined)
+            })
         },
         onLeaving: listener => {
           this.#leaving.add(listener)

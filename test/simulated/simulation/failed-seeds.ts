@@ -833,5 +833,11 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     found: 'a list that a failing disk could not load lacked an unsent write'
   },
   { seed: 6300061, found: 'a check expected kept copies of a peer whose disk had gone' },
-  { seed: 6300088, found: 'a peer handed a deleted key over, and was then cut off' }
+  { seed: 6300088, found: 'a peer handed a deleted key over, and was then cut off' },
+  {
+    seed: 17,
+    operations: 300,
+    tabs: true,
+    found: 'a simulated tab that hung gave a sign of life'
+  }
 ]
