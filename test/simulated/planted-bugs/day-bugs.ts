@@ -3,11 +3,11 @@ import type { PlantedBug } from './planted-bugs.ts'
 
 export const dayBugs: readonly PlantedBug[] = [
   {
-    name: 'sign-out-forgets-the-parts',
-    breaks: 'a sign-out deletes a refused action without a warning',
-    file: 'store/device/unsent-work.ts',
-    find: 'this.#keys + sum(this.#parts, piecesOf)',
-    replace: 'this.#keys',
+    name: 'refused-action-is-tidied-away',
+    breaks: 'an action is neither carried out nor listed as refused',
+    file: 'bindings/actions/page.ts',
+    find: 'answer !== undefined && answer.refusal === undefined',
+    replace: 'answer !== undefined',
     day: true,
     check: 'NOT-ONCE'
   },
