@@ -86,7 +86,10 @@ export class BackEnd implements ActionServer {
         void (async () => onError(failure))().catch(() => undefined)
       }
     }
-    this.#tidying = new Tidying({ ...this.#parts, isBusy: sender => this.#queues.has(sender) })
+    this.#tidying = new Tidying({
+      ...this.#parts,
+      isBusy: sender => (sender === undefined ? this.#queues.size > 0 : this.#queues.has(sender))
+    })
     this.#stopping.signal.addEventListener('abort', lookAgain)
     signal.addEventListener('abort', () => this.#stopping.abort())
     // An app that only stops its peer has not crashed either.

@@ -20,8 +20,8 @@ import { anyJson, type StoredAnswer } from './stored.ts'
 export interface TidyingParts extends RunParts {
   /** Runs `work` when it is the user's turn. */
   inTurn(user: string, work: () => Promise<void>): Promise<void>
-  /** True while a sender has actions without an answer. */
-  isBusy(sender: string): boolean
+  /** True while this sender, or any, has actions without an answer. */
+  isBusy(sender?: string): boolean
 }
 
 /** What may be left to do for one sender. */
@@ -30,6 +30,8 @@ interface Chores {
   inbox: InboxValue | undefined
   /** When the inbox last changed, or its last action was answered, by the monotonic clock. */
   changedMs: number
+  /** How often the chores have given way to actions in a row. */
+  delays: number
   /** The ids that have left the inbox. */
   readonly removed: Set<string>
   /** The answers of this back end, which it can rewrite without a read. */
@@ -43,6 +45,8 @@ interface Chores {
  * is not the sender's first, and the third follows a failure.
  */
 const waitMs = { first: 3000, other: 20_000, again: 30_000 } as const
+/** Chores give way to a burst of actions, but not to a load that lasts. */
+const delaysMax = 5
 const writesAtOnce = 8
 
 export class Tidying {
@@ -101,6 +105,7 @@ export class Tidying {
       sender,
       inbox: undefined,
       changedMs: 0,
+      delays: 0,
       removed: new Set<string>(),
       written: new Map<string, WrittenAnswer>(),
       cancel: undefined,
@@ -117,6 +122,9 @@ export class Tidying {
     if (this.#isStopping || signal.aborted) return
     chores.cancel = surroundings.schedule(delayMs, () => {
       chores.cancel = undefined
+      if (this.#parts.isBusy() && chores.delays++ < delaysMax)
+        return this.#later(chores, waitMs.first)
+      chores.delays = 0
       chores.work = this.#work(chores)
     })
   }
