@@ -93,8 +93,12 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
     const askedMs = this.nowMs
     const source = { peer: from, as: message.isOwn ? 'own' : 'relayed' } as const
     operations.merge(source, key, record, {
-      takesHints: merged => hints.takes(source, hintFor, key, merged),
-      refused: limit => fail(limit === 'too-many-siblings' ? 'full' : limit),
+      // The ring may change while the write waits for a slow disk. A peer that is dropping its
+      // copies by then would acknowledge a write that it never stores.
+      takesHints: merged =>
+        this.#refusal(message) === undefined && hints.takes(source, hintFor, key, merged),
+      refused: limit =>
+        fail(this.#refusal(message) ?? (limit === 'too-many-siblings' ? 'full' : limit)),
       hints: merged => hints.store(hintFor, key, merged),
       then: acknowledgement(from, id, key, hintFor),
       settled: () => admission.served(this.nowMs - askedMs),

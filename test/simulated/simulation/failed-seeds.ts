@@ -839,5 +839,9 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     operations: 300,
     tabs: true,
     found: 'a simulated tab that hung gave a sign of life'
+  },
+  {
+    seed: 6400155,
+    found: 'a peer that had left acknowledged a write in the commit that dropped it'
   }
 ]
