@@ -295,16 +295,20 @@ export class ListFollower implements WindowFeed {
     if (page.last !== undefined) await peer.view.kept.written()
     if (session !== this.#session) return
     const isWhole = this.#bringsWholeList(page, endsReset)
-    if (isWhole) this.watched.follow(this.#all)
-    // While the feed was behind, a read may have ended the complete spans.
-    else if (page.isCurrent && !this.isLive)
-      for (const span of this.watched.followed) this.watched.follow(span)
-    this.#followInterrupted(page)
+    this.#followSpans(page, isWhole)
     if (isInReset || isWhole) this.#hasPartOfDownload = !isWhole
     const agrees = this.#compareChecks()
     this.#setLive(page.isCurrent && (this.isLive || agrees || endsReset) && !this.#isCutOff())
     if (isInReset || (isWhole && !this.isLive)) changed()
     this.fillWindows()
+  }
+
+  #followSpans(page: FeedPage, isWhole: boolean): void {
+    if (isWhole) this.watched.follow(this.#all)
+    // While the feed was behind, a read may have ended the complete spans.
+    else if (page.isCurrent && !this.isLive)
+      for (const span of this.watched.followed) this.watched.follow(span)
+    this.#followInterrupted(page)
   }
 
   #followInterrupted({ isCurrent, check }: FeedPage): void {
