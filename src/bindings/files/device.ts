@@ -37,7 +37,7 @@ export const isUnsentCopyOf = (source: Pick<Row, 'path'>, row: Row): boolean =>
 export const recentMs: number = 30 * 86_400_000
 
 /** The most bytes of a part of an upload. Only a whole file is larger. */
-export const partBytesMax: number = 16 * 2 ** 20
+export const partBytesMax: number = 8 * 2 ** 20
 
 /** An error in a form that can be stored, and told to other tabs. */
 export interface Reason {
@@ -63,8 +63,6 @@ export interface Upload {
 
 /** Each change is atomic, and on the disk when it resolves. */
 export interface Device {
-  /** True where a blob is in memory unless `read` has given it. A browser moves it to the disk. */
-  readonly hasBlobsInMemory?: boolean
   rows(): Promise<Row[]>
   read(path: string): Promise<{ readonly row: Row; readonly blob: Blob } | undefined>
   /** Does nothing if the path has a row. */

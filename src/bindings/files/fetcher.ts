@@ -9,7 +9,7 @@ import { isDeletedError, missingError, mustFit, type FileReference } from './ref
 import type { Remote } from './remote.ts'
 import { Spool } from './spool.ts'
 
-/** Where a blob is held in memory, a larger download is left on the disk. */
+/** A larger download is left on the disk. */
 const memoryBytesMax = 64 * 2 ** 20
 const downloadsMax = 4
 
@@ -19,7 +19,6 @@ export interface Fetching {
   readonly remote: Remote
   readonly deletions: Deletions
   readonly fileBytesMax: number
-  readonly hasBlobsInMemory: boolean
 }
 
 export class Fetcher {
@@ -92,19 +91,19 @@ export class Fetcher {
     isKept: boolean,
     ended: AbortSignal
   ): Promise<Blob> {
-    const { rows, cache, deletions, hasBlobsInMemory } = this.#parts
+    const { rows, cache, deletions } = this.#parts
     const bytes = storedBytes(file)
-    const place = !hasBlobsInMemory ? 'blobs' : bytes > memoryBytesMax ? 'disk' : 'memory'
-    const spool = new Spool({ rows, cache, place }, file.path, bytes)
+    const isOnDisk = bytes > memoryBytesMax
+    const spool = new Spool({ rows, cache, isOnDisk }, file.path, bytes)
     let arePartsUseless = false
     try {
       const blob = await this.#download(file, source, spool, ended)
       if (deletions.has(file.path)) throw missingError(true)
-      if (place === 'disk') this.#lend(file.path)
+      if (isOnDisk) this.#lend(file.path)
       const cached = cache.downloaded(file, blob, isKept)
       await (isKept ? cached : cached.catch(() => {}))
       // If the disk has not taken the whole file, its parts must go on holding the bytes.
-      const stored = place === 'disk' ? (await rows.read(file.path))?.blob : blob
+      const stored = isOnDisk ? (await rows.read(file.path))?.blob : blob
       arePartsUseless = stored?.size === bytes
       return stored?.size === bytes ? stored : blob
     } catch (error) {

@@ -101,8 +101,7 @@ class DeviceFiles implements Files {
     const announce = (news: News): void => this.#announce(news)
     const deletions = (this.#deletions = new Deletions({ rows, remote, closed, announce }))
     const shared = { ...settings, rows, cache, remote, deletions, closed, announce }
-    const hasBlobsInMemory = device.hasBlobsInMemory === true
-    const fetcher = (this.#fetcher = new Fetcher({ ...shared, hasBlobsInMemory }))
+    const fetcher = (this.#fetcher = new Fetcher(shared))
     const review = (this.#review = new Review(shared))
     this.#taken = new Work({ ...shared, fetcher })
     this.#sender = new Sender({ ...shared, device, review, peer: settings.peer })

@@ -42,7 +42,6 @@ export async function openNodejsDevice(folder: string): Promise<Device> {
     await rm(fileOf('blobs', path), { force: true })
   }
   return {
-    hasBlobsInMemory: true,
     rows: async () => [...rows.values()],
     read: path =>
       inTurn(async () => {

@@ -15,11 +15,8 @@ const partBytesMin = (fileBytes: number): number => Math.max(64 * 1024, fileByte
 export interface Spooling {
   readonly rows: KnownRows
   readonly cache: Cache
-  /**
-   * `'memory'` and `'disk'` say where a device keeps the parts whose own blobs would be in memory.
-   * A browser moves `'blobs'` to its disk by itself.
-   */
-  readonly place: 'blobs' | 'memory' | 'disk'
+  /** True if each part is stored and then leaves the memory. */
+  readonly isOnDisk: boolean
 }
 
 export class Spool {
@@ -44,14 +41,14 @@ export class Spool {
 
   /** Takes up what earlier attempts have stored. */
   async resume(): Promise<void> {
-    const { rows, cache, place } = this.#parts
+    const { rows, cache, isOnDisk } = this.#parts
     for (let name = this.#nameAt(0); rows.get(name); name = this.#nameAt(this.offset)) {
       cache.inUse.add(name)
       this.#names.push(name)
       const blob = await rows
         .read(name)
         .then(async found =>
-          found && place === 'memory' ? new Blob([await found.blob.arrayBuffer()]) : found?.blob
+          found && !isOnDisk ? new Blob([await found.blob.arrayBuffer()]) : found?.blob
         )
         .catch(() => undefined)
       if (blob === undefined || blob.size === 0 || this.offset + blob.size > this.#bytes)
@@ -68,7 +65,7 @@ export class Spool {
     this.#timer ??= setTimeout(() => void this.save(), saveAfterMs)
     if (this.#heldBytes < heldBytesMax) return
     this.#seal()
-    if (this.#parts.place !== 'disk') return
+    if (!this.#parts.isOnDisk) return
     // One part is written while the next arrives.
     await this.#saving
     void this.save()
@@ -96,7 +93,7 @@ export class Spool {
   }
 
   async #save(): Promise<void> {
-    const { rows, cache, place } = this.#parts
+    const { rows, cache, isOnDisk } = this.#parts
     const { blobs: from, bytes: offset } = this.#saved
     if (this.offset - offset < partBytesMin(this.#bytes)) return
     this.#seal()
@@ -113,7 +110,7 @@ export class Spool {
       isKept: false
     }
     await rows.add({ ...row, kind: 'part' }, blob)
-    const stored = place === 'disk' ? (await rows.read(path))?.blob : undefined
+    const stored = isOnDisk ? (await rows.read(path))?.blob : undefined
     this.#blobs.splice(from, unsaved.length, stored?.size === blob.size ? stored : blob)
     this.#saved = { blobs: from + 1, bytes: offset + blob.size }
   }

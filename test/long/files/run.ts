@@ -236,8 +236,7 @@ async function largeFilePasses(): Promise<void> {
   for (const [index, name] of Object.keys(watched).entries()) {
     const [first = 0, ...later] = samples.map(each => each[index] ?? 0)
     console.log(`MB of the ${name}: ${first} before, ${Math.max(...later)} at most`)
-    if (name !== 'browser')
-      assert(Math.max(...later) < first + 250, `the ${name} holds half the file`)
+    assert(Math.max(...later) < first + 250, `the ${name} holds half the file`)
   }
   const plain: { upload: number; get: number }[] = []
   for (let round = 0; round < 3; round++) {
