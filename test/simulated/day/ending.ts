@@ -5,6 +5,7 @@ import type { Peer } from '../../../src/entry/public.ts'
 import type { Device, World } from './device.ts'
 import { tokensIn, type Work } from './ledger.ts'
 import { documentKey, entriesOf, lists } from './model.ts'
+import { runErrand } from './work.ts'
 
 /** Longer than any timeout and any wait between two attempts. */
 const restsWithinMs = 150_000
@@ -32,6 +33,10 @@ export async function endDay(world: World): Promise<void> {
     }
     await comeToRest(world, userOf, work => ledger.isAtRisk(work))
   }
+  // Few videos arrive early enough in the day for another device to download them.
+  for (const { screen } of devices.flatMap(({ pages }) => pages.slice(0, 1)))
+    screen?.page.input(() => scene.watch(runErrand(screen, ['view'])))
+  await scene.pass(5000)
   const { backEnd } = servers
   if (backEnd === undefined) return scene.found('BROKE', 'no back end runs')
   const times = await scene.until(timesAt(backEnd.peer))

@@ -21,11 +21,11 @@ export const fileSteps = {
       await remove(screen, file)
     }),
 
-  /** Opens a file of any user, and the largest if it can. It goes on in the background. */
-  async view({ page, session }) {
+  /** Opens a file of any user, and another device's video if it can. It goes on in the background. */
+  async view({ page, session, account }) {
     const { scene, ledger } = page.device.world
     const files = ledger.all.filter(isFile).filter(({ arrivedAtMs }) => arrivedAtMs !== undefined)
-    const videos = files.filter(({ reference }) => reference.size > 1000)
+    const videos = files.filter(file => file.reference.size > 1000 && file.account !== account)
     if (files.length === 0) return
     const file = scene.pick(videos.length > 0 ? videos : files)
     const look = async (blob: Blob): Promise<void> => {

@@ -52,7 +52,8 @@ export function request(page: Page, url: string | URL, init: RequestInit = {}): 
           page.input(() => stream.error(new TypeError('network error')))
         }
         stream.enqueue(bytes.subarray(0, half))
-        travel(transferMs(half), () => page.input(end), cut)
+        // Few faults of the link would fall into a download, so a proxy cuts some too.
+        travel(transferMs(half), scene.oneIn(2) ? cut : () => page.input(end), cut)
       }
     })
 
