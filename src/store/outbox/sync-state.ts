@@ -156,13 +156,15 @@ export class SyncStates {
   /** A call that writes begins. Returns its number for {@link ended}. */
   began(key: Uint8Array): number {
     if (isRoomKey(key)) return 0
-    this.#saving.set(++this.#calls, key)
+    // A subscriber may begin another write, which takes the next number.
+    const call = ++this.#calls
+    this.#saving.set(call, key)
     if (this.#failed.size > 0) for (const scope of scopesOf({ key })) this.#failed.take(scope)
     if (this.#followers.size > 0) this.#sendAtOnce(scopesOf({ key }), 'saving')
-    if (this.#subscribers.size === 0) return this.#calls
+    if (this.#subscribers.size === 0) return call
     const name = toMapKey(key)
     for (const [set, scope] of [...this.#subscribers]) if (isIn(scope, name)) set('saving')
-    return this.#calls
+    return call
   }
 
   /** Like {@link began}, for the keys of a batch. A following tab gets one message. */

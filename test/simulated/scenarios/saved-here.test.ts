@@ -39,6 +39,21 @@ describe.each(Object.entries(kinds))('%s', (_kind, begin) => {
     ])
   })
 
+  test("comes to say 'on the server' if a listener of the state has written too", async () => {
+    const scene = await begin()
+    const { cluster, device } = scene
+    await cluster.ask(device, async peer => {
+      let second: Promise<unknown> | undefined
+      peer.sync().subscribe(state => {
+        if (state === 'saving') second ??= peer.put('u:second', null, 'b', savedHere)
+      })
+      await peer.put('u:first', null, 'a', savedHere)
+      await second
+    })
+    await deliver(scene)
+    expect(await texts(cluster, ada, 'u:second')).toEqual(['b'])
+  })
+
   test('asks the owners for an update of a key that it has never read', async () => {
     const scene = await begin()
     const { cluster, device } = scene
