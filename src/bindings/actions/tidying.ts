@@ -7,7 +7,7 @@
  * (`inbox-value.ts`), so that no later start reads their inputs.
  */
 import { isStoreError } from '../../core/errors.ts'
-import { actionsBytesMax } from '../../core/limits.ts'
+import { actionsBytesMax, tombstoneGraceMsDefault } from '../../core/limits.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
 import { answersList, inboxGroupOf, inboxList } from '../../support/action-keys.ts'
 import { majorityOf } from '../agree/paxos.ts'
@@ -48,6 +48,11 @@ const waitMs = { first: 3000, other: 20_000, again: 30_000 } as const
 /** Chores give way to a burst of actions, but not to a load that lasts. */
 const delaysMax = 5
 const writesAtOnce = 8
+/**
+ * So long a device keeps a spare copy of its inbox, unless stubs replace that write. After a restore,
+ * that copy is all that is left of a refused action.
+ */
+const spareCopyMs = tombstoneGraceMsDefault / 2
 
 export class Tidying {
   readonly #parts: TidyingParts
@@ -180,7 +185,7 @@ export class Tidying {
 
   /** A refusal is shown with its input, which therefore moves to its answer. */
   async #replaceByStubs({ sender, written }: Chores, inbox: InboxValue): Promise<void> {
-    const { peer, signal } = this.#parts
+    const { peer, signal, surroundings } = this.#parts
     const ids = inbox.actions.map(({ id }) => id)
     const read = await readAnswers(this.#parts, sender.name, ids)
     const answered = inbox.actions.flatMap(action => {
@@ -191,10 +196,11 @@ export class Tidying {
       const moved = isMoving ? { input: action.input } : known.answer.moved
       return { id: action.id, known, moved, isMoving, isExpiring: expires(entry) }
     })
+    const isYoung = surroundings.wallMs() - inbox.writtenMs < spareCopyMs
     const isDue =
       inbox.isWhole &&
       inbox.actions.every(({ id, stub }) => stub !== undefined || read.has(id)) &&
-      !(inbox.isOfOldPage && answered.some(({ isMoving }) => isMoving)) &&
+      !((inbox.isOfOldPage || isYoung) && answered.some(({ isMoving }) => isMoving)) &&
       fits(answered.flatMap(({ moved }) => moved ?? []))
     await inGroups(answered, async ({ id, known, moved, isMoving, isExpiring }) => {
       // An answer of 0.3.0 expires, and so does one whose action a merge has brought back.

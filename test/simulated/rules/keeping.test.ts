@@ -103,13 +103,14 @@ test.each([
 )
 
 test('the inputs of a device that has left go from its inbox, and its refusal keeps its input', async () => {
-  const { cluster, device, start, send, state, actions, inboxText, answers, cutOff } =
+  const { cluster, device, start, send, state, actions, inboxText, answers, cutOff, passDays } =
     await paying()
   await send('pay', 'my card')
   const id = await send('no', 'my form')
   cluster.crash(device, 'kept')
   start()
   await cluster.run(10_000)
+  await passDays(1, device)
   expect(await inboxText()).not.toMatch(/my card|my form/)
   const expiring = async () => (await answers()).map(({ siblings }) => !!siblings[0]?.expiresAt)
   expect(await expiring()).toEqual([false, false])
@@ -127,16 +128,31 @@ test('the inputs of a device that has left go from its inbox, and its refusal ke
 })
 
 test('a refusal that is dismissed offline stays away, though a back end has tidied up meanwhile', async () => {
-  const { cluster, device, start, answerTo, state, actions, cutOff, inboxText } = await paying()
+  const { cluster, device, start, answerTo, state, actions, cutOff, inboxText, passDays } =
+    await paying()
   start()
   await answerTo('no')
   cutOff(device)
   await cluster.run(20_000)
+  await passDays(1)
   expect(await inboxText()).toContain('answered')
   await cluster.ask(device, () => actions().dismiss(state().refused[0]?.id ?? ''))
   cluster.heal()
   await cluster.run(30_000)
   expect(state()).toMatchObject({ waiting: [], refused: [] })
+})
+
+test('a refused action keeps its input when the servers are restored to a backup from before it', async () => {
+  const { cluster, servers, device, start, send, state } = await paying()
+  const backEnd = start()
+  const backups = servers.map(server => [server, cluster.peer(server).storage.snapshot()] as const)
+  await send('no', 'my form')
+  await cluster.run(20_000)
+  for (const peer of [...servers, backEnd, device]) cluster.crash(peer)
+  for (const [server, backup] of backups) cluster.peer(server).storage.restore(backup, 'files')
+  for (const peer of [...servers, backEnd, device]) cluster.start(peer)
+  await cluster.run(60_000)
+  expect(state()).toMatchObject({ waiting: [], refused: [{ input: 'my form' }] })
 })
 
 test('a page of 0.3.0 keeps its refusals, and never meets an action without its input', async () => {
