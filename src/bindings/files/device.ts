@@ -21,6 +21,11 @@ export interface Row {
   readonly kind?: 'copy' | 'delete' | 'part' | undefined
   /** The path of the file that this one is a copy of. */
   readonly from?: string | undefined
+  /**
+   * The unsent uploads and copies that this copy stems from, its own source last. Their deletes take
+   * the place of their rows, so only this row can bring them back.
+   */
+  readonly unsentSources?: readonly string[] | undefined
   /** True for a copy whose source another device has yet to upload. */
   readonly isWaiting?: boolean | undefined
 }
@@ -29,9 +34,12 @@ export const isDelete = (row: Row | undefined): boolean => row?.kind === 'delete
 export const isDeleting = (row: Row | undefined): boolean =>
   isDelete(row) && row?.refusal === undefined
 
+export const sourcesOf = ({ from, unsentSources = [] }: Row): readonly string[] =>
+  from === undefined ? [] : [from, ...unsentSources]
+
 /** The delete of a file waits for these, so that a move loses nothing. */
 export const isUnsentCopyOf = (source: Pick<Row, 'path'>, row: Row): boolean =>
-  !row.isSent && row.from === source.path
+  !row.isSent && sourcesOf(row).includes(source.path)
 
 /** What was sent earlier is not sent again. No backup that is restored should be older. */
 export const recentMs: number = 30 * 86_400_000

@@ -77,8 +77,11 @@ export class Fetcher {
     try {
       return await attempt()
     } catch (error) {
-      if (isStoreError(error) && isDeletedError(error) && !deletions.has(source))
-        await deletions.learned(source)
+      const isDeleted = isStoreError(error) && isDeletedError(error)
+      if (isDeleted && !deletions.has(source)) await deletions.learned(source)
+      // A move has made the copy meanwhile, and has then deleted its source.
+      if (isDeleted && source !== file.path && rows.get(file.path)?.isSent === true)
+        return this.#fromStorage(file, isKept, ended)
       // The parts of an earlier download may be what was damaged. They are dropped now.
       if (error instanceof WrongBytes && error.isResumed) return attempt()
       throw error

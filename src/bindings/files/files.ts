@@ -14,6 +14,7 @@ import {
   closedError,
   diskError,
   isDeleting,
+  sourcesOf,
   type Device,
   type News,
   type OpenDevice,
@@ -324,7 +325,7 @@ class DeviceFiles implements Files {
         : shown
     })
     const error = attempt?.kind === 'failed' ? errorOf(attempt.reason) : undefined
-    const sources = new Set(this.#unsent.flatMap(({ refusal, from }) => (refusal && from) ?? []))
+    const sources = new Set(this.#unsent.flatMap(row => (row.refusal ? sourcesOf(row) : [])))
     const held = this.#unsent.filter(row => isDeleting(row) && sources.has(row.path)).length
     const counts = { adding: this.#adding, held }
     this.#work.set(workOfFiles(this, { unsent, error }, counts, this.#work.snapshot()))

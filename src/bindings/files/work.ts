@@ -27,7 +27,7 @@ export interface Working {
   readonly closed: AbortSignal
 }
 
-type NewRow = Pick<Row, 'path' | 'bytes' | 'hash' | 'kind' | 'from'>
+type NewRow = Pick<Row, 'path' | 'bytes' | 'hash' | 'kind' | 'from' | 'unsentSources'>
 
 export class Work {
   readonly #parts: Working
@@ -61,9 +61,11 @@ export class Work {
       const { rows, fetcher } = this.#parts
       const [file, path] = [checkedReference(given), this.#newPath(group)]
       const [source, blob] = [rows.get(file.path), await fetcher.onDevice(file)]
+      const unsent = source?.isSent === false && !isDelete(source) ? source : undefined
       // The source may itself be a copy that is not made yet.
-      const from = (source?.isSent === false ? source.from : undefined) ?? file.path
-      const row = { path, bytes: storedBytes(file), hash: file.hash, from }
+      const from = unsent?.from ?? file.path
+      const unsentSources = unsent && [...(unsent.unsentSources ?? []), file.path]
+      const row = { path, bytes: storedBytes(file), hash: file.hash, from, unsentSources }
       const withoutBytes = (): Promise<void> => this.#store({ ...row, kind: 'copy' }, new Blob([]))
       if (blob === undefined) await withoutBytes()
       else
@@ -102,15 +104,30 @@ export class Work {
       await rows.current()
       const row = rows.get(path)
       const isUnsent = row?.isSent === false && !isDelete(row)
-      // Without the copy, a move must leave the file where it was.
-      if (isUnsent && row.from !== undefined)
-        await rows.change(row.from, source =>
-          isDelete(source) && !source.isSent ? undefined : source
-        )
+      if (isUnsent) await this.#keepSourceOf(row)
       await rows.change(path, now => (isDeleting(now) ? now : undefined))
       await dropParts(rows, path)
       if (isUnsent) remote.abandon(path, closed)
     })
+  }
+
+  /**
+   * Without its copy, a move must leave the file where it was. If the storage never got the file
+   * there, it is sent now, with the bytes of the copy.
+   */
+  async #keepSourceOf(copy: Row): Promise<void> {
+    const { rows } = this.#parts
+    const { bytes, hash, kind, unsentSources = [] } = copy
+    const path = unsentSources.at(-1) ?? copy.from
+    const isHeld = (row: Row | undefined): boolean => isDelete(row) && row?.isSent === false
+    if (path === undefined || !isHeld(rows.get(path))) return
+    await rows.change(path, source => (isHeld(source) ? undefined : source))
+    const from = path === copy.from ? undefined : copy.from
+    if (unsentSources.length === 0 || (kind === 'copy' && from === undefined)) return
+    // A copy whose bytes the disk has lost can still be discarded.
+    const found = await rows.read(copy.path).catch(() => undefined)
+    const source = { path, bytes, hash, kind, from, unsentSources: unsentSources.slice(0, -1) }
+    if (found !== undefined) await this.#store(source, found.blob)
   }
 
   #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {

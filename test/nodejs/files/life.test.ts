@@ -297,6 +297,54 @@ test('an unsent photo that is moved is shown at once, and is uploaded once', asy
   expect([stored(), state.uploadedBytes]).toEqual([[expect.stringContaining(moved.path)], 1000])
 })
 
+test.each([
+  ['was never uploaded', false, []],
+  ['was never uploaded, and has moved before', false, ['board:2']],
+  ['has moved before', true, ['board:2', 'board:3']]
+])('a refused move that is given up leaves a photo that %s', async (_story, isUploaded, groups) => {
+  const { state, open, stored } = await serve()
+  const [ada, blob] = [await open('ada'), blobOf(1000)]
+  if (!isUploaded) state.away.add('ada')
+  let photo = await ada.add('board:1', blob)
+  if (isUploaded) await sent(ada).then(() => ada.discard(photo))
+  state.away.add('ada')
+  const move = async (group: string): Promise<FileReference> => {
+    const copy = await ada.copy(photo, group)
+    await ada.delete(photo)
+    return copy
+  }
+  for (const group of groups) photo = await move(group)
+  const givenUp = await move('other')
+  state.away.clear()
+  await until(() =>
+    ada
+      .uploads()
+      .snapshot()
+      .unsent.some(({ refusal }) => refusal)
+  )
+  await ada.discard(givenUp)
+  await sent(ada)
+  expect(await areEqual(await (await open('bob')).get(photo), blob)).toBe(true)
+  expect(stored()).toEqual([expect.stringContaining(photo.path)])
+})
+
+test('the download of a moved photo goes on when its source is deleted meanwhile', async () => {
+  const { state, open } = await serve()
+  const [ada, blob] = [await open('ada'), blobOf(1000)]
+  const photo = await ada.add('board:1', blob)
+  await sent(ada)
+  await ada.discard(photo)
+  const asked = Promise.withResolvers<void>()
+  state.before = async ({ method }, _response, next) => {
+    if (method === 'GET') asked.resolve()
+    await (method === 'GET' ? sent(ada) : asked.promise)
+    next()
+  }
+  const moved = await ada.copy(photo, 'board:2')
+  await ada.delete(photo)
+  expect(await areEqual(await ada.get(moved), blob)).toBe(true)
+})
+
 test('what somebody has deleted comes back as a copy only if its user says so', async () => {
   const { state, handle, open, stored } = await serve()
   const ada = await open('ada')
