@@ -51,7 +51,8 @@ export interface RunOptions {
   readonly isNew: boolean
 }
 
-/** The time of one `apply`, and that of the requests before and after it. */
+const lastStepMsMax = actionStepMsMax / 3
+/** The time of one `apply`, of its last step, and of the requests before and after it. */
 const runnerMsMax = 1.5 * actionStepMsMax
 const abandoned = refused(
   'abandoned',
@@ -208,6 +209,8 @@ export class ActionRun implements Attempt {
       )
     } catch (error) {
       begun.close(error)
+      // The minute may be over in the middle of a step, which the next run would begin again.
+      await inTime(surroundings, begun.settled(), lastStepMsMax).catch(() => undefined)
       throw error
     }
     this.stage = 'store'

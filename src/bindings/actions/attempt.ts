@@ -74,11 +74,12 @@ export function factsOf({
 /** A function of the app that never returns would keep its turn from other users. */
 export async function inTime<Result>(
   surroundings: Surroundings,
-  work: Result | Promise<Result>
+  work: Result | Promise<Result>,
+  timeoutMs: number = actionStepMsMax
 ): Promise<Result> {
   const { promise: late, reject } = Promise.withResolvers<never>()
-  const cancel = surroundings.schedule(actionStepMsMax, () =>
-    reject(new StoreError('ERR_USAGE', `The function has not ended in ${actionStepMsMax} ms.`))
+  const cancel = surroundings.schedule(timeoutMs, () =>
+    reject(new StoreError('ERR_USAGE', `The function has not ended in ${timeoutMs} ms.`))
   )
   return Promise.race([work, late]).finally(cancel)
 }

@@ -32,10 +32,14 @@ export class BegunCalls {
       this.close(error)
       throw error
     } finally {
-      for (const call of this.#calls) await call.catch(() => undefined)
+      await this.settled()
     }
     await this.ended()
     return result
+  }
+
+  async settled(): Promise<void> {
+    for (const call of this.#calls) await call.catch(() => undefined)
   }
 
   async ended(): Promise<void> {

@@ -64,7 +64,7 @@ export interface Applying extends Pick<Deciding, 'user' | 'peerId' | 'id' | 'str
   /**
    * A step that calls another service. Once `work` has ended, its result is recorded as JSON, and a
    * later run of `apply` gets that result without calling it. The service can take `requestId` as its
-   * idempotency key. Steps of one name are told apart by their order. `work` must not call `step` or
+   * idempotency key. Each step of an action needs a name of its own. `work` must not call `step` or
    * `update`.
    *
    * @example const number = await applying.step('receipt', ({ requestId }) => requestId.length)

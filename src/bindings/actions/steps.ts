@@ -26,9 +26,9 @@ export class Steps {
   readonly begun = new BegunCalls()
   readonly #parts: ProposerParts
   readonly #options: StepsOptions
-  /** How often this run has updated each entry, and has begun a step of each name. */
+  /** How often this run has updated each entry. */
   readonly #updates = new Map<string, number>()
-  readonly #named = new Map<string, number>()
+  readonly #names = new Set<string>()
 
   constructor(parts: ProposerParts, options: StepsOptions) {
     this.#parts = parts
@@ -50,7 +50,9 @@ export class Steps {
    */
   readonly update: Applying['update'] = (collection, id, change) => {
     const entry = JSON.stringify([collection.list, id])
-    const step = this.#optionsOf(entry, counted(this.#updates, entry))
+    const count = (this.#updates.get(entry) ?? 0) + 1
+    this.#updates.set(entry, count)
+    const step = this.#optionsOf(entry, count)
     const options = { ...majorityOf(this.#parts.peer).read, ...step }
     const write = async (): Promise<void> => void (await collection.update(id, change, options))
     return this.begun.add(async () => {
@@ -62,9 +64,15 @@ export class Steps {
     this.begun.add(async () => {
       if (typeof name !== 'string' || typeof work !== 'function')
         throw new StoreError('ERR_OPTIONS', 'step needs a name and a function.')
-      const count = counted(this.#named, name)
-      // The first has the key of `once`, so an app can move to steps while actions are half done.
-      const { requestId } = count === 1 ? this.once(name) : this.#optionsOf('step', name, count)
+      // Their order would not tell two steps apart, because branches end in another order next time.
+      if (this.#names.has(name))
+        throw new StoreError(
+          'ERR_OPTIONS',
+          `This action has two steps named ${JSON.stringify(name)}. In a loop, put the id of the item into the name.`
+        )
+      this.#names.add(name)
+      // It has the key of `once`, so an app can move to steps while actions are half done.
+      const { requestId } = this.once(name)
       return (await this.#recorded(name, requestId, () => work({ requestId }))) as never
     })
 
@@ -106,10 +114,4 @@ export class Steps {
     this.#options.report(new StoreError('ERR_VALUE_NOT_SERIALIZABLE', message, { cause }))
     return '{}'
   }
-}
-
-function counted(counts: Map<string, number>, name: string): number {
-  const count = (counts.get(name) ?? 0) + 1
-  counts.set(name, count)
-  return count
 }

@@ -85,7 +85,7 @@ test('steps that have ended give their results to later runs, also on another ba
   const definitionsFor = (process: Process) => ({
     order: doing(async ({ step }) => {
       for (const to of ['ada', 'ben'])
-        results.push(await step('mail', () => ({ number: mails.push(to) })))
+        results.push(await step(`mail ${to}`, () => ({ number: mails.push(to) })))
       const slow = step('slow', () => taking(process, 2000).then(() => void mails.push('cyd')))
       await Promise.all([slow, results.length === 2 && Promise.reject(new Error('no stock'))])
       if (results.length > 4) return
@@ -97,6 +97,34 @@ test('steps that have ended give their results to later runs, also on another ba
   serve(definitionsFor)
   expect([await answerTo('order'), mails]).toEqual(['accepted', ['ada', 'ben', 'cyd']])
   expect(results).toEqual([1, 2, 1, 2, 1, 2].map(number => ({ number })))
+})
+
+test('a run that is out of time ends its step, and the next one goes on from there', async () => {
+  const { serve, answerTo } = await openShop()
+  const mails: number[] = []
+  const definitionsFor = (process: Process) => ({
+    invite: doing(async ({ step }) => {
+      for (let guest = 0; guest < 10; guest++)
+        await step(`mail ${guest}`, () => (mails.push(guest), taking(process, 9000)))
+    })
+  })
+  serve(definitionsFor)
+  serve(definitionsFor)
+  expect([await answerTo('invite'), mails]).toEqual(['accepted', [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]])
+})
+
+test('a second step of one name fails, and is not taken for the first', async () => {
+  const { stage, cluster, serve, send } = await openShop()
+  const paid: string[] = []
+  serve(() => ({
+    pay: doing(({ step }) =>
+      Promise.all(['ada', 'ben'].map(to => step('pay', () => paid.push(to))))
+    )
+  }))
+  await send('pay')
+  await cluster.runUntil(() => stage.failures.length > 1)
+  expect(stage.failures[1]?.error).toMatchObject({ code: 'ERR_OPTIONS' })
+  expect(paid).toEqual(['ada'])
 })
 
 test('a step whose result cannot be stored is reported, and not run again', async () => {

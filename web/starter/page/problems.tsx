@@ -28,12 +28,17 @@ export function Problems({ session }: { session: AppSession }) {
       {error && <p role='alert'>{error.message}</p>}
       {problems.map(problem => (
         <p role='alert' key={problem.id}>
-          <span>{problem.reason}</span> <button onClick={() => problem.retry()}>Try again</button>
+          <span>{problem.reason}</span>{' '}
+          {!isPartlyDone(problem) && <button onClick={() => problem.retry()}>Try again</button>}
           <button onClick={() => dismiss(problem)}>Dismiss</button>
         </p>
       ))}
     </>
   )
+}
+
+function isPartlyDone(problem: SessionProblem) {
+  return problem.kind === 'action' && ['stuck', 'abandoned'].includes(problem.action.code)
 }
 
 async function dismiss(problem: SessionProblem) {

@@ -23,7 +23,9 @@ const peer = await createPeer({
   ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'operator' })
 })
 
-const { routes } = startApp(peer, key, login, setting('UPLOAD_FOLDER'))
+const { routes, actions } = startApp(peer, key, login, setting('UPLOAD_FOLDER'))
 routes.use(express.static('dist')).listen(Number(process.env['PORT'] ?? 3000), '127.0.0.1')
 
-process.once('SIGTERM', () => void peer.leave().finally(() => process.exit()))
+// An action that is cut off would run again at the next app server.
+const stop = () => actions.stop().then(() => peer.leave())
+process.once('SIGTERM', () => void stop().finally(() => process.exit()))
