@@ -11,6 +11,8 @@ export interface Row {
   readonly isSent: boolean
   /** When this device sent it. Release 0.3.0 neither writes nor reads this field. */
   readonly sentAt?: number | undefined
+  /** True if the storage may have had it long before `sentAt`, because an answer was lost. */
+  readonly isUndated?: boolean | undefined
   readonly isKept: boolean
   readonly refusal?: Reason | undefined
   /**

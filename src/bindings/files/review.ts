@@ -4,7 +4,8 @@
  * holds for a copy, and for the mark of a delete.
  *
  * A restore loses the files that came last. It is enough to go back from the newest file to the
- * first one that is there, if that is also done after each upload.
+ * first one that is there, if that is also done after each upload. A file whose answer was lost may
+ * have arrived long before the device heard of it, so the search goes on past such a file.
  */
 import { backoffMs, pause, realSurroundings } from '../../support/surroundings.ts'
 import type { Deletions } from './deletions.ts'
@@ -88,7 +89,7 @@ export class Review {
     const ask = async (): Promise<void> => {
       for (const row of rows) {
         const finding = await this.#ask(row, withoutGrant, () => this.#stateOf(row))
-        if (finding === last) return
+        if (finding === last && row.isUndated !== true) return
         if (finding === 'missing' && isDelete(row)) lostDeletes.push(row)
         else if (finding === 'missing') await this.#sendAgain(row)
       }

@@ -36,6 +36,9 @@ export interface Sending {
   readonly announce: (news: News) => void
 }
 
+/** `wasStored` is set if the storage had the file before this attempt. */
+type Sent = FileState & { readonly wasStored?: true }
+
 export class Sender {
   readonly ended: Promise<void>
   readonly #parts: Sending
@@ -125,7 +128,7 @@ export class Sender {
   }
 
   /** Without a state, the work was discarded, or another tab has sent it. */
-  async #sent(row: Row, state: FileState | undefined): Promise<void> {
+  async #sent(row: Row, state: Sent | undefined): Promise<void> {
     const { rows, cache, review, deletions } = this.#parts
     if (state === undefined) return rows.reread(row.path)
     if (state.isDeleted && !isDelete(row)) return deletions.learned(row.path)
@@ -136,7 +139,9 @@ export class Sender {
       for (const { path, refusal } of rows.all())
         if (refusal?.code === 'ERR_QUOTA')
           await rows.change(path, now => ({ ...now, refusal: undefined }))
-    await this.#change(row, { isSent: true, sentAt: await review.findLost(), isWaiting: undefined })
+    const isUndated = state.wasStored === true || this.#failures > 0 || undefined
+    const sentAt = await review.findLost()
+    await this.#change(row, { isSent: true, sentAt, isUndated, isWaiting: undefined })
     await cache.trim()
   }
 
@@ -146,7 +151,7 @@ export class Sender {
     )
   }
 
-  async #send(listed: Row): Promise<FileState | undefined> {
+  async #send(listed: Row): Promise<Sent | undefined> {
     const { rows, remote, closed } = this.#parts
     const discarded = new AbortController()
     const ended = AbortSignal.any([closed, discarded.signal])
@@ -189,10 +194,10 @@ export class Sender {
     throw new StoreError('ERR_NOT_FOUND', 'The handler makes no copies. Upgrade it.')
   }
 
-  async #upload(row: Row, blob: Blob, ended: AbortSignal): Promise<FileState> {
+  async #upload(row: Row, blob: Blob, ended: AbortSignal): Promise<Sent> {
     const { remote, announce } = this.#parts
     const permit = await remote.announce(row, ended)
-    if (permit.isStored) return permit
+    if (permit.isStored) return { ...permit, wasStored: true }
     const [{ path }, { offset = 0 }] = [row, permit]
     // On a link that keeps dropping, the pauses must not grow while the file gets further.
     if (offset > (this.#reached.path === path ? this.#reached.offset : 0)) this.#failures = 0

@@ -1,6 +1,6 @@
 /** Files and actions as parts of their peer: one order, and one sign-out. */
-import { rmSync } from 'node:fs'
-import { join } from 'node:path'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { z } from 'zod'
 import { PageActions } from '../../../src/bindings/actions/page.ts'
@@ -114,6 +114,21 @@ test('the files that a restore has lost are sent again after the next upload or 
   restore(...all.slice(1))
   await open('ada')
   await until(() => all.every(isStored))
+})
+
+test('a file whose answer was lost does not hide the files that a restore has lost behind it', async () => {
+  const { root, state, files, open, isStored, restore } = await phone()
+  state.away.add('ada')
+  const lost = await files.add('board:1', blobOf(100))
+  const early = await files.add('board:1', new Blob(['arrived']))
+  mkdirSync(dirname(join(root, 'server', early.path)), { recursive: true })
+  writeFileSync(join(root, 'server', early.path), 'arrived')
+  state.away.clear()
+  await sent(files)
+  await files.close()
+  restore(lost)
+  await open('ada')
+  expect(await until(() => isStored(lost))).toBe(true)
 })
 
 test('a sign-out sends again what a restore has lost, and then deletes the files too', async () => {
