@@ -18,7 +18,7 @@ export const fileSteps = {
   move: screen =>
     withFile(screen, async file => {
       await copy(screen, file)
-      await remove(screen, file)
+      if (!screen.page.device.isLeaving) await remove(screen, file)
     }),
 
   /** Opens a file of any user, and another device's video if it can. It goes on in the background. */

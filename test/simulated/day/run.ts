@@ -32,6 +32,8 @@ for (let seed = first; seed <= last; seed++) {
     add(`seeds that fail: ${problem.split(':')[0]}`, 1)
   }
   if (problems.length > 0) failed += 1
+  if (seed < last && (seed - first + 1) % 50 === 0)
+    console.log(`up to seed ${seed}, ${failed} have failed`)
 }
 // A name such as `fault: reload` is printed in the line of its group.
 const lines = new Map<string, string[]>()
