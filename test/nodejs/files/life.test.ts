@@ -406,6 +406,7 @@ test('bad input gets a clear error, and deletes nothing', async () => {
     ERR_OPTIONS: [
       () => ada.copy(photo, ''),
       () => handle.deleteGroup('', { subgroups: true }),
+      () => handle.deleteGroup('board:', { subgroups: true }),
       () => handle.deleteGroup('board', { subgroup: true } as never),
       () => handle.list('board', { after: 'x' }),
       () => handle.list('board', { limit: 0 })

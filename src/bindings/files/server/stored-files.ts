@@ -127,6 +127,9 @@ export class StoredFiles {
 
   async deleteGroup(group: unknown, options: unknown): Promise<DeletedFiles> {
     const reader = new OptionReader('deleteGroup options', options, ['subgroups'])
+    // `board:${id}` with an empty id must not delete the files of all boards.
+    if (reader.get('subgroups') === true && /[:/]$/.test(String(group)))
+      reader.problem('ERR_OPTIONS', 'with subgroups, the group must not end in a colon or a slash')
     const selection = selectionOf(group, reader, '')
     const deleted = { files: 0, bytes: 0 }
     if (this.storage.extended === undefined && !selection.hasSubgroups) {
