@@ -28,6 +28,11 @@ export interface Row {
    * the place of their rows, so only this row can bring them back.
    */
   readonly unsentSources?: readonly string[] | undefined
+  /**
+   * The files of which this device had made `from` as a copy, the latest first. If a restore has
+   * taken `from`, one of these has the same bytes.
+   */
+  readonly earlierSources?: readonly string[] | undefined
   /** True for a copy whose source another device has yet to upload. */
   readonly isWaiting?: boolean | undefined
 }
@@ -41,7 +46,7 @@ export const sourcesOf = ({ from, unsentSources = [] }: Row): readonly string[] 
 
 /** The delete of a file waits for these, so that a move loses nothing. */
 export const isUnsentCopyOf = (source: Pick<Row, 'path'>, row: Row): boolean =>
-  !row.isSent && sourcesOf(row).includes(source.path)
+  !row.isSent && [...sourcesOf(row), ...(row.earlierSources ?? [])].includes(source.path)
 
 /** What was sent earlier is not sent again. No backup that is restored should be older. */
 export const recentMs: number = 30 * 86_400_000

@@ -123,7 +123,9 @@ export class Sender {
       return true
     }
     if (code !== 'ERR_NOT_FOUND' || row.kind !== 'copy') throw error
-    if (row.isWaiting !== true) await this.#change(row, { isWaiting: true })
+    const [from, ...earlierSources] = row.earlierSources ?? []
+    if (from !== undefined) await this.#change(row, { from, earlierSources })
+    else if (row.isWaiting !== true) await this.#change(row, { isWaiting: true })
     return false
   }
 

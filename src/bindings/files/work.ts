@@ -27,7 +27,12 @@ export interface Working {
   readonly closed: AbortSignal
 }
 
-type NewRow = Pick<Row, 'path' | 'bytes' | 'hash' | 'kind' | 'from' | 'unsentSources'>
+type NewRow = Pick<
+  Row,
+  'path' | 'bytes' | 'hash' | 'kind' | 'from' | 'unsentSources' | 'earlierSources'
+>
+
+const earlierSourcesMax = 8
 
 export class Work {
   readonly #parts: Working
@@ -66,7 +71,12 @@ export class Work {
       const from = unsent?.from ?? file.path
       const unsentSources = unsent && [...(unsent.unsentSources ?? []), file.path]
       const row = { path, bytes: storedBytes(file), hash: file.hash, from, unsentSources }
-      const withoutBytes = (): Promise<void> => this.#store({ ...row, kind: 'copy' }, new Blob([]))
+      const earlierSources =
+        source?.isSent === true && source.from !== undefined
+          ? [source.from, ...(source.earlierSources ?? [])].slice(0, earlierSourcesMax)
+          : unsent?.earlierSources
+      const withoutBytes = (): Promise<void> =>
+        this.#store({ ...row, kind: 'copy', earlierSources }, new Blob([]))
       if (blob === undefined) await withoutBytes()
       else
         await this.#store(row, blob).catch((error: unknown) => {

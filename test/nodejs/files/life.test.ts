@@ -361,6 +361,25 @@ test('what somebody has deleted comes back as a copy only if its user says so', 
   expect(stored()).toHaveLength(1)
 })
 
+test('a file that is moved before a restore, and again after it, is kept', async () => {
+  const { root, open, stored } = await serve()
+  const [files, server, backup] = [await open('ada'), join(root, 'server'), join(root, 'backup')]
+  const move = async (file: FileReference, group: string): Promise<FileReference> => {
+    const [moved] = await Promise.all([files.copy(file, group), files.delete(file)])
+    await sent(files)
+    return moved
+  }
+  const photo = await files.add('board:1', blobOf(10))
+  await sent(files)
+  await files.discard(photo)
+  cpSync(server, backup, { recursive: true })
+  const once = await move(photo, 'board:2')
+  rmSync(server, { recursive: true })
+  cpSync(backup, server, { recursive: true })
+  const twice = await move(once, 'board:3')
+  expect(stored().filter(path => path.endsWith(twice.path))).toHaveLength(1)
+})
+
 test('after a restore, a copy and the delete of its source are made again, in their order', async () => {
   const { root, open, stored } = await serve()
   const [first, server, backup] = [await open('ada'), join(root, 'server'), join(root, 'backup')]
