@@ -79,8 +79,8 @@ const surroundings = `
   declare const handle: import('./entry/files-server.ts').FilesHandler
   declare function retry(): void
   declare const part: import('./entry/nodejs.ts').DevicePart, session: import('./entry/session.ts').Session
-  import type { ActionDefinition, ActionDefinitions, Actions, ActionServer, Applying, Deciding } from './entry/actions.ts'
-  declare const actions: Actions, server: ActionServer, deciding: Deciding, applying: Applying, definitions: ActionDefinitions
+  import type { ActionDefinition, ActionDefinitions, Actions, ActionServer, ActionsOperator, Applying, Deciding } from './entry/actions.ts'
+  declare const actions: Actions, server: ActionServer, operator: ActionsOperator, deciding: Deciding, applying: Applying, definitions: ActionDefinitions
   declare const schema: { '~standard': { version: 1; vendor: string; validate(value: unknown): { value: string }; types: { input: string; output: string } } }, derivation: import('./entry/derive.ts').Derivation
   declare function writeFile(path: string, text: string, options?: object): Promise<void>
   declare global { namespace JSX { interface IntrinsicElements { output: object; main: object } } }

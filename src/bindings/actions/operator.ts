@@ -7,6 +7,7 @@ import { rangeLimitMax } from '../../core/limits.ts'
 import type { Context } from '../../store/api/keys.ts'
 import type { GetOptions, GetResult, RangeOptions, WriteOptions } from '../../store/api/requests.ts'
 import { pausedBy, pauseKey, stuckList } from '../../support/action-keys.ts'
+import { kindOf } from '../../support/text.ts'
 import { anyJson } from './stored.ts'
 import type { ActionsOperator, StuckAction } from './types.ts'
 
@@ -54,6 +55,8 @@ export const orderItem = (action: string, order: Order): string => `${action}/${
  * @example const stuck = await operateActions(peer).stuck()
  */
 export function operateActions(peer: OperatedPeer): ActionsOperator {
+  if (typeof (Object(peer) as Partial<OperatedPeer>).range !== 'function')
+    throw new StoreError('ERR_OPTIONS', `operateActions needs a peer, got ${kindOf(peer)}.`)
   const count = (): number => Math.floor(peer.ring().replicas / 2) + 1
   const get = (key: Key) => peer.get(key, { r: count(), sloppy: false })
   const set = async (key: Key, text: string | undefined): Promise<void> => {
@@ -73,6 +76,11 @@ export function operateActions(peer: OperatedPeer): ActionsOperator {
     )
   }
   const give = async (order: Order, id: string, user: string | undefined): Promise<void> => {
+    if (typeof id !== 'string' || !['string', 'undefined'].includes(typeof user))
+      throw new StoreError(
+        'ERR_OPTIONS',
+        `${order} needs the id of a stuck action, and may have its user, each as a text.`
+      )
     const meant = (await notes()).filter(
       ([, note]) => note.id === id && (user ?? note.user) === note.user
     )

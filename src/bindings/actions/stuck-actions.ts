@@ -76,7 +76,7 @@ export class StuckActions {
     const forPage: StoredAnswer = { changed: [] }
     await peer.update(
       [answersList(run.sender.name), stuckNoteId(run.subject.id)],
-      values => (values.length > 0 ? undefined : anyJson.encode(forPage)),
+      () => anyJson.encode(forPage),
       { signal }
     )
   }

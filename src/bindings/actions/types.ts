@@ -163,13 +163,17 @@ export interface ActionServer {
 
 /** An action that keeps failing. The back ends go on trying it, at least twice a minute. */
 export interface StuckAction {
+  /** The id that `retry` and `abandon` take. */
   readonly id: string
+  /** The name of the action. */
   readonly name: string
+  /** Who has sent it. */
   readonly user: string
   /** The device whose later actions wait. */
   readonly peerId: string
   /** The function that fails. */
   readonly stage: 'decide' | 'apply'
+  /** The attempts of all back ends. */
   readonly attempts: number
   /** The last error, as text. */
   readonly error: string

@@ -37,7 +37,10 @@ export const actionsCommand: Command = {
   },
   examples: [
     ['dynamesh actions', 'what is stuck, and why?'],
-    ['dynamesh actions abandon 0mjq3k8z1-9f2c4e6a8b0d1f37', 'give one up']
+    ['dynamesh actions retry 0mjq3k8z1-9f2c4e6a8b0d1f37', 'try one again now'],
+    ['dynamesh actions abandon 0mjq3k8z1-9f2c4e6a8b0d1f37', 'give one up'],
+    ['dynamesh actions pause', 'make all back ends wait'],
+    ['dynamesh actions resume', 'let them go on']
   ],
   run: async (invocation, terminal) => {
     const [what, id] = [invocation.argument('WHAT'), invocation.argument('ID')]

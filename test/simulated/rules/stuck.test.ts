@@ -52,12 +52,21 @@ test('the page names a stuck action without its error, and an operator abandons 
   })
 })
 
-test('a retry ends the wait for the next attempt', async () => {
+test('an action stays stuck through further attempts, and a retry ends the wait for the next', async () => {
   let [attempts, isMended] = [0, false]
-  const { cluster, id, state, list, onServer } = await withStuckInvitation(
+  const { cluster, id, actions, state, list, onServer } = await withStuckInvitation(
     () => isMended || Promise.reject(new Error(`attempt ${++attempts}`))
   )
+  const shown = new Set<string | undefined>()
+  const unsubscribe = actions()
+    .live()
+    .subscribe(({ stuck }) => shown.add(stuck?.id))
   await cluster.runUntil(() => attempts === 9)
+  unsubscribe()
+  expect([...shown]).toEqual([id])
+  const wrong = onServer(peer => operateActions(peer).retry({ id } as never))
+  await expect(wrong).rejects.toMatchObject({ code: 'ERR_OPTIONS' })
+  expect(() => operateActions(undefined as never)).toThrow('needs a peer')
   isMended = true
   await onServer(peer => operateActions(peer).retry(id))
   await cluster.run(3000)
