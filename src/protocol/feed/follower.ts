@@ -310,7 +310,7 @@ export class Follower extends Machine<FollowerParts> {
           isWhole(record) ? [{ key, record }] : []
         )
         // A page was lost, perhaps long ago. What a read brings now may lie beyond a hole.
-        if (live.after > version && isCurrent) yield* this.#hand({})
+        if (live.state !== undefined && live.after > version && isCurrent) yield* this.#hand({})
         if (live.state === undefined || live.after > version || items.length < live.items.length)
           return
         version = live.version
