@@ -119,7 +119,11 @@ class UserSession implements Session {
   async signOut(options?: Parameters<Session['signOut']>[0]): Promise<ForgetResult> {
     new OptionReader('signOut options', options, ['force', 'timeoutMs']).finish()
     this.#signOuts += 1
-    const result = await this.peer.forget(options).finally(() => (this.#signOuts -= 1))
+    // Work that is taken during a wait would be given up, and the user has not been told of it.
+    const timeoutMs = options?.timeoutMs ?? (options?.force === true ? 0 : undefined)
+    const result = await this.peer
+      .forget({ ...options, timeoutMs })
+      .finally(() => (this.#signOuts -= 1))
     if (!(await this.#logOut(() => this.#login.logOut()))) void this.#logOutLater()
     return result
   }

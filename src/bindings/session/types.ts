@@ -90,7 +90,7 @@ export interface Session<Definitions extends ActionDefinitions = ActionDefinitio
   /**
    * Delivers unsent work, deletes the user's data in all tabs, and then calls `logOut`. Like
    * `peer.forget`, it rejects with `ERR_UNSENT_WRITES` and the counts in `details` while work would
-   * be lost. Nothing has changed then.
+   * be lost. Nothing has changed then. With `force` it waits for nothing, unless it gets `timeoutMs`.
    *
    * @example await session.signOut({ force: true })
    */

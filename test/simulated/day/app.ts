@@ -49,7 +49,7 @@ export async function signOutOf(
     } = error.details as Record<string, number>
     if (!(await confirm({ write: writes + documents, action: actions, file: files })))
       return 'cancelled'
-    await session.signOut({ force: true, timeoutMs: 0 })
+    await session.signOut({ force: true })
   }
   return 'completed'
 }

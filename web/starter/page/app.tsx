@@ -52,6 +52,6 @@ async function signOut(session: AppSession) {
     if (!isStoreError(error) || error.code !== 'ERR_UNSENT_WRITES') throw error
     const question = `Changes that are not saved: ${String(error.details['total'])}. Sign out anyway?`
     // oxlint-disable-next-line no-alert -- The browser's own dialog keeps the starter small.
-    if (confirm(question)) await session.signOut({ force: true, timeoutMs: 0 })
+    if (confirm(question)) await session.signOut({ force: true })
   }
 }
