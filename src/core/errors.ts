@@ -164,10 +164,10 @@ export function errorCodes(): readonly {
   readonly class: ErrorClass
   readonly retryable: boolean
 }[] {
-  return (Object.keys(CODES) as ErrorCode[]).map(code => ({
-    code,
-    class: CODES[code][0],
-    retryable: CODES[code][1]
+  return Object.entries(CODES).map(([code, [errorClass, retryable]]) => ({
+    code: code as ErrorCode,
+    class: errorClass,
+    retryable
   }))
 }
 

@@ -14,9 +14,9 @@ import { evictAfterMsDefault, tombstoneGraceMsDefault } from '../../src/core/lim
 import {
   encodeMember,
   signMember,
-  type MemberRecord,
-  type MemberStatus
+  type MemberRecord
 } from '../../src/core/members/member-record.ts'
+import type { MemberStatus } from '../../src/core/members/member-status.ts'
 import { emptyView } from '../../src/core/members/membership-view.ts'
 import { issueTicket, memberTerms } from '../../src/core/members/ticket.ts'
 import { prng } from '../../src/core/prng.ts'

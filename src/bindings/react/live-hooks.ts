@@ -1,5 +1,5 @@
 /** React's hooks over the live values of a peer. */
-import { use, useEffect, useMemo, useState, useSyncExternalStore } from 'react'
+import { use, useEffect, useMemo, useState } from 'react'
 import type { StoreError } from '../../core/errors.ts'
 import type { CollectionReads, LiveEntries, LiveEntry } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -10,6 +10,7 @@ import { unknownEntries, unknownEntry } from '../../store/api/unknown.ts'
 import type { Live } from '../../support/live.ts'
 import type { ActionDefinitions } from '../actions/definition.ts'
 import type { Actions, ActionsState } from '../actions/types.ts'
+import { useLive } from './use-live.ts'
 
 export interface ReadOptions {
   /**
@@ -155,15 +156,6 @@ export function useStopped(peer: Peer | undefined): StoreError | undefined {
 
 const none: readonly never[] = []
 const noActions = { waiting: none, refused: none, error: undefined }
-const neverChanges = () => (): void => undefined
-
-export function useLive<Value>(live: Live<Value> | undefined, absent: Value): Value {
-  return useSyncExternalStore(
-    live?.subscribe ?? neverChanges,
-    live?.snapshot ?? (() => absent),
-    () => absent
-  )
-}
 
 type Read = Pick<LiveEntry<unknown>, 'isKnown' | 'error'>
 

@@ -1,7 +1,7 @@
 /** React's hooks for a session. */
 import { useEffect, useState } from 'react'
 import type { ActionDefinitions } from '../actions/definition.ts'
-import { useLive } from '../react/live-hooks.ts'
+import { useLive } from '../react/use-live.ts'
 import { PageSession, type SessionView } from './page-session.ts'
 import { mustBeValid } from './session.ts'
 import type { Session, SessionOptions, SessionProblem } from './types.ts'

@@ -3,10 +3,9 @@
  * everything that must resist forgery.
  */
 import { md5 as nobleMd5 } from '@noble/hashes/legacy.js'
-import { hmac } from '@noble/hashes/hmac.js'
 import { sha256 as nobleSha256 } from '@noble/hashes/sha2.js'
 
-type HashFunction = (bytes: Uint8Array) => Uint8Array
+export type HashFunction = (bytes: Uint8Array) => Uint8Array
 
 /** MD5: 16 bytes. */
 export const md5: HashFunction = inPlace(nobleMd5.create())
@@ -14,21 +13,11 @@ export const md5: HashFunction = inPlace(nobleMd5.create())
 /** SHA-256: 32 bytes. */
 export const sha256: HashFunction = inPlace(nobleSha256.create())
 
-/** HMAC-SHA-256 of `bytes` under `key`: 32 bytes. */
-export function hmacSha256(key: Uint8Array, bytes: Uint8Array): Uint8Array {
-  return hmac(nobleSha256, key, bytes)
-}
-
-/** HMAC-SHA-256 under a key that is used often: prepares the key once. */
-export function hmacSha256With(key: Uint8Array): HashFunction {
-  return inPlace(hmac.create(nobleSha256, key))
-}
-
 /**
  * A hash function that continues from the state `prepared`. It reuses one working state: for a key
  * or a dot, allocating would take as long as hashing.
  */
-function inPlace<
+export function inPlace<
   State extends {
     clone(): State
     _cloneInto(to: State): State

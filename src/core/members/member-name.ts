@@ -6,7 +6,8 @@
  */
 import { StoreError } from '../errors.ts'
 import { bareToken } from '../text/pasted-text.ts'
-import { isGone, type MemberRecord } from './member-record.ts'
+import type { MemberRecord } from './member-record.ts'
+import { isGone } from './member-status.ts'
 
 export type Named = Pick<MemberRecord, 'status'> & { readonly peerId: string }
 

@@ -27,17 +27,7 @@ import {
 } from '../identifiers.ts'
 import { addressBytesMax, memberAddressesMax, nameBytesMax, weightMax } from '../limits.ts'
 import { checkTicket, ticketBytesMax, type Admittance } from './ticket.ts'
-
-/**
- * `joining`, `up` and `leaving` peers store data; `left` departed voluntarily; `evicted` was
- * declared gone.
- */
-export type MemberStatus = 'joining' | 'up' | 'leaving' | 'left' | 'evicted'
-
-/** True if the peer left or was evicted. */
-export function isGone(status: MemberStatus): boolean {
-  return status === 'left' || status === 'evicted'
-}
+import { isGone, type MemberStatus } from './member-status.ts'
 
 /** A member record as it is signed. */
 export interface UnsignedMember {

@@ -17,13 +17,8 @@
 import { StoreError } from '../errors.ts'
 import type { PeerId, ReplicaId } from '../identifiers.ts'
 import { goneMembersMax, membersMax } from '../limits.ts'
-import {
-  compareMembers,
-  isGone,
-  isPassing,
-  type MemberRecord,
-  type MemberStatus
-} from './member-record.ts'
+import { compareMembers, isPassing, type MemberRecord } from './member-record.ts'
+import { isGone, type MemberStatus } from './member-status.ts'
 import type { RingMember } from '../ring/ring-options.ts'
 import { branchOf, isBranchIn, ViewSums } from './view-branches.ts'
 

@@ -18,7 +18,8 @@ import {
   type Grant,
   type Right
 } from '../../core/members/grants.ts'
-import { isGone, type MemberRecord, type MemberVerifier } from '../../core/members/member-record.ts'
+import type { MemberRecord, MemberVerifier } from '../../core/members/member-record.ts'
+import { isGone } from '../../core/members/member-status.ts'
 import {
   checkTicket,
   hasExpired,

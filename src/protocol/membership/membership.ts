@@ -17,16 +17,15 @@ import {
   encodeMember,
   evictionOf,
   isFirstRun,
-  isGone,
   isPassing,
   nextEnding,
   publishableAddresses,
   signMember,
   type MemberRecord,
   type MemberSigner,
-  type MemberStatus,
   type MemberVerifier
 } from '../../core/members/member-record.ts'
+import { isGone, type MemberStatus } from '../../core/members/member-status.ts'
 import type { Admittance } from '../../core/members/ticket.ts'
 import { branchDigestBytes } from '../../core/members/view-branches.ts'
 import { hasRoomFor, mergeMember, type MembershipView } from '../../core/members/membership-view.ts'

@@ -4,7 +4,7 @@
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { membersMax } from '../../core/limits.ts'
-import { isGone } from '../../core/members/member-record.ts'
+import { isGone } from '../../core/members/member-status.ts'
 import type { MembershipView } from '../../core/members/membership-view.ts'
 import { createRing, type Ring, type RingMember, type RingOptions } from '../../core/ring/ring.ts'
 import { Machine, type Io } from '../machine/io.ts'

@@ -17,21 +17,11 @@
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine, type Instant } from '../machine/io.ts'
-import { decodeNumber, encodeNumber, metaKey } from '../machine/storage-layout.ts'
+import { encodeNumber } from '../machine/storage-layout.ts'
 import { spawn, type Task } from '../machine/task.ts'
 import type { MessageOf } from '../wire/messages.ts'
+import { clockLeadKey, storedLeadMs } from './clock-lead.ts'
 import type { Membership } from './membership.ts'
-
-export const clockLeadKey: Uint8Array = metaKey('clock-lead')
-
-/** The lead that a stored row tells. */
-export function storedLeadMs(row: Uint8Array | undefined): number {
-  try {
-    return row === undefined ? 0 : decodeNumber(row)
-  } catch {
-    return 0
-  }
-}
 
 /** A smaller lead, or change of it, may be only the time that a message took. */
 const toleranceMs = 2000

@@ -6,7 +6,8 @@
  * Until it first owns something its incarnation is 0, which keeps it out of all other views
  * (`isPassing`), also over reloads.
  */
-import { isGone, nextRun, type MemberRecord } from '../../core/members/member-record.ts'
+import { nextRun, type MemberRecord } from '../../core/members/member-record.ts'
+import { isGone } from '../../core/members/member-status.ts'
 import { Machine, Timer, type Io } from '../machine/io.ts'
 import type { FailureDetector } from './failure-detector.ts'
 import type { Membership, OwnMember } from './membership.ts'

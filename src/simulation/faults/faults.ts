@@ -3,7 +3,7 @@
  * and all of them at {@link Faults.stop}.
  */
 import type { PeerId } from '../../core/identifiers.ts'
-import { isGone } from '../../core/members/member-record.ts'
+import { isGone } from '../../core/members/member-status.ts'
 import type { Prng } from '../../core/prng.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import {

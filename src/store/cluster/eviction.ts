@@ -3,7 +3,8 @@
  * peer itself, or a reachable member.
  */
 import { StoreError } from '../../core/errors.ts'
-import { isGone, type MemberRecord } from '../../core/members/member-record.ts'
+import type { MemberRecord } from '../../core/members/member-record.ts'
+import { isGone } from '../../core/members/member-status.ts'
 import { memberNamed } from '../../core/members/member-name.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { Run } from '../engine/run.ts'

@@ -1,6 +1,6 @@
 /** How each member is reached, and why not, for `peer.status()`. */
 import { shownAddress } from '../../core/text/shown-address.ts'
-import { isGone } from '../../core/members/member-record.ts'
+import { isGone } from '../../core/members/member-status.ts'
 import type { Obstacle } from '../../ports/network.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { JoiningNetwork } from '../runtime/platform.ts'

@@ -1,6 +1,6 @@
 /** What a running peer says of itself: its status, members, metrics and keys. Read-only. */
 import { compareBytes } from '../../core/bytes/bytes.ts'
-import { isGone } from '../../core/members/member-record.ts'
+import { isGone } from '../../core/members/member-status.ts'
 import type { Ring } from '../../core/ring/ring.ts'
 import {
   emptyRecord,

@@ -9,7 +9,7 @@
 import { xchacha20poly1305 } from '@noble/ciphers/chacha.js'
 import { concatBytes, fromBase64Url } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
-import { hmacSha256 } from '../../core/bytes/hash.ts'
+import { hmacSha256 } from '../../core/bytes/hmac.ts'
 import type { Codec, Encrypted } from '../api/collections.ts'
 import type { SiblingInfo } from '../api/requests.ts'
 import type { DataType } from '../api/data-types.ts'

@@ -4,7 +4,7 @@
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { joinAddressesMax } from '../../core/limits.ts'
-import { isGone } from '../../core/members/member-record.ts'
+import { isGone } from '../../core/members/member-status.ts'
 import type { Refusal } from '../../ports/network.ts'
 import { waits } from '../../protocol/partition/routing.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'

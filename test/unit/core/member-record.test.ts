@@ -23,9 +23,9 @@ import {
   runOf,
   signMember,
   type MemberRecord,
-  type MemberStatus,
   type UnsignedMember
 } from '../../../src/core/members/member-record.ts'
+import type { MemberStatus } from '../../../src/core/members/member-status.ts'
 import { sample } from '../../setup/sample.ts'
 
 const cluster = 'shop'

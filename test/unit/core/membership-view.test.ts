@@ -6,9 +6,9 @@ import { goneMembersMax, membersMax } from '../../../src/core/limits.ts'
 import {
   evictedSequence,
   evictionOf,
-  type MemberRecord,
-  type MemberStatus
+  type MemberRecord
 } from '../../../src/core/members/member-record.ts'
+import type { MemberStatus } from '../../../src/core/members/member-status.ts'
 import type { MembershipView } from '../../../src/core/members/membership-view.ts'
 import { emptyView, mergeMember, ringMembers } from '../../../src/core/members/membership-view.ts'
 import { sample } from '../../setup/sample.ts'

@@ -1,7 +1,8 @@
 /** The two rings that follow from a view. */
 import { expect, test } from 'vitest'
 import type { PeerId, ReplicaId } from '../../../src/core/identifiers.ts'
-import type { MemberRecord, MemberStatus } from '../../../src/core/members/member-record.ts'
+import type { MemberRecord } from '../../../src/core/members/member-record.ts'
+import type { MemberStatus } from '../../../src/core/members/member-status.ts'
 import { viewOf, type MembershipView } from '../../../src/core/members/membership-view.ts'
 import { createRing, type Ring, type RingMember } from '../../../src/core/ring/ring.ts'
 import { ownersInBoth, ringsOf } from '../../../src/protocol/membership/rings.ts'
