@@ -1,5 +1,6 @@
 /** The faults end. Each device comes to rest, and the ledger is compared with the servers. */
 import { Doc } from 'yjs'
+import type { SessionProblem } from '../../../src/bindings/session/types.ts'
 import { syncDoc } from '../../../src/entry/yjs.ts'
 import type { Peer } from '../../../src/entry/public.ts'
 import type { Device, World } from './device.ts'
@@ -46,10 +47,11 @@ export async function endDay(world: World): Promise<void> {
 
 /** On each device a user logs in, and waits until it has nothing more to send. */
 async function comeToRest(
-  { scene, ledger, devices }: World,
+  world: World,
   userOf: (device: Device) => string,
   isMissing: (work: Work) => boolean
 ): Promise<void> {
+  const { scene, ledger, devices } = world
   const users = new Map(devices.map(device => [device, userOf(device)]))
   const unrest = ([device, user]: readonly [Device, string]): string | undefined => {
     const screens = device.pages.flatMap(({ screen }) =>
@@ -61,7 +63,7 @@ async function comeToRest(
       const [state, problems] = [session.sync().snapshot(), session.problems().snapshot()]
       if (state !== (problems.length > 0 ? 'refused' : 'on the server'))
         return `${page.name} says "${state}", and lists ${problems.length} problems`
-      if (problems.some(({ kind, error }) => kind !== 'action' && error.code === 'ERR_FORBIDDEN'))
+      if (problems.some(lacksGrant))
         return `${page.name} lists work as forbidden, although ${user} has the grant`
     }
     return undefined
@@ -76,12 +78,28 @@ async function comeToRest(
         if ((page.screen?.session.user ?? user) !== user) page.close('close')
       if (device.user !== user || device.pages.length === 0) device.logIn(user)
     }
+    renewUnlisted(world)
     await scene.pass(1000)
     if ([...users].every(each => unrest(each) === undefined && !isOwed(each))) return
   }
   for (const each of users) {
     const why = unrest(each)
     if (why !== undefined) scene.found('STUCK', why)
+  }
+}
+
+function lacksGrant({ kind, error }: SessionProblem): boolean {
+  return kind !== 'action' && error.code === 'ERR_FORBIDDEN'
+}
+
+/** Such a device learns of a new grant only when its ticket is due, which takes half an hour. */
+function renewUnlisted({ scene, site, devices }: World): void {
+  for (const { screen } of devices.flatMap(({ pages }) => pages)) {
+    if (screen?.session.problems().snapshot().some(lacksGrant) !== true) continue
+    const { peer } = screen.session
+    if (!site.unlistedPeers.has(peer.peerId)) continue
+    scene.count('excused: a new grant, for a device that a restore has taken from the list')
+    screen.page.input(() => void peer.renewTicket().catch(() => undefined))
   }
 }
 

@@ -49,6 +49,7 @@ const restore =
       servers.isToBeRestored = false
       const restoring = restoreServers?.(200 + scene.random.below(3000))
       if (restoring !== undefined) scene.watch(restoring.then(() => site.renewAgain(backedUpAtMs)))
+      if (restoring !== undefined) site.unlistPeers(backedUpAtMs)
       restoreFiles?.()
     }
     later(putBack)

@@ -25,6 +25,9 @@ export class Site {
   readonly loggedOut = new Set<string>()
   /** What each user may not write at present. */
   readonly withheld = new Map<string, readonly string[]>()
+  /** The peers whose only tickets a restore has taken from the handler's list. `renew` misses them. */
+  readonly unlistedPeers = new Set<string>()
+  readonly #listedAtMs = new Map<string, number>()
   readonly #scene: Scene
   readonly #ledger: Ledger
   readonly #servers: Servers
@@ -55,7 +58,7 @@ export class Site {
     if (app === undefined) return new Response('Bad gateway', { status: 502 })
     const { pathname, search } = new URL(request.url)
     if (pathname === '/logout') return this.#logOut(request)
-    if (!pathname.startsWith('/files/')) return app(request)
+    if (!pathname.startsWith('/files/')) return this.#noteTicket(pathname, await app(request))
     const answer = async (): Promise<readonly [Response, ArrayBuffer]> => {
       const response = await this.#files(request)
       return [response, await response.arrayBuffer()]
@@ -91,6 +94,12 @@ export class Site {
     this.#scene.after(renewsWithinMs, () => isRenewed || this.renew(user))
   }
 
+  /** The servers are put back to a backup of that time. */
+  unlistPeers(sinceMs: number): void {
+    for (const [peerId, atMs] of this.#listedAtMs)
+      if (atMs >= sinceMs && this.#listedAtMs.delete(peerId)) this.unlistedPeers.add(peerId)
+  }
+
   /** A restore forgets that tickets were ended, so the operator ends them again. */
   renewAgain(sinceMs: number): void {
     for (const [user, atMs] of this.#renewedAtMs)
@@ -119,6 +128,14 @@ export class Site {
     return user === undefined
       ? undefined
       : { user, grants: grantsWithout(this.withheld.get(user) ?? []) }
+  }
+
+  #noteTicket(pathname: string, response: Response): Response {
+    const peerId = pathname.split('/tickets/')[1]
+    if (peerId === undefined || !response.ok) return response
+    if (!this.#listedAtMs.has(peerId)) this.#listedAtMs.set(peerId, this.#scene.nowMs)
+    this.unlistedPeers.delete(peerId)
+    return response
   }
 
   #logOut({ headers }: Request): Response {
