@@ -261,10 +261,11 @@ export class Tab {
     if (route !== undefined && before?.status.networkCut === true)
       this.direct?.call('cutNetwork', {}, true)
     this.#following?.abort()
+    // Before the calls are repeated, or the last leader's 'saving' would hide their answers.
+    if (route !== undefined && this.direct !== undefined) this.sync.forget()
     this.calls.linked(route)
     if (route === undefined) return
     if (this.direct === undefined) this.#follow()
-    else this.sync.forget()
     // Followers fetch the code too, so that a takeover is quick and works offline.
     const { load, clock, persist } = this.platform
     if (!this.#wasLinked && load !== undefined)

@@ -843,5 +843,11 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
   {
     seed: 6400155,
     found: 'a peer that had left acknowledged a write in the commit that dropped it'
+  },
+  {
+    seed: 6100287,
+    operations: 300,
+    tabs: true,
+    found: 'a new leader kept saying what the last one had told it'
   }
 ]
