@@ -262,7 +262,7 @@ export class Tab {
       this.direct?.call('cutNetwork', {}, true)
     this.#following?.abort()
     // Before the calls are repeated, or the last leader's 'saving' would hide their answers.
-    if (route !== undefined && this.direct !== undefined) this.sync.forget()
+    if (this.direct !== undefined) this.sync.forget()
     this.calls.linked(route)
     if (route === undefined) return
     if (this.direct === undefined) this.#follow()
