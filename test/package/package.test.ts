@@ -368,7 +368,11 @@ describe('the code of the pages', () => {
     )
   })
 
-  test.each(blocks.filter(block => /\.(mjs|mts)$/.test(block.file)))(
+  /** A module that prints nothing runs as a part of the programs that import it. */
+  const isShared = ({ file, prints }: (typeof blocks)[number]): boolean =>
+    prints.length === 0 && blocks.some(({ text }) => text.includes(`from './${file}'`))
+
+  test.each(blocks.filter(block => /\.(mjs|mts)$/.test(block.file) && !isShared(block)))(
     '$file runs as written and prints what it says',
     block => {
       const { exitCode, stdout, stderr } = run(project.folder, process.execPath, [block.file])
