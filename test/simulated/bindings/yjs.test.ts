@@ -228,6 +228,18 @@ describe('the log of a document', () => {
     ])
   })
 
+  test('is mended by an open Doc whose offline edit has met a delete, however long it is', async () => {
+    const { cluster, device } = await withDevice()
+    const long = 'x'.repeat(300_000)
+    const note = await openNote(cluster, device, { doc: docWith(long) })
+    await cluster.run(5000)
+    await cutOff(cluster, device)
+    await typeSlowly(cluster, note, 'y')
+    await cluster.ask(ada, peer => deleteDoc(peer, 'note'))
+    await heal(cluster)
+    expect([await storedText(cluster, ada), codesOf(note)]).toEqual([`${long}y`, []])
+  })
+
   test('is another for each key, also where their paths are the same', () => {
     const long = 'x'.repeat(1000)
     const short: readonly KeyInput[] = [

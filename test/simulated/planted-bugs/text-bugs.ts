@@ -51,7 +51,7 @@ export const textBugs: readonly PlantedBug[] = [
     file: 'bindings/yjs/edits.ts',
     find: 'isDocWhole && listing.isListed &&',
     replace: 'isDocWhole && listing.isDeleted &&',
-    foundBy
+    foundBy: 'simulated/bindings/yjs.test.ts'
   },
   {
     name: 'stranded-edit-not-told',
