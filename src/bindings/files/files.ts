@@ -31,7 +31,7 @@ import { Remote } from './remote.ts'
 import { Review } from './review.ts'
 import { pauseAfter, Sender, unsentOf } from './sender.ts'
 import type { Files, FilesOptions, FileView, UnsentFile, Uploads } from './types.ts'
-import { waitsForOthers, Work } from './work.ts'
+import { problemOf, waitsForOthers, Work } from './work.ts'
 
 type Settings = FilesOptions & { readonly fileBytesMax: number; readonly cacheBytesMax: number }
 
@@ -309,7 +309,7 @@ class DeviceFiles implements Files {
     const attempt = this.#attempt
     const errorOf = ({ code, message }: Reason): StoreError => new StoreError(code, message)
     const unsent = this.#unsent.map((row): UnsentFile => {
-      const { path, bytes, refusal } = row
+      const [{ path, bytes }, refusal] = [row, problemOf(row)]
       const kind = row.kind === 'delete' ? 'delete' : row.from === undefined ? 'upload' : 'copy'
       const shown = this.#shown.get(row) ?? {
         kind,
@@ -325,7 +325,7 @@ class DeviceFiles implements Files {
         : shown
     })
     const error = attempt?.kind === 'failed' ? errorOf(attempt.reason) : undefined
-    const sources = new Set(this.#unsent.flatMap(row => (row.refusal ? sourcesOf(row) : [])))
+    const sources = new Set(this.#unsent.flatMap(row => (problemOf(row) ? sourcesOf(row) : [])))
     const held = this.#unsent.filter(row => isDeleting(row) && sources.has(row.path)).length
     const counts = { adding: this.#adding, held }
     this.#work.set(workOfFiles(this, { unsent, error }, counts, this.#work.snapshot()))

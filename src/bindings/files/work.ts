@@ -2,7 +2,15 @@
 import { StoreError } from '../../core/errors.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import type { Cache } from './cache.ts'
-import { closedError, diskError, isDelete, isDeleting, isUnsentCopyOf, type Row } from './device.ts'
+import {
+  closedError,
+  diskError,
+  isDelete,
+  isDeleting,
+  isUnsentCopyOf,
+  type Reason,
+  type Row
+} from './device.ts'
 import type { Fetcher } from './fetcher.ts'
 import type { KnownRows } from './known-rows.ts'
 import { encrypt, hashOf, randomHex, storedBytes } from './pieces.ts'
@@ -156,6 +164,20 @@ export class Work {
     const usedAt = (this.#lastMs = Math.max(Date.now(), this.#lastMs + 1))
     await this.#parts.cache.store({ ...row, usedAt, isSent: false, isKept: false }, blob)
   }
+}
+
+const lostCopy: Reason = {
+  code: 'ERR_NOT_FOUND',
+  message:
+    'A restore has taken this copy and its source. It is made again if a device sends the source.'
+}
+
+/**
+ * What the user is told of unsent work. After a restore no device may have the source of a copy any
+ * more, so that copy is listed while it is tried, and the user can give it up.
+ */
+export function problemOf({ refusal, isWaiting, sentAt }: Row): Reason | undefined {
+  return refusal ?? (isWaiting === true && sentAt !== undefined ? lostCopy : undefined)
 }
 
 /** True if the work goes on only when the user, or another device, does something. */

@@ -380,6 +380,22 @@ test('a file that is moved before a restore, and again after it, is kept', async
   expect(stored().filter(path => path.endsWith(twice.path))).toHaveLength(1)
 })
 
+test('a copy that a restore has taken with its source is listed, until the source is back', async () => {
+  const { root, open } = await serve()
+  const [ada, ben] = [await open('ada'), await open('ben')]
+  const photo = await ben.add('board:1', blobOf(10))
+  await sent(ben)
+  await ada.copy(photo, 'board:2')
+  await sent(ada)
+  await Promise.all([ada.close(), ben.close()])
+  rmSync(join(root, 'server'), { recursive: true })
+  const again = await open('ada')
+  const listed = await until(() => again.uploads().snapshot().unsent[0]?.refusal)
+  expect(listed).toMatchObject(code('ERR_NOT_FOUND'))
+  await open('ben')
+  await sent(again)
+})
+
 test('after a restore, a copy and the delete of its source are made again, in their order', async () => {
   const { root, open, stored } = await serve()
   const [first, server, backup] = [await open('ada'), join(root, 'server'), join(root, 'backup')]
