@@ -909,7 +909,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'a leaving peer stops before its hints are delivered',
     file: 'protocol/absence/departure.ts',
     find: '(\n        hints.waiting().length === 0 &&\n        !otherMembers(routing).some(heir => graveExchange.owes(heir))\n      )',
-    replace: 'true && !otherMembers(routing).some(heir => graveExchange.owes(heir))'
+    replace: 'true && !otherMembers(routing).some(heir => graveExchange.owes(heir))',
+    foundBy: 'simulated/scenarios/hints.test.ts'
   },
   {
     name: 'left-unheard',

@@ -246,6 +246,23 @@ describe('an owner that is down', () => {
     expect(holders(cluster, key)).toEqual([ada, ben, cyd])
   })
 
+  test('a leaving peer stays for a hint that it got after it had given its copies away', async () => {
+    const cluster = await clusterOf(3)
+    const lost = new Set(['replicate'])
+    cluster.withholds = ({ message, to }, from) =>
+      from === ada && to === cyd && lost.has(message.type)
+    expect(await cluster.put(ada, 'k', 'v')).toMatchObject({ status: 'ok' })
+    cluster.peer(ada).leave()
+    await cluster.runUntil(() => cluster.copy(cyd, 'k') !== undefined)
+    await cluster.run(100)
+    expect(cluster.hintCount(ada)).toBe(0)
+    lost.add('handoff')
+    await cluster.run(60_000)
+    expect([cluster.departed.has(ada), cluster.hintCount(ada)]).toEqual([false, 1])
+    lost.clear()
+    expect(await cluster.runUntil(() => cluster.departed.has(ada))).toBe(true)
+  })
+
   test('a hint whose copy changes during delivery is kept until the target has the change too', async () => {
     const cluster = await clusterOf(4)
     const key = keyOwnedBy(cluster, ada, ben, cyd)
