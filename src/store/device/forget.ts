@@ -109,6 +109,8 @@ export async function forgetDevice(
   // A peer that has not begun to leave can go on without a restart.
   if (!isLeaving) check()
   await endAll(peers, async () => {
+    // The end has waited for the calls under way, such as the `send` of an action.
+    await parts.count()
     check()
     await parts.erase(isForced)
     for (const storage of left.storages) await erase(storage)

@@ -39,6 +39,19 @@ test.each([0, 1])(
   }
 )
 
+test('work that comes while the peer ends stops the sign-out', async () => {
+  const [leader] = await twoTabs()
+  const { part, erased } = partWith('scan', 'scans', 1)
+  const snapshot = (): PartWork => ({
+    ...part.work.snapshot(),
+    unsent: Number(leader.status().state === 'storage-lost')
+  })
+  leader.addPart({ ...part, work: { subscribe: part.work.subscribe, snapshot } })
+  await leader.outbox()
+  expect(await errorOf(() => leader.forget())).toMatchObject({ details: { scans: 1 } })
+  expect([erased, leader.stopped().snapshot()]).toEqual([[], undefined])
+})
+
 test('the next leader knows the parts of a tab, but not one that was taken away', async () => {
   const [leader, follower] = await twoTabs()
   follower.addPart(partWith('scan', 'scans', 3).part)
