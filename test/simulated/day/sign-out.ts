@@ -64,7 +64,9 @@ function belongings({ page: { device }, session }: Screen): string[] {
  */
 function giveUp({ page, account }: Screen, warning: Warning, awaited: readonly Work[]): void {
   const { ledger } = page.device.world
-  const atRisk = ledger.begunBy(account).filter(work => ledger.isAtRisk(work))
+  const atRisk = ledger
+    .begunBy(account)
+    .filter(work => ledger.isAtRisk(work) && work.isGivenUp !== true)
   const isCounted = ({ kind }: Work): boolean => {
     if (kind === 'write' || kind === 'text') return warning.write > 0
     const onlyHere = awaited.filter(
