@@ -134,6 +134,12 @@ export class Sender {
     const { rows, cache, review, deletions } = this.#parts
     if (state === undefined) return rows.reread(row.path)
     if (state.isDeleted && !isDelete(row)) return deletions.learned(row.path)
+    // A restore has taken the file and its mark, and another device may send the file again. Only a
+    // user with the grant gets a new mark.
+    if (!state.isStored && row.sentAt !== undefined) {
+      const message = 'A restore has undone this delete, and the login has no grant to repeat it.'
+      return this.#change(row, { refusal: { code: 'ERR_FORBIDDEN', message } })
+    }
     // The storage never had the file, and has made no mark that a restore could lose.
     if (!state.isStored)
       return rows.change(row.path, now => (isSameWork(row, now) ? undefined : now))

@@ -396,6 +396,25 @@ test('a copy that a restore has taken with its source is listed, until the sourc
   await sent(again)
 })
 
+test('a delete that a restore has undone waits for the grant to repeat it', async () => {
+  const { root, state, open } = await serve()
+  const first = await open('ada')
+  const photo = await first.add('board:1', blobOf(10))
+  await sent(first)
+  await first.delete(photo)
+  await sent(first)
+  await first.close()
+  rmSync(join(root, 'server'), { recursive: true })
+  state.mayWrite = false
+  const second = await open('ada')
+  const listed = await until(() => second.uploads().snapshot().unsent[0]?.refusal)
+  expect(listed).toMatchObject(code('ERR_FORBIDDEN'))
+  await second.close()
+  state.mayWrite = true
+  await sent(await open('ada'))
+  expect(globSync('server/.deleted/*/*/*', { cwd: root })).toHaveLength(1)
+})
+
 test('after a restore, a copy and the delete of its source are made again, in their order', async () => {
   const { root, open, stored } = await serve()
   const [first, server, backup] = [await open('ada'), join(root, 'server'), join(root, 'backup')]
