@@ -311,6 +311,8 @@ class DeviceFiles implements Files {
     const unsent = this.#unsent.map((row): UnsentFile => {
       const [{ path, bytes }, refusal] = [row, problemOf(row)]
       const kind = row.kind === 'delete' ? 'delete' : row.from === undefined ? 'upload' : 'copy'
+      // A copy that waits becomes a problem with time, while its row stays the same.
+      if (this.#shown.get(row)?.refusal?.code !== refusal?.code) this.#shown.delete(row)
       const shown = this.#shown.get(row) ?? {
         kind,
         path,

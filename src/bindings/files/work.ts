@@ -172,12 +172,21 @@ const lostCopy: Reason = {
     'A restore has taken this copy and its source. It is made again if a device sends the source.'
 }
 
+const lateSource: Reason = {
+  code: 'ERR_NOT_FOUND',
+  message: 'The source of this copy is not on the server. The copy is made if a device sends it.'
+}
+/** Another device that is online has usually uploaded a source by then. */
+const sourceWaitMs = 60_000
+
 /**
- * What the user is told of unsent work. After a restore no device may have the source of a copy any
- * more, so that copy is listed while it is tried, and the user can give it up.
+ * What the user is told of unsent work. The source of a copy may never come, after a restore or if
+ * its device is gone. So such a copy is listed while it is tried, and the user can give it up.
  */
-export function problemOf({ refusal, isWaiting, sentAt }: Row): Reason | undefined {
-  return refusal ?? (isWaiting === true && sentAt !== undefined ? lostCopy : undefined)
+export function problemOf({ refusal, isWaiting, sentAt, usedAt }: Row): Reason | undefined {
+  if (refusal !== undefined || isWaiting !== true) return refusal
+  if (sentAt !== undefined) return lostCopy
+  return Math.abs(Date.now() - usedAt) > sourceWaitMs ? lateSource : undefined
 }
 
 /** True if the work goes on only when the user, or another device, does something. */

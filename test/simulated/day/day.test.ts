@@ -12,6 +12,10 @@ test.each(Array.from({ length: sample(24) }, (_, index) => index + 1))(
   }
 )
 
+test('a copy whose source never comes is listed: seed 4970', async () => {
+  expect((await runDay(4970)).problems).toEqual([])
+})
+
 test('a seed gives the same day each time', async () => {
   const [first, second] = [await runDay(0), await runDay(0)]
   expect(first.trace.length).toBeGreaterThan(100)
