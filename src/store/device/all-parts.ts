@@ -1,4 +1,5 @@
 /** The parts of all tabs, as the running peer asks them during one sign-out. */
+import { isStoreError } from '../../core/errors.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { CallerGone } from '../runtime/caller-gone.ts'
 import { atMost } from '../runtime/wait.ts'
@@ -52,7 +53,9 @@ export class AllParts {
     for (const ask of this.#tabs) {
       if (this.#silent.has(ask)) continue
       await ask(isForced ? 'erase by force' : 'erase').catch((error: unknown) => {
-        if (!(error instanceof CallerGone)) throw error
+        // A tab's offer is aborted when it has no parts any more, or has to connect again.
+        const isAborted = isStoreError(error) && error.code === 'ERR_ABORTED'
+        if (!(error instanceof CallerGone) && !isAborted) throw error
       })
     }
   }

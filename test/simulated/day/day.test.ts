@@ -12,8 +12,11 @@ test.each(Array.from({ length: sample(24) }, (_, index) => index + 1))(
   }
 )
 
-test('a copy whose source never comes is listed: seed 4970', async () => {
-  expect((await runDay(4970)).problems).toEqual([])
+test.each([
+  ['a tab that opens during a sign-out does not break it off', 4892],
+  ['a copy whose source never comes is listed', 4970]
+])('%s: seed %i', async (_story, seed) => {
+  expect((await runDay(seed)).problems).toEqual([])
 })
 
 test('a seed gives the same day each time', async () => {

@@ -45,7 +45,7 @@ test('an action makes at most ten requests one after another, and waits for no t
 
 test('a start reads no more for long inputs of devices that have left than for short ones', async () => {
   const bytesOfStart = async (letters: number): Promise<number> => {
-    const { stage, cluster, serve, backEnds } = await openShop()
+    const { stage, cluster, serve, backEnds, passDays } = await openShop()
     const crowd = stage.addBackEnd(() => undefined)
     await cluster.run(3000)
     const { surroundings } = stage.process(crowd) ?? expect.unreachable()
@@ -64,9 +64,12 @@ test('a start reads no more for long inputs of devices that have left than for s
     }
     const first = serve(() => definitions)
     await cluster.run(20_000)
+    // A refusal keeps its input in the inbox for 12 hours, so that it outlasts a restore.
+    await passDays(1, crowd)
     await cluster.stop(first)
     let [bytes, isForSecond] = [0, false]
     const second = serve(() => definitions)
+    cluster.peer(second).clock.wallSkewMs = cluster.issuerSkewMs
     cluster.observer = {
       sent: (_from, to) => (isForSecond = to === second),
       framed: (_from, _message, length) => (bytes += isForSecond ? length : 0)
