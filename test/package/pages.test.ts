@@ -82,14 +82,13 @@ describe('links', () => {
     ).toEqual([])
   })
 
-  test('README.md links to every page in docs/, and these link to the pages beside the code', () => {
+  test('README.md links to every page in docs/, and these link to the calls and the pages beside the code', () => {
     const near = linksOf('README.md').map(({ to }) => to)
     const far = pages
       .filter(page => near.includes(page))
       .flatMap(page => linksOf(page).map(({ to }) => to))
-    expect(pages.filter(page => !(page.startsWith('src/') ? far : near).includes(page))).toEqual([
-      'README.md'
-    ])
+    const isFar = (page: string): boolean => /^(src|docs\/reference\/calls)\//.test(page)
+    expect(pages.filter(page => !(isFar(page) ? far : near).includes(page))).toEqual(['README.md'])
   })
 
   test.each([

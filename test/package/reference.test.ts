@@ -8,7 +8,7 @@ import { expect, test } from 'vitest'
 import { allCommands } from '../../src/cli/program.ts'
 import { errorCodes } from '../../src/core/errors.ts'
 import * as limits from '../../src/core/limits.ts'
-import { projectFolder, readText } from '../setup/project.ts'
+import { projectFiles, projectFolder, readText } from '../setup/project.ts'
 import { compile } from './reference/compile.ts'
 import {
   entries,
@@ -28,7 +28,7 @@ test.each(referencePages)('%s says what the sources say', page => {
 
 test('every call, option, event, error code and command is in the reference, and every limit has a meaning', async () => {
   const missing = (page: string, texts: readonly string[]): readonly string[] => {
-    const written = readText(`docs/reference/${page}.md`)
+    const written = projectFiles(`docs/reference/${page}.md`).map(readText).join('\n')
     expect(texts.length).toBeGreaterThan(10)
     return texts.filter(text => !written.includes(text))
   }
@@ -41,7 +41,7 @@ test('every call, option, event, error code and command is in the reference, and
   const codes = errorCodes().map(({ code }) => `### ${code}\n`)
   const commands = (await allCommands()).map(({ name }) => `### dynamesh ${name}\n`)
   expect([
-    ...missing('calls', [...calls, 'createPeer(', 'peer.forget(', 'useEntries(', 'syncDoc(']),
+    ...missing('calls/*', [...calls, 'createPeer(', 'peer.forget(', 'useEntries(', 'syncDoc(']),
     ...missing('options', rowsOf(allMembersOf('PeerOptions').map(nameOf))),
     ...missing('events', rowsOf(allMembersOf('PeerEvents').map(nameOf))),
     ...missing('errors', codes),

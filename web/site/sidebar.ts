@@ -57,8 +57,22 @@ export const sidebar: Readonly<Record<string, readonly Page[]>> = {
     ['Upgrading', 'docs/upgrading.md'],
     ['Changes', 'CHANGELOG.md']
   ],
+  Calls: [
+    ['Entry points', 'docs/reference/calls.md'],
+    ['dynamesh', 'docs/reference/calls/dynamesh.md'],
+    ['dynamesh/react', 'docs/reference/calls/react.md'],
+    ['dynamesh/session', 'docs/reference/calls/session.md'],
+    ['dynamesh/actions', 'docs/reference/calls/actions.md'],
+    ['dynamesh/files', 'docs/reference/calls/files.md'],
+    ['dynamesh/yjs', 'docs/reference/calls/yjs.md'],
+    ['dynamesh/order', 'docs/reference/calls/order.md'],
+    ['dynamesh/tanstack', 'docs/reference/calls/tanstack.md'],
+    ['dynamesh/agree', 'docs/reference/calls/agree.md'],
+    ['dynamesh/derive', 'docs/reference/calls/derive.md'],
+    ['dynamesh/http', 'docs/reference/calls/http.md'],
+    ['dynamesh/testing', 'docs/reference/calls/testing.md']
+  ],
   Reference: [
-    ['Calls', 'docs/reference/calls.md'],
     ['Options', 'docs/reference/options.md'],
     ['Data types', 'docs/reference/data-types.md'],
     ['Events', 'docs/reference/events.md'],

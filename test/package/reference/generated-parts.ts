@@ -16,7 +16,7 @@ import { errorSections } from './error-sections.ts'
 import { limitSections } from './limit-tables.ts'
 import { eventsTable, fieldsTable, optionsTable, requestOptionsTable } from './option-tables.ts'
 
-export const referencePages: readonly string[] = projectFiles('docs/reference/*.md')
+export const referencePages: readonly string[] = projectFiles('docs/reference/**/*.md')
 
 const parts: Readonly<Record<string, (type: string, receiver: string) => string>> = {
   functions: () => functionSections('entry/nodejs', 'entry/browser-split'),
