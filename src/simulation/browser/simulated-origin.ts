@@ -1,7 +1,7 @@
 /**
- * The channels and locks of one browser under virtual time. Like the real ones they lose nothing
- * and keep the order of each sender, but everything takes a moment to reach a tab, and a tab that
- * does not run gets it only when it runs again.
+ * The channels and locks of one browser under virtual time. Like the real ones they keep the order
+ * of each sender, but everything takes a moment to reach a tab, and a tab that does not run gets it
+ * only when it runs again.
  */
 import type { Prng } from '../../core/prng.ts'
 import type { Channel, IfHeld, LockRequest, Origin } from '../../ports/origin.ts'
@@ -10,6 +10,8 @@ import type { VirtualTime } from '../cluster/virtual-time.ts'
 /** A tab, as the browser knows it. */
 export interface Recipient {
   readonly isOver: boolean
+  /** Chromium drops the messages for a page that stands in a debugger. */
+  readonly isInDebugger?: boolean
   input(act: () => void): void
 }
 
@@ -65,6 +67,7 @@ export class SimulatedOrigin {
     const deliver = (message: unknown): void => {
       for (const other of this.#channels) {
         if (other === channel || other.name !== channel.name) continue
+        if (other.tab.isInDebugger === true) continue
         other.tab.input(() => {
           if (this.#channels.has(other)) other.receive(structuredClone(message))
         })

@@ -20,8 +20,11 @@ import { Tab } from '../../store/tabs/tab.ts'
 import type { SimulatedBrowser } from './simulated-browser.ts'
 import type { Recipient } from './simulated-origin.ts'
 
-/** The browser tells a tab that it will be `frozen`. A tab that `hangs` gets no warning. */
-export type Halt = 'frozen' | 'hangs'
+/**
+ * The browser tells a tab that it will be `frozen`. A tab that `hangs` gets no warning. A tab `in a
+ * debugger` hangs, and also misses the messages of other tabs.
+ */
+export type Halt = 'frozen' | 'hangs' | 'in a debugger'
 
 export class SimulatedTab implements Recipient {
   /** Resolves like `createPeer`. */
@@ -49,6 +52,14 @@ export class SimulatedTab implements Recipient {
 
   get halt(): Halt | undefined {
     return this.#halt
+  }
+
+  get isHanging(): boolean {
+    return this.#halt === 'hangs' || this.isInDebugger
+  }
+
+  get isInDebugger(): boolean {
+    return this.#halt === 'in a debugger'
   }
 
   /** True if it runs or starts the peer, as far as it knows. */

@@ -57,7 +57,7 @@ export class DeviceTabs {
 
   /** True if a call may have had to wait for another tab at some time since `sinceMs`. */
   haveChangedSince(sinceMs: number): boolean {
-    const hangs = this.#device.tabs.some(({ inBrowser }) => inBrowser?.halt === 'hangs')
+    const hangs = this.#device.tabs.some(({ inBrowser }) => inBrowser?.isHanging === true)
     return hangs || sinceMs < this.#changedAtMs + delaysForMs
   }
 
@@ -143,10 +143,10 @@ export class DeviceTabs {
   /** Returns the function that lets the tab go on. */
   suspend({ inBrowser, name }: AppTab, halt: Halt): () => void {
     if (inBrowser === undefined || inBrowser.halt !== undefined) return () => undefined
-    this.#scene.note(name, () => (halt === 'frozen' ? 'is frozen' : 'hangs'))
+    this.#scene.note(name, () => (halt === 'hangs' ? halt : `is ${halt}`))
     this.#changed()
     if (inBrowser.isLeading) this.#leaderLost()
-    if (inBrowser.isLeading && halt === 'hangs') this.#expectTakeover(name)
+    if (inBrowser.isLeading && halt !== 'frozen') this.#expectTakeover(name)
     this.#haltedAtMs.set(inBrowser, this.#scene.nowMs)
     inBrowser.suspend(halt)
     return () => this.#resume(inBrowser)
@@ -208,7 +208,7 @@ export class DeviceTabs {
     const mayBeThief = sinceMs - this.#termBeganAtMs <= thiefHoldsMs
     scene.cluster.time.after(mayBeThief ? takeoverFromThiefWithinMs : takeoverWithinMs, () => {
       if (this.#changedAtMs > sinceMs || scene.isHampered(host.peer)) return
-      const hanging = tabs.filter(({ inBrowser }) => inBrowser?.halt === 'hangs')
+      const hanging = tabs.filter(({ inBrowser }) => inBrowser?.isHanging === true)
       if (hanging.length === 1 && tabs.some(({ usablePage }) => usablePage !== undefined))
         scene.found('STUCK', `no tab takes over from ${leader}, which hangs`)
     })

@@ -88,5 +88,6 @@ const freeze: TabAction = (fault, tabs) => {
 /** Half of these last until the lock of a leader is stolen, or nearly so. */
 const hang: TabAction = (fault, tabs) => {
   const forMs = drawDuration(fault) + fault.random.below(2) * 5000
-  return [`for ${forMs} ms`, tab => fault.cluster.time.after(forMs, tabs.suspend(tab, 'hangs'))]
+  const halt = oneOf(fault.random, ['hangs', 'hangs', 'in a debugger'] as const)
+  return [`for ${forMs} ms`, tab => fault.cluster.time.after(forMs, tabs.suspend(tab, halt))]
 }

@@ -4,7 +4,7 @@
  * contexts, as the database has.
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import type { Channel } from '../../ports/origin.ts'
+import type { Channel, Origin } from '../../ports/origin.ts'
 import type { PeerStateCopy } from './route.ts'
 import type { CallName } from '../service/call-table.ts'
 
@@ -60,6 +60,31 @@ type Settled =
 
 /** Structured cloning would drop these fields. */
 type PlainError = Pick<StoreError, 'code' | 'message' | 'outcome' | 'details'>
+
+/**
+ * The channel of one session. Chromium drops the messages for a page that stands in a debugger. So
+ * the messages are numbered, and a gap counts as a `close`: the follower then connects again, and
+ * repeats its open calls.
+ */
+export function openSessionChannel<Out, In>(
+  origin: Origin,
+  name: string,
+  receive: (message: In | { readonly type: 'close' }) => void
+): Channel<Out> {
+  let sent = 0
+  let received = 0
+  const channel = origin.openChannel<[number, Out], [number, In]>(name, ([number, message]) =>
+    receive(number === received++ ? message : { type: 'close' })
+  )
+  return {
+    post: message => {
+      // A message that is not plain data throws, and must leave no gap.
+      channel.post([sent, message])
+      sent += 1
+    },
+    close: () => channel.close()
+  }
+}
 
 /** Sends the result or the error of `work`. */
 export async function reply(

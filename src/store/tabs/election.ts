@@ -165,8 +165,7 @@ export class Election {
         this.#silentTicks = 0
         if (!message.fingerprints.some(each => this.#tab.fingerprints.includes(each)))
           return this.#tab.refused(otherOptions())
-        if (message.term === this.#session?.term) return
-        this.#disconnect()
+        if (message.term !== this.#session?.term) this.#disconnect()
         return message.isReady ? this.#connect(message.term) : this.#tab.starting()
     }
   }
@@ -176,9 +175,18 @@ export class Election {
     this.#tab.ended(isForgotten)
   }
 
+  /**
+   * A session that is there is named again. The leader may have missed the first `connect`, or this
+   * tab the leader's `close`.
+   */
   #connect(term: string): void {
-    const session = `${this.#tab.name} ${toHex(this.#tab.random.bytes(8))}`
-    this.#session = new FollowerSession(this.#tab.origin, session, term, {
+    this.#session ??= this.#newSession(term)
+    this.#announce({ type: 'connect', term, session: this.#session.name })
+  }
+
+  #newSession(term: string): FollowerSession {
+    const name = `${this.#tab.name} ${toHex(this.#tab.random.bytes(8))}`
+    return new FollowerSession(this.#tab.origin, name, term, {
       opened: route => this.#tab.linked(route),
       heard: () => (this.#silentTicks = 0),
       closed: () => {
@@ -186,7 +194,6 @@ export class Election {
         this.#announce({ type: 'hello' })
       }
     })
-    this.#announce({ type: 'connect', term, session })
   }
 
   #disconnect(): void {

@@ -1,7 +1,13 @@
 /** A follower's end of its channel to the leader. */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { Channel, Origin } from '../../ports/origin.ts'
-import { reply, settle, type FollowerMessage, type LeaderMessage } from './channel.ts'
+import {
+  openSessionChannel,
+  reply,
+  settle,
+  type FollowerMessage,
+  type LeaderMessage
+} from './channel.ts'
 import type { Route, PeerStateCopy } from './route.ts'
 import type { CallName } from '../service/call-table.ts'
 import type { AskedCaller } from '../service/service.ts'
@@ -20,6 +26,7 @@ export interface SessionEvents {
 }
 
 export class FollowerSession {
+  readonly name: string
   readonly term: string
   readonly #channel: Channel<FollowerMessage>
   readonly #events: SessionEvents
@@ -28,13 +35,17 @@ export class FollowerSession {
   #lastId = 0
 
   constructor(origin: Origin, name: string, term: string, events: SessionEvents) {
+    this.name = name
     this.term = term
     this.#events = events
-    this.#channel = origin.openChannel(name, (message: LeaderMessage) => this.#receive(message))
+    this.#channel = openSessionChannel(origin, name, (message: LeaderMessage) =>
+      this.#receive(message)
+    )
   }
 
   ping(): void {
-    this.#channel.post({ type: 'ping' })
+    // Until the leader has opened its end, a ping would be lost, and leave a gap.
+    if (this.#route !== undefined) this.#channel.post({ type: 'ping' })
   }
 
   close(): void {

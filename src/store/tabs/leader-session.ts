@@ -4,7 +4,13 @@
  */
 import type { Channel, Origin } from '../../ports/origin.ts'
 import { CallerGone } from '../runtime/caller-gone.ts'
-import { reply, settle, type FollowerMessage, type LeaderMessage } from './channel.ts'
+import {
+  openSessionChannel,
+  reply,
+  settle,
+  type FollowerMessage,
+  type LeaderMessage
+} from './channel.ts'
 import type { Route } from './route.ts'
 import { callTable, frequentEvents, type CallName, type InputOf } from '../service/call-table.ts'
 import type { RangePatch } from '../watch/patches.ts'
@@ -33,7 +39,9 @@ export class LeaderSession {
   constructor(origin: Origin, name: string, route: Route, closed: () => void) {
     this.#route = route
     this.#closed = closed
-    this.#channel = origin.openChannel(name, (message: FollowerMessage) => this.#receive(message))
+    this.#channel = openSessionChannel(origin, name, (message: FollowerMessage) =>
+      this.#receive(message)
+    )
     void this.#sendMirror()
   }
 

@@ -51,7 +51,7 @@ export class Leader {
   readonly route: Route
   readonly #term: Term
   readonly #goodbye: () => void
-  readonly #sessions = new Set<LeaderSession>()
+  readonly #sessions = new Map<string, LeaderSession>()
   #isResigning = false
   #lastFollower: PromiseWithResolvers<void> | undefined
   #saved = ''
@@ -69,21 +69,21 @@ export class Leader {
   }
 
   accept(name: string): void {
-    if (this.#isResigning) return
-    const session: LeaderSession = new LeaderSession(this.#term.origin, name, this.route, () => {
-      this.#sessions.delete(session)
+    if (this.#isResigning || this.#sessions.has(name)) return
+    const session = new LeaderSession(this.#term.origin, name, this.route, () => {
+      this.#sessions.delete(name)
       if (this.#sessions.size === 0) this.#lastFollower?.resolve()
     })
-    this.#sessions.add(session)
+    this.#sessions.set(name, session)
   }
 
   tick(): void {
-    for (const session of this.#sessions) session.tick()
+    for (const session of this.#sessions.values()) session.tick()
     this.#save()
   }
 
   sayAlive(): void {
-    for (const session of this.#sessions) session.sayAlive()
+    for (const session of this.#sessions.values()) session.sayAlive()
   }
 
   /** Another tab says that it leads. Only a write shows which of the two the database obeys. */
@@ -103,7 +103,7 @@ export class Leader {
   async stop(): Promise<void> {
     this.#isResigning = true
     if (this.#lastFollower !== undefined) await this.#lastFollower.promise
-    for (const session of this.#sessions) session.close()
+    for (const session of this.#sessions.values()) session.close()
     // A storage that was taken over may fail to close, and is no longer ours.
     await this.link.stop().catch(() => undefined)
   }
