@@ -9,7 +9,7 @@ import type { PlantedBug } from './planted-bugs.ts'
 import type { Planting } from './planting.ts'
 
 const script = fileURLToPath(new URL('hunt.ts', import.meta.url))
-/** Longest time that one seed may take; a healthy one takes a tenth of a second. */
+/** Longest time that one seed may take; a healthy one takes a few seconds. */
 const seedTimeoutMs = 60_000
 const heapMebibytesMax = 1024
 
@@ -70,11 +70,12 @@ export async function isFoundBy(
 }
 
 /** A file that is not there fails too, so it never passes the control. */
-async function exitCodeOf({ folder }: Planting, test: string): Promise<unknown> {
+async function exitCodeOf({ folder, env }: Planting, test: string): Promise<unknown> {
   const vitest = join(folder, 'node_modules', 'vitest', 'vitest.mjs')
   const flags = ['--bail', '1', withoutLongTests]
   const child = spawn(process.execPath, [vitest, 'run', ...flags, join('test', test)], {
     cwd: folder,
+    env,
     stdio: 'ignore'
   })
   return (await once(child, 'exit'))[0]
@@ -104,11 +105,12 @@ export async function seedThatFinds(
 }
 
 /** Runs `seeds` with the sources of `planting`, until one fails. */
-function hunt({ folder }: Planting, seeds: readonly number[], kind: RunKind): Promise<Catch> {
+function hunt({ folder, env }: Planting, seeds: readonly number[], kind: RunKind): Promise<Catch> {
   const startedAt = performance.now()
   return new Promise(resolve => {
     const child = fork(script, [folder, seeds.join(), kind], {
       execArgv: [`--max-old-space-size=${heapMebibytesMax}`],
+      env,
       silent: true
     })
     let done = 0

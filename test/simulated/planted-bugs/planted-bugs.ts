@@ -372,7 +372,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'a retried write comes back when the next coordinator holds only its other dot',
     file: 'protocol/replica/replica-operation.ts',
     find: 'deltaOf(record, seen, {',
-    replace: 'deltaOf(record, { ...seen, writes: [] }, {'
+    replace: 'deltaOf(record, { ...seen, writes: [] }, {',
+    foundBy: 'simulated/scenarios/repeated-requests.test.ts'
   },
   {
     name: 'merge-revives-superseded',

@@ -17,6 +17,10 @@ const tested = ['src', 'test', 'vite.config.ts']
 /** A temporary copy of the sources. */
 export interface Planting {
   readonly folder: string
+  /** For the processes that run the copy. They compile only what has changed since the last one. */
+  readonly env: NodeJS.ProcessEnv
+  /** Takes the last bug out, and plants this one. */
+  replant(bug: PlantedBug): void
   remove(): void
 }
 
@@ -37,21 +41,34 @@ export function plant(bug: PlantedBug | undefined): Planting {
   ])
     cpSync(join(projectFolder, part), join(folder, part), { recursive: true })
   symlinkSync(join(projectFolder, 'node_modules'), join(folder, 'node_modules'), 'junction')
-  if (bug !== undefined) replaceOnce(join(folder, 'src', bug.file), bug)
-  return { folder, remove: () => rmSync(folder, { recursive: true, force: true }) }
+  let undo = bug && replaceOnce(folder, bug)
+  return {
+    folder,
+    env: { ...process.env, NODE_COMPILE_CACHE: join(folder, 'compiled') },
+    replant: next => {
+      undo?.()
+      undo = replaceOnce(folder, next)
+    },
+    remove: () => rmSync(folder, { recursive: true, force: true })
+  }
 }
 
-function replaceOnce(path: string, { name, file, find, replace }: PlantedBug): void {
+/** Returns a function that puts the right text back. */
+function replaceOnce(folder: string, { name, file, find, replace }: PlantedBug): () => void {
+  const path = join(folder, 'src', file)
   const pieces = readFileSync(path, 'utf8').split(find)
   if (pieces.length !== 2)
     throw new Error(`${name}: its text is ${pieces.length - 1} times in src/${file}, not once`)
   writeFileSync(path, pieces.join(replace))
+  return () => writeFileSync(path, pieces.join(find))
 }
 
 /**
  * Empty when the copy compiles. A bug that the compiler catches proves nothing about the simulator.
+ * Only the protocol and what it imports are compiled, since the whole takes too long for each bug.
  */
-export function compilerErrors({ folder }: Planting): string {
+export function compilerErrors({ folder }: Planting, { file }: PlantedBug): string {
+  if (!/^(core|ports|protocol)\//.test(file)) return ''
   const compiler = join(projectFolder, 'node_modules', '@typescript', 'native', 'bin', 'tsc')
   const options = ['--noEmit', '--noUnusedLocals', 'false', '--noUnusedParameters', 'false']
   const { status, stdout } = spawnSync(

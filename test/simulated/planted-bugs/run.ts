@@ -7,7 +7,7 @@
  *   --at 26,28     these seeds
  *   --workers 1    processes at a time (default: one for each core)
  *   --devices      searches with the runs on devices, also for a bug that has a test
- *   --tenth        every tenth bug, and only the saved seeds; each commit takes the next tenth
+ *   --tenth        every tenth bug, with 200 seeds at most; each commit takes the next tenth
  *   --keep         writes down which seed found which bug
  *
  * A bug that seeds rarely reach is found by a test (`foundBy`). Seeds that found bugs before
@@ -23,7 +23,7 @@ import { checkersOf } from './checker-names.ts'
 import findingSeeds from './finding-seeds.json' with { type: 'json' }
 import { Control, isFoundBy, runKindOf, seedThatFinds, type Catch } from './hunters.ts'
 import { plantedBugs, type PlantedBug } from './planted-bugs.ts'
-import { compilerErrors, plant } from './planting.ts'
+import { compilerErrors, plant, type Planting } from './planting.ts'
 
 const { values } = parseArgs({
   options: {
@@ -39,7 +39,7 @@ const { values } = parseArgs({
 const seeds = Number(values.seeds)
 const range =
   values.at?.split(',').map(Number) ??
-  Array.from({ length: values.tenth ? 0 : seeds }, (_, index) => index + 1)
+  Array.from({ length: values.tenth ? 200 : seeds }, (_, index) => index + 1)
 const workers = Number(values.workers)
 const known: Record<string, number> = { ...findingSeeds }
 const turn = values.tenth ? commitsSoFar() % 10 : undefined
@@ -107,44 +107,44 @@ async function huntAll(control: Control): Promise<number> {
   const waiting = [...bugs]
   let found = 0
   const work = async (): Promise<void> => {
-    for (let bug = waiting.shift(); bug !== undefined; bug = waiting.shift()) {
-      if (await huntOne(bug, control)) found += 1
+    const planting = plant(undefined)
+    try {
+      for (let bug = waiting.shift(); bug !== undefined; bug = waiting.shift())
+        if (await huntOne(planting, bug, control)) found += 1
+    } finally {
+      planting.remove()
     }
   }
   await Promise.all(Array.from({ length: workers }, work))
   return found
 }
 
-async function huntOne(bug: PlantedBug, control: Control): Promise<boolean> {
-  const planting = plant(bug)
-  try {
-    const errors = compilerErrors(planting)
-    if (errors !== '') {
-      console.log(line(bug.name, '-', '-', `does not compile: ${errors}`))
-      return false
-    }
-    if (bug.foundBy !== undefined) {
-      delete known[bug.name]
-      const isFound = await isFoundBy(planting, bug.foundBy, control)
-      console.log(
-        line(
-          bug.name,
-          'test',
-          '-',
-          isFound ? bug.foundBy : `NOT FOUND by ${bug.foundBy}: ${bug.breaks}`
-        )
-      )
-      return isFound
-    }
-    const tried = [...new Set([...seedsFor(bug), ...range])]
-    const caught = await seedThatFinds(planting, bug, tried, control)
-    if (caught.seed === undefined) delete known[bug.name]
-    else known[bug.name] = caught.seed
-    tell(bug, caught)
-    return caught.seed !== undefined
-  } finally {
-    planting.remove()
+async function huntOne(planting: Planting, bug: PlantedBug, control: Control): Promise<boolean> {
+  planting.replant(bug)
+  const errors = compilerErrors(planting, bug)
+  if (errors !== '') {
+    console.log(line(bug.name, '-', '-', `does not compile: ${errors}`))
+    return false
   }
+  if (bug.foundBy !== undefined) {
+    delete known[bug.name]
+    const isFound = await isFoundBy(planting, bug.foundBy, control)
+    console.log(
+      line(
+        bug.name,
+        'test',
+        '-',
+        isFound ? bug.foundBy : `NOT FOUND by ${bug.foundBy}: ${bug.breaks}`
+      )
+    )
+    return isFound
+  }
+  const tried = [...new Set([...seedsFor(bug), ...range])]
+  const caught = await seedThatFinds(planting, bug, tried, control)
+  if (caught.seed === undefined) delete known[bug.name]
+  else known[bug.name] = caught.seed
+  tell(bug, caught)
+  return caught.seed !== undefined
 }
 
 function tell({ name, breaks }: PlantedBug, { seed, problems, ms }: Catch): void {
