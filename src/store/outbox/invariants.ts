@@ -41,4 +41,9 @@ export class Invariants implements Asserting {
   rethrowUnlessBroken(error: unknown): void {
     if (this.broken === undefined) throw error
   }
+
+  /** @throws the error of the invariant that was broken, if one was */
+  mustHold(): void {
+    if (this.broken !== undefined) throw this.broken
+  }
 }

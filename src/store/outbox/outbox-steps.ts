@@ -1,16 +1,21 @@
-/** What the outbox shares with the files that handle its failed and its delivered writes. */
+/** What the outbox shares with the files that handle one step of a write each. */
+import type { StoreError } from '../../core/errors.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
 import type { PutOutcome } from '../../protocol/machine/effect.ts'
 import type { Caller, Callers } from './callers.ts'
 import type { Entries } from './entries.ts'
 import type { OutboxEntry } from './entry.ts'
+import type { EntryMaker } from './entry-maker.ts'
 import type { Invariants } from './invariants.ts'
 import type { OutboxRows } from './outbox-rows.ts'
 import type { Sender } from './sender.ts'
 import type { TakenCalls } from './taken-calls.ts'
 
 export interface OutboxSteps {
+  /** See `Outbox.isDevice`. */
+  readonly isDevice: boolean
   readonly entries: Entries
+  readonly maker: EntryMaker
   readonly rows: OutboxRows
   readonly callers: Callers
   readonly sender: Sender
@@ -18,6 +23,12 @@ export interface OutboxSteps {
   readonly invariants: Invariants
   /** See `Outbox.isEnding`. */
   isEnding(): boolean
+  /** Why the outbox takes no more writes; `undefined` while it runs. */
+  stopReason(): StoreError | undefined
+  /** @throws `ERR_HINTS_FULL` unless one more write of this size has room */
+  mustHaveRoom(bytes: number): void
+  /** Drops the oldest delivered entries that are past their bound. */
+  forgetOldest(): void
   /** Calls `Outbox.onNews`. */
   tellNews(): void
   /** The local view follows the entry. */
@@ -30,5 +41,5 @@ export interface OutboxSteps {
   /** Tells the local view that the owners have the write in this record. */
   confirm(key: Uint8Array, record: WholeRecord): void
   /** The outcome for a caller whose write is on this device's disk. */
-  storedHere(caller: Caller): PutOutcome
+  storedHere(caller: Pick<Caller, 'entry' | 'request' | 'options'>): PutOutcome
 }

@@ -4,44 +4,37 @@
  *
  * A device puts each write here first, stores it, and sends it when it can. Other peers write
  * directly, and their writes come here when they are acknowledged, so that a stale replica cannot
- * hide them. `README.md` in this folder follows one edit all the way.
+ * hide them. This file lets a write in, and keeps its row and the local view in step with it.
+ * `README.md` in this folder follows one edit all the way, and names the files of the other steps.
  */
-import { toHex } from '../../core/bytes/bytes.ts'
 import type { StoreError } from '../../core/errors.ts'
-import { requestOf, type RequestId } from '../../core/identifiers.ts'
-import {
-  outboxBytesMax,
-  outboxWritesMax,
-  seenWritesMax,
-  siblingsMax,
-  supersededWritesMax
-} from '../../core/limits.ts'
-import { covers } from '../../core/versions/causal-context.ts'
-import { hybridTime } from '../../core/versions/hybrid-clock.ts'
-import { emptyRecord, nothingSeen, type WholeRecord } from '../../core/versions/record.ts'
+import { outboxBytesMax, outboxWritesMax, siblingsMax } from '../../core/limits.ts'
+import type { WholeRecord } from '../../core/versions/record.ts'
 import { isRoomKey } from '../../core/room-key.ts'
 import type { Storage } from '../../ports/storage.ts'
 import type { GetOutcome, PutOutcome } from '../../protocol/machine/effect.ts'
-import { hasServers } from '../engine/servers.ts'
-import type { CheckedRequestOptions, TabCall } from '../input/options.ts'
+import type { CheckedRequestOptions } from '../input/options.ts'
 import type { Answer } from '../local/local-view.ts'
 import type { Overlay } from '../local/overlay.ts'
 import { inSteps, writesPerStep } from '../runtime/time-slice.ts'
-import { lacksBackupDot, noteBackupDots } from './backup-dots.ts'
+import { Acknowledgements } from './acknowledgements.ts'
+import { noteBackupDots } from './backup-dots.ts'
 import { Callers, type Caller } from './callers.ts'
 import { DeliveredWrites } from './delivered-writes.ts'
+import { Drafts } from './drafts.ts'
 import { Entries } from './entries.ts'
-import { OutboxEntry, type Write } from './entry.ts'
-import { asDraft, Delivered, Held, Receipt, Waiting } from './entry-state.ts'
+import type { OutboxEntry, Write } from './entry.ts'
+import { EntryMaker } from './entry-maker.ts'
+import { Waiting } from './entry-state.ts'
 import { FailedWrites } from './failed-writes.ts'
 import { Invariants } from './invariants.ts'
 import { OfflineKeys } from './offline-keys.ts'
 import { OutboxRows } from './outbox-rows.ts'
 import type { OutboxSteps } from './outbox-steps.ts'
 import { storedHereOutcome, unsentOutcome } from './outcomes.ts'
-import { isProvisional, isUndotted, provisionalDot, withoutProvisional } from './provisional.ts'
 import { outboxFull, tooManyUnsentSiblings } from './refusals.ts'
-import { forgetOldest, mayHaveBeenReaped, noteArrival } from './retention.ts'
+import { forgetOldest, mayHaveBeenReaped } from './retention.ts'
+import { RetriedWrites } from './retried-writes.ts'
 import { Sender, type SenderParts, type SendingOutbox } from './sender.ts'
 import { TakenCalls } from './taken-calls.ts'
 
@@ -72,6 +65,10 @@ export class Outbox implements Overlay, SendingOutbox {
    */
   readonly isDevice: boolean
   readonly offlineKeys: OfflineKeys
+  readonly maker: EntryMaker
+  readonly drafts: Drafts
+  readonly retried: RetriedWrites
+  readonly acknowledgements: Acknowledgements
   readonly failed: FailedWrites
   readonly delivered: DeliveredWrites
   readonly taken: TakenCalls
@@ -91,9 +88,6 @@ export class Outbox implements Overlay, SendingOutbox {
   readonly #rows: OutboxRows
   readonly #callers: Callers
   readonly #sender: Sender
-  /** The drafts that still need their rows. */
-  readonly #drafts = new Set<OutboxEntry>()
-  #lastNumber = 0
   #stopReason: StoreError | undefined
 
   /** `storage` makes room when it is full. */
@@ -102,6 +96,7 @@ export class Outbox implements Overlay, SendingOutbox {
     this.#parts = parts
     this.isDevice = !options.durable && (protocol.isClient || options.weight > 0)
     this.offlineKeys = new OfflineKeys(parts, this.entries)
+    this.maker = new EntryMaker(parts, this.entries)
     this.taken = new TakenCalls(storage, parts.clock)
     this.#rows = new OutboxRows({
       storage,
@@ -128,13 +123,18 @@ export class Outbox implements Overlay, SendingOutbox {
     )
     this.#sender = new Sender(parts, this)
     const steps: OutboxSteps = {
+      isDevice: this.isDevice,
       entries: this.entries,
+      maker: this.maker,
       rows: this.#rows,
       callers: this.#callers,
       sender: this.#sender,
       taken: this.taken,
       invariants: this.invariants,
       isEnding: () => this.isEnding,
+      stopReason: () => this.#stopReason,
+      mustHaveRoom: bytes => this.mustHaveRoom(bytes),
+      forgetOldest: () => forgetOldest(this.entries, this.isDevice, this.#forget),
       tellNews: () => this.onNews?.(),
       show: entry => this.#show(entry),
       storeAndShow: entry => this.#storeAndShow(entry),
@@ -144,6 +144,9 @@ export class Outbox implements Overlay, SendingOutbox {
       storedHere: caller => this.#storedHere(caller)
     }
     this.failed = new FailedWrites(parts, steps)
+    this.drafts = new Drafts(steps)
+    this.retried = new RetriedWrites(parts, steps, this.failed)
+    this.acknowledgements = new Acknowledgements(parts, steps)
     this.delivered = new DeliveredWrites(parts, steps)
   }
 
@@ -155,7 +158,7 @@ export class Outbox implements Overlay, SendingOutbox {
     const { protocol, connectivity } = this.#parts
     for await (const entry of this.#rows.load(row => protocol.damaged(row))) {
       advanced?.()
-      this.#lastNumber = Math.max(this.#lastNumber, entry.number)
+      this.maker.loaded(entry)
       this.entries.add(entry)
       this.entries.at.waiting.order.loaded(entry)
       this.offlineKeys.update(entry)
@@ -226,20 +229,22 @@ export class Outbox implements Overlay, SendingOutbox {
     { isEdit = false, draft }: WriteOrigin
   ): Promise<PutOutcome> {
     if (this.#stopReason !== undefined) throw this.#stopReason
-    let entry = this.entryOf(write, { hasCallersRequestId: options.named.includes('requestId') })
-    const firstAttempt = this.#entryFor(write.key, write.request)
-    if (firstAttempt !== undefined && !this.#isRetryForOwners(firstAttempt, write.request))
-      return this.#answerRetry(firstAttempt, write.request, options)
+    let entry = this.maker.entryOf(write, {
+      hasCallersRequestId: options.named.includes('requestId')
+    })
+    const retry = this.retried.retryOfWrite(write, options)
+    if (retry !== undefined) return retry
     if (this.#hasTooManySiblings(entry))
       return Promise.resolve(unsentOutcome(this.#parts, entry, 'too-many-siblings'))
     const replaced = this.#replacedBy(entry)
     this.mustHaveRoom(entry.bytes, replaced)
-    if (replaced.length > 0 && entry.hasCallersRequestId) entry = this.#withFreshRequestId(entry)
+    if (replaced.length > 0 && entry.hasCallersRequestId)
+      entry = this.maker.withFreshRequestId(entry)
     entry.place = this.entries.at.waiting.order.placeFor([entry.key])
     if (options.call !== undefined)
       entry.marks = [this.taken.markOf(options.call, write.key, write.request)]
     this.#enter(entry, new Waiting(false), replaced)
-    if (draft !== undefined && this.#drafts.delete(draft)) this.#rows.replace(draft, entry)
+    if (draft !== undefined) this.drafts.replace(draft, entry)
     const outcome = this.#callers.wait(entry, write.request, options, isEdit)
     this.#sender.wake(entry.name, true)
     // This caller waits for the row, so the row must not wait for the acknowledgement.
@@ -262,7 +267,7 @@ export class Outbox implements Overlay, SendingOutbox {
    */
   putAll(writes: readonly Write[], options: CheckedRequestOptions): readonly Promise<PutOutcome>[] {
     if (this.#stopReason !== undefined) throw this.#stopReason
-    const entries = writes.map(write => this.entryOf(write))
+    const entries = writes.map(write => this.maker.entryOf(write))
     if (entries.some(entry => this.#hasTooManySiblings(entry))) throw tooManyUnsentSiblings()
     const { order } = this.entries.at.waiting
     const place = order.placeFor(writes.map(({ key }) => key))
@@ -327,62 +332,6 @@ export class Outbox implements Overlay, SendingOutbox {
   }
 
   /**
-   * Makes a new entry, which is not in the outbox yet. Its writer may have seen writes of this
-   * outbox that have no real dot. The entry names those by their request ids (`provisional.ts`).
-   */
-  entryOf(
-    write: Write,
-    {
-      hasCallersRequestId = false,
-      madeAtMs = Math.max(Math.floor(this.#parts.clock.wallMs()), 1)
-    }: Partial<Pick<OutboxEntry, 'hasCallersRequestId' | 'madeAtMs'>> = {}
-  ): OutboxEntry {
-    const entry = new OutboxEntry(++this.#lastNumber, write, madeAtMs, hasCallersRequestId)
-    entry.seen = withoutProvisional(write.seen)
-    const [others, { context }] = [this.entries.of(entry.name), write.seen]
-    // The writer may also have seen an entry under its real dot. That is enough, except in two
-    // cases.
-    // 1. A feed showed the earlier write, its acknowledgement is still missing, and the user edits
-    //    it. An echo is seldom stored, so after a reload nothing would link that dot to the earlier
-    //    entry, and the user would see both values. So this entry names the earlier one as well.
-    // 2. The earlier entry has a backup dot that the owners have missed. This entry brings it.
-    const seenByRealDot = others.filter(
-      other =>
-        other.isEchoedIn(context) || lacksBackupDot(this.#parts.protocol.peerId, context, other)
-    )
-    if (entry.seen === write.seen && seenByRealDot.length === 0) return entry
-    const named = write.seen.writes.filter(isUndotted).map(({ request }) => request)
-    const isSeenWithoutDot = ({ request }: OutboxEntry): boolean =>
-      named.includes(request) || covers(write.seen.context, provisionalDot(request))
-    const seen = others.filter(
-      other =>
-        other.request !== write.request &&
-        (isSeenWithoutDot(other) || seenByRealDot.includes(other))
-    )
-    for (const other of seen) entry.inherit(other)
-    const undotted = seen
-      .flatMap(({ request, receipt }) => (receipt === undefined ? [request] : []))
-      .reverse()
-    const follows = new Set([...undotted, ...named, ...seen.flatMap(other => other.follows)])
-    follows.delete(write.request)
-    entry.follows = [...follows].slice(0, Math.max(undotted.length, supersededWritesMax))
-    return entry
-  }
-
-  /**
-   * The owners may know the id that a caller has chosen, and would then drop the write as a retry.
-   * The unsent edits that the entry replaces would be lost with it. So it goes under a fresh id.
-   */
-  #withFreshRequestId(entry: OutboxEntry): OutboxEntry {
-    const { protocol, random } = this.#parts
-    const { key, seen, value, expiresAtMs, follows } = entry
-    const request = requestOf((protocol.replicaId + toHex(random.bytes(8))) as RequestId, value)
-    const renamed = this.entryOf({ key, seen, value, request, isUpdate: false, expiresAtMs })
-    renamed.follows = [entry.request, ...follows]
-    return renamed
-  }
-
-  /**
    * @throws `ERR_HINTS_FULL` unless writes of `moreBytes` have room in place of `replaced`
    */
   mustHaveRoom(moreBytes: number, replaced: readonly OutboxEntry[] = [], moreWrites = 1): void {
@@ -421,7 +370,7 @@ export class Outbox implements Overlay, SendingOutbox {
    */
   async adopt(write: Write, madeAtMs: number): Promise<boolean> {
     const known = this.entries.ofKey(write.key).find(({ request }) => request === write.request)
-    const entry = known ?? this.entryOf(write, { madeAtMs })
+    const entry = known ?? this.maker.entryOf(write, { madeAtMs })
     if (known === undefined) {
       entry.mayBeStoredElsewhere = true
       this.entries.move(entry, new Waiting(true))
@@ -430,132 +379,6 @@ export class Outbox implements Overlay, SendingOutbox {
     await this.#rows.save(entry)
     this.#sender.wake(entry.name, false)
     return this.#rows.isStored(entry) || entry.receipt !== undefined
-  }
-
-  // Drafts.
-
-  /**
-   * Stores a write whose final form depends on an answer of the owners. It is neither shown nor
-   * sent, and the final form takes its place. If the run ends before, the next one finds the draft
-   * as an ordinary entry.
-   */
-  draft(write: Write, calls: readonly TabCall[]): OutboxEntry {
-    const draft = this.entryOf(write)
-    this.mustHaveRoom(draft.bytes)
-    if (this.#stopReason !== undefined) throw this.#stopReason
-    draft.place = this.entries.at.waiting.order.placeFor([draft.key])
-    draft.marks = calls.map(call => this.taken.markOf(call, write.key, write.request))
-    this.entries.move(draft, asDraft)
-    this.#drafts.add(draft)
-    this.#rows.update(draft)
-    return draft
-  }
-
-  /** Deletes a draft that no write has taken the place of. */
-  async dropDraft(draft: OutboxEntry): Promise<void> {
-    if (!this.#drafts.delete(draft)) return
-    this.taken.takeBack(draft.marks.filter(({ isTaken }) => !isTaken))
-    await this.#rows.save(draft)
-  }
-
-  /** Makes an ordinary entry of a draft that no write has taken the place of, and none will. */
-  enterDraft(draft: OutboxEntry): void {
-    if (this.#stopReason !== undefined || !this.#drafts.delete(draft)) return
-    for (const mark of draft.marks) mark.isTaken = true
-    this.entries.move(draft, new Waiting(true))
-    this.#storeAndShow(draft)
-    this.#sender.wake(draft.name, false)
-  }
-
-  // A tab repeats a call.
-
-  /** True if this batch was taken. One whose commit is under way is waited for, since that may fail. */
-  async hasBatch(call: TabCall): Promise<boolean> {
-    await this.taken.load()
-    if (this.taken.own(call)?.row !== 'stored') await this.#rows.flushed()
-    return this.taken.own(call) !== undefined
-  }
-
-  /** Answers a call that is not made again, because the write `request` stands for it. */
-  answerAgain(
-    key: Uint8Array,
-    request: RequestId,
-    options: CheckedRequestOptions
-  ): Promise<PutOutcome> {
-    const entry = this.#entryFor(key, request)
-    if (entry !== undefined) return this.#answerRetry(entry, request, options)
-    // Nobody knows any more who has acknowledged the write, so the answer promises the least.
-    const write = { key, seen: nothingSeen, value: undefined, request, isUpdate: false }
-    const gone = this.entryOf({ ...write, expiresAtMs: 0 })
-    return Promise.resolve(this.#storedHere({ entry: gone, request, options }))
-  }
-
-  // A caller retries a write under its request id.
-
-  /** The entry that has this write, or an edit that was made to it. */
-  #entryFor(key: Uint8Array, request: RequestId): OutboxEntry | undefined {
-    return this.entries
-      .ofKey(key)
-      .find(entry => entry.request === request || entry.follows.includes(request))
-  }
-
-  /** Answers the retry of an update, if an entry stands for a write that `isMeant`. */
-  retryOfUpdate(
-    key: Uint8Array,
-    isMeant: (request: RequestId) => boolean,
-    options: CheckedRequestOptions
-  ): Promise<PutOutcome> | undefined {
-    for (const entry of this.entries.ofKey(key)) {
-      const request = [entry.request, ...entry.follows].find(isMeant)
-      if (request === undefined) continue
-      if (this.#isRetryForOwners(entry, request)) return undefined
-      return this.#answerRetry(entry, request, options)
-    }
-    return undefined
-  }
-
-  /** The owners know best what has become of an acknowledged write, so they answer its retry. */
-  #isRetryForOwners(entry: OutboxEntry, request: RequestId): boolean {
-    return (
-      entry.request === request &&
-      entry.receipt !== undefined &&
-      this.#parts.connectivity.isReaching
-    )
-  }
-
-  /** Answers the retry of a write that `entry` has. It is the same write, so it counts once. */
-  #answerRetry(
-    entry: OutboxEntry,
-    request: RequestId,
-    options: CheckedRequestOptions
-  ): Promise<PutOutcome> {
-    this.#mustNotBeBroken()
-    if (entry.receipt !== undefined)
-      return Promise.resolve(this.#storedHere({ entry, request, options }))
-    const outcome = this.#callers.wait(entry, request, options, false)
-    this.failed.waitAgainIfRefused(entry)
-    this.#rows.update(entry)
-    this.#sender.wake(entry.name, true)
-    return outcome
-  }
-
-  /**
-   * A read has shown what became of a retried write. The whole record is shown from now on. A part
-   * of it would hide values that other writes have replaced, without showing those writes.
-   */
-  readBack(key: Uint8Array, request: RequestId, record: WholeRecord): void {
-    const entry = this.entries
-      .ofKey(key)
-      .find(each => each.request === request && each.receipt !== undefined)
-    if (entry === undefined || !entry.isIn(record)) return
-    this.entries.setReadBack(entry, record)
-    // The row has no room for the record. So the entry takes over the request ids of the writes
-    // that the first attempt superseded. The ids hide those writes after a reload or a resend.
-    const own = record.siblings.find(sibling => sibling.request === request)
-    if (own !== undefined)
-      entry.seen = { context: entry.seen.context, writes: own.superseded.slice(0, seenWritesMax) }
-    this.#storeAndShow(entry)
-    forgetOldest(this.entries, this.isDevice, this.#forget)
   }
 
   // 2. The write is shown: the overlay of the local view.
@@ -583,7 +406,7 @@ export class Outbox implements Overlay, SendingOutbox {
     return mayHaveBeenReaped(this.#parts, entry) && !isOnScreen
   }
 
-  // 3. The write is sent: what the sender asks and reports.
+  // 3. The write is sent: what the sender asks.
 
   callersOptions(entry: OutboxEntry): CheckedRequestOptions | undefined {
     return this.#callers.of(entry).at(-1)?.options
@@ -593,112 +416,6 @@ export class Outbox implements Overlay, SendingOutbox {
     entry.mayBeStoredElsewhere = true
     // The first row of a new entry will have the mark, so disk and network can work side by side.
     return this.#rows.hasOrAwaitsRow(entry) ? this.#rows.save(entry) : undefined
-  }
-
-  /**
-   * The owners have acknowledged the entry's write, which may also be a direct write. `wasSent` is
-   * true if an earlier attempt may have been stored.
-   */
-  acknowledged(entry: OutboxEntry, outcome: PutOutcome, wasSent: boolean): void {
-    this.#mustNotBeBroken()
-    const { dot, stamp, wallTime } = outcome
-    if (dot === undefined) return
-    this.invariants.assert(entry.receipt === undefined, 'a write is acknowledged once per attempt')
-    // Owners that knew the write already have written nothing, so their answer has no time.
-    const isRepetition = wallTime === 0
-    const writtenAt = isRepetition ? hybridTime(entry.madeAtMs, []) : wallTime
-    const receipt = new Receipt(dot, stamp, writtenAt)
-    receipt.isUnreadRepetition = isRepetition
-    receipt.mayBeOfOtherAttempt = isRepetition && entry.isUpdate
-    // Owners may also know a write whose id is fresh, if two coordinators got the same attempt.
-    // Only with a caller's id can the first attempt have been another call.
-    if (isRepetition && !wasSent && entry.hasCallersRequestId)
-      this.#takeSeenOfFirstAttempt(entry, receipt)
-    const isInReplica = this.#parts.protocol.holds(entry.key)
-    this.#becomeHeldOrDelivered(entry, receipt, outcome, isInReplica)
-    const w = Math.min(outcome.w, Math.max(outcome.n, 1))
-    const answer: PutOutcome = this.isDevice
-      ? { ...outcome, status: 'ok', w, wallTime: wasSent ? writtenAt : wallTime }
-      : outcome
-    if (this.isDevice) this.#callers.acknowledged(entry, answer)
-    // The owners answer with a provisional dot if they know only the write's request id, because
-    // another write has superseded it. Nothing is left to show or to send.
-    if (isProvisional(dot)) return this.#remove(entry)
-    this.#passOnDot(entry, answer)
-    if (!isRepetition && (receipt.isSpareCopy || !isInReplica))
-      this.view?.confirm(entry.key, entry.recordWith(receipt))
-    if (entry.stage === 'held') this.#sender.wake(entry.name, false)
-    else if (isRepetition && this.isDevice) this.#sender.verifySoon(entry)
-    this.#storeAndShow(entry)
-    forgetOldest(this.entries, this.isDevice, this.#forget)
-  }
-
-  /**
-   * A caller writes, reads the key again, and retries the write with the newer context. The owners
-   * keep the first attempt, which has not seen the newer values. Shown with the retry's context,
-   * the write would hide them. Only an entry of the first attempt knows what that had seen.
-   */
-  #takeSeenOfFirstAttempt(retry: OutboxEntry, receipt: Receipt): void {
-    const first = this.entries
-      .of(retry.name)
-      .find(other => other.request === retry.request && other.receipt !== undefined)
-    retry.seen = first?.seen ?? nothingSeen
-    retry.follows = first?.follows ?? []
-    if (first !== undefined) receipt.readBack = first.receipt?.readBack
-    // Without such an entry, the write would stand beside the value that it has replaced. So it
-    // stays out of the view until it is read back, unless a screen has shown it already.
-    else if (!this.entries.contains(retry)) receipt.readBack = emptyRecord
-  }
-
-  #becomeHeldOrDelivered(
-    entry: OutboxEntry,
-    receipt: Receipt,
-    { durable, acknowledged }: PutOutcome,
-    isInReplica: boolean
-  ): void {
-    const { protocol, options } = this.#parts
-    // The heartbeats of a room are worth nothing a moment later.
-    const isAtRisk = !options.durable && !isRoomKey(entry.key)
-    const isInOwnReplica = isInReplica && acknowledged.includes(protocol.peerId)
-    receipt.isSpareCopy = isAtRisk && this.isDevice && !isInOwnReplica
-    receipt.isUnreadResend = entry.state.stage === 'waiting' && entry.state.isResend
-    receipt.earlierEcho = entry.echo
-    noteArrival(this.#parts, receipt)
-    const isHeld = isAtRisk && !durable && hasServers(this.#parts)
-    this.entries.move(entry, isHeld ? new Held(receipt) : new Delivered(receipt))
-  }
-
-  /**
-   * Gives an acknowledged write's dot to the later entries that have seen it, and takes out the
-   * entries that it has seen.
-   */
-  #passOnDot(entry: OutboxEntry, outcome: PutOutcome): void {
-    const others = this.entries.of(entry.name)
-    if (others.length === 1) return
-    for (const other of others) {
-      if (other === entry) continue
-      if (other.isBuiltOn(entry)) {
-        other.inherit(entry)
-        other.follows = other.follows.filter(request => request !== entry.request)
-        this.#rows.update(other)
-      } else if (
-        other.stage !== 'refused' &&
-        (other.request === entry.request || entry.hasSeen(other))
-      ) {
-        this.#replace(other, entry)
-        this.#callers.acknowledged(entry, outcome)
-      }
-    }
-    // Owners keep no more siblings than this, so others have superseded the oldest.
-    const delivered = this.entries.of(entry.name).filter(({ stage }) => stage === 'delivered')
-    for (const oldest of delivered.slice(0, -siblingsMax)) this.#remove(oldest)
-  }
-
-  reachedServer(entry: OutboxEntry, receipt: Receipt): void {
-    this.entries.move(entry, new Delivered(receipt))
-    if (entry.standsInForKeptCopy) this.#sender.verifySoon(entry)
-    this.#storeAndShow(entry)
-    forgetOldest(this.entries, this.isDevice, this.#forget)
   }
 
   /** True if no write waits for a server. Refused ones wait for the application. */
@@ -741,7 +458,7 @@ export class Outbox implements Overlay, SendingOutbox {
 
   #needsRow(entry: OutboxEntry): boolean {
     const { state } = entry
-    if (state.stage === 'draft') return this.#drafts.has(entry)
+    if (state.stage === 'draft') return this.drafts.needsRow(entry)
     return (
       this.entries.contains(entry) && (state.stage !== 'delivered' || state.receipt.isSpareCopy)
     )
@@ -834,9 +551,5 @@ export class Outbox implements Overlay, SendingOutbox {
     options
   }: Pick<Caller, 'entry' | 'request' | 'options'>): PutOutcome {
     return storedHereOutcome(this.#parts, this.entries, entry, request, options.w)
-  }
-
-  #mustNotBeBroken(): void {
-    if (this.invariants.broken !== undefined) throw this.invariants.broken
   }
 }

@@ -76,10 +76,12 @@ export interface SendingOutbox {
    * a promise for the new row.
    */
   markSent(entry: OutboxEntry): Promise<void> | undefined
-  /** `wasSent` is true if an earlier attempt may have been stored. */
-  acknowledged(entry: OutboxEntry, outcome: PutOutcome, wasSent: boolean): void
-  /** A durable peer has the write of a held entry. */
-  reachedServer(entry: OutboxEntry, receipt: Receipt): void
+  readonly acknowledgements: {
+    /** `wasSent` is true if an earlier attempt may have been stored. */
+    take(entry: OutboxEntry, outcome: PutOutcome, wasSent: boolean): void
+    /** A durable peer has the write of a held entry. */
+    reachedServer(entry: OutboxEntry, receipt: Receipt): void
+  }
   /**
    * The owners have answered a read. The view must have that before an entry leaves it, or it would
    * show what the entry had replaced.
@@ -360,7 +362,7 @@ export class Sender {
     if (flight !== undefined) this.#pipeline.ended(flight, status === 'ok')
     // A device accepts its user's write even if fewer than W peers have it.
     if (status === 'ok' || (status === 'quorum' && acknowledged.length > 0 && dot !== undefined)) {
-      this.#outbox.acknowledged(entry, outcome, wasSent)
+      this.#outbox.acknowledgements.take(entry, outcome, wasSent)
       return true
     }
     entry.mayBeStoredElsewhere = wasSent || mayHaveHappened
@@ -397,7 +399,7 @@ export class Sender {
     if (this.#isStopped || entry.stage !== 'waiting' || !this.#outbox.entries.contains(entry))
       return true
     if (record !== undefined && entry.isIn(record))
-      this.#outbox.acknowledged(entry, foundOutcome(this.#parts, entry), true)
+      this.#outbox.acknowledgements.take(entry, foundOutcome(this.#parts, entry), true)
     else if (wasGranted || !this.#isGranted('write', entry))
       this.#outbox.failed.refused(entry, reason, outcome)
     return true
@@ -514,7 +516,7 @@ export class Sender {
         !hasServers(this.#parts) ||
         (await serverCopies(this.#parts, key)).some(copy => entry.isIn(copy))
       if (!isUnchanged()) return true
-      if (isSafe) this.#outbox.reachedServer(entry, receipt)
+      if (isSafe) this.#outbox.acknowledgements.reachedServer(entry, receipt)
       // The devices that have the write hand it to a server as soon as they reach one. So they get
       // one pause for that, before a read asks whether they still have it.
       if (isSafe || !this.#failures.has(name)) return isSafe

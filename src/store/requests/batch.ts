@@ -73,7 +73,8 @@ export class Batches {
     )
     if (checking !== undefined) await checking
     const repeated = request.call?.isRepeated === true ? request.call : undefined
-    if (repeated !== undefined && (await outbox.hasBatch(repeated))) return { durable: false }
+    if (repeated !== undefined && (await outbox.retried.hasBatch(repeated)))
+      return { durable: false }
     const overwritten = repeated === undefined ? [] : outbox.taken.overwriting(repeated)
     const { writes, unsent } = await this.#made(call, request, overwritten)
     if (writes.length > writesPerStep) await pause(run.clock, 0)

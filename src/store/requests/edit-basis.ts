@@ -165,13 +165,13 @@ export class EditBasis {
       isKnown || this.#run.tickets?.grants('write', write.key) === false
         ? undefined
         : this.#storeDraft(write, calls)
-    if (draft !== undefined) this.#outbox.enterDraft(draft)
+    if (draft !== undefined) this.#outbox.drafts.enter(draft)
   }
 
   #storeDraft(write: Write, calls: readonly TabCall[]): OutboxEntry | undefined {
     try {
       mustFit(write.value?.length ?? 0)
-      return this.#outbox.draft(write, calls)
+      return this.#outbox.drafts.store(write, calls)
     } catch {
       return undefined
     }
@@ -182,8 +182,8 @@ export class EditBasis {
    * would had that tab run the peer.
    */
   async endDraft(draft: OutboxEntry, { signal }: CheckedRequestOptions): Promise<void> {
-    if (signal?.reason instanceof CallerGone) this.#outbox.enterDraft(draft)
-    else await this.#outbox.dropDraft(draft)
+    if (signal?.reason instanceof CallerGone) this.#outbox.drafts.enter(draft)
+    else await this.#outbox.drafts.drop(draft)
   }
 
   async #readUnlessHurried(

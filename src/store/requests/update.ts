@@ -167,7 +167,7 @@ export class Updates {
         draft === undefined ? reading : { ...reading, record: draft.onTopOf(reading.record) }
       written = await this.#round(key, basis, { ...update, decide }, request, turn, draft)
     } catch (error) {
-      if (draft !== undefined && error instanceof CallerGone) this.#outbox.enterDraft(draft)
+      if (draft !== undefined && error instanceof CallerGone) this.#outbox.drafts.enter(draft)
       throw error
     } finally {
       if (draft !== undefined) await this.#basis.endDraft(draft, request)
@@ -223,7 +223,7 @@ export class Updates {
     if (local?.status !== 'ok') return
     const { siblings } = resultOf(this.#run, key, local)
     const plan = this.#plan(local, siblings, request)
-    const planned = this.#outbox.entryOf(
+    const planned = this.#outbox.maker.entryOf(
       plannedAsWrite(key, { ...plan, value: new Uint8Array(0) }, false)
     )
     const [standIn] = resultOf(this.#run, key, {
@@ -272,7 +272,7 @@ export class Updates {
     const { requestId } = request
     if (requestId === undefined || !this.#outbox.takes(key, request)) return undefined
     const name = withoutValue(folded(requestId))
-    const outcome = this.#outbox.retryOfUpdate(
+    const outcome = this.#outbox.retried.retryOfUpdate(
       key,
       stored => stored === requestId || withoutValue(stored) === name,
       request

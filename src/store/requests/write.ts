@@ -128,7 +128,11 @@ export class Writes {
     await this.#outbox.taken.load()
     const mark = options.call && this.#outbox.taken.answering(options.call, key)
     if (mark === undefined) return undefined
-    const answer = this.#outbox.answerAgain(key, mark.request ?? this.nextRequest(), options)
+    const answer = this.#outbox.retried.answerAgain(
+      key,
+      mark.request ?? this.nextRequest(),
+      options
+    )
     endTurn()
     const outcome = await answer
     if (outcome.status !== 'ok') return this.#failed(key, outcome, options)
@@ -235,7 +239,7 @@ export class Writes {
     const begin: BeginCall = (call, failed, leftMs) => {
       quorum = mustBeMet(options, 'w') ? options.w : protocol.writeQuorum(key, options.w)
       const w = mayAcceptBelowQuorum && connectivity.isOnItsOwn ? 1 : quorum
-      entry = this.#outbox.entryOf(finished(), {
+      entry = this.#outbox.maker.entryOf(finished(), {
         hasCallersRequestId: options.requestId !== undefined
       })
       const { seenToSend: seen, value, request, isUpdate, expiresAtMs } = entry
@@ -265,7 +269,7 @@ export class Writes {
       )
         return this.#failed(key, outcome, options)
       if (this.#run.platform.inspection?.hides(request) !== true)
-        this.#outbox.acknowledged(entry, outcome, false)
+        this.#outbox.acknowledgements.take(entry, outcome, false)
       const w = Math.min(quorum, Math.max(n, 1))
       return this.#succeeded(
         key,
@@ -318,7 +322,7 @@ export class Writes {
     const r = Math.max(options.r, n - acknowledged.length + 1)
     const found = await this.#reads.read(key, { ...options, r, timeoutMs }).catch(() => undefined)
     if (found?.status === 'ok' && found.from === 'owners')
-      this.#outbox.readBack(key, request, found.confirmed)
+      this.#outbox.retried.readBack(key, request, found.confirmed)
   }
 
   /**

@@ -9,7 +9,7 @@ import { readText } from '../../setup/project.ts'
 import { errorOf, keyTexts, nextEvent, startPeer } from '../../setup/peers.ts'
 import { eventually, until } from '../../setup/until.ts'
 import { freezers, leaving, origin, twoTabs } from './origin.ts'
-import { Outbox } from '../../../src/store/outbox/outbox.ts'
+import { Drafts } from '../../../src/store/outbox/drafts.ts'
 import { Reads } from '../../../src/store/requests/reads.ts'
 import { Calls } from '../../../src/store/engine/calls.ts'
 
@@ -241,7 +241,7 @@ test.each(['put', 'delete'] as const)(
     const [, follower] = [await open(options), await open(options)]
     const notes = (peer: Peer) => peer.collection('notes', { of: text() })
     await notes(follower).put('a', 'old')
-    const drafted = vi.spyOn(Outbox.prototype, 'draft')
+    const drafted = vi.spyOn(Drafts.prototype, 'store')
     const read = readsNeverAnswered()
     const writing = kind === 'put' ? notes(follower).put('a', 'new') : notes(follower).delete('a')
     await until(() => drafted.mock.calls.length > 0)

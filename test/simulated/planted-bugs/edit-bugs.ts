@@ -24,7 +24,7 @@ export const editBugs: readonly PlantedBug[] = [
   {
     name: 'repetition-takes-first-dot',
     breaks: 'an edit on top of a repeated update replaces a first attempt that it has not seen',
-    file: 'store/outbox/outbox.ts',
+    file: 'store/outbox/acknowledgements.ts',
     find: 'isRepetition && entry.isUpdate',
     replace: 'false',
     foundBy: requestIds

@@ -91,7 +91,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'dot-not-passed-on',
     breaks: 'an edit conflicts with the own edit before it',
-    file: 'store/outbox/outbox.ts',
+    file: 'store/outbox/acknowledgements.ts',
     find: 'other.inherit(entry)',
     replace: 'void other',
     foundBy
@@ -99,7 +99,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'provisional-dot-is-sent',
     breaks: 'owners get dots that nobody has minted',
-    file: 'store/outbox/outbox.ts',
+    file: 'store/outbox/entry-maker.ts',
     find: 'entry.seen = withoutProvisional(write.seen)',
     replace: 'entry.seen = { ...withoutProvisional(write.seen), context: write.seen.context }',
     foundBy
@@ -132,7 +132,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'held-write-is-on-the-server',
     breaks: 'a write that only tabs have counts as safe',
-    file: 'store/outbox/outbox.ts',
+    file: 'store/outbox/acknowledgements.ts',
     find: '!durable && hasServers(this.#parts)',
     replace: '!durable && !hasServers(this.#parts)',
     foundBy

@@ -11,7 +11,9 @@ import { nothingSeen } from '../../../src/core/versions/record.ts'
 import type { StorageRow } from '../../../src/ports/storage.ts'
 import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
+import { Acknowledgements } from '../../../src/store/outbox/acknowledgements.ts'
 import { OutboxEntry } from '../../../src/store/outbox/entry.ts'
+import { EntryMaker } from '../../../src/store/outbox/entry-maker.ts'
 import { decodeEntry, encodeEntry, entryKey } from '../../../src/store/outbox/entry-row.ts'
 import {
   asDraft,
@@ -23,7 +25,6 @@ import {
   Waiting,
   type EntryState
 } from '../../../src/store/outbox/entry-state.ts'
-import { Outbox } from '../../../src/store/outbox/outbox.ts'
 import { provisionalDot } from '../../../src/store/outbox/provisional.ts'
 import { ada, aRequest, cutOff } from '../../setup/cast.ts'
 import { sample } from '../../setup/sample.ts'
@@ -57,8 +58,11 @@ async function watch({ cluster, device }: Scene) {
 
 /** Plants a bug: the next entry keeps a provisional dot in its context. */
 function leaveProvisionalDot(): void {
-  const { entryOf } = Outbox.prototype
-  vi.spyOn(Outbox.prototype, 'entryOf').mockImplementationOnce(function (this: Outbox, ...args) {
+  const { entryOf } = EntryMaker.prototype
+  vi.spyOn(EntryMaker.prototype, 'entryOf').mockImplementationOnce(function (
+    this: EntryMaker,
+    ...args
+  ) {
     const entry = entryOf.apply(this, args)
     entry.seen = { ...entry.seen, context: withDots(emptyContext, [provisionalDot(aRequest(1))]) }
     return entry
@@ -107,14 +111,14 @@ describe.each(Object.entries(kinds))('%s that breaks an invariant of its outbox'
     const scene = await begin()
     const { cluster, device } = scene
     const { expectHalt } = await watch(scene)
-    const { acknowledged } = Outbox.prototype
-    vi.spyOn(Outbox.prototype, 'acknowledged').mockImplementationOnce(function (
-      this: Outbox,
+    const { take } = Acknowledgements.prototype
+    vi.spyOn(Acknowledgements.prototype, 'take').mockImplementationOnce(function (
+      this: Acknowledgements,
       entry,
       ...rest
     ) {
       entry.state = asDraft
-      acknowledged.call(this, entry, ...rest)
+      take.call(this, entry, ...rest)
     })
     await expect(cluster.ask(device, peer => peer.put('u:k', null, 'x'))).rejects.toMatchObject(
       internalError

@@ -1,0 +1,137 @@
+/**
+ * What follows an acknowledgement: the entry gets its receipt, its callers get their answer, and the
+ * later entries of its key get its dot.
+ */
+import { siblingsMax } from '../../core/limits.ts'
+import { hybridTime } from '../../core/versions/hybrid-clock.ts'
+import { emptyRecord, nothingSeen } from '../../core/versions/record.ts'
+import { isRoomKey } from '../../core/room-key.ts'
+import type { PutOutcome } from '../../protocol/machine/effect.ts'
+import { hasServers } from '../engine/servers.ts'
+import type { OutboxEntry } from './entry.ts'
+import { Delivered, Held, Receipt } from './entry-state.ts'
+import type { OutboxSteps } from './outbox-steps.ts'
+import { isProvisional } from './provisional.ts'
+import { noteArrival } from './retention.ts'
+import type { SenderParts } from './sender.ts'
+
+export class Acknowledgements {
+  readonly #parts: SenderParts
+  readonly #steps: OutboxSteps
+
+  constructor(parts: SenderParts, steps: OutboxSteps) {
+    this.#parts = parts
+    this.#steps = steps
+  }
+
+  /**
+   * The owners have acknowledged the entry's write, which may also be a direct write. `wasSent` is
+   * true if an earlier attempt may have been stored.
+   */
+  take(entry: OutboxEntry, outcome: PutOutcome, wasSent: boolean): void {
+    this.#steps.invariants.mustHold()
+    const { dot, stamp, wallTime } = outcome
+    if (dot === undefined) return
+    this.#steps.invariants.assert(
+      entry.receipt === undefined,
+      'a write is acknowledged once per attempt'
+    )
+    // Owners that knew the write already have written nothing, so their answer has no time.
+    const isRepetition = wallTime === 0
+    const writtenAt = isRepetition ? hybridTime(entry.madeAtMs, []) : wallTime
+    const receipt = new Receipt(dot, stamp, writtenAt)
+    receipt.isUnreadRepetition = isRepetition
+    receipt.mayBeOfOtherAttempt = isRepetition && entry.isUpdate
+    // Owners may also know a write whose id is fresh, if two coordinators got the same attempt.
+    // Only with a caller's id can the first attempt have been another call.
+    if (isRepetition && !wasSent && entry.hasCallersRequestId)
+      this.#takeSeenOfFirstAttempt(entry, receipt)
+    const isInReplica = this.#parts.protocol.holds(entry.key)
+    this.#becomeHeldOrDelivered(entry, receipt, outcome, isInReplica)
+    const w = Math.min(outcome.w, Math.max(outcome.n, 1))
+    const answer: PutOutcome = this.#steps.isDevice
+      ? { ...outcome, status: 'ok', w, wallTime: wasSent ? writtenAt : wallTime }
+      : outcome
+    if (this.#steps.isDevice) this.#steps.callers.acknowledged(entry, answer)
+    // The owners answer with a provisional dot if they know only the write's request id, because
+    // another write has superseded it. Nothing is left to show or to send.
+    if (isProvisional(dot)) return this.#steps.remove(entry)
+    this.#passOnDot(entry, answer)
+    if (!isRepetition && (receipt.isSpareCopy || !isInReplica))
+      this.#steps.confirm(entry.key, entry.recordWith(receipt))
+    if (entry.stage === 'held') this.#steps.sender.wake(entry.name, false)
+    else if (isRepetition && this.#steps.isDevice) this.#steps.sender.verifySoon(entry)
+    this.#steps.storeAndShow(entry)
+    this.#steps.forgetOldest()
+  }
+
+  /**
+   * A caller writes, reads the key again, and retries the write with the newer context. The owners
+   * keep the first attempt, which has not seen the newer values. Shown with the retry's context,
+   * the write would hide them. Only an entry of the first attempt knows what that had seen.
+   */
+  #takeSeenOfFirstAttempt(retry: OutboxEntry, receipt: Receipt): void {
+    const first = this.#steps.entries
+      .of(retry.name)
+      .find(other => other.request === retry.request && other.receipt !== undefined)
+    retry.seen = first?.seen ?? nothingSeen
+    retry.follows = first?.follows ?? []
+    if (first !== undefined) receipt.readBack = first.receipt?.readBack
+    // Without such an entry, the write would stand beside the value that it has replaced. So it
+    // stays out of the view until it is read back, unless a screen has shown it already.
+    else if (!this.#steps.entries.contains(retry)) receipt.readBack = emptyRecord
+  }
+
+  #becomeHeldOrDelivered(
+    entry: OutboxEntry,
+    receipt: Receipt,
+    { durable, acknowledged }: PutOutcome,
+    isInReplica: boolean
+  ): void {
+    const { protocol, options } = this.#parts
+    // The heartbeats of a room are worth nothing a moment later.
+    const isAtRisk = !options.durable && !isRoomKey(entry.key)
+    const isInOwnReplica = isInReplica && acknowledged.includes(protocol.peerId)
+    receipt.isSpareCopy = isAtRisk && this.#steps.isDevice && !isInOwnReplica
+    receipt.isUnreadResend = entry.state.stage === 'waiting' && entry.state.isResend
+    receipt.earlierEcho = entry.echo
+    noteArrival(this.#parts, receipt)
+    const isHeld = isAtRisk && !durable && hasServers(this.#parts)
+    this.#steps.entries.move(entry, isHeld ? new Held(receipt) : new Delivered(receipt))
+  }
+
+  /**
+   * Gives an acknowledged write's dot to the later entries that have seen it, and takes out the
+   * entries that it has seen.
+   */
+  #passOnDot(entry: OutboxEntry, outcome: PutOutcome): void {
+    const others = this.#steps.entries.of(entry.name)
+    if (others.length === 1) return
+    for (const other of others) {
+      if (other === entry) continue
+      if (other.isBuiltOn(entry)) {
+        other.inherit(entry)
+        other.follows = other.follows.filter(request => request !== entry.request)
+        this.#steps.rows.update(other)
+      } else if (
+        other.stage !== 'refused' &&
+        (other.request === entry.request || entry.hasSeen(other))
+      ) {
+        this.#steps.replace(other, entry)
+        this.#steps.callers.acknowledged(entry, outcome)
+      }
+    }
+    // Owners keep no more siblings than this, so others have superseded the oldest.
+    const delivered = this.#steps.entries
+      .of(entry.name)
+      .filter(({ stage }) => stage === 'delivered')
+    for (const oldest of delivered.slice(0, -siblingsMax)) this.#steps.remove(oldest)
+  }
+
+  reachedServer(entry: OutboxEntry, receipt: Receipt): void {
+    this.#steps.entries.move(entry, new Delivered(receipt))
+    if (entry.standsInForKeptCopy) this.#steps.sender.verifySoon(entry)
+    this.#steps.storeAndShow(entry)
+    this.#steps.forgetOldest()
+  }
+}
