@@ -25,6 +25,8 @@ import type { ActionAnswer, Actions, ActionsState, SendOptions } from './types.t
 
 /** The pause after an attempt to lift marks has failed. */
 const liftAgainMs = 1000
+/** Accepted actions of this size together may stay in the inbox until the last answer. */
+const lingeringBytesMax = 1024
 
 export class PageActions implements Actions {
   readonly #surroundings: Surroundings
@@ -260,15 +262,23 @@ export class PageActions implements Actions {
 
   /**
    * Each write has the whole entry. Removing each of 500 actions at its answer would upload a
-   * hundred times as much as waiting until the accepted ones outnumber those that wait.
+   * hundred times as much as waiting until the accepted ones outnumber those that wait. And a few
+   * small actions are worth no write of their own while the next answer is on its way.
    */
+  #isWorthRemoving(accepted: readonly StoredAction[]): boolean {
+    const { waiting, error } = this.#state
+    if (accepted.length < waiting.length) return false
+    const isNextOnItsWay = waiting.length > 0 && error === undefined && !this.#isLifting
+    return !isNextOnItsWay || anyJson.encode(accepted).length > lingeringBytesMax
+  }
+
   #removeAccepted(stored: readonly StoredAction[]): void {
     const accepted = stored.filter(({ id }) => {
       const answer = this.#answers.shown(id)
       return answer !== undefined && answer.refusal === undefined
     })
-    const isDue = accepted.length >= this.#state.waiting.length || stored.length >= actionsMax
-    if (this.#isRemoving || accepted.length === 0 || !isDue) return
+    if (this.#isRemoving || accepted.length === 0) return
+    if (stored.length < actionsMax && !this.#isWorthRemoving(accepted)) return
     this.#isRemoving = true
     this.#inbox.remove(new Set(accepted.map(({ id }) => id))).then(
       () => {

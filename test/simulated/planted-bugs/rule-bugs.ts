@@ -165,16 +165,16 @@ export const ruleBugs: readonly PlantedBug[] = [
     name: 'inbox-trimmed-at-each-answer',
     breaks: 'a backlog uploads its inbox once for each answer',
     file: 'bindings/actions/page.ts',
-    find: 'accepted.length >= this.#state.waiting.length',
-    replace: 'accepted.length > 0',
+    find: '!this.#isWorthRemoving(accepted)',
+    replace: 'accepted.length === 0',
     foundBy: foundByTrap
   },
   {
     name: 'inbox-never-trimmed',
     breaks: 'answered actions fill the inbox',
     file: 'bindings/actions/page.ts',
-    find: 'accepted.length >= this.#state.waiting.length',
-    replace: 'false',
+    find: '!this.#isWorthRemoving(accepted)',
+    replace: 'accepted.length > 0',
     foundBy: foundByTrap
   },
   {

@@ -43,6 +43,22 @@ test('an action makes at most ten requests one after another, and waits for no t
   expect(stage.failures).toEqual([])
 })
 
+test('a few actions that are sent together enter the inbox by one write, and leave it by one', async () => {
+  const { cluster, serve, actions, state } = await openShop()
+  serve(({ peer }) => ({ add: doing(({ update }) => update(countsOf(peer), 'sum', addOne)) }))
+  await cluster.run(5000)
+  let writes = 0
+  cluster.observer = {
+    sent: (_from, _to, message) => {
+      if (message.type === 'forward-put' && keyText(message.key).startsWith('@actions:inbox'))
+        writes += 1
+    }
+  }
+  for (let count = 0; count < 5; count++) void actions().send('add', null)
+  await cluster.run(10_000)
+  expect([state().waiting, writes]).toEqual([[], 2])
+})
+
 test('a start reads no more for long inputs of devices that have left than for short ones', async () => {
   const bytesOfStart = async (letters: number): Promise<number> => {
     const { stage, cluster, serve, backEnds, passDays } = await openShop()
