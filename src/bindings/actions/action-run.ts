@@ -6,7 +6,7 @@
  * its own name there only when the runner has left the room, has overrun its time, or has given
  * the action back.
  */
-import { StoreError } from '../../core/errors.ts'
+import { assert, StoreError } from '../../core/errors.ts'
 import { actionRecordMsMax, actionStepMsMax } from '../../core/limits.ts'
 import type { Context } from '../../store/api/keys.ts'
 import { answersList, decisionKey } from '../../support/action-keys.ts'
@@ -185,8 +185,10 @@ export class ActionRun implements Attempt {
   }
 
   async #apply(decision: Accepted): Promise<StoredAnswer['changed']> {
-    const { definitions, surroundings, stuck } = this.parts
+    const { definitions, surroundings, stuck, room } = this.parts
     const { history, attempts } = this
+    assert(decision.runner?.id === room.id, 'only the agreed runner applies an action')
+    assert(history.applied === undefined, 'an apply that has ended does not run again')
     // An `apply` that ends its process reports nothing.
     if (attempts > stuckAfterAttempts && !stuck.has(this.name))
       await stuck.report(this, 'apply', unended())

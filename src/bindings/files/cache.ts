@@ -1,4 +1,5 @@
 /** What a device may drop: files that the storage has, and the parts of unfinished downloads. */
+import { assert } from '../../core/errors.ts'
 import { diskError, isDelete, recentMs, type Row } from './device.ts'
 import type { KnownRows } from './known-rows.ts'
 import { countedBytes } from './reference.ts'
@@ -71,8 +72,9 @@ export class Cache {
     const rows = this.#rows.all().filter(row => isAmong(row) && !this.inUse.has(row.path))
     let total = rows.reduce((sum, { bytes }) => sum + countedBytes(bytes), 0)
     if (total <= bytesMax) return
-    for (const { path, bytes } of rows.sort((a, b) => a.usedAt - b.usedAt)) {
+    for (const { path, bytes, isSent, kind } of rows.sort((a, b) => a.usedAt - b.usedAt)) {
       if (total <= bytesMax) return
+      assert(isSent || kind === 'part', 'the cache drops no unsent work')
       total -= countedBytes(bytes)
       await this.#rows.change(path, row => (isAmong(row) ? undefined : row))
     }

@@ -4,6 +4,7 @@
  * that it comes `after`. It begins when those are acknowledged here, and is not tried otherwise.
  */
 import { RecentMap } from '../../core/containers/recent-map.ts'
+import { assert } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { rememberedRequestsMax, waitingPutBytesMax } from '../../core/limits.ts'
 import { Machine, Timer, type Io } from '../machine/io.ts'
@@ -46,6 +47,7 @@ export class PutTurns extends Machine<{ readonly io: Io }> {
     }
     const [bytes, sinceMs] = [putBytes + put.key.length + (put.value?.length ?? 0), this.nowMs]
     const go = (): void => {
+      assert(own.state === 'open', 'a put that was answered does not begin')
       const name = before.find(each => this.#turns.get(each)?.state !== 'acknowledged')
       const timeoutMs = Math.floor(put.timeoutMs - (this.nowMs - sinceMs))
       if (timeoutMs < 1) return answered(notTried)
@@ -58,6 +60,7 @@ export class PutTurns extends Machine<{ readonly io: Io }> {
       const timer = new Timer(this.io, () => {
         turn.waiting.delete(timer)
         this.#waitingBytes -= bytes
+        assert(this.#waitingBytes >= 0, 'a waiting put gives its room back once')
         go()
       })
       turn.waiting.add(timer)

@@ -1,5 +1,5 @@
 /** The parts of all tabs, as the running peer asks them during one sign-out. */
-import { isStoreError } from '../../core/errors.ts'
+import { assert, isStoreError } from '../../core/errors.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { CallerGone } from '../runtime/caller-gone.ts'
 import { atMost } from '../runtime/wait.ts'
@@ -50,6 +50,8 @@ export class AllParts {
   }
 
   async erase(isForced: boolean): Promise<void> {
+    const hasWork = this.counts.some(count => piecesOf(count) > 0)
+    assert(isForced || !hasWork, 'a sign-out deletes unsent work only by force')
     for (const ask of this.#tabs) {
       if (this.#silent.has(ask)) continue
       await ask(isForced ? 'erase by force' : 'erase').catch((error: unknown) => {
