@@ -232,7 +232,8 @@ export class SafetyChecks {
   ): void {
     for (const write of this.#history.of(key)) {
       if (past.has(write.request)) continue
-      // Other peers may acknowledge a retry later, so times are per peer.
+      // Other peers may acknowledge a retry later, so times are per peer. An acknowledgement in the
+      // very instant in which the read began may have come after it.
       const hadIt = (peer: PeerId): boolean =>
         (write.acknowledgedBy.get(peer) ?? begunAtMs) < begunAtMs
       const witness = replied.find(peer => hadIt(peer) && !this.#mayHaveForgotten(peer, key))

@@ -13,8 +13,7 @@ const tasksPerTurn = 64
 export const promisesSettled: () => Promise<void> = nextTask()
 
 function nextTask(): () => Promise<void> {
-  // The one place of a simulation that knows of a real event loop.
-  /* oxlint-disable no-restricted-globals */
+  /* oxlint-disable no-restricted-globals -- only here a simulation knows of the real event loop */
   if (typeof setImmediate === 'function')
     return queued(tasksPerTurn, task => void setImmediate(task))
   /* oxlint-enable no-restricted-globals */

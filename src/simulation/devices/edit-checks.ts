@@ -173,15 +173,8 @@ export class EditChecks {
     scene.cluster.time.after(atOnceMs, () => {
       // An edit whose call has failed leaves the view, even if it may yet count.
       const hasFailed = edit.fate === 'void' || edit.fate === 'in doubt'
-      // A write that its tab repeats waits for the owners' answer, and the edits behind it too.
-      const mayBeRepeated = (other: Edit): boolean =>
-        other.device === device.name &&
-        other.fate === 'under way' &&
-        device.haveTabsChangedSince(other.calledAtMs)
       const isDelayed =
-        scene.isHampered(device.name) ||
-        device.haveTabsChangedSince(edit.calledAtMs) ||
-        scene.edits.at(edit).some(mayBeRepeated)
+        scene.isHampered(device.name) || device.haveTabsChangedSince(edit.calledAtMs)
       if (page.isAlive && !edit.wasWithdrawn && !hasFailed && !isDelayed) check()
     })
   }
