@@ -1,5 +1,5 @@
 /**
- * `npm run tables`: writes the generated parts of `docs/reference/`, `docs/llms.txt`, and the
+ * `npm run tables`: writes the generated parts of the manual, `docs/llms.txt`, and the
  * messages of `wire.proto`.
  */
 import { writeFileSync } from 'node:fs'

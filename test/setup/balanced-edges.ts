@@ -1,17 +1,14 @@
 /**
  * Edge peers as processes behind a real nginx or Caddy with TLS, all on loopback. The proxies read
- * the files of `src/cli/deploy/`, in which only names, ports and paths are replaced. The edge peers
- * are the program in `dist/`.
+ * the files of `src/cli/deploy/`, with a folder of pages in place of the app server and its login.
+ * The edge peers are the program in `dist/`.
  */
-import assert from 'node:assert/strict'
-import { execFileSync, spawn } from 'node:child_process'
-import { once, type EventEmitter } from 'node:events'
-import { mkdirSync, writeFileSync } from 'node:fs'
-import { connect } from 'node:net'
+import { writeFileSync } from 'node:fs'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
 import { freePorts } from '../../src/cli/start/listen.ts'
 import { authorityOf, issueTicket } from '../../src/entry/nodejs.ts'
+import { replaced, runCaddy, runNginx, type Proxy, type ProxyPlace } from './local-proxies.ts'
 import { PeerProcess } from './peer-process.ts'
 import { deployFile, poll, samplesOf } from './scrape.ts'
 import { runCommand } from './test-terminal.ts'
@@ -78,156 +75,31 @@ export async function allReady(edges: readonly Edge[]): Promise<void> {
     })
 }
 
-export interface Site {
-  /** Holds the proxy's own files, and the pages in `site/`. */
-  readonly folder: string
-  /** Stands for `shop.example`. */
-  readonly host: string
-  readonly port: number
+/** Its pages are in `site/` of its folder. */
+export interface Site extends ProxyPlace {
   readonly edges: readonly Edge[]
 }
 
-export interface Proxy {
-  /** The certificate that a client must trust. */
-  readonly certificateFile: string
-  stop(): Promise<void>
-}
+const addressesOf = ({ edges }: Site): readonly string[] =>
+  edges.map(({ webSocketPort }) => `${loopback}:${webSocketPort}`)
 
 /** `edit` plants a mistake in the configuration. */
-export function startNginx(
-  { folder, host, port, edges }: Site,
-  edit = (text: string): string => text
-): Promise<Proxy> {
-  const [certificateFile, keyFile] = [join(folder, 'fullchain.pem'), join(folder, 'privkey.pem')]
-  const subject = [
-    '-subj',
-    `/CN=${host}`,
-    '-addext',
-    `subjectAltName=DNS:${host}`,
-    '-out',
-    certificateFile,
-    '-keyout',
-    keyFile
-  ]
-  execFileSync(
-    'openssl',
-    ['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', ...subject],
-    { stdio: 'pipe' }
-  )
-  const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
-    name => `${name}_temp_path ${folder}/${name};`
-  )
+export function startNginx(site: Site, edit = (text: string): string => text): Promise<Proxy> {
+  const servers = addressesOf(site).map(address => `server ${address}$1\n`)
   const text = replaced(edit(deployFile('nginx.conf')), [
     ['user www-data', `user ${userInfo().username}`],
-    ['http {', `http { ${temporary.join(' ')}`],
-    [/(\/run|\/var\/log\/nginx|\/etc\/ssl\/shop\.example)\//g, `${folder}/`],
-    [
-      /(?:server edge\d:4302(.*)\s+)+/g,
-      edges.map(({ webSocketPort }) => `server ${loopback}:${webSocketPort}$1\n`).join('')
-    ],
-    ['listen 443', `listen ${loopback}:${port}`],
-    ['wss://shop.example', `wss://${host}:${port}`],
-    ['server_name shop.example', `server_name ${host}`],
-    ['/srv/shop', join(folder, 'site')]
+    [/(?:server [\d.]+:4302(.*)\s+)+/g, servers.join('')],
+    [/auth_basic.*/g, ''],
+    ['proxy_pass http://127.0.0.1:3000', `root ${site.folder}/site`]
   ])
-  const file = join(folder, 'nginx.conf')
-  writeFileSync(file, text)
-  return running(
-    'nginx',
-    ['-c', file, '-e', join(folder, 'error.log'), '-g', 'daemon off;'],
-    { folder, port },
-    certificateFile
-  )
+  return runNginx(text, site)
 }
 
-export async function startCaddy({ folder, host, port, edges }: Site): Promise<Proxy> {
-  // Caddy issues the certificate itself, asks no authority for it, and leaves the machine's trust
-  // alone.
-  const local = [
-    'admin off',
-    'local_certs',
-    'skip_install_trust',
-    'auto_https disable_redirects',
-    `default_bind ${loopback}`
-  ]
-  const [httpPort] = await freePorts(loopback, 1)
-  const options = [
-    ...local,
-    `https_port ${port}`,
-    `http_port ${httpPort}`,
-    `log {\noutput file ${folder}/caddy.log\n}`
-  ]
+export function startCaddy(site: Site): Promise<Proxy> {
   const text = replaced(deployFile('Caddyfile'), [
-    ['shop.example {', `${host} {`],
-    [
-      'edge1:4302 edge2:4302 edge3:4302',
-      edges.map(({ webSocketPort }) => `${loopback}:${webSocketPort}`).join(' ')
-    ],
-    ['wss://shop.example', `wss://${host}:${port}`],
-    ['/srv/shop', join(folder, 'site')]
+    [/([\d.]+:4302 )+/, `${addressesOf(site).join(' ')} `],
+    [/basicauth \{[^}]*\}/, ''],
+    [/reverse_proxy 127\.0\.0\.1:3000 \{\n.*\s*\}/, `root * ${site.folder}/site\nfile_server`]
   ])
-  const file = join(folder, 'Caddyfile')
-  writeFileSync(file, `{\n${options.join('\n')}\n}\n${text}`)
-  return running(
-    'caddy',
-    ['run', '--config', file],
-    { folder, port },
-    join(folder, 'caddy/pki/authorities/local/root.crt')
-  )
-}
-
-function replaced(
-  text: string,
-  changes: readonly (readonly [from: string | RegExp, to: string])[]
-): string {
-  return changes.reduce((before, [from, to]) => {
-    assert.notEqual(
-      before.replace(from, ''),
-      before,
-      `the configuration no longer has ${String(from)}`
-    )
-    return before.replace(from, to)
-  }, text)
-}
-
-async function running(
-  program: string,
-  words: readonly string[],
-  { folder, port }: Pick<Site, 'folder' | 'port'>,
-  certificateFile: string
-): Promise<Proxy> {
-  mkdirSync(join(folder, 'site'), { recursive: true })
-  const env = { ...process.env, XDG_DATA_HOME: folder, XDG_CONFIG_HOME: folder }
-  const child = spawn(program, words, { env, stdio: ['ignore', 'ignore', 'pipe'] })
-  let said = ''
-  child.stderr.on('data', chunk => (said += String(chunk)))
-  const ended = once(child, 'exit')
-  // Not SIGKILL, which would leave the workers of nginx behind.
-  const end = (): void => void child.kill('SIGTERM')
-  const [events, endings]: [EventEmitter, readonly string[]] = [
-    process,
-    ['exit', 'SIGINT', 'SIGTERM', 'SIGHUP']
-  ]
-  for (const ending of endings) events.prependOnceListener(ending, end)
-  await poll(`${program} listens`, () =>
-    child.exitCode === null ? isListening(port) : assert.fail(`${program} ended: ${said}`)
-  )
-  return {
-    certificateFile,
-    stop: async () => {
-      for (const ending of endings) events.off(ending, end)
-      end()
-      await ended
-    }
-  }
-}
-
-async function isListening(port: number): Promise<boolean> {
-  const socket = connect(port, loopback)
-  return once(socket, 'connect')
-    .then(
-      () => true,
-      () => false
-    )
-    .finally(() => socket.destroy())
+  return runCaddy(text, site)
 }

@@ -15,7 +15,7 @@ export const pages: readonly string[] = [
  * Matches each part of a page that `npm run tables` writes. Its group has the words that say which
  * part it is.
  */
-export const generatedParts: RegExp = /<!-- generated: ([\w -]+?) -->\n[\s\S]*?<!-- end -->/g
+export const generatedParts: RegExp = /<!-- generated: ([\w .-]+?) -->\n[\s\S]*?<!-- end -->/g
 
 export interface Block {
   readonly page: string

@@ -1,4 +1,4 @@
-# Three servers and Caddy on one machine, behind https://shop.example/mesh.
+# Three servers and Caddy on one machine, behind https://tasks.example/mesh.
 # docs/operating/servers.md in the package shows how to start it.
 name: shop
 
@@ -23,21 +23,26 @@ services:
   edge1:
     <<: *edge
     volumes: ['edge1:/data', './tickets/edge1:/ticket:ro']
+    networks: { default: { ipv4_address: 172.30.43.11 } }
   edge2:
     <<: *edge
     volumes: ['edge2:/data', './tickets/edge2:/ticket:ro']
+    networks: { default: { ipv4_address: 172.30.43.12 } }
   edge3:
     <<: *edge
     volumes: ['edge3:/data', './tickets/edge3:/ticket:ro']
+    networks: { default: { ipv4_address: 172.30.43.13 } }
   proxy:
     image: docker.io/library/caddy:2
-    ports: ['80:80', '443:443']
-    volumes: ['./Caddyfile:/etc/caddy/Caddyfile:ro', './site:/srv/shop:ro', 'certificates:/data']
+    # The app server listens only on the machine's own loopback.
+    network_mode: host
+    volumes:
+      ['./Caddyfile:/etc/caddy/Caddyfile:ro', './users:/etc/caddy/users:ro', 'certificates:/data']
     restart: unless-stopped
     ulimits:
       nofile: 65536
 
-# The servers publish no port, so only the proxy and the other servers come from this network.
+# The servers publish no port, so only this machine and the other servers come from this network.
 networks:
   default:
     ipam:

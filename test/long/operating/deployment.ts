@@ -284,7 +284,12 @@ interface ComposeModel {
   readonly services: Readonly<
     Record<
       string,
-      { command?: string[]; ports?: unknown; volumes: { source: string; target: string }[] }
+      {
+        command?: string[]
+        ports?: unknown
+        networks?: { default: { ipv4_address: string } }
+        volumes: { source: string; target: string }[]
+      }
     >
   >
   readonly networks: {
@@ -308,8 +313,13 @@ async function compose(): Promise<void> {
   const { services, networks } = JSON.parse(
     output('docker-compose', '--file', file, 'config', '--format', 'json')
   ) as ComposeModel
-  const names = [...deployFile('Caddyfile').matchAll(/(\w+):4302/g)].map(([, name = '']) => name)
-  assert.deepEqual(Object.keys(services), [...names, 'proxy'])
+  const names = Object.keys(services).filter(name => name !== 'proxy')
+  const [, edit = ''] =
+    /^sed -i '(.*)' Caddyfile/m.exec(readText('docs/operating/servers.md')) ?? []
+  assert.deepEqual(
+    output('sed', edit, saved('Caddyfile', deployFile('Caddyfile'))).match(/[\d.]+(?=:4302)/g),
+    names.map(name => services[name]?.networks?.default.ipv4_address)
+  )
   const ports = await freePorts('127.0.0.1', names.length)
   const starts: (() => RunningPeer)[] = []
   for (const [index, name] of names.entries()) {

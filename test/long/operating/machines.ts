@@ -7,27 +7,36 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { freePorts } from '../../../src/cli/start/listen.ts'
 import { Shell } from '../../setup/followed-page.ts'
+import { runCaddy, runNginx, type Proxy } from '../../setup/local-proxies.ts'
 
 /** Moves the paths and the users of a text to the machine in `$ROOT`. */
 const moved = String.raw`sed -E "s#(^|[ \"=])/(opt|etc|var)/#\1$ROOT/\2/#g; s/(-u |-o |User=)(dynamesh|my-app)/\1nobody/g"`
 
 const programs: Readonly<Record<string, string>> = {
   ssh: `export ROOT="$MACHINES/\${1#root@}"; shift; cd "$ROOT"
+if [ -e down ]; then echo 'ssh: No route to host' >&2; exit 255; fi
 if [ "$*" = 'sh -e' ]; then ${moved} | sh -e; else sh -c "$(echo "$*" | ${moved})"; fi`,
   scp: String.raw`cp $(echo "$*" | sed -E "s#root@([0-9.]+):#$MACHINES/\1#")`,
   systemctl: 'echo "$*" >> "$ROOT/systemctl.log"',
   useradd: 'true'
 }
 
+const proxies = {
+  caddy: { file: 'Caddyfile', run: runCaddy },
+  nginx: { file: 'nginx.conf', run: runNginx }
+}
+
+export type ProxyName = keyof typeof proxies
+
 export class Machines {
   /** For the shell that runs the page's commands. */
   readonly variables: Readonly<Record<string, string>>
-  /** By machine and name, such as `127.0.0.1 caddy`. */
+  /** By machine and name, such as `127.0.0.1 my-app`. */
   readonly units = new Map<string, Shell>()
   readonly #folder: string
   readonly #addresses: readonly string[]
+  #proxy: Proxy | undefined
 
   constructor(folder: string, addresses: readonly string[]) {
     this.#folder = join(folder, 'machines')
@@ -40,13 +49,25 @@ export class Machines {
     this.variables = { MACHINES: this.#folder, PATH: `${bin}:${process.env['PATH']}` }
   }
 
+  pathOn(address: string, path: string): string {
+    return join(this.#folder, address, path)
+  }
+
+  /** Its units die, and `ssh` no longer reaches it. */
+  async switchOff(address: string): Promise<void> {
+    writeFileSync(this.pathOn(address, 'down'), '')
+    for (const [name, unit] of this.units)
+      if (name.startsWith(`${address} `)) await unit.stop('SIGKILL')
+  }
+
   /** Kills what runs, and leaves empty machines. */
   async wipe(): Promise<void> {
     await Promise.all([...this.units.values()].map(unit => unit.stop('SIGKILL')))
     this.units.clear()
+    await this.#proxy?.stop()
     rmSync(this.#folder, { recursive: true, force: true })
     for (const address of this.#addresses)
-      for (const path of ['opt', 'etc/systemd/system', 'etc/caddy', 'var/lib'])
+      for (const path of ['opt', 'etc/systemd/system', 'etc/caddy', 'etc/nginx', 'var/lib'])
         mkdirSync(join(this.#folder, address, path), { recursive: true })
   }
 
@@ -58,11 +79,20 @@ export class Machines {
       const told = existsSync(log) ? readFileSync(log, 'utf8') : ''
       rmSync(log, { force: true })
       for (const [, name = ''] of told.matchAll(/^(?:enable --now|restart) (.+)$/gm)) {
-        await this.units.get(`${address} ${name}`)?.stop('SIGTERM')
-        const unit = name === 'caddy' ? await caddy(root, httpsPort) : this.#service(root, name)
-        this.units.set(`${address} ${name}`, unit)
+        if (name === 'caddy' || name === 'nginx') await this.#startProxy(root, name, httpsPort)
+        else {
+          await this.units.get(`${address} ${name}`)?.stop('SIGTERM')
+          this.units.set(`${address} ${name}`, this.#service(root, name))
+        }
       }
     }
+  }
+
+  async #startProxy(root: string, name: ProxyName, port: number): Promise<void> {
+    await this.#proxy?.stop()
+    const [{ file, run }, folder] = [proxies[name], join(root, 'etc', name)]
+    const configuration = readFileSync(join(folder, file), 'utf8')
+    this.#proxy = await run(configuration, { folder, host: 'tasks.example', port })
   }
 
   #service(root: string, name: string): Shell {
@@ -81,21 +111,4 @@ export class Machines {
     ]
     return new Shell(all('WorkingDirectory')[0] ?? '/', script.join('\n'), this.variables)
   }
-}
-
-/** Caddy issues its certificate itself, and leaves the trust of this machine alone. */
-async function caddy(root: string, httpsPort: number): Promise<Shell> {
-  const options = [
-    'admin off',
-    'local_certs',
-    'skip_install_trust',
-    'auto_https disable_redirects',
-    'default_bind 127.0.0.1',
-    `https_port ${httpsPort}`,
-    `http_port ${(await freePorts('127.0.0.1', 1)).join()}`
-  ]
-  const file = join(root, 'etc/caddy/Caddyfile')
-  writeFileSync(file, `{\n${options.join('\n')}\n}\n${readFileSync(file, 'utf8')}`)
-  const variables = { XDG_DATA_HOME: root, XDG_CONFIG_HOME: root }
-  return new Shell(root, `exec caddy run --config ${file}`, variables)
 }

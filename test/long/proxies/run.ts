@@ -22,11 +22,11 @@ import {
   startEdges,
   startNginx,
   type Edge,
-  type Proxy,
   type Site
 } from '../../setup/balanced-edges.ts'
 import { ensurePrograms } from '../../setup/debian.ts'
 import { launchOptions } from '../../setup/launch.ts'
+import type { Proxy } from '../../setup/local-proxies.ts'
 import { poll } from '../../setup/scrape.ts'
 import { serveTabPage } from '../../setup/tab-page.ts'
 import type { ShopPage, Visit } from './page.ts'

@@ -1,9 +1,10 @@
 /**
- * The parts of `docs/reference/` that are made from the sources. A page marks each with
+ * The parts of the manual that are made from the sources. A page marks each with
  * `<!-- generated: NAME ARGUMENTS -->` and `<!-- end -->`, and what stands outside these marks is
  * written by hand.
  */
-import { projectFiles } from '../../setup/project.ts'
+import { extname } from 'node:path'
+import { projectFiles, readText } from '../../setup/project.ts'
 import { generatedParts } from '../../setup/readme-blocks.ts'
 import { dataTypeSections, functionSections, methodSections } from './call-sections.ts'
 import {
@@ -14,9 +15,26 @@ import {
 } from './command-sections.ts'
 import { errorSections } from './error-sections.ts'
 import { limitSections } from './limit-tables.ts'
+import { fenced } from './markdown.ts'
 import { eventsTable, fieldsTable, optionsTable, requestOptionsTable } from './option-tables.ts'
 
-export const referencePages: readonly string[] = projectFiles('docs/reference/**/*.md')
+export const referencePages: readonly string[] = projectFiles(
+  'docs/reference/**/*.md',
+  'docs/going-to-production.md'
+)
+
+const languages: Readonly<Record<string, string>> = {
+  '.sh': 'sh',
+  '.service': 'ini',
+  '.conf': 'nginx',
+  '': 'caddyfile'
+}
+
+const includedFile = (name: string): string =>
+  fenced(
+    `${languages[extname(name)] ?? 'text'} ${name}`,
+    readText(`src/cli/deploy/${name}`).trimEnd()
+  )
 
 const parts: Readonly<Record<string, (type: string, receiver: string) => string>> = {
   functions: () => functionSections('entry/nodejs', 'entry/browser-split'),
@@ -40,6 +58,7 @@ const parts: Readonly<Record<string, (type: string, receiver: string) => string>
   events: eventsTable,
   errors: errorSections,
   limits: limitSections,
+  file: includedFile,
 
   'command-list': commandsTable,
   'shared-flags': sharedFlagsTable,

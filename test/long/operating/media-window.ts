@@ -1,0 +1,78 @@
+/** A window of the starter whose user attaches large photos and voice notes. */
+import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { projectFolder } from '../../setup/project.ts'
+import { TaskWindow } from '../../setup/task-window.ts'
+
+export const photoBytes = 10_000_000
+
+/** A decoder passes over what follows the picture, and the device checks the hash of all of it. */
+const photo = Buffer.concat(
+  [readFileSync(join(projectFolder, 'docs/demo.png')), randomBytes(photoBytes)],
+  photoBytes
+)
+
+/** A second of a sawtooth as WAV: one channel, 8,000 samples of one byte. */
+function voiceNote(): Buffer {
+  const rate = 8000
+  const words = (...values: number[]): Buffer => Buffer.from(Uint32Array.from(values).buffer)
+  const halves = (...values: number[]): Buffer => Buffer.from(Uint16Array.from(values).buffer)
+  const format = [Buffer.from('fmt '), words(16), halves(1, 1), words(rate, rate), halves(1, 8)]
+  const data = [Buffer.from('data'), words(rate), new Uint8Array(rate).map((_, at) => at * 8)]
+  const wave = Buffer.concat([Buffer.from('WAVE'), ...format, ...data])
+  return Buffer.concat([Buffer.from('RIFF'), words(wave.length), wave])
+}
+
+export class MediaWindow extends TaskWindow {
+  async addWithPhoto(title: string): Promise<void> {
+    await this.#addWith(title, 'image/png', photo)
+  }
+
+  async addWithVoiceNote(title: string): Promise<void> {
+    await this.#addWith(title, 'audio/wav', voiceNote())
+  }
+
+  async seesPhotoOf(title: string): Promise<void> {
+    await this.task(title)
+      .locator('img[src^="blob:"]')
+      .evaluate((image: HTMLImageElement) => image.decode())
+  }
+
+  async hears(title: string): Promise<void> {
+    const seconds = await this.task(title)
+      .locator('audio')
+      .evaluate(async (audio: HTMLAudioElement) => {
+        await audio.play()
+        return audio.duration
+      })
+    assert.equal(seconds, 1)
+  }
+
+  /** The user comes back to the tab, and taps the offer. */
+  async takesNewVersion(): Promise<void> {
+    await this.page.evaluate(() => document.dispatchEvent(new Event('visibilitychange')))
+    await Promise.all([
+      this.page.waitForEvent('load'),
+      this.page.getByRole('button', { name: 'Update' }).click()
+    ])
+  }
+
+  /** Returns the function that gives the link its speed back. */
+  async slowUploads(bytesPerSecond: number): Promise<() => Promise<unknown>> {
+    const session = await this.page.context().newCDPSession(this.page)
+    const link = { offline: false, latency: 0, downloadThroughput: -1 }
+    const limit = (uploadThroughput: number): Promise<unknown> =>
+      session.send('Network.emulateNetworkConditions', { ...link, uploadThroughput })
+    await session.send('Network.enable')
+    await limit(bytesPerSecond)
+    return () => limit(-1)
+  }
+
+  async #addWith(title: string, mimeType: string, buffer: Buffer): Promise<void> {
+    await this.add(title)
+    await this.task(title).getByLabel('Photo').setInputFiles({ name: title, mimeType, buffer })
+    await this.task(title).getByRole('figure').waitFor()
+  }
+}
