@@ -25,6 +25,7 @@ import { releasesFolder, type Expected, type StoredFolder } from '../../setup/re
 import { hintsOf, keysOf, stopAll, untilMet } from '../../setup/releases/servers.ts'
 import { poll } from '../../setup/scrape.ts'
 import { Declarations } from './declarations.ts'
+import { saveDepot } from './depot-samples.ts'
 import { Draft } from './draft.ts'
 import { httpNames } from './http-answers.ts'
 import { declarationsOf, readFiles } from './programs.ts'
@@ -268,6 +269,7 @@ async function savePrograms(): Promise<void> {
   })
 }
 
+await saveDepot(draft)
 const [browser, page] = await Promise.all([startBrowser(), serveDevicePage(scratch)])
 const [cluster] = await Promise.all([
   saveCluster(await Device.open(browser, page)),

@@ -4,7 +4,15 @@
  * releases excuse nothing else.
  */
 
-type Check = 'names' | 'types' | 'commands' | 'output' | 'http' | 'programs' | 'compiling'
+type Check =
+  | 'names'
+  | 'types'
+  | 'commands'
+  | 'output'
+  | 'http'
+  | 'programs'
+  | 'compiling'
+  | 'signatures'
 
 export interface Contradiction {
   /** What the later release does. */
@@ -20,6 +28,25 @@ export interface Contradiction {
 
 /** The cases are listed under the earlier release, whose promise cannot be kept. */
 export const contradictions: Readonly<Record<string, readonly Contradiction[]>> = {
+  '30c5d83': [
+    {
+      change: 'The second arguments of `decide` and `apply` have a further member each.',
+      advice: /calls `decide` or `apply` itself/,
+      excuses: {
+        check: 'signatures',
+        finding: /^(Applying\.step|Deciding\.sentAt) is required now$/
+      }
+    },
+    {
+      change:
+        '`useSyncState` takes anything that has `sync`, so a literal with `dismiss` has too much.',
+      advice: /`useSyncState`.*`dismiss`/,
+      excuses: {
+        check: 'signatures',
+        finding: /^useSyncState\(of\) was .*"dismiss".*, and is .*"sync">/
+      }
+    }
+  ],
   '817c4ac': [
     {
       change: 'A release talks only to the one before it.',

@@ -105,12 +105,15 @@ describe.each(releases)('release $name', release => {
 test.each(compatibleReleases)(
   'no signature of $name has changed in a way that stops a program from compiling',
   ({ name }) => {
-    expect(brokenSignatures.get(name)).toEqual([])
+    expect(unexcused(name, 'signatures', brokenSignatures.get(name) ?? ['not compared'])).toEqual(
+      []
+    )
   }
 )
 
 test('the page on upgrading explains every contradiction between the releases', () => {
-  const page = readText('docs/upgrading.md')
+  // Each paragraph, item and row is put on one line.
+  const page = readText('docs/upgrading.md').replace(/\n +|(?<=.)\n(?=[^\n|-])/g, ' ')
   const unexplained = Object.values(contradictions).flatMap(cases =>
     cases.filter(({ advice }) => !advice.test(page))
   )

@@ -65,14 +65,22 @@ const compilerOptions = {
 
 /** The documents' programs and the examples' servers run under Node.js, and pages in a bundler. */
 const servers = 'web/examples/*/server'
+/** Its own `tsconfig.json` compiles its page and its server together. */
+const starter = 'web/starter'
 const configurations = {
   'nodejs.json': {
-    include: ['*.mts', servers],
-    compilerOptions: { ...compilerOptions, module: 'nodenext', types: ['node'] }
+    include: ['*.mts', servers, starter],
+    compilerOptions: {
+      ...compilerOptions,
+      module: 'nodenext',
+      jsx: 'react-jsx',
+      types: ['node', 'vite/client']
+    }
   },
   'page.json': {
     include: ['web'],
-    exclude: [servers],
+    // The site of the manual does not use the package.
+    exclude: [servers, starter, 'web/site'],
     compilerOptions: {
       ...compilerOptions,
       module: 'preserve',
@@ -100,9 +108,12 @@ export function compilerErrors(project: string, programs: Files): readonly strin
       '1'
     ])
     const errors = stdout.split('\n').filter(line => line.includes('error TS'))
+    // A page imports the types of its server's actions. The other configuration judges that server.
+    const isJudged = (line: string): boolean =>
+      name !== 'page.json' || !/^web\/examples\/[^/]+\/server\//.test(line)
     return exitCode !== 0 && errors.length === 0
       ? [`the compiler failed: ${stdout}${stderr}`]
-      : errors
+      : errors.filter(isJudged)
   })
 }
 

@@ -272,10 +272,12 @@ async function editDoc(
 export async function writeLogs([a, b, c]: Writers): Promise<NonNullable<StoredData['documents']>> {
   const itemsOf = async (key: string): Promise<readonly string[]> =>
     (await a.range(`${key}:@yjs`, { limit: 1000 })).entries.map(({ itemText = '' }) => itemText)
-  const typed = 'Each letter is saved by itself. '.repeat(4)
+  // Short saves would share an item, and a log is compacted only when it has 100 items.
+  const paragraph = 'Each paragraph is saved by itself. '.repeat(16)
+  const typed = paragraph.repeat(128)
   await editDoc(a, 'diary', async (doc, synced) => {
-    for (const [at, letter] of typed.split('').entries()) {
-      doc.getText('text').insert(at, letter)
+    for (let at = 0; at < typed.length; at += paragraph.length) {
+      doc.getText('text').insert(at, paragraph)
       await synced.saved()
     }
     // The name of a save begins with the generation 0.
@@ -296,7 +298,10 @@ export async function writeLogs([a, b, c]: Writers): Promise<NonNullable<StoredD
   await editDoc(a, 'draft', doc => doc.getText('text').insert(0, 'Thrown away.'))
   await deleteDoc(c, 'draft')
   return [
-    { key: 'diary', content: { text: typed.slice('Each '.length), list: [], map: { days: 1 } } },
+    {
+      key: 'diary',
+      content: { text: await described(typed.slice('Each '.length)), list: [], map: { days: 1 } }
+    },
     { key: 'novel', content: { text: await described(novel), list: [], map: {} } },
     { key: 'draft', content: { text: '', list: [], map: {} }, isDeleted: true }
   ]

@@ -4,16 +4,17 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import * as library from '../../../src/entry/nodejs.ts'
 import type { KeyInput, Peer, PeerOptions } from '../../../src/entry/nodejs.ts'
 import { startBrowser } from '../../setup/launch.ts'
 import type { TicketRoute } from '../../setup/releases/device-script.ts'
 import { Device, serveDevicePage } from '../../setup/releases/device.ts'
-import { releases } from '../../setup/releases/fixtures.ts'
+import { startedReleases } from '../../setup/releases/fixtures.ts'
 import { loopback, serverLosses, untilMet } from '../../setup/releases/servers.ts'
 import type { StoredCollection } from '../../setup/releases/stored-data.ts'
 import { eventually, until } from '../../setup/until.ts'
+import { putClockBack } from './earlier-clock.ts'
 import {
   clientInProcess,
   clientOptions,
@@ -42,7 +43,9 @@ async function running(starting: Promise<Peer>): Promise<Peer> {
   return peer
 }
 
-describe.each(releases.filter(release => release.has('team.json')))('release $name', release => {
+const withTeam = startedReleases.filter(release => release.has('team.json'))
+
+describe.each(withTeam)('release $name', release => {
   const team = release.json<Team>('team.json')
   const { key } = team
   const unpack = (): string => release.unpack('team.tar.gz', scratch)
@@ -153,17 +156,8 @@ describe.each(releases.filter(release => release.has('team.json')))('release $na
     expect(await admission(server, join(copy, 'guest'), newTicket)).toBe('admitted')
   })
 
-  /** The ticket of a client lasts an hour. So the wall clock runs on from when it was issued. */
-  function putClockBack(): void {
-    const startedMs = performance.now()
-    const clock = vi
-      .spyOn(Date, 'now')
-      .mockImplementation(() => team.issuedAt + Math.ceil(performance.now() - startedMs))
-    onTestFinished(() => clock.mockRestore())
-  }
-
   test('a revoked client stays out, and one whose tickets were ended needs a new one', async () => {
-    putClockBack()
+    putClockBack(team.issuedAt)
     const copy = unpack()
     const hub = await serve(join(copy, 'hub'))
     expect(await admission(hub, join(copy, 'revoked'), newTicket)).toBe('ERR_REVOKED')
@@ -172,7 +166,7 @@ describe.each(releases.filter(release => release.has('team.json')))('release $na
   })
 
   test('a ticket keeps its grants and its limits', async () => {
-    putClockBack()
+    putClockBack(team.issuedAt)
     const copy = unpack()
     const hub = await serve(join(copy, 'hub'))
     const options = clientOptions(key, join(copy, 'guest'), addressesOf(hub))

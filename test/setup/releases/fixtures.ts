@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import type { Role } from '../../../src/entry/public.ts'
 import { projectFolder } from '../project.ts'
+import { isLong } from '../sample.ts'
 import type { StoredCollection, StoredData, StoredEntry, StoredValue } from './stored-data.ts'
 
 export const releasesFolder: string = join(projectFolder, 'test', 'package', 'releases')
@@ -130,6 +131,14 @@ export const releases: readonly Release[] = readdirSync(releasesFolder, { withFi
 /** The releases whose programs run unchanged, and that a storage can be rolled back to. */
 export const compatibleReleases: readonly Release[] = releases.filter(
   ({ name }) => name !== 'ab2b810'
+)
+
+/**
+ * The releases whose clusters and browser databases this run starts, which takes seconds each. Those
+ * of 30c5d83 have the format of 71fb525, so only `npm test -- --long` starts both.
+ */
+export const startedReleases: readonly Release[] = releases.filter(
+  ({ name }) => isLong || name !== '30c5d83'
 )
 
 export function newestRelease(): Release {
