@@ -250,9 +250,10 @@ export interface ErrorTable {
    */
   ERR_BACKUP_STALE: 'InvalidArgumentError'
   /**
-   * `forget` found writes that may exist only on this device. Nothing was deleted.
-   * @remedy Try again when a server can be reached, and retry or discard what `refused()` lists. Or
-   * pass `force: true` to give these writes up.
+   * `forget` or `signOut` found writes, text, actions or files that may exist only on this device.
+   * Nothing was deleted, and `details` has the counts.
+   * @remedy Try again when a server can be reached, and retry or discard what `session.problems()`
+   * or `peer.refused()` lists. Or pass `force: true` to give this work up.
    */
   ERR_UNSENT_WRITES: 'QuorumError'
   /**
@@ -446,7 +447,8 @@ export interface ErrorTable {
   /**
    * On the command line, the key has no value, or the chosen sibling is a delete. Over HTTP, a
    * route or a collection may also be missing. For actions and derived lists, the message names an
-   * action or a group that the back end does not know.
+   * action or a group that the back end does not know. A file is not uploaded yet or, with
+   * `details.isDeleted`, is deleted.
    * @remedy Check the key with `dynamesh keys`. In a program, such a key has empty `values` and is
    * no error.
    */

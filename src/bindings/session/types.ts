@@ -16,9 +16,9 @@ export interface SessionOptions {
   readonly cluster: string
   /** Where `sessionHandler` is mounted, such as `'/api/mesh'`. */
   readonly url: string
-  /** The servers, as for `createPeer`. It is `'/mesh'` by default. */
+  /** The servers, as for `createPeer`. @default `'/mesh'` */
   readonly join?: PeerOptions['join']
-  /** Where `filesHandler` is mounted, or that `url` with the bounds of `openFiles`. It is `'/files'` by default. */
+  /** Where `filesHandler` is mounted, or that `url` with the bounds of `openFiles`. @default `'/files'` */
   readonly files?: string | Pick<FilesOptions, 'url' | 'fileBytesMax' | 'cacheBytesMax'> | undefined
   /**
    * Ends your login, after `signOut` has deleted the data. It must throw if it fails. The app then

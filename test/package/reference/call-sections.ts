@@ -76,9 +76,9 @@ function described(name: string, call: Call): string {
 }
 
 function parametersOf({ parameters }: Call): readonly string[] {
-  // A name with an underscore is there for the compiler alone.
+  // `this` and a name with an underscore are there for the compiler alone.
   return parameters
-    .filter(({ name }) => !name.getText().startsWith('_'))
+    .filter(({ name }) => !/^(_|this$)/.test(name.getText()))
     .map(({ name, questionToken, initializer }) => {
       const isOptional = questionToken !== undefined || initializer !== undefined
       return `${ts.isIdentifier(name) ? name.text : 'options'}${isOptional ? '?' : ''}`
