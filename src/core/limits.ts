@@ -609,6 +609,11 @@ export const scratchBytesMax: number = 4 * 1024 * 1024
 /** Longest hello in bytes; a longer one is malformed. (*wire*) */
 export const helloBytesMax: number = 128 * 1024
 /**
+ * Most member records in a server's hello to a new client. The client of a larger cluster asks for
+ * them. (*wire*)
+ */
+export const helloMembersMax = 32
+/**
  * Inbound connections that are not admitted yet, in total; past it the oldest of the address that
  * has the most is ended.
  */

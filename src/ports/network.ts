@@ -76,9 +76,9 @@ export interface Refusal {
 export interface NetworkHandlers {
   /**
    * This peer's hello, opaque to the network. The dialler sends its hello first; the listener
-   * replies after admitting the dialler.
+   * replies after admitting the dialler, and only the listener passes the `admitted` peer.
    */
-  hello(): Uint8Array
+  hello(admitted?: PeerId): Uint8Array
   /**
    * Checks another peer's hello. No other message from that peer is delivered until it is admitted.
    */

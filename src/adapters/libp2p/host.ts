@@ -19,6 +19,7 @@ import { joiningNoise } from './patches/encrypter.ts'
 import { laneProtocols } from './sessions/frame.ts'
 import { addressUpdateStopper } from './patches/leftover-timers.ts'
 import { checkYamux, sturdyYamux } from './patches/muxer.ts'
+import { presumedEncryption, presumingStreams } from './patches/presumed-choice.ts'
 import { requiredPart, requiredParts } from './patches/private-parts.ts'
 import { handshakeMs } from './admission/strangers.ts'
 import type { Mesh, TransportManager, TransportNeeds, TransportSet } from './transport-set.ts'
@@ -56,6 +57,7 @@ export async function startHost(options: HostOptions): Promise<Host> {
       ...options.services,
       addressUpdateStopper,
       checkYamux,
+      presumedEncryption,
       transports: (components: {
         readonly transportManager: unknown
         readonly registrar: unknown
@@ -108,7 +110,7 @@ async function settings(options: HostOptions): Promise<Omit<Libp2pOptions, 'serv
     connectionEncrypters: [
       joiningNoise(transports.noiseCrypto === undefined ? {} : { crypto: transports.noiseCrypto })
     ],
-    streamMuxers: [sturdyYamux()],
+    streamMuxers: [presumingStreams(sturdyYamux(), laneProtocols.request)],
     // The network enforces its own limits: libp2p's would refuse members while strangers hold the
     // slots.
     connectionManager: {

@@ -382,7 +382,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
 
   #sessionEvents(connection: Connection): SessionEvents {
     return {
-      hello: () => this.#hello(),
+      hello: admitted => this.#hello(admitted),
       judge: (session, hello) => this.#judge(session, hello),
       opened: session => this.#admitted(session, connection),
       frame: (session, lane, frame) => {
@@ -406,8 +406,8 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     this.#host?.libp2p.peerStore.delete(remotePeer).catch(() => undefined)
   }
 
-  #hello(): Hello {
-    return { ...this.#run, greeting: this.#handlers?.hello() ?? new Uint8Array(0) }
+  #hello(admitted: PeerId | undefined): Hello {
+    return { ...this.#run, greeting: this.#handlers?.hello(admitted) ?? new Uint8Array(0) }
   }
 
   #judge(session: Session, hello: Hello): Admission {

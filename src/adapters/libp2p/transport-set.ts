@@ -9,6 +9,7 @@ import type { Libp2pOptions } from 'libp2p'
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ParsedAddress } from './addresses.ts'
+import type { EarlyDial } from './dialling/early-dial.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type { IceServer, Obstacle } from '../../ports/network.ts'
 import type { HttpRequest } from './admission/local-requests.ts'
@@ -77,6 +78,8 @@ export interface TransportSet {
   onOffline?(run: () => void): () => void
   /** @default false */
   isOffline?(): boolean
+  /** What was begun before the network started. @default nothing */
+  readonly early?: EarlyDial | undefined
   /** Most connections by default. */
   readonly connectionsMax: number
   /** Runs a function once, after the events of this turn (a macrotask). */

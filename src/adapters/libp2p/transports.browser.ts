@@ -6,6 +6,7 @@ import { connectionsMaxBrowser } from '../../core/limits.ts'
 import type { Obstacle } from '../../ports/network.ts'
 import { afterTurn } from '../system/after-turn.ts'
 import { isLoopbackAddress, isPrivateAddress, type ParsedAddress } from './addresses.ts'
+import type { EarlyDial } from './dialling/early-dial.ts'
 import type * as MemberTransports from './member-transports.browser.ts'
 import { needsMemberTransport, transportOnDemand } from './transport-on-demand.ts'
 import type { TransportFactory, TransportSet } from './transport-set.ts'
@@ -13,11 +14,13 @@ import { sturdyWebSockets } from './patches/web-sockets.ts'
 
 /** A client calls `loadMembers` only for a server that it cannot reach by a WebSocket. */
 export function browserTransports(
-  loadMembers: () => Promise<typeof MemberTransports>
+  loadMembers: () => Promise<typeof MemberTransports>,
+  early?: EarlyDial
 ): TransportSet {
   return {
     platform: 'browser',
     connectionsMax: connectionsMaxBrowser,
+    early,
     barrier,
     onResume,
     onOffline,
@@ -31,7 +34,7 @@ export function browserTransports(
       const others = async (): Promise<readonly TransportFactory[]> =>
         (await loadMembers()).memberTransports(iceServers)
       return [
-        sturdyWebSockets(webSocketPaths),
+        sturdyWebSockets(webSocketPaths, early),
         ...(role === 'member' ? await others() : [transportOnDemand(needsMemberTransport, others)])
       ]
     }

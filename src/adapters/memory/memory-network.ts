@@ -231,7 +231,7 @@ class HubNetwork implements MemoryNetwork {
     const verdict = other.#handlers.admit(this.peerId, mine)
     // A refused dialler does not see the listener's hello.
     const refusal = verdict.admit
-      ? this.#handlers?.admit(other.peerId, other.#handlers.hello().slice())
+      ? this.#handlers?.admit(other.peerId, other.#handlers.hello(this.peerId).slice())
       : verdict
     if (refusal?.admit === false) {
       const { code, message } = refusal

@@ -6,16 +6,23 @@
 import { Reader, Writer } from '../../core/bytes/codec.ts'
 import { isStoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { helloBytesMax, nameBytesMax, partitionsMax, replicasMax } from '../../core/limits.ts'
-import { checkTicket, type Admittance } from '../../core/members/ticket.ts'
+import {
+  helloBytesMax,
+  helloMembersMax,
+  nameBytesMax,
+  partitionsMax,
+  replicasMax
+} from '../../core/limits.ts'
+import type { MembershipView } from '../../core/members/membership-view.ts'
+import { checkTicket, termsOf, type Admittance } from '../../core/members/ticket.ts'
 import {
   checkMember,
   readMember,
   encodeMember,
   type MemberRecord
 } from '../../core/members/member-record.ts'
-import { codecOf, needed, nested, text, uint } from '../wire/fields.ts'
-import { protocolVersions } from '../wire/versions.ts'
+import { codecOf, list, needed, nested, text, uint, type Field } from '../wire/fields.ts'
+import { helloMembersSince, protocolVersions } from '../wire/versions.ts'
 
 /**
  * Settings that all peers share and that never change, and the accepted ticket issuers, which may
@@ -32,6 +39,8 @@ export interface Greeting {
   readonly member: MemberRecord
   /** The sender's cluster time; see `cluster-time.ts`. */
   readonly timeMs: number
+  /** The sender's whole view, unchecked; see {@link membersFor}. @default not told */
+  readonly members?: readonly MemberRecord[]
   /** The negotiated wire version, once the hello is accepted. */
   readonly version?: number
 }
@@ -43,29 +52,48 @@ export interface Hello {
   readonly greeting: Greeting
 }
 
+function memberField(number: number): Field<MemberRecord | undefined> {
+  return nested<MemberRecord>(
+    number,
+    'Member',
+    (out, member) => out.raw(encodeMember(member)),
+    readMember,
+    helloBytesMax
+  )
+}
+
 export const helloCodec = codecOf('a hello', {
   versionMin: uint(1),
   versionMax: uint(2),
   cluster: text(3, nameBytesMax),
   partitions: uint(4, partitionsMax),
   replicas: uint(5, replicasMax),
-  member: needed(
-    nested<MemberRecord>(
-      6,
-      'Member',
-      (out, member) => out.raw(encodeMember(member)),
-      readMember,
-      helloBytesMax
-    )
-  ),
-  timeMs: needed(uint(7))
+  member: needed(memberField(6)),
+  timeMs: needed(uint(7)),
+  members: list(memberField(8), helloMembersMax)
 })
+
+/**
+ * The records that a server adds to its hello, once it has admitted the peer with this greeting. A
+ * new client makes no request before it knows the members, and asking takes it two round trips.
+ */
+export function membersFor(
+  { member, version = 0 }: Greeting,
+  view: MembershipView
+): readonly MemberRecord[] {
+  const isNewClient = member.status === 'joining' && termsOf(member.ticket)?.role === 'client'
+  if (!isNewClient || version < helloMembersSince || view.size > helloMembersMax) return []
+  const bytes = view.all().reduce((sum, record) => sum + encodeMember(record).length, 0)
+  // The hello also has the server's own record, and may be sealed for two secrets.
+  return bytes <= helloBytesMax / 8 ? view.all() : []
+}
 
 export function encodeHello(configuration: ClusterConfiguration, greeting: Greeting): Uint8Array {
   const out = new Writer()
   helloCodec.write(out, {
     versionMin: protocolVersions.min,
     versionMax: protocolVersions.max,
+    members: [],
     ...configuration,
     ...greeting
   })
@@ -73,10 +101,15 @@ export function encodeHello(configuration: ClusterConfiguration, greeting: Greet
 }
 
 export function decodeHello(bytes: Uint8Array): Hello {
-  const { versionMin, versionMax, member, timeMs, ...configuration } = helloCodec.read(
+  const { versionMin, versionMax, member, timeMs, members, ...configuration } = helloCodec.read(
     new Reader(bytes)
   )
-  return { versionMin, versionMax, configuration, greeting: { member, timeMs } }
+  return {
+    versionMin,
+    versionMax,
+    configuration,
+    greeting: { member, timeMs, ...(members.length > 0 && { members }) }
+  }
 }
 
 export interface Refusal {

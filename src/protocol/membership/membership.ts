@@ -251,14 +251,29 @@ export class Membership extends Machine<MembershipParts> {
       )
   }
 
-  /** `record` is from the hello of the new connection. */
-  connected(peer: PeerId, record: MemberRecord | undefined): void {
+  /** `record` and `members` are from the hello of the new connection. */
+  connected(
+    peer: PeerId,
+    record: MemberRecord | undefined,
+    members: readonly MemberRecord[] = []
+  ): void {
     if (record !== undefined) {
       const isForgotten = this.#mayBeForgotten(record)
       this.#merge([record])
       if (isForgotten && !this.parts.gate.isClient) this.evict(peer)
     }
-    this.compare(peer)
+    if (members.length > 0 && this.#arrivals < arrivalsMax)
+      spawn(this.#membersArrived(peer, members))
+    else this.compare(peer)
+  }
+
+  /** A server's whole view stands for a first exchange. The comparison brings what came since. */
+  *#membersArrived(from: PeerId, members: readonly MemberRecord[]): Task {
+    // Requests wait for the members, and must find the new connection ready.
+    yield* this.io.sleep(0)
+    if (this.#firstExchange !== undefined) this.#firstExchange = { with: from }
+    yield* this.#recordsArrived(from, members)
+    this.compare(from)
   }
 
   /**

@@ -41,10 +41,14 @@ export class Recognition extends Machine<RecognitionParts> {
   readonly #asked = new Set<PeerId>()
 
   /** Passes a new connection on to the membership, at once unless it is to an unknown server. */
-  connected(peer: PeerId, record: MemberRecord | undefined): void {
+  connected(
+    peer: PeerId,
+    record: MemberRecord | undefined,
+    members?: readonly MemberRecord[]
+  ): void {
     this.disconnected(peer)
     if (record === undefined || this.#mayTake(peer, [record]))
-      return this.parts.membership.connected(peer, record)
+      return this.parts.membership.connected(peer, record, members)
     this.#waiting.set(peer, record)
     this.#ask(peer)
   }

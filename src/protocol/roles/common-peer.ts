@@ -271,7 +271,7 @@ export abstract class CommonPeer implements Routing {
     this.cutoffs.connected(peer)
     if (!isMember) return
     this.absence.met(peer, greeting?.timeMs)
-    this.recognition.connected(peer, greeting?.member)
+    this.recognition.connected(peer, greeting?.member, greeting?.members)
     this.detector.connected(peer)
     this.reviewFeeds()
     this.rooms.review(peer)

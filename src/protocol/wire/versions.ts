@@ -4,9 +4,9 @@
  *
  * A new version only adds. A new field of a message is optional and has `since`, so it is left out
  * for older peers. A new message is sent only where {@link WireVersions.with} allows it. So one
- * strict reader serves all versions, and no code for an old format is kept. Hellos, member records
- * and stored records cannot change this way: they are read before the negotiation, or are signed or
- * hashed.
+ * strict reader serves all versions, and no code for an old format is kept. A dialler's hello, member
+ * records and stored records cannot change this way: they are read before the negotiation, or are
+ * signed or hashed.
  *
  * A release raises `max` by one at most, and keeps `min` at or below the `max` of the release
  * before it.
@@ -18,6 +18,9 @@ export const protocolVersions = { min: 2, max: 3 } as const
 
 /** The version from which a coordinator keeps the order of puts that name their turns. */
 export const turnsSince = 3
+
+/** The version from which a client reads the members in a server's hello. */
+export const helloMembersSince = 3
 
 /** The negotiated version of each connected peer. */
 export class WireVersions extends Map<PeerId, number> {

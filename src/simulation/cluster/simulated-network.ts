@@ -16,7 +16,7 @@ import type { VirtualTime } from './virtual-time.ts'
 /** A peer as the network sees it. */
 export interface Endpoint {
   readonly peer: PeerId
-  hello(): Uint8Array
+  hello(admitted?: PeerId): Uint8Array
   /** True when the other peer may come in. */
   admit(peer: PeerId, hello: Uint8Array): boolean
   connected(peer: PeerId): void
@@ -399,7 +399,7 @@ export class SimulatedNetwork {
     if (left === undefined || right === undefined) return
     if (!this.#hasRoom(a) || !this.#hasRoom(b)) return
     this.statistics.dials += 1
-    if (!right.admit(a, left.hello()) || !left.admit(b, right.hello())) {
+    if (!right.admit(a, left.hello()) || !left.admit(b, right.hello(a))) {
       this.statistics.refused += 1
       return this.#dialLater(a, b, REFUSED_REDIAL_MS)
     }

@@ -264,8 +264,8 @@ export class SimulatedPeer implements RunHost {
     this.#run?.call(peer => peer.evict(member, { force: true })).catch(() => undefined)
   }
 
-  hello(): Uint8Array {
-    return this.#run?.handlers?.hello() ?? new Uint8Array(0)
+  hello(admitted?: PeerId): Uint8Array {
+    return this.#run?.handlers?.hello(admitted) ?? new Uint8Array(0)
   }
 
   admit(peer: PeerId, hello: Uint8Array): boolean {

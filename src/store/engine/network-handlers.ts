@@ -8,6 +8,7 @@ import { refusalWords } from '../../protocol/access/gate.ts'
 import {
   encodeHello,
   judgeHello,
+  membersFor,
   type ClusterConfiguration,
   type Greeting
 } from '../../protocol/membership/hello.ts'
@@ -56,17 +57,21 @@ export function handlers(
       isForwarded
     )
     if (refusal !== undefined) return { admit: false, ...refusal }
-    admitted.set(peer, judged.greeting)
+    // Only a client learns the members this way, and only from a server.
+    const takesMembers = ringPeer.gate.isClient && judged.greeting.member.durable
+    admitted.set(peer, takesMembers ? judged.greeting : { ...judged.greeting, members: [] })
     return { admit: true }
   }
   return {
-    hello: () => {
+    hello: guest => {
       const [member, time] = [ringPeer.membership.record, ringPeer.time]
       if (member === undefined)
         throw new StoreError('ERR_INTERNAL', 'The peer was asked for its hello before it started.')
+      const greeting = guest !== undefined && member.durable ? admitted.get(guest) : undefined
+      const members = greeting === undefined ? [] : membersFor(greeting, ringPeer.membership.shared)
       return seal.close(
         ringPeer.self,
-        encodeHello(configuration, { member, timeMs: time.latestMs })
+        encodeHello(configuration, { member, timeMs: time.latestMs, members })
       )
     },
     admit: (peer, hello) => admit(peer, hello, false),

@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest'
+import type { PeerId } from '../../../src/core/identifiers.ts'
+import { decodeHello } from '../../../src/protocol/membership/hello.ts'
 import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
 import { record, text } from '../../../src/store/collections/data-types/data-types.ts'
@@ -82,6 +84,21 @@ test('clients with a grant for a room see each other there', async () => {
   }
   await cluster.run(6000)
   expect(rooms.map(room => room.snapshot().length)).toEqual([2, 2])
+})
+
+test('a server names the members in its hello only to a new client that it has let in', async () => {
+  const cluster = await guardedCluster()
+  const client = await cluster.client(own('a'))
+  const stranger = await cluster.client(unreachable)
+  const server = cluster.peer([...cluster.network.connectionsOf(client)][0] as PeerId)
+  const namedTo = (guest?: PeerId): readonly PeerId[] => {
+    const { members = [] } = decodeHello(server.hello(guest).subarray(1)).greeting
+    return members.map(({ peerId }) => peerId).toSorted()
+  }
+  expect(namedTo(client)).toEqual([ada, ben, cyd])
+  expect(server.admit(stranger, cluster.peer(stranger).hello())).toBe(false)
+  expect(server.admit(client, cluster.peer(client).hello())).toBe(true)
+  expect([stranger, client, ada, ben, undefined].flatMap(guest => namedTo(guest))).toEqual([])
 })
 
 test('clients are in no view, learn nothing of each other, and leave nothing behind', async () => {

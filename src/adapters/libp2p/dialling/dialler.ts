@@ -164,9 +164,9 @@ export class Dialler {
     const barrier = server === undefined ? undefined : this.#barrier(server, true)
     try {
       if (barrier !== undefined) throw new Error(barrier.message)
-      const { clock } = this.#needs.options
+      const { clock, transports } = this.#needs.options
       const askedMs = clock.monotonicMs()
-      list = await fetchPeerList(url, signal, clock)
+      list = (await transports.early?.takeList(url)) ?? (await fetchPeerList(url, signal, clock))
       // The link is not slow if the list came soon. A WebSocket that gets no answer then more
       // likely went to a server that hangs, and a balancer gives the next one to another.
       const isHasty =

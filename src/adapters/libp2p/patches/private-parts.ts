@@ -124,6 +124,18 @@ export const optionalParts = {
     members: ['heartbeatTimeout'],
     purpose: 'to end a timer at the stop'
   },
+  upgrader: {
+    package: 'libp2p',
+    file: 'dist/src/upgrader.js',
+    members: ['_encryptOutbound'],
+    purpose: 'to save a round trip of each connection'
+  },
+  receiver: {
+    package: '@libp2p/utils',
+    file: 'dist/src/abstract-message-stream.js',
+    members: ['onData'],
+    purpose: 'to save two round trips of each connection'
+  },
   encryptedStream: {
     package: '@libp2p/noise',
     file: 'dist/src/utils.js',

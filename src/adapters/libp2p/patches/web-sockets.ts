@@ -11,6 +11,7 @@ import type { Transport } from '@libp2p/interface'
 import { webSockets } from '@libp2p/websockets'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddrToUri } from '@multiformats/multiaddr-to-uri'
+import type { EarlyDial } from '../dialling/early-dial.ts'
 import { requiredPart, requiredParts } from './private-parts.ts'
 import type { TransportFactory } from '../transport-set.ts'
 
@@ -30,7 +31,10 @@ const abnormal = 1006
  * `paths` has the path of each origin that was joined by its URL. A multiaddr with a path would not
  * pass libp2p's filters.
  */
-export function sturdyWebSockets(paths: ReadonlyMap<string, string> = new Map()): TransportFactory {
+export function sturdyWebSockets(
+  paths: ReadonlyMap<string, string> = new Map(),
+  early?: EarlyDial
+): TransportFactory {
   const create = webSockets()
   return components => {
     const transport = requiredPart<Connecting>(requiredParts.webSocketTransport, create(components))
@@ -40,7 +44,7 @@ export function sturdyWebSockets(paths: ReadonlyMap<string, string> = new Map())
       const peer = address.getComponents().find(({ name }) => name === 'p2p')?.value
       // A balancer picks any server, which passes the socket on to the one that is named.
       const query = peer === undefined ? '' : `?to=${peer}`
-      const atRoot = (): Promise<WebSocket> => opened(origin, options?.signal)
+      const atRoot = (): Promise<WebSocket> => opened(origin, options?.signal, early)
       // A proxy may also serve the list of peers below a path, and WebSockets at its root.
       const socket = await (path === undefined
         ? atRoot()
@@ -52,10 +56,15 @@ export function sturdyWebSockets(paths: ReadonlyMap<string, string> = new Map())
   }
 }
 
-function opened(address: string, signal: AbortSignal | undefined): Promise<WebSocket> {
+function opened(
+  address: string,
+  signal: AbortSignal | undefined,
+  early?: EarlyDial
+): Promise<WebSocket> {
   signal?.throwIfAborted()
-  const socket = new WebSocket(address)
+  const socket = early?.takeSocket(address) ?? new WebSocket(address)
   socket.binaryType = 'arraybuffer'
+  if (socket.readyState === WebSocket.OPEN) return Promise.resolve(socket)
   const { promise, resolve, reject } = Promise.withResolvers<WebSocket>()
   const giveUp = (): void => {
     socket.close()

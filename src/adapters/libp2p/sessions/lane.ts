@@ -50,7 +50,10 @@ export interface LaneStream {
   close(options?: { readonly signal?: AbortSignal }): Promise<void>
   abort(error: Error): void
   addEventListener(name: 'message', listener: (event: { readonly data: StreamData }) => void): void
-  addEventListener(name: 'drain' | 'close' | 'remoteCloseWrite', listener: () => void): void
+  addEventListener(
+    name: 'drain' | 'close' | 'remoteCloseWrite',
+    listener: (event: object) => void
+  ): void
 }
 
 export interface LaneOptions {

@@ -59,8 +59,8 @@ export interface SessionConnection {
 
 /** What a session tells its owner. */
 export interface SessionEvents {
-  /** This end's hello. */
-  hello(): Hello
+  /** This end's hello. See `NetworkHandlers.hello`. */
+  hello(admitted: PeerId | undefined): Hello
   /** Judges the other end's hello; called once. */
   judge(session: Session, hello: Hello): Admission
   opened(session: Session): void
@@ -222,15 +222,24 @@ export class Session {
 
   async #openRequestLane(): Promise<void> {
     try {
-      this.#startRequestLane(await this.#newStream('request'))
+      const stream = await this.#newStream('request')
+      // The hello leaves before the other end has agreed to the protocol: `presumed-choice.ts`.
+      stream.addEventListener('close', event => {
+        if ('error' in event && isUnsupported(event.error)) this.#notSpoken()
+      })
+      this.#startRequestLane(stream)
     } catch (error) {
       if (!isUnsupported(error))
         return this.abort(
           new StoreError('ERR_NETWORK', 'The request stream could not be opened.', { cause: error })
         )
-      this.#report('self', unsupported)
-      this.abort(new StoreError('ERR_WIRE_UNSUPPORTED', unsupported.message))
+      this.#notSpoken()
     }
+  }
+
+  #notSpoken(): void {
+    this.#report('self', unsupported)
+    this.abort(new StoreError('ERR_WIRE_UNSUPPORTED', unsupported.message))
   }
 
   /** The bulk lane is optional: the session works without it. */
@@ -260,7 +269,7 @@ export class Session {
   }
 
   #sayHello(): void {
-    const hello = this.#options.events.hello()
+    const hello = this.#options.events.hello(this.isOpener ? undefined : this.peer)
     this.#saidHello = true
     this.#lanes.request?.control(FrameKind.hello, out => writeHello(out, hello))
   }
