@@ -43,7 +43,7 @@ export function createPeer(options: PeerOptions): Promise<Peer> {
   return startInBrowser(options, {
     engine: importEngine,
     member: importMember,
-    outbox: () => import('../store/outbox/stored-overlay.ts')
+    outbox: () => import('../platforms/browser/browser-outbox.ts')
   })
 }
 

@@ -4,6 +4,7 @@
  */
 import { ed25519Identity, ed25519Verifier } from '../../adapters/identity/ed25519-identity.ts'
 import { checkAddress, isLocal, parseAddress } from '../../adapters/libp2p/addresses.ts'
+import { EarlyDial } from '../../adapters/libp2p/dialling/early-dial.ts'
 import { libp2pNetwork } from '../../adapters/libp2p/network.ts'
 import { supplyMissingChannel } from '../../adapters/libp2p/patches/missing-channel.ts'
 import { browserTransports } from '../../adapters/libp2p/transports.browser.ts'
@@ -48,12 +49,21 @@ async function offeredBytes(): Promise<number | undefined> {
   }
 }
 
-export function engineParts({ clock, random }: PageParts, loadMember: LoadMember): EngineParts {
+export function engineParts(
+  { clock, random }: PageParts,
+  loadMember: LoadMember,
+  early?: EarlyDial
+): EngineParts {
   return {
     verifier: ed25519Verifier,
     identity: ed25519Identity,
     network: settings =>
-      libp2pNetwork({ ...settings, transports: browserTransports(loadMember), clock, random }),
+      libp2pNetwork({
+        ...settings,
+        transports: browserTransports(loadMember, early),
+        clock,
+        random
+      }),
     loadMemberPeer: async () => (await loadMember()).MemberPeer,
     clusterKey: async (secret, cluster) => (await loadMember()).clusterKey(secret, cluster),
     isLocal,
@@ -77,7 +87,7 @@ export function prepareToLead(
   location: string,
   clock: ReturnType<typeof workerClock>,
   options: PeerOptions,
-  { secrets, cluster }: CheckedPeerOptions
+  { secrets, cluster, ticket, join: [target] }: CheckedPeerOptions
 ): (term: Term) => Promise<Leader> {
   const { clusterKey, ...others } = browserPlatform(loadMember, clock)
   const keys = new Map(secrets.map(secret => [secret, clusterKey(secret, cluster)]))
@@ -88,12 +98,22 @@ export function prepareToLead(
     // The shared one has the number 1.
     otherTabs: otherTabs(loadMember, options, 2)
   }
-  return term =>
-    lead(
-      { ...platform, storage: (_name, bytesMax) => leasedStorage(location, bytesMax, term) },
+  return term => {
+    // In a takeover, the app may have cut the network.
+    const dialsEarly =
+      typeof ticket === 'function' && target !== undefined && !term.isTakeover && navigator.onLine
+    const early = dialsEarly ? new EarlyDial(target, clock) : undefined
+    const { network } = engineParts(platform, loadMember, early)
+    return lead(
+      {
+        ...platform,
+        network,
+        storage: (_name, bytesMax) => leasedStorage(location, bytesMax, term)
+      },
       options,
       term
     )
+  }
 }
 
 /** Runs a peer for this tab alone. */

@@ -32,7 +32,7 @@ export interface EarlyParts {
   readonly rows: StoredRows
   readonly clock: Clock
   /** Fetches the code that reads the outbox. A page whose outbox is empty draws without it. */
-  readonly loadOutbox: () => Promise<typeof Outbox>
+  readonly loadOutbox: () => Promise<Pick<typeof Outbox, 'storedOverlay'>>
 }
 
 const noWrites: OwnWrites = {
