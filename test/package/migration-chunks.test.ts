@@ -36,7 +36,9 @@ test.each(['browser-split', 'nodejs'])(
     const migrations = chunks.filter(({ moduleIds }) => moduleIds.some(isMigration))
     expect(migrations).toHaveLength(1)
     for (const { moduleIds, fileName } of migrations) {
-      expect(moduleIds.filter(file => !isMigration(file))).toEqual([])
+      // Helpers of the bundler that only the migrations use are there too.
+      const files = moduleIds.filter(file => file !== '\0rolldown/runtime.js')
+      expect(files.filter(file => !isMigration(file))).toEqual([])
       expect(chunks.flatMap(({ imports }) => imports)).not.toContain(fileName)
     }
   }

@@ -26,8 +26,8 @@ test('a client loads nothing that only members need', () => {
   ).toEqual([])
 })
 
-test('the scripts of a client are so few that HTTP/1.1 fetches them side by side', () => {
-  expect(app.clientScripts).toBeLessThanOrEqual(6)
+test('a client has four scripts, so the engine needs no further connection over HTTP/1.1', () => {
+  expect(app.clientScripts).toBeLessThanOrEqual(4)
 })
 
 test('our code in dynamesh/core has at most 12 kB without the deprecated table of limits', async () => {
